@@ -52,7 +52,10 @@ const PAGE: u32 = 1_000;
 async fn send_envelope(
     client: &Client,
     book: &RefCell<Book>,
-    id: &str, from: &str, total: i64, count: u32,
+    id: &str,
+    from: &str,
+    total: i64,
+    count: u32,
     ttl_ms: Option<u64>,
 ) -> anyhow::Result<Result<Posted, Error>> {
     let new = {

@@ -240,7 +240,8 @@ fn short(around: &Around, net: Option<&Net>) -> anyhow::Result<u8> {
 }
 
 fn matrix(
-    rounds: u64, duration: Duration,
+    rounds: u64,
+    duration: Duration,
     families: &[Family],
     around: &Around,
     net: Option<&Net>,

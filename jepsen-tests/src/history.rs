@@ -33,8 +33,8 @@ pub(crate) use event::{
 };
 pub(crate) use seen::{
     AccountSeen, BankLine, ChargeSeen, ChargeStage, CustomerSeen, Done, EnvelopeSeen, HoldSeen,
-    HoldStage, LineKind, LineSeen, OfferSeen, OfferStage, ReadAllResult, RepaymentSeen, RepaymentStage,
-    Share, StatementLine,
+    HoldStage, LineKind, LineSeen, OfferSeen, OfferStage, ReadAllResult, RepaymentSeen,
+    RepaymentStage, Share, StatementLine,
 };
 
 /// The merchant whose charges are spread over buckets.

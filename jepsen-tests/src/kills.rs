@@ -107,7 +107,8 @@ async fn kill(
     cluster: &Cluster,
     clients: &[Client],
     book: &RefCell<Book>,
-    shard: u16, numbers: &Cell<u64>,
+    shard: u16,
+    numbers: &Cell<u64>,
 ) -> anyhow::Result<Kill> {
     let accounts = book.borrow().accounts_of(shard);
     let (from, to) = (accounts.first(), accounts.get(1));

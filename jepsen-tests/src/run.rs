@@ -267,7 +267,8 @@ pub(crate) async fn run(wanted: &Wanted) -> anyhow::Result<Vec<Event>> {
 async fn prepare(
     first: &Client,
     book: &RefCell<Book>,
-    meta: &Meta, workloads: &[Workload],
+    meta: &Meta,
+    workloads: &[Workload],
 ) -> anyhow::Result<()> {
     let accounts = meta.accounts.iter();
     try_join_all(accounts.map(|(name, opening)| caller::open(first, book, name, *opening))).await?;

@@ -30,7 +30,11 @@ type HasMet = fn(&Op) -> bool;
 /// The cases that each workload must hit at least once, with the message if it does not.
 const RACES: &[(Workload, HasMet, &str)] = &[
     (Workload::Limits, |op| op.rejection() == Some(LIMIT_EXCEEDED), "no limit was reached"),
-    (Workload::Credit, |op| op.rejection() == Some(CREDIT_LIMIT_EXCEEDED), "no credit limit was reached"),
+    (
+        Workload::Credit,
+        |op| op.rejection() == Some(CREDIT_LIMIT_EXCEEDED),
+        "no credit limit was reached",
+    ),
     (Workload::Codes, |op| op.rejection() == Some(CODE_EXPIRED), "no code was collected twice"),
     (Workload::Passwords, |op| op.rejection() == Some(PASSWORD_LOCKED), "no password was locked"),
     (

@@ -248,7 +248,9 @@ fn entry(name: &str, record: &ApiKeyRecord) -> KeyEntry {
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum KeyringError {
-    #[error("`{0}` is not a valid key name: use 1 to {NAME_BYTES_MAX} letters, digits, `_`, `-`, `.`")]
+    #[error(
+        "`{0}` is not a valid key name: use 1 to {NAME_BYTES_MAX} letters, digits, `_`, `-`, `.`"
+    )]
     Name(String),
     #[error("`{0}` is not a scope; use one of `read`, `lender`, `tenant` and `admin`")]
     Scope(String),
@@ -344,7 +346,11 @@ mod tests {
         let same = keyring(100).after(&first);
         assert!(same.bucket(TenantId(7)).unwrap().take(200) < 100);
         let other = keyring(200).after(&same);
-        assert_eq!(other.bucket(TenantId(7)).unwrap().take(200), 200, "a changed rate starts with a full bucket");
+        assert_eq!(
+            other.bucket(TenantId(7)).unwrap().take(200),
+            200,
+            "a changed rate starts with a full bucket"
+        );
         assert!(other.bucket(TenantId(8)).is_none());
     }
 }

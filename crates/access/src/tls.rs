@@ -227,10 +227,7 @@ fn certificates(text: &[u8], what: &'static str) -> Result<Vec<CertificateDer<'s
 #[derive(Debug, thiserror::Error)]
 pub enum TlsError {
     #[error("`{what}` cannot be read: {why}")]
-    Pem {
-        what: &'static str,
-        why: pem::Error,
-    },
+    Pem { what: &'static str, why: pem::Error },
     #[error("`{0}` holds no certificate")]
     Nothing(&'static str),
     #[error("`{cert}` and `{key}` cannot be used together: {why}")]

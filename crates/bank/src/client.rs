@@ -170,7 +170,8 @@ impl BankClient {
         &self,
         to: (Method, &str),
         body: Vec<u8>,
-        within: Duration, bytes_max: usize,
+        within: Duration,
+        bytes_max: usize,
     ) -> Option<(StatusCode, Bytes)> {
         let asked = tokio::time::timeout(within, self.exchange(to, body, bytes_max)).await;
         let asked = asked.unwrap_or_else(|_| Err(anyhow!("no response within {within:?}")));

@@ -61,22 +61,22 @@ impl Banks {
         if order.kind() == AccountKind::Customer {
             return self.bills(order).await;
         }
-        let Some(asked) = bank_call(order) else { return Vec::new() };
-        let Some(bank) = self.0.get(&asked.bank) else {
+        let Some(call) = bank_call(order) else { return Vec::new() };
+        let Some(bank) = self.0.get(&call.bank) else {
             tracing::error!(
-                bank = asked.bank,
+                bank = call.bank,
                 "this bank number is not configured; add its [[banks]] section to the topology"
             );
             return Vec::new();
         };
-        let words = ask(bank, &asked, order.tenant).await;
+        let words = ask(bank, &call, order.tenant).await;
         let is_certain =
             |word: &Word| matches!(word, Word::Paid | Word::Declined | Word::NotInFile);
-        if !words.iter().any(is_certain) && asked.payment.manual_since(now).is_some() {
-            let repayment = reference(asked.reference, asked.side);
+        if !words.iter().any(is_certain) && call.payment.manual_since(now).is_some() {
+            let repayment = reference(call.reference, call.side);
             tracing::warn!(%repayment, tenant = order.tenant.0, "the bank has not said for days whether it paid; contact the bank, then run `paycore repayment resolve`");
         }
-        words.into_iter().filter_map(|word| heard(&asked, word)).collect()
+        words.into_iter().filter_map(|word| heard(&call, word)).collect()
     }
 
     /// Fetches the bills of a customer's autopay cards.
@@ -97,17 +97,17 @@ impl Banks {
     }
 }
 
-async fn ask(bank: &BankClient, asked: &BankCall, tenant: TenantId) -> Vec<Word> {
-    let reference = reference(asked.reference, asked.side);
-    let is_open = asked.payment.fate() == Fate::Open;
+async fn ask(bank: &BankClient, call: &BankCall, tenant: TenantId) -> Vec<Word> {
+    let reference = reference(call.reference, call.side);
+    let is_open = call.payment.fate() == Fate::Open;
     let said = if is_open {
         let payment = Payment {
             reference: reference.clone(),
-            card: asked.card.clone(),
-            amount_minor: asked.amount.minor(),
-            currency: asked.currency.code().to_owned(),
-            valid_until_ms: asked.payment.cut_off().0,
-            is_debit: asked.side == Bank::Payers,
+            card: call.card.clone(),
+            amount_minor: call.amount.minor(),
+            currency: call.currency.code().to_owned(),
+            valid_until_ms: call.payment.cut_off().0,
+            is_debit: call.side == Bank::Payers,
             notify_url: bank.notify_url(tenant),
         };
         bank.pay(&payment).await
@@ -119,7 +119,7 @@ async fn ask(bank: &BankClient, asked: &BankCall, tenant: TenantId) -> Vec<Word>
         Some(Status::Paid) => vec![Word::Paid],
         Some(Status::Declined) => vec![Word::Declined],
         Some(Status::NotFound) => {
-            let listed = look_up(bank, asked, &reference).await;
+            let listed = look_up(bank, call, &reference).await;
             std::iter::once(Word::NotFound).chain(listed).collect()
         }
     }
@@ -127,16 +127,16 @@ async fn ask(bank: &BankClient, asked: &BankCall, tenant: TenantId) -> Vec<Word>
 
 /// Looks for a payment in the bank's files of the days on which it could have been made. It counts
 /// as missing only if those files are complete up to its cut-off.
-async fn look_up(bank: &BankClient, asked: &BankCall, reference: &str) -> Option<Word> {
-    let (first, cut_off) = (asked.payment.asked_at(), asked.payment.cut_off());
+async fn look_up(bank: &BankClient, call: &BankCall, reference: &str) -> Option<Word> {
+    let (first, cut_off) = (call.payment.asked_at(), call.payment.cut_off());
     let last = BusinessDate::at(Time(cut_off.0.saturating_sub(1)));
     let dates =
         std::iter::successors(Some(BusinessDate::at(first)), |date| Some(date.plus_days(1)));
     for date in dates.take(FILES_MAX).take_while(|date| *date <= last) {
         let file = bank.file(&date.to_string()).await?;
         if let Some(listed) = file.payments.get(reference) {
-            let is_same = listed.amount_minor == asked.amount.minor()
-                && listed.currency == asked.currency.code();
+            let is_same = listed.amount_minor == call.amount.minor()
+                && listed.currency == call.currency.code();
             // A different amount is left to an operator. Reconciliation reports it.
             return is_same.then_some(Word::Paid);
         }
@@ -149,8 +149,9 @@ async fn look_up(bank: &BankClient, asked: &BankCall, reference: &str) -> Option
 
 /// Converts a bank's result into an action. The same result of the same inquiry gets the same
 /// idempotency key.
-fn heard(asked: &BankCall, word: Word) -> Option<ExternalResult> {
-    let BankCall { side, reference, payment, .. } = asked;
+fn heard(call: &BankCall, word: Word) -> Option<ExternalResult> {
+    let BankCall { side, reference, payment, .. } = call;
+    // This text is part of a stored key, so it never changes.
     let name = format!("errand {reference} {side:?} {} {word:?}", payment.inquiries());
     Some(ExternalResult { action: Action::Hear(*side, word).encode(), key: key(&name).ok()? })
 }

@@ -313,7 +313,8 @@ impl Reconciler {
     /// One shard's postings for the bank since a time, on one side: payouts or funding.
     async fn booked_on(
         &self,
-        shard: u16, side: Bank,
+        shard: u16,
+        side: Bank,
         since: Time,
         currency: Currency,
     ) -> Result<Booked, Failure> {
@@ -417,7 +418,8 @@ impl Reconciler {
     async fn see_whether_booked(
         &self,
         differences: &mut [Difference],
-        from: Time, currencies: &BTreeSet<Currency>,
+        from: Time,
+        currencies: &BTreeSet<Currency>,
     ) -> Result<(), Failure> {
         let is_told = |other: &Difference| {
             matches!(other.what, DifferenceKind::Unheard | DifferenceKind::Late)

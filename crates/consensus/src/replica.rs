@@ -118,8 +118,7 @@ impl Replica {
         let shard = &self.shard;
         let cold = shard.checkpoints.cold();
         let sought = Some(of_account(account));
-        let scanned =
-            shard.offload.run(move || cold.scan_rev(&upper, &lower, sought, left)).await;
+        let scanned = shard.offload.run(move || cold.scan_rev(&upper, &lower, sought, left)).await;
         for (key, value) in scanned.map_err(|error| self.failed(error))? {
             postings.push(Posting::from_cold(&key, &value).map_err(|error| self.corrupt(error))?);
         }

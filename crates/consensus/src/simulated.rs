@@ -2,4 +2,4 @@
 //! `runtime::simulated`. The log uses [`storage::log::SimDisk`], the checkpoints use
 //! [`storage::store::SimFiles`], and the network is [`SimNetwork`].
 
-pub use crate::transport::simulated::{Passage, SimNetwork, FaultProfile};
+pub use crate::transport::simulated::{FaultProfile, Passage, SimNetwork};

@@ -87,9 +87,11 @@ impl Room {
 
 /// Keeps `has_room` up to date until the node stops.
 pub(crate) async fn watch(
-    dir: PathBuf, options: SpaceOptions,
+    dir: PathBuf,
+    options: SpaceOptions,
     offload: Offload,
-    has_room: watch::Sender<bool>, meter: Meter,
+    has_room: watch::Sender<bool>,
+    meter: Meter,
     mut stop: watch::Receiver<bool>,
 ) {
     while !*stop.borrow() {

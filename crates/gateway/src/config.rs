@@ -150,26 +150,13 @@ impl GatewayConfig {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ConfigError {
     #[error("{shards} shards and the meta group, but replicas of {placed} are placed")]
-    Placement {
-        shards: u16,
-        placed: usize,
-    },
+    Placement { shards: u16, placed: usize },
     #[error("shard {shard} has {replicas} replicas; 1 to {REPLICAS_MAX} are possible")]
-    Replicas {
-        shard: u16,
-        replicas: usize,
-    },
+    Replicas { shard: u16, replicas: usize },
     #[error("node {node}: `{address}` is not host:port")]
-    Address {
-        node: u64,
-        address: String,
-    },
+    Address { node: u64, address: String },
     #[error("limits.{name} is {value}; 1 to {max} are possible")]
-    Limit {
-        name: &'static str,
-        value: usize,
-        max: usize,
-    },
+    Limit { name: &'static str, value: usize, max: usize },
 }
 
 #[cfg(test)]

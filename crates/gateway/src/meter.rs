@@ -24,14 +24,8 @@ const CALLED: &str = "paycore_gateway_bank_callbacks_total";
 
 /// The name and help text of every series that a gateway counts.
 pub const SERIES: &[(&str, &str)] = &[
-    (
-        REQUESTS,
-        "Requests answered, by outcome: posted, rejected, refused, failed or unknown.",
-    ),
-    (
-        CALL,
-        "Time from receiving a call, a batch or a session's frame to its last reply.",
-    ),
+    (REQUESTS, "Requests answered, by outcome: posted, rejected, refused, failed or unknown."),
+    (CALL, "Time from receiving a call, a batch or a session's frame to its last reply."),
     (FRAMES, "Frames sent to the shards' leaders."),
     (FRAME, "How long a leader took to answer a frame."),
     (

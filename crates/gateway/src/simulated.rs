@@ -54,7 +54,8 @@ impl Edge {
         &self,
         frames: impl Stream<Item = Result<SessionRequest, Status>> + Send + Unpin + 'static,
     ) -> BoxStream<'static, Result<SessionResponse, Status>> {
-        let grant = self.api.access.grant(None, None).expect("without keys every caller is admitted");
+        let grant =
+            self.api.access.grant(None, None).expect("without keys every caller is admitted");
         let (drain, draining) = watch::channel(false);
         let mut sessions = self.sessions();
         sessions.retain(|session| !session.is_closed());

@@ -216,6 +216,10 @@ impl<T> Queue<T> {
     fn check(&self) {
         assert!(self.weight.fits(self.limits.waiting_max), "G4: the queue exceeds its limit");
         assert!(self.in_flight <= self.limits.batches_in_flight_max, "G4: too many in flight");
-        assert_eq!(self.waiting.is_empty(), self.weight.items == 0, "G1: the total weight is wrong");
+        assert_eq!(
+            self.waiting.is_empty(),
+            self.weight.items == 0,
+            "G1: the total weight is wrong"
+        );
     }
 }

@@ -127,7 +127,10 @@ impl<T> Driver<T> {
         }
         let sealed = self.group.lock().seal();
         self.has_turn = sealed.is_some();
-        Some(Batch { items: sealed?, flight: Flight { group: self.group.clone(), holds_slot: true } })
+        Some(Batch {
+            items: sealed?,
+            flight: Flight { group: self.group.clone(), holds_slot: true },
+        })
     }
 }
 

@@ -115,7 +115,8 @@ impl Import {
 /// Opens a batch of accounts. An account that is reported as opened, or as already existing,
 /// belongs to the tenant.
 pub(super) async fn open(
-    sink: &impl PaymentSink, history: &impl History,
+    sink: &impl PaymentSink,
+    history: &impl History,
     keys: &Keys,
     mut tasks: Vec<Task>,
     patience: &RetryDeadline,

@@ -83,7 +83,8 @@ impl Import {
         &self,
         history: &impl History,
         keys: &Keys,
-        payer: AccountId, row: &Row,
+        payer: AccountId,
+        row: &Row,
         has_bookmarks: bool,
     ) -> Result<(), Failure> {
         let Some(identity) = &row.identity else { return Ok(()) };

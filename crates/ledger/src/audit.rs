@@ -34,23 +34,13 @@ pub enum Violation {
     },
     /// I4: an account's balance is out of bounds, or a closed account is not empty.
     #[error("I4: {account} has {posted}, {held} of it held")]
-    Bound {
-        account: AccountId,
-        posted: i128,
-        held: u64,
-    },
+    Bound { account: AccountId, posted: i128, held: u64 },
     /// I4: an account and its holds differ.
     #[error("I4: {account} holds {held} in {holds} holds, which differs from its active holds")]
-    Held {
-        account: AccountId,
-        held: u64,
-        holds: u32,
-    },
+    Held { account: AccountId, held: u64, holds: u32 },
     /// A hold's amounts do not add up, or an ended hold is among the active ones.
     #[error("a hold of {account} does not add up")]
-    Hold {
-        account: AccountId,
-    },
+    Hold { account: AccountId },
     /// A control or receivable account differs from the sum over its orders.
     #[error("{kind:?} has {total} minor units of {currency}, its orders have {orders}")]
     Orders {

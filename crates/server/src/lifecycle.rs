@@ -183,7 +183,8 @@ fn read_node(vitals: &Vitals, readings: &mut Vec<Reading>) {
 
 fn read_replica(
     replica: &Replica,
-    status: &ReplicaStatus, in_touch: bool,
+    status: &ReplicaStatus,
+    in_touch: bool,
     readings: &mut Vec<Reading>,
 ) {
     let of = |name, value| Reading::new(name, value).with("shard", &replica.shard());

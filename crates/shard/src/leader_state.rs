@@ -233,10 +233,7 @@ impl<A: AccountActor> LeaderState<A> {
 
     /// Handles an entry that was applied, or whose proposal failed.
     pub fn landed(&mut self, entry: Entry, result: Result<&Decided, Failure>) -> Vec<Effect> {
-        assert_eq!(
-            entry.leader_term, self.leader_term,
-            "the entry belongs to another leader term"
-        );
+        assert_eq!(entry.leader_term, self.leader_term, "the entry belongs to another leader term");
         let mut answers = result.map(said);
         for run in entry.sealed.items {
             match (&mut answers, run.load) {
@@ -342,7 +339,8 @@ impl<A: AccountActor> LeaderState<A> {
     /// once, joined to an original, or left in an account's mailbox.
     fn sort(
         &mut self,
-        number: FrameNo, count: usize,
+        number: FrameNo,
+        count: usize,
         frame: &FrameIn,
         now: Time,
         books: &impl GroupBooks,

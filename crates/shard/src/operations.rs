@@ -26,7 +26,7 @@ use wire::proto::cluster::{
     RecordSettingsRequest, RegroupRequest, RemoveLearnerRequest, ReplicaState, RestartNodeRequest,
     RetireNodeRequest, Role, SetDrainedRequest, StatePiece, TransferLeaderRequest, state_piece,
 };
-use wire::{Failure, FixedSettings, AdminError};
+use wire::{AdminError, Failure, FixedSettings};
 
 use crate::actor::{Addresses, ListDayHashes};
 use crate::recorder::{Recorder, attribution};
@@ -386,7 +386,8 @@ impl ClusterRpc for Operations {
         let replica = u16::try_from(shard).ok().and_then(|shard| self.node.replica(shard));
         let replica = replica.ok_or_else(|| wire::status::failure(Failure::NoLeader, None))?;
         let image = state_image(&replica, cut).await;
-        let image = image.ok_or_else(|| wire::status::admin_error(AdminError::CutGone { shard }))?;
+        let image =
+            image.ok_or_else(|| wire::status::admin_error(AdminError::CutGone { shard }))?;
         let (pieces, stream) = mpsc::channel(PIECES_WAITING_MAX);
         tokio::task::spawn_blocking(move || send_state(&replica, &image, &pieces, turn));
         Ok(Response::new(ReceiverStream::new(stream)))
@@ -409,7 +410,8 @@ async fn state_image(replica: &Replica, cut: u64) -> Option<Arc<StateImage>> {
 fn send_state(
     replica: &Replica,
     image: &StateImage,
-    pieces: &mpsc::Sender<Result<StatePiece, Status>>, _turn: OwnedSemaphorePermit,
+    pieces: &mpsc::Sender<Result<StatePiece, Status>>,
+    _turn: OwnedSemaphorePermit,
 ) {
     let sent = replica.send_state(image, |piece| {
         pieces.blocking_send(Ok(StatePiece { piece: Some(on_the_wire(piece)) })).is_ok()

@@ -36,7 +36,7 @@ use wire::proto::cluster::{AccountQuestion, OutcomeQuestion};
 use crate::accounts::{self, OPENING};
 use crate::draw::Draw;
 use crate::lasting::PAYMENT_MAX;
-use crate::oracle::{Floor, Oracle, AccountRead};
+use crate::oracle::{AccountRead, Floor, Oracle};
 use crate::session::Session;
 use crate::work::Work;
 
@@ -74,7 +74,8 @@ impl Client {
         let outcomes = self.session.ask_all(opening.collect()).await;
         for (account, outcome) in self.accounts.iter().zip(outcomes) {
             if outcome.is_err() {
-                self.oracle().report_violation(format!("account {account:?} was not opened: {outcome:?}"));
+                self.oracle()
+                    .report_violation(format!("account {account:?} was not opened: {outcome:?}"));
             }
         }
     }

@@ -12,13 +12,13 @@ use crate::draw::Draw;
 use crate::driver::Inbox;
 use crate::host::{Host, Plan};
 use crate::leader_terms::LeaderTerms;
-use crate::machine::{Machine, ClockRegistry};
+use crate::machine::{ClockRegistry, Machine};
+use crate::network_faults::NetworkFaults;
 use crate::outside::Outside;
 use crate::owners::Owners;
 use crate::receiver::Receiver;
 use crate::rng::Rng;
 use crate::trace::Trace;
-use crate::network_faults::NetworkFaults;
 use crate::wires::Wires;
 
 /// A handle to the cluster. Clones share its state.
@@ -66,8 +66,15 @@ impl Cluster {
         };
         let (clock_registry, places) = (ClockRegistry::default(), Arc::default());
         let wires = Wires::new(Rng::of(seed, "wires"));
-        let cluster =
-            Self { plan, network_faults, clock_registry, wires, owners: Owners::default(), seed, places };
+        let cluster = Self {
+            plan,
+            network_faults,
+            clock_registry,
+            wires,
+            owners: Owners::default(),
+            seed,
+            places,
+        };
         for id in 1..=nodes {
             cluster.add(id);
         }

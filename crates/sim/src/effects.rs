@@ -461,8 +461,10 @@ impl Effects {
     /// whatever that does not cover.
     fn change_charge(
         &mut self,
-        order: OrderId, action: &[u8],
-        terms: &merchant::Terms, payer: AccountId,
+        order: OrderId,
+        action: &[u8],
+        terms: &merchant::Terms,
+        payer: AccountId,
     ) {
         let has = self.balances.get(&order.payee()).copied().unwrap_or_default();
         let has = u64::try_from(has).unwrap_or_default();

@@ -58,6 +58,7 @@ mod leader_terms;
 mod lines;
 mod machine;
 mod nemesis;
+mod network_faults;
 mod nights;
 mod operator;
 mod oracle;
@@ -71,7 +72,6 @@ mod sdk;
 mod session;
 mod trace;
 mod traders;
-mod network_faults;
 mod wires;
 mod work;
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use consensus::simulated::{Passage, FaultProfile};
+use consensus::simulated::{FaultProfile, Passage};
 
 use crate::rng::Rng;
 use crate::trace::Trace;

@@ -15,7 +15,7 @@ use ledger::GroupId;
 use runtime::simulated;
 
 use crate::cluster::Cluster;
-use crate::faults::{FaultCounts, Fault};
+use crate::faults::{Fault, FaultCounts};
 use crate::host::address;
 use crate::invariants::Keepers;
 

@@ -180,7 +180,9 @@ async fn begin(cluster: &Cluster, oracle: &Oracle, draw: &Draw, first: &mut Clie
         oracle.report_violation("liveness: no accounts in a new cluster".to_owned());
     }
     if simulated::timeout(LIVENESS, first_directory_message(cluster)).await.is_none() {
-        oracle.report_violation("liveness: a new shard gets no message from the meta group".to_owned());
+        oracle.report_violation(
+            "liveness: a new shard gets no message from the meta group".to_owned(),
+        );
     }
     if draw.has(Work::Transaction)
         && simulated::timeout(LIVENESS, Box::pin(first.open_traders())).await.is_none()
@@ -229,10 +231,7 @@ async fn finish(
 }
 
 /// Repeats every request, stops the webhooks, and waits for quiescence.
-async fn come_to_rest(
-    cluster: &Cluster, oracle: &Oracle, operator: &Operator,
-    first: &mut Client,
-) {
+async fn come_to_rest(cluster: &Cluster, oracle: &Oracle, operator: &Operator, first: &mut Client) {
     if simulated::timeout(LIVENESS, first.ask_again()).await.is_none() {
         oracle.report_violation("liveness: repeated requests get no outcome".to_owned());
     }

@@ -86,7 +86,8 @@ impl Wires {
     pub(crate) async fn open(
         &self,
         cluster: Cluster,
-        gateway: u64, node: u64,
+        gateway: u64,
+        node: u64,
         frames: usize,
     ) -> Option<Ends> {
         self.connect(&cluster, gateway, node).await?;
@@ -210,7 +211,9 @@ impl Wire {
                     Some(_) => !host.life.is_paused(),
                     None => false,
                 };
-                let hears = is_there && network_faults.is_open(gateway, node) && network_faults.is_open(node, gateway);
+                let hears = is_there
+                    && network_faults.is_open(gateway, node)
+                    && network_faults.is_open(node, gateway);
                 silent = if hears { Duration::ZERO } else { silent.saturating_add(PING_EVERY) };
             }
         }

@@ -12,9 +12,7 @@ use crate::catalogue;
 pub enum AdminError {
     /// Retry when the other change has finished.
     #[error("another change of shard {shard} is under way")]
-    ChangeUnderWay {
-        shard: u32,
-    },
+    ChangeUnderWay { shard: u32 },
     /// Retry when the replica has caught up.
     #[error("node {node} lacks {lag} entries of the shard")]
     ReplicaBehind {
@@ -24,9 +22,7 @@ pub enum AdminError {
     },
     /// Start the node, or correct its address.
     #[error("node {node} cannot be reached")]
-    NodeUnreachable {
-        node: u64,
-    },
+    NodeUnreachable { node: u64 },
     /// Start nodes that are down, or add others first.
     #[error("only {alive} of {voters} voters would be alive")]
     QuorumAtRisk {
@@ -37,34 +33,22 @@ pub enum AdminError {
     },
     /// Undrain the node, or repair its clock.
     #[error("node {node} is drained, or its clock is wrong")]
-    NodeMustNotLead {
-        node: u64,
-    },
+    NodeMustNotLead { node: u64 },
     /// Start or undrain others first.
     #[error("no other voter can lead shard {shard}")]
-    NoHeir {
-        shard: u32,
-    },
+    NoHeir { shard: u32 },
     /// Use a new node id.
     #[error("node {node} is registered with another data directory")]
-    DiskMismatch {
-        node: u64,
-    },
+    DiskMismatch { node: u64 },
     /// Compare topologies and releases.
     #[error("node {node} reports a different node id, cluster or release")]
-    NodeMismatch {
-        node: u64,
-    },
+    NodeMismatch { node: u64 },
     /// Move leadership to another node first.
     #[error("node {node} leads the shard")]
-    ReplicaLeads {
-        node: u64,
-    },
+    ReplicaLeads { node: u64 },
     /// Make it a learner or a voter first.
     #[error("node {node} does not have the required role in the shard")]
-    ReplicaRole {
-        node: u64,
-    },
+    ReplicaRole { node: u64 },
     /// Add a node first.
     #[error("shard {shard} would have fewer than {wanted} replicas")]
     ReplicationAtRisk {
@@ -74,9 +58,7 @@ pub enum AdminError {
     },
     /// Restart the read.
     #[error("shard {shard} no longer has the snapshot")]
-    CutGone {
-        shard: u32,
-    },
+    CutGone { shard: u32 },
     /// Take a new backup.
     #[error("the backup is not finished")]
     BackupUnfinished,
@@ -85,32 +67,22 @@ pub enum AdminError {
     BackupDamaged,
     /// Write a topology with the backup's number of shards.
     #[error("the backup has {shards} shards")]
-    BackupMismatch {
-        shards: u64,
-    },
+    BackupMismatch { shards: u64 },
     /// Use another directory, or empty this one.
     #[error("the directory is not empty")]
     DirectoryNotEmpty,
     /// Remove the node, or stop it for good first.
     #[error("node {node} is alive")]
-    NodeAlive {
-        node: u64,
-    },
+    NodeAlive { node: u64 },
     /// Use a new node id.
     #[error("node {node} was permanently retired from the cluster")]
-    NodeRetired {
-        node: u64,
-    },
+    NodeRetired { node: u64 },
     /// Find out why the node does not start.
     #[error("node {node} was asked to restart, and has not come back")]
-    NodeNotBack {
-        node: u64,
-    },
+    NodeNotBack { node: u64 },
     /// Restart the node by other means.
     #[error("node {node} has no supervisor to restart it")]
-    NodeUnsupervised {
-        node: u64,
-    },
+    NodeUnsupervised { node: u64 },
 }
 
 impl AdminError {

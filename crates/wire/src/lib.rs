@@ -12,6 +12,7 @@
 //!
 //! This crate does no IO, and does not authenticate callers.
 
+mod admin_error;
 pub mod assets;
 pub mod audit_log;
 pub mod card_banks;
@@ -23,7 +24,6 @@ mod failure;
 mod fixed_settings;
 pub mod limits;
 pub mod lists;
-mod admin_error;
 pub mod proto;
 pub mod reply;
 pub mod session;
@@ -32,8 +32,8 @@ pub mod spreadsheet;
 pub mod status;
 pub mod transfers;
 
+pub use admin_error::AdminError;
 pub use erased::{Encoded, Unary};
 pub use failure::Failure;
 pub use fixed_settings::{ChangedSetting, FixedSettings};
-pub use admin_error::AdminError;
 pub use reply::Reply;

@@ -84,10 +84,7 @@ impl Reply {
 pub enum ReplyError {
     /// The length does not match the number of requests.
     #[error("expected {count} replies of {REPLY_BYTES} bytes, but got {bytes} bytes")]
-    Length {
-        bytes: usize,
-        count: usize,
-    },
+    Length { bytes: usize, count: usize },
     /// A malformed reply, or one from a newer release.
     #[error("a reply of a kind that this release does not know")]
     Unknown,

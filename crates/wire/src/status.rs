@@ -16,10 +16,10 @@ use ledger::Rejection;
 use tonic::{Code, Status};
 use tonic_types::{ErrorDetails, StatusExt};
 
+use crate::admin_error::AdminError;
 use crate::catalogue::{self, Entry, Kind};
 use crate::convert::{FieldViolation, Refusal};
 use crate::failure::Failure;
-use crate::admin_error::AdminError;
 use crate::proto::cluster::Leader;
 use crate::reply;
 

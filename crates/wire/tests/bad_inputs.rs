@@ -1,10 +1,6 @@
 //! Mutated inputs are either decoded correctly or refused with an error code.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::arithmetic_side_effects,
-    reason = "a panic fails the test"
-)]
+#![allow(clippy::unwrap_used, clippy::arithmetic_side_effects, reason = "a panic fails the test")]
 
 #[path = "../../ledger/tests/mutants/mod.rs"]
 mod mutants;

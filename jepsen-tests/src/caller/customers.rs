@@ -83,7 +83,9 @@ pub(super) async fn change(
 async fn move_money(
     client: &Client,
     book: &RefCell<Book>,
-    id: &str, name: &str, amount: i64,
+    id: &str,
+    name: &str,
+    amount: i64,
     route: Route,
 ) -> anyhow::Result<Result<Posted, Error>> {
     let (account, (debit, credit), key) = {
@@ -117,7 +119,8 @@ async fn move_money(
 async fn shown(
     client: &Client,
     book: &RefCell<Book>,
-    code: &str, payer: &str,
+    code: &str,
+    payer: &str,
 ) -> anyhow::Result<Result<String, Error>> {
     let payer = book.borrow().account(payer)?;
     loop {

@@ -27,7 +27,10 @@ pub(crate) async fn set_limit(
 pub(super) async fn spend(
     client: &Client,
     book: &RefCell<Book>,
-    id: &str, from: &str, to: &str, amount: i64,
+    id: &str,
+    from: &str,
+    to: &str,
+    amount: i64,
     is_scanned: bool,
 ) -> anyhow::Result<Result<Posted, Error>> {
     let new = {

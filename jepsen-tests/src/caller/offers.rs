@@ -18,7 +18,10 @@ impl Book {
 pub(super) async fn send(
     client: &Client,
     book: &RefCell<Book>,
-    id: &str, from: &str, to: &str, amount: i64,
+    id: &str,
+    from: &str,
+    to: &str,
+    amount: i64,
 ) -> anyhow::Result<Result<Posted, Error>> {
     let new = {
         let mut book = book.borrow_mut();

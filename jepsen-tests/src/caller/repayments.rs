@@ -34,7 +34,10 @@ impl Book {
 pub(super) async fn repay(
     client: &Client,
     book: &RefCell<Book>,
-    id: &str, payer: &str, card: &str, amount: i64,
+    id: &str,
+    payer: &str,
+    card: &str,
+    amount: i64,
 ) -> anyhow::Result<Result<Posted, Error>> {
     let new = {
         let mut book = book.borrow_mut();

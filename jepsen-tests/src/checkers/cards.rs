@@ -62,8 +62,9 @@ fn same_cards(stories: &BTreeMap<&str, Story<'_>>, verdict: &mut Verdict) {
             let is_repaid = story.route == Route::CardToCard && !line.is_debit;
             let known = *cards.entry((story.account, is_repaid)).or_insert(&line.card);
             let is_others = cards.get(&(story.account, !is_repaid)) == Some(&line.card.as_str());
-            verdict
-                .expect(known == line.card && !is_others, || format!("{line:?} has the wrong card"));
+            verdict.expect(known == line.card && !is_others, || {
+                format!("{line:?} has the wrong card")
+            });
         }
     }
 }

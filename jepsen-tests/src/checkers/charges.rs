@@ -166,8 +166,9 @@ fn adds_up(charge: &str, story: &Story<'_>, asked: i64, verdict: &mut Verdict) {
     verdict.expect(back <= asked, || format!("{charge}: {back} refunded of {asked}"));
     for back in story.done(Kind::ReturnShare) {
         let (_, most) = story.shared(Some(back.payer), 0, back.ended);
-        verdict
-            .expect(back.amount <= most, || format!("{charge}: {back:?} exceeds the share of {most}"));
+        verdict.expect(back.amount <= most, || {
+            format!("{charge}: {back:?} exceeds the share of {most}")
+        });
     }
     let after = [Kind::Refund, Kind::Share, Kind::Settle];
     for later in after.into_iter().flat_map(|kind| story.done(kind)) {
@@ -177,10 +178,7 @@ fn adds_up(charge: &str, story: &Story<'_>, asked: i64, verdict: &mut Verdict) {
 }
 
 /// Whether requests that may have taken effect justify a rejection.
-fn has_reason(
-    story: &Story<'_>, asked: i64,
-    operation: &Operation<'_>, code: &str,
-) -> bool {
+fn has_reason(story: &Story<'_>, asked: i64, operation: &Operation<'_>, code: &str) -> bool {
     let may = |kind| story.possible(kind, operation.ended).next().is_some();
     match (operation.kind, code) {
         (Kind::Pay, "order_not_payable" | "returned") => {
@@ -231,8 +229,10 @@ const fn fee(asked: i64) -> i64 {
 
 /// A read must show everything acknowledged before it, and nothing that was not requested.
 fn one(
-    story: &Story<'_>, (merchant, asked): (&str, i64),
-    op: &Op, seen: &ChargeSeen,
+    story: &Story<'_>,
+    (merchant, asked): (&str, i64),
+    op: &Op,
+    seen: &ChargeSeen,
     verdict: &mut Verdict,
 ) {
     let index = op.index;

@@ -40,7 +40,8 @@ impl When {
 }
 
 pub(super) fn check(history: &History) -> Verdict {
-    let mut verdict = Verdict::new("holds", "held amounts match the holds, and ended holds stay ended");
+    let mut verdict =
+        Verdict::new("holds", "held amounts match the holds, and ended holds stay ended");
     let mut stories: BTreeMap<&str, Story<'_>> = BTreeMap::new();
     for calls in history.keys().values() {
         let (Some(op), Some(when)) = (calls.first(), When::of(calls)) else { continue };

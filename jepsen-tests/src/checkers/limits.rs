@@ -172,7 +172,8 @@ fn within(payer: &str, limits: Limits, payments: &[Payment<'_>], verdict: &mut V
 /// A rejected payment must exceed the reported allowance, and that allowance must be possible.
 fn refusals(
     payer: &str,
-    limits: Limits, days: &RangeInclusive<u64>,
+    limits: Limits,
+    days: &RangeInclusive<u64>,
     payments: &[Payment<'_>],
     verdict: &mut Verdict,
 ) {

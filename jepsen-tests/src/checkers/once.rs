@@ -84,10 +84,7 @@ fn look_up(history: &History, keys: &BTreeMap<&str, Vec<&Op>>, verdict: &mut Ver
             callers.all(|op| matches!(op.end, End::Fail(Refusal { rejected: false, .. }, _)));
         let (done, rejected) = (op.done().is_some(), op.rejection().is_some());
         verdict.expect(!(nothing && (done || rejected)), || {
-            format!(
-                "{id}: all calls failed without effect, but it has an outcome: {:?}",
-                op.end
-            )
+            format!("{id}: all calls failed without effect, but it has an outcome: {:?}", op.end)
         });
     }
 }
@@ -151,9 +148,7 @@ fn compare<'a>(
                 LineKind::Transfer | LineKind::Post | LineKind::Reversal => {
                     let of = (transfer, *account, line.amount, line.counter.as_str());
                     verdict.expect(wanted.remove(&of).is_some(), || {
-                        format!(
-                            "{account} has an unacknowledged or duplicate line: {line:?}"
-                        )
+                        format!("{account} has an unacknowledged or duplicate line: {line:?}")
                     });
                 }
             }

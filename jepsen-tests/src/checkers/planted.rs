@@ -65,16 +65,13 @@ const SOUND: &[(&str, Tell)] = &[
         story.read_hold("h1");
         story.picture();
     }),
-    (
-        "a post without a response, whose retry is acknowledged after the hold is voided",
-        |story| {
-            story.hold("h1", "a", "b", 50);
-            let transfer = story.unanswered_post("p1", "h1", 20);
-            story.void("v1", "h1");
-            story.read_hold("h1");
-            story.told_of_post("p1", "h1", 20, &transfer);
-        },
-    ),
+    ("a post without a response, whose retry is acknowledged after the hold is voided", |story| {
+        story.hold("h1", "a", "b", 50);
+        let transfer = story.unanswered_post("p1", "h1", 20);
+        story.void("v1", "h1");
+        story.read_hold("h1");
+        story.told_of_post("p1", "h1", 20, &transfer);
+    }),
     ("an envelope that two users empty, with a repeated claim", |story| {
         story.envelope("e1", "a", 10, 2);
         story.grab("g1", "e1", "b", 4);

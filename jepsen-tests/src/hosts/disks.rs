@@ -236,7 +236,8 @@ pub(crate) fn copy_dir(from: &Path, to: &Path) -> anyhow::Result<()> {
 /// taken for a disk.
 fn copy(
     command: &[&str],
-    from: &Path, to: &Path,
+    from: &Path,
+    to: &Path,
     is_whole: impl FnOnce(&Path) -> anyhow::Result<()>,
 ) -> anyhow::Result<()> {
     let part = to.with_extension("part");
@@ -363,10 +364,7 @@ mod tests {
         assert_eq!(std::fs::read(&file).unwrap(), b"kept");
         assert!(disks.fill(1, NEARLY_FULL_BYTES).unwrap() < FREE_BYTES_MIN);
         disks.make_room(1).unwrap();
-        assert!(
-            disks.fill(1, 0).unwrap() < 64 << 10,
-            "only the file system's reserve is free"
-        );
+        assert!(disks.fill(1, 0).unwrap() < 64 << 10, "only the file system's reserve is free");
         disks.make_room(1).unwrap();
         assert!(disks.free(1).unwrap() > DISK_BYTES / 2);
         drop(disks);

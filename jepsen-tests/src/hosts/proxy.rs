@@ -100,7 +100,8 @@ impl Shared {
         self: Arc<Self>,
         caller: TcpStream,
         from: SocketAddr,
-        node: Role, behind: SocketAddr,
+        node: Role,
+        behind: SocketAddr,
     ) {
         let port = caller.local_addr().map_or(0, |address| address.port());
         let who = Arc::clone(&self).who((from.port(), port), Instant::now()).boxed().shared();

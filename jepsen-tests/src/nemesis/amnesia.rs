@@ -15,7 +15,7 @@ use tokio::time::Instant;
 use super::members::said;
 use super::{FaultEffect, Nemesis};
 use crate::hosts::disks::copy_dir;
-use crate::hosts::{TestBedFailed, Role};
+use crate::hosts::{Role, TestBedFailed};
 
 /// The time allowed for the node to detect the loss. It has to contact its peers first.
 const NOTICE_MAX: Duration = Duration::from_secs(20);
@@ -78,13 +78,19 @@ impl Nemesis<'_> {
 
     /// Starts a node on another disk, where it must stop by itself. Returns the location of its
     /// real disk.
-    async fn comes_back(&self, node: u64, with: Option<&Path>) -> anyhow::Result<(PathBuf, FaultEffect)> {
+    async fn comes_back(
+        &self,
+        node: u64,
+        with: Option<&Path>,
+    ) -> anyhow::Result<(PathBuf, FaultEffect)> {
         let (role, data) = (Role::Node(node), self.cluster.data(node));
         let aside = data.with_extension("aside");
         // If the swap fails halfway, the node must not be started again.
         std::fs::rename(&data, &aside).context("moving a disk aside").context(TestBedFailed)?;
         if let Some(with) = with {
-            std::fs::rename(with, &data).context("installing an old disk").context(TestBedFailed)?;
+            std::fs::rename(with, &data)
+                .context("installing an old disk")
+                .context(TestBedFailed)?;
         }
         self.cluster.process(role, Process::start)??;
         let stopped = self.until_stopped(role, NOTICE_MAX).await?;

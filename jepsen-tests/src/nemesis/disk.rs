@@ -57,7 +57,11 @@ impl Nemesis<'_> {
         let evidence = format!(
             "n{leader}: {writes} writes to {disk} carried out, at most {WRITES_A_SECOND} a second"
         );
-        Ok(FaultEffect { targets: vec![format!("n{leader}")], bit: writes > 0, evidence: vec![evidence] })
+        Ok(FaultEffect {
+            targets: vec![format!("n{leader}")],
+            bit: writes > 0,
+            evidence: vec![evidence],
+        })
     }
 
     /// Flips a bit in a node's log while it is down. If the node then stops, the file is restored

@@ -37,7 +37,11 @@ impl Nemesis<'_> {
         self.kill(vec![Role::Gateway(number)], stays).await
     }
 
-    pub(super) async fn kill(&mut self, roles: Vec<Role>, stays: Duration) -> anyhow::Result<FaultEffect> {
+    pub(super) async fn kill(
+        &mut self,
+        roles: Vec<Role>,
+        stays: Duration,
+    ) -> anyhow::Result<FaultEffect> {
         let mut before = Vec::new();
         for role in &roles {
             before.push((*role, self.cluster.process(*role, Process::kill)??));

@@ -25,7 +25,7 @@ use tokio::time::Instant;
 
 use crate::history::{Event, FaultWindow};
 use crate::hosts::cluster::Cluster;
-use crate::hosts::{TestBedFailed, Role};
+use crate::hosts::{Role, TestBedFailed};
 use crate::recorder::Recorder;
 
 /// The duration of a fault, and of the quiet period after it. The quiet period is at least a third
@@ -187,14 +187,25 @@ const FAMILIES: &[(&str, &[Fault])] = &[
         ],
     ),
     ("n5", &[Fault::Net(NetworkFault::Mute), Fault::Net(NetworkFault::Deaf)]),
-    ("n6", &[Fault::Net(NetworkFault::Loss), Fault::Net(NetworkFault::Flap), Fault::Net(NetworkFault::Delay)]),
+    (
+        "n6",
+        &[
+            Fault::Net(NetworkFault::Loss),
+            Fault::Net(NetworkFault::Flap),
+            Fault::Net(NetworkFault::Delay),
+        ],
+    ),
     ("n7", &[Fault::ClockJump, Fault::ClockStrobe]),
     ("n8", &[Fault::Disk(DiskFault::PowerCutAll), Fault::Disk(DiskFault::PowerCut)]),
     ("n9", &[Fault::Disk(DiskFault::FailSync), Fault::Disk(DiskFault::FailDisk)]),
     ("n10", &[Fault::SlowDisk]),
     (
         "n11",
-        &[Fault::Disk(DiskFault::Full), Fault::Disk(DiskFault::FullAll), Fault::Disk(DiskFault::NoSpace)],
+        &[
+            Fault::Disk(DiskFault::Full),
+            Fault::Disk(DiskFault::FullAll),
+            Fault::Disk(DiskFault::NoSpace),
+        ],
     ),
     ("n12", &[Fault::FlipBits, Fault::StaleDisk]),
     ("n13", &[Fault::LoseDisk]),

@@ -11,7 +11,7 @@ use launcher::Process;
 use super::{DiskFault, FaultEffect, Nemesis};
 use crate::checkers::DIED;
 use crate::hosts::disks::{Disks, NEARLY_FULL_BYTES};
-use crate::hosts::{TestBedFailed, Role};
+use crate::hosts::{Role, TestBedFailed};
 
 /// A node stays down for the fault's duration divided by this, so that it has to catch up under
 /// load.
@@ -33,7 +33,11 @@ const FAILED: &[&str] = &["Input/output error", "Read-only file system"];
 impl Nemesis<'_> {
     /// Injects a disk fault. A disk that cannot be restored afterwards is a failure of the test
     /// bed.
-    pub(super) async fn ail(&mut self, ailment: DiskFault, stays: Duration) -> anyhow::Result<FaultEffect> {
+    pub(super) async fn ail(
+        &mut self,
+        ailment: DiskFault,
+        stays: Duration,
+    ) -> anyhow::Result<FaultEffect> {
         match ailment {
             DiskFault::PowerCut => {
                 let node = self.any_node();
@@ -122,7 +126,8 @@ impl Nemesis<'_> {
     pub(super) async fn stopped_by(
         &self,
         node: u64,
-        said: usize, errors: &[&str],
+        said: usize,
+        errors: &[&str],
     ) -> anyhow::Result<Option<FaultEffect>> {
         let role = Role::Node(node);
         let Some(how) = self.until_stopped(role, NOTICE_MAX).await? else { return Ok(None) };

@@ -8,7 +8,7 @@ use rand::RngExt as _;
 use rand::seq::IteratorRandom as _;
 use tokio::time::Instant;
 
-use super::{FaultEffect, Disturbance, Nemesis, NetworkFault};
+use super::{Disturbance, FaultEffect, Nemesis, NetworkFault};
 use crate::checkers::DIED;
 
 /// The delay between the command's plan and the disturbance, so that it hits the first steps.

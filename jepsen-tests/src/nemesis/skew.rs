@@ -50,7 +50,8 @@ impl Nemesis<'_> {
     /// The clock offset that a node reports, in milliseconds.
     async fn alarm(&self, node: u64) -> anyhow::Result<u64> {
         let status = self.cluster.status().await?;
-        let at = status.nodes.iter().find(|at| at.node == node && at.up).context("the node is down")?;
+        let at =
+            status.nodes.iter().find(|at| at.node == node && at.up).context("the node is down")?;
         let alarm = at.clock_alarm.as_deref().unwrap_or_default();
         Ok(alarm.split_whitespace().find_map(|word| word.parse().ok()).unwrap_or(0))
     }

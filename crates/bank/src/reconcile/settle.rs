@@ -30,7 +30,8 @@ impl Reconciler {
     /// reliable total, and is not settled.
     pub(super) async fn settle(
         &self,
-        day: BusinessDate, file: &DayFile,
+        day: BusinessDate,
+        file: &DayFile,
         currencies: &BTreeSet<Currency>,
     ) -> Result<Vec<Settled>, Failure> {
         if !file.repeated.is_empty() {

@@ -244,8 +244,7 @@ fn answered(reference: String, status: Status) -> Said {
 }
 
 fn json(status: StatusCode, content: &impl serde::Serialize) -> Said {
-    let body =
-        serde_json::to_vec(content).expect("strings and numbers always serialize");
+    let body = serde_json::to_vec(content).expect("strings and numbers always serialize");
     let mut answer = said(status, body);
     answer.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
     answer

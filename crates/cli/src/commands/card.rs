@@ -442,7 +442,8 @@ fn change(
     what: &'static str,
     (account, card): (&str, &str),
     request: impl FnOnce((AccountId, CardId)) -> CustomerRequest,
-    key: &KeyArg, context: &CliContext<'_>,
+    key: &KeyArg,
+    context: &CliContext<'_>,
 ) -> Result<(), Failure> {
     let account = context.account(account)?;
     let card = app::block_on(async { find(&context.connect().await?, account, card).await })?;
@@ -473,7 +474,8 @@ fn change_card(
 
 /// Sends a request and prints the result. `currency` formats the amounts in a rejection.
 fn finish(
-    what: &'static str, currency: Option<Currency>,
+    what: &'static str,
+    currency: Option<Currency>,
     key: &KeyArg,
     context: &CliContext<'_>,
     send: impl AsyncFnOnce(&Client, &str) -> Result<Posted, client::Error>,

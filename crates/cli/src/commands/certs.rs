@@ -155,7 +155,8 @@ fn authority(
 fn certificate(
     holder: &Holder,
     cluster: &str,
-    key: &KeyPair, days: u16,
+    key: &KeyPair,
+    days: u16,
     authority: &Issuer<'_, KeyPair>,
 ) -> Result<String, rcgen::Error> {
     let mut names = holder.hosts.clone();

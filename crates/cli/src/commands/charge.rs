@@ -351,7 +351,8 @@ fn find(args: &Find, context: &CliContext<'_>) -> Result<(), Failure> {
 
 fn send(
     what: &'static str,
-    request: ChargeRequest, moved: Option<(i64, Currency)>,
+    request: ChargeRequest,
+    moved: Option<(i64, Currency)>,
     key: &KeyArg,
     context: &CliContext<'_>,
 ) -> Result<(), Failure> {

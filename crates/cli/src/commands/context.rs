@@ -188,7 +188,8 @@ impl<'a> CliContext<'a> {
 
     async fn tell(
         &self,
-        made: String, key: &KeyArg,
+        made: String,
+        key: &KeyArg,
         currency: Option<Currency>,
         send: impl AsyncFnOnce(&Client) -> Result<Posted, client::Error>,
     ) -> Result<Sent, Failure> {
@@ -280,7 +281,8 @@ pub(super) fn told(error: client::Error, currency: Option<Currency>) -> Failure 
     }
     if let Some(Rejection::AccountInUse { blockers }) = rejection {
         let newer = NEWER_WAYS_OUT.into_iter().filter(|(blocker, _)| blockers.contains(*blocker));
-        let ways: Vec<_> = blockers.iter().map(remedy_for).chain(newer.map(|(_, way)| way)).collect();
+        let ways: Vec<_> =
+            blockers.iter().map(remedy_for).chain(newer.map(|(_, way)| way)).collect();
         return failure.with_hint(ways.join("; "));
     }
     let Some(currency) = currency else { return failure };

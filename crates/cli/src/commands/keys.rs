@@ -118,7 +118,8 @@ fn new(args: &New, invocation: &Invocation) -> Result<(), Failure> {
 
 fn ask_cluster(
     args: &New,
-    tenant: u32, scope: Scope,
+    tenant: u32,
+    scope: Scope,
     invocation: &Invocation,
 ) -> Result<String, Failure> {
     let scope = match scope {

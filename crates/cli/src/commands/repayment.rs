@@ -218,7 +218,9 @@ fn send(args: &Send, context: &CliContext<'_>) -> Result<(), Failure> {
 /// Sends the repayment and prints it, with the bill if that determined the amount.
 fn pay(
     args: &Send,
-    payer: AccountId, money: Money, portion: Option<Portion>,
+    payer: AccountId,
+    money: Money,
+    portion: Option<Portion>,
     bill: Option<&Billed>,
     context: &CliContext<'_>,
 ) -> Result<(), Failure> {

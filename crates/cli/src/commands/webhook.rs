@@ -195,7 +195,8 @@ pub(super) fn secret(args: &Read, context: &CliContext<'_>) -> Result<(), Failur
 fn change(
     what: &'static str,
     request: &EndpointRequest,
-    account: &str, key: &KeyArg,
+    account: &str,
+    key: &KeyArg,
     context: &CliContext<'_>,
 ) -> Result<(), Failure> {
     app::block_on(async {

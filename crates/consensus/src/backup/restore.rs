@@ -103,8 +103,10 @@ pub fn restore_node(
         return Err(RestoreError::TestClock);
     }
     let has_groups = config.groups.is_some_and(|groups| groups < config.shards.count());
-    if let Some(level) =
-        folders.last().map(Folder::level).filter(|level| has_groups && !Feature::Scaling.is_on_at(*level))
+    if let Some(level) = folders
+        .last()
+        .map(Folder::level)
+        .filter(|level| has_groups && !Feature::Scaling.is_on_at(*level))
     {
         return Err(RestoreError::LevelTooLow(level));
     }

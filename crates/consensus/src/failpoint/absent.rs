@@ -71,5 +71,6 @@ pub const fn loses_payment() -> bool {
 
 // These types must cost nothing in production. Test builds have failpoints, so this is checked at
 // compile time.
-const _: () =
-    assert!(size_of::<Traffic>() == 0 && size_of::<MembershipTracker>() == 0 && size_of::<Shift>() == 0);
+const _: () = assert!(
+    size_of::<Traffic>() == 0 && size_of::<MembershipTracker>() == 0 && size_of::<Shift>() == 0
+);

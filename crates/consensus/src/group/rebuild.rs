@@ -120,7 +120,8 @@ impl Rebuild {
         &self,
         from: u64,
         kind: Kind,
-        head: &[u8], body: Option<&Bytes>,
+        head: &[u8],
+        body: Option<&Bytes>,
     ) -> Result<Bytes, Refusal> {
         let mut receiver = self.receiver.lock().await;
         let is_last = kind == Kind::Install;
@@ -147,7 +148,8 @@ impl Rebuild {
 
     async fn install(
         &self,
-        from: u64, head: &[u8],
+        from: u64,
+        head: &[u8],
         receiver: &mut Receiver,
     ) -> Result<Bytes, Refusal> {
         if self.progress.borrow().is_done {

@@ -268,7 +268,8 @@ impl Transfer<'_> {
     async fn ask<A: DeserializeOwned>(
         &self,
         kind: Kind,
-        head: Bytes, bodies: Vec<Bytes>,
+        head: Bytes,
+        bodies: Vec<Bytes>,
         within: Duration,
     ) -> Result<A, StreamingError<Types>> {
         read_answer(self.call(kind, (head, bodies), within).await)
@@ -356,7 +357,8 @@ impl Receiver {
     pub(crate) async fn offered(
         &mut self,
         state: &GroupState,
-        from: u64, offer: &[u8],
+        from: u64,
+        offer: &[u8],
     ) -> Result<Next, StoreError> {
         let (id, offers) = (OfferId::of(offer), Offers::decode(state.id, offer)?);
         self.answered = None;

@@ -216,7 +216,8 @@ impl Site {
         &self,
         host: &Group,
         now: &Now,
-        node: u64, address: String,
+        node: u64,
+        address: String,
     ) -> Result<Changed, ChangeError> {
         if now.members.contains_key(&node) {
             return self.is_same(node).map(|()| WAS_SO);

@@ -162,9 +162,11 @@ impl Site {
         }
         let dir = self.config.data_dir.clone();
         runtime::spawn(space::watch(
-            dir, self.config.space,
+            dir,
+            self.config.space,
             self.offload,
-            self.has_room.clone(), self.config.meter.clone(),
+            self.has_room.clone(),
+            self.config.meter.clone(),
             self.going_down.subscribe(),
         ));
     }

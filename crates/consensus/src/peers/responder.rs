@@ -201,7 +201,8 @@ impl Responder {
         asker: Requester,
         group: GroupId,
         kind: Kind,
-        head: Bytes, bodies: Vec<Bytes>,
+        head: Bytes,
+        bodies: Vec<Bytes>,
     ) -> Result<Bytes, Refusal> {
         match kind {
             Kind::NodeHeartbeat => self.node_heartbeat(asker, &head),
@@ -421,7 +422,12 @@ impl Responder {
         }
     }
 
-    async fn install(&self, asker: Requester, group: GroupId, head: &[u8]) -> Result<Bytes, Refusal> {
+    async fn install(
+        &self,
+        asker: Requester,
+        group: GroupId,
+        head: &[u8],
+    ) -> Result<Bytes, Refusal> {
         let request @ InstallRequest { vote, offer } = read(head)?;
         let host = takes_snapshots(self.running(group)?)?;
         let mut receiver = host.receiver.lock().await;

@@ -99,7 +99,9 @@ pub(crate) fn encode_payload(payload: &Payload) -> Bytes {
     match payload {
         EntryPayload::Blank => Bytes::new(),
         EntryPayload::Normal(batch) => batch.0.clone(),
-        EntryPayload::Membership(membership) if ledger::feature::is_recorded(start_level(membership)) => {
+        EntryPayload::Membership(membership)
+            if ledger::feature::is_recorded(start_level(membership)) =>
+        {
             let mut bytes = vec![MEMBERSHIP, FORMAT_WITH_LEVEL];
             put(&(start_level(membership), membership), &mut bytes);
             bytes.into()

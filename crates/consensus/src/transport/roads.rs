@@ -59,7 +59,8 @@ impl Roads {
     /// is fixed, so it reconnects when the proximity changes.
     pub(crate) fn keep_up(
         &self,
-        link: Arc<Link>, lane: Lane,
+        link: Arc<Link>,
+        lane: Lane,
         roster: Arc<Roster>,
         mut stop: watch::Receiver<bool>,
     ) -> BoxFuture<'static, ()> {
@@ -72,7 +73,8 @@ impl Roads {
                     || matches!(lane, Lane::Control | Lane::CrossShard);
                 let (end, ended) = watch::channel(!is_needed);
                 let carrying = runtime::spawn(network.keep_up(
-                    Arc::clone(&link), lane,
+                    Arc::clone(&link),
+                    lane,
                     Arc::clone(&roster),
                     ended,
                 ));
@@ -99,7 +101,8 @@ impl Network for Grpc {
 
     fn keep_up(
         &self,
-        link: Arc<Link>, lane: Lane,
+        link: Arc<Link>,
+        lane: Lane,
         roster: Arc<Roster>,
         stop: watch::Receiver<bool>,
     ) -> BoxFuture<'static, ()> {

@@ -55,8 +55,7 @@ impl WorkerLanes {
 
     async fn keep_up(self: Arc<Self>, link: Arc<Link>, lane: Lane) {
         let (roster, key) = (Arc::clone(&self.roster), (link.peer, lane));
-        let dialling =
-            self.roads.keep_up(Arc::clone(&link), lane, roster, self.going_down.clone());
+        let dialling = self.roads.keep_up(Arc::clone(&link), lane, roster, self.going_down.clone());
         let idle = async {
             while self.take_use(key) {
                 runtime::sleep(IDLE_PERIOD).await;

@@ -301,7 +301,8 @@ impl Frame {
         let mut records = Vec::with_capacity(self.records.len());
         for (record, entry) in ledger::batch::records(&self.records).zip(&mut self.entries) {
             let record = record.expect("this frame encoded the record");
-            let mut request = ledger::batch::get_record(record, 0).expect("this frame encoded the record");
+            let mut request =
+                ledger::batch::get_record(record, 0).expect("this frame encoded the record");
             request.key = ledger::Key::from_digest((!request.key.to_u128()).to_be_bytes());
             put_record(&request, &mut records).expect("a new key does not change the length");
             entry.end = records.len();

@@ -122,7 +122,12 @@ impl Api {
         let mut pages = self.pages(grant, &account, Some(since), until);
         while let Some(mut page) = pages.next(deadline).await? {
             self.reads
-                .fill_repayment_kinds(grant.context(), &account, &mut page, ReadOptions::fresh(deadline))
+                .fill_repayment_kinds(
+                    grant.context(),
+                    &account,
+                    &mut page,
+                    ReadOptions::fresh(deadline),
+                )
                 .await?;
             for v1::Posting { kind, repayment_kind, side, amount, balance, .. } in page {
                 let amount = amount.map_or(0, |amount| amount.units_minor);

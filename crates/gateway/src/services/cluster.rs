@@ -22,7 +22,7 @@ use wire::proto::cluster::{
 use wire::proto::v1;
 use wire::proto::v1::cluster_server::Cluster;
 use wire::status::{self, Said};
-use wire::{Failure, AdminError};
+use wire::{AdminError, Failure};
 
 use crate::api::{Api, refused};
 use crate::auth::Grant;

@@ -21,7 +21,7 @@ use wire::limits::CUT_PAGE_MAX;
 use wire::proto::cluster::{CutPageQuestion, CutRows};
 use wire::proto::v1::ReadAllResponse;
 use wire::proto::v1::read_all_response::Piece;
-use wire::{Failure, AdminError, status};
+use wire::{AdminError, Failure, status};
 
 use crate::api::refused;
 use crate::reads::{Reads, read, sixteen};

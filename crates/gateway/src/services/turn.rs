@@ -11,7 +11,9 @@ pub(crate) struct Turns(Arc<Semaphore>);
 
 /// Holds the lock until it is dropped, or until its deadline.
 #[derive(Debug)]
-pub(crate) struct Turn(#[expect(dead_code, reason = "dropping it ends the turn")] oneshot::Sender<()>);
+pub(crate) struct Turn(
+    #[expect(dead_code, reason = "dropping it ends the turn")] oneshot::Sender<()>,
+);
 
 impl Default for Turns {
     fn default() -> Self {

@@ -153,7 +153,8 @@ fn weights_that_overflow_count_as_full() {
     let all = Weight { items: usize::MAX, bytes: usize::MAX };
     let limits = Limits { waiting_max: all, batch_max: all, batches_in_flight_max: 1 };
     let group = GroupCommit::new(limits);
-    let mut driver = group.join(1, all).expect("it just fits").driver.expect("there is no other driver");
+    let mut driver =
+        group.join(1, all).expect("it just fits").driver.expect("there is no other driver");
     assert_eq!(group.join(2, ONE).expect_err("not one more"), Refused::Full(2));
     drop(seal(&mut driver, &[1]));
 }

@@ -195,7 +195,11 @@ async fn a_statement_asks_no_other_shard_about_what_came_out_of_suspense() {
 #[tokio::test]
 async fn a_difference_is_booked_and_cleared_once() {
     let run = Run::new(&[(Bank::Payers, Word::Paid)]).await;
-    assert_eq!(run.correct(false, 0).await.unwrap_err(), "ORDER_NOT_FOUND", "the repayment has not ended");
+    assert_eq!(
+        run.correct(false, 0).await.unwrap_err(),
+        "ORDER_NOT_FOUND",
+        "the repayment has not ended"
+    );
     run.report().await;
     assert_eq!(run.correct(true, 510).await.unwrap_err(), "ORDER_EXISTS", "nothing differs");
     let (short, long) =

@@ -96,13 +96,20 @@ async fn a_challenge_asks_for_a_proof_in_each_api() {
     assert_eq!(code(&client.transfer(pay("one")).await.unwrap_err()), "RISK_CHALLENGED");
     let mut proven = tonic::Request::new(pay("one"));
     proven.metadata_mut().insert("paycore-proof", "face".parse().unwrap());
-    assert!(!client.transfer(proven).await.unwrap().into_inner().replayed, "it was not applied before");
+    assert!(
+        !client.transfer(proven).await.unwrap().into_inner().replayed,
+        "it was not applied before"
+    );
 
     let requests = vec![wanted(pay("many")), wanted(pay("one")), v1::Request::default()];
     let batch = v1::SubmitBatchRequest { requests: requests.clone() };
     let outcomes = client.submit_batch(batch).await.unwrap().into_inner().outcomes;
     let codes: Vec<&str> = outcomes.iter().map(said).collect();
-    assert_eq!(codes, ["RISK_CHALLENGED", "posted", "INVALID_FIELD"], "an earlier outcome is replayed");
+    assert_eq!(
+        codes,
+        ["RISK_CHALLENGED", "posted", "INVALID_FIELD"],
+        "an earlier outcome is replayed"
+    );
     let frame = v1::SessionRequest { id: 1, requests, timeout_ms: 5_000, traceparent: None };
     let mut answers = client.session(futures::stream::iter([frame])).await.unwrap().into_inner();
     let outcomes = answers.message().await.unwrap().unwrap().outcomes;

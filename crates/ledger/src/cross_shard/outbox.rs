@@ -2,11 +2,11 @@
 
 use crate::cross_shard::channels::Channel;
 use crate::ledger::Ledger;
-use crate::model::peer_set::PeerSet;
-use crate::protocol::message::{Message, Numbered};
 use crate::model::id::{AccountId, TenantId};
 use crate::model::key::Key;
+use crate::model::peer_set::PeerSet;
 use crate::protocol::batch::{Command, Request};
+use crate::protocol::message::{Message, Numbered};
 
 impl Ledger {
     /// The unacknowledged messages to a peer after number `after`, oldest first.

@@ -6,7 +6,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::directory::{Directory, Heard, NodeRecord, Placement, TABLE_NOTICE_MS, HEARTBEAT_EVERY_MS};
+use crate::directory::{
+    Directory, HEARTBEAT_EVERY_MS, Heard, NodeRecord, Placement, TABLE_NOTICE_MS,
+};
 use crate::feature::{self, Feature};
 use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;

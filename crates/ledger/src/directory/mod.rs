@@ -35,7 +35,7 @@ pub use crate::protocol::directory::{
 };
 pub use level::LevelUnknown;
 pub use state::{
-    ALIASES_MAX, ALIASES_OF_TENANT_MAX, Directory, Heard, RECORDS_MAX, TABLE_NOTICE_MS,
-    TABLES_AGE_MS_MAX, HEARTBEAT_EVERY_MS,
+    ALIASES_MAX, ALIASES_OF_TENANT_MAX, Directory, HEARTBEAT_EVERY_MS, Heard, RECORDS_MAX,
+    TABLE_NOTICE_MS, TABLES_AGE_MS_MAX,
 };
 pub(crate) use state::{Head, Row};

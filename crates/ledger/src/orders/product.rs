@@ -5,7 +5,6 @@
 use std::fmt::Debug;
 
 use crate::accounts::account::Account;
-use crate::model::transaction_state::TransactionState;
 use crate::accounts::hold::{Hold, HoldChange};
 use crate::accounts::protection::Guard;
 use crate::directory::{Directory, LEVEL_FIRST};
@@ -17,6 +16,7 @@ use crate::model::amount::{Amount, Currency};
 use crate::model::freeze::FreezeScope;
 use crate::model::id::{AccountId, OrderId, TenantId, Time, TransferId};
 use crate::model::order_kind::OrderKind;
+use crate::model::transaction_state::TransactionState;
 use crate::orders::movement::Payout;
 use crate::orders::order::Order;
 use crate::orders::step::{Report, Step};

@@ -82,20 +82,11 @@ pub enum Command {
         opening: Option<Amount>,
     },
     /// Freezes an account. Freezing it again replaces the same authority's freeze.
-    Freeze {
-        account: AccountId,
-        scope: FreezeScope,
-        authority: Authority,
-    },
+    Freeze { account: AccountId, scope: FreezeScope, authority: Authority },
     /// Lifts the freeze of one authority.
-    Unfreeze {
-        account: AccountId,
-        authority: Authority,
-    },
+    Unfreeze { account: AccountId, authority: Authority },
     /// Closes an account that has no [blockers](crate::Blocker).
-    Close {
-        account: AccountId,
-    },
+    Close { account: AccountId },
     /// Moves money from one account to another.
     Transfer {
         /// The payer.
@@ -139,9 +130,7 @@ pub enum Command {
         release_rest: bool,
     },
     /// Releases the remainder of a hold.
-    Void {
-        hold: HoldId,
-    },
+    Void { hold: HoldId },
     /// Reverses a transfer in full, at most once. Runs on the shard of the credited account.
     Reverse {
         /// An account that the transfer credited.
@@ -245,9 +234,7 @@ pub enum Command {
     /// Another command with [`Attachments`]. Needs feature level 2.
     Attached(Box<Attached>),
     /// Replaces an account's metadata with the attached one. Needs feature level 2.
-    SetMetadata {
-        account: AccountId,
-    },
+    SetMetadata { account: AccountId },
     /// Indexes a part of the history of level 1. Only a shard's leader proposes it, without a key.
     Backfill {
         /// Ignored.

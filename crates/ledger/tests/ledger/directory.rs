@@ -10,9 +10,9 @@
 
 use crate::world::{START, World};
 use ledger::directory::{
-    ALIASES_MAX, ALIASES_OF_TENANT_MAX, ApiKeyRecord, LEVEL_2, LEVEL_3, LEVEL_FIRST, Name,
-    NodeRecord, Placement, RECORDS_MAX, Record, TABLE_BYTES_MAX, TABLE_NOTICE_MS, HEARTBEAT_EVERY_MS,
-    TenantRecord,
+    ALIASES_MAX, ALIASES_OF_TENANT_MAX, ApiKeyRecord, HEARTBEAT_EVERY_MS, LEVEL_2, LEVEL_3,
+    LEVEL_FIRST, Name, NodeRecord, Placement, RECORDS_MAX, Record, TABLE_BYTES_MAX,
+    TABLE_NOTICE_MS, TenantRecord,
 };
 use ledger::{
     AccountId, AccountKind, Answer, Batch, Books, Command, Currency, Key, LEVEL_MAX, LevelUnknown,
@@ -166,7 +166,11 @@ fn a_table_is_published_an_hour_before_and_never_changes() {
     let too_soon = Err(Rejection::TableTooSoon { earliest: soon });
     assert_eq!(cluster.direct(table("fees", early), content("{}")), too_soon);
     assert_eq!(cluster.direct(table("fees", soon), content("{}")), Ok(()));
-    assert_eq!(cluster.direct(table("fees", soon), content("{}")), Ok(()), "repeating it changes nothing");
+    assert_eq!(
+        cluster.direct(table("fees", soon), content("{}")),
+        Ok(()),
+        "repeating it changes nothing"
+    );
     assert_eq!(cluster.direct(table("fees", soon), content("[]")), Err(Rejection::NameTaken));
     let late = soon.plus_ms(5_000);
     assert_eq!(cluster.direct(table("fees", late), content("[1]")), Ok(()));
@@ -298,7 +302,11 @@ fn the_directory_has_a_bound_and_tenants_do_not_take_it_from_others() {
     assert_eq!(cluster.direct(alias(1, ALIASES_OF_TENANT_MAX), record.clone()), full);
     assert_eq!(cluster.direct(alias(1, 7), record), Ok(()), "a deleted name can be reused");
     let tenant = Record::Tenant(TenantRecord { label: String::new(), rate: None });
-    assert_eq!(cluster.direct(Name::Tenant(TenantId(1)), tenant), Ok(()), "the operator can still write");
+    assert_eq!(
+        cluster.direct(Name::Tenant(TenantId(1)), tenant),
+        Ok(()),
+        "the operator can still write"
+    );
     const { assert!(ALIASES_MAX < RECORDS_MAX) };
 }
 
@@ -308,7 +316,11 @@ fn nodes_report_themselves_and_an_id_keeps_its_disk() {
     assert_eq!(cluster.report(Name::Node(1), node(1, 1)), Ok(()));
     let version = cluster.meta().ledger.directory().version();
     assert_eq!(cluster.report(Name::Node(1), node(1, 1)), Ok(()));
-    assert_eq!(cluster.meta().ledger.directory().version(), version, "a repeated report changes nothing");
+    assert_eq!(
+        cluster.meta().ledger.directory().version(),
+        version,
+        "a repeated report changes nothing"
+    );
     assert_eq!(cluster.report(Name::Node(1), node(9, 1)), Err(Rejection::InvalidCommand));
 
     assert_eq!(cluster.report(Name::Shard(0), placed(5, &[1, 2])), Ok(()));
@@ -326,7 +338,11 @@ fn nodes_report_themselves_and_an_id_keeps_its_disk() {
     assert_eq!(cluster.report(Name::Node(1), node(9, 1)), Err(Rejection::InvalidCommand));
     let comes_back = cluster.report(Name::Node(1), node(1, 1));
     assert_eq!(comes_back, Err(Rejection::InvalidCommand), "retirement is permanent");
-    assert_eq!(cluster.report(Name::Node(1), retired(1)), Ok(()), "retirement can be reported again");
+    assert_eq!(
+        cluster.report(Name::Node(1), retired(1)),
+        Ok(()),
+        "retirement can be reported again"
+    );
     cluster.settle();
     assert_eq!(cluster.for_shards(0), cluster.for_shards(META));
 }

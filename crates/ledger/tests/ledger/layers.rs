@@ -35,7 +35,9 @@ fn imports(text: &str) -> BTreeSet<&str> {
         Some(list) => list.split(", ").collect(),
         None => vec![path],
     });
-    names.map(|name| name.split(|c: char| !c.is_alphanumeric() && c != '_').next().unwrap()).collect()
+    names
+        .map(|name| name.split(|c: char| !c.is_alphanumeric() && c != '_').next().unwrap())
+        .collect()
 }
 
 #[test]
@@ -54,7 +56,9 @@ fn no_module_imports_from_a_higher_layer() {
             match layer(name) {
                 Some(other) if other <= own => {}
                 Some(_) => problems.push(format!("{path} imports {name}, which lies above it")),
-                None => problems.push(format!("{path} takes {name} from the root: name its module")),
+                None => {
+                    problems.push(format!("{path} takes {name} from the root: name its module"))
+                }
             }
         }
     }

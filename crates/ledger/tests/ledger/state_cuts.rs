@@ -203,8 +203,11 @@ impl Run {
             }
             Step::Arrive(which, again) if !self.deliveries.is_empty() => {
                 let which = which % self.deliveries.len();
-                let (to, delivery) =
-                    if *again { self.deliveries[which].clone() } else { self.deliveries.remove(which) };
+                let (to, delivery) = if *again {
+                    self.deliveries[which].clone()
+                } else {
+                    self.deliveries.remove(which)
+                };
                 self.decide(to, delivery);
             }
             Step::Arrive(..) => {}

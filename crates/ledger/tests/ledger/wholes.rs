@@ -1,9 +1,6 @@
 //! Checks repeatedly that the images of whole cuts stay unchanged while the ledgers advance.
 
-#![allow(
-    clippy::arithmetic_side_effects,
-    reason = "a panic is a test failure"
-)]
+#![allow(clippy::arithmetic_side_effects, reason = "a panic is a test failure")]
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -9,7 +9,7 @@ use prost::Message;
 use wire::limits::BATCH_REQUESTS_MAX;
 use wire::proto::v1;
 
-use super::answers::{BatchAnswer, AttemptResult};
+use super::answers::{AttemptResult, BatchAnswer};
 use super::args::KeyOrder;
 use super::grpc::{MethodHead, encoded};
 use super::intents::{Intents, OPENING};
@@ -65,7 +65,10 @@ impl Opener<'_> {
                 progress = Instant::now();
                 continue;
             }
-            ensure!(progress.elapsed() < LIVENESS, "no account can be opened: the cluster does not respond");
+            ensure!(
+                progress.elapsed() < LIVENESS,
+                "no account can be opened: the cluster does not respond"
+            );
             tokio::time::sleep(RECONNECT_AFTER).await;
         }
         Ok(())
@@ -79,7 +82,10 @@ impl Opener<'_> {
             return Ok(accounts);
         };
         let answer = BatchAnswer::decode(answer).context("the answer to a batch")?;
-        ensure!(answer.outcomes.len() == accounts.len(), "the batch has the wrong number of outcomes");
+        ensure!(
+            answer.outcomes.len() == accounts.len(),
+            "the batch has the wrong number of outcomes"
+        );
         let mut again = Vec::new();
         for (account, outcome) in accounts.into_iter().zip(answer.outcomes) {
             match AttemptResult::from(outcome) {

@@ -173,7 +173,10 @@ mod tests {
             changes,
             [("posted_per_s", "+2.5 %"), ("attempts_per_s", ""), ("latency_us/p99", "-25.0 %")]
         );
-        assert_eq!(compared.caveats, ["shards changed from 1 to 4", "the baseline's verdict was not OK"]);
+        assert_eq!(
+            compared.caveats,
+            ["shards changed from 1 to 4", "the baseline's verdict was not OK"]
+        );
         assert_eq!(compared.rate_ratio.as_deref(), Some("1.02"));
         assert_eq!(compared.lines().len(), 7);
         let steered = Baseline::read(dir.path()).unwrap().compare(&json!({ "steered": [{}] }));

@@ -156,8 +156,10 @@ pub(super) struct Victim {
 pub(super) async fn strike(
     plan: &Plan,
     cluster: Option<&Cluster>,
-    load: &SharedLoad, seen: &RefCell<Seen>,
-    over: &Notify, asked: &Notify,
+    load: &SharedLoad,
+    seen: &RefCell<Seen>,
+    over: &Notify,
+    asked: &Notify,
 ) -> anyhow::Result<Vec<InjectedFault>> {
     let Some(cluster) = cluster else { return Ok(Vec::new()) };
     let clock = load.borrow().clock;

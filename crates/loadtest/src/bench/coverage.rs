@@ -25,8 +25,7 @@ pub(super) fn gap(audit: &v1::AuditResponse) -> i64 {
 /// Compares the gap with the expected one: the gap before the run, or that caused by the bank's
 /// faults and the fees.
 pub(super) fn check(audit: &v1::AuditResponse, explained: i64) -> Check {
-    let mut check =
-        Check::of("customer funds are covered, except for what banks paid in error");
+    let mut check = Check::of("customer funds are covered, except for what banks paid in error");
     check.looked_at(1);
     let found = gap(audit);
     if found != explained {

@@ -114,7 +114,8 @@ pub(super) async fn check_repaid(reader: &Reader, customers: &[AccountId], verdi
 /// Checks that the posting events of a run's first accounts add up to their balances.
 pub(super) async fn check_some(
     reader: &Reader,
-    intents: Intents, requests: u64,
+    intents: Intents,
+    requests: u64,
     verdict: &mut Verdict,
 ) {
     if verdict.is_violated() || verdict.undecided > 0 {
@@ -136,8 +137,9 @@ pub(super) async fn check_some(
                 followed.looked_at(u64::try_from(events.len()).unwrap_or(u64::MAX));
                 let led_to = balance_after(&events);
                 if led_to.is_none() || is_whole && led_to != has {
-                    followed
-                        .broken(|| format!("{account} has {has:?}, but its events give {led_to:?}"));
+                    followed.broken(|| {
+                        format!("{account} has {has:?}, but its events give {led_to:?}")
+                    });
                 }
             }
             Err(why) => readable.broken(|| format!("{why:#}")),

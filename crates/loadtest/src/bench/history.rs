@@ -132,7 +132,8 @@ pub(super) struct Part {
 /// its own process. A request without parts certainly had no effect.
 pub(super) fn write_parts(
     path: &Path,
-    calls: &Calls, parts: &BTreeMap<u64, Vec<Part>>,
+    calls: &Calls,
+    parts: &BTreeMap<u64, Vec<Part>>,
     accounts: BTreeMap<String, i64>,
     books: &Event,
 ) -> anyhow::Result<()> {

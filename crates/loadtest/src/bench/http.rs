@@ -62,7 +62,11 @@ impl HttpCaller {
         Ok(tcp)
     }
 
-    async fn ask(&mut self, tcp: &mut TcpStream, transfer: &Transfer) -> anyhow::Result<AttemptResult> {
+    async fn ask(
+        &mut self,
+        tcp: &mut TcpStream,
+        transfer: &Transfer,
+    ) -> anyhow::Result<AttemptResult> {
         let Self { address, bytes, body, .. } = self;
         let Transfer { key, debit, credit, amount } = transfer;
         body.clear();

@@ -161,7 +161,8 @@ pub(super) type SharedLoad = Rc<RefCell<Load>>;
 
 impl Load {
     pub(super) fn new(
-        intents: Intents, envelopes: Envelopes,
+        intents: Intents,
+        envelopes: Envelopes,
         keys: Keys,
         pace: Pace,
         calls: Calls,
@@ -557,7 +558,8 @@ mod tests {
         let intents = Intents { seed: 1, accounts: 10, ..Intents::default() };
         let keys = Keys::new(KeyOrder::Ordered, intents);
         Load::new(
-            intents, Envelopes::none(),
+            intents,
+            Envelopes::none(),
             keys,
             Pace { until, rhythm: rate.map(RateSchedule::steady), retries: true },
             Calls::up_to(0),
@@ -642,7 +644,9 @@ mod tests {
         assert!(matches!(load.next_start(later), Turn::Wait(then) if then > later));
         load.steer_at(Press::Faster, later);
         load.steer_at(Press::Pause, later);
-        let Turn::Wait(start) = load.next_start(later) else { panic!("a pause must not end the run") };
+        let Turn::Wait(start) = load.next_start(later) else {
+            panic!("a pause must not end the run")
+        };
         assert!(start > later, "paused requests are not caught up");
         load.begin(start, start);
         assert_eq!(load.next_start(start), Turn::Wait(start + NS_PER_S / 5));

@@ -56,7 +56,8 @@ impl Caller for Buyer {
 
 /// Sends the purchase that begins with a transfer, under that transfer's key.
 pub(super) async fn buy(
-    lane: &Lane, method: &MethodHead,
+    lane: &Lane,
+    method: &MethodHead,
     intents: Intents,
     transfer: &Transfer,
 ) -> AttemptResult {
@@ -77,7 +78,8 @@ pub(super) async fn buy(
         ..Default::default()
     };
     match lane.call(method, encoded(&request)).await {
-        Ok(answer) => PostedAnswer::decode(answer).map_or_else(|_| AttemptResult::nothing(), AttemptResult::from),
+        Ok(answer) => PostedAnswer::decode(answer)
+            .map_or_else(|_| AttemptResult::nothing(), AttemptResult::from),
         Err(why) => AttemptResult::no_answer(&why),
     }
 }

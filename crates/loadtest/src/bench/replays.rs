@@ -13,7 +13,7 @@ use wire::convert::envelope_name;
 use wire::proto::v1;
 
 use super::accounts::BATCH_PATH;
-use super::answers::{BatchAnswer, AttemptResult};
+use super::answers::{AttemptResult, BatchAnswer};
 use super::codes::Codes;
 use super::grpc::{MethodHead, encoded};
 use super::lane::{Lane, RECONNECT_AFTER};
@@ -86,7 +86,9 @@ fn is_same((told, got): Told, heard: &AttemptResult, codes: &Codes, under: Under
         }
         (
             Ending::Posted(_) | Ending::Rejected(_) | Ending::NotDone(_) | Ending::Unknown,
-            AttemptResult::Posted { .. } | AttemptResult::Rejected { .. } | AttemptResult::Failed { .. },
+            AttemptResult::Posted { .. }
+            | AttemptResult::Rejected { .. }
+            | AttemptResult::Failed { .. },
         ) => false,
     }
 }

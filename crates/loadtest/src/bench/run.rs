@@ -328,7 +328,8 @@ impl Stage<'_> {
         &self,
         load: &SharedLoad,
         gate: &GatewayAddress,
-        cluster: Option<&Cluster>, wallets: Option<&Rc<Wallets>>,
+        cluster: Option<&Cluster>,
+        wallets: Option<&Rc<Wallets>>,
     ) -> anyhow::Result<Vec<Worker>> {
         let mut workers: Vec<Worker> = Vec::new();
         let method = Rc::new(MethodHead::new(gate, unary::PATH)?);

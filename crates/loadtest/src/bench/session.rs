@@ -9,7 +9,7 @@ use std::num::NonZeroU64;
 use h2::SendStream;
 use prost::Message;
 
-use super::answers::{FrameAnswer, AttemptResult};
+use super::answers::{AttemptResult, FrameAnswer};
 use super::gate::GatewayAddress;
 use super::grpc::{Answers, CallError, Channel, MethodHead, put_message};
 use super::lane::{ANSWER_TIMEOUT, RECONNECT_AFTER};
@@ -165,8 +165,7 @@ impl<'a> Session<'a> {
         let Ok(FrameAnswer { id, outcomes }) = FrameAnswer::decode(message) else {
             return Err(nonsense);
         };
-        let items =
-            self.open.remove(&id).ok_or(CallError::Nonsense("unknown frame id"))?;
+        let items = self.open.remove(&id).ok_or(CallError::Nonsense("unknown frame id"))?;
         if items.len() != outcomes.len() {
             self.open.insert(id, items);
             return Err(CallError::Nonsense("wrong number of outcomes"));
@@ -177,7 +176,9 @@ impl<'a> Session<'a> {
         // outcomes are decoded once.
         let mut items = items.into_iter();
         for same in outcomes.chunk_by(PartialEq::eq) {
-            let heard = same.first().map_or_else(AttemptResult::nonsense, |first| AttemptResult::outcome(first));
+            let heard = same
+                .first()
+                .map_or_else(AttemptResult::nonsense, |first| AttemptResult::outcome(first));
             items.by_ref().take(same.len()).for_each(|item| load.answered(item, &heard, now));
         }
         Ok(())

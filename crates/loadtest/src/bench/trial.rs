@@ -91,7 +91,9 @@ pub(super) async fn balance(
             channels.looked_at(1);
             if due_to != due_from {
                 channels.broken(|| {
-                    format!("shard {shard} owes {peer} {due_to}, but the peer has booked {due_from}")
+                    format!(
+                        "shard {shard} owes {peer} {due_to}, but the peer has booked {due_from}"
+                    )
                 });
             }
         }

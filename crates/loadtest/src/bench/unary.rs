@@ -72,9 +72,8 @@ impl Caller for GrpcCaller {
         let mut message = Vec::with_capacity(MESSAGE_BYTES);
         put_message(&mut message, |to| self.template.put(transfer, to));
         match self.lane.call(&self.method, message.into()).await {
-            Ok(answer) => {
-                PostedAnswer::decode(answer).map_or_else(|_| AttemptResult::nothing(), AttemptResult::from)
-            }
+            Ok(answer) => PostedAnswer::decode(answer)
+                .map_or_else(|_| AttemptResult::nothing(), AttemptResult::from),
             Err(why) => AttemptResult::no_answer(&why),
         }
     }

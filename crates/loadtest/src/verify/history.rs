@@ -249,7 +249,8 @@ impl History {
     fn asked(&mut self, value: TransferValue, line: u64) -> Option<u64> {
         let number = |name| self.accounts.get(name).copied();
         let Some((debit, credit)) = number(&value.from).zip(number(&value.to)) else {
-            self.well_formed.broken(|| format!("line {line}: not a transfer between known accounts"));
+            self.well_formed
+                .broken(|| format!("line {line}: not a transfer between known accounts"));
             return None;
         };
         let wanted = Wanted { debit, credit, amount: value.amount };

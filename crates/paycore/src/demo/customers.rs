@@ -3,12 +3,12 @@
 //! Every step has a fixed idempotency key, and an alias marks the end of each stage: the shop's that of the history, and a
 //! wallet's that of its protection. An interrupted start repeats only the stage that it was in.
 
-use ledger::Feature;
 use app::context::{self, Aliases};
 use app::exit::Failure;
 use app::output::Screen;
 use client::service_orders::ServiceOrderState;
 use client::{AccountId, AliasState, Client, Error, PasswordRequest, SetPayeeRequest};
+use ledger::Feature;
 
 use super::history::{self, Customer, WAITING_ORDER};
 use super::services::{key, open_account, open_unnamed};

@@ -134,5 +134,8 @@ fn the_tests_reuse_the_libraries_of_a_plain_build() {
     // Only our own crates depend on prost-reflect, and failpoints rebuild those anyway.
     let rebuilt: Vec<_> =
         plain.difference(&tested).filter(|it| !it.starts_with("prost-reflect ")).collect();
-    assert!(plain.len() > 100 && rebuilt.is_empty(), "add the tests' features in Cargo.toml: {rebuilt:#?}");
+    assert!(
+        plain.len() > 100 && rebuilt.is_empty(),
+        "add the tests' features in Cargo.toml: {rebuilt:#?}"
+    );
 }

@@ -146,12 +146,7 @@ fn each_event_is_delivered_and_streamed_once() {
         assert_eq!(endpoint.state, EndpointState::On);
         endpoint.retries.is_empty().then_some(())
     });
-    opened_by_others(
-        &cluster,
-        shop.merchant,
-        &arrived[0],
-        &secret.signing[0], &secret.sealing[0],
-    );
+    opened_by_others(&cluster, shop.merchant, &arrived[0], &secret.signing[0], &secret.sealing[0]);
     a_posting_alone_is_sent_unless_they_are_left_out(&shop);
 }
 
@@ -265,7 +260,8 @@ fn opened_by_others(
     cluster: &Cluster,
     account: AccountId,
     message: &Message,
-    signing: &str, sealing: &str,
+    signing: &str,
+    sealing: &str,
 ) {
     let Some(python) = std::env::var_os("PAYCORE_TEST_PYTHON") else {
         eprintln!(

@@ -199,7 +199,11 @@ fn confirm(cluster: &Cluster, bank: &Bank, card: (AccountId, client::CardId)) {
         assert_eq!(ask_bank(&PasswordRequest::check(account, PASSWORD).with_key("known")), None);
     }
     let guess = PasswordRequest::check(account, "a guess").with_key("known");
-    assert_eq!(ask_bank(&guess).as_deref(), Some("PASSWORD_WRONG"), "a reused key does not bypass the check");
+    assert_eq!(
+        ask_bank(&guess).as_deref(),
+        Some("PASSWORD_WRONG"),
+        "a reused key does not bypass the check"
+    );
     let path = format!("/v1/accounts/{account}/password:check");
     let (status, said) = ask(cluster, &path, &json!({ "password": "834159" }));
     assert_eq!((status, &said["code"]), (422, &json!("PASSWORD_WRONG")), "{said}");

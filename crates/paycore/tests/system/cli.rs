@@ -198,7 +198,10 @@ fn configuration_files_are_checked_all_of_them() {
     }
     let (code, out, _) = ran(&mut validate);
     assert_eq!(code, 0, "{out}");
-    assert!(out.contains("topology prod-5 of 5 nodes (2 may fail), 3 gateways, 16 shards"), "{out}");
+    assert!(
+        out.contains("topology prod-5 of 5 nodes (2 may fail), 3 gateways, 16 shards"),
+        "{out}"
+    );
 
     let settings = shell.file("settings.toml", "[client]\ntimeout_ms = 5\n");
     let spoilt = shell.file("cluster.toml", "name = \"x\"\nshard = 1\nnodes = []\n");

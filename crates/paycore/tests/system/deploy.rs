@@ -424,7 +424,10 @@ fn alerts_and_dashboards_name_existing_series() {
     }
     let rules = &yaml("prometheus/alerts.yaml")[0];
     let groups = rules["groups"].as_array().unwrap();
-    assert_eq!(groups[0]["rules"][0]["alert"], "PaycoreLedgerImbalance", "the most severe comes first");
+    assert_eq!(
+        groups[0]["rules"][0]["alert"], "PaycoreLedgerImbalance",
+        "the most severe comes first"
+    );
     let tests = text("prometheus/alerts_test.yaml");
     for rule in groups.iter().flat_map(|group| group["rules"].as_array().unwrap()) {
         let name = rule["alert"].as_str().unwrap();

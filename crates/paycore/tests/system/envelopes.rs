@@ -130,7 +130,11 @@ impl Race {
             assert_eq!((found.state, found.remaining), (EnvelopeState::Empty, 0));
             assert_eq!(found.shares.len(), usize::try_from(*shares).unwrap());
             let given = found.shares.iter().map(|share| (share.receiver, share.amount));
-            assert_eq!(&given.collect::<BTreeMap<_, _>>(), &told[id], "the envelope's shares match the replies");
+            assert_eq!(
+                &given.collect::<BTreeMap<_, _>>(),
+                &told[id],
+                "the envelope's shares match the replies"
+            );
             assert!(told[id].values().all(|share| *share > 0), "{found:?}");
             assert_eq!(told[id].values().sum::<i64>(), found.amount);
         }

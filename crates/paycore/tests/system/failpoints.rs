@@ -136,7 +136,8 @@ impl Scene {
         &mut self,
         number: usize,
         step: Step,
-        home: u16, away: u16,
+        home: u16,
+        away: u16,
         request: &Request,
     ) -> Result<Posted, Error> {
         let (bank, cluster) = (&self.bank, &mut self.cluster);

@@ -111,7 +111,8 @@ fn any_corruption_is_found_reported_and_repaired() {
 fn damage_one(
     cluster: &mut Cluster,
     (which, damage, expected): Case,
-    name: &str, old: &Path,
+    name: &str,
+    old: &Path,
     dice: &mut Dice,
 ) -> Option<&'static str> {
     let victim = 1 + dice.below(3);

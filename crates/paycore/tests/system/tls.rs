@@ -109,14 +109,14 @@ fn a_node_is_turned_away_with_another_nodes_certificate() {
     let greets = format!("node {thief} shows a certificate that names node {robbed}");
     let expected = format!("node-{thief}.dev-3.paycore");
     for id in [leader, robbed] {
-        until("the listener logs the refused node", || {
-            says(id, &["turned a node away", &greets])
-        });
+        until("the listener logs the refused node", || says(id, &["turned a node away", &greets]));
         until("the dialler logs the name mismatch", || {
             says(id, &["TLS handshake with a peer", &expected])
         });
     }
-    until("the refused node logs the cause", || says(thief, &["TLS handshake with a peer", &greets]));
+    until("the refused node logs the cause", || {
+        says(thief, &["TLS handshake with a peer", &greets])
+    });
     // The other nodes continue without it.
     let open = |owner: &str| {
         cluster.json(&format!("account open --currency CNY --opening 1.00 --owner {owner}"));

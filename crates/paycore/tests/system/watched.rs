@@ -205,7 +205,10 @@ fn a_node_reports_only_its_own_shards() {
     is_ready(&cluster, "n1");
     cluster.join_node(2);
     is_ready(&cluster, "n2");
-    assert!(keeps(&cluster, "n1") && !keeps(&cluster, "n2"), "a node that has just joined has no replica");
+    assert!(
+        keeps(&cluster, "n1") && !keeps(&cluster, "n2"),
+        "a node that has just joined has no replica"
+    );
 
     let topology = cluster.topology().display();
     // The shard, and the meta group.

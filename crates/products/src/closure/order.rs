@@ -65,7 +65,13 @@ impl Product for Closures {
         Body::read(order).is_some_and(|body| body.payouts_pending == 0)
     }
 
-    fn made_again(&self, _: &Order, _: Currency, _: &[u8], _: Present<'_>) -> Result<(), Rejection> {
+    fn made_again(
+        &self,
+        _: &Order,
+        _: Currency,
+        _: &[u8],
+        _: Present<'_>,
+    ) -> Result<(), Rejection> {
         Ok(())
     }
 

@@ -111,7 +111,8 @@ impl Product for PurchaseRefunds {
     fn made_again(
         &self,
         order: &Order,
-        _: Currency, terms: &[u8],
+        _: Currency,
+        terms: &[u8],
         _: Present<'_>,
     ) -> Result<(), Rejection> {
         let is_same = decode::<Body>(&order.body)?.terms == decode(terms)?;

@@ -117,10 +117,7 @@ pub enum AccessAction {
     /// Revokes a credential.
     Revoke(CredentialId),
     /// Sets the fields of the [`Profile`] that are given.
-    SetProfile {
-        display_name: Option<String>,
-        return_url: Option<String>,
-    },
+    SetProfile { display_name: Option<String>, return_url: Option<String> },
 }
 
 impl AccessAction {

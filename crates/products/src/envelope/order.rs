@@ -57,9 +57,7 @@ pub enum Split {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Action {
     /// Claims a share, or returns the one that the receiver already has.
-    Open {
-        receiver: AccountId,
-    },
+    Open { receiver: AccountId },
 }
 
 impl Terms {

@@ -135,7 +135,8 @@ impl Product for Charges {
     fn made_again(
         &self,
         order: &Order,
-        currency: Currency, terms: &[u8],
+        currency: Currency,
+        terms: &[u8],
         present: Present<'_>,
     ) -> Result<(), Rejection> {
         let (body, asked) = (Body::of(order), read_terms(order.tenant, terms, present)?);

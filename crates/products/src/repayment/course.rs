@@ -376,7 +376,11 @@ mod tests {
         let mut case = Case::new(Funding::Card, 220);
         assert_eq!(case.hear(Bank::Payers, Word::Declined, NOW).0, State::NotFunded);
         let (state, books) = case.hear(Bank::Payers, Word::Paid, NOW);
-        assert_eq!((state, books.wallet), (State::NotFunded, 160_220), "a late debit is the payer's");
+        assert_eq!(
+            (state, books.wallet),
+            (State::NotFunded, 160_220),
+            "a late debit is the payer's"
+        );
     }
 
     #[test]

@@ -339,7 +339,8 @@ impl Product for Repayments {
     fn made_again(
         &self,
         order: &Order,
-        currency: Currency, terms: &[u8],
+        currency: Currency,
+        terms: &[u8],
         _: Present<'_>,
     ) -> Result<(), Rejection> {
         if settlement::is_settled_as(order, currency, terms) {

@@ -79,7 +79,13 @@ impl Product for Scores {
         true
     }
 
-    fn made_again(&self, _: &Order, _: Currency, _: &[u8], _: Present<'_>) -> Result<(), Rejection> {
+    fn made_again(
+        &self,
+        _: &Order,
+        _: Currency,
+        _: &[u8],
+        _: Present<'_>,
+    ) -> Result<(), Rejection> {
         Err(Rejection::ScoreExists)
     }
 

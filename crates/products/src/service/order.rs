@@ -67,7 +67,13 @@ impl Product for Services {
         Body::read(record).is_some_and(|body| !matches!(body.stage, Stage::Gray | Stage::Live))
     }
 
-    fn made_again(&self, _: &Order, _: Currency, _: &[u8], _: Present<'_>) -> Result<(), Rejection> {
+    fn made_again(
+        &self,
+        _: &Order,
+        _: Currency,
+        _: &[u8],
+        _: Present<'_>,
+    ) -> Result<(), Rejection> {
         Err(Rejection::ServiceExists)
     }
 

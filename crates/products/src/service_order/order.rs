@@ -93,7 +93,8 @@ impl Product for ServiceOrders {
     fn made_again(
         &self,
         order: &Order,
-        currency: Currency, terms: &[u8],
+        currency: Currency,
+        terms: &[u8],
         _: Present<'_>,
     ) -> Ruling {
         let body = Body::read(order).ok_or(Rejection::InvalidCommand)?;

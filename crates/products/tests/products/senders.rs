@@ -1,11 +1,7 @@
 //! The sender of an envelope or an offer cannot close the account until that order has ended, on
 //! any shard.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::indexing_slicing,
-    reason = "a panic fails the test"
-)]
+#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic fails the test")]
 
 use crate::world;
 

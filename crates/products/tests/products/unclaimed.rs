@@ -1,10 +1,6 @@
 //! Money that its receiver can never take is released by the operator exactly once, on any shard.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::indexing_slicing,
-    reason = "a panic fails the test"
-)]
+#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic fails the test")]
 
 use crate::cluster::{Cluster, SHARDS, person};
 use ledger::unclaimed::Action;

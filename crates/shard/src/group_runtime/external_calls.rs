@@ -356,7 +356,9 @@ impl<A: AccountActor> GroupRuntime<A> {
             let request = Request { key, tenant, command: Command::Act { order, action } };
             match put_record(&request, &mut records) {
                 Ok(()) => count = count.saturating_add(1),
-                Err(why) => tracing::error!(%order, %why, "cannot encode the result of an external call"),
+                Err(why) => {
+                    tracing::error!(%order, %why, "cannot encode the result of an external call")
+                }
             }
         }
         let frame = FrameIn {

@@ -20,7 +20,8 @@ const SKIPPED_MIN: usize = 32;
 pub(super) async fn find(
     replica: &Replica,
     tenant: TenantId,
-    body: &Body, part: &Part,
+    body: &Body,
+    part: &Part,
     wanted: &Wanted,
 ) -> Option<Found> {
     let read = |after: Sequence, limit: u16, without_postings: bool| {

@@ -33,9 +33,7 @@ pub(super) async fn find(
         }
     };
     let found = match body.part() {
-        Some(part) => {
-            tenant_webhooks::find(replica, endpoint.tenant, &body, part, &wanted).await?
-        }
+        Some(part) => tenant_webhooks::find(replica, endpoint.tenant, &body, part, &wanted).await?,
         None => Found::Events(account_events(replica, endpoint, &wanted).await?),
     };
     if let (Lane::Retry, Found::Events(events)) = (lane, &found) {

@@ -82,7 +82,9 @@ impl Client {
     async fn move_money(
         &mut self,
         account: AccountId,
-        kind: Kind, card: CardId, from: Option<CardId>,
+        kind: Kind,
+        card: CardId,
+        from: Option<CardId>,
         most: u64,
     ) {
         let order = customer_of(TenantId(0), account);

@@ -146,9 +146,9 @@ async fn check_charge(session: &mut Session, name: String, is_paid: bool) {
         | (false, Ok(ChargeState::Closed) | Err(_)) => {}
         (_, state) => {
             let answer = if is_paid { "posted" } else { "rejected" };
-            session
-                .oracle
-                .report_violation(format!("I12: the payment was {answer}, but {name} is {state:?}"));
+            session.oracle.report_violation(format!(
+                "I12: the payment was {answer}, but {name} is {state:?}"
+            ));
         }
     }
 }

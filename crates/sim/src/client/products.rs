@@ -92,8 +92,10 @@ impl Client {
     /// Creates an order and pays it. Returns whether both succeeded.
     pub(super) async fn make_and_pay(
         &mut self,
-        order: OrderId, terms: Vec<u8>,
-        debit: AccountId, amount: Amount,
+        order: OrderId,
+        terms: Vec<u8>,
+        debit: AccountId,
+        amount: Amount,
     ) -> bool {
         if !self.make(order, terms).await {
             return false;

@@ -117,7 +117,9 @@ impl Client {
             Ok(_) => "before",
             Err(Rejection::CollectionInProgress) => "during",
             Err(DONE) => "after",
-            Err(why) => return self.oracle().report_violation(format!("service order: {order}: {why}")),
+            Err(why) => {
+                return self.oracle().report_violation(format!("service order: {order}: {why}"));
+            }
         };
         self.oracle().ended(Work::ServiceOrder, &format!("{name}-{when}-collection"));
         while matches!(

@@ -22,7 +22,8 @@ impl Effects {
     /// Money that no card receives goes to the account, including the fee.
     pub(super) fn move_with_card(
         &mut self,
-        account: AccountId, posted: Posted,
+        account: AccountId,
+        posted: Posted,
         wanted: &Wanted,
         bank: &Bank,
     ) {
@@ -102,7 +103,8 @@ impl Effects {
     /// bound. Within them, it is what the bank was asked to debit beyond the amount.
     fn repayment_fee(
         &mut self,
-        account: AccountId, at: Time,
+        account: AccountId,
+        at: Time,
         amount: u64,
         taken: Option<u64>,
     ) -> u64 {

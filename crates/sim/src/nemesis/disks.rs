@@ -65,18 +65,21 @@ impl Nemesis {
         // The operator may have removed the node meanwhile.
         let is_there = self.cluster.host(id).is_some_and(|now| Arc::ptr_eq(&now, &host));
         if stopped.is_none() && is_there && awaits == Some(false) {
-            self.oracle.report_violation(format!("node {id} keeps running although its disk has failed"));
+            self.oracle
+                .report_violation(format!("node {id} keeps running although its disk has failed"));
         }
         if let Some(reason) = &stopped {
             self.note(format_args!("node {id} stops: {reason}"));
             if !matches!(reason, StopReason::Log(_)) {
-                self.oracle
-                    .report_violation(format!("node {id} stopped, but not for a log error: {reason}"));
+                self.oracle.report_violation(format!(
+                    "node {id} stopped, but not for a log error: {reason}"
+                ));
             }
             let before = operations(self);
             simulated::sleep(Duration::from_millis(300)).await;
             if operations(self) != before {
-                self.oracle.report_violation(format!("node {id} kept writing to a log that had failed"));
+                self.oracle
+                    .report_violation(format!("node {id} kept writing to a log that had failed"));
             }
             self.bites.bit(fault);
         }
@@ -149,7 +152,8 @@ impl Nemesis {
             Fate::Refused(OpenError::Log(error)) => {
                 self.note(format_args!("node {id} refuses its log: {error}"));
                 if !error.to_string().contains(&file) {
-                    self.oracle.report_violation(format!("node {id} does not name {file}: {error}"));
+                    self.oracle
+                        .report_violation(format!("node {id} does not name {file}: {error}"));
                 }
             }
             Fate::Stopped(reason @ StopReason::Forgot { .. }) => {
@@ -160,13 +164,16 @@ impl Nemesis {
                 self.check_cut(id, kept);
                 let was_cut = self.cluster.with_machine(id, |machine| machine.was_cut);
                 if was_cut != Some(true) {
-                    self.oracle
-                        .report_violation(format!("node {id} did not detect a flipped bit in {file}"));
+                    self.oracle.report_violation(format!(
+                        "node {id} did not detect a flipped bit in {file}"
+                    ));
                 }
                 // The truncated part, or the recreated empty log, contained no promise.
                 return;
             }
-            fate @ (Fate::Refused(_) | Fate::Stopped(_) | Fate::Hangs) => self.report_unexpected(id, &fate),
+            fate @ (Fate::Refused(_) | Fate::Stopped(_) | Fate::Hangs) => {
+                self.report_unexpected(id, &fate)
+            }
         }
         self.bites.bit(Fault::Flip);
         self.replace_dead(id);
@@ -177,7 +184,8 @@ impl Nemesis {
         let frames = self.cluster.with_machine(id, |machine| machine.frames).unwrap_or_default();
         let lost = kept.unwrap_or_default().saturating_sub(frames);
         if lost > 1 {
-            self.oracle.report_violation(format!("node {id} has cut {lost} frames for one bad bit"));
+            self.oracle
+                .report_violation(format!("node {id} has cut {lost} frames for one bad bit"));
         }
     }
 
@@ -200,7 +208,9 @@ impl Nemesis {
                 let long = self.rng.time(200, 1_500);
                 simulated::sleep(long).await;
             }
-            fate @ (Fate::Refused(_) | Fate::Stopped(_) | Fate::Hangs) => self.report_unexpected(id, &fate),
+            fate @ (Fate::Refused(_) | Fate::Stopped(_) | Fate::Hangs) => {
+                self.report_unexpected(id, &fate)
+            }
         }
         self.bites.bit(Fault::RottenCheckpoint);
         self.replace_dead(id);
@@ -362,7 +372,8 @@ impl Nemesis {
         let until = simulated::elapsed().saturating_add(FOUND_MAX);
         while simulated::elapsed() < until {
             if host.life.has_panicked() {
-                self.oracle.report_violation(format!("node {id}, whose disk was damaged, panicked"));
+                self.oracle
+                    .report_violation(format!("node {id}, whose disk was damaged, panicked"));
             }
             if let Some(reason) = host.stopped() {
                 return Fate::Stopped(reason);

@@ -30,10 +30,9 @@ impl Nemesis {
         }
         simulated::sleep(PROBES_FAIL_AFTER).await;
         let network_faults = self.cluster.network_faults.clone();
-        self.cluster
-            .plan
-            .network
-            .break_lanes(|from, to| !network_faults.is_open(from, to) || !network_faults.is_open(to, from));
+        self.cluster.plan.network.break_lanes(|from, to| {
+            !network_faults.is_open(from, to) || !network_faults.is_open(to, from)
+        });
         simulated::sleep(until.saturating_sub(simulated::elapsed())).await;
 
         for id in self.cluster.ids() {

@@ -27,7 +27,7 @@ use tokio::sync::Mutex;
 
 use crate::cluster::Cluster;
 use crate::draw::Draw;
-use crate::faults::{FaultCounts, Fault};
+use crate::faults::{Fault, FaultCounts};
 use crate::gateways::Gateways;
 use crate::operator::Operator;
 use crate::oracle::Oracle;

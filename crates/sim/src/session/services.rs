@@ -33,9 +33,10 @@ impl Session {
                     }
                     error => match error.failure() {
                         Some(failure) => self.take(failure),
-                        None => self
-                            .oracle
-                            .report_violation(format!("a valid call was refused: {}", status.message())),
+                        None => self.oracle.report_violation(format!(
+                            "a valid call was refused: {}",
+                            status.message()
+                        )),
                     },
                 },
                 None => {}

@@ -42,7 +42,8 @@ impl Cold {
     /// The last value below `upper` and from `lower` on, in the newest volume that has any.
     pub fn last(
         &self,
-        upper: &[u8], lower: &[u8],
+        upper: &[u8],
+        lower: &[u8],
         sought: Sought,
     ) -> Result<Option<Vec<u8>>, StoreError> {
         let volumes = self.volumes();
@@ -72,7 +73,8 @@ impl Cold {
     /// bug of the caller, and give an error.
     pub fn scan_rev(
         &self,
-        upper: &[u8], lower: &[u8],
+        upper: &[u8],
+        lower: &[u8],
         sought: Option<Sought>,
         limit: usize,
     ) -> Result<Vec<Page>, StoreError> {

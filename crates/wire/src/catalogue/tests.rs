@@ -2,9 +2,9 @@ use std::collections::BTreeSet;
 use std::fmt::Write;
 
 use super::*;
+use crate::admin_error::AdminError;
 use crate::convert::Refusal;
 use crate::failure::Failure;
-use crate::admin_error::AdminError;
 use crate::reply::every_rejection;
 use crate::reply::rejections::to_words;
 

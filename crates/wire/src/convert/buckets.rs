@@ -9,7 +9,8 @@ use crate::proto::v1;
 /// The API's view of a merchant's unsettled funds.
 #[must_use]
 pub fn pending_balance(
-    merchant: AccountId, currency: Currency,
+    merchant: AccountId,
+    currency: Currency,
     buckets: Vec<(PendingBucket, v1::Position)>,
 ) -> v1::PendingBalance {
     let money =

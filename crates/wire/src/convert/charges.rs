@@ -114,13 +114,7 @@ pub(super) fn charged(
 impl ToIntent for v1::PayChargeRequest {
     fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
         let payer = ("payer_account", &*self.payer_account);
-        pay(
-            &self.idempotency_key, &self.name,
-            payer,
-            self.amount.as_ref(),
-            OrderId::payee,
-            context,
-        )
+        pay(&self.idempotency_key, &self.name, payer, self.amount.as_ref(), OrderId::payee, context)
     }
 }
 
@@ -128,7 +122,8 @@ impl ToIntent for v1::ReturnShareRequest {
     fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
         let partner = ("account", &*self.account);
         pay(
-            &self.idempotency_key, &self.name,
+            &self.idempotency_key,
+            &self.name,
             partner,
             self.amount.as_ref(),
             OrderId::return_payee,
@@ -139,7 +134,8 @@ impl ToIntent for v1::ReturnShareRequest {
 
 /// A transfer to a charge. `payee` selects its purpose: the payment, or a returned share.
 fn pay<'a>(
-    idempotency_key: &str, name: &str,
+    idempotency_key: &str,
+    name: &str,
     (field, payer): (&'static str, &str),
     amount: Option<&v1::Money>,
     payee: fn(OrderId) -> AccountId,
@@ -179,7 +175,8 @@ impl ToIntent for v1::ShareChargeRequest {
 
 /// Parses an action on a charge. `read` parses the action's own fields.
 fn ask<'a>(
-    idempotency_key: &str, name: &str,
+    idempotency_key: &str,
+    name: &str,
     context: impl Into<TenantContext<'a>>,
     read: impl FnOnce(&mut Fields<'a>) -> Option<Action>,
 ) -> Result<Intent, Refusal> {

@@ -181,7 +181,8 @@ impl NewCard {
 /// The request that creates an account's customer record.
 #[must_use]
 pub fn customer_intent(
-    key: Key, tenant: TenantId,
+    key: Key,
+    tenant: TenantId,
     account: AccountId,
     currency: Currency,
 ) -> Intent {
@@ -216,7 +217,8 @@ fn card_id(bank: u16, token: &str) -> CardId {
 
 /// Parses an action on a bound card, for the customer record that has it.
 pub(super) fn ask_card<'a>(
-    idempotency_key: &str, name: &str,
+    idempotency_key: &str,
+    name: &str,
     context: impl Into<TenantContext<'a>>,
     read: impl FnOnce(&mut Fields<'a>, CardId) -> Option<Action>,
 ) -> Result<Intent, Refusal> {
@@ -312,7 +314,8 @@ fn read_schedule(fields: &mut Fields<'_>, asked: &v1::SetAutopayRequest) -> Opti
 
 /// Parses an action on an account's customer record.
 fn ask_customer<'a>(
-    idempotency_key: &str, account: &str,
+    idempotency_key: &str,
+    account: &str,
     context: impl Into<TenantContext<'a>>,
     read: impl FnOnce(&mut Fields<'a>) -> Option<Action>,
 ) -> Result<Intent, Refusal> {
@@ -503,7 +506,8 @@ pub fn new_customer(account: v1::Account) -> v1::Customer {
 #[must_use]
 pub fn bill(
     (account, card): (AccountId, CardId),
-    bill: Bill, currency: Currency,
+    bill: Bill,
+    currency: Currency,
     directory: &Directory,
     now: Time,
 ) -> v1::CardBill {

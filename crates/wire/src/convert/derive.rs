@@ -60,7 +60,8 @@ pub fn derived_envelope(tenant: TenantId, key: Key, sender: AccountId) -> OrderI
 pub fn derived_offer(
     tenant: TenantId,
     key: Key,
-    sender: AccountId, receiver: AccountId,
+    sender: AccountId,
+    receiver: AccountId,
 ) -> OrderId {
     let scope = [key.to_u128().to_be_bytes(), sender.to_u128().to_be_bytes()].concat();
     OrderId::new(AccountKind::Offer, hash(b"paycore/offr", tenant, &scope), receiver.slot())

@@ -303,7 +303,8 @@ pub fn directory(directory: &Directory) -> v1::GetDirectoryResponse {
 fn show(
     all: &mut v1::GetDirectoryResponse,
     directory: &Directory,
-    version: u64, name: &Name,
+    version: u64,
+    name: &Name,
     record: &Record,
 ) {
     match (name, record) {

@@ -134,7 +134,8 @@ impl NewEndpoint {
 
 /// Parses an action on an account's endpoint.
 fn ask<'a>(
-    idempotency_key: &str, account: &str,
+    idempotency_key: &str,
+    account: &str,
     context: impl Into<TenantContext<'a>>,
     read: impl FnOnce(&mut Fields<'a>) -> Option<Action>,
 ) -> Result<Intent, Refusal> {

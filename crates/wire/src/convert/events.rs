@@ -95,7 +95,8 @@ pub fn event(
 fn with_details(
     shown: v1::Event,
     event_kind: EventKind,
-    account: AccountId, currency: Currency,
+    account: AccountId,
+    currency: Currency,
 ) -> v1::Event {
     let money = |minor| Some(money(currency, minor));
     match event_kind {

@@ -190,7 +190,9 @@ fn moves(
 /// Parses a top-up or a withdrawal.
 fn own<'a>(
     kind: Kind,
-    idempotency_key: &str, card: &str, amount: Option<&v1::Money>,
+    idempotency_key: &str,
+    card: &str,
+    amount: Option<&v1::Money>,
     context: impl Into<TenantContext<'a>>,
 ) -> Result<Intent, Refusal> {
     let context = context.into();

@@ -60,7 +60,8 @@ pub fn create(tenant: TenantId, slot: Slot, url: String) -> Intent {
 /// # Errors
 /// When the key is malformed.
 pub fn act(
-    tenant: TenantId, slot: Slot,
+    tenant: TenantId,
+    slot: Slot,
     idempotency_key: Option<&str>,
     action: &Action,
 ) -> Result<Intent, Refusal> {

@@ -43,7 +43,8 @@ impl Store {
             self.download(
                 work.path(),
                 Books { shard, shards },
-                stored.offer()?, &stored.files,
+                stored.offer()?,
+                &stored.files,
                 keys,
             )?;
         }
@@ -140,7 +141,8 @@ impl Store {
         &self,
         work: &Path,
         books: Books,
-        offer: Offer, names: &[String],
+        offer: Offer,
+        names: &[String],
         keys: &Identities,
     ) -> Result<(), Failure> {
         let offered: Vec<_> = offer.files().collect();

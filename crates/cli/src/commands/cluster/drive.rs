@@ -132,7 +132,8 @@ impl Operator {
     pub(super) async fn move_replica(
         &mut self,
         shard: u16,
-        from: u64, to: u64,
+        from: u64,
+        to: u64,
         yes: bool,
     ) -> Result<(), Failure> {
         let view = self.once_up(to).await?;

@@ -16,7 +16,8 @@ impl Operator {
     /// `stay` is set.
     pub(super) async fn upgrade(
         &mut self,
-        level: u32, stay: bool,
+        level: u32,
+        stay: bool,
         roll: &Roll,
         yes: bool,
     ) -> Result<(), Failure> {
@@ -71,8 +72,9 @@ impl Operator {
                     && let Err(why) = self.admin.record_raise(address, level).await
                 {
                     let why = why.message();
-                    self.screen
-                        .warn(format_args!("cannot record who raised the level in the audit log: {why}"));
+                    self.screen.warn(format_args!(
+                        "cannot record who raised the level in the audit log: {why}"
+                    ));
                 }
                 return Ok(());
             }
@@ -132,7 +134,8 @@ impl Operator {
     pub(super) async fn extend_hold(
         &mut self,
         hold: ledger::HoldId,
-        timeout: std::time::Duration, tenant: u32,
+        timeout: std::time::Duration,
+        tenant: u32,
     ) -> Result<(), Failure> {
         let view = self.led().await?;
         let count = view.meta.and_then(ledger::Shards::new);

@@ -182,8 +182,10 @@ pub(super) fn restore(
     }
     check_restore_id(order, &config, invocation)?;
     if order.birth.is_some() && order.point.until.is_none() && Location::of(order.dir)?.is_store() {
-        return Err(Failure::usage("--until is missing, so this node could be restored to a different time")
-            .with_hint("pass both flags that the first node's restore printed"));
+        return Err(Failure::usage(
+            "--until is missing, so this node could be restored to a different time",
+        )
+        .with_hint("pass both flags that the first node's restore printed"));
     }
     let source = Source::open(order.dir, order.point, &scratch(order)?)?;
     let Source { dir, manifest, times, .. } = &source;

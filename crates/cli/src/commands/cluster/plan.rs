@@ -34,7 +34,9 @@ impl fmt::Display for Step {
             Self::Drop { shard, from } => {
                 write!(f, "shard {shard}: remove the replica of node {from}")
             }
-            Self::Lead { shard, node } => write!(f, "shard {shard}: transfer leadership to node {node}"),
+            Self::Lead { shard, node } => {
+                write!(f, "shard {shard}: transfer leadership to node {node}")
+            }
         }
     }
 }

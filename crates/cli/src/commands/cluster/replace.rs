@@ -11,7 +11,8 @@ impl Operator {
     pub(super) async fn replace_node(
         &mut self,
         dead: u64,
-        heir: u64, address: &str,
+        heir: u64,
+        address: &str,
         yes: bool,
     ) -> Result<(), Failure> {
         if dead == heir {
@@ -40,7 +41,8 @@ impl Operator {
                 return Err(Failure::coded("NODE_ALIVE", format!("node {node} is still running")));
             }
             let Some(other) = view.peer_that_reaches(node) else { return Ok(view) };
-            let what = format!("node {node} does not answer here, but node {other} still reaches it");
+            let what =
+                format!("node {node} does not answer here, but node {other} still reaches it");
             if std::time::Instant::now() >= until {
                 return Err(Failure::coded("NODE_ALIVE", what));
             }

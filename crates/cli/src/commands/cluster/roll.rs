@@ -176,7 +176,8 @@ impl Operator {
     async fn do_turn(
         &self,
         view: &View,
-        node: u64, turn: Turn,
+        node: u64,
+        turn: Turn,
         roll: &Roll,
         begun: &mut Begun,
     ) -> Result<(), Failure> {

@@ -255,7 +255,11 @@ impl Show for Status {
         }
         let mut text = format!("{}\n\n{}", aligned(&nodes, paint), aligned(&shards, paint));
         if let Some(meta) = self.shards.iter().find(|shard| shard.meta) {
-            let _ = write!(text, "\n\nto name the meta group in other commands, use shard {}", meta.shard);
+            let _ = write!(
+                text,
+                "\n\nto name the meta group in other commands, use shard {}",
+                meta.shard
+            );
         }
         let expiries = self.nodes.iter();
         let expiries =

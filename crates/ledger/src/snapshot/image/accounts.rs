@@ -18,8 +18,8 @@
 //! Format 1, a plain list with 46 bytes per account, is also read.
 
 use super::read_page;
-use crate::accounts::payment_meter::MeterReading;
 use crate::accounts::account::{Account, Freezes};
+use crate::accounts::payment_meter::MeterReading;
 use crate::codec;
 use crate::history::cold::Corrupt;
 use crate::model::account_kind::AccountKind;
@@ -115,8 +115,7 @@ fn take_account(bytes: &mut &[u8], before: &Before) -> Option<Account> {
     let (posted, version) = (signed(take(bytes)?), take(bytes)?);
     let later = i64::try_from(signed(take(bytes)?)).ok()?;
     let (held, holds) = if head & HAS_HOLDS == 0 { (0, 0) } else { (take(bytes)?, take(bytes)?) };
-    let payments =
-        if head & HAS_METER == 0 { None } else { Some(MeterReading::new(take(bytes)?)) };
+    let payments = if head & HAS_METER == 0 { None } else { Some(MeterReading::new(take(bytes)?)) };
     let (tenant, currency, kind, freezes, flags) = if head & HAS_TRAITS == 0 {
         before.traits?
     } else {
@@ -218,11 +217,9 @@ mod tests {
                     2 => Account { kind: AccountKind::DueTo(63), ..plain },
                     3 => Account { freezes: frozen, ..plain },
                     4 => Account { closed: true, ..plain },
-                    5 => Account {
-                        protected: true,
-                        payments: Some(MeterReading::new(300)),
-                        ..plain
-                    },
+                    5 => {
+                        Account { protected: true, payments: Some(MeterReading::new(300)), ..plain }
+                    }
                     _ => plain,
                 }
             },

@@ -33,9 +33,16 @@ pub(crate) enum Step {
 
 #[derive(Clone, Debug)]
 pub(crate) enum Draft {
-    New { key: DraftKey, what: What, strange_tenant: bool },
+    New {
+        key: DraftKey,
+        what: What,
+        strange_tenant: bool,
+    },
     /// Repeats an earlier request, unchanged or with a different field.
-    Again { which: usize, changed: bool },
+    Again {
+        which: usize,
+        changed: bool,
+    },
 }
 
 #[derive(Clone, Copy, Debug)]

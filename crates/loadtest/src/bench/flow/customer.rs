@@ -76,7 +76,8 @@ impl Customer {
         let paid = self.ask(&self.methods.pay, &pay).await?;
         // Money has moved, so any later error leaves the request's outcome unknown.
         if transfer.amount.is_multiple_of(RETURNS) {
-            let units_minor = i64::try_from(transfer.amount).map_err(|_| AttemptResult::nonsense())?;
+            let units_minor =
+                i64::try_from(transfer.amount).map_err(|_| AttemptResult::nonsense())?;
             let refund = v1::RefundChargeRequest {
                 idempotency_key: key,
                 name: name.clone(),
@@ -84,7 +85,8 @@ impl Customer {
                 ..Default::default()
             };
             self.ask(&self.methods.refund, &refund).await.map_err(as_unknown)?;
-            let heard = AttemptResult::Rejected { code: REFUNDED.to_owned(), replayed: paid.replayed };
+            let heard =
+                AttemptResult::Rejected { code: REFUNDED.to_owned(), replayed: paid.replayed };
             return Ok(Made { heard, name });
         }
         let settle = v1::SettleChargeRequest { idempotency_key: key, name: name.clone() };
@@ -134,7 +136,11 @@ impl Customer {
         Ok(Made { heard: heard(&paid), name: paid.resource })
     }
 
-    async fn ask(&self, method: &MethodHead, message: &impl Message) -> Result<v1::Posted, AttemptResult> {
+    async fn ask(
+        &self,
+        method: &MethodHead,
+        message: &impl Message,
+    ) -> Result<v1::Posted, AttemptResult> {
         match self.lane.call(method, encoded(message)).await {
             Ok(answer) => v1::Posted::decode(answer).map_err(|_| AttemptResult::nonsense()),
             Err(why) => Err(AttemptResult::no_answer(&why)),

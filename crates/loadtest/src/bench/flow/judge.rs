@@ -120,9 +120,7 @@ pub(in crate::bench) async fn judge(
     let told = |endings| Told { intents: load.intents, endings, codes: &tale.codes, shares: &[] };
     let mut last = history::last(&told(&tale.known), books)?;
     let reconciled = match flow {
-        Flow::Repayment if is_decided => {
-            Some(judge.compare_bank(&again, &ends, &mut last).await?)
-        }
+        Flow::Repayment if is_decided => Some(judge.compare_bank(&again, &ends, &mut last).await?),
         Flow::Repayment | Flow::Checkout | Flow::Offer => None,
     };
     let path = judge.files.history();
@@ -191,7 +189,8 @@ fn reported(load: &Load, again: &[Again], ends: &BTreeMap<u64, End>, flow: Flow)
 impl Reported {
     fn of(
         load: &Load,
-        again: &[Again], ends: &BTreeMap<u64, End>,
+        again: &[Again],
+        ends: &BTreeMap<u64, End>,
         flow: Flow,
     ) -> anyhow::Result<Self> {
         let (endings, mut codes) = (load.told().to_vec(), load.codes.clone());
@@ -276,7 +275,8 @@ impl Judge<'_, Customer> {
         let minor = |money: &Option<v1::Money>| money.as_ref().map_or(0, |money| money.units_minor);
         match flow {
             Flow::Checkout => {
-                let charge = self.reader.charge(name).await?.context("a created charge is missing")?;
+                let charge =
+                    self.reader.charge(name).await?.context("a created charge is missing")?;
                 let refunded = minor(&charge.refunded);
                 let is_back = refunded > 0 && refunded == minor(&charge.amount);
                 match charge.state() {
@@ -364,7 +364,8 @@ impl Judge<'_, Customer> {
     /// that check, and the payments that the bank made although the payer was refunded.
     async fn compare_bank(
         &self,
-        again: &[Again], ends: &BTreeMap<u64, End>,
+        again: &[Again],
+        ends: &BTreeMap<u64, End>,
         last: &mut Event,
     ) -> anyhow::Result<(Check, Late)> {
         let (mut agree, paid) = self.reconcile().await?;

@@ -56,7 +56,8 @@ impl Checkout {
     /// Returns `None` if the request's charge is unknown.
     pub(super) fn of(asked: &Transfer, made: &Made) -> Option<Self> {
         let charge = charge_id("name", &made.name).ok()?;
-        let is_back = matches!(&made.heard, AttemptResult::Rejected { code, .. } if code == REFUNDED);
+        let is_back =
+            matches!(&made.heard, AttemptResult::Rejected { code, .. } if code == REFUNDED);
         let whole = Refunds { count: 1, minor: i64::try_from(asked.amount).ok()? };
         let told = if is_back { whole } else { Refunds::default() };
         Some(Self { charge, merchant: asked.credit, told })

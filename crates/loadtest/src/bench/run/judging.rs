@@ -33,7 +33,8 @@ impl Stage<'_> {
         &self,
         load: &Load,
         scene: &Scene<'_>,
-        cluster: Option<&Cluster>, wallets: Option<Rc<Wallets>>,
+        cluster: Option<&Cluster>,
+        wallets: Option<Rc<Wallets>>,
     ) -> anyhow::Result<Option<flow::Judged>> {
         let Intents { flow, is_wallet, .. } = load.intents;
         let Some(cluster) = cluster.filter(|_| flow.is_some() || is_wallet) else {
@@ -53,7 +54,8 @@ impl Stage<'_> {
             let maker = Customer::at(&lane, (flow, load.intents))?;
             Box::pin(flow::judge(flow::Judge { load, reader, maker, files, cluster }, flow)).await?
         } else {
-            let maker = Holder::at(&lane, (&wallets.context("no cards were bound")?, load.intents))?;
+            let maker =
+                Holder::at(&lane, (&wallets.context("no cards were bound")?, load.intents))?;
             Box::pin(wallet::judge(flow::Judge { load, reader, maker, files, cluster })).await?
         };
         judged.verdict.add(self.all_ended(load), |verdict| &mut verdict.undecided);

@@ -28,8 +28,7 @@ pub(in crate::bench) struct Envelopes {
 
 impl Envelopes {
     pub(super) fn new(sent: Vec<EnvelopeId>) -> Self {
-        let whole =
-            Check::of("in every envelope view, shares and remainder add up to the amount");
+        let whole = Check::of("in every envelope view, shares and remainder add up to the amount");
         Self { sent, shares: Vec::new(), viewed: 0, whole }
     }
 

@@ -99,8 +99,7 @@ pub(in crate::bench) async fn expire(
     let pairs = people.clone().zip(people.cycle().skip(1));
     let ended = join_all(pairs.map(|(sender, receiver)| api.life(sender, receiver))).await;
 
-    let mut followed =
-        Check::of("every expiring envelope could be tracked until it expired");
+    let mut followed = Check::of("every expiring envelope could be tracked until it expired");
     let mut lives = Vec::new();
     for life in ended {
         followed.looked_at(1);

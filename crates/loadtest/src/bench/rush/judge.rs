@@ -11,7 +11,7 @@ use wire::proto::v1;
 use super::{Envelopes, Rush};
 use crate::bench::events::Expected;
 use crate::bench::intents::{Intents, OPENING};
-use crate::bench::statements::{self, CONCURRENT, Reader, LedgerAccess};
+use crate::bench::statements::{self, CONCURRENT, LedgerAccess, Reader};
 use crate::bench::trial;
 use crate::verify::{Balances, Check, Envelope, Kept, RushRecord, Shares, Verdict};
 
@@ -63,7 +63,8 @@ pub(in crate::bench) async fn check(
 
 /// The events that the record implies.
 pub(in crate::bench) fn reported(
-    intents: Intents, rush: Rush,
+    intents: Intents,
+    rush: Rush,
     envelopes: &Envelopes,
     record: &RushRecord,
 ) -> Expected {

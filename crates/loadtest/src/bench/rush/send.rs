@@ -40,7 +40,8 @@ pub(in crate::bench) struct Sender {
 impl Sender {
     pub(in crate::bench) fn to(
         gate: &GatewayAddress,
-        intents: Intents, rush: Rush,
+        intents: Intents,
+        rush: Rush,
         claims_max: u64,
     ) -> anyhow::Result<Self> {
         let lane = Lane::to(gate);

@@ -366,8 +366,9 @@ impl Payments for Shop {
         let more = lines.last().filter(|_| lines.len() == limit);
         let next_page_token = more.map(|last| format!("{}-{}", last.key.index, last.key.line));
         let currency = ledger::Currency::CNY;
-        let shown =
-            lines.iter().filter(|line| self.lie != PlantedBug::HideLine || line.key.index != AFFECTED_TRANSFER);
+        let shown = lines
+            .iter()
+            .filter(|line| self.lie != PlantedBug::HideLine || line.key.index != AFFECTED_TRANSFER);
         let postings = shown.map(|line| convert::posting(line, 0, currency).map_err(refused));
         Ok(Response::new(v1::ListPostingsResponse {
             postings: postings.collect::<Result<_, _>>()?,

@@ -102,7 +102,12 @@ impl Load {
 
     /// Waits for the verdict.
     pub(crate) fn end(mut self, cluster: &Cluster) -> Value {
-        assert_eq!(self.bench.try_wait().unwrap(), None, "the load ended too early: {}", self.log());
+        assert_eq!(
+            self.bench.try_wait().unwrap(),
+            None,
+            "the load ended too early: {}",
+            self.log()
+        );
         self.await_verdict();
         let summary = cluster.home.path().join("run/summary.json");
         serde_json::from_slice(&std::fs::read(summary).unwrap()).unwrap()

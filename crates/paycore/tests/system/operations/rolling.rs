@@ -44,7 +44,11 @@ fn a_dead_node_is_replaced_and_all_are_restarted_while_the_bench_runs_and_nothin
     restarted.extend(first);
     restarted.sort_unstable();
     assert_eq!(restarted, [1, 3, 4], "each of them once");
-    assert_eq!(operate_supervised(&mut cluster, &restart), [0; 0], "a second run has nothing to do");
+    assert_eq!(
+        operate_supervised(&mut cluster, &restart),
+        [0; 0],
+        "a second run has nothing to do"
+    );
     assert!(nodes(&cluster).iter().all(|node| node["up"] == false || node["drained"] == false));
     load.goes_on();
     judge(load, &cluster);

@@ -58,7 +58,11 @@ fn roll_out_and_back(cluster: &mut Cluster, mut load: Load, till: &Till, next: &
     cluster.set_program(next);
     assert_eq!(operate_supervised(cluster, &format!("upgrade {NEXT}")), [1, 2, 3]);
     assert_eq!(levels(cluster), [(NEXT, NEXT); 3]);
-    assert_eq!(operate_supervised(cluster, &format!("upgrade {NEXT}")), [0; 0], "a second run has nothing to do");
+    assert_eq!(
+        operate_supervised(cluster, &format!("upgrade {NEXT}")),
+        [0; 0],
+        "a second run has nothing to do"
+    );
     load.goes_on();
     in_force(cluster, till, &hold);
     judge(load, cluster);

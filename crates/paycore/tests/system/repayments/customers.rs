@@ -181,7 +181,8 @@ fn judge_repayments(ended: &[Repayment], book: &BTreeMap<String, Booked>) {
 fn judge_customer(
     bank: &Bank,
     account: AccountId,
-    ended: &[Repayment], book: &BTreeMap<String, Booked>,
+    ended: &[Repayment],
+    book: &BTreeMap<String, Booked>,
     began: BusinessDate,
 ) {
     let his = || ended.iter().filter(|one| one.payer == Some(account));

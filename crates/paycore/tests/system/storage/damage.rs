@@ -69,7 +69,8 @@ impl Struck {
 /// unreferenced ones.
 pub(crate) fn strike(
     data: &Path,
-    which: Which, damage: Damage,
+    which: Which,
+    damage: Damage,
     old: &Path,
     dice: &mut Dice,
 ) -> Option<Struck> {

@@ -64,7 +64,8 @@ fn load(cluster: &Cluster, tenant: &Tenant, count: u64) -> Time {
 }
 
 fn medians(
-    large: &Tenant, small: &Tenant,
+    large: &Tenant,
+    small: &Tenant,
     middle: Time,
     samples: usize,
 ) -> Vec<(&'static str, Duration)> {

@@ -35,10 +35,7 @@ pub struct Turnover {
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Action {
     /// Decides by the product's policy. Only a gateway sends it.
-    Assess {
-        account: AccountId,
-        turnover: Turnover,
-    },
+    Assess { account: AccountId, turnover: Turnover },
     /// The lender's decision on a referred application.
     Decide {
         account: AccountId,

@@ -90,7 +90,8 @@ pub(in crate::store) fn merge(
     files: &dyn Files,
     dir: &Path,
     run: &[Arc<Volume>],
-    number: u64, filter_of: FilterOf,
+    number: u64,
+    filter_of: FilterOf,
     pace: &mut Pace<'_>,
 ) -> Result<VolumeFacts, StoreError> {
     let facts = || run.iter().map(|volume| *volume.facts());

@@ -131,7 +131,8 @@ actions! {
 
 fn act<R>(
     asked: &R,
-    idempotency_key: &str, name: &str,
+    idempotency_key: &str,
+    name: &str,
     context: TenantContext<'_>,
     read: impl FnOnce(&R, &mut Fields<'_>) -> Option<Action>,
 ) -> Result<Intent, Refusal> {

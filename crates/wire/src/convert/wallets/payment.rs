@@ -57,7 +57,8 @@ pub(super) fn own_line(
 
 fn without_credit(
     asked: &v1::AuthorizedPayment,
-    context: TenantContext<'_>, payer: AccountId,
+    context: TenantContext<'_>,
+    payer: AccountId,
     banks: &Banks,
 ) -> Result<Payment, Refusal> {
     let mut fields = Fields::of(context);
@@ -133,7 +134,8 @@ fn existing(
 
 fn future_order(
     asked: &v1::AuthorizedPayment,
-    context: TenantContext<'_>, payer: AccountId,
+    context: TenantContext<'_>,
+    payer: AccountId,
     banks: &Banks,
 ) -> Result<(AccountId, Option<Intent>), Refusal> {
     let v1::AuthorizedPayment { payee, amount, order_key: idempotency_key, .. } = asked.clone();

@@ -212,7 +212,8 @@ fn terms(
 pub(in crate::convert) fn ttl(
     fields: &mut Fields<'_>,
     ttl: Option<&Duration>,
-    max: u64, words: &str,
+    max: u64,
+    words: &str,
 ) -> Option<u64> {
     ttl.map_or(Some(max), whole_ms).filter(|ms| (1..=max).contains(ms)).or_else(|| {
         fields.wrong("ttl", invalid::ttl(ttl, words));

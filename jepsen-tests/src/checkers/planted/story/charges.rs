@@ -42,7 +42,9 @@ impl Story {
     /// Acknowledges a payment without changing the charge.
     pub(in super::super) fn told_to_have_paid(
         &mut self,
-        id: &str, charge: &str, payer: &str,
+        id: &str,
+        charge: &str,
+        payer: &str,
         amount: i64,
     ) {
         self.done(pay(id, charge, payer, amount), Answer::Pay);
@@ -51,7 +53,9 @@ impl Story {
     /// A rejected payment.
     pub(in super::super) fn not_paid(
         &mut self,
-        id: &str, charge: &str, payer: &str,
+        id: &str,
+        charge: &str,
+        payer: &str,
         amount: i64,
         code: &str,
     ) {
@@ -76,12 +80,7 @@ impl Story {
     }
 
     /// Refunds to any account.
-    pub(in super::super) fn refund_to(
-        &mut self,
-        id: &str,
-        charge: &str,
-        payer: &str, amount: i64,
-    ) {
+    pub(in super::super) fn refund_to(&mut self, id: &str, charge: &str, payer: &str, amount: i64) {
         let Some(seen) = self.charges.get(charge).cloned() else { return };
         let name = self.name();
         if seen.stage == ChargeStage::Settled {
@@ -99,12 +98,7 @@ impl Story {
         self.fail(process, true, "refund_exceeded");
     }
 
-    pub(in super::super) fn share(
-        &mut self,
-        id: &str,
-        charge: &str,
-        partner: &str, amount: i64,
-    ) {
+    pub(in super::super) fn share(&mut self, id: &str, charge: &str, partner: &str, amount: i64) {
         let name = self.name();
         self.line((partner, "charges"), &name, amount, LineKind::Order);
         self.change(charge, |seen| seen.shared = seen.shared.saturating_add(amount));
@@ -117,7 +111,8 @@ impl Story {
         &mut self,
         id: &str,
         charge: &str,
-        partner: &str, amount: i64,
+        partner: &str,
+        amount: i64,
     ) {
         let Some(seen) = self.charges.get(charge).cloned() else { return };
         let name = self.name();
@@ -134,7 +129,8 @@ impl Story {
         &mut self,
         id: &str,
         charge: &str,
-        partner: &str, amount: i64,
+        partner: &str,
+        amount: i64,
     ) {
         let process = self.begin(return_share(id, charge, partner, amount));
         self.fail(process, true, "order_not_payable");

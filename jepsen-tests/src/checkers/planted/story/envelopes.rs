@@ -20,11 +20,7 @@ impl Story {
         self.send_envelope(id, from, total, count, Some(1_000));
     }
 
-    fn send_envelope(
-        &mut self,
-        id: &str, from: &str, total: i64, count: u32,
-        ttl_ms: Option<u64>,
-    ) {
+    fn send_envelope(&mut self, id: &str, from: &str, total: i64, count: u32, ttl_ms: Option<u64>) {
         let (envelope, from) = (id.to_owned(), from.to_owned());
         let process = self.begin(Call::Envelope {
             id: envelope.clone(),
@@ -54,11 +50,7 @@ impl Story {
     }
 
     /// Acknowledges a claim without changing the envelope.
-    pub(in super::super) fn told_of_share(
-        &mut self,
-        id: &str, env: &str, user: &str,
-        amount: i64,
-    ) {
+    pub(in super::super) fn told_of_share(&mut self, id: &str, env: &str, user: &str, amount: i64) {
         let process = self.begin(grab(id, env, user));
         let done = Done { transfer: self.name(), replayed: false };
         self.ok(process, Answer::Grab(Share { done, amount }));

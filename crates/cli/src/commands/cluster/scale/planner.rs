@@ -32,7 +32,7 @@ impl Target {
         view.shards.values().try_for_each(|group| check_replicas(view, group))?;
         let level = in_force(view);
         if !Feature::Scaling.is_on_at(level) {
-let needed = Feature::Scaling.level();
+            let needed = Feature::Scaling.level();
             let what = format!(
                 "scaling needs feature level {needed}, and the cluster is at level {level}"
             );

@@ -10,7 +10,7 @@ use wire::proto::v1;
 
 use super::operation::{Kind, Operation};
 use super::{Cards, Wallets};
-use crate::bench::answers::{BatchAnswer, AttemptResult};
+use crate::bench::answers::{AttemptResult, BatchAnswer};
 use crate::bench::flow::again::{Made, Maker};
 use crate::bench::flow::customer::{as_unknown, heard, key, money};
 use crate::bench::grpc::{MethodHead, encoded};
@@ -178,7 +178,12 @@ impl Holder {
     }
 
     /// The merchant's steps after a charge is paid: refund, profit sharing and settlement.
-    async fn settle(&self, operation: &Operation, key: &str, name: &str) -> Result<(), AttemptResult> {
+    async fn settle(
+        &self,
+        operation: &Operation,
+        key: &str,
+        name: &str,
+    ) -> Result<(), AttemptResult> {
         let keyed = |step: &str| (format!("{key}/{step}"), name.to_owned());
         if operation.refund() > 0 {
             let ((idempotency_key, name), units_minor) =
@@ -214,7 +219,11 @@ impl Holder {
     }
 
     /// Submits a payroll. Returns the first row's result if all rows were paid.
-    async fn pay_all(&self, operation: &Operation, batch: String) -> Result<AttemptResult, AttemptResult> {
+    async fn pay_all(
+        &self,
+        operation: &Operation,
+        batch: String,
+    ) -> Result<AttemptResult, AttemptResult> {
         let row = |(account, amount): (u32, u64)| v1::PayrollRow {
             id: account.to_string(),
             account: self.account(account),
@@ -228,7 +237,8 @@ impl Holder {
         };
         let BatchAnswer { outcomes } = self.ask(PAYROLL, &payroll).await?;
         let heard: Vec<AttemptResult> = outcomes.into_iter().map(AttemptResult::from).collect();
-        if let Some(unpaid) = heard.iter().find(|row| !matches!(row, AttemptResult::Posted { .. })) {
+        if let Some(unpaid) = heard.iter().find(|row| !matches!(row, AttemptResult::Posted { .. }))
+        {
             return Err(as_unknown(unpaid.clone()));
         }
         heard.into_iter().next().ok_or_else(AttemptResult::nonsense)
@@ -255,7 +265,8 @@ impl Holder {
     ) -> Result<A, AttemptResult> {
         let method = self.methods.get(method).ok_or_else(AttemptResult::nonsense)?;
         let answer = self.lane.call(method, encoded(asked)).await;
-        A::decode(answer.map_err(|why| AttemptResult::no_answer(&why))?).map_err(|_| AttemptResult::nonsense())
+        A::decode(answer.map_err(|why| AttemptResult::no_answer(&why))?)
+            .map_err(|_| AttemptResult::nonsense())
     }
 }
 

@@ -69,7 +69,9 @@ impl Case {
         let operation = Operation::of(intents.wanted(n), intents.accounts);
         let end = match made.heard {
             AttemptResult::Rejected { code, .. } => End::Refused(code),
-            AttemptResult::Posted { .. } if operation.kind == Kind::Payroll => End::Done { on: None },
+            AttemptResult::Posted { .. } if operation.kind == Kind::Payroll => {
+                End::Done { on: None }
+            }
             AttemptResult::Posted { .. } | AttemptResult::Failed { .. } => End::Open,
         };
         Self { n, operation, name: made.name, end, is_funded: false }
@@ -189,12 +191,14 @@ async fn read_end(
     let minor =
         |money: Option<v1::Money>| money.map_or(0, |money| money.units_minor.unsigned_abs());
     if case.operation.kind.is_charge() {
-        let charge = judge.reader.charge(&case.name).await?.context("a created charge is missing")?;
+        let charge =
+            judge.reader.charge(&case.name).await?.context("a created charge is missing")?;
         let is_settled = charge.state() == v1::ChargeState::Settled;
         let found = [charge.amount, charge.fee, charge.refunded, charge.shared].map(minor);
         return Ok(is_settled.then_some((End::Done { on: None }, found)));
     }
-    let found = judge.reader.repayment(&case.name).await?.context("a created repayment is missing")?;
+    let found =
+        judge.reader.repayment(&case.name).await?.context("a created repayment is missing")?;
     let asked = found.progress.first().and_then(|first| read_time(first.reach_time.as_ref()?));
     let end = match found.state() {
         v1::RepaymentState::Done => End::Done { on: asked.map(BusinessDate::at) },
@@ -237,7 +241,8 @@ fn compare_bank(cases: &mut [Case], payments: &Payments, agree: &mut Check) -> (
 async fn read_balances(
     judge: &Judge<'_, Holder>,
     cases: &[Case],
-    payments: &Payments, late_minor: i64,
+    payments: &Payments,
+    late_minor: i64,
 ) -> anyhow::Result<BTreeMap<String, i64>> {
     let intents = judge.load.intents;
     let mut expected = vec![i64::try_from(OPENING)?; usize::try_from(intents.accounts)?];
@@ -292,7 +297,8 @@ fn write_history(
     let books = Event::Final { balances, journal };
     history::write_parts(
         &judge.files.history(),
-        &judge.load.calls, &parts,
+        &judge.load.calls,
+        &parts,
         accounts.collect(),
         &books,
     )

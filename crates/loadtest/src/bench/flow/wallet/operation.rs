@@ -120,7 +120,8 @@ impl Operation {
     /// [`ACCOUNTS_MIN`].
     pub(super) fn of(Wanted { debit, credit, amount }: Wanted, accounts: u32) -> Self {
         let which = usize::try_from(amount).ok().and_then(|it| it.checked_rem(Kind::ALL.len()));
-        let kind = *which.and_then(|which| Kind::ALL.get(which)).expect("the remainder is a valid index");
+        let kind =
+            *which.and_then(|which| Kind::ALL.get(which)).expect("the remainder is a valid index");
         let mut round = (credit..accounts).chain(0..credit).filter(|other| *other != debit);
         let others = [(); 3].map(|()| round.next().unwrap_or(credit));
         let times = if kind.is_to_card() || kind == Kind::TopUp { 20 } else { 1 };
