@@ -6,8 +6,8 @@
 TEST = cargo test --workspace
 
 # A simulated cluster is all computation, so the simulator is optimised.
-SIMULATED = --features sim/run --config profile.dev.package.paycore-consensus.opt-level=2 \
-	--config profile.dev.package.sim.opt-level=1
+SIMULATED = --features sim/run --config profile.test.package.paycore-consensus.opt-level=2 \
+	--config profile.test.package.sim.opt-level=1
 
 # Compiles the workspace's own crates as a future release, whose feature level is one higher.
 NEXT_LEVEL = RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/.ci/next-level
@@ -72,7 +72,7 @@ loom:
 
 # Naming a test gives these binaries the features of the test build: nothing is compiled twice, and paycore has failpoints.
 planted:
-	cargo build --workspace --bin paycore --bin jepsen --test system
+	cargo build --profile test --workspace --bin paycore --bin jepsen --test system
 	mkdir -p target/planted
 	install -C target/debug/paycore target/debug/jepsen target/planted/
 
@@ -140,7 +140,7 @@ jepsen: planted release
 
 # As in `planted`, naming tests shares the dependencies of the test build.
 next-level:
-	$(NEXT_LEVEL) cargo build --workspace --bin paycore --test ledger --test products
+	$(NEXT_LEVEL) cargo build --profile test --workspace --bin paycore --test ledger --test products
 	mkdir -p target/next-level
 	cp target/debug/paycore target/next-level/
 
