@@ -17,7 +17,7 @@ impl Client {
     /// # Errors
     /// As [`Client::send`].
     pub async fn set_payee(&self, request: &SetPayeeRequest) -> Result<Posted, Error> {
-        self.write(Call::of(&request)).await
+        self.write(Call::of(request)).await
     }
 
     /// Reads what payers see of an account, given by its id or an alias.

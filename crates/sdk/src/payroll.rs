@@ -1,7 +1,5 @@
 //! Payroll 商家转账到零钱: a named batch of transfers from one account to many wallets.
 
-use std::time::Duration;
-
 use ledger::{AccountId, Amount};
 use prost::Message;
 use wire::convert::account_name;

@@ -24,7 +24,7 @@ impl Client {
         &self,
         request: &CreateCustomerSessionRequest,
     ) -> Result<IssuedCredential, Error> {
-        self.write_and_read(Call::of(&request), Ok).await
+        self.write_and_read(Call::of(request), Ok).await
     }
 
     /// Creates a key for one merchant. A retry with the same key gets the same secret. Do not log the result.
@@ -35,7 +35,7 @@ impl Client {
         &self,
         request: &CreateMerchantKeyRequest,
     ) -> Result<IssuedCredential, Error> {
-        self.write_and_read(Call::of(&request), Ok).await
+        self.write_and_read(Call::of(request), Ok).await
     }
 
     /// Ends a session or a merchant key, on every gateway at once.
@@ -46,7 +46,7 @@ impl Client {
         &self,
         request: &RevokeCredentialRequest,
     ) -> Result<Posted, Error> {
-        self.write(Call::of(&request)).await
+        self.write(Call::of(request)).await
     }
 
     /// Lists an account's valid sessions and merchant keys, the oldest first.

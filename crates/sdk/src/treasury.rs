@@ -72,7 +72,7 @@ impl Client {
         limit: i64,
         key: &str,
     ) -> Result<Posted, Error> {
-        let message = &v1::SetOverdraftLimitRequest {
+        let message = v1::SetOverdraftLimitRequest {
             account: account_name(account),
             limit_minor: Some(limit),
             idempotency_key: key.to_owned(),
@@ -91,7 +91,7 @@ impl Client {
         cap: i64,
         key: &str,
     ) -> Result<Posted, Error> {
-        let message = &v1::SetOverdraftCapRequest {
+        let message = v1::SetOverdraftCapRequest {
             tenant: Some(tenant.0),
             currency_code: currency.code().to_owned(),
             cap_minor: Some(cap),
@@ -105,7 +105,7 @@ impl Client {
     /// # Errors
     /// `NAME_TAKEN`, `TOO_MANY_ASSETS`, or as [`Client::send`].
     pub async fn create_asset(&self, code: &str, scale: u32, key: &str) -> Result<Posted, Error> {
-        let message = &v1::CreateAssetRequest {
+        let message = v1::CreateAssetRequest {
             code: code.to_owned(),
             scale,
             idempotency_key: key.to_owned(),
@@ -123,7 +123,7 @@ impl Client {
         money: Money,
         key: &str,
     ) -> Result<Posted, Error> {
-        let message = &v1::PayOutIncomeRequest {
+        let message = v1::PayOutIncomeRequest {
             credit_account: account_name(payee),
             amount: Some(money.into()),
             idempotency_key: key.to_owned(),
@@ -141,7 +141,7 @@ impl Client {
         fee_ppm: Option<u32>,
         key: &str,
     ) -> Result<Posted, Error> {
-        let message = &v1::SetMerchantFeeRequest {
+        let message = v1::SetMerchantFeeRequest {
             account: account_name(merchant),
             fee_ppm,
             remove: fee_ppm.is_none(),

@@ -122,7 +122,7 @@ impl Client {
     /// # Errors
     /// As [`Client::send`].
     pub async fn close_period(&self, through: ValueDate, key: &str) -> Result<Posted, Error> {
-        let message = &v1::ClosePeriodRequest {
+        let message = v1::ClosePeriodRequest {
             idempotency_key: key.to_owned(),
             closed_through: through.to_string(),
         };

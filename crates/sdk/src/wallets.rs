@@ -21,7 +21,7 @@ impl Client {
     /// # Errors
     /// As [`Client::send`].
     pub async fn protect_wallet(&self, account: AccountId, key: &str) -> Result<Posted, Error> {
-        let message = &v1::ProtectWalletRequest {
+        let message = v1::ProtectWalletRequest {
             idempotency_key: key.to_owned(),
             account: account_name(account),
         };
@@ -38,7 +38,7 @@ impl Client {
         password: &str,
         key: &str,
     ) -> Result<Posted, Error> {
-        let message = &v1::UnprotectWalletRequest {
+        let message = v1::UnprotectWalletRequest {
             idempotency_key: key.to_owned(),
             account: account_name(account),
             password: password.to_owned(),
@@ -80,7 +80,7 @@ impl Client {
     /// # Errors
     /// As [`Client::send`], and `AUTHORIZATION_NOT_FOUND`.
     pub async fn revoke_authorization(&self, name: &str, key: &str) -> Result<Posted, Error> {
-        let message = &v1::RevokeAuthorizationRequest {
+        let message = v1::RevokeAuthorizationRequest {
             idempotency_key: key.to_owned(),
             name: name.to_owned(),
         };
@@ -100,7 +100,7 @@ impl Client {
     /// # Errors
     /// As [`Client::send`].
     pub async fn protect_by_default(&self, is_on: bool, key: &str) -> Result<Posted, Error> {
-        let message = &v1::SetWalletDefaultsRequest {
+        let message = v1::SetWalletDefaultsRequest {
             idempotency_key: key.to_owned(),
             is_protected: Some(is_on),
         };

@@ -197,7 +197,7 @@ impl Cluster {
         if let Some((bank, _)) = &self.bank {
             TcpStream::connect(bank).await.context("the bank")?;
         }
-        status::gateway_answers(&self.gateway).await.map(drop).context("the gateway")
+        status::gateway_answers(&self.gateway).await.context("the gateway")
     }
 
     /// Restarts the bank without faults.

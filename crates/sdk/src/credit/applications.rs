@@ -52,7 +52,7 @@ impl Client {
         &self,
         NewApplication(asked): &NewApplication,
     ) -> Result<v1::CreditApplication, Error> {
-        let name = self.write_and_read(Call::of(&asked), |posted| Ok(posted.resource)).await?;
+        let name = self.write_and_read(Call::of(asked), |posted| Ok(posted.resource)).await?;
         self.credit_application(&name).await
     }
 
@@ -67,7 +67,7 @@ impl Client {
         limit: Option<Money>,
         decision_id: &str,
     ) -> Result<Posted, Error> {
-        let message = &v1::DecideCreditApplicationRequest {
+        let message = v1::DecideCreditApplicationRequest {
             idempotency_key: key.to_owned(),
             name: name.to_owned(),
             is_granted: Some(limit.is_some()),
@@ -111,7 +111,7 @@ impl Client {
         amount: Option<Money>,
         reason: &str,
     ) -> Result<Posted, Error> {
-        let message = &v1::AmendCreditMarkRequest {
+        let message = v1::AmendCreditMarkRequest {
             idempotency_key: key.to_owned(),
             name: name.to_owned(),
             reason: reason.to_owned(),
