@@ -136,7 +136,6 @@ enum Verdict {
     Median { offset_ms: i64, own_off_ms: u64 },
 }
 
-/// The cluster clock as a plain value.
 #[derive(Debug)]
 pub struct Clock {
     nodes: usize,
@@ -251,7 +250,6 @@ impl Clock {
         }
     }
 
-    /// The current alarm, if any.
     #[must_use]
     pub fn alarm(&self, reading: Reading) -> Option<ClockAlarm> {
         match self.verdict(reading) {
@@ -449,7 +447,6 @@ impl ClusterClock {
         self.read().may_lead(reading)
     }
 
-    /// The current alarm, if any.
     #[must_use]
     pub fn alarm(&self) -> Option<ClockAlarm> {
         let reading = self.source.read();
@@ -457,14 +454,12 @@ impl ClusterClock {
         alarm.filter(|alarm| !(self.is_test_clock() && matches!(alarm, ClockAlarm::Jump { .. })))
     }
 
-    /// Whether the peer has answered a heartbeat recently.
     #[must_use]
     pub fn has_heard(&self, peer: u64) -> bool {
         let reading = self.source.read();
         self.read().has_heard(peer, reading)
     }
 
-    /// The jump that awaits an operator's acceptance, if any.
     #[must_use]
     pub fn jump(&self) -> Option<Jump> {
         let reading = self.source.read();
@@ -477,7 +472,6 @@ impl ClusterClock {
         self.clock().accept_jump_to(to, reading)
     }
 
-    /// Records the log time of one of this node's replicas.
     pub fn observe(&self, log_time: Time) {
         match self.test_clock() {
             Some(mut test_clock) => test_clock.observe(log_time, self.source.read()),

@@ -44,20 +44,18 @@ pub struct NodeConfig {
     pub log: log::Options,
     /// The maximum number of bytes queued for the log's writer.
     pub log_queue_bytes: u64,
-    /// The free disk space to preserve.
     pub space: SpaceOptions,
     pub scrub: ScrubOptions,
-    /// Raft's heartbeat and election timeouts.
     pub timing: Timing,
     /// TLS for outgoing peer connections. `None` means plaintext.
     pub tls: Option<PeerTls>,
     pub meter: Meter,
-    /// The single-threaded runtimes that the groups are spread over. Without any, they run where the node is started.
+    /// The single-threaded runtimes that the groups are spread over. If empty, the groups run on
+    /// the runtime that starts the node.
     pub workers: Vec<tokio::runtime::Handle>,
 }
 
 impl NodeConfig {
-    /// A configuration with default sizes and timeouts.
     #[must_use]
     pub fn new(
         node_id: u64,
@@ -91,8 +89,9 @@ impl NodeConfig {
         }
     }
 
-    /// Divides a memory budget into twelfths: eight for recent history, and one each for the log's cache, its queue and the leaders'
-    /// queues. One is left for sorting a spill.
+    /// Divides a memory budget into twelfths: eight for recent history, and one each for the log's
+    /// cache, the log's queue and the leaders' queues. The last twelfth is left for sorting a
+    /// spill.
     pub const fn set_memory(&mut self, bytes: u64) {
         let twelfth = bytes / 12;
         self.checkpoint.history_bytes_max = twelfth.saturating_mul(8);
@@ -212,7 +211,6 @@ pub struct Timing {
     /// be at least half of the maximum plus three heartbeats: that half is the leader's lease, and
     /// the random timeout is added to it.
     pub election_min_ms: u64,
-    /// The maximum time before a follower starts an election.
     pub election_max_ms: u64,
     /// How long a follower may take to check and install a snapshot.
     pub install_snapshot_ms: u64,

@@ -15,7 +15,6 @@ pub(crate) struct CoreTimes {
     pub(crate) waited: Duration,
 }
 
-/// The calling thread's times.
 pub(crate) fn times() -> Option<CoreTimes> {
     parse(&fs::read_to_string("/proc/thread-self/schedstat").ok()?)
 }
@@ -25,10 +24,10 @@ fn parse(schedstat: &str) -> Option<CoreTimes> {
     Some(CoreTimes { ran: fields.next()??, waited: fields.next()?? })
 }
 
-/// Lets the calling thread run only where others leave a core free. It cannot be undone.
+/// Lets the calling thread run only when a core is otherwise idle. This cannot be undone.
 pub(crate) fn lower_priority() {
     if cfg!(target_os = "linux") {
-        // If it is refused, the thread merely competes with the others.
+        // If the call fails, the thread just keeps its normal priority.
         let _refused = rustix::process::setpriority_process(None, NICEST);
     }
 }

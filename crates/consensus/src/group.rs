@@ -89,7 +89,6 @@ impl Group {
         self.state.id
     }
 
-    /// The thread that runs the group.
     #[must_use]
     pub const fn worker(&self) -> &Worker {
         &self.worker
@@ -108,13 +107,11 @@ impl Group {
         self.state.has_backlog.load(Ordering::Acquire)
     }
 
-    /// The cluster clock, for timestamping batches.
     #[must_use]
     pub fn clock(&self) -> &ClusterClock {
         &self.clock
     }
 
-    /// Subscribes to leadership changes.
     #[must_use]
     pub fn leadership(&self) -> watch::Receiver<Leadership> {
         self.leadership.clone()
@@ -180,13 +177,15 @@ impl Group {
         self.pinned_term.store(if is_pinned { term } else { 0 }, Ordering::Release);
     }
 
-    /// Whether the node is giving up the group. From then on, a successor on another thread may change its ledgers.
+    /// Whether the node is giving up the group. From then on, a successor on another thread may
+    /// change the group's ledgers.
     #[must_use]
     pub fn is_ending(&self) -> bool {
         self.is_ending.load(Ordering::Acquire)
     }
 
-    /// Whether the group is known to have had a leader. A majority of its voters then has its first state.
+    /// Whether the group is known to have had a leader. If so, a majority of its voters has its
+    /// initial state.
     pub(crate) fn is_established(&self) -> bool {
         self.leadership.borrow().leader.is_some()
             || *self.state.applied_term.borrow() > 0

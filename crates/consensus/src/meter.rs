@@ -65,7 +65,6 @@ pub struct Meter {
 }
 
 impl Default for Meter {
-    /// No-op handles.
     fn default() -> Self {
         Self {
             fsync: Histogram::noop(),

@@ -67,13 +67,11 @@ pub use overview::{Overview, PeerOverview};
 pub use regroup::{Regroup, RegroupError};
 pub use shard_count::recorded_shard_count;
 
-/// The replicas of a node, by shard.
 pub type Replicas = Arc<BTreeMap<u16, Arc<Replica>>>;
 
 /// The groups that were opened from the disk.
 type Found = BTreeMap<GroupId, (LogStore, Arc<GroupState>)>;
 
-/// One process's part in a cluster.
 pub struct Node(Arc<Site>);
 
 /// Semaphores that limit how many of the node's shards do each kind of background work at once.
@@ -137,7 +135,6 @@ impl std::fmt::Debug for Node {
 pub struct AddressBook(Arc<Roster>);
 
 impl AddressBook {
-    /// A node's peer address.
     #[must_use]
     pub fn get(&self, node: u64) -> Option<String> {
         self.0.address(node)
@@ -192,7 +189,6 @@ impl Vitals {
         (until_ms > 0).then(|| Duration::from_millis(self.clock.now().0.saturating_sub(until_ms)))
     }
 
-    /// The current clock alarm, if any.
     #[must_use]
     pub fn clock_alarm(&self) -> Option<ClockAlarm> {
         self.clock.alarm()
@@ -211,7 +207,6 @@ impl Node {
         self.0.replicas.borrow().get(&shard).cloned()
     }
 
-    /// All replicas of the node, once it has started.
     #[must_use]
     pub fn replicas(&self) -> Vec<Arc<Replica>> {
         self.0.replicas.borrow().values().cloned().collect()
@@ -229,7 +224,6 @@ impl Node {
         self.0.calls.lock().unwrap_or_else(PoisonError::into_inner).is_none()
     }
 
-    /// Subscribes to changes of the node's replicas.
     #[must_use]
     pub fn watch_replicas(&self) -> watch::Receiver<Replicas> {
         self.0.replicas.subscribe()
@@ -268,7 +262,6 @@ impl Node {
         &self.0.clock
     }
 
-    /// A handle for health checks and metrics, usable before and after the start.
     #[must_use]
     pub fn vitals(&self) -> Vitals {
         Vitals {
@@ -292,19 +285,16 @@ impl Node {
         self.0.stop.watch()
     }
 
-    /// The id of this node's data directory.
     #[must_use]
     pub fn disk(&self) -> DiskId {
         self.0.peers.roster.disk
     }
 
-    /// The id of another node's data directory, if known.
     #[must_use]
     pub fn disk_of(&self, node: u64) -> Option<DiskId> {
         self.0.peers.roster.disk_of(node)
     }
 
-    /// The cluster's peer addresses.
     #[must_use]
     pub fn addresses(&self) -> AddressBook {
         AddressBook(Arc::clone(&self.0.peers.roster))
@@ -328,7 +318,8 @@ impl Node {
 }
 
 impl Site {
-    /// The groups that have the node's shards now. Sealed groups whose successors run are left out.
+    /// The groups that currently own the node's shards. Excludes sealed groups whose successors are
+    /// running.
     fn groups(&self) -> Vec<Arc<Group>> {
         let mut groups: Vec<_> =
             self.replicas.borrow().values().map(|replica| Arc::clone(replica.group())).collect();
@@ -358,7 +349,7 @@ impl Site {
         Worker::new(&self.config, self.reassign(|assignments| assignments.assign(group)))
     }
 
-    /// Changes which groups the node runs, and with that their shares of its memory.
+    /// Changes which groups the node runs, and updates their shares of its memory.
     fn reassign<T>(&self, change: impl FnOnce(&mut Assignments) -> T) -> T {
         let mut assignments = self.assignments.lock().unwrap_or_else(PoisonError::into_inner);
         let changed = change(&mut assignments);
@@ -370,7 +361,7 @@ impl Site {
         LogStore::new(self.log.group(group.to_bits()), self.offload)
     }
 
-    /// Stops the node for an error of a group's Raft or log.
+    /// Stops the node after an error in a group's Raft instance or log.
     fn raft_failed(&self, group: GroupId, error: &dyn std::error::Error) -> StopReason {
         self.refuse(StopReason::Raft { shard: group.first(), error: error.to_string().into() })
     }

@@ -3,7 +3,6 @@
 use std::thread;
 use std::time::Duration;
 
-/// How blocking work is run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Offload {
     /// On the runtime's blocking threads.

@@ -23,7 +23,8 @@ pub(crate) fn voters(group: GroupId, config: &NodeConfig) -> Vec<u64> {
     placement.remove(&group).unwrap_or_default()
 }
 
-/// Nodes create a cluster only if they agree on this. Otherwise two of them could each create the same group.
+/// A hash of the placement. Nodes create a cluster only if their fingerprints match. Otherwise two
+/// of them could each create the same group.
 pub(crate) fn fingerprint(config: &NodeConfig) -> u64 {
     if is_released(config) { 0 } else { xxh3_64(&codec::encode(&by_load(config))) }
 }
@@ -101,7 +102,7 @@ mod tests {
         super::voters(GroupId::single(shard), config)
     }
 
-    /// One node for each letter, which names its zone.
+    /// A configuration with one node for each letter of `zones`. The letter is the node's zone.
     fn zoned(zones: &str, replicas: usize, groups: u16) -> NodeConfig {
         let config = config(u64::try_from(zones.len()).unwrap(), replicas);
         let zones = (1..).zip(zones.chars().map(String::from)).collect();

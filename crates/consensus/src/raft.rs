@@ -20,7 +20,6 @@ use serde::{Deserialize, Serialize};
 use crate::group::apply::Output;
 use crate::group::machine::Machine;
 
-/// The types of every Raft group.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Types;
 

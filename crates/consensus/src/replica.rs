@@ -50,7 +50,6 @@ impl Group {
 }
 
 impl Replica {
-    /// The group that carries the shard.
     #[must_use]
     pub const fn group(&self) -> &Arc<Group> {
         &self.group
@@ -61,7 +60,8 @@ impl Replica {
         self.shard.number
     }
 
-    /// Reads the ledger as it is now. The closure must be short: the group waits for it. It must not read another shard.
+    /// Reads the ledger as it is now. The closure must be short, because the group waits for it,
+    /// and must not read another shard.
     pub fn with_ledger<T>(&self, read: impl FnOnce(&Ledger) -> T) -> T {
         read(&self.shard.state.ledger())
     }
@@ -74,7 +74,6 @@ impl Replica {
         cold::may_have_outcome(&cold, cold.newest(), scoped)
     }
 
-    /// The cluster clock, for timestamping batches.
     #[must_use]
     pub fn clock(&self) -> &ClusterClock {
         &self.group.clock

@@ -15,7 +15,6 @@ pub(crate) use ::runtime::{
 #[cfg(not(feature = "simulated"))]
 pub(crate) type Runtime = openraft_rt_tokio::TokioRuntime;
 
-/// The instant `duration` from now.
 #[allow(
     clippy::arithmetic_side_effects,
     reason = "deadlines are seconds away, and clocks run for centuries"
@@ -25,7 +24,6 @@ pub(crate) fn instant_in(duration: Duration) -> Instant {
     now.checked_add(duration).unwrap_or(now)
 }
 
-/// Whether `instant` has been reached.
 pub(crate) fn is_past(instant: Instant) -> bool {
     Instant::now() >= instant
 }

@@ -20,7 +20,7 @@ use crate::offload::Offload;
 use crate::shard::state::State;
 use crate::stop::{StopReason, StopSwitch};
 
-/// Clones are the same shard.
+/// A handle to a shard. Clones share its state.
 #[derive(Clone, Debug)]
 pub(crate) struct Shard {
     pub(crate) number: u16,
@@ -29,7 +29,8 @@ pub(crate) struct Shard {
     pub(crate) checkpoints: Arc<Checkpoints>,
     pub(crate) offload: Offload,
     pub(crate) stop: StopSwitch,
-    /// Held while a checkpoint is written or installed, so that they follow the order of the log, also across groups.
+    /// Held while a checkpoint is written or installed, so that checkpoints are published in log
+    /// order, even across groups.
     pub(crate) publishing: Arc<tokio::sync::Mutex<()>>,
 }
 

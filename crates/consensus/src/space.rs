@@ -51,7 +51,6 @@ pub(crate) struct Room {
 }
 
 impl Room {
-    /// Whether `bytes` more fit on the disk.
     pub(crate) async fn fits(&self, bytes: u64) -> bool {
         self.is(move |space| space.free_bytes >= bytes).await
     }

@@ -71,7 +71,8 @@ pub(crate) async fn watch_thread(meter: Meter, going_down: watch::Receiver<bool>
     }
 }
 
-/// A thread was busy if it ran most of the time, or so long that it would have stalled on an idle machine too.
+/// Attributes a late timer. The thread counts as busy if it ran most of the time, or ran so long
+/// that it would have stalled on an idle machine too.
 fn late_cause(late: Duration, ran: Duration) -> Cause {
     let ran_mostly = ran.saturating_mul(2) > late.saturating_add(PROBE_EVERY);
     if ran_mostly || ran.saturating_sub(PROBE_EVERY) > STALL_MIN {

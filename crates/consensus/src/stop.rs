@@ -43,9 +43,7 @@ pub enum StopReason {
     #[error("shard {shard}, entry {index}: the ledger panicked: {why}")]
     Ledger {
         shard: u16,
-        /// The entry that was being applied.
         index: u64,
-        /// The panic message.
         why: Arc<str>,
     },
     /// This replica differs from a majority. Keep the data directory for analysis, and rejoin under
@@ -90,7 +88,8 @@ pub enum StopReason {
 }
 
 impl StopReason {
-    /// Whether the disk returned other bytes than were written, or a checkpoint's database failed.
+    /// Whether the disk returned different bytes than were written, or a checkpoint's database
+    /// failed.
     #[must_use]
     pub fn is_damage(&self) -> bool {
         matches!(self, Self::Store { error, .. } if matches!(**error, StoreError::Corrupt { .. } | StoreError::Backend { .. }))
@@ -105,7 +104,6 @@ impl StopReason {
             )
     }
 
-    /// What the operator should do.
     #[must_use]
     pub fn advice(&self) -> &'static str {
         match self {
@@ -157,7 +155,6 @@ impl StopSwitch {
         stands
     }
 
-    /// Subscribes to the stop reason.
     pub(crate) fn watch(&self) -> watch::Receiver<Option<StopReason>> {
         self.0.subscribe()
     }

@@ -94,7 +94,6 @@ pub(crate) enum Lane {
     Control,
     /// Pages and volumes.
     Snapshot,
-    /// Cross-shard batches.
     CrossShard,
 }
 
@@ -123,7 +122,6 @@ impl Lane {
     }
 }
 
-/// The type of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
     /// A reply. Its content depends on the request.
@@ -150,11 +148,10 @@ pub(crate) enum Kind {
     Piece,
     /// The snapshot is complete: verify and install it.
     Install,
-    /// A cross-shard batch.
     CrossShard,
     /// A rebuilding replica requests a checkpoint that reaches its log's purge point.
     Want,
-    /// Groups that the sender leads, and would hand to a less busy node.
+    /// Offers groups that the sender leads to a less busy node.
     OfferLead,
     /// An operator chose the receiver as the leader.
     PinLead,
@@ -246,13 +243,11 @@ impl Message {
     }
 }
 
-/// Why a peer refuses a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Refusal {
     /// The peer has not started, has no replica of the group, or is stopping.
     #[error("the group is not running on the peer")]
     NotRunning,
-    /// The peer could not decode the request.
     #[error("the peer cannot decode the request")]
     Unreadable,
     /// The peer cannot accept the snapshot's piece. Send the offer again.

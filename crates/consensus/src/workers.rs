@@ -1,9 +1,11 @@
 //! The threads that a node's groups run on.
 //!
-//! A group stays on one worker for its life, with its Raft tasks, apply and actors. Code on that worker sees no change of the group's
-//! ledgers between two awaits. Code elsewhere that needs the same goes through [`Worker::run`].
+//! A group stays on one worker for its lifetime, with its Raft tasks, apply and actors. For code on
+//! that worker, the group's ledgers do not change between two awaits. Code on other threads that
+//! needs this guarantee uses [`Worker::run`].
 //!
-//! The node's own tasks, which start and end groups, stay on the thread that started the node. Without workers, so do the groups.
+//! The node's own tasks, which start and end groups, stay on the thread that started the node. If
+//! there are no workers, the groups do too.
 
 use std::collections::BTreeMap;
 
@@ -79,7 +81,8 @@ impl Assignments {
         Self { workers, period, meta, groups: BTreeMap::new() }
     }
 
-    /// The group's worker. A new group gets one of those with the fewest groups, not counting its predecessors or the meta group.
+    /// Returns the group's worker. A new group is assigned to a worker with the fewest groups, not
+    /// counting its predecessors or the meta group.
     pub(crate) fn assign(&mut self, group: GroupId) -> usize {
         if group.has(self.meta) {
             return self.workers.saturating_sub(1);
@@ -102,7 +105,7 @@ impl Assignments {
         self.groups.keys().map(|group| group.shards().len()).sum()
     }
 
-    /// The group has left this node.
+    /// Frees the assignment of a group that has left this node.
     pub(crate) fn release(&mut self, group: GroupId) {
         self.groups.remove(&group);
     }

@@ -33,7 +33,7 @@ fn end_with_parent() -> io::Result<()> {
     Ok(rustix::process::set_parent_process_death_signal(Some(rustix::process::Signal::KILL))?)
 }
 
-/// Other kernels send no signal, so a thread watches for the new parent that an orphan gets.
+/// Other kernels send no signal, so a thread polls until this process is reparented.
 #[cfg(not(target_os = "linux"))]
 fn end_with_parent() -> io::Result<()> {
     /// Short enough to free the ports before the next run starts.

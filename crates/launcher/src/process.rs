@@ -62,13 +62,13 @@ impl Process {
         Some(status)
     }
 
-    /// Every exit that nobody asked for, including those before a restart.
+    /// Every unexpected exit, including those before a restart.
     pub fn deaths(&mut self) -> &[ExitStatus] {
         self.record_death();
         &self.deaths
     }
 
-    /// Returns the deaths and forgets them, for a caller whose fault caused them.
+    /// Returns the deaths and clears them. Use it after injecting a fault that caused them.
     pub fn forgive(&mut self) -> Vec<ExitStatus> {
         self.record_death();
         std::mem::take(&mut self.deaths)

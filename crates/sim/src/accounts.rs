@@ -47,7 +47,6 @@ pub(crate) fn spare(number: u64, slot: Slot) -> AccountId {
     AccountId::in_slot(SPARE << 112 | rest | u128::from(number) << 14, slot)
 }
 
-/// Whether the account came from [`spare`].
 pub(crate) const fn is_spare(account: AccountId) -> bool {
     account.to_u128() >> 112 == SPARE
 }
@@ -63,7 +62,6 @@ pub(crate) fn transfer(leg: Leg) -> Command {
     Command::Transfer { debit, credit, amount, currency: Currency::CNY }
 }
 
-/// A transfer with several legs, whose payers all share the first leg's slot.
 pub(crate) fn multi(legs: Vec<Leg>) -> Command {
     let initiator = legs.first().map_or(AccountId::from_u128(0), |leg| leg.debit);
     Command::MultiTransfer { initiator, currency: Currency::CNY, legs }

@@ -67,7 +67,6 @@ pub(crate) enum Flow {
 /// A payment that the ledger requested.
 #[derive(Clone, Debug)]
 struct Payment {
-    /// The card's token.
     card: String,
     minor: u64,
     decision: Decision,

@@ -67,7 +67,6 @@ impl Client {
         Self { session, draw, accounts, asked: 0, longest_payment: Duration::ZERO }
     }
 
-    /// Opens all accounts.
     pub(crate) async fn open(&mut self) {
         let named = (0_u128..).zip(self.accounts.iter());
         let opening = named.map(|(n, account)| request(u128::MAX ^ n, accounts::open(*account)));
@@ -191,7 +190,6 @@ impl Client {
         &self.session.oracle
     }
 
-    /// Reports a violation unless `holds`.
     fn expect(&self, holds: bool, what: impl FnOnce() -> String) {
         if !holds {
             self.oracle().report_violation(what());

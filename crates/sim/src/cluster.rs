@@ -103,12 +103,10 @@ impl Cluster {
         places.iter().filter(|(_, place)| !place.is_gone).map(|(id, _)| *id).collect()
     }
 
-    /// The node that runs on a machine.
     pub(crate) fn host(&self, id: u64) -> Option<Arc<Host>> {
         self.places().get(&id)?.host.clone()
     }
 
-    /// The inbox of a shard's driver on a node.
     pub(crate) fn inbox(&self, id: u64, shard: u16) -> Option<Inbox> {
         self.host(id)?.inbox(shard)
     }
@@ -193,7 +191,6 @@ impl Cluster {
         Some(lost)
     }
 
-    /// Removes a node permanently.
     pub(crate) fn remove_for_good(&self, id: u64) {
         self.crash(id, false);
         if let Some(place) = self.places().get_mut(&id) {

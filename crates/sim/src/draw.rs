@@ -30,7 +30,6 @@ const CREDIT_EVERY: u64 = 11;
 /// The weight of credit in such a run: nearly every client begins with it.
 const CREDIT_WEIGHT: u64 = 40;
 
-/// The parameters of a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Draw {
     /// The initial number of machines, 3 to 7.
@@ -42,7 +41,6 @@ pub struct Draw {
     pub groups: Option<u16>,
     /// Replicas of each group, 3 or 5, and never more than there are nodes.
     pub replicas: u64,
-    /// The number of concurrent clients.
     pub clients: u64,
     /// The number of gateways, 1 to 3, which most clients use. With 0, all clients connect to the
     /// nodes directly.
@@ -61,7 +59,6 @@ pub struct Draw {
     pub lasting: Option<Lasting>,
 }
 
-/// A line that does not parse as a [`Draw`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BadLine(String);
 
@@ -180,7 +177,6 @@ fn faults_of(part: Part) -> Vec<Fault> {
     Fault::ALL.into_iter().filter(|fault| fault.is_drawn_with() == part).collect()
 }
 
-/// The maximum number of gateways.
 const GATEWAYS_MAX: u64 = 3;
 
 /// The minimum number of fault kinds in a run. A run counts when three of them took effect.

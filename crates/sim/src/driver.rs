@@ -32,7 +32,6 @@ pub(crate) enum Ask {
     Tick,
 }
 
-/// The sender for a driver's messages.
 pub(crate) type Inbox = mpsc::Sender<Ask>;
 
 /// Spawns a driver for a group's runtime in the current simulated process.

@@ -51,7 +51,6 @@ impl HoldEffect {
         self.amount.checked_sub(self.posted)
     }
 
-    /// Whether a request has ended the hold.
     pub(crate) fn has_ended(&self) -> bool {
         self.ends > 0 || self.remaining() == Some(0)
     }
@@ -84,7 +83,6 @@ pub(crate) struct Effects {
     pub(crate) charges: BTreeMap<OrderId, (u64, u64)>,
     /// The charges that were paid by card, with the cardholder's account.
     pub(crate) by_card: BTreeMap<OrderId, AccountId>,
-    /// Each envelope's terms.
     pub(crate) envelopes: BTreeMap<OrderId, envelope::Terms>,
     /// The expiry of each paid short-lived envelope, in the log time of the sender's shard.
     pub(crate) brief: BTreeMap<OrderId, Time>,
@@ -105,7 +103,6 @@ pub(crate) struct Effects {
     pub(crate) cleared: BTreeMap<OrderId, u64>,
     /// The number of payments per payment code, keyed by its payer and its expiry.
     pub(crate) codes: BTreeMap<(AccountId, Option<Time>), u64>,
-    /// Transactions by id.
     pub(crate) transactions: BTreeMap<TransferId, transactions::TransactionEffect>,
     /// The posted legs of each transfer, by id.
     transfers: BTreeMap<TransferId, Vec<Leg>>,
@@ -452,7 +449,6 @@ impl Effects {
         }
     }
 
-    /// The account that a customer record belongs to.
     fn account_of(&self, customer: OrderId) -> Option<AccountId> {
         self.balances.keys().copied().find(|account| customer_of(TenantId(0), *account) == customer)
     }

@@ -26,11 +26,9 @@ pub enum Fault {
     Storm,
     /// A node's lanes break.
     Break,
-    /// A disk is slow.
     SlowDisk,
     /// A write to the log fails partway.
     FailedWrite,
-    /// A sync of the log fails.
     FailedSync,
     /// The disk fails during a checkpoint.
     FailedCheckpoint,
@@ -264,7 +262,6 @@ impl FaultCounts {
         *count = count.saturating_add(1);
     }
 
-    /// The counts of all faults that took effect.
     pub(crate) fn counts(&self) -> BTreeMap<Fault, u64> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }

@@ -91,7 +91,6 @@ impl Gateways {
         Self { lines, cluster, oracle, places: Arc::new(Mutex::new(places)) }
     }
 
-    /// The ids of all gateways.
     pub(crate) fn ids(&self) -> Vec<u64> {
         self.places().keys().copied().collect()
     }
@@ -189,7 +188,6 @@ impl Gateways {
         waited == 0 && self.lines.count(id) == 0
     }
 
-    /// Whether a gateway has panicked.
     pub(crate) fn has_panicked(&self, id: u64) -> bool {
         let places = self.places();
         let running = places.get(&id).and_then(|place| place.running.as_ref());

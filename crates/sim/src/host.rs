@@ -24,7 +24,6 @@ const CHECKPOINT_BYTES: u64 = 24 << 10;
 const HISTORY_BYTES: u64 = 192 << 10;
 const LOG_HELD_BYTES: u64 = 256 << 10;
 
-/// The inboxes of a node's shards.
 type Inboxes = Arc<Mutex<BTreeMap<u16, Inbox>>>;
 
 /// One run of a node's process.
@@ -51,7 +50,6 @@ pub(crate) struct Plan {
     pub(crate) calendar: Calendar,
 }
 
-/// A node's address.
 pub(crate) fn address(node: u64) -> String {
     format!("node-{node}")
 }
@@ -102,7 +100,6 @@ impl Host {
         Ok(Self { life, node, inboxes })
     }
 
-    /// A shard's inbox, if the node has a replica of it.
     pub(crate) fn inbox(&self, shard: u16) -> Option<Inbox> {
         self.inboxes.lock().unwrap_or_else(PoisonError::into_inner).get(&shard).cloned()
     }

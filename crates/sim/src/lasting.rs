@@ -1,4 +1,4 @@
-//! Faults that stay in force, outside a healthy majority that reaches the gateway. Payments must
+//! Faults that stay in force, but spare a healthy majority that reaches the gateway. Payments must
 //! complete meanwhile.
 
 use std::fmt;
@@ -32,7 +32,7 @@ impl Lasting {
             .map(Self::Cuts)
     }
 
-    /// A cluster for it, in which every node is a voter of every group.
+    /// A draw for this fault, in which every node is a voter of every group.
     ///
     /// # Panics
     /// Never: the line is well formed.

@@ -5,7 +5,6 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use ledger::GroupId;
 
-/// The leader of each group and term.
 type ByTerm = BTreeMap<(GroupId, u64), u64>;
 
 /// All leader terms of a run. Clones share them.

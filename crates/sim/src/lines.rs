@@ -45,7 +45,6 @@ struct Open {
     unanswered: u64,
 }
 
-/// A gateway's end of a line.
 pub(crate) struct GatewayEnd {
     /// The gateway process that accepted the line.
     pub(crate) life: Life,
@@ -53,7 +52,6 @@ pub(crate) struct GatewayEnd {
     pub(crate) answers: mpsc::Receiver<Said>,
 }
 
-/// A client's end of a line.
 pub(crate) struct ClientEnd {
     pub(crate) frames: mpsc::Receiver<SessionRequest>,
     pub(crate) answers: mpsc::Sender<Said>,
@@ -64,12 +62,10 @@ impl Lines {
         Self(Arc::new(Mutex::new(State { rng, opened: 0, open: BTreeMap::new() })))
     }
 
-    /// The number of open lines to a gateway.
     pub(crate) fn count(&self, gateway: u64) -> usize {
         self.lock().open.values().filter(|line| line.gateway == gateway).count()
     }
 
-    /// Breaks all lines to a gateway.
     pub(crate) fn break_all(&self, gateway: u64) {
         let state = self.lock();
         state.open.values().filter(|line| line.gateway == gateway).for_each(|line| {

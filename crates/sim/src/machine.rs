@@ -17,12 +17,11 @@ use tokio::sync::{Notify, watch};
 use crate::nights;
 use crate::rng::Rng;
 
-/// The data directory on every machine.
 pub(crate) fn data_dir() -> PathBuf {
     PathBuf::from("/node")
 }
 
-/// How long before autopays are due a run starts.
+/// A run starts this long before the autopays are due.
 const BEFORE_DUE_MS: u64 = 7_000;
 
 /// The date on which a run takes place.
@@ -115,12 +114,10 @@ impl TimeSource for Clocks {
     }
 }
 
-/// One machine.
 pub(crate) struct Machine {
     log: SimDisk,
     files: SimFiles,
     pub(crate) clocks: Clocks,
-    /// Whether its disk has room.
     pub(crate) has_room: watch::Sender<bool>,
     /// The maximum extra latency of the log's disk, in milliseconds.
     slow_ms: Arc<AtomicU64>,
@@ -133,7 +130,6 @@ pub(crate) struct Machine {
     rng: Rng,
 }
 
-/// A copy of a machine's disks at one moment.
 pub(crate) struct DiskCopy {
     log: SimDisk,
     files: SimFiles,
@@ -249,7 +245,6 @@ impl Machine {
         self.slow_ms.store(most_ms, Ordering::Relaxed);
     }
 
-    /// Stalls or resumes the log's disk.
     pub(crate) fn set_stalled(&self, is_stalled: bool) {
         self.is_stalled.store(is_stalled, Ordering::Relaxed);
     }
@@ -275,7 +270,6 @@ impl Machine {
         before.saturating_sub(size(&self.log))
     }
 
-    /// A copy of its disks.
     pub(crate) fn copy(&mut self) -> DiskCopy {
         let files = self.files.fork();
         DiskCopy { log: self.log.fork(self.rng.draw()).reopened(), files }

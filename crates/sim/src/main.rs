@@ -108,7 +108,6 @@ fn main() -> ExitCode {
     if summary.failed > 0 { ExitCode::FAILURE } else { ExitCode::SUCCESS }
 }
 
-/// Everything that the threads share.
 struct Shared<'a> {
     flags: &'a Flags,
     began: Instant,

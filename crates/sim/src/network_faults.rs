@@ -72,7 +72,6 @@ impl NetworkFaults {
         self.lock().cut.insert((from, to));
     }
 
-    /// Makes a node's port drop new connections.
     pub(crate) fn close_port(&self, node: u64) {
         self.lock().closed.insert(node);
     }
@@ -90,7 +89,6 @@ impl NetworkFaults {
         state.closed.clear();
     }
 
-    /// The counts so far.
     pub(crate) fn bites(&self) -> FaultCounts {
         self.lock().bites
     }

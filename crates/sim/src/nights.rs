@@ -33,11 +33,11 @@ const DAYS: [(Day, u32); 7] = [
     (Day::Billing, 90),
 ];
 
-/// The first midnight leaves time to open the lines.
+/// When the first midnight comes, in simulated time. It leaves time to open the credit lines.
 const FIRST_MS: u64 = 7_000;
 const APART_MS: usize = 3_000;
 
-/// How long before a midnight the clock arrives: enough for a few requests.
+/// The clock skips to this long before each midnight: enough for a few requests.
 pub(crate) const EVENING_MS: u64 = 1_500;
 
 /// How long faults last, so that they cover every midnight.

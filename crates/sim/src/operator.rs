@@ -22,7 +22,6 @@ use crate::invariants::Keepers;
 /// The timeout after which a step is retried.
 const STEP_MAX: Duration = Duration::from_secs(4);
 
-/// The polling interval.
 const LOOK_EVERY: Duration = Duration::from_millis(150);
 
 /// A group that stays sealed this long shares too few nodes with the group that should absorb it.

@@ -60,13 +60,11 @@ impl Promise {
     }
 }
 
-/// What a read showed of an account.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct AccountRead {
     pub(crate) account: AccountId,
     /// The last entry that the ledger had applied.
     pub(crate) index: u64,
-    /// The account's posted balance.
     pub(crate) posted: i128,
 }
 
@@ -138,7 +136,6 @@ impl Oracle {
         self.lock().envelopes.push(envelope);
     }
 
-    /// Up to `most` of the newest envelopes.
     pub(crate) fn envelopes(&self, most: usize) -> Vec<OrderId> {
         self.lock().envelopes.iter().rev().take(most).copied().collect()
     }
@@ -158,7 +155,6 @@ impl Oracle {
         }
     }
 
-    /// All recorded shares.
     pub(crate) fn shares(&self) -> Shares {
         self.lock().shares.clone()
     }
@@ -189,7 +185,6 @@ impl Oracle {
         floor.time = floor.time.max(after.time);
     }
 
-    /// Records a read of an account.
     pub(crate) fn saw_account(&self, sight: AccountRead) {
         self.lock().sights.push(sight);
     }
@@ -210,7 +205,6 @@ impl Oracle {
         self.lock().full
     }
 
-    /// Records a violation.
     pub(crate) fn report_violation(&self, what: String) {
         let mut state = self.lock();
         if state.broken.len() < BROKEN_MAX {
@@ -240,7 +234,6 @@ impl Oracle {
         opened.filter(|account| is_spare(*account)).collect()
     }
 
-    /// The recorded violations.
     pub(crate) fn broken(&self) -> Vec<String> {
         self.lock().broken.clone()
     }
@@ -286,23 +279,19 @@ impl Oracle {
         self.count(|promise| promise.outcome.is_some())
     }
 
-    /// The number of abandoned requests.
     pub(crate) fn given_up(&self) -> u64 {
         self.count(|promise| promise.is_given_up)
     }
 
-    /// The number of replayed outcomes.
     pub(crate) fn replayed(&self) -> u64 {
         self.lock().replayed
     }
 
-    /// Counts an outcome that came through an SDK session.
     pub(crate) fn heard_in_session(&self) {
         let mut state = self.lock();
         state.in_sessions = state.in_sessions.saturating_add(1);
     }
 
-    /// The number of outcomes that came through SDK sessions.
     pub(crate) fn in_sessions(&self) -> u64 {
         self.lock().in_sessions
     }

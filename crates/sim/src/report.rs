@@ -12,7 +12,6 @@ use crate::faults::Fault;
 const ACKNOWLEDGED_MIN: u64 = 300;
 const KINDS_MIN: usize = 3;
 
-/// The result of a run.
 #[derive(Clone, Debug)]
 pub struct Report {
     pub seed: u64,
@@ -23,17 +22,12 @@ pub struct Report {
     pub acknowledged: u64,
     /// Replies that replayed an outcome.
     pub replayed: u64,
-    /// Outcomes that came through SDK sessions.
     pub in_sessions: u64,
     /// Requests that were abandoned as certainly not done.
     pub given_up: u64,
-    /// The number of account reads.
     pub reads: u64,
-    /// The number of leader changes.
     pub leader_changes: u64,
-    /// How often a group was split.
     pub splits: u64,
-    /// How often groups were merged.
     pub merges: u64,
     /// How often each kind of fault took effect.
     pub bites: BTreeMap<Fault, u64>,
@@ -41,7 +35,6 @@ pub struct Report {
     pub ends: BTreeMap<String, u64>,
     /// The hash of the trace.
     pub trace: u128,
-    /// The number of events in the trace.
     pub events: u64,
     /// The run's duration in simulated time.
     pub elapsed: Duration,
@@ -61,7 +54,6 @@ impl Report {
             && self.leader_changes > 0
     }
 
-    /// The report as one line of JSON.
     #[must_use]
     pub fn to_json(&self) -> String {
         let bites: BTreeMap<&str, u64> =
@@ -121,19 +113,14 @@ impl fmt::Display for Report {
 /// The totals of many runs.
 #[derive(Clone, Debug, Default)]
 pub struct Summary {
-    /// The number of runs.
     pub seeds: u64,
     /// The runs that count: see [`Report::counts`].
     pub counted: u64,
     /// The runs with a violation.
     pub failed: u64,
-    /// Requests that have an outcome.
     pub acknowledged: u64,
-    /// Outcomes that came through SDK sessions.
     pub in_sessions: u64,
-    /// How often a group was split.
     pub splits: u64,
-    /// How often groups were merged.
     pub merges: u64,
     /// The count of each ending of the later workloads.
     pub ends: BTreeMap<String, u64>,

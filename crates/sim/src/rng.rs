@@ -43,7 +43,6 @@ impl Rng {
         )
     }
 
-    /// A random element. `None` if the slice is empty.
     pub(crate) fn pick<T: Copy>(&mut self, from: &[T]) -> Option<T> {
         let count = u64::try_from(from.len()).unwrap_or(u64::MAX);
         from.get(usize::try_from(self.below(count.max(1))).unwrap_or(0)).copied()

@@ -36,7 +36,6 @@ const LIVENESS: Duration = Duration::from_secs(60);
 /// behind.
 const BANK_LIVENESS: Duration = Duration::from_secs(240);
 
-/// The polling interval while waiting for quiescence.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 
 /// The time for the last webhook deliveries to be reported.
@@ -45,7 +44,6 @@ const LAST_EVENTS: Duration = Duration::from_secs(2);
 /// The page size for reading statements.
 const PAGE: usize = 1_000;
 
-/// An upper bound on one account's events in a run.
 const EVENTS_MAX: usize = 100_000;
 
 /// Runs one simulation. With `prints`, the trace is printed as it happens.

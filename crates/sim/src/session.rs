@@ -76,11 +76,9 @@ pub(crate) struct Session {
 /// How a client's requests get to their shards.
 #[derive(Clone)]
 enum Way {
-    /// Frames sent directly to the nodes.
     Nodes,
     /// Calls to these gateways.
     Calls(Vec<u64>),
-    /// An SDK session.
     Session(Sdk),
 }
 
@@ -96,7 +94,6 @@ enum Word {
     Perhaps,
 }
 
-/// A request, and what is known of it.
 struct Asked {
     request: Request,
     outcome: Option<Outcome>,
@@ -294,7 +291,6 @@ impl Session {
         words
     }
 
-    /// Processes the reply to one request.
     fn hear(&self, request: &Request, reply: Reply) -> Word {
         let (key, number) = (request.key.to_u128(), self.number);
         let trace = &self.cluster.plan.trace;
@@ -333,7 +329,8 @@ impl Session {
     fn take(&self, failure: Failure) {
         match failure {
             Failure::DiskFull => self.oracle.heard_full(),
-            // A shard's clock may skip days before it learns that the meta group's has.
+            // A shard's clock may skip days before the shard learns that the meta group's clock has
+            // skipped too.
             Failure::TablesStale if self.cluster.plan.calendar.skips => {}
             Failure::NoLeader
             | Failure::Draining

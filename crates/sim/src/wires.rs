@@ -28,14 +28,14 @@ use crate::rng::Rng;
 /// The retransmission delays. After the last one the stream breaks.
 const AGAIN_AFTER_MS: [u64; 3] = [200, 400, 800];
 
-/// The losses per thousand that break a stream at once.
+/// How many of every thousand lost frames break the stream at once.
 const LOSS_BREAKS: u64 = 250;
 
 /// The keepalive interval, and the silence after which a stream breaks.
 pub(crate) const PING_EVERY: Duration = Duration::from_millis(500);
 pub(crate) const SILENCE_MAX: Duration = Duration::from_secs(2);
 
-/// The breaks per thousand after which the frames in flight still arrive.
+/// After how many of every thousand breaks the frames in flight still arrive.
 pub(crate) const AIR_ARRIVES: u64 = 500;
 
 /// The maximum delay of those frames, in milliseconds.
@@ -62,7 +62,6 @@ struct State {
     open: BTreeMap<u64, (u64, u64, Arc<Notify>)>,
 }
 
-/// The gateway's end of a stream.
 pub(crate) struct Ends {
     pub(crate) frames: mpsc::Sender<Frame>,
     pub(crate) answers: mpsc::Receiver<Result<FrameAnswer, Status>>,
@@ -282,7 +281,6 @@ impl Wire {
     }
 }
 
-/// Wraps a channel of replies as a stream.
 pub(crate) fn answers<T: Send + 'static>(
     mut of: mpsc::Receiver<T>,
 ) -> futures::stream::BoxStream<'static, T> {

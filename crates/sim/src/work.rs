@@ -20,7 +20,6 @@ pub enum Work {
     Read,
     /// Transfers of several legs, all or nothing.
     Multi,
-    /// Reversals of transfers.
     Reverse,
     /// Envelopes with many concurrent claims, some of them repeated (W3).
     Envelope,
@@ -34,11 +33,9 @@ pub enum Work {
     Offer,
     /// Transfers that race their own denial under the same key.
     Denial,
-    /// Autopay of cards.
     Autopay,
     /// Webhooks to an unreliable receiver.
     Endpoint,
-    /// Top-ups from cards.
     TopUp,
     /// Withdrawals to cards, for a fee.
     Withdrawal,
@@ -89,7 +86,8 @@ pub enum Work {
     Appeal,
     /// Borrowers race with bills, autopay, arrears and closing. The run skips from midnight to midnight.
     Credit,
-    /// Transactions in three currencies race with each other, with freezes and with closes. No seed draws it by itself.
+    /// Transactions in three currencies race with each other, with freezes and with closes. No seed
+    /// chooses this workload; it must be requested.
     Transaction,
 }
 

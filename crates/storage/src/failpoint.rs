@@ -19,7 +19,8 @@ pub enum Failpoint {
 #[cfg(feature = "planted")]
 static HOOK: std::sync::OnceLock<fn(Failpoint) -> bool> = std::sync::OnceLock::new();
 
-/// Sets the process's hook, once. It may end the process, and returns whether a planted bug is on.
+/// Sets the process-wide hook, once. The hook may end the process, and returns whether a planted
+/// bug is on.
 #[cfg(feature = "planted")]
 pub fn set_hook(hook: fn(Failpoint) -> bool) {
     HOOK.get_or_init(|| hook);

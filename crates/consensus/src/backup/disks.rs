@@ -29,7 +29,6 @@ use crate::raft::{BatchBytes, LogId, codec};
 /// The maximum number of omitted requests listed per shard. The rest are only counted.
 const LISTED_MAX: usize = 10_000;
 
-/// The result of recovering one shard.
 #[derive(Clone, Debug)]
 pub struct Recovery {
     /// The meta group has the number after the last shard.

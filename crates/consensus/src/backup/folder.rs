@@ -46,14 +46,12 @@ struct Begun {
     recent: Option<VolumeWriter>,
 }
 
-/// A volume that is being received.
 struct OpenVolume {
     file: Box<dyn FileWriter>,
     hash: Xxh3,
     received: u64,
 }
 
-/// A file of a folder.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct FolderFile {
     pub name: String,
@@ -207,10 +205,6 @@ pub struct Folder {
 }
 
 impl Folder {
-    /// Opens a folder and reads only its offer.
-    ///
-    /// # Errors
-    /// [`StoreError::Corrupt`] if the offer is damaged.
     pub fn open(dir: &Path) -> Result<Self, StoreError> {
         let path = dir.join(OFFER_NAME);
         let file = RealFiles.open(&path)?;

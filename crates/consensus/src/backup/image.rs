@@ -98,8 +98,8 @@ impl StateImage {
     }
 }
 
-/// The leading volumes whose digests add up to `sealed`. A checkpoint may have written one more,
-/// whose records the image still has in memory.
+/// The shortest prefix of `volumes` whose digests add up to `sealed`. A checkpoint may have written
+/// one more volume, whose records the image still has in memory.
 fn belonging(sealed: u128, volumes: &[Arc<Volume>]) -> Option<Vec<Arc<Volume>>> {
     let mut sum = 0_u128;
     let mut behind = 0_usize;

@@ -63,13 +63,11 @@ pub struct Replay {
     until: Time,
 }
 
-/// One group of a replay.
 pub(super) struct Replayed {
     pub(super) state: Arc<GroupState>,
     applier: Applier,
     /// The entries not yet applied, with their indexes.
     pub(super) waiting: VecDeque<(u64, Bytes)>,
-    /// The index of the next entry to be added.
     pub(super) next: u64,
     /// The last entry that is known to be committed.
     pub(super) committed: u64,

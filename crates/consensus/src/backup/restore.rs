@@ -49,7 +49,6 @@ const AWAITS_PREFIX: &str = "AWAITS-NODE-";
 /// Why a restore failed. Remove the partial data directory before retrying.
 #[derive(Debug, thiserror::Error)]
 pub enum RestoreError {
-    /// The directory must be empty or absent.
     #[error("{} is not empty", .0.display())]
     NotEmpty(PathBuf),
     /// The directory lies inside a node's data directory.
@@ -76,7 +75,6 @@ pub enum RestoreError {
     Disk(#[from] io::Error),
 }
 
-/// A shard that was restored on a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Restored {
     pub group: u16,
@@ -145,7 +143,6 @@ pub fn restore_node(
     Ok(restored)
 }
 
-/// Whether a restore into `data_dir` began and did not finish.
 pub(crate) fn is_unfinished(data_dir: &Path) -> bool {
     let is_work =
         |entry: std::fs::DirEntry| entry.file_name().to_string_lossy().starts_with(WORK_PREFIX);
@@ -254,7 +251,8 @@ impl Beginning<'_> {
         log_id(0, self.id.start_index(backup_index))
     }
 
-    /// Nodes that were restored into different groups must refuse each other too, or a shard could have two owners.
+    /// The disk id of a restored node. It depends on the groups, because nodes that were restored
+    /// into different groups must refuse each other too, or a shard could have two owners.
     fn disk(&self, node: u64) -> DiskId {
         let groups = self
             .groups()

@@ -22,7 +22,8 @@ const TIMED: u32 = 0x7061_7963;
 const FOR_SERVICE: u32 = 0x7061_7964;
 const FOR_DRILL: u32 = 0x7061_7965;
 
-/// Without a usable time a log skips at least this many entries: 35 years at a thousand a second.
+/// If the id has no usable time, a log skips at least this many entries: 35 years at a thousand a
+/// second.
 const SKIP_MIN: u64 = 1 << 40;
 
 /// It then skips a further 48-bit hash of the id, so that two restores of one backup land far apart.

@@ -32,7 +32,6 @@ const PIECES_MAX: usize = 32;
 const OPEN_ATTEMPTS: u32 = 240;
 const OPEN_PAUSE: Duration = Duration::from_millis(250);
 
-/// Committed entries of one group.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LogPage {
     /// The entries as the log stores them. `None` if the first one has been purged.
@@ -45,7 +44,6 @@ pub struct LogPage {
     pub log_time: Time,
 }
 
-/// One shard of a checkpoint that is sent to a backup.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ShardFiles {
     /// The checkpoint. Volumes that are not sent are replaced by the backup's own.
@@ -116,7 +114,8 @@ impl Group {
         })
     }
 
-    /// Makes a checkpoint, and opens it without the volumes whose records are among the `stored` ones.
+    /// Takes a checkpoint and opens it for sending. Volumes whose records the backup already has
+    /// (`stored`) are left out.
     ///
     /// # Errors
     /// During a split or a merge, or if the group has no checkpoint and no room for one.

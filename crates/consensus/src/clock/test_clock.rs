@@ -15,7 +15,6 @@ use super::{Reading, Shown, carried};
 /// How far a group's log time may lag before its leader proposes an empty batch.
 const STAMP_EVERY_MS: u64 = 1_000;
 
-/// One node's test clock, as a plain value.
 #[derive(Debug)]
 pub(super) struct TestClock {
     anchor: Shown,

@@ -4,10 +4,8 @@ use ledger::{GroupId, Time};
 
 use super::Operation;
 
-/// An event inside a node.
 #[derive(Clone, Copy, Debug)]
 pub enum Observed {
-    /// The node reached a failpoint.
     Reached(Operation),
     /// The node opened a replica of a group.
     Opened(GroupId),
@@ -18,11 +16,9 @@ pub enum Observed {
 /// One step of a shard. It is equal on all replicas.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ShardStep {
-    /// The group that applies it.
     pub group: GroupId,
     pub shard: u16,
     pub index: u64,
-    /// The batch's time.
     pub at: Time,
     /// How many requests and messages the batch has.
     pub requests: usize,

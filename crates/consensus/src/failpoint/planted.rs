@@ -37,7 +37,7 @@ pub fn arm() {
     });
 }
 
-/// The part of a transfer that some records contain. With several parts, it is the latest one.
+/// Which part of a transfer a set of records carries. If it carries several, this is the latest.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Traffic {
     part: Option<Part>,
@@ -56,7 +56,6 @@ impl Traffic {
         Self::of(batch.get(BATCH_HEAD_BYTES..).unwrap_or_default())
     }
 
-    /// Combines two sets of records.
     #[must_use]
     pub fn and(self, other: Self) -> Self {
         Self { part: self.part.max(other.part) }
@@ -106,7 +105,7 @@ impl MembershipTracker {
     }
 }
 
-/// The kind of membership change in some entries. With several changes, it is the latest stage.
+/// The kind of membership change in a run of entries. If there are several, this is the latest.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Shift {
     kind: Option<Kind>,
@@ -121,12 +120,10 @@ enum Kind {
 }
 
 impl Shift {
-    /// Combines the changes of two runs of entries.
     pub(crate) fn and(self, other: Self) -> Self {
         Self { kind: self.kind.max(other.kind) }
     }
 
-    /// Reaches the change's `logged` step.
     pub(crate) fn logged(self) {
         let step = self.kind.map(|kind| match kind {
             Kind::Learner => Operation::LearnerLogged,
@@ -137,7 +134,6 @@ impl Shift {
         step.into_iter().for_each(Operation::reached);
     }
 
-    /// Reaches the change's `committed` step.
     pub(crate) fn committed(self) {
         let step = self.kind.map(|kind| match kind {
             Kind::Learner => Operation::LearnerCommitted,
@@ -158,7 +154,7 @@ fn strike(step: &impl Display) {
     }
 }
 
-/// The part of a transfer that a command is. `None` for audit markers and directory commands.
+/// Which part of a transfer a command carries. `None` for audit markers and directory commands.
 fn part(command: &Command) -> Option<Part> {
     let Command::Deliver { message: Some((_, message)), .. } = command else {
         return (!command.is_for_meta()).then_some(Part::Request);

@@ -66,14 +66,12 @@ pub struct ShardEffects {
     pub reported: Vec<(TenantId, AccountId)>,
 }
 
-/// The result of applying one entry.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Output {
     pub(crate) decided: Decided,
     pub(crate) effects: Vec<ShardEffects>,
 }
 
-/// Applies the entries of one group.
 #[derive(Debug)]
 pub(crate) struct Applier {
     state: Arc<GroupState>,
@@ -107,7 +105,6 @@ impl Applier {
         self.note_backlog();
     }
 
-    /// Applies the batch of entry `index`.
     pub(crate) async fn apply(&mut self, index: u64, bytes: &[u8]) -> io::Result<Output> {
         let (state, mut output) = (Arc::clone(&self.state), Output::default());
         let first = state.first();
@@ -319,7 +316,6 @@ impl Applier {
     }
 }
 
-/// The amount of work in a step.
 #[derive(Clone, Copy)]
 struct Size {
     requests: usize,

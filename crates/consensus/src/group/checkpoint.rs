@@ -108,7 +108,6 @@ impl Mark {
         Self { index: meta.index(), purge_upto, is_written: true, meta }
     }
 
-    /// Converts it to openraft's snapshot type.
     pub(crate) fn into_snapshot(self, state: &Arc<GroupState>) -> Snapshot {
         Snapshot { meta: self.meta.into(), snapshot: Source::Here(Arc::clone(state)) }
     }

@@ -24,7 +24,6 @@ pub(crate) fn is_compared(index: u64) -> bool {
     index.is_multiple_of(COMPARE_EVERY)
 }
 
-/// The result of comparing the known digests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Verdict {
     /// No known digest puts this replica in a minority.
@@ -60,7 +59,6 @@ impl Digests {
         }
     }
 
-    /// The newest digests, to send to peers.
     pub(crate) fn newest(&self) -> Vec<DigestAt> {
         self.own.iter().rev().take(TOLD_MAX).copied().collect()
     }

@@ -24,7 +24,6 @@ const SAY_AGAIN_AFTER: u32 = 240;
 /// equally busy groups, none reaches that.
 const LOG_FREED_PER_BYTE: u64 = 128;
 
-/// Schedules the checkpoints of one group.
 pub(crate) struct Keeper {
     pub(crate) state: Arc<GroupState>,
     pub(crate) raft: Raft,

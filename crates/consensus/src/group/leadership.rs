@@ -15,11 +15,9 @@ use crate::failpoint::Operation;
 use crate::group::Group;
 use crate::stop::StopReason;
 
-/// The leadership of a group in one term.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Leadership {
     pub term: u64,
-    /// The leader, if this node knows one.
     pub leader: Option<u64>,
     /// This node is the leader, and has applied the first entry of its term. Always false in a
     /// sealed group.

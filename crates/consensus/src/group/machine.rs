@@ -23,7 +23,6 @@ use crate::raft::{
     start_level,
 };
 
-/// The state machine of one group.
 #[derive(Debug)]
 pub(crate) struct Machine {
     state: Arc<GroupState>,
@@ -112,7 +111,8 @@ impl Machine {
             self.get_snapshot_builder().await.build_snapshot().await?;
         }
         if self.state.id.epoch() == 0 {
-            // Its volumes are named by log index, which blank entries have moved past the ledger's step.
+            // In epoch 0, volumes are named by log index, and blank entries have moved that index
+            // past the ledger's step.
             self.state.first().state.ledger().skip_to(index);
         }
         tracing::info!(group = %self.state.id, index, ?seal, "the group is sealed");
@@ -149,8 +149,8 @@ impl RaftStateMachine<Types> for Machine {
         Ok(())
     }
 
-    /// A sealed group has given its shards away. A settling group takes one checkpoint only: a second would push its predecessor's
-    /// out of the shards' folders.
+    /// Declines for a sealed group, which has given its shards away. A settling group takes only
+    /// one checkpoint: a second would push its predecessor's out of the shards' folders.
     async fn try_create_snapshot_builder(&mut self, force: bool) -> Option<Builder> {
         if !force && (self.state.is_sealed() || (self.state.is_settling() && self.has_frozen)) {
             self.state.checkpoint_ended.send_replace(());

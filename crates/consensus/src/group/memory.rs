@@ -24,7 +24,7 @@ const QUEUE_BYTES_MIN: u64 = 4 << 20;
 #[derive(Debug)]
 pub(crate) struct HistoryBudget {
     bytes: u64,
-    /// The node's shards. The meta group has next to no history, and does not count.
+    /// The number of shards on the node. The meta group has almost no history, and does not count.
     shards: AtomicU64,
 }
 
@@ -52,7 +52,7 @@ impl HistoryBudget {
 #[derive(Debug)]
 pub(crate) struct GroupMemory {
     budget: Arc<HistoryBudget>,
-    /// One for each shard. Without them, history stays in memory until a checkpoint comes.
+    /// One for each shard. If empty, history stays in memory until the next checkpoint.
     spillers: Vec<Spiller>,
     bytes_until_check: u64,
 }

@@ -43,7 +43,6 @@ fn time_at_work(since: Instant) -> Duration {
     since.elapsed().saturating_sub(cores::times().unwrap_or_default().waited)
 }
 
-/// Merges the volumes of one group's shards.
 pub(crate) struct Merger {
     /// Signals each finished checkpoint.
     pub(crate) keeper: Arc<Keeper>,

@@ -20,12 +20,10 @@ use crate::raft::log_store::LogStore;
 use crate::shard::{Shard, image};
 use crate::stop::StopSwitch;
 
-/// Where a data directory has a shard's checkpoints and volumes.
 pub(crate) fn shard_dir(data_dir: &Path, shards: Shards, shard: u16) -> PathBuf {
     data_dir.join(if shard == shards.meta() { "meta".into() } else { format!("shard-{shard:02}") })
 }
 
-/// The shards' folders of a node.
 pub(crate) struct Folders {
     pub(crate) config: NodeConfig,
     pub(crate) parts: Parts,

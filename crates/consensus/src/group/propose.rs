@@ -41,17 +41,14 @@ pub struct Stages {
     pub proposed: Instant,
     /// A quorum had synced the batch, and apply began.
     pub committed: Instant,
-    /// Apply finished.
     pub applied: Instant,
 }
 
-/// Why a proposal failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ProposeError {
     /// The batch was not applied, and never will be. Proposing it again, here or elsewhere, is safe.
     #[error("not proposed: {why}")]
     NotProposed {
-        /// The leader, if this node knows one.
         leader: Option<u64>,
         why: Refused,
     },
@@ -60,7 +57,6 @@ pub enum ProposeError {
     Unknown,
 }
 
-/// Why a batch was not proposed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refused {
     /// Retry on the leader.
@@ -152,7 +148,6 @@ impl Group {
         })
     }
 
-    /// Whether the disk has room for new payments.
     #[must_use]
     pub fn has_room(&self) -> bool {
         *self.has_room.borrow()

@@ -21,7 +21,6 @@ pub(crate) struct Sent {
     pub(crate) round: u64,
 }
 
-/// The read rounds of one group.
 #[derive(Debug, Default)]
 pub(crate) struct ReadRounds {
     round: AtomicU64,

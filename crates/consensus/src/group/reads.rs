@@ -21,13 +21,11 @@ use crate::runtime;
 /// The maximum number of reads that wait for the next round.
 const WAITING_MAX: usize = 65_536;
 
-/// Why a read cannot be answered here.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReadError {
     /// Retry on the leader.
     #[error("not the leader of this shard")]
     NotLeader {
-        /// The leader, if this node knows one.
         leader: Option<u64>,
     },
     /// Retry. A majority did not confirm in time that this node is still the leader.
@@ -36,7 +34,6 @@ pub enum ReadError {
     /// Retry later.
     #[error("too many reads are waiting")]
     Overloaded,
-    /// The node is stopping.
     #[error("the shard is stopping")]
     Stopped,
 }

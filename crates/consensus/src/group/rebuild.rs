@@ -26,7 +26,6 @@ use crate::raft::codec;
 use crate::raft::log_store::LogStore;
 use crate::transport::{Kind, Refusal};
 
-/// The rebuilds in progress, by group.
 #[derive(Debug, Default)]
 pub(crate) struct Rebuilds(RwLock<BTreeMap<GroupId, Arc<Rebuild>>>);
 
@@ -59,7 +58,6 @@ impl Rebuilds {
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Progress {
-    /// The number of messages received.
     pub(crate) messages: u64,
     /// The whole checkpoint has arrived, and is being verified.
     pub(crate) installs: bool,
@@ -67,7 +65,6 @@ pub(crate) struct Progress {
     pub(crate) is_done: bool,
 }
 
-/// The rebuild of one replica.
 pub(crate) struct Rebuild {
     pub(crate) state: Arc<GroupState>,
     pub(crate) log: LogStore,

@@ -42,7 +42,6 @@ pub(crate) struct Succession {
     pub(crate) boundary: u16,
 }
 
-/// A seal that was applied.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Sealed {
     pub(crate) seal: Seal,
@@ -105,8 +104,8 @@ pub(crate) struct Donor {
     pub(crate) boundary: u16,
 }
 
-/// The seal with which a live group must absorb these donors, if any. With `is_overdue` it does not
-/// wait for the rest of a merge.
+/// The seal that a live group must log to absorb these donors, if any. If `is_overdue`, the group
+/// does not wait for the merge's remaining donors.
 pub(crate) fn answer_donors(
     group: GroupId,
     boundary: u16,
@@ -123,7 +122,8 @@ pub(crate) fn answer_donors(
         Succession { donors: Vec::new(), successors: Vec::new(), donors_index: 0, boundary };
     let (mut last, mut wanted, mut epoch) =
         (group.last(), group.last(), group.epoch().checked_add(1)?);
-    // A donor that is older than the boundary below it was absorbed, and its shards were split off again.
+    // Skip a donor whose epoch is older than the preceding boundary: it was already absorbed, and
+    // its shards were split off again.
     while let Some(donor) = donors.iter().find(|donor| {
         donor.id.first() == last.saturating_add(1) && donor.id.epoch() >= merge.boundary
     }) {

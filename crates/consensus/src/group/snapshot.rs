@@ -43,7 +43,7 @@ const INSTALL_ASK: Duration = Duration::from_secs(5);
 pub(crate) enum Source {
     /// This group's newest checkpoint.
     Here(Arc<GroupState>),
-    /// Received whole, not yet installed.
+    /// Fully received, but not installed yet.
     Received(Offers),
 }
 
@@ -117,7 +117,6 @@ impl OfferId {
     }
 }
 
-/// The header of a piece.
 #[derive(Debug, Serialize, Deserialize)]
 struct PieceHead {
     offer: OfferId,
@@ -157,7 +156,7 @@ impl Outgoing {
         shard.chunk(FileNumber(file.number.into()), offset, chunk_len(len))
     }
 
-    /// Copies it to other shards of this process. Only openraft's test suite does that.
+    /// Copies the checkpoint to other shards of this process. Only openraft's test suite uses this.
     fn copy_to(self, shards: &[Shard]) -> Result<Offers, StoreError> {
         for (from, to) in self.shards.iter().zip(shards) {
             let mut install = to.checkpoints.install(from.offer().clone())?;
@@ -315,7 +314,6 @@ pub(crate) struct Receiver {
     answered: Option<(InstallRequest, Vote)>,
 }
 
-/// The transfer in progress.
 #[derive(Debug)]
 struct Coming {
     from: u64,
@@ -390,7 +388,6 @@ impl Receiver {
         Some((offers.meta.clone(), Source::Received(offers)))
     }
 
-    /// Remembers the reply to a completed install request.
     pub(crate) fn set_answered(&mut self, asked: InstallRequest, answer: Vote) {
         self.answered = Some((asked, answer));
     }

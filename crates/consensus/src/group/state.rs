@@ -181,7 +181,8 @@ impl GroupState {
         }
     }
 
-    /// Above epoch 0 the step number is not the log index, so the digest includes it.
+    /// A shard's digest. After epoch 0 the step number differs from the log index, so the digest
+    /// includes it.
     fn digest_of(&self, shard: &Shard) -> u128 {
         let ledger = shard.state.ledger();
         let step = if self.id.epoch() == 0 { 0 } else { ledger.index() };

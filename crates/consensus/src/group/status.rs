@@ -19,7 +19,6 @@ pub struct ReplicaStatus {
     /// The group comes from a split or a merge, and has not retired its predecessors here yet.
     pub is_settling: bool,
     pub term: u64,
-    /// The leader, if this node knows one.
     pub leader: Option<u64>,
     pub is_leader: bool,
     /// This node is the leader because an operator chose it.
@@ -32,7 +31,6 @@ pub struct ReplicaStatus {
     pub membership: Option<u64>,
     /// The addresses of all voters and learners.
     pub members: BTreeMap<u64, String>,
-    /// The last entry in this log.
     pub last_log: Option<u64>,
     /// The last entry that this node knows to be committed.
     pub committed: Option<u64>,
@@ -41,7 +39,6 @@ pub struct ReplicaStatus {
     pub applied: u64,
     /// The last entry that its newest checkpoint covers.
     pub checkpoint: Option<u64>,
-    /// The last entry purged from the log.
     pub purged: Option<u64>,
     /// The newest digest that replicas compare, and the entry after which it was taken.
     pub digest: Option<(u64, u128)>,
@@ -74,7 +71,8 @@ impl Group {
         self.state.is_disputed()
     }
 
-    /// Calls `read` while no entry is half applied, so that the ledgers match the applied index. After a second it calls it anyway.
+    /// Calls `read` while no entry is half applied, so that the ledgers match the applied index.
+    /// Waits at most a second for that, and then calls `read` anyway.
     pub async fn between_entries<T>(&self, read: impl FnOnce() -> T) -> T {
         let _paused =
             crate::runtime::timeout(Duration::from_secs(1), self.state.applying.lock()).await;

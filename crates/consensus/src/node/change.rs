@@ -53,12 +53,9 @@ pub enum Change {
     },
     /// One learner becomes a voter, one voter becomes a learner, or both in one step.
     Voters {
-        /// The learner to promote.
         add: Option<u64>,
-        /// The voter to demote.
         remove: Option<u64>,
     },
-    /// Removes a learner.
     Remove { node: u64 },
     /// Transfers leadership to a voter. Leader balancing may move it again.
     LeadUnpinned { node: u64 },
@@ -66,7 +63,6 @@ pub enum Change {
     Lead { node: u64 },
 }
 
-/// The result of a successful change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Changed {
     /// False if the requested state already held.
@@ -82,7 +78,6 @@ pub enum ChangeError {
     /// Retry on the leader.
     #[error("this node does not lead the shard")]
     NotLeader {
-        /// The leader, if this node knows one.
         leader: Option<u64>,
     },
     /// Retry when the other change has finished.

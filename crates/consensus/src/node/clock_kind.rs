@@ -11,7 +11,6 @@ use crate::peers::register;
 
 const MARK: &str = "TEST_CLOCK";
 
-/// Whether a node's data directory was created with a test clock.
 #[must_use]
 pub fn has_test_clock(data_dir: &Path) -> bool {
     data_dir.join(MARK).exists()

@@ -1,7 +1,8 @@
-//! Checks that a data directory is the one that the operator meant, before anything is written to it.
+//! Checks that a data directory is the one that the operator meant, before anything is written to
+//! it.
 //!
-//! A path that is off by one level looks like a new node. If every node has the same slip, they form an empty cluster that
-//! reports ready and balanced.
+//! A path that is off by one level looks like a new node. If every node is given such a path, they
+//! form an empty cluster that reports ready and balanced.
 
 use std::fs::File;
 use std::io;

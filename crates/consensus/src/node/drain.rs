@@ -23,7 +23,6 @@ use crate::transport::Lane;
 const BY_WISH: &str = "DRAINED";
 const FOR_RESTART: &str = "RESTARTING";
 
-/// Why a drain failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DrainError {
     /// Give the shard another replica, or start or undrain the others first.
@@ -48,7 +47,6 @@ impl Node {
         *self.0.responder.is_drained.borrow()
     }
 
-    /// Whether the node is drained for a restart.
     #[must_use]
     pub fn is_restarting(&self) -> bool {
         *self.0.responder.is_restarting.borrow()

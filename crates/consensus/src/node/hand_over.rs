@@ -119,7 +119,8 @@ impl Site {
         for (rank, successor) in (usize::from(group.id().first())..).zip(&successors) {
             let (responder, host) = (Arc::clone(&self.responder), Arc::clone(successor));
             let electing = async move { failover::elect_first(&responder, &host, rank).await };
-            // On the worker it runs after Raft's first poll, which publishes the voters.
+            // Spawned on the worker, so that the election runs after Raft's first poll has
+            // published the voters.
             successor.worker.enter(|| drop(runtime::spawn(electing)));
         }
         let (site, mut going_down) = (Arc::clone(self), self.going_down.subscribe());
@@ -167,7 +168,8 @@ impl Site {
         }
         Operation::RegroupEstablished.reached();
         let retire_at = runtime::instant_in(RETIRE_AFTER);
-        // A predecessor may still be writing a checkpoint. Waiting here keeps the state machines from doing so.
+        // A predecessor may still be writing a checkpoint. Wait for it here, so that the
+        // successors' state machines do not have to.
         for successor in successors.iter().filter(|_| !Plant::RetireEarly.is_on()) {
             drop(successor.state.lock_folders().await);
             while successor.state.mark().is_none_or(|mark| !mark.is_written) {

@@ -30,7 +30,6 @@ use crate::workers::Assignments;
 /// A node's disk, clocks and network. The simulator supplies its own.
 pub struct Ground {
     pub log: Log,
-    /// The log was created by this start.
     pub is_new_log: bool,
     /// The id that the data directory was given at creation.
     pub disk_id: DiskId,
@@ -39,7 +38,6 @@ pub struct Ground {
     pub clocks: Arc<dyn TimeSource>,
     /// The network to the peers.
     pub roads: Roads,
-    /// How blocking work is run.
     pub offload: Offload,
     /// Whether the disk has free space. The node measures a real disk, and the simulator sets this
     /// directly.
@@ -47,7 +45,6 @@ pub struct Ground {
 }
 
 impl Ground {
-    /// Builds the checkpoint dependencies from a file system and a store.
     #[must_use]
     pub fn parts(files: Arc<dyn Files>, store: Arc<dyn StateStore>) -> Parts {
         Parts { files, store, filter_of: cold::filter_of, runs: cold::RUNS }
@@ -220,7 +217,8 @@ fn find(
     let mut first = config.shards.first_groups(config.groups);
     first.retain(|group| !roster.is_settled() && voters(*group, config).contains(&config.node_id));
     let mut found = Found::new();
-    // Older epochs come first. A group whose predecessor is not retired starts when that has been replayed up to its seal.
+    // Older epochs come first. If a group's predecessor is not retired, the group starts once the
+    // predecessor has been replayed up to its seal.
     for group in logged.into_iter().chain(first) {
         if roster.has_group(group)
             && !roster.has_left(group)

@@ -6,7 +6,6 @@ use std::path::PathBuf;
 use storage::log::{self, LogError};
 use storage::store::StoreError;
 
-/// Why a node cannot be opened.
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
     /// The configuration does not name this node among the peers. Compare it with the topology.
@@ -15,15 +14,12 @@ pub enum OpenError {
     /// A restore into the data directory did not finish. Empty it, and restore it again.
     #[error("the restoration of the data directory was not finished")]
     HalfRestored,
-    /// The configuration asks for a test clock, but the data directory was created without one.
     #[error(
         "the data directory was created with the real clock, and a test clock cannot be switched on for existing data"
     )]
     CreatedWithRealClock,
-    /// The configuration asks for the real clock, but the data directory was created with a test clock.
     #[error("the data directory was created with a test clock, which cannot be switched off")]
     CreatedWithTestClock,
-    /// The topology has another shard count than the data.
     #[error("`shards` is {configured} in the topology, but the data was created with {stored}")]
     ShardCount { stored: u16, configured: u16 },
     /// A new data directory would lie inside an existing one, or directly above it.
@@ -33,10 +29,8 @@ pub enum OpenError {
         /// The data directory above or below it.
         existing: PathBuf,
     },
-    /// The directory is a backup.
     #[error("--data {} is a backup, not a data directory", .0.display())]
     IsBackup(PathBuf),
-    /// The directory is another node's.
     #[error("--id is {given}, but the data directory belongs to node {owner}")]
     OtherNode { given: u64, owner: u64 },
     /// The in-memory store would discard the checkpoints on the disk.
@@ -81,7 +75,6 @@ impl OpenError {
         )
     }
 
-    /// What the operator should do.
     #[must_use]
     pub fn advice(&self) -> &'static str {
         match self {

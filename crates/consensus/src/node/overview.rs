@@ -13,23 +13,18 @@ pub struct Overview {
     pub node: u64,
     /// Its configured peer address.
     pub address: Option<String>,
-    /// Its zone, if it has one.
     pub zone: Option<String>,
-    /// The id of its data directory.
     pub disk: DiskId,
     /// The node is drained, by an operator or for a restart.
     pub is_drained: bool,
-    /// The node is drained for a restart.
     pub is_restarting: bool,
     /// The cluster's clock, in milliseconds since 1970.
     pub clock_ms: u64,
-    /// What is wrong with the clocks, if anything.
     pub clock_alarm: Option<ClockAlarm>,
     /// The clock jump that awaits an operator's acceptance, if any.
     pub clock_jump: Option<Jump>,
     /// Free disk space. `None` if it cannot be determined.
     pub free_bytes: Option<u64>,
-    /// The disk's size.
     pub total_bytes: Option<u64>,
     /// The nodes that it has links to.
     pub peers: Vec<PeerOverview>,
@@ -39,11 +34,9 @@ pub struct Overview {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PeerOverview {
     pub node: u64,
-    /// Its peer address.
     pub address: Option<String>,
     /// Whether the control connection to it is up.
     pub is_up: bool,
-    /// Its zone, if that is known.
     pub zone: Option<String>,
 }
 

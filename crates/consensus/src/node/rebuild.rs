@@ -16,13 +16,11 @@ use crate::runtime;
 use crate::stop::StopReason;
 use crate::transport::{Kind, Lane, Message};
 
-/// The pause between two rounds of asking the peers.
 const ASK_EVERY: Duration = Duration::from_millis(500);
 
 /// The warning is repeated after this many rounds.
 const SAID_EVERY: u64 = 20;
 
-/// How long one peer may take to answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// How long a peer that promised a checkpoint may stay silent. It reads the whole checkpoint before
@@ -56,7 +54,8 @@ impl Site {
     async fn rebuild(&self, rebuild: &Rebuild) -> Result<(), StopReason> {
         let group = rebuild.state.id;
         let mut going_down = self.going_down.subscribe();
-        // A second task on the roster's watch channel would wake in a random order, and a seed would no longer fix the trace.
+        // Polls instead of watching the roster: two tasks on its watch channel would wake in a
+        // random order, and a simulation would no longer be deterministic.
         let retired = async {
             while self.peers.roster.has_group(group) {
                 runtime::sleep(ASK_EVERY).await;

@@ -23,7 +23,6 @@ use crate::group::seal::{self, Donor, Seal, Sealed};
 use crate::peers::failover;
 use crate::runtime;
 
-/// A split or a merge.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Regroup {
     /// A new group begins at each of these shards.
@@ -39,7 +38,6 @@ pub enum RegroupError {
     /// Retry on the leader. The group may also have ended.
     #[error("this node does not lead the group")]
     NotLeader {
-        /// The leader, if this node knows one.
         leader: Option<u64>,
     },
     /// List the groups again.
@@ -195,7 +193,8 @@ impl Site {
             let Some(Sealed { seal: Seal::Yield { towards }, index, membership }) = &*sealed else {
                 return None;
             };
-            // The successor has this group's voters, and only those with all the shards can elect its first leader.
+            // The successor inherits this group's voters, and only voters that have all of its
+            // shards can elect its first leader.
             let mut shared = complete.clone();
             shared.retain(|voter| membership.get_node(voter).is_some());
             if shared.len() <= voters.len() / 2 {
@@ -215,8 +214,8 @@ impl Site {
         seal::answer_donors(group.id(), group.state.boundary(), &donors, is_overdue)
     }
 
-    /// Replaces a leader that must absorb a donor but cannot see it: its replica moved to a node
-    /// without the donor while the yield was in flight.
+    /// Replaces a leader that must absorb a donor but cannot see it. That happens if the leader's
+    /// replica moved to a node without the donor while the yield was in flight.
     pub(super) async fn claim_for_donors(&self) {
         let groups = self.groups();
         for group in &groups {

@@ -23,13 +23,13 @@ use crate::raft::log_store::READ_BYTES_MAX;
 
 const PREFIX: &str = "SHARDS-";
 
-/// The shard count recorded in a node's data directory, if there is one.
 #[must_use]
 pub fn recorded_shard_count(data_dir: &Path) -> Option<u16> {
     names(data_dir).find_map(|name| name.strip_prefix(PREFIX)?.parse().ok())
 }
 
-/// Refuses data that has another count than the configuration, and records the count where it is missing.
+/// Fails if the data was created with a different shard count than the configured one. Records the
+/// count if it is not recorded yet.
 pub(super) fn check_or_mark(
     config: &NodeConfig,
     log: &Log,
@@ -39,7 +39,8 @@ pub(super) fn check_or_mark(
     let recorded = recorded_shard_count(dir);
     let stored = match recorded {
         Some(count) if count == configured => return Ok(()),
-        // A node that its peers refused for its count has stored nothing, and may be corrected.
+        // A node that its peers refused because of its shard count has stored nothing, so its count
+        // may still be corrected.
         Some(_) if log.groups().is_empty() => from_checkpoints(dir, parts),
         Some(count) => Some(count),
         None => from_log(log)?.or_else(|| from_checkpoints(dir, parts)),

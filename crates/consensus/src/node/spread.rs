@@ -28,7 +28,7 @@ use crate::transport::{Kind, Lane, Message};
 /// A node transfers at most one leadership in this time.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
-/// A peer that answers later is too busy for more work.
+/// A peer that takes longer to answer is too busy to lead another group.
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// What must stay the same for a group to count as calm.
@@ -107,7 +107,7 @@ impl Site {
         Some(Conditions { term: status.term, membership: status.membership, candidates })
     }
 
-    /// Returns the group that the node accepts.
+    /// Offers groups to a node, and returns the one that it accepts.
     async fn offer(&self, node: u64, offers: Vec<LeadOffer>) -> Option<GroupId> {
         if !self.responder.spread_pause.is_over() {
             return None;

@@ -42,7 +42,6 @@ use crate::stop::StopReason;
 use crate::transport::{GroupPeers, Kind, Lane, Message};
 use crate::workers::Worker;
 
-/// The pause between two rounds of asking the peers.
 const ASK_EVERY: Duration = Duration::from_millis(100);
 
 /// How long to wait for the remaining peers once a majority has answered, since any of them may
@@ -50,7 +49,6 @@ const ASK_EVERY: Duration = Duration::from_millis(100);
 /// the start for long.
 const OTHERS_MAX: Duration = Duration::from_secs(1);
 
-/// How long one peer may take to answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The maximum number of entries in one message. Its size in bytes is limited separately.
@@ -171,7 +169,6 @@ impl Site {
         ));
     }
 
-    /// Asks every peer once.
     async fn ask_all(&self) -> BTreeMap<u64, Recalled> {
         let ask = |peer: u64| async move {
             let question = Message::question(NO_GROUP, Kind::Recall, bytes::Bytes::new());
@@ -467,7 +464,8 @@ fn raft_config(group: GroupId, config: &NodeConfig) -> Result<Config, openraft::
         snapshot_policy: SnapshotPolicy::Never,
         max_in_snapshot_log_to_keep: u64::MAX,
         enable_pre_vote: Some(true),
-        // A leader without a majority pauses its heartbeats. They would keep the followers that it still reaches from voting.
+        // A leader without a majority pauses its heartbeats, which would otherwise keep the
+        // followers that it still reaches from voting.
         quorum_loss_probe_interval: Some(lease_ms.saturating_mul(4)),
         // A restarted leader must be elected again, because its ledger may lag what it committed.
         enable_leader_restore: Some(false),

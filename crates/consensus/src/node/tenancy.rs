@@ -89,7 +89,8 @@ impl Site {
         self.enter(log, state).await
     }
 
-    /// Whether a group's shards are free here. If a predecessor has them, the group starts by [hand-over](super::hand_over).
+    /// Whether a group's shards are free on this node. If a predecessor owns them, the group starts
+    /// by [hand-over](super::hand_over) instead.
     async fn make_way_for(&self, group: GroupId) -> bool {
         let mut others = self.responder.hosts();
         others.retain(|other| other.id().overlaps(group));
@@ -175,7 +176,8 @@ impl Site {
 
         self.close_group(&replica).await;
         Operation::LeaveEnded.reached();
-        // Nothing else would purge it, and it would keep the node's log from shrinking.
+        // Purge the group's log now. Nothing else would, and its entries would keep the node's log
+        // from shrinking.
         if let Some(covered) = replica.state.mark().and_then(|mark| mark.meta.last_log_id) {
             let purged = replica.log.clone().purge(covered).await;
             purged.map_err(|error| self.raft_failed(group, &error))?;

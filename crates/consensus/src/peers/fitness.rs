@@ -33,7 +33,8 @@ use crate::transport::{Kind, Lane, Message};
 /// The minimum silence that counts as a failure, however short the election timeout is.
 const SILENCE_MIN: Duration = Duration::from_millis(1_600);
 
-/// A node that lost a leadership because a gateway could not reach it is given none for this long.
+/// A node that lost a leadership because a gateway could not reach it is not made leader again for
+/// this long.
 const SHUNNED_FOR: Duration = Duration::from_secs(600);
 
 /// The most entries that a follower may lack when it is made leader. Payments wait until it has
@@ -203,7 +204,6 @@ impl Responder {
 }
 
 impl Group {
-    /// Whether this node cannot reach a majority of the voters.
     pub fn is_cut_off(&self) -> bool {
         self.is_cut_off.load(Ordering::Relaxed)
     }

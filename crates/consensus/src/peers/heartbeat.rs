@@ -24,14 +24,13 @@ use crate::raft::codec;
 use crate::runtime;
 use crate::transport::{Kind, Lane, Link, Message};
 
-/// The interval between heartbeats to one peer.
 pub(crate) const HEARTBEAT_EVERY: Duration = Duration::from_millis(200);
 
 /// The interval for a far peer. Even the slowest reply then arrives before the previous clock
 /// sample expires, after three seconds.
 const FAR_HEARTBEAT_EVERY: Duration = Duration::from_millis(1_800);
 
-/// A later reply is useless as a clock sample.
+/// A reply that takes longer is useless as a clock sample.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The group id of node-level messages. No shard has this number.

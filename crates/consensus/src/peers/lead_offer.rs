@@ -16,10 +16,9 @@ use crate::runtime;
 /// shows in its load.
 const ARRIVAL: Duration = Duration::from_millis(900);
 
-/// Committed entries that a new leader may still have to apply. Payments wait for them.
+/// The most committed entries that a new leader may still have to apply. Payments wait for them.
 const UNAPPLIED_MAX: u64 = 64;
 
-/// A group whose leadership the sender offers.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) struct LeadOffer {
     pub(crate) group: GroupId,

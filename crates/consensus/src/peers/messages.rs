@@ -77,7 +77,6 @@ pub(crate) struct Acked {
     pub(crate) by: Vec<(u64, LogId)>,
 }
 
-/// A follower's reply to an append.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum AppendAnswer {
     /// Its log matches up to this entry, and is synced.
@@ -108,20 +107,19 @@ impl From<AppendAnswer> for StreamAppendResult {
     }
 }
 
-/// A ledger's digest at a log index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct DigestAt {
     pub(crate) index: u64,
     pub(crate) digest: u128,
 }
 
-/// The heartbeat that a node sends to each peer.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct NodeHeartbeat {
     pub(crate) wall_ms: u64,
     /// The promises that the sender has witnessed, by group and node.
     pub(crate) promises: Vec<(GroupId, u64, Promise)>,
-    /// Its newest digests, by group. Only groups that have had a leader are listed: the receiver retires their predecessors.
+    /// The sender's newest digests, by group. Only groups that have had a leader are listed,
+    /// because the receiver retires their predecessors.
     pub(crate) digests: BTreeMap<GroupId, Vec<DigestAt>>,
     /// The groups that the sender leads and of which the receiver is not a member.
     pub(crate) foreign: Vec<Foreign>,
@@ -138,7 +136,6 @@ pub(crate) struct Foreign {
     pub(crate) index: u64,
 }
 
-/// The reply to a heartbeat.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct HeartbeatAnswer {
     pub(crate) wall_ms: u64,
@@ -165,7 +162,6 @@ pub(crate) enum Wanting {
 pub(crate) struct Recalled {
     /// The promises that the starting node made with its current disk id, by group.
     pub(crate) promises: BTreeMap<GroupId, Promise>,
-    /// The replying node's disk id.
     pub(crate) disk: DiskId,
     /// The groups of which the replying node has a vote, an entry, a checkpoint, or a record of
     /// having left.

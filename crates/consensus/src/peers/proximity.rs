@@ -40,7 +40,7 @@ pub(crate) fn update(responder: &Responder, peers: &Peers) {
     }
 }
 
-/// The witnesses are the next nodes by id, which spreads the role evenly.
+/// The near peers. The outside witnesses are the next nodes by id, which spreads that role evenly.
 fn near(own: u64, peers: &[u64], partners: &BTreeSet<u64>) -> BTreeSet<u64> {
     if peers.len() <= ALL_NEAR_MAX {
         return peers.iter().copied().collect();

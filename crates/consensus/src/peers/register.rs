@@ -27,7 +27,6 @@ const MAGIC_WITH_EPOCHS: [u8; 7] = *b"PAYEPOC";
 /// The maximum file size. 128 nodes and 64 groups take at most 50 kB.
 const LEN_MAX: u64 = 1 << 20;
 
-/// Persists the roster.
 pub(crate) struct Register {
     dir: PathBuf,
     files: Arc<dyn Files>,

@@ -48,7 +48,6 @@ pub(crate) enum Call {
 /// The capacity of the queue of calls. Dropped calls are repeated by their senders.
 const CALLS_MAX: usize = 128;
 
-/// The peer that sent a request.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Requester {
     pub(crate) node: u64,
@@ -74,7 +73,6 @@ pub(crate) struct Responder {
     pub(crate) spread_pause: SpreadPause,
     /// The node is drained, by an operator or for a restart.
     pub(crate) is_drained: watch::Sender<bool>,
-    /// The node is drained for a restart.
     pub(crate) is_restarting: watch::Sender<bool>,
     /// The log's disk has stopped responding.
     pub(crate) is_stalled: AtomicBool,
@@ -125,12 +123,10 @@ impl Responder {
         hosts.insert(host.id(), host);
     }
 
-    /// A group that runs here.
     pub(crate) fn host(&self, group: GroupId) -> Option<Arc<Group>> {
         self.hosts.read().unwrap_or_else(PoisonError::into_inner).get(&group).cloned()
     }
 
-    /// All groups that run here.
     pub(crate) fn hosts(&self) -> Vec<Arc<Group>> {
         self.hosts.read().unwrap_or_else(PoisonError::into_inner).values().cloned().collect()
     }
@@ -140,7 +136,6 @@ impl Responder {
         *self.has_room.borrow() && !self.hosts().iter().any(|host| host.state.lacks_room())
     }
 
-    /// Whether this node may stand for election.
     pub(crate) fn may_campaign(&self) -> bool {
         self.clock.may_lead()
             && !*self.is_drained.borrow()

@@ -91,7 +91,6 @@ impl Known {
     }
 }
 
-/// The nodes, as this node knows them.
 #[derive(Debug)]
 pub(crate) struct Roster {
     pub(crate) node: u64,
@@ -170,9 +169,9 @@ impl Roster {
         self.read().members()
     }
 
-    /// Whether these nodes and this one are a majority of its partners, or of each of its groups.
-    /// The second case matters when a zone is down: a zone may hold most of the partners, but never
-    /// most of a group.
+    /// Whether the nodes that answered, together with this one, are a majority of its partners or
+    /// of each of its groups. The second case matters when a zone is down: a zone may hold most of
+    /// the partners, but never most of a group.
     pub(crate) fn is_majority(&self, has_answered: impl Fn(u64) -> bool) -> bool {
         let is_most = |nodes: &BTreeSet<u64>| {
             let heard = nodes.iter().filter(|node| **node == self.node || has_answered(**node));
@@ -189,7 +188,6 @@ impl Roster {
         self.read().nodes.len()
     }
 
-    /// Subscribes to changes of the roster.
     pub(crate) fn watch(&self) -> watch::Receiver<u64> {
         self.changes.subscribe()
     }
@@ -356,7 +354,6 @@ impl Roster {
         members.unwrap_or_default().into_iter().filter(|node| *node != self.node).collect()
     }
 
-    /// The nodes that the configuration names.
     pub(crate) fn configured(&self) -> impl Iterator<Item = u64> + '_ {
         self.configured.keys().copied()
     }
@@ -392,7 +389,6 @@ impl Roster {
         introduced.get(&node).cloned().or(known)
     }
 
-    /// A node's recorded disk id.
     pub(crate) fn disk_of(&self, node: u64) -> Option<DiskId> {
         self.read().nodes.get(&node).map(|member| member.disk)
     }

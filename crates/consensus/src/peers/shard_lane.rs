@@ -33,7 +33,6 @@ impl std::fmt::Debug for ShardLane {
     }
 }
 
-/// Why a batch got no reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ShardLaneError {
     #[error("the batch was not delivered")]
@@ -51,7 +50,6 @@ impl ShardLane {
         Self { responder, peers, lanes }
     }
 
-    /// This node's id.
     #[must_use]
     pub fn node(&self) -> u64 {
         self.peers.roster.node

@@ -143,7 +143,6 @@ impl Witness {
         }
     }
 
-    /// All promises, for heartbeats.
     pub(crate) fn all(&self) -> Vec<(GroupId, u64, Promise)> {
         let mut all = Vec::new();
         for stripe in &self.stripes {

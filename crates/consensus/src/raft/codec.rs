@@ -132,7 +132,6 @@ pub(crate) fn encode_entry(entry: &Entry) -> Bytes {
     body.freeze()
 }
 
-/// Reads an entry of the log.
 pub(crate) fn decode_entry(index: u64, body: &Bytes) -> Result<Entry, CodecError> {
     let term = body.first_chunk::<8>().ok_or(CodecError::Length)?;
     let payload = decode_payload(&body.slice(8..))?;

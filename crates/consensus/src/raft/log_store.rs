@@ -111,7 +111,6 @@ impl LogStore {
         self.log.purge_point().map(|(_, point)| Ok(codec::decode(&point)?)).transpose()
     }
 
-    /// Drops every entry.
     pub(crate) async fn purge_all(mut self) -> io::Result<()> {
         match self.last_log_id().await? {
             Some(last) if self.log.last_index().is_some() => self.purge(last).await,
@@ -119,17 +118,14 @@ impl LogStore {
         }
     }
 
-    /// The vote on the disk.
     pub(crate) fn vote(&self) -> io::Result<Option<Vote>> {
         self.log.vote().map(|vote| Ok(codec::decode(&vote)?)).transpose()
     }
 
-    /// The last entry known to be committed.
     pub(crate) fn committed(&self) -> io::Result<Option<LogId>> {
         self.log.committed().map(|committed| Ok(codec::decode(&committed)?)).transpose()
     }
 
-    /// Whether the group has no vote, entry or purge point.
     pub(crate) fn is_pristine(&self) -> bool {
         let log = &self.log;
         log.vote().is_none() && log.last_index().is_none() && log.purge_point().is_none()

@@ -33,7 +33,7 @@ impl Replica {
         Ok(annotations.collect())
     }
 
-    /// Answers without reading the disk. `false` is certain.
+    /// Whether the parent may have a child record. Reads no disk. `false` is certain.
     fn may_have_child(&self, parent: Parent) -> bool {
         self.with_ledger(|ledger| !ledger.recent_children(&ChildScan::newest(parent)).is_empty())
             || self.shard.checkpoints.cold().maybe(filter_of_name(&ColdName::Newest(parent)))

@@ -70,8 +70,8 @@ impl Replica {
         Ok((low, 0))
     }
 
-    /// The journals of this shard that have these names. Those of level 1 are found once the
-    /// backfill has ended.
+    /// Looks up this shard's journals by name. Journals from feature level 1 are found only after
+    /// the backfill has ended.
     ///
     /// # Errors
     /// When a volume cannot be read; the node then stops.

@@ -54,7 +54,8 @@ impl Replica {
         account: AccountId,
         window: Window,
     ) -> Result<Reports, ReadError> {
-        // An event's key has no time. The tenant's first and last event in the window give its bounds in the log.
+        // An event's key has no time, so take the log bounds from the tenant's first and last
+        // events in the window.
         let ends = [Direction::OldestFirst, Direction::NewestFirst]
             .map(|direction| Window { direction, limit: 1, ..window }.scan(event_index(tenant)));
         let ends = self.children(&ends).await?.concat();

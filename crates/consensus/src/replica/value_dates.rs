@@ -59,7 +59,7 @@ impl Replica {
         Ok(page.finish())
     }
 
-    /// The value dates that were given to a page of a booked statement.
+    /// The value dates assigned to the postings on one page of a booked statement.
     ///
     /// # Errors
     /// When a volume cannot be read; the node then stops.

@@ -28,7 +28,6 @@ use crate::shard::state::Writing;
 use crate::space::Room;
 use crate::stall::Cause;
 
-/// Spills the history of one shard.
 #[derive(Clone, Debug)]
 pub(crate) struct Spiller {
     shard: Shard,

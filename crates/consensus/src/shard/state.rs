@@ -148,7 +148,6 @@ impl State {
         drop((slot, gone));
     }
 
-    /// The image of this state cut, if it is still kept.
     pub(crate) fn state_image(&self, cut: u64) -> Option<Arc<StateImage>> {
         self.state_image_slot().clone().filter(|kept| kept.cut() == cut)
     }

@@ -18,7 +18,6 @@ use crate::peers::roster::{Roster, TurnedAway};
 use crate::raft::DiskId;
 use crate::runtime;
 
-/// How long connecting and greeting may take.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The reconnect backoff doubles from the minimum to the maximum. A restarted peer is found before
@@ -26,7 +25,6 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 const PAUSE_MIN: Duration = Duration::from_millis(25);
 const PAUSE_MAX: Duration = Duration::from_millis(800);
 
-/// Why a lane is not up.
 #[derive(Debug, thiserror::Error)]
 enum DialError {
     #[error("the peer's address is not known")]

@@ -21,7 +21,6 @@ use crate::runtime;
 /// The maximum number of pending requests on one lane. Callers limit themselves to far fewer.
 const OUTSTANDING_MAX: usize = 65_536;
 
-/// Why a request got no reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum CallError {
     /// Nothing was sent.
@@ -33,10 +32,8 @@ pub(crate) enum CallError {
     /// The request may have arrived.
     #[error("no answer in time")]
     TimedOut,
-    /// The peer refused the request.
     #[error(transparent)]
     Refused(#[from] Refusal),
-    /// The reply cannot be decoded.
     #[error("the answer cannot be decoded")]
     Unreadable,
 }
@@ -157,7 +154,6 @@ impl Link {
         }
     }
 
-    /// Whether requests can be sent on this lane.
     pub(crate) fn is_up(&self, lane: Lane) -> bool {
         self.lane(lane).is_some()
     }
@@ -230,7 +226,6 @@ impl Link {
         Ok(asked)
     }
 
-    /// Sends a request, and waits for the reply.
     pub(crate) async fn call(
         &self,
         lane: Lane,

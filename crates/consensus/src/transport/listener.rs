@@ -19,7 +19,6 @@ use crate::runtime;
 /// to spare.
 const CONCURRENT_MAX: usize = 512;
 
-/// The listening end of one lane.
 pub(super) struct Listener {
     responder: Arc<Responder>,
     asker: Requester,
@@ -55,7 +54,6 @@ impl Listener {
         self.responder.going_down.clone()
     }
 
-    /// Waits until the reply channel is closed.
     pub(super) async fn answers_closed(&self) {
         self.answers.closed().await;
     }

@@ -46,8 +46,9 @@ const SESSION_BYTES_MAX: usize = 16 << 20;
 /// detect a dead connection much sooner.
 const APPEND_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How long a commit notice waits for entries, which would carry it. A notice of its own costs almost as much as an entry.
-/// It must stay short: until the notice arrives, followers cannot detect that the leader's disk has lost the entry.
+/// How long a commit notice waits to piggyback on entries. Sending it alone costs almost as much as
+/// an entry. The wait must stay short: until the notice arrives, followers cannot detect that the
+/// leader's disk has lost the entry.
 const NEWS_WAIT: Duration = Duration::from_millis(1);
 
 type RpcError = RPCError<Types>;

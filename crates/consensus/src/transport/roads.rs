@@ -13,7 +13,6 @@ use crate::peers::responder::Responder;
 use crate::peers::roster::Roster;
 use crate::runtime;
 
-/// A network between nodes.
 pub(crate) trait Network: Send + Sync {
     /// Routes this node's incoming requests to `responder`.
     fn lead_to(&self, responder: &Arc<Responder>);

@@ -23,7 +23,6 @@ use crate::peers::responder::{Requester, Responder};
 use crate::peers::roster::{Roster, TurnedAway};
 use crate::runtime;
 
-/// How long a greeting may take.
 const GREETING_MAX: Duration = Duration::from_secs(2);
 
 /// The range of the pause between two attempts to open a lane.
@@ -89,7 +88,6 @@ impl SimNetwork {
         Self(Arc::new(Shared { faults, nodes, refusing: Mutex::default(), lanes }))
     }
 
-    /// The [`Roads`] for a node on this network.
     #[must_use]
     pub fn roads(&self) -> Roads {
         Roads::over(Arc::new(self.clone()))

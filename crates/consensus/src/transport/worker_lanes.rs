@@ -1,8 +1,9 @@
-//! A worker thread's own connections for entries and cross-shard batches, so that it writes them and reads their answers itself.
+//! A worker thread's own connections for entries and cross-shard batches. They let the worker send
+//! requests and read replies on its own thread.
 //!
-//! A lane is dialled when the worker first needs it, and closed when it is idle. The number of connections therefore follows the groups
-//! that a node leads, and not its cores. Until the lane is up, the node's shared link carries the traffic. The peer cannot tell the two
-//! apart.
+//! A lane is dialled when the worker first needs it, and closed when it is idle. The number of
+//! connections therefore depends on the groups that a node leads, and not on its cores. Until the
+//! lane is up, the node's shared link carries the traffic. The peer cannot tell the two apart.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

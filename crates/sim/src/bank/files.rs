@@ -65,7 +65,6 @@ impl Bank {
         true
     }
 
-    /// All unexpected payments that the files list.
     pub(crate) fn surprises(&self) -> Vec<Surprise> {
         self.lock().surprises.values().copied().collect()
     }

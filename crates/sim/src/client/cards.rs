@@ -18,7 +18,6 @@ const WINDOW_MS_MAX: u64 = 12_000;
 const REPAID_MAX: u64 = 300_000;
 
 impl Client {
-    /// Tops up an account from its card.
     pub(super) async fn top_up(&mut self) {
         if self.session.is_sdk() {
             return;

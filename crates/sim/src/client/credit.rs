@@ -25,7 +25,8 @@ const AMOUNT_MAX: u64 = LIMIT / 3;
 struct Borrower {
     line: OrderId,
     card: Option<CardId>,
-    /// Such a borrower repays only by card, because the model does not know the withdrawal fee.
+    /// If set, the borrower repays only by card, because the model does not know the withdrawal
+    /// fee.
     draws_to_card: bool,
     /// The charges that it has tried to pay.
     charges: Vec<OrderId>,

@@ -31,12 +31,12 @@ const LEFT: u64 = 300;
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
 impl Client {
-    /// Lists a payment in a file that the bank had declined, and that the ledger recorded as
+    /// Adds a payment to a file, although the bank had declined it and the ledger recorded it as
     /// failed.
     ///
     /// A failed repayment stays open for three days, which is longer than any run. So half of these
-    /// are reported to the open repayment. For the rest, the operator treats the repayment as
-    /// ended, and creates the order that a gateway would create then.
+    /// payments are reported to the open repayment. For the rest, the operator treats the repayment
+    /// as ended, and creates the order that a gateway would create then.
     pub(super) async fn pay_late(&mut self) {
         if self.session.is_sdk() {
             return;
@@ -82,7 +82,7 @@ impl Client {
         }
     }
 
-    /// Lists a payment in a file that was never requested.
+    /// Adds a payment that was never requested to a file.
     pub(super) async fn pay_unrequested(&mut self) {
         if self.session.is_sdk() {
             return;

@@ -21,7 +21,7 @@ const PAID: u64 = 10;
 const TRIES: usize = 4;
 
 impl Client {
-    /// Two accounts of one owner pay at once, and have one limit between them.
+    /// Two accounts of one owner pay at once, against a shared limit.
     pub(super) async fn pay_as_one_owner(&mut self) {
         if self.session.is_sdk() {
             return;

@@ -31,7 +31,8 @@ const SET_BEFORE_MS: u64 = 500;
 /// before the bank has paid.
 const CARD_REFUNDS: u64 = 7;
 
-/// Merchants' fees, in parts of a million: the usual one, and those that leave less for shares and refunds.
+/// Merchant fee rates, in parts per million: the usual rate, and higher ones that leave less for
+/// shares and refunds.
 const FEES_PPM: [u32; 3] = [6_000, 38_000, 250_000];
 
 impl Client {

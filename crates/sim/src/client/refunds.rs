@@ -35,7 +35,8 @@ impl Client {
         }
         self.expect(made <= 1, || format!("one number refunded {order} {made} times"));
         if has_deposit {
-            // The final balances are checked without unused deposits, so an entry must follow this one's deadline.
+            // The final balance check assumes no unused deposits, so log an entry after this
+            // deposit's deadline.
             simulated::sleep(Duration::from_millis(DEPOSIT_MS)).await;
             self.ask(act(Action::Settle)).await;
         }

@@ -1,5 +1,6 @@
 //! Service orders: a cancellation races the confirmation, and a lower total or a payment elsewhere
-//! races the collection. Every order is driven to its end, so the outcomes say what it must have cost.
+//! races the collection. Every order is driven to its end, so its expected cost follows from the
+//! outcomes.
 
 use std::time::Duration;
 
@@ -27,7 +28,7 @@ const LOWERED: u64 = 20;
 /// The merchant's balance for topping up the customer. It covers all orders of a visit.
 const FLOAT: u64 = 6 * RISK_FUND;
 
-/// A new score passes this even after two defaults.
+/// The minimum score. A new customer passes it even after two defaults.
 const THRESHOLD: u16 = 400;
 
 /// The latest start of a racing request: about as long as a few messages between shards take.
@@ -57,7 +58,7 @@ impl Client {
         } else {
             self.fill_wallet(visit).await;
         }
-        // A card is slow, so most customers do without one.
+        // Card payments are slow, so most customers have no card.
         let has_card = self.session.rng.happens(200);
         if !has_card {
             self.ask_customer(visit.customer, customer::Action::Unbind(CARD)).await;

@@ -54,7 +54,7 @@ impl Client {
         self.must(self.create(legs, TransactionMode::Post)).await;
     }
 
-    /// One of the races. The SDK's sessions do not carry transactions.
+    /// Runs one of the races. SDK sessions do not carry transactions.
     pub(super) async fn transact(&mut self) {
         if self.session.is_sdk() {
             return;
@@ -98,7 +98,7 @@ impl Client {
         self.race(actions.into_iter().map(|action| self.command(action)).collect()).await;
     }
 
-    /// Three reversals race for parts of a transaction, and then two for its rest.
+    /// Three reversals race for parts of a transaction, and then two race for the remainder.
     async fn reverse_transaction(&mut self) {
         let legs = self.legs();
         let created = self.outcome_of(self.create(legs.clone(), TransactionMode::Post)).await;

@@ -93,7 +93,7 @@ impl Statement {
         }
     }
 
-    /// The wallet's money counts on the date of its log time, however late the timers are.
+    /// Checks that a wallet's payment is dated by its log time, however late the timers are.
     fn check_date(&self, oracle: &Oracle, posted: Posted) {
         let its =
             self.activities.iter().find(|(_, it)| it.id == ActivityId::Request(posted.transfer));

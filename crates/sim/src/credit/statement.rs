@@ -67,7 +67,8 @@ impl Statement {
             && self.order.due.is_none_or(|due| due.0 > Calendar::NIGHTS.honest_ms())
     }
 
-    /// Reports to the oracle what is wrong and which races occurred, and adds the line's money to the effects.
+    /// Reports violations and observed races to the oracle, and adds the line's balances to
+    /// `effects`.
     pub(crate) fn check(&self, oracle: &Oracle, bank: &Bank, effects: &mut Effects) {
         self.check_promises(oracle, bank, effects);
         self.replay(oracle, effects);

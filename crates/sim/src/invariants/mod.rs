@@ -40,7 +40,6 @@ pub(crate) use a7_time::is_ahead;
 /// The nodes that should have a replica of each shard.
 pub(crate) type Keepers = BTreeMap<u16, BTreeSet<u64>>;
 
-/// The inputs of the checks.
 pub(crate) struct View<'a> {
     pub(crate) cluster: &'a Cluster,
     pub(crate) oracle: &'a Oracle,

@@ -1,5 +1,6 @@
-//! A service order is collected at most once and never above its total, by the customers' own postings.
-//! An order that was cancelled or paid elsewhere costs nothing. I6 checks that none costs less.
+//! Checks the customers' postings: a service order is collected at most once, and never for more
+//! than its total. An order that was cancelled or paid elsewhere costs nothing. I6 checks that no
+//! order costs too little.
 
 use std::collections::BTreeMap;
 

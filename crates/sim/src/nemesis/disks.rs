@@ -40,7 +40,6 @@ const LAG_MAX: u64 = 32;
 pub(super) enum Fate {
     /// It refused to open its disk.
     Refused(OpenError),
-    /// It stopped.
     Stopped(StopReason),
     /// It rejoined the cluster.
     TakesPart,

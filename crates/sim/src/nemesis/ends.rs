@@ -15,7 +15,6 @@ use super::Nemesis;
 use super::disks::{Fate, LOG};
 use crate::faults::Fault;
 
-/// The polling interval.
 const LOOK_EVERY: Duration = Duration::from_millis(1);
 
 /// After this many polls without a new commit, all peers know of the last one. A message takes at

@@ -9,7 +9,6 @@ use runtime::simulated;
 use super::Nemesis;
 use crate::faults::Fault;
 
-/// The maximum number of nodes at one time.
 const NODES_MAX: usize = 9;
 
 /// The maximum number of leadership transfers in a row.

@@ -63,7 +63,8 @@ impl Nemesis {
         }
     }
 
-    /// A node dies just after a leader has found all replicas alive, and returns when the others have retired the old groups.
+    /// Crashes a node just after a leader has found all replicas alive, and restarts it when the
+    /// others have retired the old groups.
     pub(super) async fn miss_regrouping(&mut self) {
         let (id, mut kept) = (self.victim(), self.cluster.owners.current());
         if self.set_trap(Operation::RegroupAsked, Victims::Node(id)).await.is_empty() {
@@ -78,7 +79,7 @@ impl Nemesis {
         self.come_back(&[id]).await;
     }
 
-    /// Returns the nodes that have crashed.
+    /// Arms a crash at a failpoint, and returns the nodes that crashed.
     async fn set_trap(&mut self, step: Operation, victims: Victims) -> Vec<u64> {
         let with_power = self.rng.happens(500);
         *self.trap() = Some(Trap { step, victims, with_power, crashed: Vec::new() });

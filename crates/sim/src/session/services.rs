@@ -13,7 +13,6 @@ use super::{GRACE, PATIENCE_MS, Session, WITHIN_MS_MIN};
 type Method<Q, A> = fn(&Api, Request<Q>) -> BoxFuture<'_, Result<Response<A>, Status>>;
 
 impl Session {
-    /// Whether the run has gateways to call.
     pub(crate) fn has_gateways(&self) -> bool {
         !self.gateways.ids().is_empty()
     }

@@ -45,7 +45,6 @@ pub(crate) enum Change {
 /// 4 GiB that 32-bit offsets can address.
 pub const REQUEST_BYTES_MAX: u64 = 256 << 20;
 
-/// One group's entry cache.
 #[derive(Debug, Default)]
 pub(crate) struct EntryCache(Mutex<Held>);
 
@@ -65,7 +64,6 @@ pub(crate) struct Held {
     pub(crate) standing: Standing,
     places: VecDeque<Place>,
     bodies: VecDeque<Cached>,
-    /// The stamp of the next entry.
     stamp: u64,
 }
 
@@ -184,7 +182,6 @@ impl Held {
         plan
     }
 
-    /// The position of the oldest entry.
     pub(crate) fn oldest(&self) -> Option<Place> {
         self.places.front().copied()
     }

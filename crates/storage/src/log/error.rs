@@ -81,7 +81,6 @@ pub enum LogError {
         file: String,
         /// The offset of the version field.
         offset: u64,
-        /// The version in the file.
         found: u32,
     },
     /// One of the log's threads panicked. Report it with the node's output. Restarting the node is
@@ -95,7 +94,6 @@ pub enum LogError {
     },
 }
 
-/// The disk operation that failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Action {
     Create,
@@ -180,7 +178,6 @@ pub const ADVICE_NEW_ID: &str = "what this node promised is lost, so never start
                                  (`paycore cluster --help`)";
 
 impl LogError {
-    /// What the operator should do.
     #[must_use]
     pub fn advice(&self) -> &'static str {
         match self {

@@ -21,12 +21,10 @@ const HEAD_MAGIC: [u8; 8] = *b"PAYC-LOG";
 /// Not text, not zero and not a small number, so that bodies seldom contain it.
 const FRAME_MAGIC: [u8; 4] = [0xF7, 0xA3, 0x5C, 0x9E];
 
-/// A segment's file name.
 pub(crate) fn segment_name(number: u32) -> String {
     format!("{number:010}.log")
 }
 
-/// The segment number in a file name.
 pub(crate) fn segment_number(name: &str) -> Option<u32> {
     let number = name.strip_suffix(".log")?.parse().ok()?;
     (number > 0 && segment_name(number) == name).then_some(number)
@@ -35,7 +33,6 @@ pub(crate) fn segment_number(name: &str) -> Option<u32> {
 /// The result of decoding a file's header.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Front<T> {
-    /// Intact.
     Sound(T),
     /// Intact, but with an unknown version.
     Version(u32),
@@ -216,7 +213,6 @@ pub(crate) fn find_frame(bytes: &[u8], from: usize, salt: u64) -> Option<usize> 
     }
 }
 
-/// The type of a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
     /// Appends the entry `index` with this body.

@@ -80,7 +80,6 @@ impl GroupLog {
         self.entry_cache.lock().standing.vote.clone()
     }
 
-    /// The last commit point saved.
     #[must_use]
     pub fn committed(&self) -> Option<Bytes> {
         self.entry_cache.lock().standing.committed.clone()
@@ -121,7 +120,8 @@ impl GroupLog {
         self.log.shared.index.cached(&self.entry_cache, range, bytes_max)
     }
 
-    /// The bytes of log from the group's oldest entry on, which it keeps from being removed.
+    /// The number of log bytes that this group keeps from being removed: everything from its oldest
+    /// entry on.
     #[must_use]
     pub fn bytes_held(&self) -> u64 {
         self.log.shared.index.bytes_held(&self.entry_cache)

@@ -61,7 +61,6 @@ const REST_MAX: Duration = Duration::from_millis(200);
 /// Creates and removes segment files.
 pub(crate) struct SegmentFactory<D> {
     pub(crate) disk: Arc<D>,
-    /// The full length of a segment.
     pub(crate) segment_bytes: u64,
 }
 
@@ -98,7 +97,6 @@ impl<D: Disk> SegmentFactory<D> {
     }
 }
 
-/// Does the work on the calling thread.
 pub(crate) struct InlineHousekeeping<D> {
     pub(crate) factory: SegmentFactory<D>,
     pub(crate) spare: Option<Spare>,

@@ -58,7 +58,6 @@ pub enum Finding {
         offset: u64,
         bytes: u64,
     },
-    /// Corrupt bytes.
     Damaged {
         file: String,
         offset: u64,

@@ -174,7 +174,6 @@ impl Queue {
         }
     }
 
-    /// Refuses further requests. Queued ones are still written.
     pub(crate) fn close(&self) {
         self.lock().is_closing = true;
         self.arrived.notify_all();

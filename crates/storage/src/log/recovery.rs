@@ -27,12 +27,10 @@ use super::{
     wal::Active,
 };
 
-/// What opening a log found.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Recovered {
     /// The directory's id. It is the given id only if `is_new`.
     pub disk_id: DiskId,
-    /// The log was created by this call.
     pub is_new: bool,
     /// A torn write that was truncated. Normally it was never acknowledged, but a corrupt last
     /// frame looks the same. The node must therefore check with its peers before it votes.
@@ -50,9 +48,7 @@ pub struct Recovered {
 pub struct Cut {
     /// The newest segment, or the one prepared after it.
     pub file: String,
-    /// Where the cut begins.
     pub offset: u64,
-    /// How many bytes were overwritten.
     pub bytes: u64,
     /// The sequence number of the frame that was expected there.
     pub sequence: u64,

@@ -112,7 +112,6 @@ impl<'d, D: Disk> Replay<'d, D> {
         Ok(Some(Fresh { number, file, dirty }))
     }
 
-    /// Replays one segment.
     pub(super) fn segment(&mut self, number: u32, place: InLog) -> Result<(), LogError> {
         let file = NamedFile::open(self.disk, &segment_name(number))?;
         let mut bytes = std::mem::take(&mut self.bytes);

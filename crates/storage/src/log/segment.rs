@@ -18,7 +18,6 @@ pub(crate) struct Walk<'a> {
 }
 
 pub(crate) enum Step<'a> {
-    /// An intact frame.
     Frame { at: usize, sequence: u64, payload: &'a [u8] },
     /// Only zeros follow.
     End { at: usize },

@@ -21,9 +21,7 @@ use state::{Contents, Fate, State, Unsynced};
 /// Which unsynced writes and names survive a power cut.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Keep {
-    /// None of them.
     Nothing,
-    /// All of them.
     All,
     /// Those up to some point, and a prefix of the next write.
     Torn,
@@ -32,11 +30,9 @@ pub enum Keep {
 }
 
 impl Keep {
-    /// Every way to lose power.
     pub const ALL: [Self; 4] = [Self::Nothing, Self::All, Self::Torn, Self::Reordered];
 }
 
-/// A handle to a simulated disk.
 #[derive(Clone)]
 pub struct SimDisk {
     state: Arc<Mutex<State>>,
@@ -119,7 +115,6 @@ impl SimDisk {
         self.lock().fail_at = Some(operation);
     }
 
-    /// Makes the next operation of this kind fail.
     pub fn fail_next(&self, operation: Operation) {
         self.lock().fail_next = Some(operation);
     }
@@ -130,7 +125,6 @@ impl SimDisk {
         self.lock().fail_next.is_some()
     }
 
-    /// Cuts the power now.
     pub fn power_off(&self) {
         self.lock().is_on = false;
     }

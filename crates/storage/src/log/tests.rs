@@ -34,7 +34,6 @@ const SECTOR: usize = 16;
 
 #[derive(Clone, Debug)]
 enum Step {
-    /// Appends `count` entries with bodies of `size` bytes.
     Append {
         group: u32,
         count: u64,

@@ -28,7 +28,6 @@ use super::{
 };
 use crate::failpoint::Failpoint;
 
-/// The sizes of a log.
 #[derive(Clone, Copy, Debug)]
 pub struct Options {
     /// The full size of a segment, and the unit in which purged space is freed. The default of 64
@@ -68,7 +67,6 @@ pub(crate) struct Active {
     pub(crate) len: u64,
 }
 
-/// A node's write-ahead log.
 pub struct Wal<D: Disk> {
     disk: Arc<D>,
     options: Options,
@@ -101,7 +99,6 @@ pub struct Wal<D: Disk> {
 /// The frames and bytes written and synced since the log was opened.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counts {
-    /// Frames written and synced.
     pub frames: u64,
     pub bytes: u64,
 }
@@ -198,7 +195,6 @@ impl<D: Disk> Wal<D> {
         self.put(group, Change::Vote(vote));
     }
 
-    /// Stores the group's commit point.
     pub fn committed(&mut self, group: u32, committed: Bytes) {
         self.index.entry_cache(group).lock().standing.committed = Some(committed.clone());
         self.put(group, Change::Committed(committed));
@@ -221,13 +217,11 @@ impl<D: Disk> Wal<D> {
         self.write_pending().inspect_err(|error| self.failure.set(error.clone()))
     }
 
-    /// Bytes waiting for the next commit.
     #[must_use]
     pub fn bytes_pending(&self) -> u64 {
         (self.frame.len() as u64).saturating_sub(FRAME_LEN as u64)
     }
 
-    /// What was written since the log was opened.
     #[must_use]
     pub fn counts(&self) -> Counts {
         self.counts

@@ -55,7 +55,6 @@ impl Default for WriterOptions {
     }
 }
 
-/// Starts writers.
 pub struct LogWriter;
 
 impl LogWriter {
@@ -95,7 +94,6 @@ impl LogWriter {
 pub struct InlineWriter<D: Disk>(Core<D>);
 
 impl<D: Disk> InlineWriter<D> {
-    /// Whether requests are queued.
     #[must_use]
     pub fn has_work(&self) -> bool {
         self.0.queue.has_work()
@@ -131,7 +129,6 @@ struct Written {
 }
 
 impl Log {
-    /// One group's part of the log.
     #[must_use]
     pub fn group(&self, group: u32) -> GroupLog {
         GroupLog::new(self.clone(), group, self.shared.index.entry_cache(group))
@@ -168,7 +165,6 @@ impl Log {
         self.shared.queue.when_room(call);
     }
 
-    /// Frames written and synced since the log was opened.
     #[must_use]
     pub fn synced_frames(&self) -> u64 {
         self.shared.written.frames.load(Ordering::Relaxed)

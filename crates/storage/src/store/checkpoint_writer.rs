@@ -25,7 +25,6 @@ pub struct Summary {
     pub log_index: LogIndex,
     /// Opaque bytes stored with the checkpoint.
     pub meta: Vec<u8>,
-    /// Number of logical records in the pages.
     pub records: u64,
     /// The digest of those records.
     pub digest: u128,

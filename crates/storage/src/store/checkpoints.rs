@@ -48,7 +48,6 @@ pub struct Parts {
     pub store: Arc<dyn StateStore>,
     /// Maps a volume's record to its filter item.
     pub filter_of: FilterOf,
-    /// How packed records are read.
     pub runs: Runs,
 }
 
@@ -93,7 +92,6 @@ pub(super) struct Awaited {
     pub(super) volumes: BTreeSet<u64>,
 }
 
-/// The result of opening a shard's directory.
 #[derive(Debug)]
 pub struct Opened<T> {
     /// The newest intact checkpoint, and what the caller loaded from it. `None` for a new
@@ -104,14 +102,12 @@ pub struct Opened<T> {
     pub passed_over: Vec<PassedOver>,
 }
 
-/// A checkpoint that could not be used.
 #[derive(Debug)]
 pub struct PassedOver {
     pub log_index: LogIndex,
     pub why: StoreError,
 }
 
-/// A checkpoint that was just published.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Published {
     /// As `CURRENT` names it.
@@ -247,7 +243,6 @@ impl Checkpoints {
         self.cold.clone()
     }
 
-    /// The newest checkpoint.
     #[must_use]
     pub fn newest(&self) -> Option<Checkpoint> {
         self.state().manifest.newest().cloned()
@@ -419,7 +414,6 @@ pub(super) fn purge_upto(manifest: &Manifest) -> Option<LogIndex> {
     manifest.checkpoints.first().filter(|_| is_full).map(|checkpoint| checkpoint.log_index)
 }
 
-/// Opens the volumes that a checkpoint names.
 fn open_volumes(
     parts: &Parts,
     dir: &Path,

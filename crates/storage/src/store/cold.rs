@@ -14,7 +14,6 @@ use super::current::Manifest;
 use super::volume::Sweep;
 use super::{LogIndex, MadeMs, Page, Sought, StoreError, Stretch, Volume};
 
-/// The cold part of one shard's state.
 #[derive(Debug, Default)]
 pub struct Cold {
     list: RwLock<List>,
@@ -39,7 +38,7 @@ impl Cold {
         Ok(None)
     }
 
-    /// The last value below `upper` and from `lower` on, in the newest volume that has any.
+    /// The last value in `lower..upper`, from the newest volume that has one.
     pub fn last(
         &self,
         upper: &[u8],
@@ -152,7 +151,6 @@ impl Cold {
         (named.to_vec(), spilled.to_vec())
     }
 
-    /// The volumes that the newest checkpoint names.
     pub(super) fn named(&self) -> Vec<Arc<Volume>> {
         self.named_and_spilled().0
     }

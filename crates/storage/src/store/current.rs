@@ -23,7 +23,6 @@ pub(super) const NAME: &str = "CURRENT";
 const NAME_NEW: &str = "CURRENT.new";
 const MAGIC: Magic = *b"PAYCURR";
 
-/// The prefix of a generation's directory name.
 pub(super) const GENERATION_PREFIX: &str = "gen-";
 
 /// The number of checkpoints kept: the newest, and a fallback.
@@ -57,7 +56,6 @@ pub struct Checkpoint {
 /// A summary of a generation's pages, available without opening it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PagesFacts {
-    /// Number of pages.
     pub count: u64,
     /// Length of all pages as a snapshot streams them.
     pub stream_len: u64,
@@ -68,7 +66,6 @@ pub struct PagesFacts {
 }
 
 impl Checkpoint {
-    /// The name of the generation's directory.
     #[must_use]
     pub fn dir_name(&self) -> String {
         dir_name(self.number)
@@ -101,7 +98,6 @@ impl Manifest {
         names.into_iter().collect()
     }
 
-    /// The directory names of all named generations.
     pub(super) fn dir_names(&self) -> Vec<String> {
         self.checkpoints.iter().map(Checkpoint::dir_name).collect()
     }

@@ -8,7 +8,6 @@ use super::{
     redb, sums,
 };
 
-/// The backend that writes new generations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Backend {
     Sled,

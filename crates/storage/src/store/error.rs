@@ -11,7 +11,6 @@ use std::{
 /// The advice for data written by a newer release.
 pub const ADVICE_NEWER: &str = "start the release that wrote it, or a newer one";
 
-/// Why a store operation failed.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
     /// An IO error. The node stops, and never retries a failed write or sync, because its effect is
@@ -20,7 +19,6 @@ pub enum StoreError {
     Io {
         /// The operation, as a verb.
         doing: &'static str,
-        /// The file or directory.
         path: PathBuf,
         source: io::Error,
     },
@@ -42,14 +40,12 @@ pub enum StoreError {
     /// The backend failed. Handle it like [`StoreError::Io`].
     #[error("the state store failed at {path}: {source}")]
     Backend {
-        /// The generation's directory.
         path: PathBuf,
         source: Box<dyn std::error::Error + Send + Sync>,
     },
     /// A generation is open elsewhere. Two processes must not share a data directory.
     #[error("{path} is still open elsewhere")]
     StillOpen {
-        /// The generation's directory.
         path: PathBuf,
     },
     /// A key, value, batch or chunk exceeds its limit, which is a bug of the caller.
@@ -79,7 +75,6 @@ pub enum StoreError {
     /// complete, and otherwise from a peer ([`super::Checkpoints::open_anew`]).
     #[error("no usable checkpoint in {dir}: {why}")]
     Rebuild {
-        /// The shard's directory.
         dir: PathBuf,
         /// The error of the oldest checkpoint.
         #[source]
@@ -89,17 +84,14 @@ pub enum StoreError {
     /// Handle it like [`StoreError::Rebuild`].
     #[error("{dir} ends with entry {}, and the log begins after entry {purged}", checkpoint.unwrap_or(0))]
     Behind {
-        /// The shard's directory.
         dir: PathBuf,
         /// The last entry that the newest checkpoint covers, if there is one.
         checkpoint: Option<u64>,
-        /// The last purged entry.
         purged: u64,
     },
 }
 
 impl StoreError {
-    /// The affected file or directory, if any.
     #[must_use]
     pub fn path(&self) -> Option<&Path> {
         match self {
@@ -114,7 +106,6 @@ impl StoreError {
         }
     }
 
-    /// What the operator should do.
     #[must_use]
     pub fn advice(&self) -> &'static str {
         match self {

@@ -21,9 +21,7 @@ use crate::reclaim::{self, Handle};
 pub trait Files: Send + Sync + fmt::Debug {
     /// Creates a file. Fails if it exists.
     fn create(&self, path: &Path) -> Result<Box<dyn FileWriter>, StoreError>;
-    /// Opens a file for appending.
     fn append(&self, path: &Path) -> Result<Box<dyn FileWriter>, StoreError>;
-    /// Opens a file to read.
     fn open(&self, path: &Path) -> Result<Box<dyn FileReader>, StoreError>;
     /// A directory's entries, sorted by name. A missing directory is empty.
     fn list(&self, dir: &Path) -> Result<Vec<Entry>, StoreError>;
@@ -63,17 +61,14 @@ pub trait FileReader: Send + Sync {
 /// work.
 pub type Pace<'a> = dyn FnMut(u64) -> bool + 'a;
 
-/// One name in a directory.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Entry {
     /// The name, without the directory.
     pub name: String,
     pub is_dir: bool,
-    /// Length of a file in bytes.
     pub len: u64,
 }
 
-/// The real file system.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct RealFiles;
 

@@ -37,7 +37,6 @@ pub struct Install<'a> {
     open: Option<(FileNumber, Box<dyn FileWriter>)>,
 }
 
-/// One file of the offer.
 struct Incoming {
     file: FileNumber,
     len: u64,

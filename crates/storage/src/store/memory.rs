@@ -18,7 +18,6 @@ type Pages = BTreeMap<Vec<u8>, Vec<u8>>;
 /// `None` is a generation that was started but never finished.
 type Generations = BTreeMap<PathBuf, Option<Arc<Pages>>>;
 
-/// An in-memory state store.
 #[derive(Clone, Debug, Default)]
 pub struct MemoryStore {
     generations: Arc<Mutex<Generations>>,

@@ -23,7 +23,6 @@ const PAGES: TableDefinition<'_, &[u8], &[u8]> = TableDefinition::new("pages");
 /// The cache size of one open generation.
 const CACHE_LEN: usize = 64 << 20;
 
-/// The redb state store.
 #[derive(Clone, Debug)]
 pub struct RedbStore {
     files: Arc<dyn Files>,

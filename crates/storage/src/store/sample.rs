@@ -93,7 +93,6 @@ pub(super) fn open(parts: Parts, dir: &Path) -> Result<(Checkpoints, Opened<Reco
     Checkpoints::open(dir, parts, read)
 }
 
-/// Writes the checkpoint of a step.
 pub(super) fn write(checkpoints: &Checkpoints, step: u64) -> Result<Published, StoreError> {
     spill(checkpoints, step)?;
     write_image(checkpoints, step)

@@ -33,7 +33,6 @@ pub struct Offer {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct FileNumber(pub u32);
 
-/// One file of an offer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct OfferedFile {
     pub file: FileNumber,
@@ -43,11 +42,9 @@ pub struct OfferedFile {
     pub digest: u128,
 }
 
-/// A piece of a file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Chunk {
     pub file: FileNumber,
-    /// The offset in the file.
     pub offset: u64,
     pub bytes: Vec<u8>,
     /// The CRC-32 of the other fields.
@@ -77,14 +74,12 @@ impl Offer {
 }
 
 impl Chunk {
-    /// Creates a chunk with its checksum.
     #[must_use]
     pub fn new(file: FileNumber, offset: u64, bytes: Vec<u8>) -> Self {
         let crc = crc(file, offset, &bytes);
         Self { file, offset, bytes, crc }
     }
 
-    /// Whether the checksum matches.
     #[must_use]
     pub fn is_intact(&self) -> bool {
         self.crc == crc(self.file, self.offset, &self.bytes)

@@ -61,7 +61,6 @@ pub trait GenerationReader: Send + Sync {
     /// The pages whose keys are `from` or above, in key order.
     fn scan<'a>(&'a self, from: &[u8]) -> Box<dyn Iterator<Item = Result<Page, StoreError>> + 'a>;
 
-    /// The value of one key.
     fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError>;
 }
 

@@ -87,7 +87,6 @@ impl Sums {
         encoding::seal(MAGIC, self)
     }
 
-    /// The seal of a generation with these sums.
     fn seal(&self) -> u128 {
         xxh3_128(&self.encode())
     }

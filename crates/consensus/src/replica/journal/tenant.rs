@@ -14,7 +14,8 @@ use crate::replica::Replica;
 /// Blocks in the first round of a read. A block has one to about 64 rows, so rounds double from here.
 const FIRST_ROUND: usize = 3;
 
-/// Pointers in the first scan of a read. With full batches these fill any page, and more would only reach into more volumes.
+/// The number of pointers in the first scan of a read. With full batches, these fill any page, and
+/// more would only touch more volumes.
 const FIRST_POINTERS: u16 = 4;
 
 type Row = (Sequence, Posting, Currency);

@@ -92,7 +92,6 @@ impl Cluster {
         }
     }
 
-    /// A new, running cluster.
     pub(crate) async fn new(count: u64, shards: u16) -> Self {
         Self::planned(count, shards).await.started().await
     }
@@ -223,7 +222,6 @@ impl Cluster {
         Ok(())
     }
 
-    /// Shuts a node down cleanly.
     pub(crate) async fn stop(&mut self, id: u64) {
         self.nodes.remove(&id).unwrap().stop().await;
     }
@@ -278,7 +276,6 @@ impl Cluster {
         .await
     }
 
-    /// Waits until every running node has applied an entry.
     pub(crate) async fn applied_everywhere(&self, shard: u16, index: u64) {
         for id in self.nodes.keys() {
             let replica = self.replica_soon(*id, shard).await;
@@ -313,7 +310,6 @@ impl Running {
     }
 }
 
-/// Waits until a replica's leadership is as wanted.
 pub(crate) async fn until(
     replica: &Replica,
     wanted: impl FnMut(&Leadership) -> bool,

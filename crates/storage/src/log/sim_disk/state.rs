@@ -40,7 +40,6 @@ pub(super) struct State {
     pub(super) fail_next: Option<Operation>,
 }
 
-/// How an operation ends.
 pub(super) enum Fate {
     Done,
     /// The operation happens, but the power fails before it returns.

@@ -87,7 +87,8 @@ fn power_may_go_at_any_operation() {
     }
 }
 
-/// Two hundred transfers, each in a frame of its own, over dozens of segments, with a purge now and then.
+/// A script of two hundred transfers, each in its own frame, spread over dozens of segments with
+/// occasional purges.
 fn transfers() -> Vec<Step> {
     let mut steps = vec![Step::Vote { group: 1 }, Step::Commit];
     for transfer in 1..=200_u64 {

@@ -296,7 +296,7 @@ fn the_first_frame_of_a_segment_left_alone_is_never_torn() {
     assert!(is_alone, "the case never occurred");
 }
 
-/// An intact frame of this log, at the wrong position.
+/// The duplicate is an intact frame of this log, at the wrong position.
 #[test]
 fn a_duplicated_frame_is_refused() {
     let (files, ..) = small_log(&ONE_MORE);
@@ -312,7 +312,7 @@ fn a_duplicated_frame_is_refused() {
     assert_eq!(file_of(&error), (newest.as_str(), end as u64));
 }
 
-/// An intact head that does not match the earlier segments, as after a bug or manual editing.
+/// The head is intact but does not match the earlier segments, as after a bug or manual editing.
 #[test]
 fn a_head_that_contradicts_the_segments_before_it_is_refused() {
     let (files, ..) = small_log(&ONE_MORE);

@@ -279,7 +279,7 @@ fn each_commit_is_timed_if_a_hook_is_set() {
     wait(&told);
 }
 
-/// The last handle may go in a callback, on the writer's own thread.
+/// The last handle may be dropped in a callback, on the writer's own thread.
 #[test]
 fn a_handle_dropped_by_its_own_callback_is_no_deadlock() {
     let disk = SimDisk::new(1);

@@ -18,13 +18,9 @@ const RUN_MARK: [u8; 2] = [0x80, 0];
 /// Neighbouring records that the caller has packed together.
 #[derive(Clone, Copy, Debug)]
 pub struct Run<'a> {
-    /// The key of its first record.
     pub first: &'a [u8],
-    /// The key of its last record.
     pub last: &'a [u8],
-    /// How many records it has.
     pub records: u16,
-    /// The packed records.
     pub packed: &'a [u8],
 }
 
@@ -35,7 +31,6 @@ pub type Unpack = fn(&[u8], &[u8], &mut dyn FnMut(&[u8], &[u8])) -> Option<()>;
 /// How the caller's runs are read.
 #[derive(Clone, Copy, Debug)]
 pub struct Runs {
-    /// Visits every record.
     pub records: Unpack,
     /// Visits at least one key for each filter item. It may leave the values empty.
     pub filter_keys: Unpack,

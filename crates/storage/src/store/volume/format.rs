@@ -28,7 +28,6 @@ pub struct MadeMs(pub u64);
 /// What a lookup tests a volume's filter with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Sought {
-    /// The record's filter item.
     pub item: FilterItem,
     /// The key's creation time, if it encodes one. A volume whose keys are all older is skipped.
     /// That matters because nearly every new key is looked up and not found.
@@ -45,13 +44,9 @@ pub type FilterOf = fn(&[u8], &[u8]) -> Option<Sought>;
 /// The inclusive range of the log that a volume's records came from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Interval {
-    /// Index of the first entry.
     pub first: LogIndex,
-    /// Index of the last entry.
     pub last: LogIndex,
-    /// Log time of the first entry.
     pub first_ms: LogTimeMs,
-    /// Log time of the last entry.
     pub last_ms: LogTimeMs,
 }
 
@@ -73,9 +68,7 @@ impl Interval {
 pub struct VolumeFacts {
     /// The unique number in the file's name.
     pub number: u64,
-    /// The log range that the records came from.
     pub interval: Interval,
-    /// Number of records.
     pub records: u64,
     /// The caller's digest over its records, which adds up (wrapping) when volumes are merged.
     pub digest: u128,
@@ -85,7 +78,6 @@ pub struct VolumeFacts {
     pub filter_items: u64,
     /// The latest creation time among the keys that encode one.
     pub newest: Option<MadeMs>,
-    /// Length of the file.
     pub len: u64,
     /// Digest of the file, byte for byte.
     pub file_digest: u128,
@@ -104,7 +96,6 @@ impl VolumeFacts {
     }
 }
 
-/// The prefix of a volume's file name.
 pub(in crate::store) const PREFIX: &str = "vol-";
 
 /// The maximum block size in bytes. Each lookup reads a whole block, so it is small. A larger one
@@ -145,10 +136,9 @@ impl Format {
     }
 }
 
-/// Length of the tail.
 pub(super) const TAIL_LEN: u64 = 12;
 
-/// In front of the footer.
+/// The footer's magic word.
 pub(super) const FOOTER: Magic = *b"PAYVOLF";
 
 /// The position and checksum of a part of the file.
@@ -226,7 +216,6 @@ impl Index {
         Some(Self { keys, blocks, last_key: Vec::new() })
     }
 
-    /// First key of a block.
     pub(super) fn first_key(&self, block: usize) -> &[u8] {
         let start = block.checked_sub(1).and_then(|before| self.blocks.get(before));
         let end = self.blocks.get(block).map_or(0, |at| at.key_end);

@@ -13,7 +13,7 @@ use crate::store::encoding::record_sum;
 use crate::store::{Files, Pace, StoreError};
 
 /// The minimum number of volumes per merge. A record is rewritten about once per eightfold growth,
-/// and 50 GB fit into two dozen volumes.
+/// and 50 GB fits into two dozen volumes.
 const RUN_LEN_MIN: usize = 8;
 
 /// The maximum number of volumes per merge. Each holds a block in memory.

@@ -15,7 +15,6 @@ pub struct Stretch {
     pub lower: Vec<u8>,
     /// The filter item that all the range's records share.
     pub sought: Sought,
-    /// The maximum number of records.
     pub limit: usize,
 }
 

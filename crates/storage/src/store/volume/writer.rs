@@ -14,7 +14,6 @@ use super::{
 };
 use crate::store::{FileWriter, Files, StoreError, encoding};
 
-/// The size of the write buffer.
 const WRITE_LEN: usize = 256 << 10;
 
 /// The file is synced after this many bytes. Hundreds of megabytes in one sync would delay the log,
@@ -26,15 +25,10 @@ const SYNC_LEN: usize = 2 << 20;
 pub struct VolumePlan {
     /// Part of the file's name, see [`VolumeFacts::number`].
     pub number: u64,
-    /// The log range that the records came from.
     pub interval: Interval,
-    /// Maps a record to its filter item.
     pub filter_of: FilterOf,
-    /// How its blocks are stored.
     pub format: Format,
-    /// How its runs are read.
     pub runs: Runs,
-    /// An upper bound on the number of filter items.
     pub filter_items_max: u64,
 }
 
