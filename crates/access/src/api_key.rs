@@ -13,7 +13,7 @@ use sha2::Sha256;
 /// Makes keys recognizable to people and to secret scanners.
 const PREFIX: &str = "pk_";
 
-/// A caller's secret. It is never logged: its debug text hides it.
+/// A caller's secret. Its `Debug` output is redacted, so it is never logged.
 #[derive(Clone, PartialEq, Eq)]
 pub struct ApiKey([u8; 32]);
 

@@ -136,7 +136,6 @@ impl EndpointKeys {
         format!("whsec_{}", BASE64.encode(self.signing))
     }
 
-    /// The encryption key in base64.
     #[must_use]
     pub fn sealing_key(&self) -> String {
         BASE64.encode(self.sealing)

@@ -23,7 +23,6 @@ pub use connection::{Connection, Shown};
 pub use deal::deal;
 pub use table::Remote;
 
-/// Accepted connections, after their handshakes.
 pub type Incoming = BoxStream<'static, io::Result<Connection>>;
 
 /// The pause after a failed accept, so that a process without free descriptors does not spin.

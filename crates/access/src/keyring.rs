@@ -28,7 +28,6 @@ const NAME_BYTES_MAX: usize = 64;
 /// The tenant whose keys may act for any other tenant.
 const OPERATOR: TenantId = TenantId(0);
 
-/// A permission of an API key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Scope {
     /// Read its tenant's accounts, holds and outcomes.
@@ -90,7 +89,6 @@ impl FromIterator<Scope> for Scopes {
     }
 }
 
-/// A stored API key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeyEntry {
     pub name: String,
@@ -121,7 +119,6 @@ impl KeyEntry {
     }
 }
 
-/// The keys of a gateway, and the rates of their tenants.
 #[derive(Debug)]
 pub struct Keyring {
     secrets: Secrets,
@@ -227,7 +224,6 @@ impl Keyring {
     }
 }
 
-/// Converts a directory record.
 fn entry(name: &str, record: &ApiKeyRecord) -> KeyEntry {
     let scope = match wire::convert::scope(record.scopes) {
         v1::ApiKeyScope::Unspecified => None,
@@ -268,7 +264,6 @@ pub enum KeyringError {
     Rate(u32),
 }
 
-/// Returns [`KeyringError::Rate`] if either number is 0.
 pub fn rate(tenant: TenantId, per_second: u32, burst: u32) -> Result<Rate, KeyringError> {
     let read = NonZeroU32::new(per_second).zip(NonZeroU32::new(burst));
     let (per_second, burst) = read.ok_or(KeyringError::Rate(tenant.0))?;

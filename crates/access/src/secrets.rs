@@ -2,7 +2,6 @@
 
 use crate::api_key::MacKey;
 
-/// Secrets that may be accepted beside the current one.
 pub const ALSO_ACCEPTED_MAX: usize = 7;
 
 /// The current secret, which creates new keys and tokens, and others that only verify existing
@@ -41,7 +40,7 @@ impl Secrets {
         !self.also_accepted.is_empty()
     }
 
-    /// All of them, the current one first.
+    /// The current secret comes first.
     pub fn all(&self) -> impl DoubleEndedIterator<Item = &MacKey> {
         std::iter::once(&self.current).chain(&self.also_accepted)
     }

@@ -38,12 +38,9 @@ use crate::incoming::{Carrier, Port, Shown};
 /// Generous for two round trips and a signature.
 const HANDSHAKE_MAX: Duration = Duration::from_secs(5);
 
-/// What a certificate is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
-    /// A node of the cluster.
     Node,
-    /// A gateway of the cluster.
     Gateway,
     /// A caller of a gateway.
     Client,
@@ -98,7 +95,6 @@ impl std::fmt::Debug for Identity {
     }
 }
 
-/// When one of a process's certificates expires.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Expiry {
     /// Its key in the topology: `ca`, `cert` or `public_cert`.
@@ -232,9 +228,9 @@ pub enum TlsError {
     Nothing(&'static str),
     #[error("`{cert}` and `{key}` cannot be used together: {why}")]
     Pair {
-        /// The certificate's setting.
+        /// The name of the certificate's setting.
         cert: &'static str,
-        /// The key's setting.
+        /// The name of the key's setting.
         key: &'static str,
         why: tokio_rustls::rustls::Error,
     },
@@ -357,7 +353,6 @@ impl Acceptor {
     }
 }
 
-/// The role of a verified certificate in a cluster.
 fn role_of(leaf: &CertificateDer<'_>, cluster: &str) -> Option<Role> {
     let leaf = ParsedCertificate::try_from(leaf).ok()?;
     Role::ALL.into_iter().find(|role| {

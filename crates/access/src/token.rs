@@ -71,7 +71,7 @@ impl Token {
         format!("{}{}", self.kind.prefix(), URL_SAFE_NO_PAD.encode(bytes))
     }
 
-    /// Reads an `Authorization` header. `None` unless its secret was made under one of these.
+    /// Parses an `Authorization` header. `None` unless the token was signed with one of `secrets`.
     #[must_use]
     pub fn read(header: &[u8], secrets: &Secrets) -> Option<Self> {
         let (kind, text) = TokenKind::of_header(header)?;
@@ -103,7 +103,7 @@ const PERSON: Quota = quota(20, 100);
 /// Enough for a large shop, and too little to overload a gateway.
 const MERCHANT: Quota = quota(1_000, 2_000);
 
-/// Requests between two sweeps of the buckets that are full again.
+/// The number of requests between sweeps, which drop the buckets that have refilled.
 const SWEEP_EVERY: u32 = 4_096;
 
 const fn quota(per_second: u32, burst: u32) -> Quota {
@@ -111,7 +111,7 @@ const fn quota(per_second: u32, burst: u32) -> Quota {
         .allow_burst(NonZeroU32::new(burst).expect("a burst is positive"))
 }
 
-/// A gateway's rate limit for each token. It remembers only those that were used in the last seconds.
+/// A gateway's per-token rate limits. Only tokens used in the last few seconds are tracked.
 #[derive(Debug)]
 pub struct TokenLimits {
     people: DefaultKeyedRateLimiter<Token>,

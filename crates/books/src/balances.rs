@@ -15,8 +15,8 @@ pub(crate) struct Balances {
     totals: BTreeMap<Key, Balance>,
     /// The balance of each customer account that has had a posting.
     customers: HashMap<AccountId, i128>,
-    /// What all other customer accounts hold together, by currency.
-    /// It has no bound in a currency with accounts that may go below zero.
+    /// The combined balance of all other customer accounts, by currency. `None` for a currency
+    /// whose accounts may go below zero, where the sum gives no bound.
     others: BTreeMap<String, Option<i128>>,
 }
 

@@ -20,7 +20,6 @@ const STEP_BLOCKS: u16 = if cfg!(test) { 2 } else { 16 };
 /// Audit records in one step: less than a megabyte of text.
 const STEP_RECORDS: u16 = if cfg!(test) { 2 } else { 1_000 };
 
-/// An export in progress.
 #[derive(Clone, Debug, Encode, Decode)]
 pub struct Export {
     shards: u16,
@@ -31,7 +30,6 @@ pub struct Export {
     numbering: Numbering,
 }
 
-/// What the next step writes.
 #[derive(Clone, Copy, Debug, Encode, Decode)]
 enum Next {
     Header,

@@ -16,7 +16,6 @@ use crate::text::{Text, to_hex};
 /// The format's name and version. It is also the first input of each day's hash.
 pub(crate) const FORMAT: &str = "paycore-books/1";
 
-/// One line: a record, its number and its checksum.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Line {
     pub(crate) n: u64,

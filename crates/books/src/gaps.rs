@@ -1,7 +1,9 @@
-//! Finds days that are missing at either end of a shard's chain, where no hash breaks.
+//! Finds days that are missing at either end of a shard's chain, where their absence breaks no
+//! hash.
 //!
-//! A date on which a shard was down has no day either. So an export cannot prove a gap to be forged, but it can show that the rest
-//! of the cluster was running, or that the chain began earlier than a complete export does.
+//! A date on which a shard was down has no day either, so an export cannot prove that a gap is
+//! forged. It can only show that the rest of the cluster was running, or that the chain began
+//! before the first day of a supposedly complete export.
 
 use products::BusinessDate;
 
@@ -11,7 +13,7 @@ use crate::verify::ShardSummary;
 /// Dates of an export's range for which a shard has no days.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Gap {
-    /// The shard. The last is the meta group.
+    /// The highest number is the meta group.
     pub shard: usize,
     /// What is missing, as the rest of a sentence that begins with the shard.
     pub problem: String,

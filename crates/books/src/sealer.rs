@@ -26,26 +26,21 @@ const PROGRESS_BYTES: u64 = if cfg!(test) { 8 << 10 } else { 64 << 20 };
 /// The number of bytes that one audit record counts as.
 const RECORD_BYTES: u64 = 1 << 10;
 
-/// The result of a step.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Step {
     /// Everything that was applied is hashed.
     Idle,
-    /// There is more to hash.
     More,
     /// The leader should propose this. Steps repeat it until the ledger shows it.
     Propose(Box<Request>),
-    /// A day is done.
+    /// A day has been hashed and compared with its seal.
     Compared(Comparison),
 }
 
-/// A replica's own hash of a day, and the replicated one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Comparison {
     pub date: Date,
-    /// The hash that this replica computed.
     pub own: Hash,
-    /// The hash in the replicated seal.
     pub sealed: Hash,
 }
 
@@ -59,7 +54,6 @@ pub struct Sealer {
     day: Option<Day>,
 }
 
-/// The day that is being hashed.
 #[derive(Debug)]
 struct Day {
     number: u64,

@@ -29,7 +29,6 @@ pub trait Source: Sync {
     ) -> impl Future<Output = Result<Vec<Vec<Child>>, Self::Error>> + Send;
 }
 
-/// Why the books could not be read.
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError<E> {
     #[error("{0}")]
@@ -37,7 +36,6 @@ pub enum ReadError<E> {
     /// A record is missing, or does not decode.
     #[error(transparent)]
     Corrupt(#[from] Corrupt),
-    /// An export asks for a date that this shard has not sealed yet.
     #[error("shard {0} has not sealed that date yet")]
     Unsealed(u16),
 }
@@ -76,7 +74,7 @@ pub(crate) const fn corrupt(why: String) -> Corrupt {
     Corrupt { what: "books", why }
 }
 
-/// The first seal of a date or a later one.
+/// The first seal on or after a date.
 pub(crate) async fn seal_from<S: Source>(source: &S, date: Date) -> Read<Option<Seal>, S> {
     let after = Sequence::start_of(date.start());
     let window = Window { after, ..Window::new(Direction::OldestFirst, 1) };
@@ -165,7 +163,8 @@ impl Cursor {
         Ok(blocks)
     }
 
-    /// The next audit records before a place. There are fewer than `limit` only at the end.
+    /// The next audit records before a position in the log. There are fewer than `limit` only at
+    /// the end.
     pub(crate) async fn audit_records<S: Source>(
         &mut self,
         source: &S,

@@ -32,7 +32,6 @@ impl fmt::Display for Fault {
     }
 }
 
-/// The summary of one shard, or of the meta group, in a valid export.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ShardSummary {
     pub days: u64,

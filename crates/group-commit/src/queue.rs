@@ -11,7 +11,6 @@ use std::sync::atomic::{AtomicU64, Ordering};
 pub struct Weight {
     /// Requests. Each item counts as at least one, so this also bounds the queue's length.
     pub items: usize,
-    /// Encoded bytes.
     pub bytes: usize,
 }
 
@@ -36,7 +35,6 @@ impl Weight {
     }
 }
 
-/// The bounds of one queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
     /// The queue's capacity. Beyond it, joins fail with [`Refused::Full`].
@@ -52,7 +50,6 @@ pub struct Limits {
 pub enum Refused<T> {
     /// The queue is full. Try again later.
     Full(T),
-    /// The queue is permanently closed.
     Closed(T),
     /// The item exceeds the batch limit. A retry cannot succeed.
     TooLarge(T),
@@ -87,7 +84,6 @@ struct Waiting<T> {
 #[derive(Debug)]
 pub(crate) struct Queue<T> {
     limits: Limits,
-    /// The next ticket to issue.
     next: Ticket,
     /// In join order, and thus sorted by ticket.
     waiting: VecDeque<Waiting<T>>,
@@ -169,7 +165,6 @@ impl<T> Queue<T> {
         self.in_flight = self.in_flight.checked_sub(1).expect("G4: a flight frees its slot once");
     }
 
-    /// Removes an item if it is still queued.
     pub(crate) fn cancel(&mut self, ticket: Ticket) -> Option<T> {
         let at = self.waiting.binary_search_by_key(&ticket, |waiting| waiting.ticket).ok()?;
         let Waiting { weight, item, .. } = self.waiting.remove(at)?;

@@ -59,7 +59,6 @@ impl<T> GroupCommit<T> {
         self.lock().close()
     }
 
-    /// The total weight of the queued items.
     pub fn waiting(&self) -> Weight {
         self.lock().waiting()
     }
@@ -142,7 +141,6 @@ impl<T> Drop for Driver<T> {
     }
 }
 
-/// The items of one batch, and its in-flight slot.
 #[derive(Debug)]
 #[must_use = "these items are handed out here, and nowhere else"]
 pub struct Batch<T> {

@@ -1,4 +1,5 @@
-//! Every interleaving of a gateway's workers at its budget. It is here because tokio's networking does not build with `--cfg loom`.
+//! Tests every interleaving of a gateway's workers that compete for its budget. The test
+//! lives here because tokio's networking does not build with `--cfg loom`.
 
 #![cfg(loom)]
 

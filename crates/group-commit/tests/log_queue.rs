@@ -71,7 +71,7 @@ fn a_deferred_wake_up_does_not_delay_another_thread() {
     loom::model(|| {
         let queue = Arc::new(Queue::new(u64::MAX, None));
         let writer = writer(&queue, 2);
-        // Spawned before the push, the writer may or may not be asleep by now.
+        // The writer was spawned before the push, so it may or may not be asleep by now.
         let _deferred = push(&queue, 1);
         assert!(push_from_another_thread(&queue, 2).join().unwrap());
         assert_eq!(writer.join().unwrap(), [1, 2]);

@@ -43,7 +43,6 @@ fn fits(weight: Weight, max: Weight) -> bool {
     weight.items <= max.items && weight.bytes <= max.bytes
 }
 
-/// The queue and its model.
 struct Walk {
     group: GroupCommit<u64>,
     waiting: VecDeque<(u64, Weight)>,
@@ -68,7 +67,6 @@ impl Walk {
         }
     }
 
-    /// Whether a turn should begin now.
     fn should_drive(&self) -> bool {
         let has_place = self.flights.len() < LIMITS.batches_in_flight_max;
         self.driver.is_none() && has_place && !self.waiting.is_empty()

@@ -56,7 +56,7 @@ impl Ledger {
     /// [`Self::try_apply`] for a log that this build wrote itself, as in tests and benchmarks.
     ///
     /// # Panics
-    /// As [`Self::try_apply`], and where that returns an error.
+    /// Whenever [`Self::try_apply`] panics or returns an error.
     pub fn apply(&mut self, index: u64, batch: &Batch, fetched: &Fetched) -> Decided {
         self.try_apply(index, batch, fetched)
             .expect("the log has only levels that this build knows")

@@ -15,27 +15,22 @@ use crate::orders::receivables::Receivables;
 /// A broken invariant. The node that finds it stops.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Violation {
-    /// I2: the shard's debits and credits differ.
     #[error("I2: the trial balance in {currency} is off by {by} minor units")]
     TrialBalance {
         currency: Currency,
         /// Debit balances less credit balances.
         by: i128,
     },
-    /// The running totals differ from the accounts.
     #[error("the running total of {kind:?} in {currency} is {total}, its accounts have {sum}")]
     Total {
         currency: Currency,
         kind: AccountKind,
-        /// The running total.
         total: i128,
-        /// The sum of the accounts' balances.
         sum: i128,
     },
     /// I4: an account's balance is out of bounds, or a closed account is not empty.
     #[error("I4: {account} has {posted}, {held} of it held")]
     Bound { account: AccountId, posted: i128, held: u64 },
-    /// I4: an account and its holds differ.
     #[error("I4: {account} holds {held} in {holds} holds, which differs from its active holds")]
     Held { account: AccountId, held: u64, holds: u32 },
     /// A hold's amounts do not add up, or an ended hold is among the active ones.
@@ -48,22 +43,16 @@ pub enum Violation {
         currency: Currency,
         /// The control account's balance.
         total: i128,
-        /// The sum over the orders.
         orders: i128,
     },
-    /// A deadline index does not match the active holds or orders.
     #[error("the deadline indexes do not match the holds and orders")]
     Deadlines,
-    /// The counts of open orders per account do not match the orders.
     #[error("the counts of open orders per account do not match the orders")]
     Awaited,
-    /// A channel's cursors, its payments and the pending requests do not agree.
     #[error("channels and pending requests do not agree")]
     Channels,
-    /// The directory's index and its records do not agree.
     #[error("the directory's index does not match its records")]
     Directory,
-    /// I15: the incremental digest differs from one computed from the records.
     #[error("I15: the digest does not match the records")]
     Digest,
 }

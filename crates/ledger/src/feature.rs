@@ -200,7 +200,6 @@ impl Feature {
     }
 }
 
-/// Whether this build knows a level.
 #[must_use]
 pub const fn is_known(level: u32) -> bool {
     knows(LEVEL_MAX, level)
@@ -218,8 +217,8 @@ pub const fn is_recorded(level: u32) -> bool {
     level > LEVEL_FIRST
 }
 
-/// Whether a level allows an input. Finding what an input `needs` means decoding it, which a level
-/// with every feature avoids.
+/// Whether a level allows an input. Calling `needs` decodes the input, so it is skipped at a level
+/// that has every feature.
 #[inline]
 pub fn allows(level: u32, needs: impl FnOnce() -> u32) -> bool {
     level >= LEVEL_WITH_ALL || needs() <= level

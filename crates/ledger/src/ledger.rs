@@ -90,7 +90,6 @@ pub struct Ledger {
     pub(crate) dormant_orders: u64,
     pub(crate) deadlines: Deadlines,
     pub(crate) mailbox: Mailbox,
-    /// The business rules of orders.
     pub(crate) products: &'static dyn Products,
     pub(crate) sent: Sent,
     /// The frozen merchants of other shards that have a bucket here.
@@ -126,7 +125,6 @@ pub struct Ledger {
 }
 
 impl Ledger {
-    /// An empty ledger.
     #[must_use]
     pub fn new(books: Books) -> Self {
         Self {
@@ -243,7 +241,6 @@ impl Ledger {
         &self.totals
     }
 
-    /// The earliest time at which a timer is due.
     #[must_use]
     pub fn next_timer(&self) -> Option<Time> {
         let timers = self
@@ -342,7 +339,6 @@ impl Ledger {
         line_before
     }
 
-    /// Writes an active hold and updates the digest.
     pub(crate) fn write_hold(&mut self, hold: Hold) {
         self.list_hold(&hold);
         if let Some(before) = self.holds.get(&hold.id) {

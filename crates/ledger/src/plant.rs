@@ -9,7 +9,6 @@ use std::str::FromStr;
 #[cfg(feature = "planted")]
 use std::sync::OnceLock;
 
-/// A deliberate bug.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Plant {
     /// The log never syncs.
@@ -194,7 +193,6 @@ impl Plant {
         }
     }
 
-    /// Whether this bug is enabled.
     #[cfg(feature = "planted")]
     #[must_use]
     pub fn is_on(self) -> bool {

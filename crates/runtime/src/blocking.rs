@@ -3,8 +3,9 @@
 use std::io;
 use std::pin::Pin;
 
-/// Runs a future to its end on a new single-threaded tokio runtime, also in a simulated build. The future's type is erased, so
-/// the scheduler is compiled once, and with this crate's optimisation.
+/// Runs a future to completion on a new single-threaded tokio runtime, even in a simulated build.
+/// The future's type is erased, so the scheduler is compiled only once, at this crate's
+/// optimisation level.
 ///
 /// # Errors
 /// When the runtime cannot start, usually for lack of file descriptors.

@@ -91,7 +91,6 @@ impl Life {
         self.0.is_paused.store(true, Ordering::Relaxed);
     }
 
-    /// Resumes its tasks after a pause.
     pub fn resume(&self) {
         self.0.is_paused.store(false, Ordering::Relaxed);
         let paused = std::mem::take(&mut *self.paused());
@@ -134,7 +133,6 @@ impl Life {
     }
 }
 
-/// A future that belongs to a life.
 struct Lived<F> {
     life: Life,
     future: Option<Pin<Box<F>>>,

@@ -15,7 +15,6 @@ pub fn wall_ms() -> u64 {
     u64::try_from(since.as_millis()).unwrap_or(u64::MAX).saturating_add_signed(offset_ms())
 }
 
-/// [`wall_ms`] as a [`SystemTime`].
 #[must_use]
 pub fn wall_time() -> SystemTime {
     UNIX_EPOCH.checked_add(Duration::from_millis(wall_ms())).unwrap_or(UNIX_EPOCH)

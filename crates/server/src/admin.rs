@@ -38,12 +38,9 @@ pub(crate) struct Admin {
     traces: trace::Traces,
 }
 
-/// A process's admin port, trace exporter and sockets.
 #[derive(Clone, Debug, Default)]
 pub struct Ports {
-    /// The admin port's address, if there is one.
     pub admin: Option<String>,
-    /// Where traces are exported.
     pub trace: Trace,
     /// Sockets that are already open, for this port and the others.
     pub sockets: Sockets,

@@ -20,7 +20,7 @@ impl Certificates {
         self.0.as_ref().map(|identity| identity.borrow().expiries()).unwrap_or_default()
     }
 
-    /// When the first of them expires, in Unix seconds.
+    /// When the first certificate expires, in Unix seconds.
     pub(crate) fn first_expiry_s(&self) -> Option<i64> {
         self.expiries().into_iter().map(|expiry| expiry.at_s).min()
     }

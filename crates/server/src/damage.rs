@@ -1,7 +1,8 @@
-//! Lets monitoring see that a node stopped for damaged data, although the process exits.
+//! Lets monitoring see that a node stopped because of damaged data, even though the process exits.
 //!
-//! A node with a damaged checkpoint or volume repairs itself at its next start, so the finding is kept in a file and
-//! reported from then on. A node with a damaged log cannot start again, so it waits for one more scrape before it exits.
+//! A node with a damaged checkpoint or volume repairs itself at its next start, so the finding is
+//! kept in a file and reported from then on. A node with a damaged log cannot start again, so it
+//! waits for one more scrape before it exits.
 
 use std::path::Path;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -27,7 +28,7 @@ pub(crate) fn recall(data_dir: &Path, life: &Lifecycle) {
     }
 }
 
-/// Records the finding, if the node has stopped for damaged data.
+/// Records the finding, if the node has stopped because of damaged data.
 pub(crate) async fn report(node: &Node, data_dir: &Path, life: &Lifecycle, metrics: &Metrics) {
     let Some(reason) = node.stopped().borrow().clone().filter(StopReason::is_damage) else {
         return;

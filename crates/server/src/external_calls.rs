@@ -15,7 +15,6 @@ use app::config::Topology;
 use app::exit::Failure;
 use bank::Banks;
 
-/// Runs a node's external calls.
 #[derive(Clone, Debug)]
 struct Runner {
     banks: Banks,

@@ -86,14 +86,13 @@ pub struct Plan {
     pub topology: Topology,
     pub listeners: GatewaySpec,
     pub trace: Trace,
-    /// Sockets that are already open.
     pub sockets: Sockets,
     pub authentication: Authentication,
     /// The hosts that requests may name beside loopback; `None` allows all.
     pub allowed_hosts: Option<Vec<String>>,
     /// The origins that may call it, and the wallet's sign-in page.
     pub web: Web,
-    /// The origin at which customers reach it. May be empty.
+    /// The origin at which customers reach the gateway. May be empty.
     pub public_url: String,
     /// Its TLS files, or `None` for plaintext.
     pub files: Option<Files>,
@@ -103,7 +102,6 @@ pub struct Plan {
     pub threads: NonZeroUsize,
 }
 
-/// How a gateway authenticates its callers.
 #[derive(Clone, Debug)]
 pub enum Authentication {
     /// By the API keys in this file and in the directory.
@@ -114,7 +112,6 @@ pub enum Authentication {
     Everybody,
 }
 
-/// Runs the gateway until it is asked to stop.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let settings = &invocation.settings;
     app::logging::begin(&settings.log)?;
@@ -326,7 +323,6 @@ fn probe(gateway: &Gateway, certificates: Certificates) -> LivenessProbe {
     probe
 }
 
-/// The gateway's readiness and load.
 fn sample(vitals: &Vitals, certificates: &Certificates) -> Sample {
     let standing = vitals.standing();
     let ready = standing.readiness().map_err(str::to_owned);

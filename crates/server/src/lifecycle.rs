@@ -53,7 +53,6 @@ impl Lifecycle {
         Admin::open(ports, metrics.clone(), pulse, supervisor.share())
     }
 
-    /// Records that the disk has been read.
     pub(crate) fn opened(&self, vitals: Vitals) {
         // This is called only once.
         let _ = self.vitals.set(vitals);
@@ -70,12 +69,12 @@ impl Lifecycle {
         self.draining.store(true, Ordering::Relaxed);
     }
 
-    /// Reports when damage was last found on its disk.
     pub(crate) fn set_damage_found(&self, at_s: u64) {
         self.damage_found_s.store(at_s, Ordering::Relaxed);
     }
 
-    /// Every replica keeps notes, so that a new leader knows the age. Only the leader shows it, since a follower may be behind.
+    /// Every replica tracks the age, so that a new leader knows it. Only the leader reports it,
+    /// since a follower may be behind.
     fn read_in_transit(&self, replica: &Replica) -> Reading {
         let mut in_transit = self.in_transit.lock().unwrap_or_else(PoisonError::into_inner);
         let age = replica.with_ledger(|ledger| in_transit.age(ledger, Instant::now()));
@@ -128,8 +127,9 @@ impl Lifecycle {
     }
 }
 
-/// Whether a group has just come from a split or a merge, and has the majority for its first election. All its nodes pass through
-/// that at the same moment, so it must not make them unready.
+/// Whether a group was just created by a split or a merge, and has a majority for its first
+/// election. All of its nodes are in that state at the same moment, so it must not make them
+/// unready.
 fn awaits_first_leader(group: &Group, status: &ReplicaStatus) -> bool {
     status.is_settling
         && (status.leader.is_none() || status.cluster_committed.is_none())
@@ -215,7 +215,8 @@ fn read_replica(
 fn read_queues(replica: &Replica, depth: &Depth, readings: &mut Vec<Reading>) {
     let shard = replica.shard();
     let of = |name, value| Reading::new(name, float(value)).with("shard", &shard);
-    // The group's queues count at one shard, so that sums over shards stay right.
+    // A group's queues are reported under its first shard only, so that sums over shards stay
+    // correct.
     let is_first = shard == replica.group().id().first();
     let of_group = |name, value| of(name, if is_first { value } else { 0 });
     let webhooks = depth.webhook_backlog(shard);

@@ -20,7 +20,6 @@ use tonic::transport::server::Connected;
 /// One node's connection to the others.
 #[derive(Clone, Debug)]
 pub struct Partition {
-    /// Whether this node is cut off.
     pub is_cut_off: watch::Receiver<bool>,
     /// Shared by all nodes. Each change closes the connections that they have accepted.
     pub resets: watch::Sender<()>,

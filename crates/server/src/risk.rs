@@ -33,7 +33,6 @@ struct Answer {
     verdicts: Vec<Verdict>,
 }
 
-/// A risk engine that is called over HTTP.
 #[derive(Clone, Debug)]
 struct Http {
     client: Client,
@@ -43,10 +42,7 @@ struct Http {
     room: Arc<TenantPool>,
 }
 
-/// The risk engine of a topology.
-///
-/// # Errors
-/// When its URL or a TLS file cannot be used.
+/// Builds the client for the topology's risk engine. Fails if its URL or a TLS file cannot be used.
 pub(crate) fn engine(spec: &RiskSpec, directory: &Path) -> Result<Arc<dyn RiskEngine>, Failure> {
     let url = Url::parse(&spec.url)
         .map_err(|why| Failure::config(format!("`risk.url` is `{}`: {why}", spec.url)))?;

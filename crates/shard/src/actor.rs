@@ -42,7 +42,6 @@ pub struct NodeContext {
     pub lane: ShardLane,
     /// Coordinates when the groups seal their batches.
     pub rounds: Rounds,
-    /// The node's shards.
     pub shards: crate::service::Shards,
     /// Calls banks and webhook receivers. `None` if neither is configured.
     pub external_calls: Option<Arc<dyn ExternalCalls>>,
@@ -124,7 +123,6 @@ impl Actor for GroupActor {
     }
 }
 
-/// The leadership has changed.
 #[derive(Message)]
 #[rtype(result = "()")]
 struct Led(Leadership);
@@ -138,7 +136,6 @@ impl Handler<Led> for GroupActor {
     }
 }
 
-/// The replica has ended.
 #[derive(Message)]
 #[rtype(result = "()")]
 struct Ended;

@@ -68,7 +68,6 @@ pub(crate) struct Receipt {
     pub(crate) cursors: Vec<u64>,
 }
 
-/// The answer to a cross-shard batch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum CrossShardAnswer {
     /// The leader has processed it.

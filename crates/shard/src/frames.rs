@@ -44,7 +44,6 @@ pub struct Answered {
     pub names_leader: bool,
 }
 
-/// One record's reply.
 #[derive(Clone, Copy, Debug)]
 enum Place {
     Missing,
@@ -146,7 +145,6 @@ impl Frames {
         self.waiting.get(&frame).map_or(0, |pending| pending.missing)
     }
 
-    /// Marks a record as deferred.
     pub(crate) fn defer(&mut self, waiter: Waiter) {
         let Some(pending) = self.waiting.get_mut(&waiter.frame).filter(|frame| frame.in_parts)
         else {
@@ -216,7 +214,6 @@ impl Frames {
         Some((*frame, tickets.unwrap_or_default()))
     }
 
-    /// Any waiting frame.
     pub(crate) fn any(&self) -> Option<FrameNo> {
         self.deadlines.first().map(|(_, frame)| *frame)
     }

@@ -54,7 +54,6 @@ use crate::transport::ShardTransport;
 /// [`GroupRuntime::done`].
 pub type Work = BoxFuture<'static, Done>;
 
-/// The result of a [`Work`].
 #[derive(Debug)]
 pub struct Done(End);
 
@@ -194,7 +193,6 @@ impl<A: AccountActor> GroupRuntime<A> {
         }
     }
 
-    /// Handles the end of the replica.
     pub fn end(&mut self) -> Vec<Work> {
         self.end_leader_term();
         self.finish_step()
@@ -215,7 +213,6 @@ impl<A: AccountActor> GroupRuntime<A> {
         self.sessions.remove(&session);
     }
 
-    /// Handles a frame of requests.
     pub fn execute(&mut self, session: SessionId, frame: Frame) -> Vec<Work> {
         self.meter.depth().leave();
         if !frame.traceparents.is_empty() {
@@ -281,7 +278,6 @@ impl<A: AccountActor> GroupRuntime<A> {
         self.finish_step()
     }
 
-    /// Handles the result of a work.
     pub fn done(&mut self, done: Done) -> Vec<Work> {
         match done.0 {
             End::Landed { entry, sealed, in_flight, result } => {
@@ -330,7 +326,7 @@ impl<A: AccountActor> GroupRuntime<A> {
     }
 
     fn end_leader_term(&mut self) {
-        // Dropping them tells their senders to retry.
+        // Dropping the incoming batches tells their senders to retry.
         self.incoming.clear();
         self.relay = Relay::default();
         for shard in self.group.id().shards() {

@@ -48,10 +48,8 @@ const FRAMES_MAX: usize = 65_536;
 /// place in an actor.
 const REQUEST_OVERHEAD_BYTES: usize = 256;
 
-/// The size of a record's length prefix.
 const LENGTH_BYTES: usize = 2;
 
-/// Identifies one gateway stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SessionId(pub u64);
 
@@ -74,7 +72,6 @@ pub struct FrameIn {
 /// An action for the caller to perform.
 #[derive(Debug)]
 pub enum Effect {
-    /// Send all or some of a frame's replies.
     Answer(Answered),
     /// Answer the sender of a cross-shard batch.
     Delivered {
@@ -84,7 +81,6 @@ pub enum Effect {
     },
 }
 
-/// The leader's state for one group during one term.
 pub struct LeaderState<A = AccountState> {
     leader_term: u64,
     shards: Shards,
@@ -92,7 +88,6 @@ pub struct LeaderState<A = AccountState> {
     /// The latest time against which a key was checked. Entries are stamped no earlier, even if the
     /// clock is set back, so that a key is never more than ten minutes ahead of its entry.
     judged_at: Time,
-    /// Whether a key whose time is far ahead of the clock is refused.
     refuses_future_keys: bool,
     group: GroupCommit<Run>,
     frames: Frames,
@@ -156,7 +151,6 @@ impl<A: AccountActor> LeaderState<A> {
         self.group.in_flight() == 0 && self.group.waiting().items == 0
     }
 
-    /// The number of entries that were sealed and have no result yet.
     pub(crate) fn entries_in_flight(&self) -> usize {
         self.group.in_flight()
     }
@@ -201,7 +195,6 @@ impl<A: AccountActor> LeaderState<A> {
         items.saturating_mul(REQUEST_OVERHEAD_BYTES).saturating_add(bytes) as u64
     }
 
-    /// Takes the account actors' metrics.
     pub(crate) fn take_activity(&mut self) -> Activity {
         self.accounts.take_activity()
     }
@@ -587,7 +580,6 @@ fn repeated(reply: Reply) -> Reply {
     }
 }
 
-/// Refuses a whole frame.
 pub(crate) fn refuse(frame: &FrameIn, failure: Failure) -> Effect {
     let count = usize::try_from(frame.count).unwrap_or(0).min(wire::limits::FRAME_REQUESTS_MAX);
     let replies = wire::reply::encode(std::iter::repeat_n(&Reply::Failure(failure), count));

@@ -73,7 +73,6 @@ pub const BUCKETS: &[(&str, &[f64])] = &[
     (BATCH, &[1.0, 2.0, 4.0, 8.0, 16.0, 32.0, 64.0, 128.0, 256.0, 512.0, 1_024.0, 2_048.0]),
 ];
 
-/// A stage of a batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Stage {
     Queue,
@@ -150,7 +149,6 @@ pub struct Meter {
 }
 
 impl Default for Meter {
-    /// A meter that records nothing.
     fn default() -> Self {
         Self::new(Arc::new(metrics::NoopRecorder))
     }
@@ -223,14 +221,12 @@ impl Meter {
         }
     }
 
-    /// Publishes the account actors' metrics.
     pub(crate) fn accounts(&self, activity: Activity) {
         self.activations.increment(activity.activations);
         store(&self.depth.actors, activity.live);
         store(&self.depth.account_mailboxes, activity.waiting);
     }
 
-    /// Records the size of a proposed batch.
     pub(crate) fn proposed(&self, requests: u32) {
         self.batch.record(f64::from(requests));
     }
@@ -352,7 +348,6 @@ impl Depth {
         self.messages.load(Ordering::Relaxed)
     }
 
-    /// The webhook backlog of one of the group's shards.
     #[must_use]
     pub fn webhook_backlog(&self, shard: u16) -> WebhookBacklog {
         self.webhooks().get(&shard).copied().unwrap_or_default()

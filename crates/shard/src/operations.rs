@@ -93,14 +93,12 @@ impl Process {
 
 /// A node's record of the topology settings that its data depends on.
 pub trait SettingsRecord: Send + Sync {
-    /// The recorded settings.
     fn stored(&self) -> FixedSettings;
 
     /// Stores [`FixedSettings::merged`], and returns whether the record changed. Blocks.
     fn record(&self, configured: &FixedSettings, accepted: &FixedSettings) -> Result<bool, String>;
 }
 
-/// The operator API of a node.
 struct Operations {
     node: Arc<Node>,
     process: Process,
@@ -369,7 +367,7 @@ impl ClusterRpc for Operations {
         let handles = self.registrar.shards.borrow().clone();
         let mut days = Vec::new();
         for handle in handles.values() {
-            // A replica that has just been removed has none.
+            // A replica that has just been removed has no day hashes.
             let asked = handle.actor.send(ListDayHashes(handle.replica.shard()));
             days.extend(asked.await.unwrap_or_default());
         }
@@ -451,7 +449,8 @@ impl Operations {
             wrong("shard", invalid::number(shard, expected))
         })?;
         let (node, recorder) = (Arc::clone(&self.node), self.recorder.clone());
-        // In a task, so that a caller cannot avoid the record by disconnecting.
+        // Run the change in its own task, so that a caller cannot avoid the audit record by
+        // disconnecting.
         let changing = tokio::spawn(async move {
             let mut detail = describe(&change);
             let changed = node.change(number, change).await;

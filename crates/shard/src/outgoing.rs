@@ -14,10 +14,8 @@ use crate::cross_shard_batch::Channel;
 
 /// The ledgers of a group, of which one is read at a time.
 pub trait GroupBooks {
-    /// One shard's ledger.
     type Shard<'a>: Books;
 
-    /// Reads the ledger of one of the group's shards.
     fn with_shard<T>(&self, shard: u16, read: impl FnOnce(&Self::Shard<'_>) -> T) -> T;
 }
 
@@ -44,7 +42,6 @@ pub trait Books {
     fn told(&self) -> Time;
     /// The feature level in the shard's replicated state.
     fn level(&self) -> u32;
-    /// Whether an account of this shard is closed.
     fn is_closed(&self, _account: AccountId) -> bool {
         false
     }
@@ -154,7 +151,7 @@ impl Outgoing {
         }
     }
 
-    /// Uncounts them, after the request was applied or has failed.
+    /// Stops counting a request's payments, once it has been applied or has failed.
     pub(crate) fn end(&mut self, away: &[(Channel, u32)]) {
         for (channel, payments) in away {
             if let Some(on_their_way) = self.by_channel.get_mut(channel) {
@@ -191,7 +188,7 @@ pub(crate) fn away(command: &Command, place: (Shards, u16), books: &impl Books) 
         Command::MultiTransfer { legs, .. } => {
             legs.iter().for_each(|leg| pays_shard(shard(&leg.credit)));
         }
-        // Each other shard gets a request to prepare, and the decision.
+        // Each other shard gets two messages: the request to prepare, and the decision.
         Command::Transaction { action, .. } => {
             let accounts = action.legs().iter().flat_map(|leg| [&leg.debit, &leg.credit]);
             let peers: ledger::PeerSet = accounts.map(shard).collect();
@@ -205,7 +202,8 @@ pub(crate) fn away(command: &Command, place: (Shards, u16), books: &impl Books) 
                 pays_shard(shard(&receiver));
             });
         }
-        // A charge in a bucket reports to its merchant, an envelope and an offer to their senders.
+        // A charge in a bucket reports to its merchant. An envelope or an offer reports to its
+        // sender.
         Command::Make { order, terms, .. } => {
             products::recipients(*order, Input::Terms(terms), |told| pays_shard(shard(&told)));
         }

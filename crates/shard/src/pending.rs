@@ -12,7 +12,6 @@ use crate::frames::{FrameNo, Waiter};
 /// The callers of a request, each with whether its call is a replay. There is nearly always one.
 type Waiters = SmallVec<[(Waiter, bool); 1]>;
 
-/// The pending requests.
 #[derive(Debug, Default)]
 pub(crate) struct Pending {
     waiting: HashMap<ScopedKey, Waiters>,

@@ -19,7 +19,7 @@ pub(crate) const ENTRY_BYTES_MAX: usize = 1 << 20;
 /// smaller.
 pub(crate) const ENTRIES_IN_FLIGHT_MAX: usize = 4;
 
-/// Requests in those entries.
+/// The most requests in the entries that are in flight.
 pub(crate) const REQUESTS_IN_FLIGHT_MAX: usize = ENTRIES_IN_FLIGHT_MAX * BATCH_REQUESTS_MAX;
 
 /// The most queued client requests: 32 full batches, a fraction of a second's work.
@@ -30,7 +30,6 @@ pub(crate) const CLIENTS_WAITING_MAX: usize = 32 * BATCH_REQUESTS_MAX;
 /// fit is sent again.
 const WAITING_REQUESTS_MAX: usize = CLIENTS_WAITING_MAX + 32 * BATCH_REQUESTS_MAX;
 
-/// The most queued bytes.
 const WAITING_BYTES_MAX: usize = 64 << 20;
 
 pub(crate) const LIMITS: Limits = Limits {
@@ -39,8 +38,9 @@ pub(crate) const LIMITS: Limits = Limits {
     batches_in_flight_max: ENTRIES_IN_FLIGHT_MAX,
 };
 
-/// Gives an audit or backfill request a subject on its shard, by which apply finds that shard in the group. In epoch 0 the subject
-/// stays 0: it scopes the key, under which an older release may have proposed the same request.
+/// Gives an audit or backfill request a subject on its shard, so that apply can find that shard in
+/// the group. In epoch 0 the subject stays 0, because it scopes the key, and an older release may
+/// have proposed the same request under that key.
 pub(crate) fn addressed_to(replica: &Replica, mut request: Request) -> Request {
     if replica.group().id().epoch() > 0
         && let Command::Audit { books, .. } | Command::Backfill { books, .. } = &mut request.command

@@ -408,7 +408,6 @@ fn hold_bytes(hold: &Hold) -> Bytes {
     bytes.into()
 }
 
-/// Converts a read's error into the failure that the caller gets.
 fn failure(error: ReadError) -> Failure {
     match error {
         ReadError::NotLeader { .. } | ReadError::NoQuorum | ReadError::Stopped => Failure::NoLeader,

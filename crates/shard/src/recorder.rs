@@ -1,7 +1,8 @@
 //! Writes the audit records of the operator API.
 //!
-//! These actions repair a cluster, so they never depend on their record. It follows the action, and
-//! goes to the first group of this node that can commit, which need not be the meta group.
+//! These actions repair a cluster, so they never depend on their audit record. The record is
+//! written after the action, to the first group on this node that can commit, which need not be the
+//! meta group.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -85,12 +85,10 @@ impl Registrar {
         Some(tokio::time::timeout(RETURN_MAX, comes_back).await.is_ok())
     }
 
-    /// Whether the local directory lists a node as retired.
     pub(crate) fn is_retired(&self, node: u64) -> bool {
         self.known(node).is_some_and(|record| record.is_retired)
     }
 
-    /// The retired nodes in the local directory.
     pub(crate) fn retired(&self) -> Vec<u64> {
         let Some(newest) = self.newest() else { return Vec::new() };
         newest.with_ledger(|ledger| {

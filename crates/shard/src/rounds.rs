@@ -19,14 +19,15 @@ use crate::proposer::ENTRIES_IN_FLIGHT_MAX;
 /// The longest wait for a round. It must outlast a round on a saturated node, or entries shrink just when they cost most.
 const WAIT_MAX: Duration = Duration::from_millis(40);
 
-/// The gap between two rounds is half the time that the first took, and at most this. Timers cannot keep one below the minimum.
+/// The gap between two rounds is half the duration of the first round, up to this maximum. Timers
+/// are too coarse for a gap below the minimum.
 const GAP_MAX: Duration = Duration::from_millis(8);
 const GAP_MIN: Duration = Duration::from_millis(1);
 
 /// With fewer waiting groups there is little to share, and no gap.
 const GAP_GROUPS_MIN: usize = 3;
 
-/// A gap within the bounds. `None` if it is too short to keep.
+/// Caps a gap at the maximum. `None` if it is below the minimum.
 pub(crate) fn bounded_gap(wanted: Duration) -> Option<Duration> {
     Some(wanted.min(GAP_MAX)).filter(|gap| *gap >= GAP_MIN)
 }
@@ -41,7 +42,8 @@ struct Round {
     in_flight: usize,
     /// When its first entry was sealed.
     began: Option<Instant>,
-    /// At most one for each group. The one that is sent a gap waits it out, and then begins the round for all.
+    /// At most one per group. The group that is sent a gap waits it out, and then begins the round
+    /// for all of them.
     waiting: Vec<oneshot::Sender<Option<Duration>>>,
 }
 
@@ -54,7 +56,7 @@ pub(crate) struct InFlight {
 }
 
 impl InFlight {
-    /// By the clock that a simulation controls.
+    /// Measured by the runtime's clock, which a simulation controls.
     pub(crate) fn elapsed(&self) -> Duration {
         self.since.elapsed()
     }

@@ -16,7 +16,6 @@ use crate::proposer::ENTRY_BYTES_MAX;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct CrossShardBatchNo(pub u64);
 
-/// Records that are proposed together.
 #[derive(Debug)]
 pub struct Run {
     pub(crate) load: Load,
@@ -47,9 +46,7 @@ impl Run {
 /// The source of a run's records.
 #[derive(Debug)]
 pub(crate) enum Load {
-    /// A gateway's frame.
     Requests(Requests),
-    /// Another group.
     CrossShardBatch(CrossShardBatchNo),
 }
 

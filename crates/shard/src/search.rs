@@ -12,7 +12,6 @@
 /// over too.
 const HINTS_MAX: u8 = 3;
 
-/// The state of the search for one shard's leader.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Search {
     /// The last known leader, or the last hint.

@@ -32,14 +32,12 @@ const OUTGOING_MAX: usize = 64;
 pub struct ShardHandle {
     pub actor: Addr<GroupActor>,
     pub replica: Arc<Replica>,
-    /// Its group's queue depths.
     pub depth: Depth,
 }
 
 /// The shards that are currently on this node. A request for any other gets `NO_LEADER`.
 pub type Shards = watch::Receiver<BTreeMap<u32, ShardHandle>>;
 
-/// The service for all shards on a node.
 struct ShardService {
     node_id: u64,
     shards: Shards,
@@ -47,7 +45,6 @@ struct ShardService {
     sessions: AtomicU64,
 }
 
-/// Creates the gRPC service of a node's shards.
 #[must_use]
 pub fn shard_server(
     node_id: u64,
@@ -101,8 +98,9 @@ impl ShardRpc for ShardService {
     }
 }
 
-/// A read accesses the ledger several times, and relies on no step running in between unless it
-/// awaits. That holds on the group's thread, until a successor group moves the ledger to another.
+/// A read accesses the ledger several times, and assumes that no step runs in between unless the
+/// read awaits. That is true on the group's thread, until a successor group moves the ledger to
+/// another thread.
 async fn read_on_worker(
     node_id: u64,
     leader: Option<Leader>,

@@ -29,7 +29,6 @@ pub(crate) struct Cell {
 }
 
 impl Tally {
-    /// Counts one answered request.
     pub(crate) fn count(&mut self, kind: Option<Operation>, reply: &Reply) {
         let outcome = match reply {
             Reply::Share { replayed, .. } => {
@@ -70,7 +69,6 @@ impl Tally {
         }
     }
 
-    /// Takes the counts and resets them.
     pub(crate) fn take(&mut self) -> Self {
         std::mem::take(self)
     }

@@ -39,7 +39,6 @@ impl std::fmt::Debug for ShardTransport {
 }
 
 impl ShardTransport {
-    /// `likely_leaders` gives a shard's likely leaders, the likeliest first.
     #[must_use]
     pub fn new(
         lane: ShardLane,

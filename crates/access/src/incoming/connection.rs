@@ -33,7 +33,6 @@ pub struct Shown {
     pub role: Option<Role>,
     /// The node that the certificate names, if it names exactly one.
     pub node: Option<u64>,
-    /// The certificate's fingerprint.
     pub certificate: Option<wire::audit_log::Fingerprint>,
 }
 

@@ -25,8 +25,9 @@ struct Worker {
     open: Arc<()>,
 }
 
-/// Like [`super::connections`], with one stream for each worker and one limit for all. Returns the future that accepts, too;
-/// dropping it closes the listener. A socket and its TLS handshake belong to the runtime that polls the stream.
+/// Like [`super::connections`], but with one stream per worker and a shared connection limit. Also
+/// returns the future that accepts connections; dropping it closes the listener. A socket and its
+/// TLS handshake belong to the runtime that polls the stream.
 ///
 /// # Panics
 /// Outside a tokio runtime, or if `connections_max` is 0.
@@ -64,7 +65,7 @@ async fn accept_all(listener: TcpListener, table: Arc<Table>, mut workers: Vec<W
     }
 }
 
-/// The first worker with the fewest connections. It moves to the end of the list.
+/// Picks the first worker with the fewest connections, and moves it to the end of the list.
 fn choose(workers: &mut Vec<Worker>) -> Option<&Worker> {
     let counts = workers.iter().map(|worker| Arc::strong_count(&worker.open));
     let (_, first) = counts.zip(0_usize..).min()?;

@@ -1,8 +1,9 @@
-//! The open connections of one listener, by tenant, and which of them is closed when the listener is full.
+//! The open connections of one listener, by tenant, and the eviction policy for a full listener.
 //!
-//! A connection is anonymous until its first authenticated request. While anonymous connections hold more than an eighth of the
-//! table, the oldest of them makes room. Otherwise the tenant with the most connections gives up its idlest one. That eighth
-//! gives new clients the time to authenticate when a tenant has filled the table.
+//! A connection is anonymous until its first authenticated request. While anonymous connections
+//! hold more than an eighth of the table, the oldest of them is evicted. Otherwise the tenant with
+//! the most connections loses its longest-idle one. That eighth gives new clients time to
+//! authenticate when a tenant has filled the table.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -18,10 +19,9 @@ use super::{Port, Shown};
 /// An anonymous connection is not evicted before this age: enough for a handshake and a request from another continent.
 const GRACE: Duration = Duration::from_millis(500);
 
-/// How often a table that is full of connections within their grace is tried again.
+/// The retry interval while the table is full and no connection is old enough to evict.
 const RETRY_EVERY: Duration = Duration::from_millis(10);
 
-/// The open connections of one listener.
 #[derive(Debug)]
 pub(super) struct Table {
     capacity: usize,
@@ -147,7 +147,6 @@ impl State {
 }
 
 impl Remote {
-    /// Whether no request on this connection has been authenticated yet.
     pub fn is_anonymous(&self) -> bool {
         self.row.owner.get().is_none()
     }

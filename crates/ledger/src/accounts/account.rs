@@ -59,7 +59,6 @@ impl Freezes {
         }
     }
 
-    /// Replaces one authority's freeze.
     #[must_use]
     pub const fn with(mut self, authority: Authority, scope: Option<FreezeScope>) -> Self {
         match authority {
@@ -98,7 +97,6 @@ impl Freezes {
         self.imposed.is_some()
     }
 
-    /// The widest scope among the freezes.
     pub(crate) fn widest(self) -> Option<FreezeScope> {
         let scope = if self.stops_credit() { FreezeScope::All } else { FreezeScope::Debit };
         self.stops_debit().then_some(scope)
@@ -132,7 +130,6 @@ pub struct Account {
     pub version: u64,
     pub opened_at: Time,
     pub tenant: TenantId,
-    /// The number of active holds.
     pub holds: u32,
     pub currency: Currency,
     pub kind: AccountKind,
@@ -141,7 +138,7 @@ pub struct Account {
     pub closed: bool,
     /// Whether every debit needs the approval of the [`crate::Guard`].
     pub protected: bool,
-    /// Its payment meter, if a product has started one.
+    /// The payment meter, if a product has started one.
     pub payments: Option<MeterReading>,
 }
 
@@ -251,7 +248,6 @@ impl Account {
         Self { held, holds, ..self.changed() }
     }
 
-    /// Sets or lifts one authority's freeze.
     #[must_use]
     pub fn after_freeze(&self, authority: Authority, scope: Option<FreezeScope>) -> Self {
         Self { freezes: self.freezes.with(authority, scope), ..self.changed() }

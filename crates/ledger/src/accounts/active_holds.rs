@@ -16,7 +16,7 @@ impl Record for Hold {
     }
 }
 
-/// The active holds. Both indexes are derived from the table.
+/// Both indexes are derived from the table.
 #[derive(Debug)]
 pub(crate) struct Holds {
     active: Table<Hold>,

@@ -81,7 +81,7 @@ impl AccountId {
         Self::in_slot(self.to_u128(), Slot::of(self.to_u128().wrapping_add(distance)))
     }
 
-    /// All its buckets, its own first.
+    /// All of the account's buckets, starting with its own id.
     pub fn all_buckets(self) -> impl Iterator<Item = Self> {
         (0..self.buckets().0).map(move |number| self.bucket(number.into()))
     }

@@ -19,9 +19,7 @@ use crate::protocol::message::MessageKind;
 /// A change to a wallet that is being closed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Closing {
-    /// Places the closing freeze.
     Freeze,
-    /// Lifts the closing freeze.
     Unfreeze,
     /// Closes the wallet, if the step has emptied it.
     Close,
@@ -62,7 +60,8 @@ impl Ledger {
         }
     }
 
-    /// Lists an account as closed. Each of its credit lines gets an empty message from itself, and cancels its limit.
+    /// Lists an account as closed. Each of its credit lines is sent an empty message from itself,
+    /// which makes the line cancel its limit.
     pub(crate) fn finish_close(&mut self, account: &Account) {
         self.list_account(&account.id);
         self.send_freeze_at_close(account.id);

@@ -63,7 +63,8 @@ pub fn collected_income(totals: &Totals, currency: Currency) -> i128 {
     nets.into_iter().fold(0, i128::saturating_sub)
 }
 
-/// Credit's part of a trial balance: funding and income, less receivables and write-offs.
+/// Consumer credit's share of the trial balance: funding and income, less receivables and
+/// write-offs.
 #[must_use]
 pub fn credit_net(totals: &Totals, currency: Currency) -> i128 {
     let nets = [&RESULT[..], &LENT, &[AccountKind::OwnFunds]]

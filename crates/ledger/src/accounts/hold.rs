@@ -15,10 +15,8 @@ use crate::model::id::{AccountId, HoldId, TenantId, Time};
 /// Bounds the work of expiring one account's holds before a command.
 pub const HOLDS_PER_ACCOUNT_MAX: u32 = 1_024;
 
-/// The state of a hold.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode, Hash)]
 pub enum HoldState {
-    /// Money is still held.
     Active,
     /// Posted in full, or in part with the rest released.
     Posted,
@@ -38,7 +36,6 @@ pub enum HoldChange {
     Released,
     /// The remainder was released at the deadline.
     Expired,
-    /// The deadline was changed.
     Extended,
 }
 

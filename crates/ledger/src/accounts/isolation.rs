@@ -42,7 +42,8 @@ impl Ledger {
             .then_some(Origin { tenant, agreed_at })
     }
 
-    /// [`Self::origin`] for a payment that may be in an asset, which always has one.
+    /// Like [`Self::origin`], for a payment that may be in a tenant's asset. Such a payment always
+    /// has an origin.
     #[inline]
     pub(crate) fn origin_in(
         &self,

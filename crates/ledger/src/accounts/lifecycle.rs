@@ -125,8 +125,8 @@ impl Ledger {
         Ok(())
     }
 
-    /// What prevents an account from closing. Among orders on other shards, only those that the
-    /// account has paid are known here. An order that is due still counts until its timer has run.
+    /// What prevents an account from closing. Of the orders on other shards, this shard knows only
+    /// those that the account has paid. An order that is due still counts until its timer has run.
     pub(crate) fn blockers(&self, account: &Account) -> Blockers {
         let awaits = |kind| self.orders.await_account(account, kind);
         let found = Blocker::ALL.into_iter().filter(|blocker| match blocker {

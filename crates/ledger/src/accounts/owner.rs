@@ -10,7 +10,6 @@ use crate::model::id::{AccountId, TenantId};
 use crate::protocol::batch::Request;
 use crate::protocol::child::{Family, Parent};
 
-/// The owner of an account.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct OwnerRecord {
     /// The hash of the tenant's name for the owner.
@@ -19,13 +18,11 @@ pub struct OwnerRecord {
 }
 
 impl OwnerRecord {
-    /// The parent of an account's record.
     #[must_use]
     pub fn parent(tenant: TenantId, account: AccountId) -> Parent {
         Parent::named(Family(83), &(tenant, account))
     }
 
-    /// Decodes a child record.
     #[must_use]
     pub fn read(value: &[u8]) -> Option<Self> {
         codec::get_cold(value).ok()

@@ -31,13 +31,12 @@ pub trait Guard {
     /// The id of a wallet's record.
     fn record(&self, tenant: TenantId, wallet: AccountId) -> OrderId;
 
-    /// The wallet whose record an order is, or may rewrite.
+    /// The wallet whose record this order is, or whose record it may rewrite.
     fn wallet(&self, order: &Order) -> Option<AccountId>;
 
     /// Whether the record has itself approved whatever this order takes from a wallet.
     fn has_approved(&self, order: &Order, wallet: AccountId) -> bool;
 
-    /// Whether the wallet's owner has set a payment password.
     fn has_password(&self, record: &Order) -> bool;
 
     /// Approves and counts a debit. Returns the record's new body, and an event.

@@ -13,7 +13,7 @@ use crate::protocol::batch::{LEGS_MAX, Leg};
 use crate::protocol::message::payment::Origin;
 use crate::protocol::rejection::Rejection;
 
-/// A payment whose payer is on this shard, and has been found.
+/// A payment whose payer is on this shard and has already been looked up.
 pub(crate) struct LocalPayment {
     pub(crate) payer: Account,
     pub(crate) credit: AccountId,

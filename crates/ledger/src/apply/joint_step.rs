@@ -29,7 +29,7 @@ pub struct GroupEntry {
 #[derive(Debug)]
 struct Part {
     batch: Batch,
-    /// Its accounts that other shards may pay directly, or name in a transaction.
+    /// The shard's accounts that other shards may pay directly or name in a transaction.
     payees: Vec<Place>,
 }
 
@@ -41,7 +41,6 @@ struct Route {
     is_transaction: bool,
 }
 
-/// A shard that takes part in a joint step.
 #[derive(Debug)]
 pub struct Participant<'a> {
     ledger: &'a mut Ledger,
@@ -57,7 +56,7 @@ impl<'a> Participant<'a> {
         Self { ledger, fetched, requests: 0, payees: 0 }
     }
 
-    /// Takes its next request, and starts loading what later ones need.
+    /// Takes the shard's next request, and prefetches what later ones need.
     #[inline]
     fn next_request<'b>(&mut self, part: &'b Part, ahead: usize) -> (&'b Request, u128) {
         let requests = part.batch.requests();
@@ -70,7 +69,7 @@ impl<'a> Participant<'a> {
         request
     }
 
-    /// Passes its next payee, and starts loading later ones.
+    /// Advances past the shard's next payee, and prefetches later ones.
     #[inline]
     fn next_payee(&mut self, part: &Part, ahead: usize) {
         if let Some(next) = upcoming(&part.payees, self.payees, ahead) {
@@ -83,7 +82,6 @@ impl<'a> Participant<'a> {
 const TAKES_PART: &str = "every shard with work takes part";
 
 impl GroupEntry {
-    /// Empty buffers for a group.
     #[must_use]
     pub fn new(group: GroupId) -> Self {
         let part = |_| Part { batch: Batch::empty(Time(0)), payees: Vec::new() };

@@ -1,4 +1,5 @@
-//! Writes a short record on the stack. Every transfer has dozens of fields, and a vector checks its capacity for each.
+//! Encodes a short record on the stack. A transfer has dozens of fields, and a vector would check
+//! its capacity for each one.
 
 /// A record of at most 255 bytes. Its length is one byte, so the compiler can see that every field fits.
 pub(crate) struct Short {

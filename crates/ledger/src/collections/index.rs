@@ -83,7 +83,6 @@ impl Index {
         Self { small: Part::with_slots(0), parts: slots.map(Part::with_slots).collect() }
     }
 
-    /// Prefetches the slots of these hashes.
     pub(crate) fn prefetch(&self, places: &[Place]) {
         for place in places {
             let part = self.part(*place);

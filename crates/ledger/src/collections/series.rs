@@ -18,7 +18,7 @@ pub(crate) struct Series<K, P, V> {
     /// Each run is stored with the position of its last row, so that an insertion need not load
     /// that row.
     runs: HashMap<K, Run<P, V>, Fixed>,
-    /// Each lies before the last row of its key's run.
+    /// Rows that arrived out of order. Each sorts before the last row of its key's run.
     late: BTreeMap<(K, P), V>,
     len: usize,
 }
@@ -36,7 +36,8 @@ impl<K: Copy + Ord + Hash, P: Copy + Ord, V> Series<K, P, V> {
         self.runs.len()
     }
 
-    /// About how much memory it takes, without what its values point to. Runs count as half full.
+    /// Approximate memory use, excluding what the values point to. Runs are assumed to be half
+    /// full.
     pub(crate) fn bytes(&self) -> usize {
         let keys = self.runs.capacity().saturating_mul(size_of::<(K, P, Vec<V>)>());
         keys.saturating_add(self.len.saturating_mul(size_of::<[(P, V); 2]>()))

@@ -177,7 +177,6 @@ impl<V: Record> Table<V> {
     }
 }
 
-/// The record in a row of an image.
 pub(crate) fn in_row<V>(image: &[Arc<Page<V>>], row: u32) -> Option<&V> {
     let (page, row) = place(row);
     image.get(page)?.get(row)?.as_ref()

@@ -31,7 +31,8 @@ impl Ledger {
         scope.filter(|_| self.has(Feature::OrderFreezes))
     }
 
-    /// Whether a freeze holds the unclaimed money of a closed account, of any shard and tenant.
+    /// Whether a freeze blocks a closed account's unclaimed money. The account may belong to any
+    /// shard and tenant.
     pub(crate) fn freezes_unclaimed(&self, id: AccountId) -> bool {
         let mut copies = self.bucket_freezes.range((id, TenantId(0))..=(id, TenantId(u32::MAX)));
         self.has(Feature::ClosedAccountFreezes)
@@ -85,7 +86,7 @@ impl Ledger {
         }
     }
 
-    /// Returns a bitmask of the shards that it was sent to.
+    /// Returns a bitmask of the shards that the freeze was sent to.
     fn send_freeze(&mut self, account: &Account, request: Option<TransferId>) -> u64 {
         let (merchant, tenant, scope) = (account.id, account.tenant, account.freezes.widest());
         let away = merchant.all_buckets().filter(|bucket| !self.is_here(bucket));

@@ -61,7 +61,6 @@ pub(crate) struct Channel {
     order_messages: u64,
 }
 
-/// A channel's counters.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Encode, Decode)]
 pub(crate) struct Cursors {
     /// The number of the last message that was dropped from the front.
@@ -79,9 +78,7 @@ pub(crate) struct Cursors {
 /// An incoming message's position relative to the inbox cursor.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum MessageOrdering {
-    /// The next message to apply.
     Next,
-    /// Already applied.
     Duplicate,
     /// An earlier message is missing.
     Gap,
@@ -92,12 +89,10 @@ impl Channel {
         self.cursors
     }
 
-    /// The retained messages, oldest first.
     pub(crate) const fn kept(&self) -> &VecDeque<Message> {
         &self.sent
     }
 
-    /// Rebuilds a channel from a checkpoint.
     pub(crate) fn restored(cursors: Cursors, sent: VecDeque<Message>) -> Self {
         let numbers = cursors.dropped.saturating_add(1)..;
         let markers = numbers.zip(&sent).filter_map(|(number, message)| match message {
@@ -310,7 +305,6 @@ impl Channel {
         }
     }
 
-    /// The channel's contribution to the ledger's digest.
     pub(crate) fn digest(&self, peer: u16) -> u128 {
         let numbers = self.cursors.dropped.saturating_add(1)..;
         let messages = numbers.zip(&self.sent).map(|numbered| hash::part(&(peer, numbered)));
@@ -324,8 +318,8 @@ pub(crate) struct Pending {
     pub(crate) scoped: ScopedKey,
     /// The hash of its business fields.
     pub(crate) fingerprint: u128,
-    /// A bitmask of the unsettled legs. For a freeze, of the shards that have not confirmed it.
-    /// Zero if the request waits for its order's answer, or for its transaction.
+    /// A bitmask of the unsettled legs or, for a freeze, of the shards that have not confirmed it.
+    /// Zero if the request waits for its order's answer or for its transaction.
     pub(crate) open: u64,
     /// A bitmask of the returned legs. For a transaction, [`Self::TRANSACTION`].
     pub(crate) returned: u64,
@@ -338,7 +332,8 @@ pub(crate) struct Pending {
 }
 
 impl Pending {
-    /// Marks a request that waits for its transaction. No other has a returned leg and no open one.
+    /// Marks a request that waits for its transaction. No other pending request has a returned leg
+    /// but no open leg.
     pub(crate) const TRANSACTION: u64 = 1;
 
     const fn awaits_answer(&self) -> bool {
@@ -375,8 +370,8 @@ pub(crate) struct Channels {
     undoing: BTreeMap<TransferId, TransferId>,
     /// The peers that were sent a message since the last `take_sent_to`.
     sent_to: PeerSet,
-    /// What goes ahead of the current request's first message to each peer, and the peers that have it.
-    /// Always `None` between requests.
+    /// The message to send ahead of the current request's first message to each peer, and the peers
+    /// that already have it. Always `None` between requests.
     preface: Option<(Message, PeerSet)>,
 }
 
@@ -400,7 +395,6 @@ impl Channels {
             .filter_map(|(channel, peer)| Some((peer, channel.as_ref()?)))
     }
 
-    /// Installs a channel from a checkpoint.
     pub(crate) fn put(&mut self, peer: u16, channel: Channel) {
         let payers: Vec<AccountId> =
             channel.unsettled().map(|(_, payment)| payment.debit).collect();
@@ -413,7 +407,6 @@ impl Channels {
         self.pending.iter().map(|(transfer, pending)| (*transfer, pending.clone())).collect()
     }
 
-    /// The pending request under a key.
     #[inline]
     pub(crate) fn by_key(&self, scoped: &ScopedKey) -> Option<(TransferId, &Pending)> {
         self.pending.by_key(scoped)
@@ -464,7 +457,6 @@ impl Channels {
         self.peer(peer).send(message);
     }
 
-    /// The peers that were sent a message since the last call.
     pub(crate) fn take_sent_to(&mut self) -> PeerSet {
         std::mem::take(&mut self.sent_to)
     }
@@ -581,7 +573,6 @@ impl Channels {
                 == self.undoing.len()
     }
 
-    /// The channels' contribution to the ledger's digest.
     pub(crate) fn digest(&self) -> u128 {
         let channels = self.peers().map(|(peer, channel)| channel.digest(peer));
         let pending = self.pending.iter().map(|waiting| hash::part(&waiting));

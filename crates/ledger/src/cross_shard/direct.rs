@@ -46,8 +46,9 @@ impl Ledger {
         self.inbox(sender.books.shard) == sender.last_sent(self.books.shard)
     }
 
-    /// Credits the payment of a request that was just executed, in a ledger with which this one was settled before.
-    /// Returns whether the request has nothing left to dispatch.
+    /// Credits the payment of a request that was just executed. The two ledgers must have been
+    /// settled with each other beforehand. Returns whether the request has nothing left to
+    /// dispatch.
     pub(crate) fn pay_directly(
         &mut self,
         position: u16,

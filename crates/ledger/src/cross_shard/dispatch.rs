@@ -25,7 +25,6 @@ pub(crate) struct Dispatch {
     pub(crate) away: Vec<RemoteLeg>,
     /// The transfer that they reverse, by its id on the payees' shard.
     pub(crate) reverses: Option<TransferId>,
-    /// The paying order, if any.
     pub(crate) spent_by: Option<Box<SpentBy>>,
     /// The paying side, if tenant isolation applies.
     pub(crate) origin: Option<Origin>,
@@ -77,7 +76,6 @@ impl Dispatch {
     }
 }
 
-/// One leg whose payee is on another shard.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct RemoteLeg {
     pub(crate) leg: u8,
@@ -108,7 +106,6 @@ impl Ledger {
         Ok(PostedLeg { debit, credit: due, amount, remote })
     }
 
-    /// The due-to account for the payee's shard.
     pub(crate) fn due_to(&self, credit: &AccountId, currency: Currency) -> Account {
         self.system_account(AccountKind::DueTo(self.shard_of(credit)), currency)
     }

@@ -55,7 +55,6 @@ impl Ledger {
         self.channels.get(peer).map_or(0, |channel| channel.acked_beside(number))
     }
 
-    /// The number of the last message that was sent to a peer.
     #[must_use]
     pub fn last_sent(&self, peer: u16) -> u64 {
         self.channels.get(peer).map_or(0, Channel::last)

@@ -58,7 +58,6 @@ impl Waiting {
         entry(self.keys.find(Place::of(scoped), is_it)?)
     }
 
-    /// Prefetches the index slots of some keys.
     pub(crate) fn prefetch(&self, keys: &[Place]) {
         if self.len > 0 {
             self.keys.prefetch(keys);

@@ -1,8 +1,8 @@
-//! The feature level: how a group gets one, when it may rise, and what it holds back.
-//! [`crate::feature`] lists what each level brings.
+//! The feature level: how a group gets one, when it may be raised, and what it gates.
+//! [`crate::feature`] lists the features of each level.
 //!
-//! Invariant: below the level that introduces an action, terms or an event, apply has exactly the
-//! result that a release without them has.
+//! Invariant: below the level that introduces an action, terms or an event, apply gives exactly the
+//! same result as a release without them.
 
 use std::sync::Arc;
 
@@ -15,16 +15,16 @@ use crate::protocol::batch::Command;
 use crate::protocol::directory::{Name, Record};
 use crate::protocol::rejection::Rejection;
 
-/// A feature level that this release does not know: what was decided since it was raised would be read wrongly.
+/// A feature level that this release does not know. It would misread everything decided since the
+/// level was raised.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("feature level {level} is not known to this release, which knows up to {}", LEVEL_MAX)]
 pub struct LevelUnknown {
-    /// The level.
     pub level: u32,
 }
 
-/// What a product is given in place of terms or an action from a higher level. No product can
-/// decode it, so it is rejected just where an older release rejects the bytes that it replaces.
+/// Given to a product in place of terms or an action from a higher level. No product can decode it,
+/// so it is rejected at the same point where an older release rejects the original bytes.
 const UNDECODABLE: &[u8] = &[];
 
 impl Ledger {
@@ -34,7 +34,7 @@ impl Ledger {
         self.directory.has(feature)
     }
 
-    /// Starts the catching up that features need when a raise has just brought them into force.
+    /// Starts the catch-up work for the features that a level raise has just enabled.
     pub(super) fn begin_features(&mut self, level_before: u32) {
         let level = self.directory.level();
         let is_new = |feature: Feature| feature.is_on_at(level) && !feature.is_on_at(level_before);
@@ -63,7 +63,8 @@ impl Ledger {
         if feature::is_recorded(level) {
             let record = Record::Level(level);
             if self.is_meta() {
-                // Before the level, so that no shard takes itself for part of an upgraded, open cluster.
+                // Written before the level, so that no shard mistakes this for an upgraded cluster
+                // without tenant isolation.
                 self.write_record(&Name::AllTenants, &Record::AllowedUntil(Time(0)));
                 self.write_record(&Name::Level, &record);
             } else {
@@ -131,15 +132,15 @@ impl Ledger {
         if is_known { action } else { UNDECODABLE }
     }
 
-    /// Whether an event may be reported. Only the reporting shard asks: the receiving one may hear
-    /// of a new level later, and must keep the event all the same.
+    /// Whether an event may be reported. Only the reporting shard checks this, because the
+    /// receiving shard may learn of a new level later and must still keep the event.
     pub(crate) fn is_event_in_force(&self, event: &[u8]) -> bool {
         self.is_in_force(|| self.products.event_level(event))
     }
 }
 
 impl Command {
-    /// The feature level that it needs. Below that level, the leader does not propose it.
+    /// The feature level that the command needs. Below that level, the leader does not propose it.
     #[must_use]
     pub fn level(&self, products: &dyn Products) -> u32 {
         match self {

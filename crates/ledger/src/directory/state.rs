@@ -49,7 +49,6 @@ pub struct Directory {
 /// The directory's state other than its records.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Encode, Decode)]
 pub(crate) struct Head {
-    /// The version of the last change.
     version: u64,
     /// The time of the last heartbeat that the meta group sent, or that this shard received.
     told: Time,
@@ -57,7 +56,6 @@ pub(crate) struct Head {
     heard: BTreeMap<u16, Heard>,
 }
 
-/// A shard's acknowledgement to the meta group.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Encode, Decode)]
 pub struct Heard {
     /// The time of the last heartbeat that it received.
@@ -94,13 +92,11 @@ impl Directory {
         self.records.get(name).map(|(_, record)| record).filter(|record| **record != Record::Gone)
     }
 
-    /// The [`Record::Number`] under a name.
     #[must_use]
     pub fn number(&self, name: &Name) -> Option<u64> {
         if let Record::Number(number) = self.get(name)? { Some(*number) } else { None }
     }
 
-    /// The names from `first` on, in order.
     pub(crate) fn names_from(&self, first: Name) -> impl Iterator<Item = &Name> {
         self.records.range(first..).map(|(name, _)| name)
     }
@@ -128,7 +124,8 @@ impl Directory {
         })
     }
 
-    /// The names of the tables that begin with a prefix, without it: once for each published version.
+    /// The table names that start with a prefix, with the prefix removed. A name appears once per
+    /// published version.
     pub fn tables_under<'a>(&'a self, prefix: &'a str) -> impl Iterator<Item = &'a str> {
         let later = self.records.range(Name::Table(prefix.to_owned(), Time(0))..);
         later.map_while(move |(name, _)| {
@@ -197,7 +194,6 @@ impl Directory {
         has_own && self.records.len() < RECORDS_MAX
     }
 
-    /// Whether nothing was ever written.
     pub(crate) fn is_empty(&self) -> bool {
         self.records.is_empty() && self.head == Head::default()
     }

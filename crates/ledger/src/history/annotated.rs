@@ -35,7 +35,6 @@ impl Annotated {
         ObjectType::of_order(order).map(|_| Self::Order(order))
     }
 
-    /// The parent of its annotation.
     #[must_use]
     pub fn parent(self) -> Parent {
         let (family, owner) = match self {
@@ -47,7 +46,6 @@ impl Annotated {
         Parent { family, owner }
     }
 
-    /// The scan that finds its annotation.
     #[must_use]
     pub fn scan(self) -> ChildScan {
         let is_first = matches!(self, Self::Opening(_));
@@ -55,7 +53,7 @@ impl Annotated {
         ChildScan::new(self.parent(), direction, 1)
     }
 
-    /// A transfer's span. If that has no child, the transfer has no annotation.
+    /// A transfer's span. If the span has no child, the transfer has no annotation.
     #[must_use]
     pub fn span(self) -> Option<Parent> {
         let Self::Transfer(TransferId { shard, index, .. }) = self else { return None };
@@ -65,7 +63,6 @@ impl Annotated {
 }
 
 impl StoredAnnotation {
-    /// Decodes a child record.
     #[must_use]
     pub fn read(value: &[u8]) -> Option<Self> {
         codec::get_cold(value).ok()
@@ -81,17 +78,13 @@ impl StoredAnnotation {
 /// The kinds of object that can be found by their metadata.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum ObjectType {
-    /// An account. It has an entry for each time that it gained a pair, and may have lost the pair since.
+    /// Has an index entry for each time it gained a pair, and may have lost the pair since.
     Account,
     /// A transfer of one or more legs, or a posted hold.
     Transfer,
-    /// A hold.
     Hold,
-    /// A charge.
     Charge,
-    /// A refund of a charge.
     Refund,
-    /// A red envelope.
     Envelope,
 }
 
@@ -118,7 +111,6 @@ pub struct IndexEntry {
 }
 
 impl IndexEntry {
-    /// Decodes a child record.
     #[must_use]
     pub fn read(value: &[u8]) -> Option<Self> {
         codec::get_cold(value).ok()

@@ -74,13 +74,12 @@ fn size(children: &[NewChild]) -> usize {
 }
 
 impl Ledger {
-    /// The backfill of a shard that began at level 1 and is past it.
+    /// `None` unless the shard began at level 1 and has since been raised.
     #[must_use]
     pub const fn backfill(&self) -> Option<&Backfill> {
         self.backfill.as_ref()
     }
 
-    /// Whether history of level 1 remains to be indexed.
     #[must_use]
     pub fn is_backfilling(&self) -> bool {
         self.backfill().is_some_and(|backfill| backfill.cursor.is_some())
@@ -92,11 +91,9 @@ impl Ledger {
         self.recent.oldest().is_some_and(|oldest| oldest <= at)
     }
 
-    /// The steps that index `records`: the next keys and values of [`Backfill::ranges`], in key
-    /// order. Without any record, one step that ends the backfill.
-    ///
-    /// # Errors
-    /// When a record cannot be read.
+    /// Plans the steps that index `records`, which are the next keys and values of
+    /// [`Backfill::ranges`] in key order. If there are no records, returns one step that ends the
+    /// backfill.
     pub fn plan_backfill(
         &self,
         backfill: &Backfill,

@@ -27,7 +27,6 @@ pub const CHILD_BYTES_MAX: usize = 8 << 10;
 /// About how much memory a child takes beside its value: its key, its allocation and its share of the map.
 const CHILD_OVERHEAD_BYTES: usize = 128;
 
-/// A child record.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Child {
     pub sequence: Sequence,
@@ -35,12 +34,9 @@ pub struct Child {
     pub value: Arc<[u8]>,
 }
 
-/// The order of a scan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub enum Direction {
-    /// By ascending sequence.
     OldestFirst,
-    /// By descending sequence.
     NewestFirst,
 }
 
@@ -64,13 +60,12 @@ impl ChildScan {
         Self { parent, after: Sequence::MIN, before: Sequence::MAX, direction, limit }
     }
 
-    /// A scan for the newest child.
     #[must_use]
     pub const fn newest(parent: Parent) -> Self {
         Self::new(parent, Direction::NewestFirst, 1)
     }
 
-    /// Its first key in a volume, and the first key past it.
+    /// The half-open range of volume keys that the scan covers.
     #[must_use]
     pub fn key_range(&self) -> (Vec<u8>, Vec<u8>) {
         let mut lower = ColdName::Child(self.parent, self.after).key();

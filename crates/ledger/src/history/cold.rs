@@ -52,7 +52,6 @@ impl Corrupt {
 /// The key of a record that may be in a volume.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum ColdName {
-    /// The outcome of a key.
     Outcome(ScopedKey),
     /// An ended hold.
     Hold(HoldId),
@@ -72,7 +71,6 @@ pub enum ColdName {
 }
 
 impl ColdName {
-    /// The encoded key.
     #[must_use]
     pub fn key(&self) -> Vec<u8> {
         let mut key = Vec::with_capacity(40);
@@ -176,7 +174,6 @@ impl ColdName {
     }
 }
 
-/// The unread bytes of a key.
 struct Fields<'a>(&'a [u8]);
 
 impl Fields<'_> {
@@ -268,7 +265,6 @@ pub fn event_ranges(
     ranges.filter(|(lower, upper)| lower < upper).collect()
 }
 
-/// An encoded record for a volume.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ColdRecord {
     pub key: Vec<u8>,
@@ -301,7 +297,6 @@ impl ColdRecord {
     }
 }
 
-/// An encoded record's contribution to the digest.
 pub fn cold_digest(key: &[u8], value: &[u8]) -> Result<u128, Corrupt> {
     let name = ColdName::parse(key)?;
     Ok(match ColdValue::read(&name, value)? {
@@ -341,7 +336,6 @@ pub(crate) fn event_part(key: &EventKey, event: &Event) -> u128 {
     hash::part(&(7_isize, key, 7_isize, event))
 }
 
-/// A child record's contribution to the digest. Its value may be long, and is hashed separately.
 pub(crate) fn child_part(name: ColdName, value: &[u8]) -> u128 {
     hash::part(&(name, xxhash_rust::xxh3::xxh3_64(value)))
 }
@@ -393,7 +387,6 @@ impl PostingBody {
 }
 
 impl Posting {
-    /// Decodes a posting from a volume.
     pub fn from_cold(key: &[u8], value: &[u8]) -> Result<Self, Corrupt> {
         let ColdName::Posting(key) = ColdName::parse(key)? else {
             return Err(Corrupt::new("posting", "the key is of another kind"));
@@ -419,7 +412,6 @@ impl Posting {
 }
 
 impl Child {
-    /// Decodes a child record from a volume.
     pub fn from_cold(key: &[u8], value: &[u8]) -> Result<Self, Corrupt> {
         let ColdName::Child(_, sequence) = ColdName::parse(key)? else {
             return Err(Corrupt::new("child record", "the key is of another kind"));
@@ -428,7 +420,6 @@ impl Child {
     }
 }
 
-/// The decoded value of a cold record.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum ColdValue {
     Outcome(KeptOutcome),
@@ -441,12 +432,10 @@ pub enum ColdValue {
     Incoming(Incoming),
     Order(Order),
     Event(Event),
-    /// The value of a child record.
     Child(Arc<[u8]>),
 }
 
 impl ColdValue {
-    /// Decodes a value according to the kind of its key.
     pub fn read(name: &ColdName, value: &[u8]) -> Result<Self, Corrupt> {
         Ok(match name {
             ColdName::Outcome(_) => Self::Outcome(get("outcome", value)?),

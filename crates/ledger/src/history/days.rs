@@ -23,10 +23,9 @@ use crate::{codec, hash};
 
 const DAY_ENDS: Family = Family(66);
 
-/// Totals in one child record, which then has at most 6 KiB.
+/// The number of totals per child record, which keeps a record within 6 KiB.
 const TOTALS_PER_CHILD: usize = 128;
 
-/// One line of a trial balance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Total {
     pub currency: Currency,
@@ -49,7 +48,6 @@ pub struct DayEnd {
 }
 
 impl DayEnd {
-    /// The parent of the end of the day with this number.
     #[must_use]
     pub const fn parent(number: u64) -> Parent {
         Parent { family: DAY_ENDS, owner: number as u128 }
@@ -65,8 +63,8 @@ pub struct Chain {
     pub open: u64,
     /// The number of the last sealed day.
     pub sealed: u64,
-    /// The leader's state of the hash of the first unsealed day, or empty. A restarted replica
-    /// resumes there, and need not read a busy day again.
+    /// The leader's hasher state for the first unsealed day, or empty. A restarted replica resumes
+    /// from it instead of reading a busy day again.
     pub progress: Vec<u8>,
     /// The newest audit record.
     pub last_record: Option<Sequence>,
@@ -84,7 +82,6 @@ impl Chain {
 }
 
 impl Ledger {
-    /// How far the books are closed and sealed.
     #[must_use]
     pub const fn chain(&self) -> &Chain {
         &self.chain
@@ -121,7 +118,7 @@ impl Ledger {
         self.chain.open = self.chain.open.saturating_add(1);
     }
 
-    /// Days are sealed in order, after their end, and once.
+    /// Days are sealed in order, once each, and only after they have ended.
     pub(crate) fn keep_seal(&mut self, seal: &Seal) -> Result<(), Rejection> {
         if seal.number != self.chain.sealed.saturating_add(1) || seal.number >= self.chain.open {
             return Err(Rejection::InvalidCommand);

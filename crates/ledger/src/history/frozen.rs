@@ -24,7 +24,7 @@ pub struct History {
     chunks: Vec<Arc<Chunk>>,
 }
 
-/// About how much memory a ledger's history takes. It differs between replicas.
+/// Approximate memory use of a ledger's history. It differs between replicas.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct HistoryBytes {
     /// Added since the last freeze.
@@ -73,7 +73,6 @@ impl History {
         self.number
     }
 
-    /// The digest of its records.
     #[must_use]
     pub fn digest(&self) -> u128 {
         self.chunks.iter().fold(0, |sum: u128, chunk| sum.wrapping_add(chunk.digest))
@@ -85,7 +84,8 @@ impl History {
         self.is_packed
     }
 
-    /// A bound on the items in its volume's filter. An account's postings share one, as do its events, and a parent's children.
+    /// An upper bound on the items in the volume's filter. An account's postings share one item, as
+    /// do an account's events and a parent's children.
     #[must_use]
     pub fn filter_items_max(&self) -> u64 {
         self.chunks.iter().map(|chunk| chunk.filter_items_max(self.accounts) as u64).sum()

@@ -46,10 +46,8 @@ impl PostedLeg {
     }
 }
 
-/// A row's references to other transfers and shards.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Links {
-    /// The transfer that it reverses.
     pub(crate) reverses: Option<TransferId>,
     pub(crate) remote: Option<Remote>,
 }
@@ -66,7 +64,6 @@ impl Links {
     }
 }
 
-/// A balanced set of postings.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Journal<'a> {
     pub(crate) kind: JournalKind,
@@ -184,16 +181,13 @@ impl LinePlace {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Posting {
     pub key: PostingKey,
-    /// The counterparty.
     pub counter: AccountId,
     /// In minor units.
     pub amount: u64,
     /// The account's balance after it, in minor units on its normal side.
     pub balance: i128,
-    /// The log time.
     pub at: Time,
     pub kind: JournalKind,
-    /// The transfer that it reverses, if any.
     pub reverses: Option<TransferId>,
     /// The transfer's id, if it differs from this journal's: for money from another shard, or
     /// returned by one.

@@ -248,7 +248,7 @@ impl Chunk {
         }
     }
 
-    /// About how much memory it takes. Maps and indexes count as half full.
+    /// Approximate memory use. Maps and indexes are assumed to be half full.
     fn bytes(&self) -> usize {
         let records = [
             (self.rows.len(), size_of::<Row>()),
@@ -293,7 +293,6 @@ impl Chunk {
         self.outcomes.rows.get(self.outcomes.first.checked_add(place)?)
     }
 
-    /// A row's references to other transfers and shards.
     #[inline]
     pub(crate) fn links(&self, row: &Row) -> Links {
         let reverses = match row.kind {
@@ -483,7 +482,8 @@ impl Recent {
         )
     }
 
-    /// The place in the log of the first row in memory at or after a log time, and whether there are rows before it.
+    /// The log position of the first row in memory at or after a log time, and whether any rows
+    /// precede it.
     pub(crate) fn place_at(&self, at: Time) -> Option<((u64, u16), bool)> {
         let (number, chunk) = self.first_at(|row| row.at >= at)?;
         let inside = usize::try_from(number.checked_sub(chunk.first_row)?).ok()?;
@@ -502,13 +502,11 @@ impl Recent {
         })
     }
 
-    /// The number that the next row of history will have.
     pub(crate) fn next_row(&self) -> u64 {
         let rows = u64::try_from(self.open.rows.len()).expect("a length fits");
         self.open.first_row.saturating_add(rows)
     }
 
-    /// The records' contribution to the digest.
     pub(crate) fn digest(&self) -> u128 {
         self.chunks().fold(0, |sum: u128, chunk| sum.wrapping_add(chunk.digest))
     }
@@ -652,7 +650,6 @@ impl Recent {
         HistoryBytes { open: self.open.bytes() as u64, frozen: frozen as u64 }
     }
 
-    /// The log time of the oldest record.
     pub(crate) fn oldest(&self) -> Option<Time> {
         self.chunks().filter_map(|chunk| chunk.times).map(|(first, _)| first).min()
     }

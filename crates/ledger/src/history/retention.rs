@@ -39,7 +39,6 @@ impl Retention {
         self.cut_off
     }
 
-    /// Whether a record of this log time is forgotten.
     pub(crate) fn forgets(&self, at: Time) -> bool {
         at < self.cut_off
     }

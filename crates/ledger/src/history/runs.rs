@@ -1,9 +1,11 @@
-//! Packs the records that every transfer leaves into *runs*, from feature level 3 on.
+//! Packs the records that every transfer writes into *runs*, from feature level 3 on.
 //!
-//! A run holds one account's postings, one subject's outcomes, or the arrivals from one shard. Each record is stored as its difference
-//! from the one before, so most times, steps and balances take one byte or none.
+//! A run holds one account's postings, one subject's outcomes, or the arrivals from one shard. Each
+//! record is stored as a delta from the previous one, so most times, steps and balances take one
+//! byte or none.
 //!
-//! **Invariant:** a run unpacks to exactly the keys and values that its records would have alone. Digests and reads do not change.
+//! **Invariant:** a run unpacks to exactly the keys and values that its records would have if
+//! stored singly. Digests and reads do not change.
 
 mod fields;
 mod kinds;
@@ -15,7 +17,8 @@ use crate::codec::Short;
 use crate::history::cold::{ColdName, ColdRecord};
 use crate::history::journal::Posting;
 
-/// Records in a run, which then has 2 to 4 KiB. Reading one record unpacks its whole run.
+/// The most records in a run, which then takes 2 to 4 KiB. Reading one record unpacks its whole
+/// run.
 const RUN_RECORDS_MAX: usize = 128;
 
 /// Fewer records are stored singly, which is faster and hardly larger.
@@ -25,7 +28,6 @@ const RUN_RECORDS_MIN: usize = 3;
 #[derive(Clone, Copy, Debug)]
 pub enum Stored<'a> {
     Record(&'a ColdRecord),
-    /// A packed run of records.
     Run {
         /// The first record's key.
         first: &'a [u8],

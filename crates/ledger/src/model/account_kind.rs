@@ -149,7 +149,6 @@ impl AccountKind {
         }
     }
 
-    /// The account's normal side.
     #[must_use]
     pub const fn side(self) -> Side {
         match self {
@@ -197,7 +196,6 @@ impl AccountKind {
         !self.is_system()
     }
 
-    /// Whether it can have an overdraft limit.
     #[must_use]
     pub const fn has_limit(self) -> bool {
         matches!(self, Self::Overdraft | Self::External)
@@ -210,8 +208,8 @@ impl AccountKind {
         !matches!(self, Self::Wallet | Self::Overdraft | Self::External)
     }
 
-    /// The control accounts that stand for a product in order ids. The others serve only [`crate::SubKind`]s.
-    /// The balance of a control account is the sum of its orders' balances.
+    /// The control accounts that identify a product in order ids. The others are used only by
+    /// [`crate::SubKind`]s. A control account's balance is the sum of its orders' balances.
     pub const CONTROLS: [Self; 7] = [
         Self::Envelope,
         Self::Unclaimed,

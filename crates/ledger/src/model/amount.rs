@@ -27,7 +27,6 @@ impl Amount {
         NonZeroU64::new(minor).filter(|minor| minor.get() <= AMOUNT_MAX).map(Self)
     }
 
-    /// The amount in minor units.
     #[must_use]
     pub const fn minor(self) -> u64 {
         self.0.get()
@@ -54,7 +53,6 @@ bincode::impl_borrow_decode!(Amount);
 pub struct Currency(u16);
 
 impl Currency {
-    /// The Chinese yuan.
     pub const CNY: Self = Self(156);
 
     /// Not a currency, but a lower bound for ranges.
@@ -66,7 +64,7 @@ impl Currency {
 
     #[inline]
     pub(crate) fn by_number(number: u16) -> Option<Self> {
-        // Nearly every record names this one, so it skips the look-up.
+        // Nearly every record is in CNY, so skip the lookup for it.
         if number == Self::CNY.0 {
             return Some(Self::CNY);
         }

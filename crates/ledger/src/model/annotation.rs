@@ -31,13 +31,10 @@ pub struct Annotation {
 /// Why a memo or metadata is invalid. The message follows the name of the [field](Self::field).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AnnotationError {
-    /// The memo has this many bytes.
     #[error("has {0} bytes; use at most {MEMO_BYTES_MAX}")]
     MemoTooLong(usize),
-    /// The metadata has this many pairs.
     #[error("has {0} pairs; send at most {METADATA_PAIRS_MAX}")]
     TooManyPairs(usize),
-    /// The keys and values have this many bytes.
     #[error("has {0} bytes of keys and values; send at most {METADATA_BYTES_MAX}")]
     MetadataTooLong(usize),
     /// A key could not be written as `key=value` in a filter or on the command line.
@@ -93,7 +90,6 @@ impl Annotation {
         self.metadata.get(key).map(String::as_str)
     }
 
-    /// Whether it has neither a memo nor metadata.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.memo.is_empty() && self.metadata.is_empty()
@@ -105,7 +101,6 @@ impl Annotation {
         self.memo.len().saturating_add(metadata_bytes(&self.metadata))
     }
 
-    /// The memo alone.
     #[must_use]
     pub fn without_metadata(self) -> Self {
         Self { metadata: BTreeMap::new(), ..self }
@@ -115,10 +110,8 @@ impl Annotation {
         Self { memo: other.memo.clone(), ..self }
     }
 
-    /// A copy with a batch name under [`BATCH_KEY`].
-    ///
-    /// # Errors
-    /// When the metadata has no room for the pair.
+    /// A copy with a batch name under [`BATCH_KEY`]. Fails if the metadata has no room for the
+    /// pair.
     pub fn with_batch(&self, batch: &str) -> Result<Self, AnnotationError> {
         let Self { memo, mut metadata } = self.clone();
         metadata.insert(BATCH_KEY.to_owned(), batch.to_owned());

@@ -13,7 +13,7 @@ use std::sync::OnceLock;
 pub(crate) const FIRST: u16 = 1_000;
 
 const LETTERS: u16 = 26;
-/// Codes with one first letter.
+/// The number of codes that share a first letter.
 const PAIRS: u16 = LETTERS * LETTERS;
 const CODES: u16 = LETTERS * PAIRS;
 /// Scales that every code can have: 0 to 2.

@@ -7,9 +7,7 @@ use bincode::{Decode, Encode};
 /// A reason why an account cannot be closed: it has money, or may still receive some.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Blocker {
-    /// Its balance is not zero.
     Balance,
-    /// It has active holds.
     Holds,
     /// A payment to another shard may still be returned, or a prepared transaction names the
     /// account.
@@ -91,14 +89,12 @@ impl fmt::Display for Blocker {
     }
 }
 
-/// A set of blockers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Encode, Decode)]
 pub struct Blockers(u16);
 
 impl Blockers {
     /// Unpaid credit. [`Blocker`] is a closed enum of the SDK, so newer blockers are constants.
     pub const DEBT: Self = Self(1 << 9);
-    /// Open service orders.
     pub const SERVICE_ORDERS: Self = Self(1 << 10);
     /// A court's freeze. It blocks only a forced close.
     pub const COURT_ORDER: Self = Self(1 << 11);
@@ -110,19 +106,16 @@ impl Blockers {
         (Self::COURT_ORDER, "court_order", "a judicial freeze"),
     ];
 
-    /// The members of both sets.
     #[must_use]
     pub const fn union(self, other: Self) -> Self {
         Self(self.0 | other.0)
     }
 
-    /// This set without one blocker.
     #[must_use]
     pub const fn without(self, blocker: Blocker) -> Self {
         Self(self.0 & !blocker.bit())
     }
 
-    /// Whether it has all members of another set.
     #[must_use]
     pub const fn contains(self, other: Self) -> bool {
         self.0 & other.0 == other.0
@@ -134,12 +127,10 @@ impl Blockers {
         released.into_iter().chain(Self::ADDED.map(|(one, name, _)| (one, name)))
     }
 
-    /// The names of all its members.
     pub fn names(self) -> impl Iterator<Item = &'static str> {
         Self::each().filter(move |(one, _)| self.contains(*one)).map(|(_, name)| name)
     }
 
-    /// Whether the set is empty.
     #[must_use]
     pub const fn is_empty(self) -> bool {
         self.0 == 0
@@ -150,7 +141,6 @@ impl Blockers {
         Blocker::ALL.into_iter().filter(move |blocker| self.0 & blocker.bit() != 0)
     }
 
-    /// The set as a bitmask.
     #[must_use]
     pub const fn bits(self) -> u16 {
         self.0

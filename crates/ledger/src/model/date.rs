@@ -14,7 +14,6 @@ const OFFSET_MS: u64 = 8 * 60 * 60 * 1_000;
 pub struct Date(pub u64);
 
 impl Date {
-    /// The date at a log time.
     #[must_use]
     pub const fn at(time: Time) -> Self {
         Self(time.0.saturating_add(OFFSET_MS) / DAY_MS)

@@ -31,10 +31,8 @@ const POSITION_SHIFT: u32 = 16;
 /// are for reports.
 const LINES: u32 = 256;
 
-/// Selects among an account's events.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum EventFilter {
-    /// All events.
     #[default]
     All,
     /// Only reports, and no postings.
@@ -42,7 +40,6 @@ pub enum EventFilter {
 }
 
 impl EventFilter {
-    /// [`Self::WithoutPostings`] if the flag is set, and otherwise [`Self::All`].
     #[must_use]
     pub const fn new(without_postings: bool) -> Self {
         if without_postings { Self::WithoutPostings } else { Self::All }
@@ -123,11 +120,8 @@ impl Numbering {
 /// An event's id: its position in a shard's log, and its time.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 pub struct EventId {
-    /// The shard whose log has it.
     pub shard: u16,
-    /// Its position in that log.
     pub place: EventPlace,
-    /// The log time.
     pub at: Time,
 }
 
@@ -156,7 +150,6 @@ impl FromStr for EventId {
     }
 }
 
-/// An event's storage key: its account and its place.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 pub struct EventKey {
     pub account: AccountId,
@@ -168,7 +161,6 @@ pub struct EventKey {
 pub struct Event {
     /// The reporting order. For a posting, or a request without an order, this is the account's id.
     pub order: OrderId,
-    /// The log time.
     pub at: Time,
     /// The content in the product's encoding, at most [`REPORT_BYTES_MAX`] bytes.
     pub what: Arc<[u8]>,

@@ -2,7 +2,6 @@
 
 use bincode::{Decode, Encode};
 
-/// What a freeze blocks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode, Hash)]
 pub enum FreezeScope {
     /// Outgoing payments.

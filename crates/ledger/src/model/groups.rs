@@ -65,7 +65,6 @@ impl GroupId {
         self.first() <= shard && shard <= self.last()
     }
 
-    /// Whether two groups have a shard in common.
     #[must_use]
     pub const fn overlaps(self, other: Self) -> bool {
         self.first() <= other.last() && other.first() <= self.last()
@@ -77,7 +76,7 @@ impl GroupId {
         self.epoch > other.epoch && self.overlaps(other)
     }
 
-    /// Whether a cluster can have this group.
+    /// Whether this group can exist in a cluster with these shards.
     #[must_use]
     pub const fn is_of(self, shards: Shards) -> bool {
         match self.epoch {
@@ -120,7 +119,8 @@ impl Shards {
         (1..=self.count()).contains(&groups).then(|| (0..groups).map(run).collect())
     }
 
-    /// The groups of a new cluster, with the meta group last. Without a smaller number, each shard is its own group.
+    /// The groups of a new cluster, with the meta group last. Unless `groups` is below the shard
+    /// count, each shard is its own group.
     #[must_use]
     pub fn first_groups(self, groups: Option<u16>) -> Vec<GroupId> {
         match groups.filter(|groups| *groups < self.count()).and_then(|groups| self.runs(groups)) {

@@ -34,19 +34,15 @@ impl Time {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 pub struct TenantId(pub u32);
 
-/// Why a text is not a valid id.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum IdError {
-    /// The id lacks its prefix, such as `acc_`.
     #[error("the id must begin with `{0}`")]
     Prefix(&'static str),
     /// The prefix is not followed by 32 hexadecimal digits. Hyphens are allowed.
     #[error("the id must have 32 hexadecimal digits after its prefix")]
     Digits,
-    /// A transfer id needs three numbers: shard, log index and position.
     #[error("a transfer id must have the form `tr_SHARD-INDEX-POSITION`")]
     Transfer,
-    /// An event id needs four numbers: shard, log index, number within the entry, and time.
     #[error("an event id must have the form `evt_SHARD-INDEX-NUMBER-TIME`")]
     Event,
 }
@@ -70,7 +66,6 @@ macro_rules! id {
                 Self(uuid & !((1 << SLOT_BITS) - 1) | u128::from(slot.number()))
             }
 
-            /// The 16 bytes as a number.
             #[must_use]
             pub const fn to_u128(self) -> u128 {
                 self.0
@@ -107,7 +102,6 @@ macro_rules! id {
 }
 
 id! {
-    /// An account's id.
     AccountId, "acc_"
 }
 id! {
@@ -199,7 +193,8 @@ impl OrderId {
         AccountId(self.0 & !CONTROL_BITS)
     }
 
-    /// As [`Self::of_payee`], but it also knows [`Self::deposit_payee`], which names no order at feature level 1.
+    /// Like [`Self::of_payee`], but also recognizes [`Self::deposit_payee`], which names no order
+    /// at feature level 1.
     #[must_use]
     pub fn credited_by(payee: AccountId) -> Option<Self> {
         let order = Self::of_payee(payee)?;

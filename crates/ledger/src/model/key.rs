@@ -25,7 +25,6 @@ const VARIANT_MASK: u128 = 0b11 << VARIANT_SHIFT;
 const VARIANT: u128 = 0b10 << VARIANT_SHIFT;
 const TIME_SHIFT: u32 = 80;
 
-/// An idempotency key.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 pub struct Key(u128);
 
@@ -52,7 +51,6 @@ impl Key {
         is_v7.then(|| Time(u64::try_from(self.0 >> TIME_SHIFT).expect("48 bits fit")))
     }
 
-    /// The 16 bytes as a number.
     #[must_use]
     pub const fn to_u128(self) -> u128 {
         self.0
@@ -76,23 +74,15 @@ growing_enum! {
     /// transfer and for a hold.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
     pub enum Operation, released as ReleasedOperation {
-        /// Opening an account.
         Open,
-        /// Freezing an account.
         Freeze,
-        /// Lifting a freeze.
         Unfreeze,
-        /// Closing an account.
         Close,
         /// A transfer with one or more legs.
         Transfer,
-        /// Placing a hold.
         Hold,
-        /// Posting a hold.
         Post,
-        /// Voiding a hold.
         Void,
-        /// Reversing a transfer.
         Reverse,
         /// Advancing the retention cut-off.
         ForgetKeys,
@@ -114,7 +104,6 @@ growing_enum! {
         Review,
     }
     added {
-        /// Extending a hold.
         #[cfg(next_level)]
         Extend,
     }

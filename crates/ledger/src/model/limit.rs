@@ -9,11 +9,8 @@ use bincode::{Decode, Encode};
 pub enum Limit {
     /// The limit for one order.
     Single,
-    /// The daily limit.
     Day,
-    /// The monthly limit.
     Month,
-    /// The yearly limit.
     Year,
     /// The customer's own daily limit.
     User,
@@ -26,7 +23,6 @@ pub enum Limit {
 }
 
 impl Limit {
-    /// Every variant.
     pub const ALL: [Self; 8] = [
         Self::Single,
         Self::Day,

@@ -6,7 +6,6 @@
 
 use crate::model::account_kind::AccountKind;
 
-/// The product of an order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OrderKind {
     /// The product that a control account is named after.
@@ -23,7 +22,6 @@ pub enum SubKind {
     Bookmark = 1,
     /// The closing of a wallet, with its unclaimed balance.
     Closure = 10,
-    /// A credit line.
     CreditLine = 20,
     /// An application for a credit line. Needs feature level 3.
     CreditApplication = 21,

@@ -1,6 +1,5 @@
 //! A set of shards, which may include the meta group.
 
-/// A bitset of peer shards.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct PeerSet(u128);
 

@@ -9,13 +9,11 @@ use crate::model::id::AccountId;
 /// Why money moved. The enum is encoded, so new variants go at the end (A10).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub enum JournalKind {
-    /// An opening balance.
     Opening,
     /// A transfer with one or more legs.
     Transfer,
     /// Held money that was posted.
     Post,
-    /// The reversal of a transfer.
     Reversal,
     /// The return of a payment that another shard refused.
     Return,

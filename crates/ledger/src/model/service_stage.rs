@@ -57,7 +57,6 @@ impl ServiceStage {
         }
     }
 
-    /// Whether a service never leaves it.
     #[must_use]
     pub const fn is_final(self) -> bool {
         matches!(self, Self::Rejected | Self::Offboarded)

@@ -11,7 +11,6 @@ pub(crate) const SLOT_BITS: u32 = 12;
 
 pub const SLOTS: u16 = 1 << SLOT_BITS;
 
-/// The most shards a cluster may have.
 pub const SHARDS_MAX: u16 = 64;
 
 /// A unit of placement, 0 … 4,095. All accounts of one owner share a slot.

@@ -9,7 +9,6 @@ use bincode::{Decode, Encode};
 pub enum TransactionState {
     /// Its debits are held.
     Held,
-    /// Its legs are posted.
     Posted,
     /// It was held, and the caller released it.
     Voided,

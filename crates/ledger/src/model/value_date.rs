@@ -17,7 +17,6 @@ const FIRST_YEAR: u16 = 1970;
 pub struct ValueDate(NonZeroU16);
 
 impl ValueDate {
-    /// The last date that it can hold.
     pub const MAX: Self = Self(NonZeroU16::MAX);
 
     /// The date `days` days after 1970-01-01, clamped to the valid range.
@@ -27,7 +26,6 @@ impl ValueDate {
         Self(NonZeroU16::new(days).unwrap_or(NonZeroU16::MIN))
     }
 
-    /// The date at a log time.
     #[must_use]
     pub fn at(time: Time) -> Self {
         Self::from_days(Date::at(time).0)
@@ -77,16 +75,12 @@ impl fmt::Debug for ValueDate {
     }
 }
 
-/// A text that is not a [`ValueDate`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ValueDateError {
-    /// It is not of the form YYYY-MM-DD.
     #[error("is not a date; write it as YYYY-MM-DD, such as 2026-12-31, without a time")]
     Form,
-    /// The month has no such day, or the year no such month.
     #[error("is not a day of the calendar; write it as YYYY-MM-DD")]
     NoSuchDay,
-    /// It is too early or too late.
     #[error("is out of range; use a date from 1970-01-02 to 2149-06-06")]
     OutOfRange,
 }

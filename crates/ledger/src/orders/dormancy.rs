@@ -39,7 +39,8 @@ use crate::protocol::child::{Family, Parent};
 use crate::protocol::message::Message;
 use crate::query::lists::LiveEntry;
 
-/// An order stays awake if it is due within 30 seconds. One that waits a minute for a full channel does not.
+/// An order stays awake if it is due within 30 seconds. An order that waits a minute for a full
+/// channel can therefore sleep.
 const AWAKE_MS: u64 = 30 * 1_000;
 
 /// A request or a deadline usually leaves at most two orders idle: a charge and its watcher.
@@ -52,21 +53,20 @@ impl OrderId {
         Parent { family: Family::DORMANT, owner: self.to_u128() }
     }
 
-    /// The parent under which the watcher of this order's refunds is kept a second time, so that a
-    /// refund fetches it in one round.
+    /// The parent under which a second copy of this order's refund watcher is stored, so that a
+    /// refund can fetch the watcher in one round.
     const fn dormant_watcher(self) -> Parent {
         Parent { family: Family::WATCHERS, owner: self.to_u128() }
     }
 
-    /// Whether this can be the charge of a service order, which is made after the payment that watches it.
-    /// A few other charges have such an id by chance, which costs them one read.
+    /// Whether this may be a service order's charge, which is created after the payment that
+    /// watches it. A few other charges have such an id by chance, which costs them one read.
     fn may_be_younger_than_watcher(self) -> bool {
         let maker = Self::of_kind(SubKind::ServiceOrder.into(), self.to_u128(), self.slot());
         self == Self::new(AccountKind::Charge, maker.to_u128(), self.slot())
     }
 }
 
-/// A dormant order as it is stored.
 #[derive(Encode, Decode)]
 struct DormantOrder {
     order: Order,
@@ -117,7 +117,7 @@ impl Ledger {
         named.into_iter().filter_map(|parent| self.wake_at(parent, fetched)).collect()
     }
 
-    /// The parents under which the orders that a batch can reach would be stored if dormant.
+    /// The parents to look under for dormant orders that a batch can reach.
     fn named_dormant_orders(&self, batch: &Batch) -> Vec<Parent> {
         let mut parents = Vec::new();
         if self.dormant_orders == 0 {
@@ -254,7 +254,7 @@ impl Ledger {
         }
     }
 
-    /// When an order is next to be made dormant or woken.
+    /// The next time at which an order must be made dormant or woken.
     pub(crate) fn next_dormancy_timer(&self) -> Option<Time> {
         self.next_to_sleep().map(|_| self.now).or_else(|| self.deadlines.first_period())
     }

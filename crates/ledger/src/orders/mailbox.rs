@@ -17,11 +17,12 @@ use crate::protocol::rejection::Rejection;
 /// Maximum bytes of a message: with its envelope, it fits into one record of the log.
 pub const MESSAGE_BYTES_MAX: usize = 2 << 10;
 
-/// Messages in a shard's mailbox and channels at which its leader refuses requests that may add more.
-/// Answers still pass, or two shards could wait for each other. Half of a channel stays free for payments.
+/// Once a shard's mailbox and channels hold this many messages, its leader refuses requests that
+/// may add more. Answers still pass, because two shards could otherwise wait for each other. Half
+/// of each channel stays free for payments.
 pub const MESSAGES_MAX: u64 = 32_768;
 
-/// Messages that one entry delivers: twice as many as it can take from channels.
+/// The most messages that one entry delivers: twice as many as it can take from channels.
 const MESSAGES_PER_ENTRY: usize = 4_096;
 
 impl OrderMessage {
@@ -50,10 +51,10 @@ pub(crate) struct Mailbox(pub(crate) VecDeque<OrderMessage>);
 pub(crate) struct Round {
     /// How many messages at the front had their records fetched for this entry.
     fetched: usize,
-    /// How many more it may look at.
+    /// How many more messages this entry may examine.
     budget: usize,
     postponed: Vec<OrderMessage>,
-    /// The targets of postponed messages. Later ones to them must not overtake.
+    /// The targets of postponed messages. Later messages to these targets must not overtake them.
     blocked: BTreeSet<OrderId>,
 }
 

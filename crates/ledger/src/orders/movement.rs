@@ -94,7 +94,7 @@ impl Movement {
         if self.is_refund { JournalKind::Refund } else { JournalKind::Order }
     }
 
-    /// The amount that the caller asked for: a draw may only make up a larger payout.
+    /// The amount that the caller asked for. A draw may cover only part of a larger payout.
     pub(crate) fn requested(&self, drawn: Amount) -> Amount {
         let payout = self.payouts.first().map(|payout| payout.amount);
         payout.filter(|payout| payout.minor() > drawn.minor()).unwrap_or(drawn)

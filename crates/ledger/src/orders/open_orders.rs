@@ -267,7 +267,6 @@ impl Orders {
         self.open.image()
     }
 
-    /// Inserts or updates an open order.
     pub(crate) fn put(&mut self, order: Order) {
         let (id, len, is_idle) = (order.id, self.len(), self.is_idle(&order));
         let Self { open, idle, by_deadline, linked, unclaimed, products, digest, balances, .. } =
@@ -324,7 +323,6 @@ impl Orders {
         (*deadline <= now).then_some(*id)
     }
 
-    /// Whether more than `count` orders are due.
     pub(crate) fn has_more_due(&self, count: usize, now: Time) -> bool {
         self.by_deadline.iter().take_while(|(due, _)| *due <= now).nth(count).is_some()
     }
@@ -353,7 +351,6 @@ impl Orders {
         self.linked == self.link_all() && self.idle == self.all_idle()
     }
 
-    /// The orders' contribution to the digest.
     pub(crate) const fn digest(&self) -> u128 {
         self.digest
     }

@@ -44,7 +44,6 @@ pub struct Order {
     pub balance: u64,
     /// When its product's next timer step is due.
     pub due: Option<Time>,
-    /// When it ended, in log time.
     pub ended_at: Option<Time>,
     /// The product's state, opaque to the ledger.
     pub body: Arc<[u8]>,
@@ -68,7 +67,6 @@ impl Hash for Order {
 }
 
 impl Order {
-    /// An open order without money, body or deadline.
     pub(crate) fn new(id: OrderId, tenant: TenantId, currency: Currency) -> Self {
         Self {
             id,

@@ -59,8 +59,9 @@ pub trait Product {
         false
     }
 
-    /// For a sub-kind whose ids derive from the account that it keeps open ([`Links::awaits`]): how to find
-    /// them. Closing the account wakes these orders, so they may be dormant meanwhile.
+    /// Returns a function that finds an account's orders, for a sub-kind whose ids are derived from
+    /// the account that it keeps open ([`Links::awaits`]). Closing the account wakes these orders,
+    /// so they may be dormant until then.
     fn of_account(&self) -> Option<OrdersOfAccount> {
         None
     }
@@ -92,7 +93,8 @@ pub trait Product {
         None
     }
 
-    /// Where an order's child records of a family are listed, in a final state. The order is as it was before the step.
+    /// Where a family of an order's child records is listed; the listing is in a final state. The
+    /// order is passed as it was before the step.
     fn child_listing(&self, _order: &Order, _family: Family) -> Option<Listing> {
         None
     }
@@ -111,9 +113,7 @@ pub trait Product {
     }
 
     /// The result of creating an existing order under another idempotency key. Nothing changes.
-    ///
-    /// # Errors
-    /// Unless the product treats this currency and these terms as a repeat of the original.
+    /// Fails unless the product treats this currency and these terms as a repeat of the original.
     fn made_again(
         &self,
         _order: &Order,
@@ -152,7 +152,6 @@ pub type OrdersOfAccount = fn(&Directory, TenantId, AccountId) -> Vec<OrderId>;
 
 /// The registry from order kind to product.
 pub trait Products: EventRules + Debug + Send + Sync {
-    /// The product that is registered for a kind.
     fn product(&self, kind: OrderKind) -> Option<&dyn Product>;
 
     /// The rules of protected wallets. Without any, such a wallet cannot pay.
@@ -171,7 +170,6 @@ pub trait Products: EventRules + Debug + Send + Sync {
         if kind == AccountKind::Unclaimed.into() { Some(&Unclaimed) } else { self.product(kind) }
     }
 
-    /// [`Product::level`] for an order's product.
     fn level(&self, order: OrderId, input: Input<'_>) -> u32 {
         self.of(order).map_or(LEVEL_FIRST, |product| product.level(input))
     }
@@ -225,7 +223,6 @@ pub trait EventRules {
     }
 }
 
-/// The empty registry.
 #[derive(Clone, Copy, Debug)]
 pub struct NoProducts;
 
@@ -251,22 +248,20 @@ pub enum Input<'a> {
 pub enum Trigger<'a> {
     /// It is created, and has neither money nor a body yet.
     Made {
-        /// Its encoded terms.
         terms: &'a [u8],
         /// A random seed. All zeros if another order creates it.
         seed: &'a [u8; 32],
     },
     /// It is paid. The money is not in its balance yet.
     Paid {
-        /// The paying account.
         payer: AccountId,
         amount: Amount,
-        /// What the money is for.
         purpose: Purpose,
     },
     /// A caller sends an encoded action. This is the only trigger of an order that has ended.
     Asked(&'a [u8]),
-    /// A message comes from [`crate::Effect::Tell`] or a [`RefundWatch`]. Callers cannot send one.
+    /// A message arrives from [`crate::Effect::Tell`] or a [`RefundWatch`]. Callers cannot send
+    /// one.
     Told(&'a [u8]),
     /// Another order of the tenant has sent a message with [`crate::Effect::Send`].
     Received {
@@ -281,7 +276,6 @@ pub enum Trigger<'a> {
         /// The rejection of the target's step, or [`Rejection::OrderNotFound`] if the target is missing or has ended.
         why: Rejection,
     },
-    /// Its deadline has passed.
     Due,
     /// The step at its deadline was dropped, because its transfer or its new order was rejected.
     Refused(Rejection),
@@ -309,7 +303,8 @@ pub enum Purpose {
     Financed {
         /// The line. Refunds go to it, and not to the payer.
         lender: OrderId,
-        /// An instalment fee that the payee bears, in minor units. Zero unless it has the line's tenant.
+        /// An instalment fee that the payee bears, in minor units. Zero unless the payee belongs to
+        /// the line's tenant.
         fee: u64,
     },
 }
@@ -317,7 +312,8 @@ pub enum Purpose {
 /// An order that is created with its maker's money, as if the original payer had paid it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Successor {
-    /// Its id, which the payer may know in advance. It gets the kind that is made, and its maker's slot.
+    /// The new order's id, which the payer may know in advance. Its kind and slot are replaced with
+    /// the kind being created and the maker's slot.
     pub id: OrderId,
     /// The account that the money came from.
     pub payer: AccountId,

@@ -36,7 +36,6 @@ impl Receivables {
         AccountKind::FeeReceivable,
     ];
 
-    /// All three together.
     #[must_use]
     pub const fn total(self) -> u64 {
         self.principal.saturating_add(self.interest).saturating_add(self.fees)
@@ -64,7 +63,6 @@ impl Receivables {
 }
 
 impl Order {
-    /// What its borrower owes.
     #[must_use]
     pub fn receivables(&self) -> Receivables {
         self.debt.as_deref().copied().unwrap_or_default()

@@ -28,7 +28,6 @@ const SENDS_MAX: usize = 16;
 pub struct Step {
     /// The new body, of at most [`BODY_BYTES_MAX`]. `None` keeps the old one.
     pub body: Option<Vec<u8>>,
-    /// Whether the order stays open.
     pub next: Next,
     /// Money moves first, then events are recorded, and other orders are notified last.
     pub effects: Vec<Effect>,
@@ -77,7 +76,6 @@ pub enum Effect {
     AnswerLater,
     /// Gives the outcome of a request ([`crate::Present::transfer`]) that waits for this order, if it still does.
     Answer(TransferId, Result<(), Rejection>),
-    /// Records an event.
     Report(Report),
     /// Writes a child record of at most [`CHILD_BYTES_MAX`]. Below feature level 2 it is dropped.
     Child(Parent, Vec<u8>),
@@ -107,7 +105,6 @@ pub struct Spending {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Making {
     pub kind: OrderKind,
-    /// Its encoded terms.
     pub terms: Vec<u8>,
     /// Pays it at once: from an account, or from its maker ([`OrderId::payee`]).
     pub paid: Option<Draw>,
@@ -124,7 +121,6 @@ impl Making {
 /// An [`crate::Event`] for accounts of the order's tenant and currency, on any shard.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Report {
-    /// The account that gets it.
     pub to: AccountId,
     /// A second account that gets it.
     pub copy_to: Option<AccountId>,
@@ -136,7 +132,6 @@ impl Step {
     /// Ends the order and keeps its body.
     pub const END: Self = Self { body: None, next: Next::End, effects: Vec::new() };
 
-    /// Sets the body and the deadline.
     #[must_use]
     pub fn new(body: Vec<u8>, due: impl Into<Option<Time>>) -> Self {
         Self { body: Some(body), ..Self::wait(due) }
@@ -161,13 +156,11 @@ impl Step {
         self
     }
 
-    /// Adds [`Effect::Post`].
     #[must_use]
     pub fn post(self, movement: Movement) -> Self {
         self.with(Effect::Post(movement))
     }
 
-    /// Adds [`Effect::Report`], if there is a report.
     #[must_use]
     pub fn report(self, report: Option<Report>) -> Self {
         self.with(report.map(Effect::Report))

@@ -76,7 +76,6 @@ pub fn receiver(order: &Order) -> Option<AccountId> {
     codec::get_hot(&order.body).ok()
 }
 
-/// The built-in product for unclaimed money.
 pub(crate) struct Unclaimed;
 
 impl Product for Unclaimed {

@@ -92,7 +92,6 @@ impl AuditAction {
         Parent { family: AUDIT_RECORDS, owner: self as u128 }
     }
 
-    /// This action on a subject.
     #[must_use]
     pub fn on(self, subject: impl Into<String>, detail: impl Into<String>) -> Privileged {
         Privileged { action: self, subject: subject.into(), detail: detail.into() }

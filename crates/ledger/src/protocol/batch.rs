@@ -40,7 +40,6 @@ use crate::{codec, hash};
 /// Large enough to amortize the cost of a log entry, and small enough to keep its latency low.
 pub const BATCH_REQUESTS_MAX: usize = 2_048;
 
-/// The most legs in one transfer.
 pub const LEGS_MAX: usize = 64;
 
 /// The longest encoded request: 64 legs take about 2.7 kB, and so does a full annotation.
@@ -62,7 +61,6 @@ pub struct Leg {
     pub debit: AccountId,
     /// The payee.
     pub credit: AccountId,
-    /// The amount that moves.
     pub amount: Amount,
 }
 
@@ -78,7 +76,6 @@ pub enum Command {
         /// Cannot be changed later.
         currency: Currency,
         kind: AccountKind,
-        /// The opening balance, if any.
         opening: Option<Amount>,
     },
     /// Freezes an account. Freezing it again replaces the same authority's freeze.
@@ -87,7 +84,6 @@ pub enum Command {
     Unfreeze { account: AccountId, authority: Authority },
     /// Closes an account that has no [blockers](crate::Blocker).
     Close { account: AccountId },
-    /// Moves money from one account to another.
     Transfer {
         /// The payer.
         debit: AccountId,
@@ -214,11 +210,8 @@ pub enum Command {
     /// Stores the risk engine's denial as a request's outcome. If the key already has an outcome,
     /// that one is replayed instead.
     Deny {
-        /// The denied request's subject.
         subject: u128,
-        /// The denied request's operation.
         operation: Operation,
-        /// The denied request's fingerprint.
         fingerprint: u128,
     },
     /// Runs a command that the risk engine allowed, and reports the verdict in the same entry.
@@ -239,7 +232,6 @@ pub enum Command {
     Backfill {
         /// Ignored.
         books: AccountId,
-        /// The records to add.
         step: Box<BackfillStep>,
     },
     /// Writes an audit record or a seal, for the operator alone. Needs feature level 2.
@@ -295,7 +287,8 @@ impl Command {
         })
     }
 
-    /// Whether it may be logged on a disk that is too full for payments: cuts, freezes, and the messages and records that they need.
+    /// Whether the command may be logged when the disk is too full for payments. True for cuts,
+    /// freezes, and the messages and records that those need.
     #[must_use]
     pub fn may_use_reserve(&self) -> bool {
         let bare = self.bare();
@@ -477,7 +470,6 @@ pub struct Request {
 }
 
 impl Request {
-    /// The key within its scope.
     #[must_use]
     #[inline]
     pub const fn scoped_key(&self) -> ScopedKey {
@@ -489,9 +481,7 @@ impl Request {
         }
     }
 
-    /// The [`Command::Deny`] for this request, under the same key.
-    ///
-    /// # Errors
+    /// The [`Command::Deny`] for this request, under the same key. Fails with
     /// [`BatchError::TooLarge`] if this request does not fit a record.
     pub fn denied(&self) -> Result<Self, BatchError> {
         let mut record = Vec::with_capacity(96);
@@ -510,20 +500,16 @@ pub enum BatchError {
     /// Written by a newer release, or not a batch at all.
     #[error("batch of format {0}, this release reads up to {format}", format = codec::FORMAT)]
     Format(u8),
-    /// The bytes are truncated.
     #[error("the bytes end in the middle of a record")]
     Short,
-    /// Too many requests, or a record that is too long.
     #[error(
         "a batch carries at most {BATCH_REQUESTS_MAX} requests of at most {RECORD_BYTES_MAX} bytes"
     )]
     TooLarge,
-    /// A record does not decode.
     #[error("record {position} is not a valid request: {why}")]
     Record {
         /// The record's index, from 0.
         position: usize,
-        /// The decoder's error.
         why: String,
     },
 }
@@ -590,7 +576,6 @@ pub fn get_record(record: &[u8], position: usize) -> Result<Request, BatchError>
 pub struct Head {
     pub key: Key,
     pub tenant: TenantId,
-    /// See [`Command::subject`].
     pub subject: u128,
 }
 
@@ -618,7 +603,6 @@ pub struct Batch {
     fingerprints: Vec<u128>,
 }
 
-/// The size of a batch's header.
 pub const BATCH_HEAD_BYTES: usize = 13;
 
 impl Batch {

@@ -7,7 +7,8 @@ use bincode::{Decode, Encode};
 use crate::model::id::Time;
 use crate::{codec, hash};
 
-/// What a parent's children are. The numbers are stored, and never reused. Products define further families.
+/// The kind of a parent's children. The numbers are stored and never reused. Products define
+/// further families.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 pub struct Family(pub u8);
 
@@ -23,7 +24,6 @@ impl Family {
 /// What child records belong to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 pub struct Parent {
-    /// What the children are.
     pub family: Family,
     /// An id, or the hash of a name.
     pub owner: u128,
@@ -52,9 +52,7 @@ pub struct Sequence {
 }
 
 impl Sequence {
-    /// Before every child.
     pub const MIN: Self = Self::start_of(Time(0));
-    /// After every child.
     pub const MAX: Self = Self::start_of(Time(u64::MAX));
 
     /// Before every child of a time, and after all earlier ones.

@@ -6,7 +6,6 @@ use crate::model::amount::{AMOUNT_MAX, Currency};
 use crate::model::id::{AccountId, TenantId, Time};
 use crate::model::value_date::ValueDate;
 
-/// The longest name of a table, tenant, key or alias.
 pub const NAME_BYTES_MAX: usize = 64;
 
 /// A table must fit into one log record.
@@ -24,12 +23,10 @@ const PPM_MAX: u64 = 1_000_000;
 /// The key of a directory record. The enum is encoded, so new variants go at the end (A10).
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 pub enum Name {
-    /// A node, by its id.
     Node(u64),
     /// A shard's placement, by shard number. The meta group's number is the shard count.
     Shard(u16),
     Tenant(TenantId),
-    /// An API key, by its name.
     ApiKey(String),
     /// A tenant's readable name for an account, without its prefix.
     Alias(TenantId, String),
@@ -72,11 +69,9 @@ pub enum Record {
     Allowed,
     /// A permission that was withdrawn at this log time.
     AllowedUntil(Time),
-    /// A setting that is on or off.
     Switch(bool),
     /// An amount or a rate, depending on the name.
     Number(u64),
-    /// A calendar day.
     Date(ValueDate),
 }
 

@@ -22,7 +22,6 @@ use crate::protocol::treasury::TreasuryMessage;
 /// A message from one shard to another. The enum is encoded, so new variants go at the end (A10).
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub enum Message {
-    /// A payment to credit.
     Pay(Payment),
     /// The result of the payments among messages `from` to `to`. Those in `refused` were refused,
     /// and the rest were credited. Every payment is settled once, in order.
@@ -150,7 +149,6 @@ pub enum Annotated {
     Order(OrderId),
 }
 
-/// An annotation and its author.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub struct StoredAnnotation {
     pub tenant: TenantId,

@@ -36,7 +36,6 @@ impl Posted {
 /// Posted or rejected. A key's first outcome is its only one (A4).
 pub type Outcome = Result<Posted, Rejection>;
 
-/// The result of applying one batch.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Decided {
     /// One for each request, in order.
@@ -51,8 +50,9 @@ pub struct Decided {
     /// The number of orders that were due, got a message or became dormant. They add history that
     /// the entry's size does not show.
     pub settled: u16,
-    /// About how much memory its child records take, without the journal. That can be far more than its
-    /// size in the log: a short request that posts a hold copies and indexes the hold's metadata.
+    /// Approximate memory use of the batch's child records, excluding the journal. This can far
+    /// exceed the batch's size in the log: a short request that posts a hold copies and indexes the
+    /// hold's metadata.
     pub child_bytes: usize,
     /// The orders whose external calls the leader must make.
     pub external_calls: Vec<OrderId>,
@@ -87,7 +87,6 @@ impl Said {
     }
 }
 
-/// An outcome, and whether it is a replay.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Answer {
     pub outcome: Outcome,

@@ -38,12 +38,10 @@ pub enum TransactionMode {
 /// created it.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum TransactionAction {
-    /// Creates a transaction.
     Create {
         /// 1 to [`crate::batch::LEGS_MAX`] legs. A later leg may spend what an earlier one
         /// credited.
         legs: Vec<TransactionLeg>,
-        /// What to do with them.
         mode: TransactionMode,
     },
     /// Posts a held transaction.
@@ -114,18 +112,16 @@ impl TransactionAction {
     }
 }
 
-/// A request to pay something back. No one shard knows all of a transfer, so the gateway reads the original, once it is final.
+/// A request to pay something back. No single shard knows all of a transfer, so the gateway reads
+/// the original once it is final, and includes it here.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Reversal {
-    /// The transaction or transfer.
     pub original: TransferId,
-    /// When it was posted.
     pub posted_at: Time,
     /// All its legs.
     pub legs: Vec<TransactionLeg>,
     /// A bitmask of the legs that another shard returned, which therefore paid nothing.
     pub returned: u64,
-    /// What to pay back.
     pub portion: Portion,
 }
 
@@ -134,7 +130,8 @@ pub struct Reversal {
 pub enum Portion {
     /// All that is left of every leg.
     Rest,
-    /// This much, from the legs in proportion to what is left of them. They must all have the same payer.
+    /// This amount, split among the legs in proportion to what is left of each. All legs must have
+    /// the same payer.
     Amount(Amount),
     /// These amounts, from the legs with these indexes.
     Legs(Vec<(u8, Amount)>),

@@ -40,14 +40,14 @@ impl Ledger {
         events
     }
 
-    /// The stored events in a range of one account's keys that memory has, in a window's order and up to its limit.
+    /// The events in memory for a range of one account's keys, in the window's order and up to its
+    /// limit.
     #[must_use]
     pub fn reports(&self, keys: RangeInclusive<EventKey>, window: Window) -> Slice<Event> {
         let events = self.recent.events_in(keys);
         window.take(events.map(|(place, event)| (place.position(event.at), event.clone())))
     }
 
-    /// Converts a posting of this shard into an event.
     #[must_use]
     pub fn event_of(&self, posting: &Posting) -> (EventPlace, Event) {
         let what = self.products.posted(posting, posting.transfer(self.books.shard)).into();

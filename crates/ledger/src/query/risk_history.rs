@@ -24,13 +24,13 @@ pub enum RiskRecord {
 }
 
 impl RiskRecord {
-    /// The parent of an account's decisions. A denied action is filed under its order instead: a denial names only its subject.
+    /// The parent of an account's decisions. A denied action is filed under its order instead,
+    /// because a denial names only its subject.
     #[must_use]
     pub const fn parent(subject: u128) -> Parent {
         Parent { family: RISK_DECISIONS, owner: subject }
     }
 
-    /// Decodes a child record.
     #[must_use]
     pub fn read(bytes: &[u8]) -> Option<Self> {
         codec::get_cold(bytes).ok()

@@ -30,32 +30,24 @@ pub struct Standing {
     channels: BTreeMap<u16, Channel>,
 }
 
-/// An inconsistency between two shards' states.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Disagreement {
-    /// The receiver has applied a message that was not sent.
     #[error("group {to} has applied {applied} messages of group {from}, which has sent {sent}")]
     NotSent {
         from: u16,
         to: u16,
-        /// The last message that the receiver has applied.
         applied: u64,
-        /// The last message that was sent.
         sent: u64,
     },
-    /// The sender counts a message as acknowledged that the receiver has not applied.
     #[error(
         "group {from} counts {acked} messages as applied by group {to}, which has applied {applied}"
     )]
     NotApplied {
         from: u16,
         to: u16,
-        /// The last message that the sender counts as acknowledged, or has dropped.
         acked: u64,
-        /// The last message that the receiver has applied.
         applied: u64,
     },
-    /// A payment was applied, but it is not settled and no answer is in flight.
     #[error("payment {number} from group {from} to group {to} was applied, and has no answer")]
     NoAnswer {
         from: u16,

@@ -47,7 +47,6 @@ type Sums = BTreeMap<(u16, Currency), i128>;
 /// One shard's part of a cut.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub struct Cut {
-    /// The log time of the cut.
     pub at: Time,
     /// The log index of the batch in which it was made.
     pub index: u64,
@@ -92,7 +91,6 @@ impl Cut {
 /// An inconsistency in a cut. Only a whole cut can detect the last two kinds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Discrepancy {
-    /// I2: a shard's debits and credits differ.
     #[error("the books of shard {shard} are off by {by} minor units of {currency}")]
     TrialBalance {
         shard: u16,
@@ -108,12 +106,10 @@ pub enum Discrepancy {
         from: u16,
         to: u16,
         currency: Currency,
-        /// Due-to less due-from.
         owed: i128,
         /// The money found in the channel.
         under_way: i128,
     },
-    /// The balances of one kind of account do not sum to the running total.
     #[error(
         "the accounts of kind {kind:?} on shard {shard} have {accounts} minor units of {currency}, and the running total is {total}"
     )]
@@ -121,21 +117,16 @@ pub enum Discrepancy {
         shard: u16,
         currency: Currency,
         kind: AccountKind,
-        /// The sum of the balances.
         accounts: i128,
-        /// The running total.
         total: i128,
     },
-    /// I4: the accounts' held amounts differ from the sum of their holds.
     #[error(
         "the accounts of shard {shard} hold {accounts} minor units of {currency}, but their holds sum to {holds}"
     )]
     Held {
         shard: u16,
         currency: Currency,
-        /// The sum of the accounts' held amounts.
         accounts: i128,
-        /// The sum of the holds' remainders.
         holds: i128,
     },
 }
@@ -190,11 +181,9 @@ pub(crate) enum Extent {
     Sums,
     /// The totals, every account and every active hold.
     Whole,
-    /// The whole state.
     State,
 }
 
-/// The effect of a marker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Marked {
     /// The cut is new, and the caller must begin it.
@@ -203,7 +192,6 @@ pub(crate) enum Marked {
     Noted,
 }
 
-/// The cuts that a shard keeps.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Encode, Decode)]
 pub(crate) struct Cuts {
     by_number: BTreeMap<u64, Cut>,

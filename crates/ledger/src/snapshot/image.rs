@@ -64,7 +64,6 @@ const HEADER: &[u8] = b"f";
 /// sled 50 % more.
 const PAGE_ACCOUNT_PAGES: usize = 16;
 
-/// Messages or pending requests in one page.
 const PAGE_MESSAGES: usize = 128;
 
 /// Overdraft limits in one page: about 24 KiB.
@@ -194,7 +193,6 @@ impl Image {
         self.facts.digest
     }
 
-    /// The retention cut-off when it was taken.
     #[must_use]
     pub const fn cut_off(&self) -> Time {
         self.facts.retention.cut_off()
@@ -207,7 +205,6 @@ impl Image {
         self.facts.sealed.wrapping_sub(self.history.digest())
     }
 
-    /// Log time when it was taken.
     #[must_use]
     pub const fn now(&self) -> Time {
         self.facts.now
@@ -406,7 +403,6 @@ impl ImagePage {
         (name == HEADER).then(|| read_page::<ImageHeader>(value).ok())?.map(|facts| facts.shards)
     }
 
-    /// Decodes a page from [`Image::pages`].
     pub fn read(name: &[u8], value: &[u8]) -> Result<Self, Corrupt> {
         if name.first() != Some(&b'a') {
             return Ok(Self(Content::Other { name: name.to_vec(), value: value.to_vec() }));

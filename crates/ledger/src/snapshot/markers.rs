@@ -94,7 +94,6 @@ impl Ledger {
         )));
     }
 
-    /// Drops an expired image.
     pub(crate) fn expire_cut_image(&mut self) {
         if self.cut_image.as_ref().is_some_and(|kept| kept.is_over(self.now)) {
             self.cut_image = None;

@@ -13,7 +13,6 @@ use crate::protocol::outcome::{Answer, Said};
 
 /// The ledgers of a joint step.
 pub(crate) trait Neighbours {
-    /// The ledger of a shard that takes part.
     fn ledger(&mut self, shard: u16) -> &mut Ledger;
 }
 

@@ -74,13 +74,13 @@ pub(crate) struct Prepared {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub(super) struct Claim {
     pub(super) account: AccountId,
-    /// How far the legs take it below its present balance, at their lowest.
+    /// How far the legs take the account below its current balance, at the lowest point.
     pub(super) held: u64,
     /// The sum of its credits.
     pub(super) incoming: u64,
 }
 
-/// The claims on one account together.
+/// The sum of the claims on one account.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Claims {
     parts: u64,
@@ -90,10 +90,8 @@ pub(crate) struct Claims {
     pub(super) incoming: u64,
 }
 
-/// A page of an image.
 pub(crate) type TransactionPage = (Vec<(TransferId, Coordinated)>, Vec<(TransferId, Prepared)>);
 
-/// A shard's open transactions.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Transactions {
     coordinated: BTreeMap<TransferId, Coordinated>,
@@ -127,7 +125,7 @@ impl Transactions {
         Some(it)
     }
 
-    /// Notes a shard's answer: a vote, or else that it is done. Returns whether it was the last one.
+    /// Records a shard's answer, which is a vote or `Done`. Returns whether it was the last one.
     pub(super) fn note_answer(&mut self, id: &TransferId, from: u16, vote: Vote) -> bool {
         let Some(it) = self.coordinated.get_mut(id) else { return false };
         let bit = shard_bit(from);
@@ -154,7 +152,6 @@ impl Transactions {
         }
     }
 
-    /// The next time-out, and its transaction.
     #[inline]
     pub(crate) fn next_deadline(&self) -> Option<(Time, TransferId)> {
         self.deadlines.first().copied()

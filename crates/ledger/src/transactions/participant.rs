@@ -19,7 +19,7 @@ use crate::protocol::transaction::{TransactionLeg, TransactionMode};
 use crate::transactions::open::{Claim, Prepared};
 use crate::value_dates::booking::Dated;
 
-/// After how long the planted bug gives up a part.
+/// How long the planted bug waits before it releases a part.
 const PLANTED_PATIENCE_MS: u64 = 200;
 
 impl Part {

@@ -40,10 +40,8 @@ impl Parent {
 /// A transaction as its coordinator has decided it.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct TransactionRecord {
-    /// The tenant that created it.
     pub tenant: TenantId,
     pub state: TransactionState,
-    /// Its legs, in order.
     pub legs: Vec<TransactionLeg>,
     /// The log time of its request.
     pub created_at: Time,
@@ -51,14 +49,12 @@ pub struct TransactionRecord {
     pub changed_at: Time,
     /// When it expires unless it is posted or voided, if it began as held.
     pub expires_at: Option<Time>,
-    /// The transaction or transfer that it reverses.
     pub reverses: Option<TransferId>,
     /// The day on which it counts, if its request gave one.
     pub value_date: Option<ValueDate>,
 }
 
 impl TransactionRecord {
-    /// Decodes a child of [`Parent::transaction`].
     #[must_use]
     pub fn read(value: &[u8]) -> Option<Self> {
         codec::get_cold(value).ok()
@@ -66,7 +62,8 @@ impl TransactionRecord {
 }
 
 impl Ledger {
-    /// Stores a new state. The first payer of a held transaction gets an event; the others have their postings.
+    /// Stores a new state. The first payer of a held transaction gets an event; the other accounts
+    /// get only their postings.
     pub(super) fn record_transaction(&mut self, id: TransferId, record: &TransactionRecord) {
         let mut bytes = Vec::with_capacity(256);
         codec::put_cold(record, &mut bytes);

@@ -22,12 +22,11 @@ use crate::transactions::open::Coordinated;
 pub struct Reversed {
     /// The reversal, which is a transaction.
     pub by: TransferId,
-    /// What it and all earlier ones have paid back of each leg, in minor units.
+    /// How much of each leg has been paid back by this and all earlier reversals, in minor units.
     pub totals: Vec<u64>,
 }
 
 impl Reversed {
-    /// Decodes a child record.
     #[must_use]
     pub fn read(value: &[u8]) -> Option<Self> {
         codec::get_cold(value).ok()
@@ -73,9 +72,10 @@ impl Reversal {
     }
 }
 
-/// Divides a total in proportion to weights, and loses nothing.
+/// Divides a total in proportion to weights, without losing any units.
 ///
-/// Each share is rounded down. The units that are left go to the largest remainders, and among equal ones to the first.
+/// Each share is rounded down. The leftover units go to the largest remainders, with ties going to
+/// the earliest.
 #[must_use]
 pub fn apportion(total: u64, weights: &[u64]) -> Vec<u64> {
     let all: u128 = weights.iter().copied().map(u128::from).sum();
@@ -94,7 +94,7 @@ pub fn apportion(total: u64, weights: &[u64]) -> Vec<u64> {
     shares.into_iter().map(|(share, _)| share).collect()
 }
 
-/// Adds a reversal's legs to the totals of its original's.
+/// Adds a reversal's legs to the per-leg totals of its original.
 fn add_legs(totals: &mut [u64], reversal: &Part) {
     for (number, leg) in &reversal.legs {
         if let Some(total) = totals.get_mut(usize::from(*number)) {

@@ -29,7 +29,7 @@ impl Directory {
         })
     }
 
-    /// A tenant's assets differ in their letters, and not only in their scale.
+    /// A tenant's assets must differ in their letters, not just in their scale.
     pub(crate) fn check_new_asset(
         &self,
         tenant: TenantId,
@@ -46,7 +46,7 @@ impl Directory {
     }
 }
 
-/// Of all orders, only those that never hold money may be in an asset.
+/// An order may be in an asset only if it never holds money.
 pub(crate) fn check_order(id: OrderId, currency: Currency) -> Result<(), Rejection> {
     let holds_no_money = matches!(
         id.product(),

@@ -66,7 +66,8 @@ impl Limits {
     }
 }
 
-/// An account with its overdraft limit, as a shard sends it to a reader. A wallet's has the bytes of its [`Account`].
+/// An account with its overdraft limit, as a shard sends it to a reader. For a wallet, the encoding
+/// is the same as that of its [`Account`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LimitedAccount {
     pub account: Account,
@@ -131,7 +132,6 @@ impl Account {
 }
 
 impl Ledger {
-    /// An account of this shard with its limit.
     #[must_use]
     pub fn with_limit(&self, account: Account) -> LimitedAccount {
         let limit = if account.kind.has_limit() { self.limits.of(&account.id) } else { 0 };
@@ -236,7 +236,8 @@ impl Ledger {
         Ok(None)
     }
 
-    /// Gives a raise its outcome. It counts as having come before any change that overtook it.
+    /// Gives a limit raise its outcome. The raise is treated as having happened before any change
+    /// that overtook it.
     pub(super) fn finish_raise(&mut self, raise: &LimitRaise, reserved: Result<(), Rejection>) {
         let subject = OrderId::from_u128(raise.account.to_u128());
         let Some(pending) = self.channels.take_answered(&raise.request, subject) else { return };
@@ -265,7 +266,7 @@ impl Ledger {
         }
     }
 
-    /// The running totals, with the negative balances apart.
+    /// The running totals, with negative balances listed separately.
     pub(crate) fn reclassified_totals(&self) -> Totals {
         let mut totals = self.totals.clone();
         let accounts = self.limits.iter().filter_map(|(id, _)| self.accounts.get(id));

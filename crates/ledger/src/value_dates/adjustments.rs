@@ -24,7 +24,7 @@ use crate::model::posting::PostingKey;
 use crate::model::value_date::ValueDate;
 use crate::protocol::child::{Family, Parent, Sequence};
 
-/// A node's entry covers `1 << shift` days. From the root to a leaf.
+/// A node's entry covers `1 << shift` days. The shifts are listed from the root to a leaf.
 const SHIFTS: [u32; 3] = [10, 5, 0];
 
 /// A dated posting of the last step, which is not in its account's tree yet.
@@ -38,13 +38,13 @@ pub(crate) struct Unindexed {
 }
 
 impl Unindexed {
-    /// Its changes of the adjustment, each with the day from which it applies.
+    /// The posting's changes to the adjustment, each with the day from which it applies.
     fn changes(&self, booked_at: Time) -> [(ValueDate, i128); 2] {
         [(self.date, self.change), (ValueDate::at(booked_at), self.change.wrapping_neg())]
     }
 }
 
-/// An account, and the first day and the level of one node of its tree.
+/// Identifies a node of an account's tree: the account, the node's first day and its level.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Encode)]
 struct NodeName(AccountId, u16, u32);
 
@@ -94,7 +94,8 @@ struct Run {
     last_version: u64,
 }
 
-/// The parent of an account's runs. A child has the sequence of a run's last posting so far, and the place of its first.
+/// The parent of an account's runs. A child's sequence is that of the run's latest posting, and its
+/// value is the place of the run's first.
 pub(super) fn runs_of(account: AccountId) -> Parent {
     Parent { family: Family(193), owner: account.to_u128() }
 }
@@ -201,9 +202,6 @@ impl BalanceQuery {
     }
 
     /// The balance by value date less the booked balance, both at the end of the day.
-    ///
-    /// # Errors
-    /// When a child is not a node.
     pub fn adjustment(&self, found: &[Vec<Child>]) -> Result<i128, Corrupt> {
         let mut sum = self.waiting;
         for ((name, entry), found) in NodeName::path(self.account, self.date).into_iter().zip(found)

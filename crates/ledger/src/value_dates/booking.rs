@@ -107,7 +107,8 @@ impl Directory {
 }
 
 impl Ledger {
-    /// Runs once for a request, on the shard that accepts it. Other shards book what that one has accepted.
+    /// Runs once per request, on the shard that accepts it. Other shards book the date without
+    /// checking it again.
     pub(crate) fn check_value_date(&self, Dated { tenant, date }: Dated) -> Result<(), Rejection> {
         if !self.has(Feature::ValueDates) {
             return Err(Rejection::InvalidCommand);
@@ -143,7 +144,8 @@ impl Ledger {
         self.missing_newest(Dated::parent(original), ask);
     }
 
-    /// A reversal that is being dated must not count before its original, which was booked here at `booked_at`.
+    /// Checks that a dated reversal does not count before its original, which was booked here at
+    /// `booked_at`.
     pub(crate) fn check_reversal_date(
         &self,
         original: TransferId,

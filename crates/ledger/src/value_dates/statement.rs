@@ -21,7 +21,7 @@ use crate::protocol::child::Sequence;
 use crate::value_dates::adjustments::{BalanceQuery, runs_of};
 use crate::value_dates::booking::{PostingDates, by_date, dated_sequence, signed_amount};
 
-/// Reads for one page. A page that needs more is short, and has a cursor.
+/// The most reads for one page. A page that needs more is cut short, and has a cursor.
 const READS_MAX: u32 = 32;
 
 /// The minimum number of postings per read, so that a small page skips dated postings as fast as a
@@ -52,7 +52,6 @@ impl BalanceQuery {
     }
 }
 
-/// One line of a statement by value date.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ValueLine {
     pub posting: Posting,
@@ -71,7 +70,8 @@ pub enum StatementRead {
     Booked(PostingKey, usize),
 }
 
-/// What was read of one stream and is not merged yet. Each item has its place in the order of value dates.
+/// The postings that were read from one stream and are not merged yet, each with its position in
+/// value-date order.
 #[derive(Debug, Default)]
 struct Stream {
     postings: VecDeque<(Sequence, Posting)>,
@@ -88,7 +88,7 @@ impl Stream {
     }
 }
 
-/// One page while it is read.
+/// A page that is being read.
 #[derive(Debug)]
 pub struct ValueStatement {
     account: AccountId,
@@ -156,9 +156,6 @@ impl ValueStatement {
     }
 
     /// Takes the result of [`StatementRead::Dated`].
-    ///
-    /// # Errors
-    /// When a child is not a posting.
     pub fn take_dated(&mut self, found: &[Child]) -> Result<(), Corrupt> {
         self.dated.is_at_end = found.len() < self.read_size().into();
         for Child { sequence, value } in found {

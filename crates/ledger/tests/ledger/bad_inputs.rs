@@ -1,4 +1,4 @@
-//! Mutated inputs: decoders never panic, and no client request breaks a ledger.
+//! Tests with mutated inputs: decoders never panic, and no client request breaks a ledger.
 
 #![allow(
     clippy::unwrap_used,

@@ -32,13 +32,11 @@ const ACCOUNTS: u8 = 6;
 const OPENED: u8 = 4;
 const OPENING: u64 = 100;
 
-/// The sum of all opening balances.
 const OPENED_IN_ALL: i128 = SHARDS as i128 * OPENED as i128 * OPENING as i128;
 
 #[derive(Clone, Debug)]
 enum Step {
     Ask(Vec<What>),
-    /// Repeats an earlier request.
     Again(usize),
     /// Delivers messages from one shard to another, possibly with gaps, twice or in reverse order.
     Carry {
@@ -319,7 +317,6 @@ impl Run {
         self.check_cuts();
     }
 
-    /// Checks that every finished cut adds up.
     fn check_cuts(&mut self) {
         self.wholes.look(&self.shards);
         for cut in self.cuts.iter().rev().take(CUTS_MAX) {

@@ -1,5 +1,5 @@
-//! Risk denials: of a request and its denial, the first under their key is final, across
-//! checkpoints and restarts.
+//! Tests risk denials: whichever of a request and its denial comes first under a key is final,
+//! across checkpoints and restarts.
 
 #![allow(
     clippy::unwrap_used,

@@ -31,7 +31,6 @@ use ledger::{
 
 const GOLDEN: &str = "tests/golden/encoding.txt";
 
-/// The golden bytes by name.
 struct Golden {
     lines: BTreeMap<String, String>,
     is_written: bool,
@@ -46,7 +45,6 @@ impl Golden {
         Self { lines, is_written }
     }
 
-    /// Compares bytes with the golden ones.
     fn check(&mut self, name: &str, bytes: &[u8]) {
         let now = hex::write(bytes);
         match self.lines.get(name) {

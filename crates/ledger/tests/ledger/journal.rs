@@ -1,4 +1,4 @@
-//! The journal in log order, and the backfill that gives level-1 history the same.
+//! Tests the journal in log order, and the backfill that builds it for level-1 history.
 
 use ledger::directory::{LEVEL_2, Name, Record};
 use ledger::{

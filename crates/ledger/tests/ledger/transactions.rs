@@ -1,4 +1,4 @@
-//! Atomic transactions: each rule by an example, and races against a model.
+//! Tests atomic transactions: an example for each rule, and races against a model.
 
 mod net;
 mod races;

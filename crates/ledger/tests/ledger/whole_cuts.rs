@@ -17,7 +17,6 @@ use ledger::{
 const ACCOUNTS: u128 = 300;
 const OPENING: u64 = 1_000;
 
-/// A ledger and a source of fresh keys.
 struct Bank {
     world: World,
     keys: u64,

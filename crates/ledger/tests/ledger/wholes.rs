@@ -44,7 +44,6 @@ fn pages<T>(read: impl Fn(Option<&T>) -> Vec<T>) -> Vec<T> {
     }
 }
 
-/// The whole cuts of a run.
 #[derive(Default)]
 pub(crate) struct Wholes {
     begun: Vec<u64>,

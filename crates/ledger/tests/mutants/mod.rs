@@ -9,7 +9,6 @@
     reason = "a panic is a test failure, and each test uses only a part"
 )]
 
-/// Changes samples, a few bytes at a time.
 pub(crate) struct Mutants {
     samples: Vec<Vec<u8>>,
     state: u64,

@@ -5,12 +5,10 @@
 #![allow(dead_code, reason = "each test binary uses its part")]
 #![allow(clippy::disallowed_methods, reason = "the environment configures only the tests")]
 
-/// Whether tests run at their full size.
 pub(crate) fn is_full() -> bool {
     std::env::var("PAYCORE_FULL").is_ok_and(|value| value == "1")
 }
 
-/// `small` by default, and `full` in a full run.
 pub(crate) fn size<T>(small: T, full: T) -> T {
     if is_full() { full } else { small }
 }

@@ -244,7 +244,6 @@ impl World {
         self.events_of(account, after, EventFilter::WithoutPostings, usize::MAX)
     }
 
-    /// A page of an account's events.
     pub(crate) fn events_of(
         &self,
         account: AccountId,
@@ -298,7 +297,6 @@ impl World {
         range.map(|(key, filed)| (key.clone(), filed.value.clone()))
     }
 
-    /// A record in the volumes.
     pub(crate) fn cold(&self, name: &ColdName) -> Option<ColdValue> {
         let filed = self.cold.get(&name.key())?;
         Some(ColdValue::read(name, &filed.value).unwrap())

@@ -27,7 +27,6 @@ impl Instant {
         Self(elapsed())
     }
 
-    /// `None` on overflow.
     #[must_use]
     pub fn checked_add(&self, duration: Duration) -> Option<Self> {
         self.0.checked_add(duration).map(Self)

@@ -18,7 +18,8 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 use super::metrics::Metrics;
 use super::pulse::LivenessProbe;
 
-/// Open connections: far more than probes and scrapers need, so that a backlog of silent ones is worked off quickly.
+/// The most open connections. This is far more than probes and scrapers need, so that a backlog of
+/// silent connections clears quickly.
 const CONNECTIONS_MAX: usize = 1_024;
 
 /// How long a connection may last: a scrape takes milliseconds.
@@ -27,7 +28,6 @@ const CONNECTION_MAX: Duration = Duration::from_secs(10);
 /// How long the head of a request may take to arrive.
 const HEAD_MAX: Duration = Duration::from_secs(2);
 
-/// Bytes of a request's head.
 const HEAD_BYTES_MAX: usize = 8 << 10;
 
 const PATHS: [&str; 3] = ["/livez", "/readyz", "/metrics"];

@@ -104,7 +104,6 @@ impl Metrics {
         }
     }
 
-    /// Runs the recorder's upkeep periodically.
     pub(super) async fn keep(&self) {
         loop {
             tokio::time::sleep(KEEP_EVERY).await;

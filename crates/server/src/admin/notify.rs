@@ -37,12 +37,10 @@ impl Supervisor {
         Self { socket, watchdog }
     }
 
-    /// Reports that the ports are open.
     pub fn ready(&self) {
         self.say("READY=1\nSTATUS=serving");
     }
 
-    /// Reports that shutdown has begun.
     pub fn stopping(&self) {
         self.say("STOPPING=1\nSTATUS=handing over and flushing");
     }

@@ -7,7 +7,6 @@ use super::pulse::Reading;
 use super::series::{CPU, FILES, FILES_MAX, MEMORY, STARTED, THREAD_CPU, THREADS};
 use super::thread_load;
 
-/// The current time in Unix seconds.
 pub(super) fn unix_now() -> f64 {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64()
 }

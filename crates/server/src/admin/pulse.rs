@@ -20,7 +20,6 @@ pub(crate) struct Sample {
     pub(crate) readings: Vec<Reading>,
 }
 
-/// The value of one series.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Reading {
     pub name: &'static str,
@@ -47,7 +46,6 @@ pub(crate) type Asked = mpsc::Receiver<oneshot::Sender<Sample>>;
 pub(crate) struct LivenessProbe(mpsc::Sender<oneshot::Sender<Sample>>);
 
 impl LivenessProbe {
-    /// Creates both ends.
     pub(crate) fn new() -> (Self, Asked) {
         let (ask, asked) = mpsc::channel(QUESTIONS_MAX);
         (Self(ask), asked)

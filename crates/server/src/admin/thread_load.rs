@@ -10,7 +10,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 /// The labelled threads, beside `main` and the workers.
 const NAMES: [&str; 3] = ["admin", "log-writer", "log-helper"];
 
-/// The highest `other` so far. It is a difference of rounded counts, and Prometheus would take a dip for a restart.
+/// The highest value of `other` so far. It is a difference of rounded counts and can dip, which
+/// Prometheus would mistake for a restart.
 static OTHER: AtomicU64 = AtomicU64::new(0);
 
 /// Clock ticks by label. `total` is the whole process's, read just before.

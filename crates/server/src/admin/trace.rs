@@ -78,7 +78,7 @@ fn exporter(collector: &str, ca: Option<&Path>) -> anyhow::Result<SpanExporter> 
     Ok(builder.with_timeout(DELIVERY_MAX).build()?)
 }
 
-/// The CAs of a file, or else the system's.
+/// The CAs in the given file, or the system's if there is no file.
 fn trusted(ca: Option<&Path>) -> anyhow::Result<RootCertStore> {
     let certificates: Vec<_> = match ca {
         Some(ca) => CertificateDer::pem_file_iter(ca)

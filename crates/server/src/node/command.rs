@@ -44,7 +44,6 @@ pub struct Args {
     threads: Option<usize>,
 }
 
-/// Runs the node until it is asked to stop or has to stop.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let settings = &invocation.settings;
     crate::memory::keep_freed_memory();

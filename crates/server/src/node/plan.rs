@@ -23,10 +23,8 @@ pub struct Plan {
     pub id: u64,
     /// The listen address, if it differs from the address in the topology.
     pub listen: Option<String>,
-    /// The data directory.
     pub data: PathBuf,
     pub ports: Ports,
-    /// Whether it joins an existing cluster.
     pub joins: bool,
     /// Whether it has its own supervised process. If so, it transfers leadership before it stops,
     /// and the operator API can restart it. False when all nodes stop together.

@@ -12,7 +12,7 @@ use tonic::transport::Server;
 
 use crate::partition::{Breakable, Partition};
 
-/// Connections at once: every gateway and every peer has a few.
+/// The most open connections. Every gateway and every peer has a few.
 const CONNECTIONS_MAX: usize = 4_096;
 
 /// An open port. Dropping it ends its servers.

@@ -11,10 +11,10 @@ use tokio::sync::oneshot;
 
 const NAME_PREFIX: &str = "worker-";
 
-/// As much as the main thread usually has, on which a single worker runs.
+/// The usual stack size of the main thread, which is where a single worker runs.
 const STACK_BYTES: usize = 8 << 20;
 
-/// The threads. Dropping this ends them, and waits for that.
+/// Dropping this stops the threads and waits for them to exit.
 pub(super) struct Workers(Vec<Thread>);
 
 struct Thread {
@@ -35,7 +35,6 @@ impl Workers {
         (0..count.get()).map(Thread::start).collect::<io::Result<_>>().map(Self)
     }
 
-    /// The runtimes of the threads that were started.
     pub(super) fn runtimes(&self) -> Vec<Handle> {
         self.0.iter().map(|thread| thread.runtime.clone()).collect()
     }
@@ -76,7 +75,8 @@ impl Thread {
     }
 }
 
-/// A release build aborts by itself. In others tokio would catch the panic, and leave a group without one of its tasks.
+/// A release build already aborts on a panic. In other builds, tokio would catch the panic and
+/// leave a group without one of its tasks.
 fn abort_on_panic() {
     static HOOK: Once = Once::new();
     HOOK.call_once(|| {

@@ -26,7 +26,7 @@ pub(super) fn classify(error: &reqwest::Error, has_proxy: bool) -> DeliveryFailu
             }
             None => return None,
         };
-        // With a proxy, that is the only host that the node resolves and dials.
+        // With a proxy, the proxy is the only host that the node resolves and dials.
         Some(if has_proxy { DeliveryFailure::Proxy } else { unreachable })
     });
     match cause {

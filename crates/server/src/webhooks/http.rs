@@ -19,7 +19,6 @@ use app::outbound::cause;
 /// Concurrent name look-ups.
 const LOOK_UPS_MAX: usize = 16;
 
-/// A receiver's response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Response {
     pub(super) status: u16,

@@ -162,7 +162,8 @@ fn report(body: &Body, lane: Lane, outcomes: &[Outcome], level: u32) -> Action {
 fn serialize(event: &v1::Event, keys: &[EndpointKeys]) -> Option<Vec<u8>> {
     let mut event = transcode::to_json(event);
     let data = serde_json::to_vec(event.get("data")?).ok()?;
-    // The older key, so that a receiver that has not fetched the new one can still decrypt.
+    // Encrypt with the older key, so that a receiver that has not fetched the new one can still
+    // decrypt.
     let encrypted = encrypt(&keys.last()?.sealing, event.get("type")?.as_str()?, data)?;
     event.as_object_mut()?.insert("data".to_owned(), encrypted);
     serde_json::to_vec(&event).ok()
@@ -177,7 +178,8 @@ fn sign(keys: &[EndpointKeys], id: &str, time: u64, message: &[u8]) -> String {
     keys.iter().filter_map(sign).collect::<Vec<_>>().join(" ")
 }
 
-/// The time of a signature. The receiver compares it with its own clock, so it is never the cluster's.
+/// The timestamp for a signature. The receiver compares it with its own clock, so the cluster's
+/// time is never used.
 fn real_time_s() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs()
 }

@@ -9,7 +9,6 @@ use ledger::ScopedKey;
 
 use super::state::{AccountActor, AccountState, Admission, Complete, Completed, Submit};
 
-/// An actor with its context.
 #[derive(Default)]
 pub(crate) struct ActixAccount {
     account: Account,

@@ -19,13 +19,12 @@ const POOLED_MAX: usize = 2 * REQUESTS_IN_FLIGHT_MAX;
 /// The smallest share. Below it, a busy account would be limited by round trips on a group that has room.
 const SHARE_MIN: usize = 256;
 
-/// The metrics of a group's account actors.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Activity {
     pub(crate) live: usize,
     /// Requests in all mailboxes.
     pub(crate) waiting: usize,
-    /// Since the activity was last taken.
+    /// Counted since the last call of `take_activity`.
     pub(crate) activations: u64,
 }
 
@@ -73,7 +72,8 @@ impl<A: AccountActor> Accounts<A> {
         let mut completed = Completed::default();
         let Entry::Occupied(mut entry) = self.live.entry(key.subject) else { return completed };
         let live = entry.get_mut();
-        // An actor's only request leaves it nothing to decide, so most requests cost one message.
+        // If this is the actor's only request, the actor has nothing to decide. Most requests
+        // therefore cost one message.
         if live.open > 1 {
             completed = live.actor.complete(Complete { key, waiter, share });
         }

@@ -44,7 +44,6 @@ pub struct QueuedRequest {
     pub(crate) away: Away,
 }
 
-/// A new request.
 #[derive(Debug)]
 pub struct Submit {
     pub(super) request: QueuedRequest,
@@ -65,7 +64,6 @@ pub enum Admission {
     /// It duplicates an open request, and gets that one's answer. The ledger would replay it too,
     /// but joining keeps retry storms out of the log.
     Join,
-    /// There is no room for it.
     Refuse,
 }
 
@@ -78,7 +76,6 @@ pub struct Complete {
     pub(super) share: usize,
 }
 
-/// The result of a completion.
 #[derive(Debug, Default)]
 pub struct Completed {
     /// The callers that get the same answer.
@@ -87,14 +84,13 @@ pub struct Completed {
     pub(crate) released: Vec<QueuedRequest>,
 }
 
-/// The state of an account's actor.
 #[derive(Debug, Default)]
 pub struct AccountState {
     originals: Originals,
     mailbox: VecDeque<QueuedRequest>,
     in_flight: usize,
-    /// The frame that was last admitted at once. The share does not split a frame, so that a batch which funds accounts
-    /// and then spends from them keeps its order.
+    /// The last frame that was admitted without waiting. The share limit never splits a frame, so a
+    /// batch that funds accounts and then spends from them keeps its order.
     admitted: Option<FrameNo>,
 }
 

@@ -10,22 +10,25 @@ use crate::leader_state::LeaderState;
 use crate::proposer::Entry;
 use crate::rounds::bounded_gap;
 
-/// A batch of this many records does not wait for a round: the entry's own cost is small beside theirs.
+/// A batch of this many records does not wait for a round, because the entry's own cost is small
+/// compared with that of its records.
 const LARGE_BATCH: usize = 1_024;
 
-/// An entry of several shards costs two steps of each, however few records it has. So such a group needs this many records for
-/// each entry in flight before it seals another. An idle group waits for nothing.
+/// An entry for several shards costs two steps on each shard, however few records it has. Such a
+/// group therefore needs this many records per entry in flight before it seals another. An idle
+/// group never waits.
 const RECORDS_PER_ENTRY_IN_FLIGHT: usize = 24;
 
-/// An entry with fewer records shows no load, so nothing is gathered after it.
+/// An entry with fewer records than this indicates no load, so nothing is gathered after it.
 const BUSY_ENTRY: u32 = 8;
 
 /// Gathering ends early with this many records.
 const GATHERED_ENOUGH: usize = 128;
 
 impl<A: AccountActor> GroupRuntime<A> {
-    /// Call it when an entry has landed. If it had other groups' messages, its answers bring new records from several sides,
-    /// and the first of them would otherwise get an entry of its own.
+    /// Call this when an entry has landed. If the entry carried other groups' messages, its answers
+    /// bring in new records from several sources. Without gathering, the first of those would get
+    /// an entry of its own.
     pub(super) fn gather_after(&mut self, entry: &Entry, took: Duration) {
         let is_worthwhile = entry.count >= BUSY_ENTRY
             && !self.is_gathering

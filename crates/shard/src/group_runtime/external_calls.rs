@@ -49,7 +49,6 @@ const LOST_MS: u64 = 60_000;
 /// A session id that no stream has, because no caller waits for these answers.
 const NO_SESSION: SessionId = SessionId(u64::MAX);
 
-/// Runs external calls.
 pub trait ExternalCalls: Debug + Send + Sync {
     /// Makes an order's call to a bank, or sends events to an endpoint. Returns the actions to run
     /// on the order in sequence, or none if the result is uncertain. `now` is the cluster's time.
@@ -127,7 +126,6 @@ impl Queues {
         }
     }
 
-    /// The next call that may start.
     fn next(&mut self) -> Option<(OrderId, Lane)> {
         match self.banks.next().or_else(|| self.endpoints.next()) {
             Some(order) => Some((order, Lane::Main)),
@@ -242,7 +240,8 @@ impl<A: AccountActor> GroupRuntime<A> {
         let (now_ms, now) = (self.now_ms(), self.log_now());
         let (level, applied_at) =
             self.shards.with_ledger(shard, |ledger| (ledger.directory().level(), ledger.now()));
-        // Whatever the ledger has found due is due, even if this node's clock is behind.
+        // An order that the ledger has found due counts as due, even if this node's clock is
+        // behind.
         let due_by = now.max(applied_at);
         let payment = repayment::bank_call(&order).map(|external_call| external_call.payment);
         if payment.and_then(|payment| payment.manual_since(now)).is_some() {
@@ -272,7 +271,8 @@ impl<A: AccountActor> GroupRuntime<A> {
             let heard = match found {
                 Some(Found::Events(events)) => runner.run(order, lane, events, now, level).await,
                 Some(Found::Action(action)) => {
-                    // The action names its round, so it can be its own key. A random one would make simulations differ.
+                    // The action names its round, so its hash can serve as the key. A random key
+                    // would make simulations differ.
                     let action = action.encode();
                     let key = Key::from_digest(xxh3_128(&action).to_be_bytes());
                     vec![ExternalResult { action, key }]
@@ -320,7 +320,8 @@ impl<A: AccountActor> GroupRuntime<A> {
         self.run_external_calls(shard);
     }
 
-    /// Counts and logs what a round's result will do. That happens before it is proposed, so that no event is given up unreported.
+    /// Counts and logs the effects of a round's result. This runs before the result is proposed, so
+    /// that no event is abandoned without a report.
     fn count_round(&self, shard: u16, id: OrderId, action: &[u8]) {
         let (endpoint, level) = self
             .shards

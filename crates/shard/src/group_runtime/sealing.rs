@@ -41,7 +41,8 @@ impl Default for Sealing {
 }
 
 impl Sealing {
-    /// Hands out the sealer if its step is due. One that is behind uses up one of the tick's `turns`.
+    /// Hands out the sealer if its step is due. A sealer that is behind uses up one of the tick's
+    /// `turns`.
     fn tick(&mut self, turns: &mut usize) -> Option<Box<Sealer>> {
         if let Some(left) = self.rest_ticks.checked_sub(1) {
             self.rest_ticks = left;
@@ -99,7 +100,7 @@ impl<A: AccountActor> GroupRuntime<A> {
                 let (effects, answer) = self.deliver(&batch);
                 self.works.extend(effects);
                 return self.work(async move {
-                    // The next step sees in the ledger whether it was applied.
+                    // The next step checks the ledger to see whether the proposal was applied.
                     answer.await;
                     End::Hashed { shard, sealer, step: Ok(Step::More) }
                 });

@@ -1,4 +1,5 @@
-//! What a group's runtime keeps for each shard. The bounds of these duties are each shard's own, so a merge does not lower them.
+//! The state that a group's runtime keeps for each shard. The limits on this work apply per shard,
+//! so a merge does not lower them.
 
 use std::ops::{Index, IndexMut};
 use std::sync::Arc;
@@ -37,7 +38,6 @@ impl GroupShards {
         Self { first: group.id().first(), shards: group.replicas().map(duties).collect() }
     }
 
-    /// The shard, if there is only one.
     pub(super) fn single(&self) -> Option<&Replica> {
         let [only] = self.shards.as_slice() else { return None };
         Some(&*only.replica)

@@ -1,4 +1,4 @@
-//! Finds the events that this shard's part of a tenant's endpoint is to send.
+//! Finds the events that this shard must send to a tenant's endpoint.
 
 use consensus::Replica;
 use ledger::lists::Window;
@@ -13,7 +13,8 @@ use crate::reads::tenant_events;
 /// Events that one round looks at when there is a filter.
 const SCANNED_MAX: u16 = 256;
 
-/// Skipping costs a log entry, so fewer filtered events are looked at again by the next round instead.
+/// Skipping costs a log entry, so if fewer events than this were filtered out, the next round scans
+/// them again instead.
 const SKIPPED_MIN: usize = 32;
 
 /// Reads a round. `None` if the shard cannot be read now; the endpoint's timer tries again.

@@ -14,7 +14,7 @@ use crate::meter::WebhookBacklog;
 /// About 3,000 endpoints a second, and too few at a time to delay a payment.
 const ENDPOINTS_PER_TICK: usize = 64;
 
-/// The rest between two passes, which is shorter than a usual scrape interval.
+/// The pause between two passes. It is shorter than a typical scrape interval.
 const REST_MS: u64 = 5_000;
 
 /// How often the log names the endpoint with the most retries.

@@ -54,7 +54,7 @@ impl Operations {
             failure(if is_full { Failure::DiskFull } else { Failure::NoLeader }, None)
         })?;
         let ((pieces, stream), runtime) = (mpsc::channel(PIECES_WAITING_MAX), Handle::current());
-        // A thread of its own, so that a slow reader does not hold up the node's shutdown.
+        // Use a dedicated thread, so that a slow reader does not hold up the node's shutdown.
         std::thread::spawn(move || {
             let sent = checkpoint.send(|content| {
                 let piece = Ok(CheckpointPiece { content: content.into() });

@@ -28,7 +28,8 @@ impl Operations {
         let (mut detail, meta) = (asked.clone(), self.shards.meta());
         let first =
             if let Regroup::Merge(shards) = &regroup { *shards.start() } else { group.first() };
-        // In a task, so that a caller cannot avoid the record by disconnecting.
+        // Run the change in its own task, so that a caller cannot avoid the audit record by
+        // disconnecting.
         let changing = tokio::spawn(async move {
             let begun = node.regroup(group, regroup).await;
             match begun {

@@ -91,7 +91,7 @@ fn channel_states(ledger: &Ledger, journal: &BookedJournal) -> Vec<LegState> {
     states.collect()
 }
 
-/// Of legs with the same payee and amount, a mark goes to the last settled one.
+/// If several legs have the same payee and amount, a mark applies to the last one that is settled.
 fn mark_returned(record: &mut TransferRecord, marks: &[Child]) {
     for mark in marks {
         let legs = record.journal.legs.iter().zip(&mut record.states);

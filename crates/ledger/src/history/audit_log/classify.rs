@@ -15,7 +15,8 @@ use crate::protocol::directory::{Name, Record};
 const CLUSTER: TenantId = TenantId(0);
 
 impl Ledger {
-    /// The privileged action that an executed request was, and the tenant that it concerns.
+    /// Classifies an executed request: the privileged action, if any, and the tenant that it
+    /// concerns.
     pub(super) fn classify(
         &self,
         Request { tenant, command, .. }: &Request,

@@ -15,7 +15,7 @@ use crate::history::recent::Chunk;
 /// With more groups, the counting table exceeds the CPU caches and a comparison sort is faster.
 const GROUPS_MAX: usize = 1 << 17;
 
-/// Records that are gathered and packed at a time.
+/// The number of records gathered and packed at a time.
 const PAGE_RECORDS: usize = 256;
 
 /// A 128-bit id as two words. A `u128` is aligned to 16 bytes, which would make the containing

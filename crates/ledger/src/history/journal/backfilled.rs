@@ -24,7 +24,7 @@ const LINES: Parent = Parent { owner: 1, ..Parent::JOURNAL };
 /// A journal's lines are numbered by one byte.
 const LINES_MAX: u16 = 256;
 
-/// Stands for the number of a returned leg, which level 1 did not record.
+/// A placeholder for a returned leg's number, which level 1 did not record.
 const UNKNOWN_LEG: u8 = u8::MAX;
 
 #[derive(Encode, Decode)]
@@ -51,10 +51,7 @@ impl BookedJournal {
         }
     }
 
-    /// Puts together the result of [`Self::scan_lines`]. The backfill must have ended.
-    ///
-    /// # Errors
-    /// When a child is not a line.
+    /// Assembles a journal from the result of [`Self::scan_lines`]. The backfill must have ended.
     pub fn from_lines(id: TransferId, lines: &[Child]) -> Result<Option<Self>, Corrupt> {
         let lines = lines.iter().map(|child| take(&mut child.value.as_ref()));
         let lines: Vec<Line> = lines.collect::<Result<_, _>>()?;

@@ -47,7 +47,6 @@ impl Parent {
 pub struct JournalBlock {
     /// The entry's log time.
     pub at: Time,
-    /// The entry's index.
     pub index: u64,
     /// The position of its first journal.
     pub position: u16,
@@ -114,7 +113,7 @@ pub(super) fn take<T: bincode::Decode<()>>(bytes: &mut &[u8]) -> Result<T, Corru
     Ok(value)
 }
 
-/// A tenant has a posting in a block.
+/// Records that a tenant has a posting in a block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Mention {
     tenant: TenantId,
@@ -127,7 +126,6 @@ struct Mention {
 #[derive(Debug, Default, PartialEq, Eq)]
 #[repr(u8)]
 pub(crate) enum BlockMode {
-    /// Without value dates.
     Plain,
     /// Not at all: the entry began at level 1. The entry that raises the level is left to the backfill.
     #[default]
@@ -139,7 +137,7 @@ pub(crate) enum BlockMode {
 }
 
 impl BlockMode {
-    /// The date of each leg. What an order posts in the course of a dated request has none.
+    /// The value date of each leg. Legs that an order posts during a dated request have none.
     fn dates(&self, journal: &Journal<'_>) -> Vec<Option<Dated>> {
         let is_of_order = matches!(journal.kind, JournalKind::Order | JournalKind::Refund);
         match self {

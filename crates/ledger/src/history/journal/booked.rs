@@ -14,7 +14,6 @@ use crate::model::posting::{JournalKind, PostingKey};
 use crate::model::value_date::ValueDate;
 use crate::protocol::child::Sequence;
 
-/// The debited or the credited account of a leg.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct BookedSide {
     /// An account of this shard, possibly a system account.
@@ -106,13 +105,9 @@ pub(super) fn put_transfer(transfer: Option<TransferId>, to: &mut Short) {
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct BookedJournal {
     pub id: TransferId,
-    /// Its log time.
     pub at: Time,
-    /// Why the money moved.
     pub kind: JournalKind,
-    /// The transfer that it reverses.
     pub reverses: Option<TransferId>,
-    /// Its legs, in order.
     pub legs: Vec<BookedLeg>,
 }
 

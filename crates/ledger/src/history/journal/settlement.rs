@@ -51,7 +51,6 @@ pub struct RefusedLeg {
     pub transfer: TransferId,
     /// The leg's index in the request, from 0.
     pub leg: u8,
-    /// Why the payee's shard refused it.
     pub why: Refusal,
 }
 
@@ -60,7 +59,7 @@ pub struct RefusedLeg {
 pub struct ReturnedLeg {
     /// The account that could not be credited.
     pub payee: AccountId,
-    /// The amount, in minor units.
+    /// In minor units.
     pub amount: u64,
 }
 

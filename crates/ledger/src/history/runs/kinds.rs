@@ -150,7 +150,8 @@ impl Packed for KeyedOutcome {
         *before == ScopedKey { key: before.key, ..self.0 }
     }
 
-    /// A posted request has its shard plus one, its step and its position. Any other outcome has a zero, and is written out.
+    /// A posted outcome is stored as its shard plus one, its step and its position. Any other
+    /// outcome is stored as a zero followed by its full encoding.
     #[inline]
     fn pack(&self, (key_before, before): &Self, to: &mut Short) {
         let (scoped, KeptOutcome { fingerprint, outcome, at }) = self;

@@ -23,11 +23,13 @@ use crate::{codec, hash};
 /// An hour, a minute and a second.
 const PERIODS_MS: [u64; 3] = [60 * 60 * 1_000, 60 * 1_000, 1_000];
 
-/// Deadlines in a page: 4 KiB, or at most 36 MB for a year in which every hour has some.
+/// Deadlines per page. A page takes 4 KiB, so a year with deadlines in every hour takes at most 36
+/// MB.
 const PAGE_DEADLINES: usize = 128;
 
-/// Deadlines for each millisecond of log time while there are requests. Each costs a disk read and as
-/// much as dozens of transfers, so a share for each request would overload a shard that is half busy.
+/// The deadlines processed per millisecond of log time while there are requests. Each costs a disk
+/// read and as much work as dozens of transfers, so a per-request budget would overload a shard
+/// that is only half busy.
 const WAKES_PER_MS: usize = 1;
 
 /// A large entry takes one more deadline per this many requests, which hardly lengthens it.
@@ -39,7 +41,6 @@ const IDLE_MS: usize = 10;
 /// The minimum budget of an empty entry, so that it is worth its sync.
 const EMPTY_ENTRY_WAKES_MIN: usize = 8;
 
-/// When an order is due.
 pub(crate) type Deadline = (Time, OrderId);
 
 /// One period's deadlines.
@@ -88,7 +89,7 @@ impl Deadlines {
         stack.top.push(deadline);
     }
 
-    /// Takes all but the first deadlines off a top page. If none is left, the stack is removed.
+    /// Pops all but the first `left` deadlines off a top page. Removes the stack if none remain.
     fn pop(&mut self, start: Time, left: usize) -> Vec<Deadline> {
         let stack = Arc::make_mut(self.periods.entry(start).or_default());
         let popped = stack.top.split_off(left);
@@ -142,7 +143,8 @@ impl Ledger {
         }
     }
 
-    /// An entry takes its budget of deadlines, oldest period first, and none while orders in memory are behind.
+    /// The deadlines that an entry takes, up to its budget and oldest period first. It takes none
+    /// while the due orders in memory have a backlog.
     fn due_portions(&self, now: Time, mut budget: usize) -> Vec<Portion<'_>> {
         let mut portions = Vec::new();
         for (&start, stack) in self.deadlines.periods.range(..=now) {

@@ -25,7 +25,6 @@ pub(crate) struct NewOrder<'a> {
 }
 
 impl Ledger {
-    /// Sets the products whose orders this ledger keeps.
     #[must_use]
     pub fn with_products(mut self, products: &'static dyn Products) -> Self {
         self.products = products;

@@ -1,4 +1,5 @@
-//! Orders whose deadline has come. No caller waits, so a step that cannot run is postponed.
+//! Runs orders whose deadline has passed. No caller is waiting, so a step that cannot run is
+//! postponed.
 
 use crate::cross_shard::channels::UNSETTLED_MAX;
 use crate::history::fetched::Fetched;
@@ -23,8 +24,8 @@ const UNSETTLED_DUE_MAX: usize = UNSETTLED_MAX / 4 * 3;
 /// The same for messages between orders.
 const MESSAGES_DUE_MAX: u64 = MESSAGES_MAX / 4 * 3;
 
-/// The due orders that an entry runs: a minimum, plus as many per request as a request usually
-/// makes due.
+/// How many due orders an entry runs: a minimum, plus the number that each request usually makes
+/// due.
 const DUE_MIN: usize = 8;
 const DUE_PER_REQUEST: usize = 2;
 

@@ -20,8 +20,9 @@ use crate::orders::step::Step;
 use crate::protocol::message::payment::Financing;
 use crate::protocol::rejection::Rejection;
 
-/// A payment with credit. A payee on this shard takes it, or the step is rejected. For any other, the
-/// caller's key waits as for a transfer, and the line gets [`crate::Trigger::Spent`].
+/// A payment made with credit. A payee on this shard must accept it, or the step is rejected. For a
+/// payee on another shard, the caller's key stays pending as for a transfer, and the line gets
+/// [`crate::Trigger::Spent`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FinancedPayment {
     /// The wallet that a paid order sees as its payer.

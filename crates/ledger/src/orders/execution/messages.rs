@@ -21,7 +21,8 @@ impl Ledger {
         self.channels.peers().map(|(_, it)| it.order_messages()).fold(here, u64::saturating_add)
     }
 
-    /// Whether messages wait for the next entry. Those of a peer that reached level 2 first wait for the level.
+    /// Whether messages are waiting for the next entry. Messages from a peer that reached level 2
+    /// first wait until this shard reaches it too.
     #[must_use]
     pub fn has_messages(&self) -> bool {
         !self.mailbox.0.is_empty() && self.has(Feature::OrderMessages)
@@ -61,7 +62,8 @@ impl Ledger {
         }
     }
 
-    /// Asks for what the messages at the front of the mailbox need, besides their dormant targets.
+    /// Asks for the records that the messages at the front of the mailbox need, other than their
+    /// dormant targets.
     pub(crate) fn missing_for_messages(&self, ask: &mut impl FnMut(ColdName)) {
         for message in self.mailbox.front() {
             if self.may_make_target(message) && self.order(&message.to).is_none() {

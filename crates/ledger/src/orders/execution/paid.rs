@@ -17,7 +17,7 @@ use crate::orders::step::Step;
 use crate::protocol::message::payment::{Financing, Origin, Payment};
 use crate::protocol::rejection::Rejection;
 
-/// A payment as the order that it pays sees it, from any shard.
+/// A payment from any shard, as seen by the order that it pays.
 #[derive(Clone, Copy)]
 pub(super) struct Receipt {
     pub(super) transfer: TransferId,

@@ -101,7 +101,8 @@ impl Ledger {
         if !legs.is_empty() {
             self.write(position, &Journal::new(kind, &legs));
             let is_unnamed = away.len() == legs.len() || financed.dispatch.is_some();
-            // Claims are too many for a record each. Their receiver's tenant reads them by its account.
+            // There are too many envelope claims to write a record for each. The receiver's tenant
+            // reads them through the receiver's account.
             if is_unnamed && order.kind() != AccountKind::Envelope {
                 self.record_paying_order(transfer, order.id);
             }
@@ -114,7 +115,7 @@ impl Ledger {
             self.keep_unclaimed(transfer, leg, order.id, order.currency, payout, why);
             self.report_not_received(order.id, payout, why);
         }
-        // No key waits for these. One that is refused comes back as unclaimed money.
+        // No key waits for these payments. A refused one comes back as unclaimed money.
         for (leg, Payout { receiver, amount }) in away {
             let payment = Payment {
                 transfer,
@@ -211,7 +212,6 @@ impl Ledger {
 }
 
 impl Draft<'_> {
-    /// Debits or credits a system account.
     pub(super) fn book(
         &mut self,
         side: Side,

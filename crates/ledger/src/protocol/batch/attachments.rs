@@ -26,9 +26,8 @@ pub(super) const ATTACHED: [u8; 4] = 23_u32.to_le_bytes();
 /// What a request may carry beside its command.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Attachments {
-    /// The caller's memo and metadata.
     pub annotation: Annotation,
-    /// The payroll or import that the request is a line of. It is stored as metadata.
+    /// The name of the payroll or import that the request belongs to. It is stored as metadata.
     pub batch: Option<String>,
     /// Whether a new account is a protected wallet, in place of its tenant's default.
     pub protected: Option<bool>,
@@ -104,18 +103,15 @@ impl Attached {
 }
 
 impl Command {
-    /// The attachments, if it has any.
     #[must_use]
     pub const fn attachments(&self) -> Option<&Attachments> {
         if let Self::Attached(attached) = self { Some(&attached.attachments) } else { None }
     }
 
-    /// [`Attachments::operator_write`].
     pub(crate) fn operator_write(&self) -> Option<&AuditRecord> {
         self.attachments()?.operator_write.as_deref()
     }
 
-    /// [`Attachments::value_date`].
     #[inline]
     #[must_use]
     pub fn value_date(&self) -> Option<ValueDate> {
@@ -148,8 +144,8 @@ impl Command {
 }
 
 impl Request {
-    /// Changes the request's attachments. It has a wrapper only while one of them is set.
-    /// Denials and messages between shards take no attachments, and stay as they are.
+    /// Changes the request's attachments. The command is wrapped only while at least one is set.
+    /// Denials and messages between shards take no attachments, and are left unchanged.
     pub fn attach(&mut self, change: impl FnOnce(&mut Attachments)) {
         let placeholder = Command::Close { account: AccountId::from_u128(0) };
         let command = std::mem::replace(&mut self.command, placeholder);

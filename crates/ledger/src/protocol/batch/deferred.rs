@@ -17,8 +17,8 @@ pub enum Deferral {
 }
 
 impl Deferral {
-    /// Each has its own operation, so it is recorded once under the payment's key without using up
-    /// that key.
+    /// Each deferral has its own operation, so it is recorded once under the payment's key without
+    /// using up that key.
     pub(super) const fn operation(self) -> Operation {
         match self {
             Self::Challenge => Operation::Challenge,

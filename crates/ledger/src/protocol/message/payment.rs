@@ -9,7 +9,6 @@ use crate::model::posting::JournalKind;
 use crate::model::value_date::ValueDate;
 use crate::protocol::rejection::Rejection;
 
-/// A payment to an account on the peer shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Payment {
     /// The transfer's id on the payer's shard.
@@ -36,7 +35,7 @@ pub struct Payment {
 extended!(Payment { transfer, debit, credit, amount, currency, kind, leg, is_whole; reverses + origin + financing + value_date });
 
 impl Payment {
-    /// Whether it is an order's payout, for whose result no key waits.
+    /// Whether this is an order's payout. No key waits for a payout's result.
     pub(crate) fn is_from_order(&self) -> bool {
         OrderId::of_payee(self.debit).is_some() && self.financing.is_none()
     }

@@ -19,7 +19,8 @@ pub(crate) struct Part {
     pub(crate) mode: TransactionMode,
     pub(crate) reverses: Option<TransferId>,
     pub(crate) value_date: Option<ValueDate>,
-    /// In the order of posting, each with its index in the request. A reversal's legs have those of the legs that they undo.
+    /// In posting order, each with its index in the request. A reversal's legs carry the indexes of
+    /// the legs that they undo.
     pub(crate) legs: Vec<(u8, TransactionLeg)>,
 }
 

@@ -49,7 +49,8 @@ impl Refusal {
     }
 }
 
-/// Why a leg was rejected: the rejection that a transfer would have got, and which account caused it.
+/// Why a leg was rejected: the rejection that a transfer would have received, and which account
+/// caused it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 pub struct LegCause {
     /// The rejection's [number](Rejection::number).
@@ -66,7 +67,6 @@ impl LegCause {
         known.map_or("UNKNOWN", |(_, code)| code)
     }
 
-    /// `debit` or `credit`.
     #[must_use]
     pub const fn side(self) -> &'static str {
         if self.is_credit { "credit" } else { "debit" }

@@ -17,7 +17,8 @@ use crate::protocol::message::Annotated;
 /// Rows in one bitmap.
 const WORD_ROWS: u32 = u64::BITS;
 
-/// In a metadata index, the bits of a position's `index` that tell one account's entries apart. The others are its row.
+/// In a metadata index, the bits of a position's `index` that distinguish one account's entries.
+/// The remaining bits hold the account's row.
 const ENTRY_BITS: u64 = 0xffff_ffff;
 
 /// Bitmaps of rows, by tenant, by whether the account is closed, and by first row. None is empty.
@@ -56,7 +57,8 @@ const fn bit(row: u32) -> u64 {
 }
 
 impl Window {
-    /// Keeps one row for each account from a scan of a metadata index, at a position past all its entries.
+    /// Deduplicates a scan of a metadata index, leaving one row per account, positioned past all of
+    /// that account's entries.
     #[must_use]
     pub fn once_per_account(&self, ids: Slice<u128>) -> Slice<u128> {
         let past = |Sequence { at, index, .. }| match self.direction {
@@ -70,8 +72,9 @@ impl Window {
 }
 
 impl Ledger {
-    /// A position in a metadata index. An account gets an entry each time it gains the pair.
-    /// Its positions keep those entries together, and accounts in the order of their opening.
+    /// The position of a new entry in a metadata index. An account gets an entry each time it gains
+    /// the key-value pair. Positions keep one account's entries together, and sort accounts by when
+    /// they were opened.
     pub(crate) fn next_metadata_position(&mut self, object: Annotated) -> Sequence {
         let unique = self.next_sequence(self.now);
         let Annotated::Account(id) = object else { return unique };

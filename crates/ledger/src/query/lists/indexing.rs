@@ -24,7 +24,6 @@ impl From<Sequence> for EventPlace {
 }
 
 impl Ledger {
-    /// Where an order is listed, if it is.
     #[must_use]
     pub fn order_listing(&self, order: &Order) -> Option<Listing> {
         self.products.of(order.id)?.listing(order)
@@ -97,7 +96,8 @@ impl Ledger {
         true
     }
 
-    /// Moves the live entry of an order that becomes dormant to disk, and returns it for the order to keep.
+    /// Moves the live entry of an order that is becoming dormant to disk, and returns the entry so
+    /// that it can be stored with the order.
     pub(crate) fn store_live_entry(&mut self, order: &Order) -> Option<LiveEntry> {
         let entry = self.live_index.get(self.order_listing(order)?.kind, order.id.to_u128())?;
         let ListState::Live(state) = entry.listing.state else { return None };

@@ -30,7 +30,6 @@ pub enum ListState {
 }
 
 impl ListState {
-    /// The state of an account.
     #[must_use]
     pub const fn of_account(is_closed: bool) -> Self {
         if is_closed { Self::Final(2) } else { Self::Live(1) }
@@ -57,7 +56,6 @@ impl From<HoldState> for ListState {
 pub struct Listing {
     /// The list. It never changes.
     pub kind: ListKind,
-    /// The object's state.
     pub state: ListState,
     /// The accounts that it can be found by. An object with one account names it twice.
     pub accounts: [AccountId; 2],
@@ -73,7 +71,6 @@ impl Listing {
 }
 
 impl Hold {
-    /// Where it is listed.
     #[must_use]
     pub fn listing(&self) -> Listing {
         Listing {

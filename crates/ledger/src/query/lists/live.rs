@@ -20,9 +20,9 @@ pub(crate) struct LiveEntry {
     pub(super) tenant: TenantId,
     pub(super) position: Sequence,
     pub(super) listing: Listing,
-    /// A bitmask of the live states under which it is on disk, because it was dormant in them.
-    /// `None` if its accounts have changed since: it stays in memory then, because no child may be
-    /// written twice.
+    /// A bitmask of the live states under which the order is indexed on disk, because it was
+    /// dormant in them. `None` if its accounts have changed since. The entry then stays in memory,
+    /// because no child may be written twice.
     pub(super) stored_states: Option<u32>,
 }
 

@@ -18,7 +18,8 @@ use crate::ledger::Ledger;
 use crate::model::id::{HoldId, OrderId, Time};
 use crate::orders::order::Order;
 
-/// Objects that an entry visits, besides two for each request so that the sweep outruns new objects.
+/// The objects that each entry visits. It visits two more per request, so that the sweep outruns
+/// new objects.
 const VISITS_PER_ENTRY: usize = 256;
 
 /// The last object that the sweep has visited.
@@ -59,7 +60,6 @@ impl Ledger {
         self.migration.progress.is_some_and(|(_, sweep)| sweep != Sweep::Done)
     }
 
-    /// Whether the indexes are complete.
     #[must_use]
     pub fn are_lists_ready(&self) -> bool {
         self.is_indexing() && !self.is_migrating() && !self.is_backfilling()

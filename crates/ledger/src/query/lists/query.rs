@@ -16,7 +16,6 @@ use crate::model::id::{AccountId, TenantId};
 pub struct Selection {
     pub tenant: TenantId,
     pub kind: ListKind,
-    /// The states that they may be in.
     pub states: Vec<ListState>,
     /// An account that they must have. The list of accounts has no such filter.
     pub account: Option<AccountId>,
@@ -31,7 +30,6 @@ impl Selection {
         stored.map(|scope| window.scan(scope.parent())).collect()
     }
 
-    /// Whether a tenant's object is selected.
     #[must_use]
     pub fn matches(&self, tenant: TenantId, listing: Listing) -> bool {
         (tenant, listing.kind) == (self.tenant, self.kind)

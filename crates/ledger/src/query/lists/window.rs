@@ -14,9 +14,7 @@ pub struct Window {
     pub after: Sequence,
     /// The upper bound, excluded.
     pub before: Sequence,
-    /// Which end the read starts at.
     pub direction: Direction,
-    /// Maximum number of rows.
     pub limit: u16,
 }
 
@@ -27,14 +25,12 @@ impl Window {
         Self { after: Sequence::MIN, before: Sequence::MAX, direction, limit }
     }
 
-    /// The scan of a parent's children in this window.
     #[must_use]
     pub const fn scan(self, parent: Parent) -> ChildScan {
         let Self { after, before, direction, limit } = self;
         ChildScan { parent, after, before, direction, limit }
     }
 
-    /// Whether a position is within the bounds.
     #[must_use]
     pub fn contains(&self, position: Sequence) -> bool {
         self.after < position && position < self.before
@@ -79,7 +75,8 @@ impl Window {
         self.slice(children.into_iter().map(|child| (child.sequence, child)).collect())
     }
 
-    /// The union of several reads of this window, as far as all of them got. Equal positions count once.
+    /// The union of several reads of this window, up to the position that all of them reached.
+    /// Equal positions count once.
     pub fn union<T>(&self, slices: impl IntoIterator<Item = Slice<T>>) -> Slice<T> {
         let (mut rows, mut ends) = (Vec::new(), Vec::new());
         for slice in slices {
@@ -96,7 +93,8 @@ impl Window {
     }
 }
 
-/// The first rows of a [`Window`]. There may be fewer than its limit, or none, although more follow.
+/// The first rows of a [`Window`]. A slice may be shorter than the limit, or empty, even though
+/// more rows follow.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Slice<T> {
     /// The rows with their positions, in the order of reading.
@@ -106,10 +104,8 @@ pub struct Slice<T> {
 }
 
 impl<T> Slice<T> {
-    /// The result for a window without rows.
     pub const EMPTY: Self = Self { rows: Vec::new(), scanned_to: None };
 
-    /// Converts the rows, and drops those that give `None`.
     pub fn filter_map<U>(self, mut convert: impl FnMut(Sequence, T) -> Option<U>) -> Slice<U> {
         let rows = self.rows.into_iter().filter_map(|(at, row)| Some((at, convert(at, row)?)));
         Slice { rows: rows.collect(), scanned_to: self.scanned_to }

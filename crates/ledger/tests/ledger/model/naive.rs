@@ -45,7 +45,6 @@ pub(crate) struct Journal {
 /// transfer.
 pub(crate) type Line = (u64, i128, JournalKind, bool, Option<TransferId>);
 
-/// The model's state, and every outcome that it has given.
 pub(crate) struct Naive {
     pub(crate) state: State,
     outcomes: BTreeMap<ScopedKey, (Request, Outcome, Time)>,

@@ -207,7 +207,6 @@ pub(crate) fn hold(number: u8) -> HoldId {
     HoldId::in_slot(u128::from(number) << 12 | 1 << 80, slot)
 }
 
-/// What is needed to turn a draft into a request.
 pub(crate) struct Context<'a> {
     pub(crate) now: Time,
     pub(crate) asked: &'a [Request],

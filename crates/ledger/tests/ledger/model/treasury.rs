@@ -185,7 +185,7 @@ impl Run {
         }
     }
 
-    /// A hold for a payee that cannot be paid is posted at once, which must fail to pay it.
+    /// A hold for a payee that cannot be paid is posted at once, and the post must fail to pay it.
     fn hold(&mut self, from: usize, to: usize, minor: u64) {
         let (amount, currency) = (Amount::from_minor(minor).unwrap(), currency(from));
         let hold = HoldId::in_slot(u128::from(self.keys) << 12, id(from).slot());

@@ -158,7 +158,8 @@ impl Reader<'_> {
         }))
     }
 
-    /// The candidates: those with the metadata pair, or else exactly the selected ones.
+    /// The candidate ids: the objects with the metadata pair if one is given, and otherwise exactly
+    /// the selected objects.
     pub(super) async fn ids(&self) -> Rows<u128> {
         let Self { replica, list, window } = *self;
         if let Some(pair) = &list.metadata {

@@ -22,7 +22,7 @@ const END: Place = (u64::MAX, 0);
 /// One more than the largest page, which tells the gateway whether another page follows.
 const NAMES_MAX: u16 = 1_001;
 
-/// `None` if the index is that of an account which the tenant does not have.
+/// `None` if the index belongs to an account that is not the tenant's.
 pub(super) async fn read(
     replica: &Replica,
     tenant: TenantId,
