@@ -45,7 +45,6 @@ const READ_MAX: Duration = Duration::from_secs(5);
 /// The timeout of a `read-all`, which needs a leader on every shard.
 const PICTURE_MAX: Duration = Duration::from_secs(10);
 
-/// Statement lines per page.
 const PAGE: u32 = 1_000;
 
 /// Creates and pays an envelope in one call.

@@ -20,7 +20,7 @@ use crate::workload::{WORKLOADS, Workload};
 /// The maximum factor by which the call rate is raised for a mix of many workloads.
 const RATES_MAX: u64 = 2;
 
-/// The matrix repeats an inconclusive run once, and this much longer.
+/// The matrix repeats an inconclusive run once, extended by this much.
 const SECOND_TRY_LONGER: Duration = Duration::from_secs(50);
 
 /// The exit code of a run that was inconclusive or could not be carried out.
@@ -127,7 +127,6 @@ struct Around {
     keep_data: bool,
 }
 
-/// Runs the command, and returns its exit code.
 pub(crate) fn main() -> u8 {
     let cli = match Cli::try_parse() {
         Ok(cli) => cli,

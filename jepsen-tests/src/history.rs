@@ -40,10 +40,8 @@ pub(crate) use seen::{
 /// The merchant whose charges are spread over buckets.
 pub(crate) const LARGE_MERCHANT: &str = "m0";
 
-/// The code of a rejection by a limit.
 pub(crate) const LIMIT_EXCEEDED: &str = "limit_exceeded";
 
-/// The code of a purchase that does not fit a credit limit.
 pub(crate) const CREDIT_LIMIT_EXCEEDED: &str = "credit_limit_exceeded";
 
 /// The codes for a used or expired payment code, and for a locked password.
@@ -56,7 +54,6 @@ pub(crate) const PAYROLL: &str = "payroll ";
 /// The result of a call.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum End {
-    /// The call succeeded.
     Ok(Answer),
     /// The call had no effect. The string is the error code.
     Fail(Refusal, String),
@@ -64,7 +61,6 @@ pub(crate) enum End {
     Info,
 }
 
-/// A call with its result.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Op {
     pub(crate) process: u64,
@@ -142,7 +138,6 @@ impl Op {
     }
 }
 
-/// The product that an order belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Product {
     Envelope,

@@ -20,7 +20,6 @@ use crate::hosts::cluster::Cluster;
 use crate::run::Wanted;
 use crate::workload::{OPENING, wallets};
 
-/// The p99 limit.
 const P99_MAX_MS: u64 = 3_000;
 
 /// The callers that probe the shard after a kill, and the delay between their starts.
@@ -45,7 +44,6 @@ struct Report {
     each: Vec<Kill>,
 }
 
-/// One kill.
 #[derive(Debug, Serialize)]
 struct Kill {
     shard: u16,

@@ -36,13 +36,11 @@ impl Recorder {
         u64::try_from(self.began.elapsed().as_nanos()).unwrap_or(u64::MAX)
     }
 
-    /// Records the start of a call.
     pub(crate) fn begin(&self, process: u64, call: &Call) -> anyhow::Result<()> {
         let call = call.clone();
         self.write(|time, index| Event::Invoke { process, time, index, call })
     }
 
-    /// Records a call's result.
     pub(crate) fn end(
         &self,
         process: u64,
@@ -76,7 +74,6 @@ impl Recorder {
         u64::try_from(told.count()).unwrap_or(u64::MAX)
     }
 
-    /// Records the start of a phase.
     pub(crate) fn phase(&self, name: &str) -> anyhow::Result<()> {
         self.write(|time, _| Event::Phase { name: name.to_owned(), time })
     }

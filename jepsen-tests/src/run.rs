@@ -44,7 +44,6 @@ const REST: Duration = Duration::from_millis(50);
 /// would rarely race.
 const BEAT_NS: u64 = 200_000_000;
 
-/// The parameters of a run.
 #[derive(Clone, Debug)]
 pub(crate) struct Wanted {
     pub(crate) workloads: Vec<Workload>,
@@ -71,11 +70,9 @@ pub(crate) struct Wanted {
 /// Two, so that one remains when the other is killed or partitioned.
 const GATEWAYS: u64 = 2;
 
-/// The number of shards.
 pub(crate) const SHARDS: u16 = 4;
 
 impl Wanted {
-    /// The binary that this run uses.
     pub(crate) fn binary(&self) -> &Path {
         self.planted.as_ref().filter(|_| self.is_about_clocks()).unwrap_or(&self.binary)
     }
@@ -185,7 +182,6 @@ fn has_disks(faults: &[Fault]) -> bool {
     faults.iter().any(|fault| fault.needs() == Needs::Disks)
 }
 
-/// Whether a call's outcome cannot be looked up by its key.
 const fn cannot_be_looked_up(call: &Call) -> bool {
     matches!(
         call,
@@ -204,7 +200,6 @@ const fn cannot_be_looked_up(call: &Call) -> bool {
     )
 }
 
-/// What all callers share.
 struct Shared {
     meta: Meta,
     clients: Vec<Client>,
@@ -213,7 +208,7 @@ struct Shared {
     recorder: Recorder,
     /// The first call of each key.
     sent: RefCell<BTreeMap<String, Call>>,
-    /// Keys of which some call failed without effect.
+    /// Keys for which at least one call failed without effect.
     undone: RefCell<Vec<String>>,
     /// Whether callers should stop making new calls.
     over: Cell<bool>,

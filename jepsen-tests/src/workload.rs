@@ -54,7 +54,6 @@ const HOLDING: u64 = 4;
 const FREEZING: u64 = 2;
 /// Wallets that send and claim envelopes.
 const SHARING: u64 = 24;
-/// Each wallet's opening balance.
 pub(crate) const OPENING: i64 = 10_000;
 /// The largest transfer. It sometimes exceeds the payer's balance.
 const AMOUNT_MAX: i64 = 3_000;
@@ -185,7 +184,6 @@ enum Kind {
 }
 
 impl Workload {
-    /// Whether it needs the simulated bank.
     pub(crate) const fn has_bank(self) -> bool {
         matches!(self, Self::Repayments | Self::Cards)
     }
@@ -253,14 +251,12 @@ impl Workload {
     }
 }
 
-/// A hold that was placed.
 #[derive(Clone, Debug)]
 struct Placed {
     id: String,
     left: i64,
 }
 
-/// Generates calls.
 pub(crate) struct Generator {
     rng: StdRng,
     mix: Vec<(Kind, u32)>,

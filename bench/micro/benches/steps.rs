@@ -35,7 +35,6 @@ fn apply(ledger: &mut Ledger, index: u64, batch: &Batch) -> Decided {
     ledger.apply(index, batch, &ledger.begin_fetch())
 }
 
-/// Encoding records and decoding a batch.
 fn codec(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("codec");
     group.throughput(Throughput::Elements(TRANSFERS_PER_BATCH));
@@ -121,7 +120,6 @@ fn leader_state(criterion: &mut Criterion) {
     group.finish();
 }
 
-/// Appending and syncing one log entry.
 fn log(criterion: &mut Criterion) {
     let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).expect("a directory");
     let disk = RealDisk::new(dir.path()).expect("the directory is not locked");
@@ -238,7 +236,6 @@ fn volumes(criterion: &mut Criterion) {
     group.finish();
 }
 
-/// An actor that does nothing.
 struct Idle;
 
 impl Actor for Idle {

@@ -1,4 +1,4 @@
-//! The file of accepted counts, and the comparison with it.
+//! Compares instruction counts with the accepted ones, which are kept in a file.
 
 use std::error::Error;
 use std::io::Write;

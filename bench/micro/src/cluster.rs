@@ -19,7 +19,6 @@ pub(crate) struct Tally {
     pub(crate) local: u64,
     /// Requests that were posted when another shard answered.
     pub(crate) remote: u64,
-    /// Envelope shares that were claimed.
     pub(crate) shares: u64,
 }
 
@@ -112,7 +111,6 @@ impl Cluster {
         }
     }
 
-    /// The sum of all balances of a kind.
     pub(crate) fn total(&self, kind: AccountKind) -> i128 {
         self.groups.iter().filter_map(|ledger| ledger.totals().get(&(Currency::CNY, kind))).sum()
     }

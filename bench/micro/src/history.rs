@@ -20,7 +20,7 @@ use crate::callgrind::count;
 /// Counts freezing, writing and evicting the history. Returns the number of records in the volume.
 pub(crate) fn spill(ledger: &mut Ledger) -> u64 {
     let dir = tempfile::tempdir().expect("a temporary directory");
-    // The store keeps images, and has no part in a spill.
+    // The store holds only checkpoint images, so a spill never uses it.
     let store = Arc::new(MemoryStore::default());
     let parts = Parts { files: Arc::new(RealFiles), store, filter_of, runs: RUNS };
     let opened = Checkpoints::open(&dir.path().join("shard"), parts, |_, _| Ok(()));
@@ -40,10 +40,8 @@ pub(crate) fn spill(ledger: &mut Ledger) -> u64 {
     checkpoints.cold().volumes().iter().map(|volume| volume.facts().records).sum()
 }
 
-/// How the ledger packs records.
 pub const RUNS: Runs = Runs { records: runs::unpack, filter_keys: runs::filter_keys };
 
-/// Writes a history as a packed volume.
 pub fn write_volume(checkpoints: &Checkpoints, interval: Interval, history: &History) {
     let spilled =
         checkpoints.spill(interval, Format::Packed, history.filter_items_max(), |volume| {

@@ -15,7 +15,6 @@ pub(crate) const ACCOUNTS: u64 = 10_000;
 pub(crate) const TENANT: TenantId = TenantId(1);
 const SLOTS: u64 = 4_096;
 
-/// The transfers of batch number `batch`.
 pub fn transfers(batch: u64) -> impl Iterator<Item = Request> {
     let first = batch.wrapping_mul(TRANSFERS_PER_BATCH);
     (first..first.wrapping_add(TRANSFERS_PER_BATCH)).map(transfer)

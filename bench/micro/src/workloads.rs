@@ -23,7 +23,6 @@ const MERCHANTS: u64 = 100;
 /// The amount of each envelope and charge, in minor units.
 const PRICE: u64 = 8_800;
 
-/// The workloads by name.
 pub const WORKLOADS: &[(&str, fn())] = &[
     ("local", local_transfers),
     ("cross-shard", cross_shard_transfers),

@@ -31,12 +31,11 @@ const ALIASES_MAX: usize = 10_000;
 
 const ALIAS_BYTES_MAX: usize = 64;
 
-/// An id or an alias without `accounts/` in front.
+/// Strips the `accounts/` prefix from an id or an alias.
 pub fn bare(text: &str) -> &str {
     text.strip_prefix("accounts/").unwrap_or(text)
 }
 
-/// The file that `$PAYCORE_CONTEXT` names.
 pub fn path_in_environment() -> Option<PathBuf> {
     std::env::var_os("PAYCORE_CONTEXT").filter(|value| !value.is_empty()).map(PathBuf::from)
 }
@@ -110,7 +109,6 @@ impl Aliases {
         Ok(Self { labels: labels::read(&path), path, kept })
     }
 
-    /// The settings that the context names.
     pub fn settings(&self) -> Vec<(&'static str, String)> {
         let endpoint = self.kept.endpoint.iter().map(|url| ("client.endpoint", url.clone()));
         let secret = self.kept.api_key.iter();
@@ -121,7 +119,6 @@ impl Aliases {
         endpoint.chain(api_key).chain(files).collect()
     }
 
-    /// The topology that the context names.
     pub fn topology(&self) -> Option<PathBuf> {
         self.kept.topology.as_deref().map(|file| self.resolve(file))
     }
@@ -168,7 +165,6 @@ impl Aliases {
             .with_hint(hint)
     }
 
-    /// Whether the context file has an entry for a text.
     pub fn contains(&self, text: &str) -> bool {
         self.kept.aliases.contains_key(bare(text))
     }
@@ -187,7 +183,6 @@ impl Aliases {
         local.map(|(alias, _)| alias.as_str()).chain(labels.map(|it| it.alias.as_str())).collect()
     }
 
-    /// Records that an account was given an alias.
     pub fn label(
         &mut self,
         alias: &str,

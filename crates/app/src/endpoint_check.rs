@@ -20,7 +20,8 @@ use tokio_rustls::rustls::{
 use crate::config::settings::Client;
 use crate::exit::Failure;
 
-/// Enough for a handshake with a distant server. One that stays silent is left to the request's own time-out.
+/// Enough for a handshake with a distant server. If the server stays silent, the request's own
+/// time-out applies.
 const CHECK_MAX: Duration = Duration::from_secs(3);
 
 /// The HTTP/2 connection preface and an empty SETTINGS frame.

@@ -54,7 +54,6 @@ pub const MEANINGS: &[(u8, &str)] = &[
 /// The result of a history check that did not pass.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// An invariant was violated.
     Violated,
     /// The history has too little information to decide.
     Undecided,
@@ -136,18 +135,16 @@ impl Failure {
         Self::new(0, "")
     }
 
-    /// A failure with an explicit exit code.
     pub fn new(exit: u8, message: impl Into<String>) -> Self {
         Self { exit, code: None, message: message.into(), hint: None, key: None, details: None }
     }
 
-    /// Adds advice on how to fix the error.
     pub fn with_hint(mut self, hint: impl Into<String>) -> Self {
         self.hint = Some(hint.into());
         self
     }
 
-    /// Adds facts that only the JSON form has.
+    /// Adds details that appear only in JSON output.
     pub fn with_details(mut self, details: serde_json::Value) -> Self {
         self.details = Some(Box::new(details));
         self
@@ -188,12 +185,10 @@ impl Failure {
         &self.message
     }
 
-    /// Advice on how to fix the error.
     pub fn hint(&self) -> Option<&str> {
         self.hint.as_deref()
     }
 
-    /// The error as JSON.
     pub fn json(&self) -> serde_json::Result<String> {
         serde_json::to_string(&Told {
             error: Error {

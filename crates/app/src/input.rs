@@ -22,18 +22,12 @@ pub const RUN_DATA_BYTES_MAX: u64 = 16 << 30;
 /// Bytes at the start of a file that are examined to recognise UTF-16.
 pub const HEAD_BYTES: usize = 4 << 10;
 
-/// Reads a file or a pipe of at most `bytes_max` bytes.
-///
-/// # Errors
-/// When it cannot be read, or is larger.
+/// Reads a file or a pipe. Fails if it is larger than `bytes_max`.
 pub fn read_bytes(path: &Path, bytes_max: u64) -> io::Result<Vec<u8>> {
     read_all(File::open(path)?, bytes_max)
 }
 
-/// Reads the rest of an open file, of at most `bytes_max` bytes.
-///
-/// # Errors
-/// When it cannot be read, or is larger.
+/// Reads the rest of an open file. Fails if it is larger than `bytes_max`.
 pub fn read_all(file: File, bytes_max: u64) -> io::Result<Vec<u8>> {
     check_size(file.metadata()?.len(), bytes_max)?;
     let mut bytes = Vec::new();
@@ -42,7 +36,6 @@ pub fn read_all(file: File, bytes_max: u64) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// Checks the size of a file that is read as a stream.
 pub fn check_size(bytes: u64, bytes_max: u64) -> io::Result<()> {
     if bytes <= bytes_max {
         return Ok(());
@@ -52,25 +45,17 @@ pub fn check_size(bytes: u64, bytes_max: u64) -> io::Result<()> {
 }
 
 /// Reads a text file of at most [`DOCUMENT_BYTES_MAX`] bytes.
-///
-/// # Errors
-/// As [`read_bytes`] and [`decode`].
 pub fn read_text(path: &Path) -> io::Result<String> {
     decode(&read_bytes(path, DOCUMENT_BYTES_MAX)?)
 }
 
 /// Reads a text file of at most [`GENERATED_BYTES_MAX`] bytes.
-///
-/// # Errors
-/// As [`read_bytes`] and [`decode`].
 pub fn read_generated(path: &Path) -> io::Result<String> {
     decode(&read_bytes(path, GENERATED_BYTES_MAX)?)
 }
 
-/// Decodes UTF-8 or UTF-16, and drops the byte order mark.
-///
-/// # Errors
-/// With the line and column of the first invalid character.
+/// Decodes UTF-8 or UTF-16, and drops the byte order mark. An error gives the line and column of
+/// the first invalid character.
 pub fn decode(bytes: &[u8]) -> io::Result<String> {
     let (text, encoding, is_malformed) = unicode_form(bytes).unwrap_or(UTF_8).decode(bytes);
     if is_malformed {
@@ -101,10 +86,7 @@ pub(crate) fn position(text: &str, offset: usize) -> (usize, usize) {
     (before.split('\n').count(), column.saturating_add(1))
 }
 
-/// Parses the JSON text of a file.
-///
-/// # Errors
-/// With the file, the line, the column and the cause.
+/// Parses the JSON text of a file. An error gives the file, line, column and cause.
 pub fn parse_json<T: DeserializeOwned>(path: &Path, text: &str) -> Result<T, String> {
     serde_json::from_str(text).map_err(|why| {
         let (line, column, message) = (why.line(), why.column(), why.to_string());

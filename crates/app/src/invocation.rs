@@ -10,7 +10,6 @@ use crate::exit::Failure;
 use crate::options::{Connection, Global};
 use crate::output::{Color, Format, Screen, Streams};
 
-/// The output and the effective settings of one command.
 #[derive(Clone, Debug)]
 pub struct Invocation {
     pub screen: Screen,
@@ -42,15 +41,16 @@ impl Invocation {
         Ok(Self { screen, settings, layers, connection, context: global.context.clone() })
     }
 
-    /// Opens the selected context file.
     pub fn aliases(&self) -> Result<Aliases, Failure> {
         Aliases::open(named_context(self.context.as_deref())?.map_or_else(context::path, Ok)?)
     }
 
-    /// The topology for a cluster command without `--topology`: that of the environment, the context or the settings.
+    /// The topology for a cluster command without `--topology`. It comes from the environment, the
+    /// context or the settings, in that order.
     ///
     /// # Errors
-    /// When a named context has none. The machine's topology may be that of another cluster.
+    /// When a named context has no topology, because the machine's own may belong to another
+    /// cluster.
     pub fn topology(&self) -> Result<PathBuf, Failure> {
         let setting = self.settings.cluster.topology.clone();
         if self.layers.is_from_variable("cluster.topology") {

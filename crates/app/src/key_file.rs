@@ -70,7 +70,6 @@ struct KeptKey {
     expires: Option<String>,
 }
 
-/// The parameters of a new API key.
 #[derive(Clone, Debug)]
 pub struct NewKey {
     pub name: String,
@@ -81,7 +80,6 @@ pub struct NewKey {
     pub rate: Option<(u32, u32)>,
 }
 
-/// Reads and validates a key file.
 pub fn load(path: &Path) -> Result<Keyring, Problem> {
     let wrong = |what: String| Problem::new(path.display().to_string(), what);
     let text = read(path).map_err(wrong)?.ok_or_else(|| wrong("no such file".to_owned()))?;

@@ -75,7 +75,6 @@ pub struct KeyArg {
 }
 
 impl Global {
-    /// These flags as settings.
     pub fn flags(&self) -> Vec<Flag> {
         let mut flags = Vec::new();
         if let Some(format) = self.output {
@@ -94,7 +93,6 @@ impl Global {
 }
 
 impl Connection {
-    /// These flags as settings.
     pub fn flags(&self) -> Vec<Flag> {
         let endpoint = self.endpoint.iter().map(|endpoint| reach("--endpoint", endpoint));
         let timeout = self.timeout.iter().map(|timeout| {
@@ -106,7 +104,6 @@ impl Connection {
 }
 
 impl Credentials {
-    /// These flags as settings.
     pub fn flags(&self) -> Vec<Flag> {
         let api_key =
             self.api_key.iter().map(|key| Flag::new("--api-key", "client.api_key", key.reveal()));

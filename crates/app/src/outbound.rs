@@ -10,7 +10,8 @@ use reqwest::{Certificate, Client, Identity, Response, Url};
 
 use crate::exit::Failure;
 
-/// Idle connections kept to one service: as many calls as a shard leader runs at once.
+/// Idle connections kept per service. It matches the number of calls that a shard leader runs at
+/// once.
 const IDLE_MAX: usize = 64;
 
 /// The PEM files for TLS to one service.
@@ -20,7 +21,6 @@ pub struct TlsFiles<'a> {
     pub ca: Option<&'a Path>,
     /// The client certificate chain, for mutual TLS.
     pub cert: Option<&'a Path>,
-    /// The client certificate's private key.
     pub key: Option<&'a Path>,
 }
 
@@ -79,10 +79,6 @@ pub fn cause(error: reqwest::Error) -> anyhow::Error {
     error.without_url().into()
 }
 
-/// Reads a response body.
-///
-/// # Errors
-/// When the connection fails, or the body is longer than `bytes_max`.
 pub async fn read_body(mut response: Response, bytes_max: usize) -> anyhow::Result<Vec<u8>> {
     let mut body = Vec::new();
     while let Some(chunk) = response.chunk().await.map_err(cause)? {

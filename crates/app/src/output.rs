@@ -62,7 +62,6 @@ pub trait Show: Serialize {
     }
 }
 
-/// Whether the standard streams are terminals, and whether the environment disables colour.
 #[derive(Clone, Copy, Debug)]
 pub struct Streams {
     pub out_is_tty: bool,
@@ -81,7 +80,6 @@ impl Streams {
     }
 }
 
-/// A command's output streams and their format.
 #[derive(Clone, Copy, Debug)]
 pub struct Screen {
     format: Format,
@@ -141,18 +139,15 @@ impl Screen {
         }
     }
 
-    /// Prints one record of a stream that should end when its reader does.
-    ///
-    /// # Errors
-    /// As [`Self::write`].
+    /// Prints one record of a stream. A closed pipe ends the command, as in [`Self::write`].
     pub fn stream(&self, record: &impl Show) -> Result<(), Failure> {
         if self.transcript.is_some() {
             self.record(format_args!("{}", record.text(Paint::new(false))));
         }
         match self.format {
             Format::Table => {
-                // A colour sequence inside a value could not be told from our own, so such a record
-                // is printed without colours.
+                // A colour sequence inside a value would be indistinguishable from our own, so such
+                // a record is printed without colours.
                 let text = record.text(Paint::new(false));
                 let is_painted = self.out.is_on() && !text.contains('\x1b');
                 self.line(&if is_painted { record.text(self.out) } else { escape::plain(&text) })
@@ -170,9 +165,6 @@ impl Screen {
     }
 
     /// Writes one line to stdout, whatever the format, with control characters escaped.
-    ///
-    /// # Errors
-    /// As [`Self::write`].
     pub fn line(&self, line: &str) -> Result<(), Failure> {
         let line = if self.out.is_on() { escape::coloured(line) } else { escape::plain(line) };
         self.write(format!("{line}\n").as_bytes())

@@ -1,4 +1,4 @@
-//! Keeps the ledger's files from the other users of a machine.
+//! Hides the ledger's files from other users of the machine.
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt as _;

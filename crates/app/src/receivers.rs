@@ -17,7 +17,8 @@ use crate::config::WebhookTransport;
 const IDLE_MAX: usize = 8;
 const IDLE_FOR: Duration = Duration::from_secs(5);
 
-/// Time-out of the look-up before a proxied delivery. Such a node may have no public DNS at all.
+/// Time-out of the DNS look-up before a proxied delivery. A node behind a proxy may have no public
+/// DNS at all.
 const PRECHECK_MAX: Duration = Duration::from_secs(1);
 
 impl WebhookTransport {
@@ -62,10 +63,8 @@ impl WebhookTransport {
 /// Why a receiver's host name gave no address.
 #[derive(Debug, thiserror::Error)]
 pub enum ResolveError {
-    /// The look-up failed.
     #[error("the host name does not resolve")]
     NotFound(#[source] std::io::Error),
-    /// Every address is private.
     #[error("the host has no public address")]
     Private,
 }

@@ -14,8 +14,8 @@ use crate::exit::Failure;
 /// The mode of a file that did not exist before. It may hold a secret.
 const PRIVATE: u32 = 0o600;
 
-/// Keeps other writers of `path` out until the result is dropped. The lock is a separate file, because `path` gets a new
-/// inode with every write.
+/// Locks out other writers of `path` until the result is dropped. The lock is a separate file,
+/// because `path` gets a new inode with every write.
 pub(crate) fn lock(path: &Path) -> Result<File, Failure> {
     let target = resolve(path);
     let path = target.with_extension("lock");

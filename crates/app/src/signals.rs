@@ -12,9 +12,6 @@ use crate::exit::Failure;
 pub type StopSignal<'a> = std::pin::Pin<Box<dyn Future<Output = Result<(), Failure>> + 'a>>;
 
 /// Waits for SIGTERM or SIGINT.
-///
-/// # Errors
-/// When a signal handler cannot be installed.
 pub async fn asked_to_stop() -> Result<(), Failure> {
     let mut term = signal(SignalKind::terminate()).map_err(|why| Failure::io("SIGTERM", &why))?;
     let mut interrupt =
@@ -26,10 +23,7 @@ pub async fn asked_to_stop() -> Result<(), Failure> {
     Ok(())
 }
 
-/// Sends SIGTERM to one other process.
-///
-/// # Errors
-/// When there is no such process, or it is another user's.
+/// Sends SIGTERM to a single process.
 pub fn terminate(pid: i32) -> io::Result<()> {
     // Zero and negative numbers address groups of processes.
     let pid = Pid::from_raw(pid.max(0)).ok_or(io::ErrorKind::InvalidInput)?;

@@ -24,9 +24,6 @@ use app::exit::Failure;
 struct Banks(Arc<BTreeMap<u16, BankClient>>);
 
 /// Creates a gateway's bank clients. `None` if no banks are configured.
-///
-/// # Errors
-/// When a secret cannot be read.
 pub fn card_banks(
     banks: &[BankSpec],
     directory: &Path,

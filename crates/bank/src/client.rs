@@ -33,7 +33,7 @@ const FILE_MAX: Duration = Duration::from_secs(60);
 /// How long a daily file is cached. After an outage, thousands of payments need the same one.
 const FILE_FRESH: Duration = Duration::from_secs(10);
 
-/// The least time between two warnings about one bank, so that an outage does not flood the log.
+/// The minimum interval between warnings about one bank, so that an outage does not flood the log.
 const WARNING_INTERVAL: Duration = Duration::from_secs(10);
 
 #[derive(Debug)]
@@ -136,7 +136,6 @@ impl BankClient {
         })
     }
 
-    /// Reads a card's bill.
     pub(super) async fn bill(&self, card: &str) -> BankSaid<CardBill> {
         let path = format!("/bills/{card}");
         let answer = self.ask((Method::GET, &path), Vec::new(), ANSWER_MAX, ANSWER_BYTES_MAX);

@@ -5,7 +5,6 @@ use ledger::Time;
 
 #[derive(Clone, Debug)]
 pub enum Clock {
-    /// This machine's wall clock.
     Wall,
     /// The test clock of the cluster behind this client.
     Cluster(Box<Client>),

@@ -26,10 +26,7 @@ const FILES_MAX: usize = 3;
 #[derive(Clone, Debug)]
 pub struct Banks(Arc<BTreeMap<u16, BankClient>>);
 
-/// Clients for a topology's banks, by their numbers.
-///
-/// # Errors
-/// When a secret or a TLS file cannot be read.
+/// Creates a client for each of a topology's banks, keyed by bank number.
 pub(super) fn clients(
     banks: &[BankSpec],
     directory: &Path,
@@ -44,10 +41,6 @@ pub(super) fn clients(
 }
 
 impl Banks {
-    /// Clients for a topology's banks.
-    ///
-    /// # Errors
-    /// When a secret or a TLS file cannot be read.
     pub fn new(banks: &[BankSpec], directory: &Path) -> Result<Self, Failure> {
         Ok(Self(Arc::new(clients(banks, directory)?)))
     }

@@ -86,7 +86,6 @@ pub(super) struct Named {
     pub(super) number: String,
 }
 
-/// The response with a card's token.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Token {
     /// Visible ASCII characters that reveal nothing about the number. A card always gets the same
@@ -125,7 +124,6 @@ pub(super) struct Owed {
     /// The card's token.
     pub(super) card: String,
     pub(super) full_minor: u64,
-    /// The minimum payment.
     pub(super) minimum_minor: u64,
     /// An ISO 4217 code.
     pub(super) currency: String,
@@ -145,7 +143,6 @@ pub(super) struct DayFile {
     pub(super) through_ms: u64,
 }
 
-/// One payment in a daily file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Listed {
     pub(super) amount_minor: u64,
@@ -154,10 +151,8 @@ pub(super) struct Listed {
 }
 
 impl DayFile {
-    /// Reads a file. A header may come before the payments.
-    ///
-    /// # Errors
-    /// When a row cannot be read, or the file is incomplete.
+    /// Parses a daily file, which may begin with a header. Fails if a row is malformed or the file
+    /// is incomplete.
     pub(super) fn read(bytes: &[u8]) -> Result<Self, Failure> {
         const REMEDY: &str = "ask the bank for the file again";
         let (source, options) = (Source::in_memory("the bank's file", bytes), Options::default());
@@ -183,7 +178,8 @@ impl DayFile {
                         repeated.insert(reference.clone());
                     }
                 }
-                // A title or a header. Were it a payment, the count would be wrong.
+                // Skip a title or a header. If the line was really a payment, the count check
+                // catches it.
                 _ if count == 0 => {}
                 _ => return wrong("expected a reference, whole minor units and a currency"),
             }

@@ -62,7 +62,6 @@ const DAYS_BEFORE_MAX: u64 = RETENTION_MS / DAY_MS;
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
-/// Reconciles one bank with the ledger.
 #[derive(Debug)]
 pub struct Reconciler {
     bank: BankClient,
@@ -76,7 +75,6 @@ pub struct Reconciler {
     clock: Clock,
 }
 
-/// The result of reconciling a day.
 #[derive(Debug, Default, Serialize)]
 pub struct Reconciled {
     /// Payments in the bank's file.
@@ -93,7 +91,6 @@ pub struct Reconciled {
 }
 
 impl Reconciled {
-    /// Adds the result of another day.
     pub fn add(&mut self, day: Self) {
         self.listed = self.listed.saturating_add(day.listed);
         self.matched = self.matched.saturating_add(day.matched);
@@ -154,7 +151,6 @@ impl DifferenceKind {
         }
     }
 
-    /// A description for operators.
     pub const fn text(self) -> &'static str {
         match self {
             Self::Unheard => "paid by the bank but not yet in the ledger; now booked",
@@ -172,7 +168,6 @@ impl DifferenceKind {
 /// The ledger's postings for a bank, by payment reference.
 type Booked = BTreeMap<String, Entry>;
 
-/// A payment in the books.
 #[derive(Clone, Copy, Debug)]
 struct Entry {
     at: Time,
@@ -189,10 +184,7 @@ impl Entry {
 }
 
 impl Reconciler {
-    /// `directory` is that of the topology. `client` must have operator credentials.
-    ///
-    /// # Errors
-    /// When the bank's secret cannot be read.
+    /// `directory` is the topology's directory. `client` must have operator credentials.
     pub fn new(
         spec: &BankSpec,
         directory: &Path,
@@ -496,7 +488,7 @@ fn corrections(name: &str) -> impl Iterator<Item = String> + use<> {
     read_reference(name).into_iter().flat_map(both)
 }
 
-/// Whether a reference is that of a card debit.
+/// Whether a reference belongs to a card debit.
 fn is_taken(name: &str) -> bool {
     name.starts_with(FUNDING)
 }

@@ -25,7 +25,7 @@ const SCHEME: &str = "PAYCORE-HMAC-SHA256 ";
 /// Maximum clock skew between the two sides, in seconds.
 const APART_S_MAX: u64 = 300;
 
-/// Secrets that may be accepted beside the one that signs.
+/// Maximum number of secrets that are accepted in addition to the signing one.
 const ALSO_ACCEPTED_MAX: usize = 7;
 
 const SECRET_BYTES_MIN: usize = 16;
@@ -34,7 +34,7 @@ const SECRET_BYTES_MIN: usize = 16;
 #[derive(Clone)]
 pub struct Secret {
     own: Vec<u8>,
-    /// Others that the other side may sign with, during a rotation.
+    /// Further secrets that the peer may sign with during a rotation.
     also_accepted: Vec<Vec<u8>>,
 }
 
@@ -45,10 +45,8 @@ impl std::fmt::Debug for Secret {
 }
 
 impl Secret {
-    /// Reads a secret from its file, and trims surrounding whitespace.
-    ///
-    /// # Errors
-    /// When the file cannot be read, or the secret is too short.
+    /// Reads a secret from its file, and trims surrounding whitespace. Fails if the secret is too
+    /// short.
     pub fn read(path: &Path) -> Result<Self, Failure> {
         let text = app::input::read_bytes(path, app::input::DOCUMENT_BYTES_MAX)
             .map_err(|why| Failure::io(path.display(), &why))?;
@@ -117,7 +115,6 @@ impl Secret {
         (self.accepts(&lines, mac) && apart <= APART_S_MAX).then(|| nonce.to_owned())
     }
 
-    /// A response's signature.
     pub(super) fn sign(&self, nonce: &str, status: u16, body: &[u8]) -> String {
         let status = status.to_string();
         hex(&self.mac(&[nonce.as_bytes(), status.as_bytes(), body]).finalize().into_bytes())

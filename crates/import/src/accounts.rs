@@ -19,7 +19,7 @@ use super::tally::is_there;
 use super::template::tenant_account_id;
 use crate::history::{History, all};
 
-/// The accounts that may be used: from the id in a row to the id in the ledger.
+/// Maps the id in a row to the id in the ledger, for each account that may be used.
 pub(super) type Accounts = BTreeMap<AccountId, AccountId>;
 
 /// The plan's derived accounts that the tenant already has.

@@ -16,7 +16,6 @@ use crate::history::{History, Written, hex};
 /// Maximum accounts in one trail. Every run reads them all.
 const ACCOUNTS_MAX: usize = 100;
 
-/// The trail of one alias.
 pub struct AliasTrail {
     pub(crate) alias: String,
     /// The alias's current account.

@@ -29,7 +29,6 @@ pub(super) enum DateOrder {
     MonthFirst,
 }
 
-/// The column of value dates.
 #[derive(Clone, Debug)]
 pub(super) struct DateColumn {
     pub(super) column: ColumnName,

@@ -24,7 +24,6 @@ const RETRY_PAUSE: Duration = Duration::from_millis(200);
 pub enum Outcome {
     /// The ledger has no outcome for it.
     Unused,
-    /// The ledger rejected the transfer.
     Rejected,
     /// The transfer was posted at this time.
     Paid(TransferId, Time),
@@ -37,7 +36,6 @@ pub struct Bookmark {
     pub at: Time,
 }
 
-/// The result of writing a bookmark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Written {
     /// The bookmark has this content, whether it is new or not.
@@ -76,7 +74,6 @@ pub trait History {
     async fn tenant(&self) -> Result<Option<u32>, Failure>;
 }
 
-/// The history of a real cluster.
 pub struct ClusterHistory<'a>(pub &'a Client);
 
 impl History for ClusterHistory<'_> {

@@ -21,7 +21,8 @@ use super::tally::Tally;
 use crate::history::{History, Outcome, all};
 
 impl Import {
-    /// Stops if two rows of a payer have one identity. Only hashes of 128 bits are held in memory.
+    /// Stops if two rows of one payer have the same identity. Only 128-bit hashes are held in
+    /// memory.
     pub(super) fn check_identities_in_file(&self, plan: &mut Plan) -> Result<(), Failure> {
         let passes = plan.rows.count().div_ceil(ROWS_PER_PASS);
         let hashers = [RandomState::new(), RandomState::new()];

@@ -19,7 +19,6 @@ use super::plan::Plan;
 use super::report::Report;
 use super::tally::{Summary, Tally};
 
-/// Maximum size of an imported file.
 const FILE_BYTES_MAX: u64 = 2 << 30;
 
 /// What to do about a bad row or a rejected payment.
@@ -42,22 +41,17 @@ pub enum OnPaid {
     PayAgain(String),
 }
 
-/// What to import, and how.
 #[derive(Clone, Debug)]
 pub struct Job {
-    /// The file of payments.
     pub file: PathBuf,
     /// The map file, which describes the columns.
     pub map: PathBuf,
-    /// How to read the payments.
     pub format: Options,
     /// Overrides the map's number of periods.
     pub periods: Option<u32>,
     /// What the good rows must add up to in one period.
     pub total: Option<Decimal>,
-    /// What to do about a bad row or a rejected payment.
     pub on_error: OnError,
-    /// What to do about rows that are already paid.
     pub on_paid: OnPaid,
     /// Whether the map's `identity` is meant to differ from that of earlier imports.
     pub has_new_identity: bool,
@@ -149,7 +143,7 @@ impl Import {
         Ok(plan)
     }
 
-    /// The keys of the file as it is now.
+    /// The keys for the file's current content.
     pub(super) fn keys(&self) -> Result<Keys, Failure> {
         let (mut reader, mut hash) = (self.source.read()?, Sha256::new());
         loop {

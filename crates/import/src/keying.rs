@@ -1,8 +1,8 @@
 //! Detects an `identity` that was added, edited or removed, which gives every paid row a new key.
 //! Without an `identity`, a changed `value_date` has the same effect.
 //!
-//! The namespace and the file each have a bookmark with their first `identity`, and one for each
-//! that has been accepted.
+//! The namespace and the file each have a bookmark with their first `identity`, plus one for every
+//! `identity` that has been accepted.
 
 use app::exit::Failure;
 use app::output::one_line;

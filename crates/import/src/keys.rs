@@ -8,7 +8,7 @@ use sha2::{Digest, Sha256};
 use super::row::Row;
 use crate::history::hex;
 
-/// How often a rejected payment can be retried under a further key.
+/// How many times a rejected payment can be retried, each time under a new key.
 pub(super) const RETRIES_MAX: usize = 100;
 
 /// What identifies a row when the map has no `identity`.
@@ -20,7 +20,6 @@ pub(super) enum Scheme {
     Line([u8; 32]),
 }
 
-/// Makes the keys of one import.
 #[derive(Clone, Debug)]
 pub(super) struct Keys {
     pub(super) namespace: String,
@@ -67,22 +66,23 @@ impl Keys {
         self.table().finalize().into()
     }
 
-    /// Holds the fingerprint of the payments that were first read from this file.
+    /// The bookmark that holds the fingerprint of the payments first read from this file.
     pub(super) fn file_bookmark(&self) -> String {
         format!("import/file/{}", hex(self.table()))
     }
 
-    /// Exists if this file retries the rejected key.
+    /// The bookmark that exists if this file retries the rejected key.
     pub(super) fn retry_bookmark(&self, key: &str) -> String {
         format!("{}/retry/{key}", self.file_bookmark())
     }
 
-    /// Exists if the payment had not been made when the label first saw it. It is then made under its ordinary key.
+    /// The bookmark that exists if the payment was still unpaid when the `--pay-again` label first
+    /// saw it. Such a payment is made under its ordinary key.
     pub(super) fn new_row_bookmark(key: &str, label: &str) -> String {
         format!("import/new/{}", Self::again(key, label))
     }
 
-    /// Holds the file name of one run.
+    /// The bookmark that holds the file name of one run.
     pub(super) fn run_bookmark(&self, number: u64) -> String {
         format!("import/run/{}/{number}", self.namespace)
     }

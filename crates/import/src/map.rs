@@ -35,7 +35,6 @@ pub(crate) struct Map {
     /// Whether names that differ only in case or leading zeros are meant to differ.
     #[serde(default)]
     pub(super) exact_names: bool,
-    /// How the file is written.
     #[serde(default)]
     pub(super) file: Dialect,
     /// Names and shapes of columns.
@@ -46,7 +45,6 @@ pub(crate) struct Map {
     payee: PartySpec,
 }
 
-/// The format of the payments file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub(super) struct Dialect {
@@ -74,7 +72,6 @@ pub(super) enum Shape {
     Digits,
     /// A to Z, in either case.
     Letters,
-    /// Digits and letters.
     Alphanumeric,
 }
 
@@ -141,7 +138,6 @@ pub(super) enum Opening {
     CoversAll,
     /// The same amount for every payer.
     Fixed(Amount),
-    /// Zero.
     Nothing,
 }
 
@@ -150,7 +146,6 @@ const fn once() -> u32 {
 }
 
 impl Map {
-    /// Reads and validates a map file.
     pub(crate) fn load(path: &Path) -> Result<Self, Vec<Problem>> {
         let text = app::input::read_text(path)
             .map_err(|why| vec![Problem::new(path.display().to_string(), why.to_string())])?;
@@ -275,10 +270,8 @@ impl Map {
         Layout { has_header, titles, columns_min, delimiter, has_quotes }
     }
 
-    /// Finds the map's columns among a file's titles.
-    ///
-    /// # Errors
-    /// When the file lacks a column, or a template is wrong.
+    /// Finds the map's columns among a file's titles. Fails if a column is missing or a template is
+    /// invalid.
     pub(super) fn bind(&self, titles: &[String]) -> Result<Reading, String> {
         let columns = Columns::bind(&self.columns, titles)?;
         let template = |key: &str, text: &str, may_be_constant: bool| {
@@ -325,7 +318,6 @@ impl Map {
     }
 }
 
-/// A column's position, name and allowed characters.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Column {
     pub(super) name: ColumnName,
@@ -348,7 +340,6 @@ impl Column {
     }
 }
 
-/// All columns that have a name.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Columns {
     named: Vec<(String, Column)>,

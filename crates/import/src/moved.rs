@@ -140,7 +140,8 @@ impl<H: History> Lookup<'_, H> {
         let mut rows = Vec::new();
         for &(payer, moved_payer) in &payers {
             for &(payee, moved_payee) in &payees {
-                // A move can renumber the rows that are alike, so the first one stands for all.
+                // A moved alias can renumber identical rows, so the first occurrence stands for all
+                // of them.
                 let former = Row { payer, payee, occurrence: 0, ..row.clone() };
                 rows.extend(moved_payer.or(moved_payee).map(|(alias, id)| (former, alias, id)));
             }
@@ -148,7 +149,7 @@ impl<H: History> Lookup<'_, H> {
         rows
     }
 
-    /// Whether the payment that this run would make of a row has been made.
+    /// Whether a row is already paid under the key that this run would use.
     async fn is_paid(&self, row: &Row, period: u32) -> Result<bool, Failure> {
         let payer = self.accounts.get(&row.payer).copied().unwrap_or(row.payer);
         for scheme in [Scheme::Content, self.by_line] {

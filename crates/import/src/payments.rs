@@ -74,7 +74,8 @@ impl<S: PaymentSink, H: History> Payments<'_, S, H> {
         let Verdict::Rejected { code, .. } = verdict else { return Ok(None) };
         let mut next = task.clone();
         if code == "KEY_REUSED" {
-            // The first release paid the derived id even if it was another tenant's. The key is used, so this can only replay.
+            // The first release paid the derived id even if it belonged to another tenant. The key
+            // is already used, so this request can only be a replay.
             if let TaskKind::Pay { credit, line, .. } = &mut next.what {
                 *credit = payees.get(line).copied().unwrap_or(*credit);
             }

@@ -45,7 +45,7 @@ pub(super) struct NamedAccount {
     pub(super) name: String,
     /// The id that the plain spelling of its name gives.
     pub(super) plain: AccountId,
-    /// The first row that names it, and the map's section there.
+    /// The first row that names the account, and the section of the map that names it there.
     pub(super) row: u64,
     pub(super) section: &'static str,
     pub(super) origin: Origin,

@@ -11,7 +11,6 @@ use app::output::Screen;
 /// How often a line is written where no bar can be drawn.
 const LINE_EVERY: Duration = Duration::from_secs(1);
 
-/// Maximum redraw rate of the bar.
 const FRAMES_PER_SECOND: u8 = 10;
 
 pub(super) struct Progress {

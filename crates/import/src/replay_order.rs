@@ -18,7 +18,8 @@ pub(super) fn arrange(rows: &mut Spool<Row>) -> Result<Spool<Row>, Failure> {
     mark_waits(&mut sorted(rows)?)
 }
 
-/// Within a day, rows keep the order of the file, which is read backwards if it begins with its newest date.
+/// Sorts rows by date. Within a day they keep the file's order, reversed if the file begins with
+/// its newest date.
 fn sorted(rows: &mut Spool<Row>) -> Result<Spool<Row>, Failure> {
     let (mut first, mut last) = (None, None);
     let mut buckets = BTreeMap::<(Option<ValueDate>, u64), u64>::new();

@@ -23,7 +23,6 @@ pub(super) struct Report {
     problems: u64,
 }
 
-/// One problem.
 #[derive(Debug, Default, Encode, Decode)]
 pub(super) struct Entry {
     row: Option<u64>,

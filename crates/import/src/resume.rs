@@ -125,7 +125,8 @@ impl Import {
         Ok(())
     }
 
-    /// Returns all accounts that exist, and those given by id or alias by their placeholder.
+    /// Returns all accounts that exist, and a map from placeholder to id for those given by id or
+    /// alias.
     async fn find_accounts(
         &self,
         history: &impl History,
@@ -206,7 +207,8 @@ impl Import {
             spelling::record(history, run).await?;
             rounding::record(history, run).await?;
         }
-        // Without its label, a run that pays again must not pass for a finished replay.
+        // A `--pay-again` run that is repeated without its label must not look like a finished
+        // replay.
         if let OnPaid::PayAgain(label) = &self.job.on_paid {
             history.write(&run.keys.bookmark("label", label), "").await?;
         } else {

@@ -18,11 +18,11 @@ use crate::history::{History, all};
 /// Significant digits that a spreadsheet keeps of a number.
 const KEPT_DIGITS: usize = 15;
 
-/// The names of a row that has longer numbers, as spreadsheets would save them.
+/// The names in a row that contains long numbers, as spreadsheets would save them.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(super) struct LongNumbers {
     saved: Vec<String>,
-    /// Whether saving changes nothing, so that it may have happened already.
+    /// Whether saving would change nothing, which means that the numbers may already have been cut.
     is_round: bool,
 }
 

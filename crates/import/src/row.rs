@@ -44,7 +44,7 @@ pub(super) struct Row {
     pub(super) identity: Option<String>,
     /// How many rows above it have the same payer, payee, amount and value date.
     pub(super) occurrence: u32,
-    /// The identity in its [`plain`] spelling, if that is another one.
+    /// The identity in its [`plain`] spelling, if that differs.
     pub(super) plain_identity: Option<String>,
     /// The payer and the identity as a new run reads them, if a name has spaces around it or anything else that only the
     /// released rules keep.

@@ -160,7 +160,6 @@ impl Import {
     }
 }
 
-/// Counts and reports the verdicts of batches.
 struct Recorder<'a> {
     tally: Tally,
     report: &'a mut Report,

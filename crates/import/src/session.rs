@@ -15,7 +15,6 @@ pub struct SessionSink {
 }
 
 impl SessionSink {
-    /// A sink whose payments carry a batch name.
     pub fn new(client: &Client, batch: String) -> Self {
         Self { session: client.session(), batch }
     }

@@ -39,7 +39,6 @@ impl RetryDeadline {
         self.until.set(self.until.get().min(after(long)));
     }
 
-    /// Whether a new batch may start.
     pub(super) fn begins(&self) -> bool {
         self.begins.get() && self.left().is_some()
     }

@@ -20,7 +20,6 @@ pub enum TaskKind {
         /// Its id in the ledger.
         account: AccountId,
         currency: Currency,
-        /// The opening balance.
         opening: Option<Amount>,
     },
     Pay {
@@ -37,7 +36,6 @@ pub enum TaskKind {
     },
 }
 
-/// The result of a task.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verdict {
     /// Posted, now or by an earlier request. Final.
@@ -48,11 +46,9 @@ pub enum Verdict {
         code: String,
         message: String,
     },
-    /// No outcome was received from the ledger.
     NoOutcome(NoOutcome),
 }
 
-/// Why a task has no outcome.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NoOutcome {
     /// A code from the error catalogue.

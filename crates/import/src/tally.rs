@@ -20,7 +20,6 @@ pub(super) struct Tally {
     pub(super) bad_rows: u64,
     /// Rows whose amount is zero.
     pub(super) skipped_rows: u64,
-    /// Accounts that this run opened.
     pub(super) accounts_opened: u64,
     /// Accounts that already existed.
     pub(super) accounts_there: u64,
@@ -127,13 +126,11 @@ pub(super) fn is_there(code: &str) -> bool {
 /// The final summary of an import.
 #[derive(Clone, Debug, Serialize)]
 pub struct Summary {
-    /// The currency of all payments.
     pub(super) currency: &'static str,
-    /// Whether this was a dry run, which sends nothing.
     pub(super) dry_run: bool,
     /// How the file was read.
     pub(super) detected: String,
-    /// What earlier runs paid of this file, in minor units.
+    /// How much of this file earlier runs paid, in minor units.
     pub(super) paid_before_minor: u128,
     #[serde(flatten)]
     pub(super) tally: Tally,

@@ -19,7 +19,7 @@ const VERSION_MASK: u128 = 0xf << 76;
 const VARIANT: u128 = 0b10 << 62;
 const VARIANT_MASK: u128 = 0b11 << 62;
 
-/// Gives another spelling of a cell.
+/// A function that returns another spelling of a cell.
 pub(super) type Spell = fn(&str) -> String;
 
 /// A text with column placeholders.
@@ -87,7 +87,7 @@ impl Template {
         texts.collect()
     }
 
-    /// The template with each column named by `name`.
+    /// Renders the template, using `name` to name each column.
     pub(super) fn describe(&self, name: fn(&ColumnName) -> String) -> String {
         let texts = self.parts.iter().map(|part| match part {
             Part::Text(literal) => literal.clone(),

@@ -97,7 +97,7 @@ fn shop(name: &str) -> AccountId {
     account_id("t", &name, &name)
 }
 
-/// 300 rows: several batches a period, payers that repeat, amounts that differ.
+/// 300 rows, enough for several batches per period, with repeated payers and varied amounts.
 fn rows() -> String {
     (1..=300).map(|n| format!("{n},{},s{},{}.{:02}\n", n % 97, n % 11, n, n % 100)).collect()
 }
@@ -336,7 +336,7 @@ async fn an_edit_during_the_run_changes_no_payment() {
 
 #[tokio::test(start_paused = true)]
 async fn a_killed_import_is_finished_from_a_sorted_copy() {
-    // Every row comes twice, and both are payments.
+    // Every row appears twice, and both copies are payments.
     let file = rows().repeat(2);
     let sorted: String = file.split_inclusive('\n').rev().collect();
     let bank = Bank::new(|call| if call < 9 { Mood::Answers } else { Mood::Hangs });

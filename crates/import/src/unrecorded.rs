@@ -1,7 +1,8 @@
 //! Looks for rows that an import paid at feature level 1, or with the first release.
 //!
-//! Its keys depend on the bytes of a file that is gone, so only the payers' statements show it. A match may also be an unrelated
-//! payment. It therefore stops only `--skip-paid`, which promises to leave paid rows out.
+//! Such an import's keys depend on the bytes of a file that is gone, so only the payers' statements
+//! show what it paid. A match may also be an unrelated payment. This check therefore stops only
+//! `--skip-paid`, which promises to leave paid rows out.
 
 use std::collections::{BTreeSet, HashSet};
 
@@ -13,7 +14,7 @@ use super::report::Entry;
 use super::resume::{Admitted, is_used};
 use crate::history::{History, all};
 
-/// Payers whose statements are read, a page for each.
+/// Maximum payers whose statements are read, one page each.
 const PAYERS_MAX: usize = 64;
 
 impl Import {

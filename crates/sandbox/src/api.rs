@@ -15,7 +15,7 @@ const CALL_MAX: Duration = Duration::from_secs(60);
 
 /// Reads fields by JSON pointer.
 pub(crate) trait Json {
-    /// Empty if there is none.
+    /// Returns an empty string if the field is missing.
     fn text(&self, pointer: &str) -> &str;
     fn number(&self, pointer: &str) -> Option<i64>;
     fn is_true(&self, pointer: &str) -> bool;
@@ -39,7 +39,6 @@ pub(crate) fn fen(amount: i64) -> Value {
     json!({"amount": amount, "currency": "CNY"})
 }
 
-/// A write, with its idempotency key.
 #[derive(Clone, Debug)]
 pub(crate) struct Write {
     pub(crate) path: String,

@@ -21,7 +21,7 @@ use crate::wait::{POLL, WAIT_MAX, until};
 const NODES: [u64; 3] = [1, 2, 3];
 
 pub(crate) struct Cluster {
-    /// Declared before the directory, so that they end before it is removed.
+    /// Declared before the directory, so that the processes end before it is removed.
     processes: launcher::Cluster,
     directory: TempDir,
     grpc: SocketAddr,
@@ -86,12 +86,13 @@ impl Cluster {
         killed.map(drop).context("the leader is not running")
     }
 
-    /// Kills all nodes but one, which leaves no shard a quorum.
+    /// Kills all nodes but one, so that no shard has a quorum.
     pub(crate) fn kill_majority(&self) -> Result<()> {
         NODES.into_iter().skip(1).try_for_each(|id| self.processes.kill(Role::Node(id)).map(drop))
     }
 
-    /// Limits the tenant to one request a second, and returns an API key to which that applies.
+    /// Limits the tenant to one request a second, and returns an API key that is subject to the
+    /// limit.
     pub(crate) async fn throttled_key(&self) -> Result<String> {
         self.cli(&format!("tenants put {} --requests-per-second 1", TENANT.0)).await?;
         self.cli(&format!("keys new --tenant {} --scope tenant --name merchant", TENANT.0)).await

@@ -18,12 +18,11 @@ const DUPLICATE: &str = "Paycore-Duplicate";
 /// The cluster's default webhook timeout.
 const ANSWER_MAX: Duration = Duration::from_secs(15);
 
-/// A wrong answer of the receiver. Every other error of a scenario is the sandbox's own.
+/// A wrong response from the receiver. Any other error in a scenario is the sandbox's own.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub(crate) struct ReceiverFault(String);
 
-/// How the receiver answered a webhook.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Answer {
     Processed,
@@ -53,7 +52,7 @@ impl fmt::Display for Answer {
 pub(crate) struct Receiver {
     client: Client,
     url: Url,
-    /// The calls since this was last reset.
+    /// The number of calls since the last reset.
     pub(crate) calls: u32,
 }
 

@@ -26,7 +26,6 @@ impl From<anyhow::Result<()>> for Outcome {
     }
 }
 
-/// One scenario's result.
 #[derive(Debug, Serialize)]
 pub(crate) struct Row {
     pub(crate) number: u8,
@@ -94,7 +93,7 @@ impl Report {
     }
 }
 
-/// The rows of the table are printed as they come, so the text is only its last line.
+/// The table's rows are printed as scenarios finish, so the text is only the last line.
 impl Show for Report {
     fn text(&self, paint: Paint) -> String {
         let Summary { passed, calls, failures } = self.summary;

@@ -18,7 +18,6 @@ use crate::wait::until;
 /// Long enough for a webhook's first retries and a bank's first inquiries.
 pub(crate) const RETRY_WAIT: Duration = Duration::from_secs(40);
 
-/// One of the merchant's events.
 struct Event {
     id: String,
     kind: String,
@@ -35,7 +34,7 @@ pub(crate) struct Session {
     pub(crate) signer: Webhook,
     /// The merchant's live service.
     pub(crate) service: String,
-    /// The merchant's events as far as they were read, oldest first.
+    /// The merchant's events that have been read so far, oldest first.
     events: Vec<Event>,
     /// The ids of the events that need no further delivery.
     handled: BTreeSet<String>,

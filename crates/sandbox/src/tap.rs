@@ -77,12 +77,11 @@ impl Tap {
         self.state().loss = None;
     }
 
-    /// The calls so far that match, lost or not.
+    /// The matching calls so far, including lost ones.
     pub(crate) fn calls(&self, is_wanted: impl Fn(&Call) -> bool) -> Vec<Call> {
         self.state().calls.iter().filter(|call| is_wanted(call)).cloned().collect()
     }
 
-    /// Forgets the calls so far.
     pub(crate) fn clear(&self) {
         self.state().calls.clear();
     }

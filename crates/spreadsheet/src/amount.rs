@@ -8,7 +8,7 @@ use crate::record::fold;
 
 /// Reads amounts of one currency. The sign or unit of another currency is refused.
 pub(crate) struct AmountReader {
-    /// Folded, longest first.
+    /// The currency's signs and units, folded, longest first.
     units: Vec<String>,
 }
 

@@ -82,7 +82,6 @@ impl BadRow {
         }
     }
 
-    /// The column at fault, if there is one.
     pub const fn column(&self) -> Option<&ColumnName> {
         match self {
             Self::Undecodable(column)

@@ -51,10 +51,8 @@ impl Record {
         count.ok_or_else(|| self.wrong(column, "a whole number"))
     }
 
-    /// An amount in minor units, which may be zero. `mark` is that of the row's [`crate::Payment`].
-    ///
-    /// # Errors
-    /// When the cell is not a valid amount, or is ambiguous.
+    /// An amount in minor units, which may be zero. Pass the `mark` of the row's
+    /// [`crate::Payment`]. Fails if the amount is invalid or ambiguous.
     pub fn amount(
         &self,
         column: &ColumnName,
@@ -96,8 +94,8 @@ impl Record {
         }
     }
 
-    /// A percentage, as a fraction. Unless it is zero, it needs its sign: `0.5` could be 50 % or
-    /// 0.5 %.
+    /// A percentage, as a fraction. A non-zero value needs its percent sign, because `0.5` could be
+    /// 50 % or 0.5 %.
     pub fn percent(&self, column: &ColumnName) -> Result<Decimal, BadRow> {
         self.text(column)?;
         let text = fold(self.with_units(column)).replace(',', ".");

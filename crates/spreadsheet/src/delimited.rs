@@ -19,7 +19,6 @@ use crate::source::{ROW_BYTES_MAX, Source, read_line};
 /// Maximum line breaks inside one row. Excel allows 253 in a cell.
 const ROW_BREAKS_MAX: usize = 256;
 
-/// How a text file is written.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Dialect {
     pub(crate) encoding: &'static Encoding,

@@ -1,4 +1,5 @@
-//! What `calamine` does not report of a sheet: hidden rows, and formulas that were never calculated.
+//! Reads what `calamine` does not report about a sheet: hidden rows, and formulas that were never
+//! calculated.
 
 use std::io::{BufReader, Read, Seek};
 

@@ -107,7 +107,6 @@ pub enum HiddenRows {
 /// The table that a command expects.
 #[derive(Clone, Debug)]
 pub struct Layout {
-    /// Whether a header comes before the rows.
     pub has_header: bool,
     /// Titles that the header must have.
     pub titles: Vec<String>,
@@ -120,14 +119,12 @@ pub struct Layout {
 }
 
 impl Layout {
-    /// A table whose header has these titles.
     pub fn titled(titles: &[&str]) -> Self {
         let titles: Vec<String> = titles.iter().map(|title| (*title).to_owned()).collect();
         let headless = Self::headless(titles.len());
         Self { has_header: true, titles, ..headless }
     }
 
-    /// A table without a header.
     pub const fn headless(columns_min: usize) -> Self {
         Self {
             has_header: false,

@@ -16,19 +16,17 @@ use crate::totals::{Largest, is_label, mentions_a_total, names_a_total};
 /// Where a table has its payments.
 #[derive(Clone, Debug)]
 pub struct PaymentColumns {
-    /// The column of amounts.
     pub amount: ColumnName,
     /// The columns that name accounts or rows. A payment has all of them filled.
     pub names: Vec<ColumnName>,
-    /// The currency of all amounts.
     pub currency: Currency,
-    /// Whether the caller would notice a totals row that was taken for a payment, as by checking the sum.
+    /// Whether the caller would notice a totals row that was mistaken for a payment, for example by
+    /// checking the sum.
     pub is_sum_checked: bool,
     /// Whether the caller pays the good rows of a file that has bad ones.
     pub skips_bad_rows: bool,
 }
 
-/// The amount of a row.
 #[derive(Clone, Copy, Debug)]
 pub struct Payment {
     pub amount: Amount,
@@ -39,11 +37,11 @@ pub struct Payment {
 }
 
 impl Table<'_> {
-    /// Reads every row but a totals row and the notes below it, and returns a description of what was detected. The totals row is
-    /// checked last, so pay nothing before this returns.
+    /// Reads every row except a totals row and the notes below it, and returns a description of
+    /// what was detected. The totals row is checked last, so pay nothing before this returns.
     ///
     /// # Errors
-    /// When the file is ambiguous or its totals row is wrong, and as `visit` fails.
+    /// When the file is ambiguous, its totals row is wrong, or `visit` fails.
     pub fn payments(
         &self,
         columns: &PaymentColumns,
@@ -128,7 +126,6 @@ struct Survey<'a> {
     fields_min: usize,
     /// The last row that could be a total.
     last_row: u64,
-    /// How many hidden rows are skipped.
     hidden_rows: u64,
 }
 
@@ -207,7 +204,7 @@ impl<'a> Survey<'a> {
         }
     }
 
-    /// Whether the row is like `Approved by:`, and cannot be a payment with a mistake in it.
+    /// Whether the row is a note such as `Approved by:`, and cannot be a mistyped payment.
     fn is_note(&self, record: &Record) -> bool {
         let PaymentColumns { amount, names, .. } = self.columns;
         let is_caption = |column: &ColumnName| record.cell(column.index()).contains([':', '：']);

@@ -84,7 +84,7 @@ impl Fit {
         if layout.titles.is_empty() {
             let is_wide = |row: &&Record| row.cells.len() >= layout.columns_min && row.filled() > 1;
             let wide = rows.iter().filter(is_wide).count();
-            // A sheet is not preferred for being longer.
+            // A longer sheet does not score higher.
             let score = if matches!(format, Format::Sheet(..)) { wide.min(1) } else { wide };
             // Below a header that is too short, the first wide row is a payment. Titles have no digits.
             let is_text =

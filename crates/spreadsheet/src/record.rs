@@ -17,7 +17,6 @@ const FORMULA_ERRORS: [&str; 7] =
 /// Receives each row that is not blank, and returns whether to continue.
 pub(crate) type Visitor<'a> = &'a mut dyn FnMut(Record) -> Result<ControlFlow<()>, Failure>;
 
-/// One row of a table.
 #[derive(Clone, Debug, Default)]
 pub struct Record {
     /// The row's number in a spreadsheet.
@@ -34,7 +33,6 @@ pub struct Record {
 }
 
 impl Record {
-    /// A row of text cells.
     pub const fn new(row: u64, cells: Vec<String>) -> Self {
         Self {
             row,

@@ -70,7 +70,6 @@ impl<'a> Source<'a> {
         Failure::coded("INVALID_FIELD", format!("{self}: {cause}")).with_hint(remedy)
     }
 
-    /// An error about one row.
     pub fn error_at(
         &self,
         row: u64,

@@ -57,7 +57,7 @@ pub(crate) struct Largest {
     row: u64,
     value: Decimal,
     filled: usize,
-    /// The count, the sum and the last of the rows whose amounts can be read.
+    /// The next three fields cover only the rows whose amounts can be read.
     rows: u64,
     sum: Decimal,
     last_row: u64,

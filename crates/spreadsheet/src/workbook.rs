@@ -17,11 +17,11 @@ use crate::source::{ROW_BYTES_MAX, Source};
 /// Maximum unpacked size of a workbook: about a million rows. Its shared strings are held in memory.
 const UNPACKED_BYTES_MAX: u64 = 256 << 20;
 
-/// Columns of a sheet in Excel.
+/// Excel's maximum number of columns.
 const COLUMNS_MAX: usize = 16_384;
 
-/// Decimals of a formula's result that count. A difference keeps the noise of its larger operands, so 15 digits are too many:
-/// `5000.1-4900.2` is 99.9000000000005.
+/// Decimals kept of a formula's result. A difference keeps the noise of its larger operands, so 15
+/// digits are too many: `5000.1-4900.2` is 99.9000000000005.
 const RESULT_DECIMALS: usize = 8;
 
 fn damaged(source: &Source<'_>) -> Failure {

@@ -9,9 +9,7 @@ use crate::field::fields;
 /// The holder of a restricted credential.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Audience {
-    /// A customer session.
     Customer,
-    /// A merchant key.
     Merchant,
     /// The link of a charge's checkout.
     CheckoutLink,
@@ -74,7 +72,7 @@ pub fn enum_value(message: &DynamicMessage, field: &str) -> Option<String> {
     Some(value.name().to_owned())
 }
 
-/// The name of a message's field, for an error that outlives the message.
+/// A field's name as a static string, for an error that outlives the message.
 #[must_use]
 pub fn field_name(message: &DynamicMessage, field: &str) -> &'static str {
     let mut names = fields(&message.descriptor()).iter().map(|field| field.descriptor.name());

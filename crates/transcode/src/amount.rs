@@ -18,7 +18,8 @@ pub struct SentAmount {
 }
 
 impl SentAmount {
-    /// Checks it against the currency of the request or resource. An empty currency is left for the method to refuse.
+    /// Checks the amount against the currency of the request or resource. An empty currency is left
+    /// for the method to refuse.
     ///
     /// # Errors
     /// If both forms were sent, the number is out of range, or the currency differs.

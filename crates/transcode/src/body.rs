@@ -13,7 +13,8 @@ use crate::amount::SentAmount;
 use crate::field::{Field, Form, fields};
 use crate::{strict, text};
 
-/// Reads a body that may have the fields `allowed` of a message. No body at all is read as `{}`.
+/// Reads a body that may contain only the `allowed` fields of a message. An empty body is read as
+/// `{}`.
 pub(crate) fn read(
     message: MessageDescriptor,
     allowed: &[&'static Field],
@@ -164,7 +165,7 @@ impl<'de> Visitor<'de> for Member<'_> {
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<Self::Value, A::Error> {
         let Self { state, field } = self;
-        // A long list of small items would take far more memory than its text.
+        // The list is bounded because many small items take far more memory than their text.
         let max = field.rule.max.and_then(|max| usize::try_from(max).ok()).unwrap_or(usize::MAX);
         let mut items = Vec::new();
         while items.len() <= max {

@@ -10,14 +10,13 @@ use wire::proto::v1::FieldRule;
 
 use crate::descriptors::{POOL, comment, option, snake_case};
 
-/// A field of a public message.
 #[derive(Debug)]
 pub(crate) struct Field {
     pub(crate) descriptor: FieldDescriptor,
     pub(crate) rule: FieldRule,
     /// Its name in a JSON object.
     pub(crate) name: String,
-    /// Its type; for a list or a map, that of the values.
+    /// The JSON type. For a list or a map, this is the type of the values.
     pub(crate) form: Form,
 }
 
@@ -97,7 +96,7 @@ impl Field {
         self.name.strip_suffix("_time").filter(|_| is_time).unwrap_or(&self.name)
     }
 
-    /// The fields of its message, if it is one.
+    /// The nested fields, if this field is a message.
     pub(crate) fn children(&self) -> &'static [Self] {
         if let Form::Object(message) = &self.form { fields(message) } else { &[] }
     }

@@ -10,7 +10,8 @@ use crate::query::Parameter;
 use crate::route::{Route, Verb, routes};
 use crate::schema::{Direction, Schemas, with};
 
-/// The ids of each collection, for tools that generate requests. Other collections get [`SEGMENT_PATTERN`].
+/// The id pattern of each collection, for tools that generate requests. Other collections get
+/// [`SEGMENT_PATTERN`].
 const ID_PATTERNS: [(&str, &str); 9] = [
     ("accounts", "^acc_[0-9A-Za-z_.-]{1,64}$"),
     ("cards", "^card_[0-9a-fA-F]{16}$"),

@@ -9,10 +9,11 @@ use wire::convert::{Refusal, invalid};
 use crate::field::{Field, Form};
 use crate::{rfc3339, text};
 
-/// The most pairs in a query: about three times what any route takes.
+/// Maximum name-value pairs in a query: about three times what any route takes.
 pub const PAIRS_MAX: usize = 32;
 
-/// Starts the name of an invalid field that is a path or query parameter. A JSON pointer starts with `/`.
+/// The prefix that marks an invalid field as a path or query parameter. A JSON pointer starts with
+/// `/` instead.
 pub const MARK: char = '?';
 
 /// Filters of lists. An empty one is refused: it would mean no filter, and list every customer's rows.
@@ -24,7 +25,6 @@ pub fn marked(name: &str) -> String {
     format!("{MARK}{}", invalid::excerpt(name))
 }
 
-/// A query parameter.
 #[derive(Debug)]
 pub(crate) struct Parameter {
     /// The nested messages that lead to the field.

@@ -13,7 +13,7 @@ use crate::path::Template;
 use crate::query::{self, Parameter, marked};
 use crate::{body, strict, text};
 
-/// The default limit of a body. A transfer of 64 legs takes a sixth of it.
+/// The default body size limit. A transfer of 64 legs takes a sixth of it.
 const BODY_KIB_DEFAULT: u32 = 64;
 
 const KEY: &str = "idempotency_key";
@@ -28,7 +28,8 @@ static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
 /// Every derived route.
 ///
 /// # Panics
-/// If an `(http)` option is malformed. The options are fixed at build time, so no gateway of such a build starts.
+/// If an `(http)` option is malformed. The options are fixed at build time, so such a build cannot
+/// start a gateway at all.
 #[must_use]
 pub fn routes() -> &'static [Route] {
     &ROUTES
@@ -54,10 +55,9 @@ pub struct Route {
     pub(crate) query: Vec<Parameter>,
 }
 
-/// A request that was read.
+/// A decoded request.
 #[derive(Debug)]
 pub struct Decoded {
-    /// The method's request.
     pub message: DynamicMessage,
     /// The amounts that must be checked before the method is called.
     pub amounts: Vec<SentAmount>,
@@ -104,7 +104,6 @@ impl Route {
         &self.template.path
     }
 
-    /// The path of its gRPC method.
     #[must_use]
     pub fn grpc_path(&self) -> String {
         format!("/{}/{}", self.method.parent_service().full_name(), self.method.name())
@@ -134,7 +133,6 @@ impl Route {
         fields(&self.method.output()).iter().any(|field| field.rule.sensitive)
     }
 
-    /// The largest body.
     #[must_use]
     pub fn body_bytes_max(&self) -> usize {
         let kib = Some(self.rule.body_kib_max).filter(|kib| *kib > 0).unwrap_or(BODY_KIB_DEFAULT);

@@ -9,7 +9,6 @@ use crate::descriptors::to_dynamic;
 use crate::field::{Field, Form};
 use crate::rfc3339;
 
-/// The value, or what is wrong with the text.
 pub(crate) fn parse(field: &Field, text: &str) -> Result<Value, String> {
     let wrong =
         |cause: &str, expected: &str| invalid::text(text, &format!("is not {cause}"), expected);

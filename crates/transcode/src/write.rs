@@ -27,7 +27,6 @@ pub fn to_json<T: Name>(message: &T) -> serde_json::Value {
 pub struct Json(pub DynamicMessage);
 
 impl Json {
-    /// Wraps a `paycore.v1` message.
     #[must_use]
     pub fn of<T: Name>(message: &T) -> Self {
         Self(to_dynamic(message))

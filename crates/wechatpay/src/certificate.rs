@@ -1,7 +1,8 @@
-//! The platform certificate: the listener's public key, signed by itself.
+//! The platform certificate: the listener's public key, self-signed.
 //!
-//! It depends on nothing but the key, and PKCS #1 signatures are deterministic. So all listeners with one key serve the same
-//! bytes, also after a restart. SDKs trust it because it arrives encrypted under the merchant's APIv3 key.
+//! It depends on nothing but the key, and PKCS #1 signatures are deterministic. So all listeners
+//! with one key serve the same bytes, even after a restart. SDKs trust it because it arrives
+//! encrypted under the merchant's APIv3 key.
 
 use rcgen::{CertificateParams, DnType, KeyPair, SerialNumber, date_time_ymd};
 use ring::digest::{SHA256, digest};

@@ -58,7 +58,6 @@ pub(crate) struct MerchantSpec {
 }
 
 impl Config {
-    /// Reads and validates the file.
     pub fn load(path: &Path) -> Result<Self, Failure> {
         let text = app::input::read_text(path).map_err(|why| Failure::io(path.display(), &why))?;
         let mut config: Self = toml::from_str(&text)
@@ -86,7 +85,7 @@ impl Config {
         Ok(())
     }
 
-    /// Reads a key file. `parse` fails with what the file should hold.
+    /// Reads a key file. An error from `parse` describes what the file should contain.
     pub(crate) fn read_key<T>(
         &self,
         file: &str,

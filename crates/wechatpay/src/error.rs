@@ -83,7 +83,7 @@ impl From<client::Error> for ApiError {
     }
 }
 
-/// The format's closest code to one from paycore's catalogue.
+/// Maps a code from paycore's catalogue to the format's closest code.
 fn translate(code: &str) -> Code {
     match code {
         "INVALID_FIELD" | "INVALID_AMOUNT" | "TOTAL_MISMATCH" => Code::PARAM_ERROR,

@@ -12,7 +12,8 @@ pub(crate) fn charged(details: &ChargeDetails) -> Option<u64> {
     Some(Rate::from_ppm(details.fee_ppm)?.of(details.charge.amount.unsigned_abs()))
 }
 
-/// What a refund of `amount` returns of the fee, after refunds of `earlier` in total.
+/// The part of the fee that a refund of `amount` returns, given earlier refunds that total
+/// `earlier`.
 pub(crate) fn returned(details: &ChargeDetails, earlier: u64, amount: u64) -> Option<u64> {
     let paid = Amount::from_minor(details.charge.amount.unsigned_abs()).ok()?;
     // The returned fee does not depend on the day.

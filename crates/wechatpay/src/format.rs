@@ -42,7 +42,7 @@ pub(crate) fn parse_compact_time(text: &str) -> Option<Time> {
     log_time(CHINA.to_timestamp(DateTime::strptime(COMPACT, text).ok()?).ok()?)
 }
 
-/// Converts a timestamp of protobuf or of the calendar library.
+/// Converts a protobuf or calendar-library timestamp to log time.
 pub(crate) fn log_time(time: impl TryInto<SystemTime>) -> Option<Time> {
     time.try_into().ok()?.duration_since(UNIX_EPOCH).ok()?.as_millis().try_into().ok().map(Time)
 }
@@ -94,7 +94,7 @@ pub(crate) fn without_nulls(value: Value) -> Value {
 mod tests {
     use super::notification_id;
 
-    /// Only a long log or a large batch gives such event ids, so a cluster in a test does not.
+    /// Such long event ids need a long log or a large batch, so cluster tests never produce them.
     #[test]
     fn a_notification_id_fits_the_format_and_stays_unique() {
         let longest = "evt_12-123456789-65792-1803859216276";

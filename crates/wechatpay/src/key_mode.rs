@@ -1,7 +1,9 @@
-//! Which name the listener's one key has in `Wechatpay-Serial`. A client refuses a signature under a name that it does not know.
+//! Chooses the name of the listener's single key in `Wechatpay-Serial`. A client refuses a
+//! signature under a name that it does not know.
 //!
-//! A response uses the name that its request gave, and a notification that of the request which supplied its `notify_url`.
-//! Without one, the merchant's configuration decides. So a merchant can have clients in both modes.
+//! A response uses the name that its request gave. A notification uses the name from the request
+//! that supplied its `notify_url`. If the request gave none, the merchant's configuration decides.
+//! So a merchant can have clients in both modes.
 
 use serde::{Deserialize, Serialize};
 
@@ -37,7 +39,8 @@ impl KeyMode {
         }
     }
 
-    /// Keeps the mode for the notifications of an object that is about to be created. `field` names the merchant's `number`.
+    /// Stores the mode for the notifications of an object that is about to be created. `field` is
+    /// the name of the merchant's `number`.
     pub(crate) async fn save(self, merchant: &Merchant, field: &str, number: &str) -> Result<()> {
         if self != Self::default_for(merchant) {
             merchant.record(&record(field, number), &self).await?;

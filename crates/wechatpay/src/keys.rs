@@ -21,7 +21,7 @@ use serde_json::{Value, json};
 use crate::certificate::Certificate;
 use crate::format::hex;
 
-/// The size that the signature scheme names.
+/// The key size that the signature scheme prescribes.
 const RSA_BITS: usize = 2_048;
 
 /// 32 random hexadecimal digits, for a nonce or an APIv3 key.
@@ -55,11 +55,10 @@ impl PemKeyPair {
     }
 }
 
-/// The listener's own key.
 pub(crate) struct PlatformKey {
     pair: RsaKeyPair,
     pub(crate) certificate: Certificate,
-    /// Derived from the same file, so that all listeners accept the same tokens.
+    /// Derived from the private key file, so that all listeners accept the same tokens.
     tokens: hmac::Key,
 }
 

@@ -27,7 +27,8 @@ pub(crate) struct Listener {
     pub(crate) stalled: StalledUrls,
 }
 
-/// A merchant. All merchants share the listener's tenant, so a read by id must check that `account` owns the result.
+/// All merchants share the listener's tenant, so a read by id must check that `account` owns the
+/// result.
 pub(crate) struct Merchant {
     pub(crate) client: Client,
     pub(crate) mchid: String,

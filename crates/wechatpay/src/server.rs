@@ -22,14 +22,14 @@ use crate::keys::random_token;
 use crate::listener::Listener;
 use crate::{bills, notifications, signature};
 
-/// Threads, and connections of each. Together they stay below the usual limit of 1,024 open files.
+/// Worker threads, and connections per worker. Together they stay below the usual limit of 1,024
+/// open files.
 const WORKERS: usize = 2;
 const WORKER_CONNECTIONS_MAX: usize = 384;
 
 /// How long a stop waits for requests in flight. Any of them can safely be repeated.
 const DRAIN_S: u64 = 5;
 
-/// A running listener.
 pub struct Server(ServerHandle);
 
 impl Server {
@@ -106,7 +106,8 @@ fn routes(config: &mut ServiceConfig) {
         .default_service(web::to(unknown_route));
 }
 
-/// A route whose requests and responses are signed. A caller that is not authenticated gets no signature, which is costly.
+/// A route whose requests and responses are signed. Signing is costly, so an unauthenticated caller
+/// gets an unsigned response.
 fn signed<F>(route: Route, handler: fn(Call) -> F) -> Route
 where
     F: Future<Output = Result<Reply>> + 'static,

@@ -24,7 +24,6 @@ pub(crate) struct Book {
     pub(super) repayments: BTreeMap<String, RepaymentId>,
     pub(super) offers: BTreeMap<String, OfferId>,
     pub(super) transactions: BTreeMap<String, TransferId>,
-    /// Each trader's currency.
     pub(super) currencies: BTreeMap<String, Currency>,
     /// Each customer's debit card and credit card.
     pub(super) cards: BTreeMap<String, (CardId, CardId)>,
@@ -32,7 +31,6 @@ pub(crate) struct Book {
     pub(super) codes: BTreeMap<String, String>,
     pub(super) code_texts: BTreeSet<String>,
     pub(super) keys: BTreeMap<String, String>,
-    /// Each account's shard.
     pub(super) shards: BTreeMap<String, u16>,
 }
 

@@ -10,7 +10,6 @@ use client::{Client, Error, Posted};
 use super::{Book, REQUEST_MAX, money};
 use crate::history::{Answer, LineSeen};
 
-/// Opens a borrower's pay-later line.
 pub(crate) async fn open_line(
     client: &Client,
     book: &RefCell<Book>,

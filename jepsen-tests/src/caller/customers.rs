@@ -23,7 +23,6 @@ const WRONG: &str = "123456";
 /// The timeout of a customer's setup.
 const PREPARED_MAX: Duration = Duration::from_secs(30);
 
-/// Binds a customer's two cards.
 pub(crate) async fn bind_cards(
     client: &Client,
     book: &RefCell<Book>,
@@ -41,7 +40,6 @@ pub(crate) async fn bind_cards(
     Ok(())
 }
 
-/// Sets a customer's payment password.
 pub(crate) async fn set_password(
     client: &Client,
     book: &RefCell<Book>,

@@ -79,7 +79,7 @@ async fn open(
     anyhow::bail!("{currency} did not reach the shard of {name}")
 }
 
-/// Carries out a call about a transaction. `None` for any other call.
+/// Executes a transaction call. `None` for any other call.
 pub(super) async fn change(
     client: &Client,
     book: &RefCell<Book>,

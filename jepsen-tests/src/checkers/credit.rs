@@ -1,7 +1,8 @@
-//! Racing purchases never exceed a credit limit.
+//! Checks that racing purchases never exceed a credit limit.
 //!
-//! Nothing is repaid, so the use of a line has two bounds at any time. It includes every purchase
-//! that was acknowledged before, and at most those that were begun and not yet refused.
+//! Nothing is repaid, so the used amount of a line has two bounds at any time. It includes every
+//! purchase that was already acknowledged, and at most those that have started and are not yet
+//! refused.
 
 use std::collections::BTreeMap;
 

@@ -33,12 +33,10 @@ pub(crate) use planted::self_test;
 /// Maximum findings kept per checker. A broken cluster tends to repeat the same violation.
 const FINDINGS_MAX: usize = 50;
 
-/// One checker's result.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Verdict {
-    /// The checker's name.
     pub(crate) checker: String,
-    /// The property that it checks.
+    /// The property that is checked.
     pub(crate) promise: String,
     /// The number of facts checked.
     pub(crate) checked: u64,
@@ -56,12 +54,10 @@ impl Verdict {
         Self { checker, promise, ..Self::default() }
     }
 
-    /// Counts a checked fact.
     fn checked(&mut self) {
         self.checked = self.checked.saturating_add(1);
     }
 
-    /// Records a violation.
     fn found(&mut self, what: String) {
         self.found = self.found.saturating_add(1);
         if self.findings.len() < FINDINGS_MAX {
@@ -100,7 +96,6 @@ const ALL: &[Checker] = &[
     alive::check,
 ];
 
-/// Runs all checkers.
 pub(crate) fn judge(history: &History) -> Vec<Verdict> {
     ALL.iter().map(|check| check(history)).collect()
 }

@@ -1,4 +1,4 @@
-//! A transaction is posted whole or not at all, and none stays prepared.
+//! Checks that a transaction is posted in full or not at all, and that none stays prepared.
 //!
 //! The traders' last statements must have every leg of each transaction that was acknowledged as
 //! posted, and nothing else. Traders open with a zero balance, so each of their currencies sums to
@@ -51,7 +51,8 @@ fn acknowledged<'a>(ops: &[&'a Op]) -> Option<Acknowledged<'a>> {
     Some(Acknowledged { call: &op.call, name, began, ended: op.ended })
 }
 
-/// The transactions that were posted, by name. A held one ends once, and no leg is reversed for more than it paid.
+/// The transactions that were posted, by name. Also checks that a held transaction ends once, and
+/// that no leg is reversed for more than it paid.
 fn posted<'a>(keys: &Keys<'a>, verdict: &mut Verdict) -> Vec<(&'a str, &'a [Leg])> {
     let original = |of: &str| {
         let it = keys.get(of)?;

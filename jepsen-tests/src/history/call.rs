@@ -9,9 +9,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "f", content = "value", rename_all = "kebab-case")]
 pub(crate) enum Call {
-    /// Move money.
     Transfer { id: String, from: String, to: String, amount: i64 },
-    /// Place a hold.
     Hold { id: String, from: String, to: String, amount: i64, ttl_ms: u64 },
     /// Post all or part of a hold.
     Post {
@@ -21,18 +19,14 @@ pub(crate) enum Call {
         /// Whether the remainder is released.
         release: bool,
     },
-    /// Void a hold.
     Void { id: String, hold: String },
-    /// Freeze an account.
     Freeze { id: String, account: String },
-    /// Unfreeze an account.
     Unfreeze { id: String, account: String },
     /// Send a red envelope with random shares.
     Envelope {
         id: String,
         from: String,
         total: i64,
-        /// The number of shares.
         count: u32,
         /// Its lifetime. One day if absent.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -40,9 +34,7 @@ pub(crate) enum Call {
     },
     /// Claim a share of an envelope.
     Grab { id: String, env: String, user: String },
-    /// Create a charge.
     Charge { id: String, merchant: String, amount: i64 },
-    /// Pay a charge.
     Pay {
         id: String,
         charge: String,
@@ -60,7 +52,6 @@ pub(crate) enum Call {
     ReturnShare { id: String, charge: String, partner: String, amount: i64 },
     /// Settle a charge to its merchant.
     Settle { id: String, charge: String },
-    /// Repay a card.
     Repay {
         id: String,
         payer: String,
@@ -70,9 +61,7 @@ pub(crate) enum Call {
     },
     /// Offer money that its receiver accepts or returns.
     Offer { id: String, from: String, to: String, amount: i64 },
-    /// Accept an offer.
     Accept { id: String, offer: String, user: String },
-    /// Return an offer to its sender.
     ReturnOffer { id: String, offer: String },
     /// Pay a shop, within the payer's limits.
     Spend {
@@ -139,7 +128,6 @@ pub(crate) enum Call {
         /// The amount to reverse of each leg, in order.
         legs: Vec<Leg>,
     },
-    /// Close an account.
     CloseAccount { id: String, account: String },
     /// Look up the outcome of a key whose calls all failed without effect.
     Lookup { id: String },

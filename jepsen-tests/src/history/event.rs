@@ -68,7 +68,6 @@ pub(crate) enum Answer {
 pub(crate) struct Meta {
     /// Opening balances.
     pub(crate) accounts: BTreeMap<String, i64>,
-    /// Whether balances may be below zero.
     pub(crate) overdraft: bool,
     #[serde(default)]
     pub(crate) seed: u64,
@@ -110,7 +109,6 @@ pub(crate) struct Trader {
     pub(crate) limit: i64,
 }
 
-/// The kind of a trader's account.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum TraderKind {
@@ -141,15 +139,13 @@ pub(crate) struct FaultWindow {
     pub(crate) began: u64,
     /// When it was healed.
     pub(crate) ended: u64,
-    /// The affected processes.
     pub(crate) targets: Vec<String>,
     /// Whether there is evidence that it took effect.
     pub(crate) bit: bool,
-    /// That evidence.
+    /// The evidence that it took effect.
     pub(crate) evidence: Vec<String>,
 }
 
-/// A line of a journal.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct JournalLine {
     /// The key's short name, or the transfer id if the key is unknown.
@@ -165,7 +161,6 @@ pub(crate) struct JournalLine {
 pub(crate) struct Refusal {
     /// Whether the ledger rejected it, which is final.
     pub(crate) rejected: bool,
-    /// Whether the rejection was replayed.
     pub(crate) replayed: bool,
     /// The remaining allowance after a limit rejection, or the remaining tries after a wrong
     /// password.
@@ -179,7 +174,6 @@ pub(crate) struct Refusal {
 #[serde(tag = "type", rename_all = "lowercase")]
 pub(crate) enum Event {
     Meta(Meta),
-    /// A call starts.
     Invoke {
         process: u64,
         time: u64,
@@ -187,7 +181,6 @@ pub(crate) enum Event {
         #[serde(flatten)]
         call: Call,
     },
-    /// The call succeeded.
     Ok {
         process: u64,
         time: u64,
@@ -211,14 +204,12 @@ pub(crate) enum Event {
         time: u64,
         index: u64,
         f: String,
-        /// The error message.
         error: String,
     },
     /// A fault, recorded after it was healed.
     Fault {
         fault: FaultWindow,
     },
-    /// The start of a phase of the run.
     Phase {
         /// For example `liveness`, `final` or `end`.
         name: String,

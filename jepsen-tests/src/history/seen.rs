@@ -10,7 +10,6 @@ use serde::{Deserialize, Serialize};
 pub(crate) struct Done {
     /// The transfer id, or the write's log position.
     pub(crate) transfer: String,
-    /// Whether the response was a replay.
     pub(crate) replayed: bool,
 }
 
@@ -22,7 +21,6 @@ pub(crate) struct Share {
     pub(crate) amount: i64,
 }
 
-/// An envelope as it was read.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct EnvelopeSeen {
     pub(crate) envelope: String,
@@ -39,7 +37,6 @@ pub(crate) struct EnvelopeSeen {
     pub(crate) shares: Vec<(String, i64)>,
 }
 
-/// An account as it was read.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct AccountSeen {
     pub(crate) account: String,
@@ -52,7 +49,6 @@ pub(crate) struct AccountSeen {
     pub(crate) at: u64,
 }
 
-/// The state of a hold.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum HoldStage {
@@ -65,7 +61,6 @@ pub(crate) enum HoldStage {
     Expired,
 }
 
-/// A hold as it was read.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct HoldSeen {
     pub(crate) hold: String,
@@ -96,7 +91,6 @@ pub(crate) enum LineKind {
     Transaction,
 }
 
-/// One line of a statement.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct StatementLine {
     pub(crate) transfer: String,
@@ -116,7 +110,6 @@ pub(crate) struct StatementLine {
 pub(crate) struct ReadAllResult {
     /// The customers' accounts.
     pub(crate) accounts: Vec<AccountSeen>,
-    /// Active holds.
     pub(crate) holds: Vec<HoldSeen>,
     /// Money in transit between shards, in either direction.
     pub(crate) under_way: i64,
@@ -124,7 +117,7 @@ pub(crate) struct ReadAllResult {
     pub(crate) suspense: i64,
     /// The discrepancies that the cluster itself reports.
     pub(crate) discrepancies: Vec<String>,
-    /// The traders' accounts. All of the above is in yuan, and these are not.
+    /// The traders' accounts. Unlike the fields above, they are not in yuan.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) traders: Vec<AccountSeen>,
     /// The traders' money in transit between shards, by currency.
@@ -132,7 +125,6 @@ pub(crate) struct ReadAllResult {
     pub(crate) traded_under_way: BTreeMap<String, i64>,
 }
 
-/// The state of a charge.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum ChargeStage {
@@ -144,7 +136,6 @@ pub(crate) enum ChargeStage {
     Settled,
 }
 
-/// A charge as it was read.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct ChargeSeen {
     pub(crate) charge: String,
@@ -153,14 +144,13 @@ pub(crate) struct ChargeSeen {
     pub(crate) stage: ChargeStage,
     pub(crate) payer: Option<String>,
     pub(crate) refunded: i64,
-    /// The amount that partners have.
+    /// The amount that is currently shared with partners.
     #[serde(default)]
     pub(crate) shared: i64,
     /// The merchant's fee, less the part that refunds returned.
     pub(crate) fee: i64,
 }
 
-/// The state of an offer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum OfferStage {
@@ -171,7 +161,6 @@ pub(crate) enum OfferStage {
     Returned,
 }
 
-/// An offer as it was read.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct OfferSeen {
     pub(crate) offer: String,
@@ -181,7 +170,6 @@ pub(crate) struct OfferSeen {
     pub(crate) stage: OfferStage,
 }
 
-/// The state of a repayment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum RepaymentStage {
@@ -195,7 +183,6 @@ pub(crate) enum RepaymentStage {
     Refunded,
 }
 
-/// A repayment as it was read.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct RepaymentSeen {
     pub(crate) repayment: String,
@@ -207,7 +194,6 @@ pub(crate) struct RepaymentSeen {
     pub(crate) stage: RepaymentStage,
 }
 
-/// A customer as it was read.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct CustomerSeen {
     pub(crate) account: String,

@@ -40,7 +40,6 @@ pub(crate) struct Paid {
     pub(crate) card: String,
     /// Minor units.
     pub(crate) amount: i64,
-    /// Whether the card was debited.
     pub(crate) is_debit: bool,
 }
 

@@ -26,7 +26,6 @@ const READY_MAX: Duration = Duration::from_secs(120);
 /// The timeout for finding a shard's leader.
 const ELECTED_MAX: Duration = Duration::from_secs(15);
 
-/// The polling interval.
 const READY_LOOK: Duration = Duration::from_millis(200);
 
 /// The timeout of an operator command.
@@ -38,10 +37,9 @@ const CHECKPOINT_BYTES: u64 = 64 << 10;
 /// Small log segments, to fit the small test disks.
 const SEGMENT_BYTES: u64 = 4 << 20;
 
-/// The most nodes that a topology of every release can name.
+/// The largest number of nodes that every release accepts in a topology.
 const TOPOLOGY_NODES_MAX: u64 = 9;
 
-/// The parameters of a cluster.
 #[derive(Clone, Debug)]
 pub(crate) struct Plan {
     pub(crate) binary: PathBuf,
@@ -57,7 +55,6 @@ pub(crate) struct Plan {
     pub(crate) gateways: u64,
     /// The network namespaces. `None` for loopback.
     pub(crate) net: Option<Net>,
-    /// Whether each node has a disk of its own.
     pub(crate) has_disks: bool,
     /// The seed of the bank's faults. `None` for no bank.
     pub(crate) bank: Option<u64>,
@@ -76,9 +73,7 @@ pub(crate) struct NodeStatus {
     pub(crate) node: u64,
     /// Whether it responds.
     pub(crate) up: bool,
-    /// Its clock alarm, if any.
     pub(crate) clock_alarm: Option<String>,
-    /// The free disk space that it reports.
     pub(crate) free_bytes: Option<u64>,
 }
 
@@ -112,7 +107,6 @@ pub(crate) struct Cluster {
 }
 
 impl Status {
-    /// How many shards a node leads.
     pub(crate) fn led_by(&self, node: u64) -> usize {
         self.shards.iter().filter(|shard| shard.leader == Some(node)).count()
     }
@@ -308,7 +302,6 @@ impl Cluster {
         nodes.chain((1..=self.plan.gateways).map(Role::Gateway)).collect()
     }
 
-    /// The current member nodes.
     pub(crate) fn nodes(&self) -> Vec<u64> {
         self.members.borrow().iter().copied().collect()
     }
@@ -342,15 +335,11 @@ impl Cluster {
         self.process(Role::Bank, Process::start)?.map(drop)
     }
 
-    /// The nodes' own disks.
-    ///
-    /// # Errors
-    /// When the run has none.
+    /// The nodes' own disks. Fails if the run has none.
     pub(crate) fn disks(&self) -> anyhow::Result<&Disks> {
         self.disks.as_ref().context("nodes have no disks of their own here")
     }
 
-    /// The network between the processes.
     pub(crate) const fn wires(&self) -> &Wires {
         &self.wires
     }
@@ -439,7 +428,6 @@ impl Cluster {
         self.processes.topology()
     }
 
-    /// A node's data directory.
     pub(crate) fn data(&self, id: u64) -> PathBuf {
         self.processes.data(id)
     }

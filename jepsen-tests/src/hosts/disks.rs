@@ -60,7 +60,6 @@ const SHRINK: &str = "import fcntl,os,struct,sys\n\
                       struct.pack_into('Q',status,32,65536)\n\
                       fcntl.ioctl(fd,0x4c04,status)\n";
 
-/// The disks of a run.
 #[derive(Debug)]
 pub(crate) struct Disks {
     at: PathBuf,
@@ -92,7 +91,6 @@ impl Disks {
         self.mount(node)
     }
 
-    /// A node's data directory.
     pub(crate) fn data(&self, node: u64) -> PathBuf {
         self.disk(node).join("data")
     }

@@ -25,7 +25,6 @@ const PREFIX: &str = "jp";
 /// empty on loopback.
 const HUB: &str = "PAYCORE_JEPSEN_NET";
 
-/// The namespaces of a run.
 #[derive(Clone, Debug)]
 pub(crate) struct Net {
     prefix: String,
@@ -145,7 +144,6 @@ impl Net {
     }
 }
 
-/// A process's address.
 pub(crate) fn ip(role: Role) -> String {
     match role {
         Role::Node(id) => format!("10.77.0.{id}"),

@@ -16,7 +16,6 @@ use tokio::sync::watch;
 
 use super::Role;
 
-/// The size of the copy buffer.
 const CHUNK_BYTES: usize = 16 << 10;
 
 /// A socket's own port, and its peer's.
@@ -73,7 +72,6 @@ impl Proxies {
         Ok(())
     }
 
-    /// Registers a process's id.
     pub(crate) fn know(&self, role: Role, pid: u32) {
         self.shared.pids().insert(pid, role);
     }

@@ -42,10 +42,7 @@ impl Wires {
         }
     }
 
-    /// The namespaces, for faults that need them.
-    ///
-    /// # Errors
-    /// On loopback.
+    /// The namespaces, for faults that need them. Fails on loopback.
     pub(crate) fn net(&self) -> anyhow::Result<&Net> {
         match self {
             Self::Net(net) => Ok(net),

@@ -48,7 +48,6 @@ pub(crate) enum Fault {
     KillAll,
     /// A leader is paused for longer than its lease, and resumes after another is elected.
     PauseLeader,
-    /// A network fault.
     Net(NetworkFault),
     /// One node's clock is an hour off.
     ClockJump,
@@ -58,7 +57,6 @@ pub(crate) enum Fault {
     Members,
     /// Leadership is transferred.
     Handover,
-    /// A gateway is killed.
     KillGateway,
     /// A leader's disk is slow.
     SlowDisk,
@@ -68,7 +66,6 @@ pub(crate) enum Fault {
     StaleDisk,
     /// A node restarts with an empty disk, and is replaced.
     LoseDisk,
-    /// A fault that needs the nodes' own disk images.
     Disk(DiskFault),
     /// Groups are split or merged.
     Scale(Option<Disturbance>),
@@ -87,7 +84,6 @@ pub(crate) enum Disturbance {
     CutNode,
 }
 
-/// A network fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum NetworkFault {
     /// A leader is isolated, together with one gateway.
@@ -131,7 +127,6 @@ pub(crate) enum DiskFault {
     NoSpace,
 }
 
-/// Every fault by name.
 const FAULTS: &[(&str, Fault)] = &[
     ("kill-node", Fault::KillNode),
     ("kill-leader", Fault::KillLeader),
@@ -299,7 +294,6 @@ impl Fault {
     }
 }
 
-/// A fault's requirement on the environment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Needs {
     Nothing,
@@ -316,7 +310,6 @@ pub(crate) enum Needs {
 /// A value of `--fault`: a family, or a single fault.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Family {
-    /// The name on the command line.
     pub(crate) name: String,
     pub(crate) faults: Vec<Fault>,
 }
@@ -338,12 +331,10 @@ impl FromStr for Family {
     }
 }
 
-/// The names of all families.
 pub(crate) fn families() -> impl Iterator<Item = &'static str> {
     FAMILIES.iter().map(|(name, _)| *name)
 }
 
-/// A fault's targets, whether it took effect, and the evidence.
 #[derive(Clone, Debug, Default)]
 struct FaultEffect {
     targets: Vec<String>,
@@ -351,7 +342,6 @@ struct FaultEffect {
     evidence: Vec<String>,
 }
 
-/// Injects faults into a cluster.
 pub(crate) struct Nemesis<'a> {
     cluster: &'a Cluster,
     recorder: &'a Recorder,

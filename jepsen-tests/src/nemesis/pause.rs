@@ -31,7 +31,8 @@ impl Nemesis<'_> {
     }
 }
 
-/// The kernel's letter for a process: `T` if it is stopped. It follows the name in parentheses, which may contain anything.
+/// The kernel's state letter for a process: `T` if it is stopped. It follows the name in
+/// parentheses, which may contain anything.
 fn state(pid: u32) -> Option<char> {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
     stat.rsplit_once(')')?.1.trim_start().chars().next()

@@ -22,7 +22,6 @@ const REPEAT_FOR: Duration = Duration::from_secs(60);
 const REPEAT_EVERY: Duration = Duration::from_millis(500);
 
 impl Nemesis<'_> {
-    /// Scales to another number of groups.
     pub(super) async fn scale(
         &mut self,
         disturbance: Option<Disturbance>,

@@ -8,7 +8,6 @@ use anyhow::Context;
 use super::Results;
 use super::timeline::escape;
 
-/// Writes the index of the runs in `dir`.
 pub(crate) fn write(dir: &Path) -> anyhow::Result<()> {
     let mut runs = Vec::new();
     for entry in std::fs::read_dir(dir).with_context(|| format!("reading {}", dir.display()))? {

@@ -97,7 +97,6 @@ impl MetaShown {
     }
 }
 
-/// Reads a run's history.
 pub(crate) fn events(dir: &Path) -> anyhow::Result<Vec<Event>> {
     let path = dir.join("history.jsonl");
     let file = File::open(&path).with_context(|| format!("opening {}", path.display()))?;
@@ -106,9 +105,6 @@ pub(crate) fn events(dir: &Path) -> anyhow::Result<Vec<Event>> {
 
 /// Runs the checkers on a history. `self_tested` is the number of histories in the preceding
 /// self-test.
-///
-/// # Errors
-/// When the history is malformed.
 pub(crate) fn results(
     events: &[Event],
     self_tested: usize,
@@ -159,9 +155,6 @@ pub(crate) fn write(dir: &Path, events: &[Event], results: &Results) -> anyhow::
 }
 
 /// Builds the `final` line of a history from its last statements.
-///
-/// # Errors
-/// When the history is malformed.
 pub(crate) fn books(events: &[Event]) -> anyhow::Result<Event> {
     let history = History::of(events)?;
     let mut ids: BTreeMap<&str, &str> = BTreeMap::new();

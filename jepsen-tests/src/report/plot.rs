@@ -4,7 +4,6 @@ use std::fmt::Write as _;
 
 use crate::history::{End, History, Op};
 
-/// The plot's dimensions.
 const WIDTH: u64 = 960;
 const HEIGHT: u64 = 360;
 const LEFT: u64 = 60;
@@ -161,7 +160,6 @@ fn height(micros: u64) -> u64 {
     BOTTOM.saturating_sub(tall.checked_div(high.saturating_sub(low)).unwrap_or(0))
 }
 
-/// The colour of a successful, failed or unknown call.
 pub(super) const fn colour(end: &End) -> &'static str {
     match end {
         End::Ok(_) => "#2a7",

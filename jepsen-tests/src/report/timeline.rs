@@ -107,7 +107,6 @@ fn calls(history: &History) -> String {
     svg + "</svg></div>"
 }
 
-/// Escapes text for HTML.
 pub(super) fn escape(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
 }

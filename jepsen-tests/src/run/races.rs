@@ -90,7 +90,8 @@ impl Shared {
         Ok(())
     }
 
-    /// Closes one empty account after the other while a transaction pays it. Every second one is held first.
+    /// Closes one empty account after another while a transaction pays it. Every second transaction
+    /// is held first.
     pub(super) async fn closer(self: Rc<Self>) -> anyhow::Result<()> {
         let empty = self.meta.traders.keys().filter(|name| name.starts_with('z'));
         for (turn, account) in empty.enumerate().take_while(|_| !self.over.get()) {

@@ -12,7 +12,6 @@ use crate::history::{Call, End};
 pub(super) const MERCHANTS: u64 = 4;
 /// The number of payers, `p…`.
 pub(super) const PAYERS: u64 = 8;
-/// The maximum amount of a charge.
 const CHARGE_MAX: i64 = 300;
 /// Charges that are paid, refunded and settled at the same time.
 const RACED_FOR: usize = 6;
@@ -43,7 +42,6 @@ pub(super) enum Kind {
     Supply,
 }
 
-/// A created charge.
 #[derive(Clone, Debug)]
 struct Made {
     id: String,
@@ -75,7 +73,7 @@ impl Charges {
             Kind::Charge if self.unpaid.len() < UNPAID_MAX => None,
             Kind::Charge | Kind::Pay => self.pay(&id, payer, rng),
             Kind::Close => {
-                // Either one that is being paid right now, or the newest.
+                // Close either a charge that is being paid right now, or the newest one.
                 let is_raced_for = rng.random();
                 let made =
                     if is_raced_for { any(&self.unpaid, rng) } else { self.unpaid.back().cloned() };
@@ -104,7 +102,6 @@ impl Charges {
         })
     }
 
-    /// Records a call's result.
     pub(super) fn learn(&mut self, call: &Call, end: &End) {
         let is_done = matches!(end, End::Ok(_));
         let forget = |all: &mut VecDeque<Made>, id: &str| {

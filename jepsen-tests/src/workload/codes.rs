@@ -10,7 +10,6 @@ pub(super) const SHOWING: u64 = 8;
 pub(super) const TILLS: u64 = 4;
 /// A customer's opening balance, which equals the lifetime spending limit.
 pub(super) const SHOWING_OPENING: i64 = 100_000;
-/// The maximum amount of a collection.
 const COLLECTED_MAX: i64 = 20;
 
 /// The current code.

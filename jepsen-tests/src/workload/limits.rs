@@ -24,7 +24,6 @@ const TOO_MUCH: i64 = 200_000;
 const PAYERS_OPENING: i64 = 1_000_000;
 /// The number of shops, `s…`.
 const SHOPS: u64 = 4;
-/// The maximum amount of a payment.
 const PAYMENT_MAX: i64 = 4_000;
 /// Customers who pay at the same time.
 const RACING: usize = 2;
@@ -70,7 +69,6 @@ impl Payers {
         }
     }
 
-    /// Records a call's result.
     pub(super) fn learn(&mut self, call: &Call, end: &End) {
         let (Call::Spend { from, .. } | Call::Buy { borrower: from, .. }, End::Fail(_, code)) =
             (call, end)

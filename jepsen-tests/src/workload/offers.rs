@@ -9,7 +9,6 @@ use crate::history::{Call, End};
 
 /// The number of accounts, `o…`.
 pub(super) const OFFERING: u64 = 8;
-/// The maximum amount of an offer.
 const OFFER_MAX: i64 = 300;
 /// Offers that are raced for at the same time.
 const RACED_FOR: usize = 4;
@@ -50,7 +49,6 @@ impl Offers {
         }
     }
 
-    /// Records a call's result.
     pub(super) fn learn(&mut self, call: &Call, end: &End) {
         if let (Call::Offer { id, to, .. }, End::Ok(_)) = (call, end) {
             self.0.push_back((id.clone(), to.clone()));

@@ -6,7 +6,6 @@ use rand::seq::SliceRandom;
 use super::{AMOUNT_MAX, BANK, Generator};
 use crate::history::Call;
 
-/// Maximum rows per batch.
 const ROWS_MAX: u32 = 6;
 
 /// One copy of a payroll.

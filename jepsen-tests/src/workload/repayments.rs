@@ -15,7 +15,6 @@ pub(super) const REPAYERS_OPENING: i64 = 1_000_000_000;
 const HOLDERS: u64 = 8;
 /// Cards that are repaid.
 const CARDS: u64 = 7;
-/// The maximum amount of a repayment.
 const REPAYMENT_MAX: i64 = 500;
 /// The number of recent repayments that are read repeatedly, to detect a change after their final
 /// state.
@@ -48,7 +47,6 @@ impl Repayments {
         Call::Repay { id, payer, card, amount: rng.random_range(1..=REPAYMENT_MAX) }
     }
 
-    /// Records a call's result.
     pub(super) fn learn(&mut self, call: &Call, end: &End) {
         if let (Call::Repay { id, .. } | Call::Move { id, .. }, End::Ok(_)) = (call, end) {
             self.0.push_back(id.clone());

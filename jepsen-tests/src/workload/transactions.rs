@@ -26,7 +26,8 @@ const EXTERNAL_LIMIT: i64 = 1_000_000_000_000;
 /// rejected.
 const FUNDS: i64 = 3_000;
 
-/// The most that a usual leg moves. One leg in 16 moves up to 20 times as much, so that payers run out.
+/// The maximum amount of a typical leg. One leg in 16 moves up to 20 times as much, so that payers
+/// run out of money.
 const LEG_MAX: i64 = 300;
 
 /// The longest that a transaction is held, in milliseconds.
@@ -74,7 +75,7 @@ pub(crate) fn funding() -> Call {
     Call::Transaction { id: "funding".to_owned(), legs, ttl_ms: None }
 }
 
-/// Draws transactions, and calls about those that were acknowledged.
+/// Generates transactions, and follow-up calls on the acknowledged ones.
 #[derive(Default)]
 pub(super) struct Transactions {
     held: VecDeque<String>,

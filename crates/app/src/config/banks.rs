@@ -58,12 +58,10 @@ pub struct BankSpec {
 }
 
 impl BankSpec {
-    /// The path of the shared secret.
     pub fn secret(&self, directory: &Path) -> PathBuf {
         directory.join(&self.secret)
     }
 
-    /// The paths of the other secrets that the bank may sign with.
     pub fn also_accepted(&self, directory: &Path) -> Vec<PathBuf> {
         self.also_accept.iter().map(|file| directory.join(file)).collect()
     }
@@ -157,7 +155,6 @@ fn is_notify_origin(text: &str) -> bool {
     })
 }
 
-/// The bank table that gateways use.
 pub(super) fn known(banks: &[BankSpec]) -> Banks {
     let known = |BankSpec { name, number, window_s, .. }: &BankSpec| {
         let window_ms = window_s.saturating_mul(1_000);

@@ -50,7 +50,6 @@ pub(crate) struct CallbackSpec {
 /// How a node reaches webhook receivers.
 #[derive(Debug)]
 pub struct WebhookTransport {
-    /// Time-out of one delivery.
     pub timeout: Duration,
     pub proxy: Option<Proxy>,
     /// Whether receivers may have private addresses, and no TLS.

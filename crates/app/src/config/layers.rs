@@ -25,7 +25,6 @@ const API_KEY: &str = "PAYCORE_API_KEY";
 const DEFAULTS: &str = "default";
 const CONTEXT: &str = "context";
 
-/// A setting that was given as a flag.
 #[derive(Clone, Debug)]
 pub struct Flag {
     /// The flag, such as `--endpoint`.
@@ -61,7 +60,6 @@ impl fmt::Display for Origin {
     }
 }
 
-/// The merged layers of settings.
 #[derive(Clone, Debug)]
 pub struct Layers {
     figment: Figment,
@@ -125,7 +123,6 @@ impl Layers {
         found
     }
 
-    /// Whether an environment variable sets `key`.
     pub(crate) fn is_from_variable(&self, key: &str) -> bool {
         matches!(self.origin(key), Origin::Variable(_))
     }
@@ -178,7 +175,6 @@ fn user_file() -> Option<PathBuf> {
     config_home().map(|home| home.join("config.toml"))
 }
 
-/// The user's paycore configuration directory.
 pub fn config_home() -> Option<PathBuf> {
     let absolute = |name| env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
     absolute("XDG_CONFIG_HOME")

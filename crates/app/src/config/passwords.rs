@@ -23,7 +23,6 @@ pub struct PasswordSpec {
 }
 
 impl PasswordSpec {
-    /// Reads the secret files.
     pub fn read(&self, directory: &Path) -> Result<Secrets, Failure> {
         secret::read_all(directory, &self.secret, &self.also_accept)
     }

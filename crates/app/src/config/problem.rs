@@ -9,7 +9,6 @@ use toml::de::{DeTable, DeValue};
 /// for `path`, and low enough to match a swapped or missing letter.
 const ALIKE: f64 = 0.75;
 
-/// One configuration error.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{place}: {what}")]
 pub struct Problem {

@@ -67,7 +67,6 @@ pub struct Client {
 pub struct Secret(String);
 
 impl Secret {
-    /// The secret in clear text.
     pub fn reveal(&self) -> &str {
         &self.0
     }

@@ -23,7 +23,6 @@ pub(super) struct TestClockSpec {
 }
 
 impl TestClockSpec {
-    /// The start time of a new cluster's clock.
     pub(super) fn start(&self) -> Result<Time, String> {
         let start = self.start.as_deref().map_or(Ok(Time(runtime::wall_ms())), test_time);
         start.map_err(|why| format!("`test_clock.start`: {why}"))
@@ -36,7 +35,8 @@ impl TestClockSpec {
 /// When the text is neither, or outside the clock's range.
 pub fn test_time(text: &str) -> Result<Time, String> {
     let midnight = || {
-        // A date parses from the front of a longer text too, which would drop a time of day that lacks its zone.
+        // The date parser also accepts a prefix of a longer text, which would silently drop a time
+        // of day that has no zone.
         let date = text.parse::<Date>().ok().filter(|date| date.to_string() == text)?;
         Some(date.to_zoned(TimeZone::UTC).ok()?.timestamp())
     };

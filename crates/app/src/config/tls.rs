@@ -124,7 +124,6 @@ impl Files {
         Self { public, ..self }
     }
 
-    /// Reads and validates the files.
     pub fn read(&self) -> Result<Identity, Failure> {
         let Self { cluster, ca, cert, key, public } = self;
         let read = |path: &Path| {

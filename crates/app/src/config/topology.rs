@@ -253,15 +253,10 @@ impl Topology {
         Shards::new(self.shards).expect("checked when the topology was read")
     }
 
-    /// The bank table that gateways use.
     pub fn known_banks(&self) -> Banks {
         banks::known(&self.banks)
     }
 
-    /// The terms for merchant charges.
-    ///
-    /// # Panics
-    /// Never: the rates were validated when the topology was read.
     pub fn tariff(&self) -> ChargeTariff {
         self.charges.tariff().expect("checked when the topology was read")
     }
@@ -307,7 +302,6 @@ impl Topology {
         self.nodes.iter().find(|node| node.id == id)
     }
 
-    /// Every node's gRPC address by its id.
     pub fn peers(&self) -> BTreeMap<u64, String> {
         self.nodes.iter().map(|node| (node.id, node.grpc.clone())).collect()
     }
@@ -332,7 +326,8 @@ impl Topology {
         self.replicas.min(self.nodes.len())
     }
 
-    /// How long things must be stable before leaders spread by themselves; `None` if they never do.
+    /// How long a group must be stable before leaders are rebalanced automatically. `None` if that
+    /// is turned off.
     #[must_use]
     pub fn spread_leaders_after(&self) -> Option<Duration> {
         let seconds = u64::from(self.spread_leaders_after_s);

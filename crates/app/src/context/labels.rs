@@ -38,7 +38,7 @@ pub(super) fn path(context: &Path) -> PathBuf {
     context.with_added_extension("labels")
 }
 
-/// The labels of a context file, oldest first. Commands work without them, so what cannot be read is left out.
+/// The labels of a context file, oldest first. Labels are optional, so unreadable ones are skipped.
 pub(super) fn read(context: &Path) -> Vec<Label> {
     let text = crate::input::read_text(&path(context)).unwrap_or_default();
     text.lines().filter_map(Label::parse).collect()

@@ -19,7 +19,7 @@ use crate::exit::Failure;
 pub type Meaning = Result<Option<AccountId>, Failure>;
 
 impl Aliases {
-    /// The meaning of a text that cannot be an alias, and so needs no cluster.
+    /// Resolves `text` without the cluster. Returns `None` if it could be an alias.
     pub fn literal_meaning(&self, text: &str) -> Option<Meaning> {
         let id: Option<AccountId> = bare(text).parse().ok();
         let may_be_alias = id.is_none() && (self.contains(text) || read_alias(text).is_some());

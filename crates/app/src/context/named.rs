@@ -18,17 +18,12 @@ pub const DEFAULT: &str = "default";
 /// The same limit as for a cluster's name.
 const NAME_BYTES_MAX: usize = 63;
 
-/// A user's named contexts.
 #[derive(Clone, Debug)]
 pub struct Contexts {
     home: PathBuf,
 }
 
 impl Contexts {
-    /// The current user's contexts.
-    ///
-    /// # Errors
-    /// When no home directory is set.
     pub fn of_user() -> Result<Self, Failure> {
         crate::config::config_home().map(|home| Self { home }).ok_or_else(|| {
             Failure::config("cannot locate the named contexts: no home directory")
@@ -36,8 +31,8 @@ impl Contexts {
         })
     }
 
-    /// The context that a command uses: that of `--context`, or else the current one unless
-    /// `PAYCORE_CONTEXT` names a file. `None` stands for [`super::path`].
+    /// The context that a command uses: the one named by `--context`, or else the current one
+    /// unless `PAYCORE_CONTEXT` names a file. `None` means that [`super::path`] applies.
     pub fn selected(flag: Option<&str>) -> Result<Option<String>, Failure> {
         if flag.is_some() || super::path_in_environment().is_some() {
             return Ok(flag.map(str::to_owned));
@@ -87,20 +82,12 @@ impl Contexts {
         })
     }
 
-    /// Makes a context the current one.
-    ///
-    /// # Errors
-    /// When there is no such context, or the choice cannot be written.
     pub fn switch_to(&self, name: &str) -> Result<(), Failure> {
         self.find(name)?;
         self.create_directory()?;
         replace_file::write(&self.current_file(), &format!("{name}\n"))
     }
 
-    /// Creates a context.
-    ///
-    /// # Errors
-    /// When the name is taken, or the file cannot be written.
     pub fn add(&self, name: &str, target: &Target) -> Result<(), Failure> {
         let file = self.file(name)?;
         self.create_directory()?;

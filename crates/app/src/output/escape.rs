@@ -1,6 +1,7 @@
-//! Keeps text from files and labels from controlling the terminal.
+//! Escapes control characters, so that text from files and labels cannot control the terminal.
 //!
-//! A control character is shown as `\u001b`. JSON has the same escape, so JSON output keeps its meaning.
+//! A control character is shown as `\u001b`. JSON has the same escape, so JSON output keeps its
+//! meaning.
 
 /// Whether a terminal acts on the character: C0 and C1 controls, and the marks that reorder text.
 fn is_control(c: char) -> bool {

@@ -59,7 +59,6 @@ impl Reconciler {
     }
 }
 
-/// A payment's entry after its corrections are applied.
 pub(super) fn corrected(name: &str, entry: Option<Entry>, booked: &Booked) -> Option<Entry> {
     let mut found = corrections(name).map(|name| booked.get(&name).copied());
     let (first, second) = (found.next().flatten(), found.next().flatten());

@@ -26,10 +26,8 @@ const FUNDS_MINOR: u64 = 100_000_000;
 /// The lowest minimum payment of a bill, in minor units: 10 yuan.
 const MINIMUM_MINOR: u64 = 1_000;
 
-/// Days until a bill is due.
 const DUE_DAYS: u32 = 9;
 
-/// A stored payment.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Kept {
     #[serde(flatten)]
@@ -85,9 +83,6 @@ pub(super) struct Book {
 
 impl Book {
     /// Loads the book from its file. A torn last line was never acknowledged, and is discarded.
-    ///
-    /// # Errors
-    /// When the file cannot be read or is malformed.
     pub(super) fn open(path: Option<&Path>) -> Result<Self, Failure> {
         let Some(path) = path else { return Ok(Self::default()) };
         let failed = |why: std::io::Error| Failure::io(path.display(), &why);
@@ -218,16 +213,12 @@ impl Book {
 /// A payment that a bank has made, or will.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Paid {
-    /// The amount in minor units.
     pub minor: i64,
     /// Whether the bank had reported it as declined.
     pub was_declined: bool,
 }
 
 /// Reads a bank's data file, and returns its payments by repayment and side.
-///
-/// # Errors
-/// When the file cannot be read or is malformed.
 pub fn paid(path: &Path) -> Result<BTreeMap<(RepaymentId, Bank), Paid>, Failure> {
     let text = std::fs::read_to_string(path).map_err(|why| Failure::io(path.display(), &why))?;
     let mut paid = BTreeMap::new();

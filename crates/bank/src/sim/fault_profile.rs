@@ -44,7 +44,6 @@ pub(super) struct Fault {
     pub(super) drops_request: bool,
     /// The bank acts, and the response is dropped.
     pub(super) drops_response: bool,
-    /// The delay of the response.
     pub(super) delay: Duration,
 }
 
@@ -58,7 +57,6 @@ pub(super) enum Decision {
     Contradict(u64),
 }
 
-/// Draws faults from a seeded RNG.
 #[derive(Debug)]
 pub(super) struct FaultSource {
     fault_profile: FaultProfile,

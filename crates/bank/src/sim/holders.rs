@@ -7,7 +7,7 @@ use wire::convert::CardNumber;
 use crate::protocol::{NameCheck, Verdict};
 use crate::signature::Secret;
 
-/// The holder of every card for which no other was configured.
+/// The holder of any card that has none configured.
 const DEFAULT_HOLDER: &str = "Test Holder";
 
 /// Maximum stored codes. The oldest is dropped first.
@@ -72,7 +72,6 @@ impl Holders {
     }
 }
 
-/// Parses the value of `--holder`.
 pub(super) fn parse(text: &str) -> Result<(String, String), &'static str> {
     let read = text.split_once('=').filter(|(_, name)| !name.trim().is_empty());
     read.and_then(|(number, name)| Some((CardNumber::read(number)?.reveal().into(), name.into())))

@@ -102,7 +102,6 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     })
 }
 
-/// A bank that injects no faults, for the demo.
 pub fn without_faults(secret: Secret) -> serve::Bank {
     serve::Bank::new(secret, Book::default(), FaultProfile::default(), true)
 }

@@ -33,7 +33,7 @@ impl Notifier {
         Ok(Self(Some(files.client("--notify-ca", "https://", Path::new(""))?)))
     }
 
-    /// Sends a payment's status twice, as a bank does that has missed the acknowledgement.
+    /// Sends a payment's status twice, like a bank that missed the acknowledgement.
     pub(super) async fn tell(&self, secret: &Secret, url: &str, answer: &Answer) {
         for _ in 0..2 {
             if let Err(why) = self.call(secret, url, answer).await {

@@ -35,7 +35,8 @@ const CONNECTIONS_MAX: usize = 4_096;
 /// Time-out of a TLS handshake, and of a request's headers.
 const HEAD_MAX: Duration = Duration::from_secs(10);
 
-/// After a failed accept, so that a process without free files does not spin.
+/// The pause after a failed accept, so that a process that is out of file descriptors does not
+/// spin.
 const PAUSE: Duration = Duration::from_millis(100);
 
 /// A day's file is available from 10:00 on the next day.
@@ -78,7 +79,6 @@ impl Bank {
         }
     }
 
-    /// Sets the clock that decides the bank's days.
     #[must_use]
     pub fn with_clock(self, clock: Clock) -> Self {
         Self { clock, ..self }

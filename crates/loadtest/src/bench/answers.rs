@@ -18,7 +18,7 @@ use crate::verify::TransferNumber;
 pub(super) struct FrameAnswer {
     #[prost(uint64, tag = "1")]
     pub(super) id: u64,
-    /// One for each request, for [`AttemptResult::outcome`].
+    /// One encoded outcome per request, decoded by [`AttemptResult::outcome`].
     #[prost(bytes = "bytes", repeated, tag = "2")]
     pub(super) outcomes: Vec<Bytes>,
 }
@@ -78,21 +78,16 @@ struct FailedAnswer {
     retryable: bool,
 }
 
-/// The result of one attempt, as the caller sees it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum AttemptResult {
-    /// The ledger posted the request.
     Posted {
         transfer: TransferNumber,
-        /// Whether this is a replay of a stored outcome.
         replayed: bool,
         /// The claimed envelope share in minor units, or 0.
         share: u16,
     },
-    /// The ledger rejected the request.
     Rejected {
         code: String,
-        /// Whether this is a replay of a stored outcome.
         replayed: bool,
     },
     /// No outcome was received from the ledger.
@@ -110,7 +105,6 @@ const NOT_UNDERSTOOD: &str = "ANSWER_NOT_UNDERSTOOD";
 /// The code for a broken connection or a timeout.
 const CONNECTION_LOST: &str = "CONNECTION_LOST";
 
-/// The code for a failure to connect.
 const NOT_CONNECTED: &str = "NOT_CONNECTED";
 
 /// The code for a status that is not in the error catalogue.
@@ -132,7 +126,6 @@ impl AttemptResult {
         Self::Failed { code: NOT_UNDERSTOOD.to_owned(), unknown: true, retryable: true }
     }
 
-    /// Converts the error of a failed call.
     pub(super) fn no_answer(why: &CallError) -> Self {
         match why {
             CallError::Status(status) => Self::status(status),
@@ -141,7 +134,6 @@ impl AttemptResult {
         }
     }
 
-    /// Decodes an `Outcome`.
     pub(super) fn outcome(bytes: &[u8]) -> Self {
         OutcomeAnswer::decode(bytes).map_or_else(|_| Self::nonsense(), Self::from)
     }
@@ -156,7 +148,6 @@ impl AttemptResult {
         })
     }
 
-    /// Converts an entry of the error catalogue.
     pub(super) fn of(entry: &Entry, replayed: bool) -> Self {
         let code = entry.code.to_owned();
         match entry.kind {

@@ -42,14 +42,12 @@ const SETTINGS: [&str; 14] = [
     "hot_percent",
 ];
 
-/// An earlier run.
 #[derive(Clone, Debug)]
 pub(super) struct Baseline {
     dir: String,
     summary: Value,
 }
 
-/// The comparison of a run with its baseline.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Comparison {
     /// The baseline's run directory.
@@ -71,7 +69,6 @@ struct Measure {
 }
 
 impl Baseline {
-    /// Reads the summary in a run directory.
     pub(super) fn read(dir: &Path) -> Result<Self, Failure> {
         let files = Files::open(dir)?;
         let path = files.dir().join("summary.json");
@@ -122,7 +119,6 @@ impl Baseline {
 }
 
 impl Comparison {
-    /// The comparison as lines of text.
     pub(super) fn lines(&self) -> Vec<String> {
         let mut lines = vec![format!("baseline   {}", self.dir)];
         for Measure { name, before, now, change } in &self.measures {

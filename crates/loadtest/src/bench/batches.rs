@@ -10,8 +10,8 @@ use super::intents::{Intents, MERCHANT};
 /// Minimum batches in flight: one each for the load generator, the gateway, the node and the disk.
 pub(super) const CONCURRENT: usize = 4;
 
-/// Extra lines on a first page beyond twice the mean, because short statements vary relatively
-/// more.
+/// Extra lines on a first page beyond twice the mean, because the length of short statements varies
+/// more in relative terms.
 const LINES_SPARE: u64 = 8;
 
 /// Batches that cover every account once. A batch holds adjacent accounts of one shard, and the

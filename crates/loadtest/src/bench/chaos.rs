@@ -79,7 +79,6 @@ impl FromStr for Fault {
     }
 }
 
-/// A fault with its scheduled time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct ScheduledFault {
     pub(super) fault: Fault,
@@ -98,7 +97,6 @@ pub(super) struct FaultSeries {
 }
 
 impl FaultSeries {
-    /// The series' faults, in order.
     pub(super) fn faults(&self) -> impl Iterator<Item = ScheduledFault> {
         (1..=self.times.get()).map(|nth| ScheduledFault {
             fault: self.fault,
@@ -122,7 +120,6 @@ impl FromStr for FaultSeries {
     }
 }
 
-/// The record of an injected fault.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct InjectedFault {
     pub(super) fault: Fault,
@@ -133,20 +130,16 @@ pub(super) struct InjectedFault {
     /// For a leader kill, the microseconds until the next success on its shard, if there was one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) failover_us: Option<u64>,
-    /// The processes that were killed.
     pub(super) victims: Vec<Victim>,
     /// Why a scaling failed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) error: Option<String>,
 }
 
-/// A process that was killed.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Victim {
     pub(super) process: String,
-    /// The process id before the kill.
     pub(super) pid: u32,
-    /// The process id after the restart.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) new_pid: Option<u32>,
 }

@@ -38,21 +38,17 @@ const CODE_SECRET: &str = "passwords.secret";
 /// The polling interval for readiness.
 const READY_LOOK: Duration = Duration::from_millis(50);
 
-/// The parameters of a new cluster.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Layout {
     pub(super) nodes: u8,
     pub(super) shards: u16,
-    /// The number of Raft groups.
     pub(super) groups: u16,
-    /// The worker threads of each process.
     pub(super) threads: Threads,
     pub(super) store: Store,
     /// The percentage for each of the bank's faults. `None` for no bank.
     pub(super) bank_errors: Option<u8>,
     /// Whether merchants are charged a fee, and customers can show payment codes.
     pub(super) is_retail: bool,
-    /// The start time of the test clock, if there is one.
     pub(super) clock_start: Option<&'static str>,
 }
 
@@ -70,7 +66,7 @@ pub(crate) struct Cluster {
     /// The admin addresses of the nodes and the gateway.
     admins: BTreeMap<Role, String>,
     processes: launcher::Cluster,
-    /// What killed processes had used. The kernel forgets it with them.
+    /// The resource usage of killed processes, which the kernel discards when they exit.
     past_usage: RefCell<BTreeMap<Role, Usage>>,
 }
 
@@ -79,7 +75,7 @@ impl Cluster {
     /// `paycore` binary.
     pub(super) fn lay_out(program: &Path, dir: &Path, layout: Layout) -> anyhow::Result<Self> {
         let Layout { shards, groups, threads, .. } = layout;
-        // Two for each node, three for the gateway, one for the bank.
+        // Two ports for each node, three for the gateway and one for the bank.
         let count = usize::from(layout.nodes).saturating_mul(2).saturating_add(4);
         let mut free = launcher::free_block(count)?.into_iter();
         let mut address = || free.next().map(|it| it.to_string()).context("a free port");
@@ -122,7 +118,7 @@ impl Cluster {
 
     /// The topology's other sections. Writes the secrets that they name.
     fn sections(&self, layout: Layout) -> anyhow::Result<String> {
-        // Without a fee, a checkout moves money as a transfer does.
+        // Without a fee, a checkout moves money just like a transfer.
         let fee_ppm = if layout.is_retail { flow::wallet::MERCHANT_FEE_PPM } else { 0 };
         let store = toml::Value::try_from(layout.store)?;
         let mut text = format!(
@@ -207,7 +203,7 @@ impl Cluster {
         self.start(Role::Bank).map(drop)
     }
 
-    /// Kills a node, and starts it with a topology and environment variables.
+    /// Kills a node, and restarts it with the given topology and environment variables.
     pub(super) fn restart_node(
         &self,
         id: u64,
@@ -226,7 +222,6 @@ impl Cluster {
         self.shards
     }
 
-    /// A process's admin port.
     pub(super) fn admin(&self, role: Role) -> Option<&str> {
         self.admins.get(&role).map(String::as_str)
     }
@@ -272,7 +267,6 @@ impl Cluster {
         Ok(())
     }
 
-    /// The resource usage of each process.
     pub(super) fn usage(&self) -> BTreeMap<String, Usage> {
         let roles = self.processes.roles().into_iter();
         roles.map(|role| (role.to_string(), self.usage_of(role))).collect()
@@ -283,7 +277,6 @@ impl Cluster {
         past.and(self.processes.pid(role).map(Usage::of).unwrap_or_default())
     }
 
-    /// The disk usage of each node.
     pub(super) fn disk_bytes(&self) -> BTreeMap<String, u64> {
         let bytes = |id| (Role::Node(id).to_string(), bytes_below(&self.processes.data(id)));
         self.nodes().map(bytes).collect()

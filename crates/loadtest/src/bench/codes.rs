@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 pub(super) struct Codes(Vec<String>);
 
 impl Codes {
-    /// A code's number.
     pub(super) fn number(&mut self, code: &str) -> u16 {
         let place = self.0.iter().position(|known| known == code).unwrap_or_else(|| {
             self.0.push(code.to_owned());
@@ -17,7 +16,6 @@ impl Codes {
         u16::try_from(place).expect("the catalogue has fewer codes than 2^16")
     }
 
-    /// A number's code.
     pub(super) fn text(&self, number: u16) -> &str {
         self.0.get(usize::from(number)).map_or("", String::as_str)
     }

@@ -18,10 +18,6 @@ use app::{Invocation, block_on};
 /// The shell's conventional exit code for SIGINT.
 const INTERRUPTED: u8 = 130;
 
-/// Runs the bench.
-///
-/// # Errors
-/// When the run fails, violates a check, is inconclusive, or misses an objective.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), exit::Failure> {
     app::logging::silence();
     let mut plan = Plan::of(args, &invocation.settings.client)?;
@@ -60,7 +56,7 @@ fn perform(args: &Args, stage: &Stage<'_>) -> Result<(), exit::Failure> {
     let local = LocalSet::new();
     let summary = block_on(local.run_until(async {
         let running = Box::pin(stage.run());
-        // Dropping the run kills what it started.
+        // Dropping the run kills the processes that it started.
         tokio::select! {
             summary = running => Ok(summary?),
             asked = app::signals::asked_to_stop() => {

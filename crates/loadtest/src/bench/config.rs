@@ -48,7 +48,6 @@ struct Chaos {
     at_s: f64,
 }
 
-/// Formats a plan as TOML.
 pub(super) fn write(plan: &Plan) -> anyhow::Result<String> {
     let (spawn, store, bank_errors_percent, cluster, alone) = match &plan.target {
         Target::Spawn { nodes, store, bank_errors, .. } => {

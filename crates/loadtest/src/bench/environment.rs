@@ -22,7 +22,7 @@ pub(super) struct Environment {
 }
 
 impl Environment {
-    /// Describes the current environment. `dir` is the data directory.
+    /// `dir` is the data directory.
     pub(super) fn gather(dir: &Path) -> Self {
         let read = |path: &str| fs::read_to_string(path).ok();
         let first_line = |path: &str| read(path).map(|text| text.trim().to_owned());
@@ -52,7 +52,7 @@ fn memory(meminfo: &str) -> Option<u64> {
     kib.checked_mul(1_024)
 }
 
-/// The type of the file system whose mount point is the longest one above `dir`.
+/// The type of the file system that holds `dir`, found by the longest matching mount point.
 fn file_system(mounts: &str, dir: &Path) -> Option<String> {
     let dir = fs::canonicalize(dir).ok()?;
     let mounts = mounts.lines().filter_map(|line| {

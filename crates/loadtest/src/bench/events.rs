@@ -96,7 +96,6 @@ impl Expected {
         }
     }
 
-    /// Reads the events, and adds the findings to the verdict.
     pub(super) async fn check(&self, reader: &Reader, verdict: &mut Verdict) {
         let accounts = self.accounts.iter().map(|(n, due)| (self.intents.account(*n), due));
         judge(reader, accounts.collect(), verdict).await;

@@ -14,7 +14,6 @@ pub(super) struct Failovers {
 }
 
 impl Failovers {
-    /// Records a kill.
     pub(super) fn killed(&mut self, now: u64) {
         self.kills.push(now);
     }
@@ -28,7 +27,7 @@ impl Failovers {
         }
     }
 
-    /// Microseconds for each kill. Kills at the end that no success followed are left out.
+    /// The failover time of each kill. Trailing kills that no success followed are omitted.
     pub(super) fn times_us(&self) -> Vec<u64> {
         let pairs = self.kills.iter().zip(&self.successes);
         pairs.map(|(kill, success)| success.saturating_sub(*kill) / 1_000).collect()

@@ -14,7 +14,6 @@ const RUNS: &str = "runs";
 /// The name of the link to the newest run in [`RUNS`].
 const LAST: &str = "last";
 
-/// A run directory.
 #[derive(Clone, Debug)]
 pub(crate) struct Files {
     dir: PathBuf,
@@ -109,13 +108,11 @@ impl Files {
         Ok(Box::leak(Box::new(file)))
     }
 
-    /// Writes a file in the run directory.
     pub(super) fn write(&self, name: &str, bytes: &[u8]) -> anyhow::Result<()> {
         let path = self.dir.join(name);
         fs::write(&path, bytes).with_context(|| format!("writing {}", path.display()))
     }
 
-    /// Writes a JSON file in the run directory.
     pub(super) fn write_json(
         &self,
         name: &str,

@@ -8,15 +8,13 @@ use std::collections::VecDeque;
 
 use super::load::Item;
 
-/// Requests of the flood for each ordinary one.
+/// Flood requests per ordinary request.
 pub(super) const TIMES: u64 = 10;
 
-/// The kind of requests that a caller sends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Traffic {
     /// Requests of all accounts except the flooding one.
     Ordinary,
-    /// Requests of the flooding account.
     Flood,
 }
 

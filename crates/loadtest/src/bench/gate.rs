@@ -40,9 +40,6 @@ impl GatewayAddress {
     }
 
     /// The gateway, certificates and API key from the settings.
-    ///
-    /// # Errors
-    /// When a file cannot be read or is malformed.
     pub(super) fn of(settings: &Client) -> anyhow::Result<Self> {
         let Client { endpoint, api_key, tenant, .. } = settings;
         let uri: Uri = endpoint.parse().context("the endpoint")?;

@@ -34,10 +34,8 @@ const PREFIX_BYTES: usize = 5;
 /// A sanity limit: four times the gateway's own.
 const MESSAGE_BYTES_MAX: usize = 16 << 20;
 
-/// Why a call returned no message.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum CallError {
-    /// The server returned an error status.
     #[error("{}", .0.message())]
     Status(Box<Status>),
     /// The connection broke, so the outcome is unknown.
@@ -147,7 +145,6 @@ impl Channel {
         }
     }
 
-    /// Opens a bidirectional stream.
     pub(super) async fn stream(
         &self,
         method: &MethodHead,
@@ -177,7 +174,6 @@ pub(super) fn encoded(message: &impl prost::Message) -> Bytes {
     bytes.into()
 }
 
-/// The response messages of one call.
 #[derive(Debug)]
 pub(super) struct Answers {
     state: State,

@@ -45,7 +45,6 @@ impl Calls {
         Self { max, spans: Vec::new(), idle: Vec::new(), processes: 0, too_many: false }
     }
 
-    /// Whether request `n` is within the limit.
     pub(super) const fn takes(&self, n: u64) -> bool {
         n < self.max
     }

@@ -42,7 +42,6 @@ const CROSS_SALT: u64 = 0x6372_6f73_7369_6e67;
 /// Separates the hashes of accounts from those of requests, which use the unsalted seed.
 const ACCOUNT_SALT: u64 = 0x6163_636f_756e_7473;
 
-/// A run's accounts and requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Intents {
@@ -59,7 +58,6 @@ pub(crate) struct Intents {
     pub rush: Option<Rush>,
     /// Set for checkouts, offers and repayments.
     pub(crate) flow: Option<Flow>,
-    /// Whether this is the `wallet` workload.
     pub(crate) is_wallet: bool,
     /// Whether each transfer is the first leg of a purchase.
     pub(crate) is_marketplace: bool,
@@ -72,7 +70,6 @@ pub(crate) struct Intents {
 }
 
 impl Default for Intents {
-    /// One shard and two accounts.
     fn default() -> Self {
         Self {
             seed: 0,
@@ -187,7 +184,7 @@ impl Intents {
         place.saturating_mul(shards).saturating_add(shard)
     }
 
-    /// An account's id. Its slot is one of its shard's.
+    /// An account's id, in one of its shard's slots.
     pub(crate) fn account(&self, number: u32) -> AccountId {
         let hash = xxh3_128_with_seed(&number.to_le_bytes(), self.seed ^ ACCOUNT_SALT);
         let time = u128::from(self.began_ms) << 80;
@@ -239,7 +236,6 @@ impl Intents {
     }
 }
 
-/// Splits a hash into four 32-bit numbers.
 fn quarters(hash: u128) -> [u32; 4] {
     let bytes = hash.to_le_bytes();
     let (words, _) = bytes.as_chunks::<4>();

@@ -22,7 +22,6 @@ const VARIANT: u128 = 0b10 << 62;
 const N_SHIFT: u32 = 22;
 const MARK_BITS: u128 = (1 << N_SHIFT) - 1;
 
-/// The keys of a run.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Keys {
     order: KeyOrder,
@@ -45,7 +44,6 @@ impl Keys {
         }
     }
 
-    /// A request's key.
     pub(super) fn of(&self, n: u64) -> [u8; KEY_BYTES] {
         let mut text = [0; KEY_BYTES];
         match self.order {

@@ -13,7 +13,6 @@ use app::output::money;
 /// Seconds shown in a sparkline.
 const CURVE: usize = 30;
 
-/// The width of the progress bar.
 const BAR: u64 = 24;
 
 /// The number of recent faults and leader changes that fit one line.
@@ -21,7 +20,6 @@ const EVENTS: usize = 3;
 
 const BLOCKS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
 
-/// The state of the live view.
 #[derive(Debug)]
 pub(super) struct Live {
     /// The terminal rows that the last frame took.

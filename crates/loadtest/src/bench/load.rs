@@ -36,8 +36,8 @@ use super::template::{Claim, Template, Transfer};
 use super::trace::TraceId;
 use crate::verify::{Ending, Wanted};
 
-/// The time after the last new request within which all must be answered. The fault suite grants a
-/// healed cluster the same.
+/// All requests must be answered within this time after the last new one. The fault suite gives a
+/// healed cluster the same time.
 pub(super) const LIVENESS: Duration = Duration::from_secs(60);
 
 /// The pause before a retry. An election takes about a second, and faster retries would only take
@@ -50,7 +50,7 @@ const ON_TIME_NS: u64 = 5_000_000;
 /// The polling interval for a claim whose envelope is not ready.
 const CLAIM_AFTER_NS: u64 = 1_000_000;
 
-/// Viewers read an envelope of one of the last this many claims.
+/// Viewers pick their envelope from this many of the most recent claims.
 const VIEWED_NEAR: u64 = 64;
 
 /// Measures the time since the run started.
@@ -101,7 +101,6 @@ pub(super) struct Item {
     home: u16,
 }
 
-/// What a connection should do next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Turn {
     /// Send the requests that were taken.
@@ -112,7 +111,6 @@ pub(super) enum Turn {
     Over,
 }
 
-/// The schedule of a run's requests.
 #[derive(Clone, Debug)]
 pub(super) struct Pace {
     pub(super) until: Until,
@@ -131,11 +129,8 @@ pub(super) struct Load {
     pub(super) codes: Codes,
     /// The history of calls. Only small runs keep it.
     pub(super) calls: Calls,
-    /// The envelopes of an envelope workload.
     pub(super) envelopes: Envelopes,
-    /// Keyboard steering.
     pub(super) steering: Steering,
-    /// The failover time of each leader kill.
     pub(super) failovers: Failovers,
     pub(super) clock: Clock,
     /// Whether requests go on past the planned duration.
@@ -304,7 +299,8 @@ impl Load {
         no_more && (self.open == 0 || self.is_given_up(now))
     }
 
-    /// Retries may be due before anything new is, or after everything new.
+    /// Takes the next retry into account, which may be due before the next new request or after the
+    /// last one.
     fn or_next_retry(&self, turn: Turn) -> Turn {
         let due = self.retries.peek().map(|Reverse((due, _))| *due);
         match (turn, due) {
@@ -333,7 +329,6 @@ impl Load {
         Item { n, start, may_be_done: false, traced_in: None, home }
     }
 
-    /// Records the result of an attempt.
     pub(super) fn answered(&mut self, item: Item, heard: &AttemptResult, now: u64) {
         self.tally.attempts = self.tally.attempts.saturating_add(1);
         match heard {

@@ -82,10 +82,7 @@ impl Midnight {
         Ok(Self { client, customers, at_ms })
     }
 
-    /// Waits until the run should start.
-    ///
-    /// # Errors
-    /// When that time has already passed.
+    /// Waits until the run should start. Fails if that time has already passed.
     pub(super) async fn begins(&self) -> anyhow::Result<()> {
         let begins = self.at_ms.saturating_sub(u64::try_from(BEFORE.as_millis())?);
         let wait = begins.checked_sub(now_ms()?);

@@ -26,7 +26,6 @@ struct Data<'a> {
 /// Points on the percentile curve for each halving of the remaining tail.
 const POINTS_PER_HALF: u32 = 4;
 
-/// Renders the page.
 pub(super) fn write(
     summary: &Summary,
     tally: &Tally,

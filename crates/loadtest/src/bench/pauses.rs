@@ -44,7 +44,6 @@ impl Pauses {
         waiting.open = waiting.open.saturating_sub(1);
     }
 
-    /// The longest pause of any shard.
     pub(super) const fn longest(&self) -> u64 {
         self.longest
     }

@@ -47,7 +47,6 @@ pub(super) struct Plan {
     pub(super) inflight: usize,
     /// Requests per second. `None` for a closed loop.
     pub(super) rate: Option<u64>,
-    /// The rate during a surge, if there is one.
     pub(super) surge: Option<u64>,
     /// Whether to retry requests that certainly had no effect.
     pub(super) retries: bool,
@@ -76,25 +75,20 @@ pub(super) struct Plan {
 
 #[derive(Clone, Debug)]
 pub(super) enum Target {
-    /// A cluster that the run starts.
     Spawn {
         nodes: u8,
-        /// The worker threads of the nodes and the gateway.
         threads: Threads,
         store: Store,
         /// The percentage for each of the bank's faults. `None` for no bank.
         bank_errors: Option<u8>,
     },
-    /// An existing cluster.
     Cluster {
-        /// One of its gateways.
         gate: GatewayAddress,
         /// Whether the cluster has no other traffic during the run.
         is_alone: bool,
     },
 }
 
-/// When to stop making requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Until {
     Time(Duration),
@@ -104,9 +98,6 @@ pub(super) enum Until {
 impl Plan {
     /// Validates the flags and fills in defaults. `settings` are used to connect to an existing
     /// cluster.
-    ///
-    /// # Errors
-    /// When flags conflict, or certificates cannot be read.
     pub(super) fn of(args: &Args, settings: &Client) -> Result<Self, exit::Failure> {
         let flow = flow(args)?;
         let is_flow = flow.is_some() || args.workload == Workload::Wallet;
@@ -220,7 +211,6 @@ impl Plan {
         self.workload == Workload::Wallet
     }
 
-    /// Whether requests start on schedule, regardless of responses.
     pub(super) const fn is_open_loop(&self) -> bool {
         self.rate.is_some()
     }

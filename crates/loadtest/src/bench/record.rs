@@ -8,7 +8,6 @@ use super::keys::Keys;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct RunRecord {
-    /// The format version.
     schema: u32,
     intents: Intents,
     keys: Keys,
@@ -26,7 +25,6 @@ impl RunRecord {
         self.intents
     }
 
-    /// Each account's opening balance.
     pub(crate) fn openings(&self) -> Vec<i64> {
         let opening = i64::try_from(OPENING).expect("below 10^15");
         vec![

@@ -29,7 +29,6 @@ const BATCH: usize = 100;
 
 const CONCURRENT: usize = 4;
 
-/// The checks of the repeated requests.
 pub(super) struct Replays {
     /// Every outcome equals the first one.
     pub(super) same: Check,
@@ -65,7 +64,6 @@ fn samples(load: &Load) -> Vec<(u64, Ending)> {
 enum Under {
     /// The original key, so the response must be marked as replayed.
     SameKey,
-    /// An unused key.
     NewKey,
 }
 

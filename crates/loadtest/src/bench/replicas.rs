@@ -18,7 +18,7 @@ use crate::verify::Check;
 const CATCH_UP_MAX: Duration = Duration::from_secs(3);
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 
-/// The replicas of a shard in a cluster that the bench starts, if it has that many nodes.
+/// Replicas per shard in a cluster that the bench starts, if it has that many nodes.
 const REPLICAS: usize = 3;
 
 /// Waits until shard 0 has a leader, and all its replicas have applied what was committed when that leader was first seen.

@@ -98,7 +98,7 @@ impl RateSchedule {
         rhythm
     }
 
-    /// A steady rate, and another one between the first and the last eighth.
+    /// A steady rate, with the `surge` rate between the first and the last eighth of the run.
     pub(super) fn surge(rate: u64, surge: u64, length: Duration) -> Self {
         let eighth = whole(length.as_nanos() / 8);
         let mut rhythm = Self::beginning_with("before", rate);

@@ -62,7 +62,6 @@ use app::output::Screen;
 /// Envelope viewers per connection.
 const VIEWERS: usize = 16;
 
-/// The inputs and outputs of a run.
 pub(super) struct Stage<'a> {
     pub(super) plan: &'a Plan,
     pub(super) files: &'a Files,
@@ -73,7 +72,6 @@ pub(super) struct Stage<'a> {
 }
 
 impl Stage<'_> {
-    /// Runs the benchmark, and writes its files.
     pub(super) async fn run(&self) -> anyhow::Result<Summary> {
         let environment = Environment::gather(self.files.dir());
         self.files.write_json("env.json", &environment)?;
@@ -323,7 +321,6 @@ impl Stage<'_> {
         status::statement_lines(cluster, self.plan.shards).await
     }
 
-    /// The tasks that send the requests.
     fn workers(
         &self,
         load: &SharedLoad,

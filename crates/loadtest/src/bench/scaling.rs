@@ -8,7 +8,6 @@ use super::cluster::Cluster;
 use super::gate::GatewayAddress;
 use super::status;
 
-/// How often the command and the cluster are polled.
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 
 /// How long a busy cluster may take to report its groups afterwards.

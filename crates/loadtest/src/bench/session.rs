@@ -23,7 +23,6 @@ const PATH: &str = "/paycore.v1.Payments/Session";
 /// As [`ANSWER_TIMEOUT`], on the run's clock.
 const ANSWER_TIMEOUT_NS: u64 = ANSWER_TIMEOUT.as_secs() * 1_000_000_000;
 
-/// The parameters of one connection.
 #[derive(Clone, Debug)]
 pub(super) struct SendMode {
     pub(super) gate: GatewayAddress,
@@ -31,7 +30,6 @@ pub(super) struct SendMode {
     pub(super) batch: usize,
     /// Frames in flight.
     pub(super) inflight: usize,
-    /// Whether each frame is traced.
     pub(super) is_traced: bool,
 }
 

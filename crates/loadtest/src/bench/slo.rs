@@ -6,7 +6,6 @@ use std::str::FromStr;
 use super::summary::Summary;
 use app::output::duration;
 
-/// One measure and its bound.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Objective {
     measure: Measure,

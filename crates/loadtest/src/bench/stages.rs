@@ -50,11 +50,9 @@ const STALLS: [(&str, &str, &str); 7] = [
 /// The `+Inf` bucket.
 const UNBOUNDED: u64 = u64::MAX;
 
-/// How long one stage took, in microseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub(super) struct StageLatency {
     name: &'static str,
-    /// The number of observations.
     count: u64,
     mean_us: u64,
     /// The upper bound of the median's bucket. `None` for the `+Inf` bucket.

@@ -46,7 +46,6 @@ pub(super) const CONCURRENT: usize = 64;
 /// All statements are read.
 const BALANCES_MAX: u32 = 100_000;
 
-/// The interval between progress messages.
 const PROGRESS_EVERY: Duration = Duration::from_secs(10);
 
 /// A subset of `BatchListPostingsResponse`.
@@ -111,7 +110,6 @@ pub(super) enum Keep {
     File(StatementWriter),
 }
 
-/// The ledger to verify.
 #[derive(Clone, Copy)]
 pub(super) struct LedgerAccess<'a> {
     pub(super) reader: &'a Reader,

@@ -15,7 +15,6 @@ use super::cluster::Cluster;
 use super::gate::GatewayAddress;
 use super::grpc::{CallError, Channel, MethodHead, encoded};
 
-/// The timeout of one query.
 const ASK_MAX: Duration = Duration::from_secs(1);
 
 /// How long a gateway may take to report on all nodes.

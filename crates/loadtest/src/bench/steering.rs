@@ -18,7 +18,6 @@ const PERCENT_MAX: u64 = 400;
 /// not count as latency.
 const LOOK_AFTER_NS: u64 = 10_000_000;
 
-/// The action of a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub(super) enum Press {
@@ -42,7 +41,6 @@ pub(super) struct Steered {
     rate_percent: u64,
 }
 
-/// The steering state of a run.
 #[derive(Debug)]
 pub(super) struct Steering {
     percent: u64,
@@ -92,7 +90,6 @@ impl Steering {
         if self.is_paused { 0 } else { self.percent }
     }
 
-    /// Every press so far.
     pub(super) fn steered(&self) -> &[Steered] {
         &self.steered
     }

@@ -24,7 +24,6 @@ use super::watch::{Leader, Seen, ms};
 use crate::verify::Verdict;
 use app::output::{Paint, Show, money};
 
-/// The format version.
 const SCHEMA: u32 = 1;
 
 /// Fields may be added, but never renamed.
@@ -126,7 +125,6 @@ pub(super) struct Summary {
     /// plan.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) steered: Vec<Steered>,
-    /// The comparison with `--baseline`.
     #[serde(skip_serializing_if = "Option::is_none")]
     baseline: Option<Comparison>,
     pub(super) verdict: Verdict,
@@ -142,11 +140,10 @@ struct Flood {
     /// Requests that had a final outcome.
     ended: u64,
     latency_us: Latency,
-    /// The other accounts' p99 during the flood, in percent of that before.
+    /// The other accounts' p99 during the flood, as a percentage of their p99 before it.
     during_p99_percent: Option<u64>,
 }
 
-/// One phase of a run.
 #[derive(Clone, Debug, Serialize)]
 struct Phase {
     name: &'static str,
@@ -265,7 +262,6 @@ impl Summary {
         }
     }
 
-    /// Adds the latencies of a flood's requests.
     pub(super) fn of_flood(mut self, latency: &Histogram<u64>) -> Self {
         self.flood = Some(Flood {
             ended: latency.len(),
@@ -275,19 +271,16 @@ impl Summary {
         self
     }
 
-    /// Adds the counts of envelopes and views.
     pub(super) fn of_rush(mut self, envelopes: u64, views: u64) -> Self {
         (self.envelopes, self.views) = (Some(envelopes), Some(views));
         self
     }
 
-    /// Adds the counts of final states.
     pub(super) fn of_flow(mut self, ended: BTreeMap<&'static str, u64>) -> Self {
         self.ended = ended;
         self
     }
 
-    /// Adds the injected faults and the verdict.
     pub(super) fn with(mut self, faults: Vec<InjectedFault>, verdict: Verdict) -> Self {
         self.latency_us_calm = (!faults.is_empty()).then_some(self.calm);
         self.faults = faults;
@@ -302,7 +295,6 @@ impl Summary {
         self
     }
 
-    /// Adds the measurements of a mass event.
     pub(super) fn of_mass_event(mut self, mut report: MassReport) -> Self {
         report.p99_percent = self.p99_percent("during");
         self.mass_event = Some(report);
@@ -379,7 +371,7 @@ impl Flood {
 }
 
 impl Summary {
-    /// What is known of the cluster's layout.
+    /// One line with what is known about the cluster's layout.
     fn cluster_line(&self) -> String {
         let counts = [
             ("nodes", self.nodes.map(u16::from)),

@@ -57,7 +57,6 @@ pub(super) struct Tally {
     now_latency: Histogram<u64>,
 }
 
-/// One of the slowest requests.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub(super) struct Slow {
     /// Its number, from which the request and its key can be regenerated with `run.json`.
@@ -187,7 +186,6 @@ impl Tally {
         &self.failed
     }
 
-    /// The seconds so far.
     pub(super) fn seconds(&self) -> &[Second] {
         &self.seconds
     }

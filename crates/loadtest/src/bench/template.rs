@@ -12,7 +12,6 @@ use wire::proto::v1;
 
 use super::keys::KEY_BYTES;
 
-/// The currency of every run.
 pub(super) const CURRENCY: &str = "CNY";
 
 const ID_DIGITS: usize = 32;
@@ -29,7 +28,6 @@ struct EncodedTransfer {
     before_amount: Vec<u8>,
 }
 
-/// An encoded claim.
 #[derive(Clone, Debug)]
 struct EncodedClaim {
     before_key: Vec<u8>,
@@ -37,7 +35,6 @@ struct EncodedClaim {
     before_receiver: Vec<u8>,
 }
 
-/// Encodes transfers, and claims of envelopes.
 #[derive(Clone, Debug)]
 pub(super) struct Template {
     short: EncodedTransfer,
@@ -88,7 +85,6 @@ impl Template {
         Self { short, long, claim: EncodedClaim::of(encode_claim) }
     }
 
-    /// Appends a transfer.
     pub(super) fn put(&self, transfer: &Transfer, to: &mut Vec<u8>) {
         let Transfer { key, debit, credit, amount } = transfer;
         let mould = if *amount < SHORT_AMOUNT_END { &self.short } else { &self.long };
@@ -102,7 +98,6 @@ impl Template {
         prost::encoding::encode_varint(*amount, to);
     }
 
-    /// Appends a claim.
     pub(super) fn put_claim(&self, claim: &Claim, to: &mut Vec<u8>) {
         let Claim { key, envelope, receiver } = claim;
         to.extend_from_slice(&self.claim.before_key);

@@ -4,10 +4,9 @@ use std::num::NonZeroUsize;
 
 use super::args::Args;
 
-/// The most threads of one process: one for each group of the largest cluster.
+/// The maximum per process: one thread for each group of the largest cluster.
 pub(super) const THREADS_MAX: u16 = 64;
 
-/// How many worker threads each process gets.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Threads {
     pub(super) node: u16,

@@ -23,15 +23,11 @@ pub(super) struct Before {
 }
 
 impl Before {
-    /// All zero, for a new cluster.
-    ///
-    /// # Errors
-    /// When the number of shards is invalid.
+    /// All balances zero, as in a new cluster.
     pub(super) fn nothing(shards: u16) -> anyhow::Result<Self> {
         Ok(Self { shards: Shards::new(shards).context("1 to 64 shards")?, had: BTreeMap::new() })
     }
 
-    /// Reads the current balances.
     pub(super) async fn read(reader: &Reader, shards: u16) -> anyhow::Result<Self> {
         let mut before = Self::nothing(shards)?;
         for shard in 0..shards {

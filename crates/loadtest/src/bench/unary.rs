@@ -52,7 +52,6 @@ pub(super) async fn run(load: SharedLoad, traffic: Traffic, mut caller: impl Cal
     }
 }
 
-/// A caller over gRPC.
 #[derive(Debug)]
 pub(super) struct GrpcCaller {
     lane: Rc<Lane>,

@@ -3,7 +3,6 @@
 /// The unit of CPU times in `/proc`: `USER_HZ` is 100 on all current Linux systems.
 const TICK_MS: u64 = 10;
 
-/// A process's resource usage.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Usage {
     /// CPU time of all threads.
@@ -20,7 +19,6 @@ impl Usage {
         Self { cpu_ms: cpu_ms(&read("stat")), rss_max: rss_max(&read("status")) }
     }
 
-    /// What this process has used so far.
     pub(super) fn of_self() -> Self {
         Self::of(std::process::id())
     }

@@ -38,7 +38,6 @@ pub(super) struct Seen {
     pub(super) fault_events: Vec<(u64, String)>,
     /// The results of the audits during the run, if there were any.
     pub(super) audits: Option<Check>,
-    /// The metrics of the nodes and the gateway.
     pub(super) histograms: Histograms,
     /// Each replica's newest checkpoint, by node and group.
     newest: BTreeMap<(u64, GroupId), u64>,
@@ -75,9 +74,7 @@ pub(super) struct Applied {
 /// A replica's log position.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Progress {
-    /// The commit index.
     pub(super) committed: u64,
-    /// The applied index.
     pub(super) applied: u64,
 }
 
@@ -151,7 +148,6 @@ pub(super) async fn nodes(
 }
 
 impl Seen {
-    /// Records an audit made during the run.
     pub(super) fn audited(&mut self, found: &v1::AuditResponse) {
         let claim = "the books balanced at every audit during the run";
         let audits = self.audits.get_or_insert_with(|| Check::of(claim));

@@ -32,10 +32,6 @@ pub struct Args {
     dir: PathBuf,
 }
 
-/// Checks a run.
-///
-/// # Errors
-/// When the run violates a check, is inconclusive, or cannot be read.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), exit::Failure> {
     let files = Files::open(&args.dir)?;
     let crashed =
@@ -58,7 +54,6 @@ pub(crate) fn conclude(verdict: &Verdict) -> Result<(), exit::Failure> {
     Ok(())
 }
 
-/// The output of `verify`.
 #[derive(Serialize)]
 struct Report<'a> {
     run: &'a Path,

@@ -83,7 +83,6 @@ impl Ending {
         }
     }
 
-    /// The inverse of [`Self::to_u64`].
     pub(crate) fn from_u64(bits: u64) -> Self {
         let code = u16::try_from(bits & u64::from(u16::MAX)).expect("16 bits fit");
         match bits >> KIND_SHIFT {

@@ -32,22 +32,18 @@ use super::facts::{Ending, Requests, TransferNumber, Wanted};
 use super::read::Reads;
 use super::verdict::Check;
 
-/// One line.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "lowercase")]
 pub(crate) enum Event {
     /// The accounts and their opening balances.
     Meta {
         accounts: BTreeMap<String, i64>,
-        /// Whether balances may be below zero.
         overdraft: bool,
         /// Red envelopes that were sent before the first call, by id.
         #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
         envelopes: BTreeMap<String, Sent>,
     },
-    /// A call starts.
     Invoke(Call),
-    /// The call succeeded.
     Ok(Call),
     /// The call had no effect.
     Fail(Call),
@@ -120,7 +116,6 @@ pub(crate) fn envelope_account(id: &str) -> String {
     format!("env:{id}")
 }
 
-/// A parsed history.
 #[derive(Debug)]
 pub(super) struct History {
     pub(super) accounts: HashMap<String, u32>,
@@ -144,8 +139,8 @@ pub(super) struct End {
     pub(super) journal: Vec<JournalLine>,
 }
 
-/// The requested transfers, numbered in the order of their first call. An envelope claim is one
-/// too, with the amount 0 until a response reveals it.
+/// The requested transfers, numbered in the order of their first call. An envelope claim counts as
+/// a transfer, whose amount is 0 until a response reveals it.
 #[derive(Debug, Default)]
 pub(super) struct Transfers {
     by_id: HashMap<String, u64>,
@@ -163,10 +158,6 @@ struct Open {
 }
 
 impl History {
-    /// Reads a whole history.
-    ///
-    /// # Errors
-    /// When a line cannot be read or parsed.
     pub(super) fn read(lines: impl BufRead) -> anyhow::Result<Self> {
         let mut history = Self {
             accounts: HashMap::new(),
@@ -331,7 +322,6 @@ enum How {
 }
 
 impl Transfers {
-    /// A transfer's number, by its id.
     pub(super) fn number(&self, id: &str) -> Option<u64> {
         self.by_id.get(id).copied()
     }

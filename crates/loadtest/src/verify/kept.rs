@@ -79,13 +79,11 @@ impl Requests for Kept {
     }
 }
 
-/// Writes `shares.bin`.
 pub(crate) fn write_shares(path: &Path, shares: &[u16]) -> anyhow::Result<()> {
     let bytes: Vec<u8> = shares.iter().flat_map(|share| share.to_le_bytes()).collect();
     std::fs::write(path, bytes).with_context(|| format!("writing {}", path.display()))
 }
 
-/// Reads `shares.bin`.
 pub(super) fn read_shares(path: &Path) -> anyhow::Result<Vec<u16>> {
     let bytes = read_bytes(path, RUN_DATA_BYTES_MAX)
         .with_context(|| format!("reading {}", path.display()))?;
@@ -103,7 +101,6 @@ pub(crate) struct RushRecord {
     pub(crate) balances: Vec<(u32, i64)>,
 }
 
-/// Writes `envelopes.bin`.
 pub(crate) fn write_envelopes(path: &Path, record: &RushRecord) -> anyhow::Result<()> {
     let mut bytes = Vec::new();
     for envelope in &record.envelopes {
@@ -126,7 +123,6 @@ pub(crate) fn write_envelopes(path: &Path, record: &RushRecord) -> anyhow::Resul
 const AN_ACCOUNT: u8 = 0;
 const AN_ENVELOPE: u8 = 1;
 
-/// Reads `envelopes.bin`.
 pub(super) fn read_envelopes(path: &Path) -> anyhow::Result<RushRecord> {
     let bytes = read_bytes(path, RUN_DATA_BYTES_MAX)
         .with_context(|| format!("reading {}", path.display()))?;
@@ -162,7 +158,6 @@ impl StatementWriter {
         Ok(Self { file: BufWriter::new(file) })
     }
 
-    /// Writes one account's statement.
     pub(crate) fn put(
         &mut self,
         account: u32,

@@ -1,7 +1,8 @@
-//! A run's requests, leg by leg, so that [`Once`] can check each leg as it checks a transfer.
+//! Splits a run's requests into legs, so that [`Once`] can check each leg like a transfer.
 //!
-//! A transfer has one leg, and leg `k` of a marketplace's purchase `n` has the number `3n + k`. All legs share their request's
-//! ending. So an acknowledged purchase must be in the ledger whole, and a refused one not at all.
+//! A transfer has one leg. Leg `k` of marketplace purchase `n` has the number `3n + k`. All legs
+//! share their request's outcome, so an acknowledged purchase must be in the ledger in full, and a
+//! refused one not at all.
 
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -9,7 +10,6 @@ use super::facts::{Ending, Line, Requests, TransferNumber, Wanted};
 use super::kept::Kept;
 use super::once::Once;
 
-/// The legs of all requests.
 #[derive(Debug)]
 pub(crate) struct Legs<'a> {
     kept: &'a Kept,

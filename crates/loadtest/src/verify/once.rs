@@ -32,7 +32,6 @@ struct Stranger {
     sides: u8,
 }
 
-/// The checker's results.
 #[derive(Debug)]
 pub(crate) struct Found {
     present: Check,

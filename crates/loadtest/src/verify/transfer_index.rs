@@ -8,7 +8,6 @@ use std::collections::BTreeMap;
 
 use super::facts::{Ending, Requests, TransferNumber};
 
-/// The request of each transfer.
 #[derive(Debug, Default)]
 pub(crate) struct TransferIndex {
     /// Batches in log order, each with its offset in `owners`.

@@ -5,14 +5,11 @@ use serde::Serialize;
 /// Maximum examples per check: enough to start an investigation.
 const EXAMPLES_MAX: usize = 10;
 
-/// The result of one check.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub(crate) struct Check {
     /// The property that holds if it passes.
     pub(crate) claim: &'static str,
-    /// The number of facts checked.
     pub(crate) facts: u64,
-    /// The number of facts that violate the claim.
     pub(crate) violations: u64,
     /// Descriptions of the first few violations.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -38,7 +35,6 @@ impl Check {
     }
 }
 
-/// The results of all checks of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub(crate) struct Verdict {
     /// The difference from the opening total, in minor units.

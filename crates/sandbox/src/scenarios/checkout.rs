@@ -43,7 +43,6 @@ pub(super) async fn expect_balance(api: &Api, account: &str, expected: i64) -> R
     .await
 }
 
-/// A new merchant order number.
 pub(super) fn order_number() -> String {
     uuid::Uuid::now_v7().simple().to_string()
 }

@@ -26,7 +26,8 @@ pub(crate) async fn pay(call: Call) -> Result<Reply> {
     Transaction::read(merchant, charge.id).await?.reply(merchant).await
 }
 
-/// Ends an order with `PAYERROR`. The record comes first, because it has no effect until the charge is closed.
+/// Ends an order with `PAYERROR`. The failure record is written first, because it has no effect
+/// until the charge is closed.
 pub(crate) async fn fail(call: Call) -> Result<Reply> {
     let (merchant, (_, transaction)) = (&call.merchant, transaction(&call).await?);
     let record = transaction.failure_record();

@@ -63,7 +63,7 @@ fn numbers(input: &Input) -> Result<(&str, String)> {
     Ok((number, if number.contains('@') { hash(number) } else { number.to_owned() }))
 }
 
-/// The number that the merchant gave. For a refund that was made without one, its id stands in.
+/// The merchant's refund number, or the refund's id if it was made without one.
 pub(crate) fn out_refund_no(refund: &Refund) -> String {
     let number = refund.metadata.get(NUMBER).or(refund.out_refund_no.as_ref());
     number.cloned().unwrap_or_else(|| refund_id(refund.id))

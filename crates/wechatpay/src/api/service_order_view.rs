@@ -9,7 +9,7 @@ use crate::error::{ApiError, Code, Result};
 use crate::format::{COMPACT, china_time, digits, log_time};
 use crate::listener::Merchant;
 
-/// The prefix that the ledger's names of risk funds add to those of the format.
+/// The ledger's risk fund names are the format's names with this prefix.
 pub(super) const RISK_FUND_PREFIX: &str = "RISK_FUND_KIND_";
 
 /// The fields of a create request that the ledger's order does not store.
@@ -23,7 +23,8 @@ pub(super) struct Creation {
 }
 
 impl Creation {
-    /// The record is written before its order. Its name includes terms, so that a rejected request can be corrected.
+    /// The record is written before its order. Its name includes the order's terms, so that a
+    /// rejected request can be corrected.
     pub(super) fn record(number: &str, service: &str, risk_fund: Option<&v1::Money>) -> String {
         format!("created/{number}/{service}/{}", fen(risk_fund).unwrap_or_default())
     }
@@ -85,19 +86,19 @@ impl ServiceOrder {
         self.total().filter(|total| *total > 0 && self.order.state() != State::Revoked)
     }
 
-    /// The order without the state and the total that followed its confirmation.
+    /// The order as it was at confirmation, without its later state and total.
     pub(crate) fn at_confirmation(mut self) -> Self {
         self.order.set_state(State::Confirmed);
         self.order.total = None;
         self
     }
 
-    /// The name of the record with what the completion added to the usage.
+    /// The name of the record that holds the usage details added at completion.
     pub(super) fn usage_record(&self) -> String {
         format!("completed/{}", self.order.out_order_no)
     }
 
-    /// The name of the record with the time of a payment through another channel.
+    /// The name of the record that holds the time of a payment through another channel.
     pub(super) fn paid_time_record(&self) -> String {
         format!("synced/{}", self.order.out_order_no)
     }

@@ -57,8 +57,8 @@ pub(crate) async fn create(call: Call) -> Result<Reply> {
     Ok(Reply::Json(ServiceOrder::find(merchant, number).await?.view(merchant).await?))
 }
 
-/// The customer of an order without confirmation. A refusal comes before the order's record, so that the merchant can ask for a
-/// confirmation under the same number.
+/// The customer of an order that needs no confirmation. A refusal happens before the order's record
+/// is written, so that the merchant can ask for a confirmation under the same number.
 async fn authorized_customer(
     call: &Call,
     request: &v1::CreateServiceOrderRequest,
@@ -166,7 +166,8 @@ pub(super) async fn reply(
     Ok(Reply::Json(now.view(merchant).await?))
 }
 
-/// The order that `names` gives by `query_id` or `out_order_no`, if it belongs to the call's app and service.
+/// The order that `names` identifies by `query_id` or `out_order_no`, if it belongs to the call's
+/// app and service.
 async fn named(call: &Call, names: &Input) -> Result<ServiceOrder> {
     let Call { merchant, input, .. } = call;
     call.check_appid()?;

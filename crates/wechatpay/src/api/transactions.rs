@@ -73,7 +73,7 @@ impl Transaction {
         self.metadata(NOTIFY_URL)
     }
 
-    /// The format requires a number. For a charge that was created without one, its id stands in.
+    /// The format requires a number, so a charge that was created without one uses its id.
     pub(crate) fn out_trade_no(&self) -> String {
         self.0.charge.out_trade_no.clone().unwrap_or_else(|| digits(self.0.charge.id))
     }
@@ -215,8 +215,8 @@ async fn create(call: &Call, trade_type: &str, openid: Option<&str>) -> Result<C
         request = request.expiring_in(ttl);
     }
     call.key_mode.save(merchant, "out_trade_no", number).await?;
-    // The ledger's test for a repeated order ignores metadata, and compares the time to pay, which shrinks with each
-    // attempt. So the stored charge decides.
+    // The ledger's duplicate check ignores metadata and compares the time to pay, which shrinks
+    // with each attempt. So the request is compared with the stored charge instead.
     match merchant.client.send_charge(&request).await {
         Err(error) if error.code() != Some("TRADE_NO_CONFLICT") => return Err(error.into()),
         Ok(_) | Err(_) => {}

@@ -23,10 +23,10 @@ use crate::listener::Merchant;
 /// SDKs recognize downloads by this path.
 pub(crate) const DOWNLOAD_PATH: &str = "/v3/billdownload/file";
 
-/// How long the format lets a download URL work.
+/// The lifetime of a download URL, as the format specifies.
 const TOKEN_LIFE_S: i64 = 300;
 
-/// Bills are built in memory, so only a few at once.
+/// Limits concurrent builds, because bills are built in memory.
 static BUILDS: Semaphore = Semaphore::const_new(4);
 
 #[derive(Clone, Copy, Serialize, Deserialize)]

@@ -12,7 +12,7 @@ impl Sheet {
     /// Adds a row. The first one supplies the header.
     pub(super) fn push(&mut self, row: &[Cell]) {
         if self.0.is_empty() {
-            // SDKs skip the byte-order mark without looking.
+            // SDKs skip the first character unconditionally, expecting a byte order mark.
             self.0.push('\u{feff}');
             self.titles(row);
         }

@@ -84,7 +84,8 @@ pub(super) async fn build(
 }
 
 impl Selection {
-    /// A bill of payments has no column about refunds (退款). Only a bill of refunds has their times (时间).
+    /// A payment bill omits the refund (退款) columns. Only a refund bill has the refund time (时间)
+    /// columns.
     fn columns(self, cells: impl IntoIterator<Item = Cell>) -> Vec<Cell> {
         let is_shown = |(title, _): &Cell| match self {
             Self::All => !(title.contains("退款") && title.contains("时间")),

@@ -17,10 +17,10 @@ const SLOW: Duration = Duration::from_secs(1);
 /// The wait for a marked URL.
 const SHORT_WAIT: Duration = Duration::from_millis(200);
 
-/// Marked URLs. The one that failed longest ago is forgotten first.
+/// Maximum marked URLs. The one that failed longest ago is forgotten first.
 const URLS_MAX: usize = 1_024;
 
-/// Requests in the background, each with a connection. Further ones are awaited in full.
+/// Maximum background requests, each of which holds a connection. Further ones are awaited in full.
 const BACKGROUND_MAX: usize = 512;
 
 #[derive(Clone)]

@@ -25,7 +25,7 @@ pub(super) struct Kind {
     pub(super) event_type: &'static str,
     pub(super) original_type: &'static str,
     pub(super) summary: &'static str,
-    /// The field of the resource that has the merchant's number for it.
+    /// The resource's field that holds the merchant's own number.
     pub(super) number_field: &'static str,
 }
 
@@ -79,7 +79,7 @@ pub(super) async fn translate(
             Ok(PAID.to(transaction.notify_url(), transaction.view(merchant, TradeState::SUCCESS)))
         }
         "paycore.charge.refunded.v1" => {
-            // A refund of feature level 1 has no id, and did not come through a listener.
+            // A refund made at feature level 1 has no id, and did not come through a listener.
             let Ok(id) = event.text("/refund").parse() else { return Ok(None) };
             let refund = merchant.client.refund(id).await?;
             let url = refund.metadata.get(NOTIFY_URL).map(String::as_str);
@@ -122,7 +122,8 @@ async fn permission(
     };
     let customer = wire::convert::account_id("", event.text("/service_order/customer_account"));
     let customer = customer.map_err(|_| ApiError::unreadable("customer"))?;
-    // The customer may have authorized through paycore's own API, of which the listener learns only here.
+    // The customer may have authorized through paycore's own API, and this is the first that the
+    // listener hears of it.
     permission.bind(merchant, customer).await?;
     let status = kind.event_type.trim_start_matches("PAYSCORE.");
     let resource = permission.notification(merchant, customer, status, time);

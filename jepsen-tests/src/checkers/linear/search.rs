@@ -40,10 +40,8 @@ pub(super) struct Step {
     pub(super) index: u64,
 }
 
-/// The result of the search.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Told {
-    /// A linearization exists.
     Yes,
     /// No linearization exists up to the end of this call.
     No {
@@ -57,7 +55,6 @@ pub(super) enum Told {
     },
 }
 
-/// One possible state.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Configuration {
     balance: i64,

@@ -2,7 +2,6 @@
 
 use super::Tell;
 
-/// Correct histories.
 pub(super) const SOUND: &[(&str, Tell)] = &[
     ("a fully used credit limit", |story| {
         story.buy("b1", 50);
@@ -18,7 +17,6 @@ pub(super) const SOUND: &[(&str, Tell)] = &[
     }),
 ];
 
-/// Histories with an error.
 pub(super) const MISTAKES: &[(&str, &str, Tell)] = &[
     ("credit", "two purchases at once, and room for one", |story| {
         let process = story.begin_buy("b1", 31);

@@ -5,7 +5,6 @@ use super::Tell;
 use crate::history::RepaymentStage::{Done, Refunded};
 use crate::history::Route::{CardToCard, TopUp, Withdrawal};
 
-/// Correct histories.
 pub(super) const SOUND: &[(&str, Tell)] = &[
     ("a top-up, a withdrawal, and a card that pays for another whose bank declines", |story| {
         story.move_by_card("r1", TopUp);
@@ -47,7 +46,6 @@ pub(super) const SOUND: &[(&str, Tell)] = &[
     }),
 ];
 
-/// Histories with an error.
 pub(super) const MISTAKES: &[(&str, &str, Tell)] = &[
     ("cards", "topped up, and no card has paid", |story| {
         story.move_by_card("r1", TopUp);

@@ -6,7 +6,6 @@ use super::Tell;
 const NAMED: bool = false;
 const SCANNED: bool = true;
 
-/// Correct histories.
 pub(super) const SOUND: &[(&str, Tell)] = &[
     ("both daily limits fully used", |story| {
         story.spend(("l1", 30, SCANNED));
@@ -40,7 +39,6 @@ pub(super) const SOUND: &[(&str, Tell)] = &[
     }),
 ];
 
-/// Histories with an error.
 pub(super) const MISTAKES: &[(&str, &str, Tell)] = &[
     ("limits", "two at once, and room for one", |story| {
         let process = story.begin_spend(("l1", 31, NAMED));

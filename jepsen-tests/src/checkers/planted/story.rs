@@ -22,7 +22,6 @@ const OPENING: i64 = 100;
 /// A transfer: key, payer, payee and amount.
 pub(super) type Pay<'a> = (&'a str, &'a str, &'a str, i64);
 
-/// A history under construction.
 pub(super) struct Story {
     events: Vec<Event>,
     time: u64,
@@ -122,7 +121,6 @@ impl Story {
         History::of(&self.events)
     }
 
-    /// Starts a phase of the run.
     pub(super) fn phase(&mut self, name: &str) {
         let (name, time) = (name.to_owned(), self.tick());
         self.events.push(Event::Phase { name, time });
@@ -376,7 +374,6 @@ impl Story {
         self.ok(process, Answer::ReadHold(seen));
     }
 
-    /// Drops the last line of a statement.
     pub(super) fn forget_last_line(&mut self, account: &str) {
         if let Some(lines) = self.books.get_mut(account) {
             lines.pop();

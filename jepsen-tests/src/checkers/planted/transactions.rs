@@ -4,7 +4,6 @@ use super::Tell;
 
 const HELD: Option<u64> = Some(1_000);
 
-/// Correct histories.
 pub(super) const SOUND: &[(&str, Tell)] = &[
     ("a transaction that is reversed in two parts", |story| {
         story.posted_transaction("x1");
@@ -32,7 +31,6 @@ pub(super) const SOUND: &[(&str, Tell)] = &[
     }),
 ];
 
-/// Histories with an error.
 pub(super) const MISTAKES: &[(&str, &str, Tell)] = &[
     ("transactions", "a transaction that is posted in part", |story| {
         let name = story.transaction("x1", None);

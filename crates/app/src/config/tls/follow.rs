@@ -11,10 +11,9 @@ use super::Files;
 use crate::exit::Failure;
 use crate::stamp::Stamp;
 
-/// How often the files are checked for changes.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
-/// How often the log repeats that a certificate expires.
+/// How often the warning about an expiring certificate is repeated.
 const REMIND_EVERY: Duration = Duration::from_secs(60 * 60);
 
 /// Logs certificates that expire soon or have expired: at once when that changes, and then every hour.

@@ -28,7 +28,6 @@ impl Topology {
         banks.chain(secrets).collect()
     }
 
-    /// The changes of fixed settings that the operator has accepted.
     #[must_use]
     pub fn accepted_changes(&self) -> FixedSettings {
         self.accept_changes.iter().filter_map(|entry| parse(entry)).collect()

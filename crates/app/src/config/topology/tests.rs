@@ -152,7 +152,8 @@ fn a_shard_has_three_replicas_unless_the_file_says_otherwise() {
     assert_eq!(read(&none).unwrap_err(), "t.toml: `replicas` is 0; use 1 to 9");
 }
 
-/// One node for each letter, which names its zone. A space is a node without one.
+/// Builds one node per character of `zones`. A letter names the node's zone, and a space means no
+/// zone.
 fn with_zones(replicas: usize, zones: &str) -> Result<Topology, String> {
     let head =
         format!("name = 't'\nshards = 1\nreplicas = {replicas}\n[[gateways]]\ngrpc = 'g:1'\n");

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use super::{NAME_MAX, Topology};
 
 impl Topology {
-    /// The zone of every node that names one.
     #[must_use]
     pub fn zones(&self) -> BTreeMap<u64, String> {
         self.nodes.iter().filter_map(|node| Some((node.id, node.zone.clone()?))).collect()

@@ -27,7 +27,6 @@ pub(super) struct Made {
     pub(super) name: String,
 }
 
-/// The result of a repeated request.
 pub(super) struct Again {
     pub(super) n: u64,
     pub(super) made: Made,

@@ -45,7 +45,6 @@ pub(super) const LOOK_AGAIN: Duration = Duration::from_secs(1);
 /// How long a bank may take to make a payment that it has declined.
 const CONTRADICTED_AFTER: Duration = Duration::from_secs(4);
 
-/// The inputs of the verification.
 pub(in crate::bench) struct Judge<'a, M> {
     pub(in crate::bench) load: &'a Load,
     pub(in crate::bench) reader: &'a Reader,
@@ -56,7 +55,6 @@ pub(in crate::bench) struct Judge<'a, M> {
     pub(in crate::bench) cluster: (&'a Path, &'a str),
 }
 
-/// The result of the verification.
 pub(in crate::bench) struct Judged {
     pub(in crate::bench) verdict: Verdict,
     /// The number of requests by final state.
@@ -70,18 +68,15 @@ pub(in crate::bench) struct Judged {
 #[derive(Clone, Copy, Debug, Default)]
 struct Late {
     count: u64,
-    /// The part of them that the bank had declined, in minor units.
+    /// The amount of those payments that the bank had declined, in minor units.
     declined: i64,
 }
 
 /// A request's final state in the ledger.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum End {
-    /// The money has moved.
     Moved(Wanted),
-    /// The money was returned.
     Returned,
-    /// The order is not final yet.
     Open,
 }
 
@@ -97,10 +92,6 @@ struct Reported {
     ended: Check,
 }
 
-/// Verifies a run.
-///
-/// # Errors
-/// When the history cannot be written, or the reconciliation fails.
 pub(in crate::bench) async fn judge(
     judge: Judge<'_, Customer>,
     flow: Flow,

@@ -21,7 +21,6 @@ use wire::convert::CardNumber;
 pub(super) use customer::Customer;
 pub(super) use judge::{Judge, Judged, judge};
 
-/// The number of cards that are repaid.
 const CARDS: u32 = 100;
 
 /// The name and number of the run's bank.
@@ -30,7 +29,6 @@ pub(super) const BANK: (&str, u16) = ("sim", 1);
 /// The code recorded for a request whose money was returned.
 const REFUNDED: &str = "REFUNDED";
 
-/// The kind of request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Flow {
@@ -61,12 +59,10 @@ impl Flow {
     }
 }
 
-/// The card of an account.
 fn card(account: u32) -> u32 {
     account.checked_rem(CARDS).unwrap_or(0)
 }
 
-/// The resource name of an account's card.
 fn card_name(account: u32) -> String {
     format!("banks/{}/cards/tok_{}", BANK.0, card(account))
 }

@@ -31,7 +31,6 @@ pub(super) struct Checkout {
     told: Refunds,
 }
 
-/// The refunds of one charge.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Refunds {
     count: u32,

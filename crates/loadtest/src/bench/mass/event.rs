@@ -1,4 +1,4 @@
-//! A mass event from its setup to its verdict.
+//! Sets up, triggers and verifies a mass event.
 
 use std::cell::RefCell;
 use std::time::{Duration, Instant};
@@ -18,7 +18,7 @@ use crate::bench::load::SharedLoad;
 use crate::bench::stages;
 use crate::verify::{Check, Verdict};
 
-/// Where the test clock starts. Nothing comes due by itself for almost three hours.
+/// The test clock's start time. No deadline falls due for almost three hours.
 pub(in crate::bench) const CLOCK_START: &str = "2027-03-01T00:05:00+08:00";
 
 /// How long one call may take, and how long the whole event.
@@ -41,7 +41,6 @@ const FAULT_AFTER_EACH: Duration = Duration::from_micros(5);
 const AWAKE: (&str, &str) = ("paycore_ledger_open_orders", "place=\"memory\"");
 const FAILED_STEPS: (&str, &str) = ("paycore_ledger_failed_steps_total", "");
 
-/// The kind of mass event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::bench) enum MassKind {
     Billing,
@@ -53,7 +52,7 @@ pub(in crate::bench) enum MassKind {
 pub(in crate::bench) struct MassPlan {
     pub(in crate::bench) kind: MassKind,
     pub(in crate::bench) due: u32,
-    /// From the first transfer to the event.
+    /// The delay between the first transfer and the event.
     pub(in crate::bench) begins: Duration,
 }
 
@@ -72,7 +71,6 @@ impl MassPlan {
     }
 }
 
-/// A mass event that is set up.
 #[derive(Debug)]
 pub(in crate::bench) struct MassEvent<'a> {
     plan: MassPlan,

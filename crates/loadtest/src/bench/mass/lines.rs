@@ -22,7 +22,7 @@ fn daily_interest(wallet: AccountId) -> u64 {
     u64::try_from(wallet.to_u128() % 97).unwrap_or(0).saturating_add(1)
 }
 
-/// The principal and the interest that go with a daily interest.
+/// The principal and the accrued interest that correspond to a daily interest amount.
 const fn debt(daily: u64) -> [u64; 2] {
     [daily.saturating_mul(PRINCIPAL_PER_FEN), daily.saturating_mul(DAYS)]
 }

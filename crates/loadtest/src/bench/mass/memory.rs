@@ -12,7 +12,7 @@ use wire::proto::cluster::ReplicaStatus;
 use crate::bench::cluster::Cluster;
 use crate::bench::{stages, status};
 
-/// The node that is measured. Each has a replica of every shard.
+/// The node to measure. Every node has a replica of every shard.
 const NODE: u64 = 1;
 
 /// Makes a node write one checkpoint after another.

@@ -2,21 +2,20 @@
 
 use serde::Serialize;
 
-/// The measurements of a mass event.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 pub(in crate::bench) struct MassReport {
     /// How many lines or scores came due.
     pub(super) due: u32,
-    /// How long it took to open them and their wallets.
+    /// How long it took to open the wallets and their lines or scores.
     pub(super) setup_ms: u64,
     /// From the start of the event until the last order was processed.
     pub(super) took_ms: u64,
-    /// The faults injected in that time.
+    /// The faults injected during the event.
     pub(super) faults: usize,
-    /// The most orders that a node had in memory, sampled once a second.
+    /// The peak number of orders in a node's memory, sampled once a second.
     pub(super) awake_max: u64,
-    /// The transfers' p99 in that time, as a percentage of their p99 before. Transfers that a fault
-    /// delayed are excluded.
+    /// The transfers' p99 during the event, as a percentage of their p99 before it. Transfers that
+    /// a fault delayed are excluded.
     pub(in crate::bench) p99_percent: Option<u64>,
     /// A node's memory with the wallets alone, and at the end.
     pub(super) resident_bytes: Option<[u64; 2]>,

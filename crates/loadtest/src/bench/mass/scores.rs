@@ -28,7 +28,7 @@ pub(super) async fn waive_verification(client: &Client) -> anyhow::Result<()> {
     };
     let idempotency_key = "bench-score-table".to_owned();
     client.publish_table(v1::PublishTableRequest { idempotency_key, table: Some(table) }).await?;
-    // An advance returns when every shard has what the meta group has sent.
+    // Advancing the clock waits until every shard has received the meta group's messages.
     client.advance_clock_to(client.clock().await?.time).await?;
     Ok(())
 }

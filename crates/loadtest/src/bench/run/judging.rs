@@ -152,7 +152,6 @@ impl Stage<'_> {
     }
 }
 
-/// The outcomes that all callers received.
 fn told(load: &Load) -> Told<'_> {
     Told {
         intents: load.intents,

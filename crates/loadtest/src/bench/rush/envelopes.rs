@@ -45,7 +45,6 @@ impl Envelopes {
         self.sent.push(envelope);
     }
 
-    /// An envelope's id, if it has been sent.
     pub(in crate::bench) fn get(&self, envelope: u32) -> Option<EnvelopeId> {
         usize::try_from(envelope).ok().and_then(|at| self.sent.get(at)).copied()
     }

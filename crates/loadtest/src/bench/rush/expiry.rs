@@ -49,7 +49,6 @@ pub(in crate::bench) struct Expiry {
     pub(in crate::bench) envelopes: u64,
     /// Claimed before the expiry.
     pub(in crate::bench) claimed: i64,
-    /// Returned to the senders.
     pub(in crate::bench) refunded: i64,
 }
 
@@ -66,7 +65,6 @@ struct Life {
     late: i64,
 }
 
-/// The calls that send, claim and read envelopes.
 struct EnvelopeApi<'a> {
     lane: Rc<Lane>,
     send: MethodHead,
@@ -78,9 +76,6 @@ struct EnvelopeApi<'a> {
 /// Lets envelopes expire. Adds the findings to the verdict, and the expected events to `events`. It
 /// is skipped if the verdict is already violated or undecided, because the expected balances are
 /// then unknown.
-///
-/// # Errors
-/// When the gateway's address is invalid.
 pub(in crate::bench) async fn expire(
     (gate, reader): (&GatewayAddress, &Reader),
     intents: Intents,

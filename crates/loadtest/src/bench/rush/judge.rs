@@ -15,7 +15,6 @@ use crate::bench::statements::{self, CONCURRENT, LedgerAccess, Reader};
 use crate::bench::trial;
 use crate::verify::{Balances, Check, Envelope, Kept, RushRecord, Shares, Verdict};
 
-/// The inputs of the verification.
 pub(in crate::bench) struct Judge<'a> {
     pub(in crate::bench) whose: LedgerAccess<'a>,
     /// The outcomes that the claims returned.

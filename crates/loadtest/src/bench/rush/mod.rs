@@ -34,7 +34,6 @@ const SENDER_STEP: u64 = 7_919;
 /// The mean share, in minor units.
 pub(crate) const EACH: u64 = 1_000;
 
-/// The parameters of an envelope workload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Rush {
     /// Shares in each envelope: 1 to 100.
@@ -66,7 +65,6 @@ impl Rush {
         u64::from(self.shares).saturating_mul(EACH)
     }
 
-    /// The account that sends an envelope.
     pub(crate) fn sender(self, envelope: u32, accounts: u32) -> u32 {
         number(divided(u64::from(envelope).saturating_mul(SENDER_STEP), accounts).1)
     }

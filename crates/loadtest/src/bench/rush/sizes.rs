@@ -14,8 +14,8 @@ pub(in crate::bench) fn sizes(record: &RushRecord) -> Vec<u64> {
     counted(shares.map(|(_, amount)| *amount))
 }
 
-/// The histogram of as many shares, drawn here by the same rule. It differs from the actual one
-/// only by chance, unless the ledger's draws are biased.
+/// The histogram of the same number of shares, drawn locally by the same rule. It differs from the
+/// actual one only by chance, unless the ledger's draws are biased.
 pub(in crate::bench) fn sizes_expected(rush: Rush, record: &RushRecord) -> Vec<u64> {
     counted(record.envelopes.iter().flat_map(|envelope| drawn(rush).take(envelope.shares.len())))
 }

@@ -16,7 +16,6 @@ use crate::bench::statements::ENVELOPE_PATH;
 /// The pause when no view is due.
 const REST: Duration = Duration::from_millis(5);
 
-/// A task that reads envelopes.
 #[derive(Debug)]
 pub(in crate::bench) struct Viewer {
     lane: Rc<Lane>,

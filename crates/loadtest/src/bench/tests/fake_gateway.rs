@@ -18,17 +18,16 @@ use wire::proto::v1::admin_server::{Admin, AdminServer};
 use wire::proto::v1::payments_server::{Payments, PaymentsServer};
 use wire::{Failure, Reply, status};
 
-/// The planted bug.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum PlantedBug {
     None,
     /// Some calls fail or lose their connection, before or after they take effect.
     Flaky,
-    /// One transfer is acknowledged and not made.
+    /// One transfer is acknowledged but not posted.
     Lose,
     /// One transfer is made twice.
     Double,
-    /// One transfer is refused and made.
+    /// One transfer is refused but posted anyway.
     RefuseAndApply,
     /// One transfer is made with another amount.
     WrongAmount,

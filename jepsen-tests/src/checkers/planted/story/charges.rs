@@ -19,7 +19,6 @@ impl Story {
         kept.fold(0, i64::saturating_add)
     }
 
-    /// Creates a charge.
     pub(in super::super) fn charge(&mut self, id: &str, merchant: &str, amount: i64) {
         let (charge, merchant) = (id.to_owned(), merchant.to_owned());
         let call = Call::Charge { id: charge.clone(), merchant: merchant.clone(), amount };
@@ -50,7 +49,6 @@ impl Story {
         self.done(pay(id, charge, payer, amount), Answer::Pay);
     }
 
-    /// A rejected payment.
     pub(in super::super) fn not_paid(
         &mut self,
         id: &str,
@@ -124,7 +122,6 @@ impl Story {
         self.done(return_share(id, charge, partner, amount), Answer::ReturnShare);
     }
 
-    /// A rejected return of a share.
     pub(in super::super) fn not_returned(
         &mut self,
         id: &str,

@@ -4,7 +4,6 @@ use super::Story;
 use crate::history::{Answer, Call, Done, EnvelopeSeen, LineKind, Share};
 
 impl Story {
-    /// Sends an envelope.
     pub(in super::super) fn envelope(&mut self, id: &str, from: &str, total: i64, count: u32) {
         self.send_envelope(id, from, total, count, None);
     }

@@ -38,7 +38,6 @@ impl Story {
         self.done_of_offers(Call::ReturnOffer { id, offer }, Answer::ReturnOffer);
     }
 
-    /// A rejected attempt to accept an offer.
     pub(in super::super) fn not_accepted(&mut self, id: &str, offer: &str, user: &str, code: &str) {
         let (id, offer, user) = (id.to_owned(), offer.to_owned(), user.to_owned());
         let process = self.begin(Call::Accept { id, offer, user });

@@ -3,7 +3,6 @@
 use super::Story;
 use crate::history::{Answer, BankLine, Call, Done, LineKind, RepaymentSeen, RepaymentStage};
 
-/// The card that is repaid.
 const CARD: &str = "tok_1";
 
 impl Story {

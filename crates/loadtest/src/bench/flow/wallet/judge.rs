@@ -32,7 +32,6 @@ const BANK_OPENING: i64 = 1_000_000_000_000;
 /// election.
 const REFUSALS: [&str; 2] = ["LIMIT_EXCEEDED", "CODE_EXPIRED"];
 
-/// The bank's payments.
 type Payments = BTreeMap<(RepaymentId, Bank), Paid>;
 
 /// A request and its final state.
@@ -50,7 +49,6 @@ pub(super) struct Case {
 /// A request's final state in the ledger.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum End {
-    /// The money has moved.
     Done {
         /// The day of the first request to a bank, if there was one.
         on: Option<BusinessDate>,
@@ -59,7 +57,6 @@ pub(super) enum End {
     Declined,
     /// The ledger rejected it with this code.
     Refused(String),
-    /// Not final yet.
     Open,
 }
 
@@ -92,10 +89,6 @@ impl Case {
     }
 }
 
-/// Verifies a run.
-///
-/// # Errors
-/// When the history cannot be written, or the reconciliation fails.
 pub(in crate::bench) async fn judge(judge: Judge<'_, Holder>) -> anyhow::Result<Judged> {
     let load = judge.load;
     anyhow::ensure!(load.calls.are_whole(), "too many calls to keep the history for verification");
@@ -236,8 +229,9 @@ fn compare_bank(cases: &mut [Case], payments: &Payments, agree: &mut Check) -> (
     (late, late_minor)
 }
 
-/// The final balances: of the accounts, polled until they match or the timeout expires; of the fee
-/// account; and of the cards according to the bank, without what it paid in error.
+/// Reads the final balances of the accounts, the fee account and the cards. Accounts are polled
+/// until they match or the timeout expires. Card balances come from the bank, and exclude what it
+/// paid in error.
 async fn read_balances(
     judge: &Judge<'_, Holder>,
     cases: &[Case],

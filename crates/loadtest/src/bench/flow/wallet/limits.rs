@@ -17,7 +17,7 @@ use crate::verify::Check;
 /// One customer in this many sets a daily limit of this many fen.
 const CAREFUL: (u32, u64) = (10, 15_000);
 
-/// The lowest limit that applies to all customers, in fen: that for static QR codes.
+/// The lowest limit that applies to all customers, in fen. It is the limit for static QR codes.
 const COMMON_MIN: u64 = 50_000;
 
 /// A customer's own daily limit, in fen.

@@ -32,7 +32,6 @@ use crate::bench::intents::Intents;
 const AT_ONCE: usize = 256;
 const CALL_MAX: Duration = Duration::from_secs(60);
 
-/// The cards and payment codes of a run's customers.
 #[derive(Debug)]
 pub(in crate::bench) struct Wallets {
     /// Indexed by account number.

@@ -71,12 +71,10 @@ impl Kind {
         matches!(self, Self::TopUp | Self::RepaymentByCard | Self::CardPayment)
     }
 
-    /// Whether the money goes to a card.
     pub(super) const fn is_to_card(self) -> bool {
         matches!(self, Self::Withdrawal | Self::Repayment | Self::RepaymentByCard)
     }
 
-    /// Whether the outcome depends on a bank.
     pub(super) const fn asks_bank(self) -> bool {
         self.is_funded() || self.is_to_card()
     }
@@ -111,7 +109,8 @@ pub(super) struct Operation {
     /// The payee or merchant, the merchant's partner, and a third account. They differ from each
     /// other and from the payer.
     pub(super) others: [u32; 3],
-    /// In fen: 1.00 to 11.00 yuan, and twenty times that to and from a customer's own cards.
+    /// In fen: 1.00 to 11.00 yuan, or twenty times as much for payments to and from a customer's
+    /// own cards.
     pub(super) amount: u64,
 }
 
@@ -133,7 +132,6 @@ impl Operation {
         }
     }
 
-    /// The amount refunded to the customer.
     pub(super) fn refund(&self) -> u64 {
         if self.kind == Kind::Online { self.amount / 4 } else { 0 }
     }
@@ -223,7 +221,7 @@ mod tests {
         assert_eq!(paid(Kind::Withdrawal, 2_000), [(Bank, 2_000), (Fees, 10)]);
         let by_card = [(Account(0), 20_521), (Bank, 20_500), (Fees, 21)];
         assert_eq!(paid(Kind::RepaymentByCard, 20_500), by_card);
-        // Of a fee of 6, a quarter is 1.5.
+        // A quarter of the 6 fen fee is 1.5 fen.
         assert_eq!(paid(Kind::Online, 1_000), [(Account(1), 746), (Fees, 4)]);
         assert_eq!(paid(Kind::Sharing, 1_000), [(Account(1), 894), (Account(2), 100), (Fees, 6)]);
     }
