@@ -21,7 +21,8 @@ fn proto_files(directory: &str) -> io::Result<Vec<PathBuf>> {
     Ok(files)
 }
 
-/// What tonic generates for a unary call, on the client and on the server, and the same through `src/erased.rs`.
+/// The code that tonic generates for a unary call, on the client and on the server, paired with its
+/// replacement that uses `src/erased.rs`.
 const ERASED: [(&str, &str); 2] = [
     (
         "self.inner.unary(req, path, codec).await",
@@ -30,7 +31,8 @@ const ERASED: [(&str, &str); 2] = [
     ("grpc.unary(method, req)", "grpc.unary(crate::erased::Method::of(method), req)"),
 ];
 
-/// Rewrites the unary calls in a generated file. A tonic that words them differently still works, and only compiles more slowly.
+/// Rewrites the unary calls in a generated file. If tonic generates different code, the build still
+/// works but compiles more slowly.
 fn erase_unary_calls(generated: &Path) -> io::Result<()> {
     let mut code = fs::read_to_string(generated)?;
     for (typed, erased) in ERASED {

@@ -24,7 +24,6 @@ const DAYS_TO_MANUAL: u32 = 3;
 /// A bank's report on a payment, from its response, a callback, an inquiry or the next day's file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Word {
-    /// The payment was made.
     Paid,
     /// The payment was declined for good.
     Declined,
@@ -46,7 +45,6 @@ pub enum Fate {
     PaidLate,
 }
 
-/// A payment that was requested from a bank.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct BankPayment {
     asked_at: Time,
@@ -93,7 +91,6 @@ impl BankPayment {
         Self { fate, ..heard }
     }
 
-    /// Counts one more status inquiry.
     #[must_use]
     pub const fn inquired(self) -> Self {
         Self { inquiries: self.inquiries.saturating_add(1), ..self }
@@ -110,7 +107,6 @@ impl BankPayment {
         self.cut_off
     }
 
-    /// The number of status inquiries so far.
     #[must_use]
     pub const fn inquiries(&self) -> u32 {
         self.inquiries

@@ -4,13 +4,12 @@
 
 use ledger::{Feature, Input, Order, Present, Product, Rejection, Step, Trigger};
 
-/// Maximum bytes of a bookmark. With its command it fits one log record.
+/// Maximum size of a bookmark. It fits in one log record, together with its command.
 pub const CONTENT_BYTES_MAX: usize = 3_072;
 
 /// The first byte of the terms and of the body.
 const VERSION: [u8; 1] = [2];
 
-/// The terms that create a bookmark.
 #[must_use]
 pub fn terms(content: &str) -> Vec<u8> {
     [&VERSION, content.as_bytes()].concat()
@@ -22,7 +21,6 @@ pub fn content(bytes: &[u8]) -> Option<&str> {
     str::from_utf8(bytes.strip_prefix(&VERSION)?).ok()
 }
 
-/// The rules of bookmarks.
 pub(crate) struct Bookmarks;
 
 impl Product for Bookmarks {

@@ -13,7 +13,6 @@ use crate::{
     score, service,
 };
 
-/// Every product, by the kind of its orders.
 const REGISTRY: &[(OrderKind, &dyn Product)] = &[
     (OrderKind::Main(AccountKind::Envelope), &envelope::Envelopes),
     (OrderKind::Main(AccountKind::Offer), &offer::Offers),

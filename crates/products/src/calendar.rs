@@ -28,7 +28,6 @@ const DAY_MAX: u32 = 2_932_896;
 pub struct BusinessDate(u32);
 
 impl BusinessDate {
-    /// The date at a log time.
     #[must_use]
     pub fn at(time: Time) -> Self {
         let days = time.0.saturating_add(OFFSET_MS) / DAY_MS;
@@ -129,7 +128,6 @@ impl TryFrom<String> for BusinessDate {
     }
 }
 
-/// The error for text that is not a valid business date.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NoDate;
 

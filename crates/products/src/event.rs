@@ -23,7 +23,6 @@ use crate::service_order::ServiceOrderEvent;
 /// The kind of an event, with its data. It is encoded, so variants are only ever added at the end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum EventKind {
-    /// A charge was paid.
     ChargePaid {
         payer: AccountId,
         amount: Amount,
@@ -63,7 +62,6 @@ pub enum EventKind {
         minimum: u64,
         due: BusinessDate,
     },
-    /// A card's autopay failed for this month.
     AutopayMissed {
         card: CardId,
     },
@@ -80,11 +78,9 @@ pub enum EventKind {
         payer: AccountId,
         amount: Amount,
     },
-    /// The receiver accepted an offer.
     OfferAccepted {
         amount: Amount,
     },
-    /// An offer was returned to its sender.
     OfferReturned {
         amount: Amount,
     },
@@ -105,7 +101,6 @@ pub enum EventKind {
         /// Whether the engine timed out, so that the configured default applied.
         is_default: bool,
     },
-    /// An envelope was paid, and can be claimed.
     EnvelopePaid {
         total: Amount,
     },
@@ -169,7 +164,6 @@ pub enum EventKind {
     },
     /// An account was opened without a balance. One with a balance begins with its posting.
     AccountOpened,
-    /// A hold on an account changed.
     Hold {
         hold: HoldId,
         change: HoldChange,
@@ -188,15 +182,12 @@ pub enum EventKind {
         /// The balance after it, in minor units.
         balance: i128,
     },
-    /// A charge was created, and awaits payment.
     ChargeCreated {
         amount: Amount,
     },
-    /// An envelope was created, and awaits payment.
     EnvelopeCreated {
         total: Amount,
     },
-    /// An offer was created, and awaits payment.
     OfferCreated {
         amount: Amount,
     },
@@ -205,7 +196,6 @@ pub enum EventKind {
         kind: Kind,
         amount: Amount,
     },
-    /// A wallet's protection or one of its authorizations changed.
     Wallet(WalletEvent),
     /// An account's metadata was replaced.
     AccountUpdated {
@@ -232,15 +222,11 @@ pub enum EventKind {
     },
     /// A merchant's service changed, or its monitor flagged an order.
     Service(ServiceEvent),
-    /// A wallet's closure changed.
     Closure(crate::closure::ClosureEvent),
-    /// A service order or an authorization of a service changed.
     ServiceOrder(ServiceOrderEvent),
     /// A credit line changed. The name of its product follows, in the place of an order number.
     Credit(CreditEvent),
-    /// A change to a customer's Pay Score.
     Score(crate::score::ScoreEvent),
-    /// An account's overdraft limit was changed.
     LimitSet {
         /// The new limit, in minor units.
         limit: u64,
@@ -257,7 +243,7 @@ pub enum EventKind {
     },
 }
 
-/// An event with what a charge or a service order adds to its kind.
+/// An event's kind, with the extra data that a charge or a service order adds.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WholeEvent {
     pub kind: EventKind,
@@ -273,7 +259,6 @@ impl EventKind {
         what
     }
 
-    /// Addresses the event to an account.
     pub(crate) fn to(self, account: AccountId) -> Option<Report> {
         Some(Report { to: account, copy_to: None, what: self.encode() })
     }

@@ -13,8 +13,9 @@ use crate::event::EventKind;
 use crate::{customer, endpoint, envelope, merchant, offer, repayment};
 
 impl Line {
-    /// Whether it follows a feature's rules. A line has no [`ledger::Present`], so it goes by its
-    /// last upgrade. A feature above level 3 needs a further stored upgrade before a line can have it.
+    /// Whether the line follows a feature's rules. A line has no [`ledger::Present`], so this
+    /// depends on its last upgrade. A feature above level 3 needs a further stored upgrade before a
+    /// line can have it.
     #[must_use]
     pub const fn has(&self, feature: Feature) -> bool {
         feature.is_on_at(if self.is_upgraded { LEVEL_3 } else { LEVEL_2 })
@@ -26,7 +27,7 @@ pub(crate) const fn upgrades_lines(level: u32) -> bool {
     level >= LEVEL_3
 }
 
-/// Something encoded that exists from a feature level on.
+/// An encoded type whose values each require a minimum feature level.
 pub(crate) trait Leveled: Decode<()> {
     fn level(&self) -> u32;
 

@@ -10,23 +10,18 @@ pub const REFUNDS: ListKind = ListKind(17);
 /// Red envelopes, by sender.
 pub const ENVELOPES: ListKind = ListKind(18);
 
-/// A charge that waits to be paid.
 pub const CHARGE_UNPAID: ListState = ListState::Live(1);
 /// A charge that ended without a payment.
 pub const CHARGE_CLOSED: ListState = ListState::Final(2);
 /// A charge that is paid but not settled.
 pub const CHARGE_PAID: ListState = ListState::Live(3);
-/// A charge that is settled.
 pub const CHARGE_SETTLED: ListState = ListState::Final(4);
 
 /// Every refund: a rejected one leaves no record.
 pub const REFUND_MADE: ListState = ListState::Final(1);
 
-/// An envelope that waits to be paid.
 pub const ENVELOPE_UNPAID: ListState = ListState::Live(1);
-/// An envelope that can be claimed.
 pub const ENVELOPE_OPEN: ListState = ListState::Live(2);
-/// An envelope whose shares were all claimed.
 pub const ENVELOPE_EMPTY: ListState = ListState::Final(3);
 /// An envelope that was not paid or not emptied in time.
 pub const ENVELOPE_EXPIRED: ListState = ListState::Final(4);
@@ -38,7 +33,6 @@ pub const SERVICE_AUTHORIZATIONS: ListKind = ListKind(141);
 /// Every authorization, granted or not.
 pub const SERVICE_AUTHORIZATION_MADE: ListState = ListState::Final(1);
 
-/// The state under which a service order is listed.
 #[must_use]
 pub const fn service_order_state(state: ServiceOrderState) -> ListState {
     match state {

@@ -29,7 +29,6 @@ pub const PAY_MS: u64 = 15 * 60 * 1_000;
 /// How long its receiver may accept it: 24 hours in log time.
 pub const OPEN_MS: u64 = 24 * 60 * 60 * 1_000;
 
-/// The terms that create an offer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Terms {
     pub sender: AccountId,
@@ -38,10 +37,8 @@ pub struct Terms {
     pub amount: Amount,
 }
 
-/// An action on an offer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Action {
-    /// The receiver accepts the money.
     Accept {
         /// Must match the offer's receiver.
         receiver: AccountId,
@@ -55,17 +52,14 @@ pub enum Action {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum State {
-    /// Created, and not paid yet.
     Unpaid,
     /// Paid, and waiting for the receiver.
     Open,
-    /// Paid out to the receiver.
     Accepted,
     /// Refunded to the sender, or never paid.
     Returned,
 }
 
-/// The stored state of an offer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Body {
     pub terms: Terms,
@@ -119,7 +113,6 @@ fn receiver(action: &[u8]) -> Option<AccountId> {
     }
 }
 
-/// The rules of offers.
 pub(crate) struct Offers;
 
 impl Product for Offers {

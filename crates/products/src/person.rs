@@ -65,8 +65,7 @@ pub(crate) struct Standing {
 }
 
 impl Standing {
-    /// The standing as seen by one of the wallet's orders. That order checks its own state, so it
-    /// is left out.
+    /// The person's standing, excluding the asking order, which checks its own state.
     pub(crate) fn of(asker: &Order, wallet: AccountId, present: Present<'_>) -> Self {
         let mut standing = Self::default();
         for record in all_records(asker.tenant, wallet, present).filter(|it| it.id != asker.id) {

@@ -35,7 +35,8 @@ pub(crate) fn owner(order: &Order) -> Option<AccountId> {
     })
 }
 
-/// A password that was set without the old one, or a merchant key. Sessions are as common as sign-ins, and get no record.
+/// Audits a password that was set without the old one, and merchant keys. Sessions are not audited,
+/// because every sign-in creates one.
 pub(crate) fn of_customer(order: &Order, input: Input<'_>) -> Option<Privileged> {
     let Input::Action(action) = input else { return None };
     let action: customer::Action = codec::get_hot(action).ok()?;
@@ -57,7 +58,7 @@ pub(crate) fn of_customer(order: &Order, input: Input<'_>) -> Option<Privileged>
     Some(action.on(account.to_string(), detail))
 }
 
-/// A booking to suspense or out of it, a settlement, or an operator's verdict.
+/// Audits bookings into and out of suspense, settlements, and operators' verdicts.
 pub(crate) fn of_repayment(
     order: &Order,
     input: Input<'_>,

@@ -10,10 +10,8 @@ use bincode::error::DecodeError;
 use rust_decimal::Decimal;
 use rust_decimal::prelude::ToPrimitive;
 
-/// Parts in one whole.
 pub const PPM: u64 = 1_000_000;
 
-/// The error for a decimal that is not a valid rate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("a rate lies between 0 and 1 and has at most six decimals")]
 pub struct RateError;

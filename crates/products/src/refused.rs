@@ -22,7 +22,6 @@ impl From<Refused> for Rejection {
 /// A request that a product's rule forbids. Nothing has changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refused {
-    /// The amount exceeds what is left of a limit.
     #[error("over the limit: {left} left, {requested} requested")]
     LimitExceeded {
         limit: Limit,
@@ -30,17 +29,14 @@ pub enum Refused {
         left: u64,
         requested: u64,
     },
-    /// The refund exceeds what is left of the payment.
     #[error("{left} left to refund, {requested} requested")]
     RefundExceeded {
         /// What may still be refunded, in minor units.
         left: u64,
         requested: u64,
     },
-    /// The payment has the maximum number of refunds.
     #[error("a payment can have at most {max} refunds", max = crate::merchant::REFUNDS_MAX)]
     TooManyRefunds,
-    /// The refund period has ended.
     #[error("a payment can be refunded for {days} days", days = crate::merchant::REFUND_DAYS)]
     RefundTooLate,
     /// The shares exceed the cap, or what is left of the payment.
@@ -50,12 +46,10 @@ pub enum Refused {
         left: u64,
         requested: u64,
     },
-    /// There are too many sharing requests, receivers or partners.
     #[error("a payment can be shared at most {steps} times, with {receivers} receivers each and {partners} in total",
         steps = crate::merchant::SHARINGS_MAX, receivers = crate::merchant::RECEIVERS_MAX,
         partners = crate::merchant::PARTNERS_MAX)]
     TooManyShares,
-    /// The payment was already settled to its merchant.
     #[error("the payment is already settled")]
     SharingFinished,
 }

@@ -1,11 +1,11 @@
 //! How a stored record grows without changing the bytes of older ones.
 //!
-//! Rules see a flat struct. The `stored.rs` beside it lists its fields with [`layout!`]: first those
-//! that it always has, and then one *section* for each time that it grew. A section takes no bytes
-//! while it and all later ones hold their defaults, and a record that ends early reads as having
-//! those. So such a record must be the last thing in its bytes.
+//! Rules see a flat struct. The `stored.rs` next to it lists its fields with [`layout!`]: first
+//! those that it always has, and then one *section* for each later extension. A section takes no
+//! bytes while it and all later ones hold their defaults, and a record that ends early decodes to
+//! those defaults. So such a record must come last in its encoding.
 //!
-//! A level-1 body can begin with any byte, so a version cannot stand in front. It follows the level-1
+//! A level-1 body can begin with any byte, so the version cannot come first. It follows the level-1
 //! fields instead, where a level-1 body ends:
 //!
 //! ```text
@@ -105,7 +105,7 @@ pub(crate) fn decode_if<D: Decoder, T: Decode<D::Context> + Default>(
 
 const VERSION_2: u8 = 2;
 
-/// The version byte. It stands in front of a record that level 2 introduced.
+/// The version byte. It comes first in records that level 2 introduced.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Version2;
 

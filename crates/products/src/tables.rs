@@ -54,16 +54,12 @@ pub use credit::{
 };
 pub use score::{SCORE, ScoreTable, Uplift};
 
-/// The name of the table of [`Cards`].
 pub const CARDS: &str = "cards";
 
-/// The name of the table of [`Payments`].
 pub const PAYMENTS: &str = "payments";
 
-/// The name of the table of [`Charges`].
 pub const CHARGES: &str = "charges";
 
-/// The name of the table of [`BankDays`].
 pub const BANK_DAYS: &str = "bank_days";
 
 /// Fees and limits for money that moves between accounts and cards.
@@ -80,7 +76,6 @@ pub struct Cards {
     pub day_max_minor: [u64; 5],
     /// The fee for repaying a card from another card. Defaults to WeChat Pay's published tariffs.
     repayment: Option<Cost>,
-    /// The withdrawal fee.
     withdrawal: Cost,
 }
 
@@ -88,9 +83,7 @@ pub struct Cards {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Cost {
-    /// The rate, in parts per million.
     fee_ppm: u32,
-    /// The minimum fee, in minor units.
     #[serde(default)]
     fee_min_minor: u64,
     /// The free monthly quota, in minor units.
@@ -135,7 +128,6 @@ const CLOSED_DAYS_MAX: usize = 31;
 pub struct BankDays {
     /// The minute of the day from which a payment counts on the next day, 0 to 1,440.
     cut_off_minute: u16,
-    /// The days on which banks are closed.
     closed: BTreeSet<BusinessDate>,
 }
 
@@ -147,7 +139,6 @@ impl Default for BankDays {
 }
 
 impl BankDays {
-    /// The table in force at a log time.
     #[must_use]
     pub fn at(directory: &Directory, now: Time) -> Self {
         in_force(directory, BANK_DAYS, now).filter(Self::is_sound).unwrap_or_default()
@@ -203,7 +194,6 @@ impl Default for Payments {
 }
 
 impl Payments {
-    /// The table in force at a log time.
     #[must_use]
     pub fn at(directory: &Directory, now: Time) -> Self {
         in_force(directory, PAYMENTS, now).filter(Self::is_sound).unwrap_or_default()
@@ -249,13 +239,11 @@ impl Cost {
 }
 
 impl Cards {
-    /// The table in force at a log time.
     #[must_use]
     pub fn at(directory: &Directory, now: Time) -> Self {
         in_force(directory, CARDS, now).filter(Self::is_sound).unwrap_or_default()
     }
 
-    /// The limit per order for the payer's own card, or for another person's.
     #[must_use]
     pub const fn order_max(&self, is_others: bool) -> u64 {
         if is_others { self.others_order_max_minor } else { self.order_max_minor }
@@ -296,7 +284,7 @@ impl Charges {
     }
 }
 
-/// The fee rate that the operator has given a merchant, in place of that of [`Charges`].
+/// The fee rate that the operator has set for a merchant. It overrides the rate in [`Charges`].
 #[must_use]
 pub fn own_fee(directory: &Directory, tenant: TenantId, merchant: AccountId) -> Option<Rate> {
     Rate::from_ppm(directory.number(&Name::MerchantFee(tenant, merchant))?.try_into().ok()?)

@@ -31,7 +31,6 @@ impl Used {
         self.reserved.saturating_add(self.committed)
     }
 
-    /// Adds another usage.
     pub(crate) const fn plus(self, other: Self) -> Self {
         Self {
             reserved: self.reserved.saturating_add(other.reserved),
@@ -39,10 +38,6 @@ impl Used {
         }
     }
 
-    /// Reserves an order's amount.
-    ///
-    /// # Errors
-    /// [`Refused::LimitExceeded`].
     pub const fn reserve(self, minor: u64, limit: Limit, most: u64) -> Result<Self, Refused> {
         let left = most.saturating_sub(self.sum());
         if minor > left {

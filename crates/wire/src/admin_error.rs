@@ -17,7 +17,6 @@ pub enum AdminError {
     #[error("node {node} lacks {lag} entries of the shard")]
     ReplicaBehind {
         node: u64,
-        /// The number of entries that it lacks.
         lag: u64,
     },
     /// Start the node, or correct its address.
@@ -140,10 +139,7 @@ impl AdminError {
         }
     }
 
-    /// The catalogue's entry for its code.
-    ///
-    /// # Panics
-    /// Never: a test checks that every variant has an entry.
+    /// The catalogue entry for this error. A test checks that every variant has one.
     #[must_use]
     pub fn entry(self) -> &'static catalogue::Entry {
         catalogue::find(self.code()).expect("every admin error is in the catalogue")

@@ -12,7 +12,6 @@ use crate::proto::v1;
 /// ignored.
 pub const HEADER: &str = "paycore-assets";
 
-/// A row of a response.
 pub trait Row {
     /// Whether any of its amounts is in an asset.
     fn has_asset(&self) -> bool;

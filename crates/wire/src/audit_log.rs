@@ -39,10 +39,8 @@ pub fn actor(key: Option<&str>, certificate: Option<Fingerprint>) -> String {
     }
 }
 
-/// A reason as a header value. Metadata is ASCII, so other bytes are percent-encoded.
-///
-/// # Errors
-/// As [`read_reason`].
+/// Encodes a reason as a header value, with the limits of [`read_reason`]. Metadata is ASCII, so
+/// other bytes are percent-encoded.
 pub fn reason_header(reason: &str) -> Result<AsciiMetadataValue, Refusal> {
     let mut header = String::new();
     for byte in reason.bytes() {
@@ -56,7 +54,7 @@ pub fn reason_header(reason: &str) -> Result<AsciiMetadataValue, Refusal> {
     header.parse().map_err(|_| Refusal::field(REASON, "is not a valid header value"))
 }
 
-/// Reads a header that is UTF-8, percent-encoded or not. A `%` that starts no escape is itself.
+/// Reads a UTF-8 header, percent-encoded or not. A `%` that starts no escape is taken literally.
 ///
 /// # Errors
 /// [`Refusal::InvalidField`] unless it is one line of at most [`REASON_BYTES_MAX`] bytes.
@@ -85,7 +83,8 @@ fn unescape(bytes: &[u8]) -> Option<(u8, &[u8])> {
     Some((u8::try_from(digit(high)? << 4 | digit(low)?).ok()?, rest))
 }
 
-/// The request that records an action on the cluster which happens only once, however often it is sent.
+/// The request that records a one-time action on the cluster. Sending it again adds no second
+/// record.
 #[must_use]
 pub fn record_once(action: AuditAction, detail: String, by: Attribution) -> Request {
     let what = action.on("cluster", detail);
@@ -96,16 +95,14 @@ pub fn record_once(action: AuditAction, detail: String, by: Attribution) -> Requ
     AuditEntry::Action(what, by).request(Key::from_digest(key))
 }
 
-/// The request that names the actor of a raise. The raise itself may be a command of level 1, which has none.
+/// The request that records who raised the feature level. The raise itself may be a level-1
+/// command, which names no actor.
 #[must_use]
 pub fn record_raise(level: u32, by: Attribution) -> Request {
     record_once(AuditAction::Level, format!("requested the raise to {level}"), by)
 }
 
-/// The actions that a list reads.
-///
-/// # Errors
-/// [`Refusal::InvalidField`] for an unknown action.
+/// The actions that a list request selects. An unknown action is refused.
 pub fn actions(asked: &v1::ListAuditRecordsRequest) -> Result<Vec<AuditAction>, Refusal> {
     let mut actions = AuditAction::ALL.to_vec();
     actions.retain(|action| asked.action == 0 || asked.action == *action as i32);
@@ -115,7 +112,6 @@ pub fn actions(asked: &v1::ListAuditRecordsRequest) -> Result<Vec<AuditAction>, 
     Ok(actions)
 }
 
-/// A record as the API shows it.
 #[must_use]
 pub fn record(shard: u16, place: Sequence, record: AuditRecord) -> v1::AuditRecord {
     let AuditRecord { tenant, what, by } = record;

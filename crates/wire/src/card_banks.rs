@@ -1,4 +1,5 @@
-//! What a gateway exchanges with the banks that issue cards. The `bank` crate implements it, and neither depends on the other.
+//! The interface between a gateway and the banks that issue cards. The `bank` crate implements it,
+//! so neither crate depends on the other.
 
 use std::fmt::Debug;
 
@@ -23,7 +24,6 @@ pub trait CardBanks: Debug + Send + Sync {
         check: HolderCheck,
     ) -> BoxFuture<'static, BankSaid<BankVerdict>>;
 
-    /// A card's current bill.
     fn bill(&self, bank: u16, token: String) -> BoxFuture<'static, BankSaid<CardBill>>;
 
     /// Reads a callback: [`BankSaid::NotKnown`] if it is not from the bank, and [`BankSaid::Nothing`] if it changes no order.
@@ -35,7 +35,7 @@ pub trait CardBanks: Debug + Send + Sync {
 pub enum HolderCheck {
     /// Whether this is the name of the card's holder. If so, the bank sends the holder a code.
     Name(CardNumber, HolderSecret),
-    /// Whether this is the code that it sent.
+    /// Whether this is the code that the bank sent.
     Code(HolderSecret),
 }
 
@@ -53,16 +53,13 @@ pub struct News<'a> {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BankNews {
     pub order: OrderId,
-    /// The encoded action.
     pub action: Vec<u8>,
     /// The idempotency key, which is the same for a repeated callback.
     pub key: Key,
 }
 
-/// A card's bill at its bank.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CardBill {
-    /// The amounts and the due date.
     pub bill: Bill,
     pub currency: Currency,
 }

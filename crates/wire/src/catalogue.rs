@@ -18,7 +18,6 @@ pub enum Kind {
     Refusal,
 }
 
-/// One error code of the catalogue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Entry {
     /// The code: UPPER_SNAKE, at most 63 characters, stable for ever.
@@ -74,7 +73,6 @@ pub const CATALOGUE: &[Entry] = &{
     all
 };
 
-/// Looks a code up; `None` when this release knows no such code.
 #[must_use]
 pub fn find(code: &str) -> Option<&'static Entry> {
     CATALOGUE.iter().find(|entry| entry.code == code)

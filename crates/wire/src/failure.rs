@@ -146,10 +146,7 @@ impl Failure {
         }
     }
 
-    /// The catalogue's entry for its code.
-    ///
-    /// # Panics
-    /// Never: a test checks that every failure has an entry.
+    /// The catalogue entry for this failure. A test checks that every failure has one.
     #[must_use]
     pub fn entry(self) -> &'static catalogue::Entry {
         catalogue::find(self.code()).expect("every failure is in the catalogue")

@@ -20,17 +20,15 @@ pub struct FixedSettings(BTreeMap<String, String>);
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("`{key}` is {configured} in the topology, but the data was created with {stored}")]
 pub struct ChangedSetting {
-    /// The setting.
     pub key: String,
-    /// The recorded value.
     pub stored: String,
-    /// The topology's value.
     pub configured: String,
 }
 
 impl FixedSettings {
-    /// This record with the `accepted` changes made and the new settings of `configured` added. Nothing leaves a record: a
-    /// removed bank keeps its number. A secret may be added beside the recorded ones, but dropping one is a change.
+    /// This record with the `accepted` changes applied and the new settings in `configured` added.
+    /// Nothing is ever removed: a dropped bank keeps its number. Adding a secret next to the
+    /// recorded ones is allowed, but dropping one counts as a change.
     ///
     /// # Errors
     /// The first setting that was changed without being accepted.
@@ -47,7 +45,8 @@ impl FixedSettings {
         Ok(Self(merged))
     }
 
-    /// The value that stands for the secrets with these fingerprints, whichever of them is the current one.
+    /// The recorded value for a set of secrets, given their fingerprints. It does not depend on
+    /// which one is current.
     pub fn secrets(fingerprints: impl Iterator<Item = String>) -> String {
         let sorted: BTreeSet<_> = fingerprints.map(|one| format!("fingerprint:{one}")).collect();
         Vec::from_iter(sorted).join(BESIDE)
@@ -67,7 +66,7 @@ impl FixedSettings {
         self
     }
 
-    /// A setting in which a node's record differs from this one, the cluster's.
+    /// A setting in which a node's record differs from the cluster's, which is `self`.
     #[must_use]
     pub fn difference(&self, node: &Self) -> Option<ChangedSetting> {
         let drill = (self.is_drill() != node.is_drill()).then(|| ChangedSetting {
@@ -80,7 +79,6 @@ impl FixedSettings {
 }
 
 impl ChangedSetting {
-    /// Advice for the operator.
     #[must_use]
     pub fn advice(&self) -> String {
         let Self { key, configured, .. } = self;

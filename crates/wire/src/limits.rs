@@ -51,5 +51,6 @@ pub const DEADLINE_MAX: Duration = Duration::from_secs(60);
 /// The earliest start of a test clock, 2000-01-01 UTC: well clear of time 0, which means "never".
 pub const TEST_CLOCK_MS_MIN: u64 = 946_684_800_000;
 
-/// The latest time to which a test clock can be set, 2200-01-01 UTC: an advance cannot be undone, so a typing error must not pass.
+/// The latest time to which a test clock can be set, 2200-01-01 UTC. An advance cannot be undone,
+/// so a typo must be caught.
 pub const TEST_CLOCK_MS_MAX: u64 = 7_258_118_400_000;

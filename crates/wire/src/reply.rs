@@ -31,7 +31,6 @@ mod tests;
 
 pub(crate) use rejections::operands;
 
-/// Bytes of one reply.
 pub const REPLY_BYTES: usize = 24;
 
 /// A shard's reply to one request: the ledger's outcome, or the reason why there is none.
@@ -79,10 +78,8 @@ impl Reply {
     }
 }
 
-/// Why replies could not be decoded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReplyError {
-    /// The length does not match the number of requests.
     #[error("expected {count} replies of {REPLY_BYTES} bytes, but got {bytes} bytes")]
     Length { bytes: usize, count: usize },
     /// A malformed reply, or one from a newer release.
@@ -111,7 +108,6 @@ struct Words {
     y: u64,
 }
 
-/// Appends one reply.
 pub fn put(reply: &Reply, to: &mut Vec<u8>) {
     let Words { kind, flags, a, b, c, x, y } = Words::of(reply);
     let head = u64::from(kind) | u64::from(flags) << 8 | u64::from(a) << 16 | u64::from(b) << 32;
@@ -131,10 +127,6 @@ pub fn encode<'a>(replies: impl ExactSizeIterator<Item = &'a Reply>) -> Vec<u8> 
     bytes
 }
 
-/// Decodes one reply.
-///
-/// # Errors
-/// [`ReplyError::Unknown`] if it is malformed, or from a newer release.
 pub fn get(bytes: &[u8; REPLY_BYTES]) -> Result<Reply, ReplyError> {
     let (head, rest) = bytes.split_first_chunk::<8>().ok_or(ReplyError::Unknown)?;
     let (x, rest) = rest.split_first_chunk::<8>().ok_or(ReplyError::Unknown)?;

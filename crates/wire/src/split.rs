@@ -23,7 +23,8 @@ pub struct ReturnedSplit {
     pub transfer: Option<TransferId>,
     /// The legs that came back, in the order of the request.
     pub returned: Vec<ReturnedLeg>,
-    /// The indexes of the legs that stay paid. `None` only in a look-up by key that has no `transfer`.
+    /// The indexes of the legs that stay paid. `None` only in a look-up by key when `transfer` is
+    /// unknown.
     pub paid: Option<Vec<usize>>,
 }
 

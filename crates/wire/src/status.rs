@@ -39,13 +39,10 @@ const LEADER_ID: &str = "leader_id";
 const LEADER_ADDRESS: &str = "leader_address";
 /// Metadata of `ErrorInfo`: `true` if the rejection is replayed.
 pub const REPLAYED: &str = "replayed";
-/// A gRPC trailer of `GetAlias`: the alias that was not found has been deleted.
+/// A gRPC trailer of `GetAlias`, which says that the missing alias was deleted.
 pub const ALIAS_DELETED: &str = "paycore-alias-deleted";
 
-/// A rejection as a status.
-///
-/// # Panics
-/// Never: a test checks that every rejection is in the catalogue.
+/// A rejection as a status. A test checks that every rejection is in the catalogue.
 #[must_use]
 pub fn rejection(rejection: &Rejection, replayed: bool) -> Status {
     let entry = catalogue::find(rejection.code()).expect("every rejection is in the catalogue");
@@ -108,7 +105,6 @@ pub fn refusal(refusal: &Refusal) -> Status {
     short
 }
 
-/// An administrative operation's error as a status.
 #[must_use]
 pub fn admin_error(admin_error: AdminError) -> Status {
     let numbers = admin_error.numbers().into_iter();
@@ -152,25 +148,20 @@ fn grpc_code(entry: &Entry) -> Code {
     code_of(entry.grpc).expect("the catalogue uses only known gRPC codes")
 }
 
-/// A decoded status.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Said {
     /// A status with one of paycore's error codes.
     Coded {
-        /// The code's entry in the catalogue.
         entry: &'static Entry,
-        /// A human-readable message.
         message: String,
         /// Machine-readable details.
         metadata: Vec<(String, String)>,
-        /// The invalid fields.
         violations: Vec<FieldViolation>,
         /// How long to wait before the next attempt.
         retry_after: Option<Duration>,
     },
     /// The connection was never made, so the request was not sent.
     NotConnected {
-        /// A human-readable message.
         message: String,
     },
     /// A status without a known paycore code. The request's outcome is unknown.

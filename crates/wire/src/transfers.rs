@@ -29,7 +29,7 @@ pub enum TransferQuestion {
 /// Which of a tenant's transfers a shard lists.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum TransferIndex {
-    /// All that its accounts paid.
+    /// Every transfer that the tenant's accounts paid.
     Paid,
     /// Those that wait for another shard.
     Pending,
@@ -54,15 +54,15 @@ pub enum LegState {
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct TransferRecord {
     pub journal: BookedJournal,
-    /// The state of each leg.
     pub states: Vec<LegState>,
     /// Its reversal, if that ran on this shard.
     pub reversed_by: Option<TransferId>,
 }
 
 impl TransferRecord {
-    /// A posted transaction as a transfer. No one shard has its whole journal, so this one is made from its record, without
-    /// balances. Every payee appears to be on another shard, which is then asked who owns it.
+    /// Presents a posted transaction as a transfer. No single shard has its whole journal, so this
+    /// builds one from its record, without balances. Every payee appears to be on another shard, so
+    /// that shard is asked who owns it.
     #[must_use]
     pub fn of_transaction(id: TransferId, record: &TransactionRecord) -> Option<Self> {
         let side = |account, tenant| BookedSide { account, tenant, balance: 0 };

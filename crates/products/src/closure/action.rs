@@ -15,10 +15,9 @@ use crate::event::EventKind;
 /// The idle periods that a tenant may set: a month to ten years.
 pub const IDLE_DAYS: RangeInclusive<u16> = 30..=3_650;
 
-/// The default idle period.
 pub const IDLE_DAYS_DEFAULT: u16 = 365;
 
-/// Maximum bytes of an objection's statement: a paragraph.
+/// Room for about one paragraph.
 pub const STATEMENT_BYTES_MAX: usize = 1_024;
 
 /// A wallet and its tenant, from which the ids of its orders are derived.
@@ -52,7 +51,6 @@ pub struct CardPayout {
     pub currency: Currency,
 }
 
-/// An action on a closure.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Action {
     /// Closes the wallet and sweeps its balance.
@@ -65,7 +63,7 @@ pub enum Action {
     /// Pays unclaimed money to a card.
     Claim {
         payout: CardPayout,
-        /// Whether the operator sends it.
+        /// Whether the operator sent the claim.
         is_approved: bool,
     },
     /// Sets the idle days after which notice is given. `None` turns the timer off.
@@ -113,9 +111,7 @@ impl Action {
 pub enum ClosureEvent {
     /// The wallet is frozen, and will be closed at this time.
     Notified(Cause, Time),
-    /// The owner objected.
     Objected,
-    /// The objection was dismissed.
     Dismissed,
     /// The notice was withdrawn, and its freeze lifted.
     Cancelled,

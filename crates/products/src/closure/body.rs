@@ -9,7 +9,7 @@ use crate::stored::Version2;
 /// Days from a notice to the forced close.
 pub const NOTICE_DAYS: u16 = 30;
 
-/// Days that the operator has for an objection. After them it is upheld.
+/// Days that the operator has to review an objection. After that, it is upheld.
 pub const REVIEW_DAYS: u16 = 30;
 
 /// Days between checks of a wallet's activity. Polling means that payments never have to wake the
@@ -21,13 +21,12 @@ const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 /// Why a wallet is closed by force.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Cause {
-    /// It was not used for its idle period.
+    /// The wallet was unused for its whole idle period.
     Dormancy,
     /// The operator's decision.
     Risk,
 }
 
-/// The stage of a wallet's closure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum State {
     /// There is no notice.
@@ -38,14 +37,11 @@ pub enum State {
     Objected,
     /// The notice has run out, but something blocks the close.
     Closing,
-    /// The wallet is closed.
     Closed,
 }
 
-/// The dormancy timer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Dormancy {
-    /// The idle period.
     pub idle_days: u16,
     /// The wallet has not changed between this time and the last check.
     pub idle_since: Time,
@@ -58,17 +54,16 @@ pub struct Notice {
     pub cause: Cause,
     /// The earliest time of the close.
     pub close_at: Time,
-    /// The owner's one objection.
+    /// The owner may object once.
     pub objection: Option<Objection>,
     /// What blocked the last attempt to close.
     pub blockers: Blockers,
 }
 
-/// The owner's objection to a notice.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Objection {
     pub statement: String,
-    /// When it is upheld without a decision. `None` once it is dismissed.
+    /// When the objection is upheld if nobody has decided it. `None` once it is dismissed.
     pub review_by: Option<Time>,
 }
 
@@ -77,7 +72,6 @@ pub struct Objection {
 pub struct Body {
     version: Version2,
     pub account: AccountId,
-    /// The dormancy timer, if it is set.
     pub dormancy: Option<Dormancy>,
     /// The notice in force, or the one under which the wallet was closed.
     pub notice: Option<Notice>,
@@ -102,7 +96,6 @@ impl Notice {
 }
 
 impl Body {
-    /// A closure in its initial state.
     #[must_use]
     pub const fn new(account: AccountId) -> Self {
         Self {
@@ -115,7 +108,6 @@ impl Body {
         }
     }
 
-    /// Reads the closure in an order.
     #[must_use]
     pub fn read(order: &Order) -> Option<Self> {
         codec::get_hot(&order.body).ok()

@@ -26,7 +26,7 @@ impl Closure<'_> {
             idle_days.map(|idle_days| Dormancy { idle_days, idle_since, account_version });
     }
 
-    /// An account with buckets would stay frozen for ever.
+    /// Rejects an account with buckets, which would stay frozen forever.
     fn check_closable(&self) -> Result<(), Rejection> {
         if self.wallet.id.buckets() == Buckets::ONE {
             return Ok(());
@@ -34,7 +34,7 @@ impl Closure<'_> {
         Err(Rejection::AccountInUse { blockers: Blockers::from_iter([Blocker::Buckets]) })
     }
 
-    /// A notice for risk replaces one for dormancy, which the owner could lift alone.
+    /// A notice for risk replaces one for dormancy, which the owner could lift without review.
     pub(super) fn give_notice(mut self, cause: Cause) -> Result<Step, Rejection> {
         self.check_closable()?;
         if self.is_for_risk() {
@@ -51,7 +51,7 @@ impl Closure<'_> {
         self.body.notice.as_ref().is_some_and(|notice| notice.cause == Cause::Risk)
     }
 
-    /// An owner who objects is not dormant, so that needs no review.
+    /// An owner who objects is not dormant, so an objection to a dormancy notice needs no review.
     pub(super) fn object(mut self, statement: String) -> Result<Step, Rejection> {
         if !(1..=STATEMENT_BYTES_MAX).contains(&statement.len()) {
             return Err(Rejection::InvalidCommand);

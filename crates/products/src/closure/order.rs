@@ -8,7 +8,6 @@ use ledger::{
 use super::action::{Action, Terms, Wallet};
 use super::body::{Body, Cause};
 
-/// The rules of closures.
 pub(crate) struct Closures;
 
 /// A closure while it takes one step.
@@ -60,7 +59,7 @@ impl Product for Closures {
         Some(account)
     }
 
-    /// It must stay in memory while a bank may still decline a payout.
+    /// A closure must stay in memory while a bank may still decline a payout.
     fn may_sleep(&self, order: &Order) -> bool {
         Body::read(order).is_some_and(|body| body.payouts_pending == 0)
     }

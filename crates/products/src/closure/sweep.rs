@@ -28,7 +28,8 @@ impl Closure<'_> {
         if !blockers.is_empty() {
             return Err(Rejection::AccountInUse { blockers });
         }
-        // A payout rewrites the record itself. The consent that it leaves there is of no use to a closed wallet.
+        // A payout rewrites the customer record itself. That leaves the consent unused, which is
+        // harmless once the wallet is closed.
         let consent = self.confirm(to_card)?.filter(|_| to_card.is_none());
         Ok(self.sweep(to_card)?.with(consent))
     }
@@ -64,7 +65,8 @@ impl Closure<'_> {
             .report(EventKind::AccountClosed.to(payer)))
     }
 
-    /// A freeze holds the swept money. After a forced close, the operator's approval overrules any but a court's.
+    /// A freeze also blocks claims on the swept money. After a forced close, the operator's
+    /// approval overrides any freeze except a court's.
     pub(super) fn claim(self, payout: CardPayout, is_approved: bool) -> Result<Step, Rejection> {
         let (available, requested) = (self.order.balance, payout.amount.minor());
         if available < requested {

@@ -72,7 +72,6 @@ impl AnnualRate {
         Self::of_monthly(growth.unwrap_or_default().saturating_sub(Decimal::ONE))
     }
 
-    /// The simple rate in parts per million.
     #[must_use]
     pub fn simple_ppm(self) -> u32 {
         u32::try_from(self.simple_percent.saturating_mul(Decimal::from(10_000))).unwrap_or(u32::MAX)

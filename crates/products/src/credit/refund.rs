@@ -27,7 +27,6 @@ pub struct Terms {
     pub amount: Amount,
 }
 
-/// A request to the order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Action {
     /// Refunds this amount, or all that is left.
@@ -76,7 +75,6 @@ pub fn is_refund_order(id: OrderId) -> bool {
     id.product() == Some(SubKind::PurchaseRefund.into())
 }
 
-/// The rules of purchase refund orders.
 pub(crate) struct PurchaseRefunds;
 
 impl Product for PurchaseRefunds {

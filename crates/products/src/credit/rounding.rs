@@ -12,7 +12,6 @@ use serde::{Deserialize, Serialize};
 pub enum Rounding {
     #[default]
     HalfUp,
-    /// To the even neighbour.
     HalfEven,
 }
 
@@ -38,10 +37,8 @@ impl Rounding {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Parts {
-    /// Rounded down.
     #[default]
     Floor,
-    /// Rounded to the nearest unit.
     Nearest,
 }
 

@@ -17,11 +17,10 @@ use crate::rate::{PPM, Rate};
 /// Maximum monthly periods: thirty years.
 pub const PERIODS_MAX: u16 = 360;
 
-/// Maximum days of the first period.
 const FIRST_DAYS_MAX: u32 = 366;
 
-/// The level payment is cut to millionths of a minor unit before it is rounded, so that the error of
-/// 28-digit decimals cannot move an exact half.
+/// The level payment is cut to millionths of a minor unit before it is rounded, so that the error
+/// of 28-digit decimals cannot change how an exact half rounds.
 const FINE: u64 = 1_000_000;
 
 /// What a plan costs, and how it is repaid.
@@ -38,14 +37,14 @@ pub enum Model {
 /// Everything that determines a schedule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Terms {
-    /// The amount lent.
     pub principal: Amount,
     /// The number of monthly periods, 1 to [`PERIODS_MAX`].
     pub periods: u16,
     pub model: Model,
     /// The day of the loan.
     pub start: BusinessDate,
-    /// The first due date, whose day of the month the others keep. Without it, they keep the start's.
+    /// The first due date. Later periods use the same day of the month, or the start's day if this
+    /// is `None`.
     pub first_due: Option<BusinessDate>,
     pub division: Division,
 }
@@ -60,21 +59,17 @@ pub struct Period {
     pub fee: u64,
 }
 
-/// Why terms have no schedule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TermsError {
     #[error("periods: {0} is out of range; use 1 to {PERIODS_MAX}")]
     Periods(u16),
-    /// The first period is empty or too long.
     #[error("first-due: {0} must be 1 to {FIRST_DAYS_MAX} days after the start, {1}")]
     FirstDue(BusinessDate, BusinessDate),
-    /// A date would leave the calendar.
     #[error("start: a schedule from {0} does not fit between the years 1970 and 9999")]
     Calendar(BusinessDate),
 }
 
 impl Period {
-    /// What the customer pays.
     #[must_use]
     pub const fn payment(&self) -> u64 {
         self.principal.saturating_add(self.interest).saturating_add(self.fee)
@@ -82,10 +77,6 @@ impl Period {
 }
 
 impl Terms {
-    /// Every period, in order.
-    ///
-    /// # Errors
-    /// When the number of periods or a date is out of range.
     pub fn schedule(&self) -> Result<Vec<Period>, TermsError> {
         Ok(self.schedule_over(&self.spans()?))
     }
@@ -144,7 +135,8 @@ impl Terms {
         Division { unit: NonZeroU64::MIN, ..self.division }.split(total, self.periods)
     }
 
-    /// The principal, over the present value of one unit paid in each period. Bounded terms always have one.
+    /// The principal divided by the present value of one unit paid in each period. Always `Some`
+    /// for terms within bounds.
     fn level_payment(&self, rates: &[PeriodRate]) -> Option<u64> {
         let value = rates.iter().try_rfold(Decimal::ZERO, |later, rate| {
             let grown = rate.denominator.checked_add(rate.numerator)?;

@@ -13,8 +13,8 @@ use ledger::{Present, Rejection, Step, Time};
 use super::Body;
 use crate::event::EventKind;
 
-/// Maximum credentials of one kind per account. Every payment of the account reads them with its
-/// record.
+/// Maximum credentials of one kind per account. Every payment from the account reads them along
+/// with its record.
 pub const CREDENTIALS_MAX: usize = 16;
 
 /// The maximum lifetime of a session.
@@ -23,10 +23,8 @@ pub const SESSION_MS_MAX: u64 = 24 * 60 * 60 * 1_000;
 /// The longest label or display name, in bytes.
 pub const NAME_BYTES_MAX: usize = 64;
 
-/// The longest return address, in bytes.
 pub const RETURN_URL_BYTES_MAX: usize = 512;
 
-/// What a credential is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CredentialKind {
     /// The owner of a protected wallet.
@@ -76,7 +74,6 @@ pub struct Credential {
     pub id: CredentialId,
     pub label: String,
     pub created: Time,
-    /// The expiry time, if any.
     pub expires: Option<Time>,
 }
 
@@ -114,9 +111,8 @@ pub enum AccessAction {
         /// The lifetime. Required for a session.
         ttl_ms: Option<u64>,
     },
-    /// Revokes a credential.
     Revoke(CredentialId),
-    /// Sets the fields of the [`Profile`] that are given.
+    /// Sets the given fields of the [`Profile`].
     SetProfile { display_name: Option<String>, return_url: Option<String> },
 }
 
@@ -195,7 +191,6 @@ impl Body {
         self.access.credentials.iter().filter(move |one| one.is_valid(now))
     }
 
-    /// What payers see of the account.
     #[must_use]
     pub const fn profile(&self) -> &Profile {
         &self.access.profile

@@ -49,12 +49,10 @@ pub struct Bill {
     pub due: BusinessDate,
 }
 
-/// How a month's autopay ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum End {
     /// The repayment is in progress or done.
     Repaid,
-    /// The amount due was zero.
     NothingOwed,
     /// All attempts failed: funds were insufficient, or the bank declined or did not answer.
     Missed,
@@ -62,7 +60,6 @@ pub enum End {
     Told,
 }
 
-/// The autopay state of one card.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Autopay {
     pub card: CardId,

@@ -18,7 +18,6 @@ use super::{Body, Card, CardId};
 use crate::calendar::BusinessDate;
 use crate::event::EventKind;
 
-/// An action on a customer's cards.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum CardAction {
     /// Starts a verification, and counts it. The gateway may then have the bank check the name.
@@ -34,7 +33,6 @@ pub enum CardAction {
     ShareReminder(CardId, Vec<AccountId>),
 }
 
-/// The terms of a repayment plan.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct NewPlan {
     /// The card to repay.

@@ -15,7 +15,6 @@ use crate::refused::Refused;
 use crate::service_order::Ticket;
 use crate::used::Used;
 
-/// A kind of counter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Count {
     /// All payments, repayments and withdrawals in a day.
@@ -181,7 +180,7 @@ impl Counters {
         Committed { on: counted.on, counts: counted.counts }
     }
 
-    /// Takes a part of a completed debit off the periods in which it was made.
+    /// Subtracts part of a completed debit from the periods in which it was counted.
     pub(super) fn give_back(&mut self, Committed { on, counts }: &Committed, minor: u64) {
         for one in &mut self.0 {
             if counts.contains(&one.count) && one.count.is_same(one.on, *on) {

@@ -17,7 +17,7 @@ use crate::credit::order::Instalments;
 use crate::repayment::BankCard;
 use crate::tables::{Cards, Payments};
 
-/// What a line is about to do. A card takes the wallet's place.
+/// What a line is about to do. If a card is given, it is used instead of the wallet.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum CreditUse {
     Purchase {
@@ -101,7 +101,7 @@ impl<'a> Borrower<'a> {
     ) -> Result<Approved, Rejection> {
         let (present, way) = (self.present, usage.way());
         let Some((record, mut body)) = self.record(usage.card())? else {
-            // The limits of codes are counted in the record.
+            // Payments by code need a customer record, where their limits are counted.
             return (way == Way::Online).then(Approved::default).ok_or(Rejection::OrderNotFound);
         };
         let card = usage.card().map(|card| payers_card(&body, card)).transpose()?;
@@ -120,7 +120,8 @@ impl<'a> Borrower<'a> {
         let mut limits = self.limits(&body, usage, consent.is_verified);
         limits.extend(consent.limit);
         let others = Others::of(body.owner, record, present);
-        // A use has one counted amount, and the limit of an attested method needs the whole.
+        // Only one amount is counted per use, and the limit of an attested method needs the full
+        // amount.
         let minor = match (usage, consent.limit) {
             (CreditUse::Repayment { top_up: minor @ 1.., .. }, None) => minor,
             _ => amount.minor(),
@@ -203,7 +204,8 @@ impl<'a> Borrower<'a> {
         Ok(())
     }
 
-    /// A protected wallet consents to a request that costs fees or is final. A locked password stops it on any account.
+    /// A protected wallet must consent to a request that costs fees or is irreversible. A locked
+    /// password blocks the request on any account.
     pub(crate) fn confirm(&mut self, request: RequestDigest) -> Result<(), Rejection> {
         let Some((_, mut body)) = self.record(None)? else { return Ok(()) };
         if !self.present.is_protected(self.account) {

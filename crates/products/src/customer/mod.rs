@@ -50,7 +50,6 @@ use crate::calendar::BusinessDate;
 use crate::service_order::Source;
 use crate::used::Used;
 
-/// Maximum cards per customer.
 pub const CARDS_MAX: usize = 16;
 
 pub const LABEL_BYTES_MAX: usize = 64;
@@ -75,7 +74,6 @@ impl fmt::Debug for CardId {
     }
 }
 
-/// The error for text that is not a card id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("a card is named `card_` and 16 hexadecimal digits")]
 pub struct NoCard;
@@ -96,13 +94,11 @@ pub struct Card {
     pub id: CardId,
     /// The bank's number in the cluster's configuration.
     pub bank: u16,
-    /// The bank's token for the card.
     pub token: String,
     /// How long after the first request the bank may still pay, in milliseconds.
     pub window_ms: u32,
     /// The card network, such as `unionpay`.
     pub brand: String,
-    /// The last four digits of the card number.
     pub last_four: u16,
     /// A MAC of the card number, if the gateways have a secret. It is the same on every account of
     /// a tenant.
@@ -113,7 +109,6 @@ pub struct Card {
     pub label: String,
 }
 
-/// The stored state of a customer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Body {
     /// The person who owns the account, if known. It is the first field so that it can be decoded
@@ -129,14 +124,13 @@ pub struct Body {
     /// At most one for each card.
     pub autopays: Vec<Autopay>,
     pub counters: Counters,
-    /// The payment password, if one is set.
     pub password: Option<Password>,
     pub identity: Identity,
     /// Each card's latest autopay cycle.
     cycles: Vec<cycle::Cycle>,
     /// At most one for each card.
     reminders: Vec<reminder::Reminder>,
-    /// Until when a password check can be used, or 0.
+    /// When the latest password check expires, or 0.
     shown_until: Time,
     wallet: wallet::Wallet,
     card_state: cards::CardState,
@@ -146,7 +140,6 @@ pub struct Body {
 }
 
 impl Body {
-    /// A record with default settings.
     #[must_use]
     pub fn new(account: AccountId) -> Self {
         Self {
@@ -186,9 +179,6 @@ impl Body {
 
     /// The lower of the level's and the customer's own daily limit, in minor units, and which of
     /// the two it is. `day_max` has the limit of each level.
-    ///
-    /// # Panics
-    /// Never, because a stored level is always 1 to 5.
     #[must_use]
     pub fn allowed(&self, day_max: &[u64; 5]) -> (Limit, u64) {
         let level = usize::from(self.level).checked_sub(1).and_then(|level| day_max.get(level));

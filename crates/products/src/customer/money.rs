@@ -19,7 +19,6 @@ pub struct FeeQuote {
     pub fee: u64,
     /// The monthly free quota.
     pub quota: u64,
-    /// The unused part of the quota.
     pub quota_left: u64,
 }
 
@@ -73,7 +72,8 @@ pub(super) fn payers_card(body: &Body, card: CardId) -> Result<BankCard, Rejecti
     }
 }
 
-/// A scheduled repayment, which its schedule has authorized. It waits while a protected wallet is locked.
+/// Builds a scheduled repayment, which the schedule itself authorizes. It waits while a protected
+/// wallet is locked.
 pub(super) fn moves(
     body: &mut Body,
     wanted: Wanted,

@@ -21,18 +21,15 @@ use crate::event::EventKind;
 use crate::feature;
 use crate::repayment::{self, CARD_BYTES_MAX, Ended, Kind, WINDOW_MS_MAX};
 
-/// The terms that create a customer record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Terms {
     pub account: AccountId,
 }
 
-/// An action on a customer record.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Action {
     /// Binds a card. A card that is already bound keeps its autopay.
     Bind(Card),
-    /// Renames a card.
     Label { card: CardId, label: String },
     /// Unbinds a card. Payments in progress continue.
     Unbind(CardId),
@@ -55,9 +52,7 @@ pub enum Action {
     },
     /// Checks the payment password. A correct one allows one payment.
     Prove(Proof),
-    /// Makes a payment.
     Pay(Payment),
-    /// Sets the verified identity.
     Identify(Identity),
     /// Sets how many days before a card's due date to remind the customer. 0 turns the reminder
     /// off.
@@ -84,7 +79,6 @@ pub enum Action {
 pub enum Portion {
     /// The full amount of the card's bill.
     Full,
-    /// The minimum payment.
     Minimum,
     /// A part of the bill.
     Partial,
@@ -196,7 +190,6 @@ fn payee(action: &[u8]) -> Option<AccountId> {
     }
 }
 
-/// The rules of customer records.
 pub(crate) struct Customers;
 
 impl Product for Customers {
@@ -345,7 +338,8 @@ fn ask(
     Ok(body.step().report(changed.and_then(|changed| changed.to(body.account))))
 }
 
-/// Whether an action raises or removes a limit. A new wallet gets its class and level before it has a password.
+/// Whether an action raises or removes a limit. A new wallet's class and level are set before it
+/// has a password.
 fn loosens(body: &Body, action: &Action) -> bool {
     let size = |limit: Option<u64>| limit.unwrap_or(u64::MAX);
     let is_promoted = matches!(action, Action::Trust(level) if *level > body.level)
@@ -393,7 +387,6 @@ const fn changed(action: &Action) -> Option<EventKind> {
     }
 }
 
-/// Sets or removes a card's autopay.
 fn reschedule(
     body: &mut Body,
     card: CardId,

@@ -30,7 +30,8 @@ pub(super) fn owner_of(order: &Order) -> Option<Owner> {
     codec::get_hot(order.body.get(..OWNER_BYTES)?).ok()?
 }
 
-/// An owner's customer records. Other kinds of order choose their groups by ids that callers pick.
+/// An owner's customer records. Other kinds of order are skipped, because their groups come from
+/// ids that callers choose.
 fn records(
     owner: Option<Owner>,
     tenant: TenantId,

@@ -34,7 +34,6 @@ impl fmt::Debug for Proof {
     }
 }
 
-/// A customer's payment password.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Password {
     proof: Proof,
@@ -47,7 +46,6 @@ impl Password {
         Self { proof, wrong: 0, locked_until: Time(0) }
     }
 
-    /// Whether it was stored as this proof.
     #[must_use]
     pub fn has_proof(self, proof: Proof) -> bool {
         self.proof == proof
@@ -85,13 +83,12 @@ impl Password {
 }
 
 impl Body {
-    /// Rejects payments while the password is locked.
     pub(super) fn check_unlocked(&self, now: Time) -> Result<(), Rejection> {
         let until = self.password.and_then(|password| password.lock_end(now));
         until.map_or(Ok(()), |until| Err(Rejection::PasswordLocked { until }))
     }
 
-    /// Uses up the password check, and returns whether the customer has a password. If the payment
+    /// Consumes the password check, and returns whether the customer has a password. If the payment
     /// is rejected in the same entry, the check stays valid.
     pub(super) fn use_password(&mut self, now: Time) -> Result<bool, Rejection> {
         self.check_unlocked(now)?;
@@ -103,7 +100,7 @@ impl Body {
     }
 }
 
-/// Checks the password. A right one can be used once within [`SHOWN_MS`].
+/// Checks the password. A successful check can be used once within [`SHOWN_MS`].
 pub(super) fn prove(body: Body, proof: Proof, now: Time) -> Result<Step, Rejection> {
     verify(body, proof, now, |mut body| {
         body.shown_until = now.plus_ms(SHOWN_MS);

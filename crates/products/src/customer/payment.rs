@@ -43,7 +43,6 @@ impl Way {
     }
 }
 
-/// A customer's payment request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Payment {
     /// An account, or an order such as a charge.
@@ -65,7 +64,7 @@ pub struct Payment {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Limits {
     Enforce,
-    /// It pays a debt, which no limit may turn into a default.
+    /// The payment settles a debt, and a limit must not cause a default.
     CountOnly,
 }
 

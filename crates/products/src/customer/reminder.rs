@@ -19,7 +19,6 @@ const ASK_EVERY_MS: u64 = 24 * 60 * 60 * 1_000;
 /// The delay before an unanswered inquiry is retried. Several retries fit into the shortest notice.
 const ASK_AGAIN_MS: u64 = 4 * 60 * 60 * 1_000;
 
-/// A card's reminder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub(super) struct Reminder {
     pub(super) card: CardId,

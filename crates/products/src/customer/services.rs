@@ -21,7 +21,6 @@ use crate::service_order::{
 /// Maximum preferred sources. The other sources follow in the default order.
 pub const PREFERRED_SOURCES_MAX: usize = 8;
 
-/// What a customer sets for service orders.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum ServiceAction {
     /// Lets a service create orders without confirmation.
@@ -41,7 +40,6 @@ pub enum ServiceAction {
         merchant: AccountId,
         /// The merchant's number for the authorization, or empty.
         code: String,
-        /// The daily total and the lifetime.
         bounds: Bounds,
     },
 }
@@ -148,7 +146,8 @@ pub(super) fn receive(
     }
 }
 
-/// Answers the request whose grant the authorization has rejected. A reply to a cancelled order needs nothing.
+/// Answers a request whose grant the authorization rejected. An undelivered reply to a cancelled
+/// order is ignored.
 pub(super) fn not_granted(record: &Order, message: &[u8], why: Rejection) -> Step {
     let step = Step::unchanged(record);
     let Ok(ToAuthorization::Grant(Grant { request, .. })) = ToAuthorization::read(message) else {

@@ -1,13 +1,14 @@
 //! The retries that do not fit into an endpoint's body, from feature level 3 on.
 //!
-//! Events that have failed equally often wait equally long, so they fall due in the order in which
-//! they failed. The backlog is therefore one first-in, first-out queue for each step of the schedule.
-//! A queue's pages are child records, which leave memory with the rest of history, and the body has
-//! only its cursor. The leader reads the pages that are due and proposes a [`Load`], so apply never
-//! waits for the disk.
+//! Events that have failed the same number of times have the same delay, so they fall due in the
+//! order in which they failed. The backlog is therefore one FIFO queue for each step of the
+//! schedule. A queue's pages are child records, which leave memory with the rest of history, and
+//! the body keeps only the queue's cursor. The leader reads the pages that are due and proposes a
+//! [`Load`], so apply never waits for the disk.
 //!
-//! A failed event stays in the body only while that has fewer than [`LATE_MAX`], and a load brings at
-//! most as many again. Those are all due, so they soon make room for the next load.
+//! A failed event stays in the body only while the body has fewer than [`LATE_MAX`], and a load
+//! adds at most that many more. Loaded events are all due, so they soon make room for the next
+//! load.
 
 use bincode::{Decode, Encode};
 use ledger::{
@@ -32,7 +33,7 @@ pub(super) struct Backlog {
     given_up: Option<GivenUp>,
 }
 
-/// The events that were given up, and not replayed since.
+/// The events that were abandoned, and have not been replayed since.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct GivenUp {
     pub count: u64,
@@ -79,7 +80,7 @@ impl RetryQueue {
         ChildScan { after: self.after, ..all }
     }
 
-    /// The load of the scanned pages that are due. `None` if there is no readable page.
+    /// Builds a load from the scanned pages that are due. `None` if no page is readable.
     #[must_use]
     pub fn load(&self, body: &Body, scanned: &[Child], now: Time) -> Option<Load> {
         let (mut pages, mut after, mut due, mut room) = (Vec::new(), self.after, None, LATE_MAX);
@@ -101,7 +102,7 @@ impl RetryQueue {
 }
 
 impl Backlog {
-    /// Makes the retries and loads in flight outdated.
+    /// Invalidates the retries and loads in flight.
     pub(super) const fn end_round(&mut self) {
         self.round = self.round.wrapping_add(1);
     }
@@ -148,13 +149,13 @@ impl Body {
         stored.fold(self.late.len() as u64, u64::saturating_add)
     }
 
-    /// Up to [`LATE_MAX`] of those events, and at least one if there are any.
+    /// Up to [`LATE_MAX`] events that await a retry, and at least one if there are any.
     pub fn retries(&self) -> impl Iterator<Item = Late> {
         let stored = self.backlog.queues.iter().map(|queue| queue.last);
         self.late.iter().copied().chain(stored).take(LATE_MAX)
     }
 
-    /// What was given up at feature level 3 or later.
+    /// The events abandoned at feature level 3 or later.
     #[must_use]
     pub const fn given_up(&self) -> Option<GivenUp> {
         self.backlog.given_up
@@ -190,7 +191,8 @@ impl Body {
         }
     }
 
-    /// Forgets what a replay sends anyway. A queue that also has older events stays whole.
+    /// Drops the retries that a replay will send anyway. A queue that also has older events is kept
+    /// whole.
     pub(super) fn forget_replayed(&mut self) {
         let mut backlog = std::mem::take(&mut self.backlog);
         backlog.queues.retain(|queue| self.has_passed(queue.oldest));

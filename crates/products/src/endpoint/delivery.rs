@@ -30,15 +30,11 @@ pub struct Attempt {
 /// Why a delivery has no HTTP status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum DeliveryFailure {
-    /// No response came in time.
     Timeout,
-    /// Nothing listens on the port.
     ConnectionRefused,
     /// The host was unreachable, closed the connection, or did not speak HTTP.
     ConnectionFailed,
-    /// The host name did not resolve.
     Dns,
-    /// The TLS handshake failed.
     Tls,
     /// The address is private, or has no TLS.
     BlockedAddress,
@@ -58,7 +54,6 @@ pub struct DeliveryResult {
     pub status: Result<u16, DeliveryFailure>,
 }
 
-/// The results of one round of deliveries.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Round {
     /// The [`Body::round`] at which it began.
@@ -69,7 +64,7 @@ pub struct Round {
     pub pause_s: u32,
 }
 
-/// What recording a round has done.
+/// The effect of recording a round.
 #[derive(Debug)]
 pub struct Recorded {
     /// Attempts that the receiver accepted.
@@ -162,8 +157,8 @@ impl Body {
         self.remember(Delivery { event, at: now, tries, status, is_given_up }, result.status.err());
     }
 
-    /// Below feature level 3, gives up the most often tried events of a full retry queue if the
-    /// receiver accepts others.
+    /// Below feature level 3, abandons the most retried events of a full retry queue if the
+    /// receiver is accepting others.
     fn make_room(&mut self, now: Time, cause: Option<DeliveryFailure>, recorded: &mut Recorded) {
         if recorded.overflow.is_some() || recorded.accepted == 0 || self.late.len() < LATE_MAX {
             return;

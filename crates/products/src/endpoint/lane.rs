@@ -12,14 +12,12 @@ use super::{AT_ONCE, Action, Body, DeliveryResult, LATE_MAX, RetryQueue, Round, 
 pub enum Lane {
     /// First attempts. Below feature level 3, retries too.
     Main,
-    /// Retries.
     Retry,
 }
 
 /// A lane's next round.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Task {
-    /// Send events.
     Send(Wanted),
     /// Read a queue's first pages, and propose [`Action::Load`].
     Load(RetryQueue),
@@ -28,15 +26,12 @@ pub enum Task {
 /// The events of a round.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Wanted {
-    /// The account whose events are sent.
     pub account: AccountId,
-    /// The retries, the longest due first.
+    /// The events to retry, longest overdue first.
     pub late: Vec<EventId>,
     /// New events are those after this place.
     pub after: EventPlace,
-    /// The filter on new events.
     pub filter: EventFilter,
-    /// The maximum number of new events.
     pub new_max: usize,
 }
 
@@ -63,7 +58,6 @@ impl Body {
         has_work.then_some(Task::Send(Wanted { account, late, after, filter, new_max }))
     }
 
-    /// The number of a lane's current round.
     #[must_use]
     pub const fn round_of(&self, lane: Lane) -> u64 {
         match lane {

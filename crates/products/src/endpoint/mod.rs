@@ -30,19 +30,17 @@ pub use types::{TYPES_MAX, Types};
 
 pub const URL_BYTES_MAX: usize = 512;
 
-/// The longest name of a custom header.
 pub const HEADER_NAME_BYTES_MAX: usize = 64;
 
-/// The longest value of a custom header. It fits an order's body beside a full retry queue.
+/// Chosen so that the value fits in an order's body together with a full retry queue.
 pub const HEADER_VALUE_BYTES_MAX: usize = 2_048;
 
-/// The same when encrypted, with a 12-byte nonce and a 16-byte tag.
+/// The maximum size of an encrypted value, which adds a 12-byte nonce and a 16-byte tag.
 pub const HEADER_ENCRYPTED_BYTES_MAX: usize = HEADER_VALUE_BYTES_MAX + 28;
 
-/// Retries that wait in an endpoint's body, and that are sent in one round.
+/// Maximum retries kept in an endpoint's body, and sent in one round.
 pub const LATE_MAX: usize = 128;
 
-/// Maximum entries in the delivery log.
 pub const LOG_MAX: usize = 32;
 
 /// Maximum new events in one round.
@@ -54,10 +52,8 @@ pub const AGAIN_S: [u64; 15] = [
     15, 15, 30, 180, 600, 1_200, 1_800, 1_800, 1_800, 3_600, 10_800, 10_800, 10_800, 21_600, 21_600,
 ];
 
-/// Whether events are sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum State {
-    /// Events are delivered.
     On,
     /// Stopped on request.
     Off,
@@ -69,7 +65,6 @@ pub enum State {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Late {
     pub event: EventId,
-    /// Attempts so far.
     pub tries: u8,
     /// The log time of the next attempt.
     pub next: Time,
@@ -89,7 +84,6 @@ pub struct Delivery {
     pub is_given_up: bool,
 }
 
-/// The stored state of an endpoint.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Body {
     /// The account whose events it receives.
@@ -108,11 +102,11 @@ pub struct Body {
     pub late: Vec<Late>,
     /// The latest deliveries, oldest first.
     pub log: Vec<Delivery>,
-    /// Whether the account's postings are left out.
     without_postings: bool,
     header: Option<Header>,
     paused_until: Option<Time>,
-    /// The causes for the newest entries of [`Body::log`]. The two lists end together.
+    /// The failure causes of the newest entries of [`Body::log`]. The two lists are aligned at
+    /// their ends.
     failures: Vec<Option<DeliveryFailure>>,
     part: Option<tenant::Part>,
     backlog: Backlog,
@@ -136,7 +130,6 @@ impl Body {
         codec::get_hot(&order.body).expect("a stored endpoint body decodes")
     }
 
-    /// Which of the account's events it gets.
     #[must_use]
     pub const fn filter(&self) -> EventFilter {
         EventFilter::new(self.without_postings)
@@ -147,7 +140,7 @@ impl Body {
         self.header.as_ref()
     }
 
-    /// The end of the pause that the receiver requested, if it still lasts at `now`.
+    /// The end of the pause that the receiver requested, if it is still in effect at `now`.
     #[must_use]
     pub fn paused_until(&self, now: Time) -> Option<Time> {
         self.paused_until.filter(|until| now < *until)

@@ -24,7 +24,7 @@ const LOOK_MS: u64 = 5 * 60 * 1_000;
 /// How long to wait for a round's results before starting it again.
 const LOST_MS: u64 = 60 * 1_000;
 
-/// All that a command to create an endpoint carries.
+/// The full payload of a command that creates an endpoint.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NewEndpoint {
     pub terms: Terms,
@@ -32,7 +32,6 @@ pub struct NewEndpoint {
     pub header: Option<Header>,
 }
 
-/// The terms that create an endpoint.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Terms {
     /// The account whose events it receives.
@@ -53,12 +52,10 @@ pub fn begins_after(index: u64) -> [u8; 32] {
     begins
 }
 
-/// An action on an endpoint.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Action {
     /// Sets the URL and starts deliveries, which resume where they stopped.
     Set(String),
-    /// Stops deliveries.
     Stop,
     /// Rotates the signing secret.
     Rotate,
@@ -75,7 +72,6 @@ pub enum Action {
     /// As [`Self::Set`], with a custom header.
     SetWithHeader {
         url: String,
-        /// Whether the account's postings are left out.
         without_postings: bool,
         header: Header,
     },
@@ -157,7 +153,6 @@ impl Body {
     }
 }
 
-/// The rules of webhook endpoints.
 pub(crate) struct Endpoints;
 
 impl Product for Endpoints {
@@ -178,7 +173,7 @@ impl Product for Endpoints {
             Trigger::Due if present.has(Feature::WebhookBacklog) => {
                 Ok(Step::wait(Body::of(order).deadline(present)).with(Effect::ExternalCall))
             }
-            // The released rule, which can sleep past the next retry.
+            // This is the rule as released. It can sleep past the next retry.
             Trigger::Due => {
                 let is_late = Body::of(order).late.iter().any(|late| late.next <= now);
                 let due = now.plus_ms(if is_late { LOST_MS } else { LOOK_MS });
@@ -287,11 +282,11 @@ fn ask(
         Action::Replay(after) => {
             body.after = body.after.min(after);
             body.late.retain(|late| late.event.place <= body.after);
-            // The round in flight no longer covers the next events, so make it outdated.
+            // The round in flight no longer covers the next events, so invalidate it.
             body.round = body.round.wrapping_add(1);
         }
         Action::Load(load) if load.round == body.backlog.round => body.load(load),
-        // They are outdated, and only start the current round.
+        // These are outdated, so their only effect is to start the current round.
         Action::Load(_) | Action::RecordRetries(_) => {}
         Action::Sent { round: number, .. } | Action::Record(Round { number, .. }) => {
             // An outdated round is ignored, and the current one starts at once.

@@ -9,7 +9,7 @@ use ledger::{AccountKind, EventId, Order, OrderId, Rejection, Sequence, Slot, Te
 
 use super::{Body, Header, State, Types};
 
-/// Sets these ids apart from those of accounts' endpoints, which are hashes.
+/// Distinguishes these ids from those of accounts' endpoints, which are hashes.
 const ID_MARK: u128 = 0x7465_6e61_6e74 << 80;
 
 /// The id of a tenant's part on the shard that has this slot. Slot 0 gives the primary.
@@ -24,10 +24,10 @@ pub fn key_owner(endpoint: &Order, body: &Body) -> OrderId {
     if body.part().is_some() { part_id(endpoint.tenant, Slot::of(0)) } else { endpoint.id }
 }
 
-/// What a part keeps beside the fields of every endpoint.
+/// The state that a part has in addition to an ordinary endpoint's.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Part {
-    /// The primary's number of changes.
+    /// The number of changes made to the primary.
     pub revision: u64,
     /// The events to deliver.
     pub types: Types,
@@ -35,7 +35,6 @@ pub struct Part {
     pub position: Sequence,
 }
 
-/// What the tenant sets.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Settings {
     pub url: String,
@@ -61,7 +60,7 @@ pub enum PartAction {
     Set(Settings),
     /// Brings another part up to date.
     Copy(Shared),
-    /// Sends the events from a time on again.
+    /// Resends all events from this time on.
     ReplaySince(Time),
     /// The leader found that the filter admits nothing up to a position.
     Skip {

@@ -2,10 +2,8 @@
 
 use bincode::{Decode, Encode};
 
-/// Patterns in one filter.
 pub const TYPES_MAX: usize = 32;
 
-/// The longest pattern.
 const PATTERN_BYTES_MAX: usize = 64;
 
 /// The event types that a reader wants, each as `charge.paid` or `charge.*`. An empty filter admits all.

@@ -44,8 +44,8 @@ impl fmt::Debug for Secret {
     }
 }
 
-/// The next share of what is left, in minor units, from 64 even bits. `minor` is the money that is left for `shares` shares; no share
-/// is above the cap.
+/// The next share, in minor units, drawn from 64 uniformly random bits. `minor` is the money left
+/// for `shares` shares, and no share exceeds `cap`.
 ///
 /// # Panics
 /// If `minor` cannot be divided into `shares` shares of 1 to `cap`.

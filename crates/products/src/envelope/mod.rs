@@ -30,13 +30,11 @@ use opened::Opened;
 /// The largest share, in minor units: 200 yuan.
 pub const SHARE_MAX: u64 = 20_000;
 
-/// Maximum shares of one envelope.
 pub const SHARES_MAX: usize = 100;
 
 /// The default and maximum lifetime of a paid envelope: 24 hours of log time.
 pub const OPEN_MS: u64 = 24 * 60 * 60 * 1_000;
 
-/// How an envelope is divided.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Division {
     /// Equal shares 普通红包. The last one also gets the remainder.
@@ -47,7 +45,6 @@ pub enum Division {
     Directed(Vec<Share>),
 }
 
-/// One receiver's share of an envelope.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Share {
     pub receiver: AccountId,
@@ -63,7 +60,6 @@ pub enum Opening {
     Again(Share),
 }
 
-/// An envelope's total, division and claimed shares.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Envelope {
     total: Amount,

@@ -43,7 +43,6 @@ impl Opened {
         self.shares().map(read)
     }
 
-    /// The share of this receiver.
     pub(super) fn of(&self, receiver: AccountId) -> Option<Share> {
         let receiver = receiver.to_u128().to_le_bytes();
         self.shares().find(|share| share.starts_with(&receiver)).map(read)

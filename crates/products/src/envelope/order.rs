@@ -26,7 +26,7 @@ pub const PAY_MS: u64 = 15 * 60 * 1_000;
 /// Capacity for a fully claimed envelope, so that encoding never reallocates.
 const BYTES: usize = 2_560;
 
-/// All that a command to create an envelope carries.
+/// The full payload of a command that creates an envelope.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NewEnvelope {
     pub terms: Terms,
@@ -34,7 +34,6 @@ pub struct NewEnvelope {
     pub ttl_ms: u64,
 }
 
-/// The terms that create an envelope.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Terms {
     /// Pays the envelope, and gets back what is not claimed.
@@ -53,7 +52,6 @@ pub enum Split {
     Directed(Vec<Share>),
 }
 
-/// An action on an envelope.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Action {
     /// Claims a share, or returns the one that the receiver already has.
@@ -74,7 +72,6 @@ impl Action {
     }
 }
 
-/// The stored state of an envelope.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Body {
     /// Pays the envelope, and gets back what is not claimed.
@@ -120,7 +117,6 @@ pub fn receiver(action: &[u8]) -> Option<AccountId> {
     Some(receiver)
 }
 
-/// The rules of red envelopes.
 pub(crate) struct Envelopes;
 
 impl Product for Envelopes {
@@ -174,7 +170,7 @@ impl Product for Envelopes {
         Some(Listing { kind: lists::ENVELOPES, state, accounts: [sender; 2] })
     }
 
-    /// Level 1 forgets a shorter lifetime on payment, which makes this up to a day too early.
+    /// Level 1 forgets a shorter lifetime on payment, so the result can be up to a day too early.
     fn level_1_time(&self, order: &Order) -> Option<Time> {
         let body = Body::of(order);
         let lifetime = if body.is_paid { body.open_ms() } else { PAY_MS };

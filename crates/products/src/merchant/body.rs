@@ -14,20 +14,16 @@ use super::{Payment, TRANSFERS_MAX};
 use crate::calendar::BusinessDate;
 use crate::event::EventKind;
 
-/// The state of a charge.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum State {
-    /// Awaiting payment.
     Unpaid,
     /// Closed or expired without payment.
     Closed,
     /// Paid. The charge holds the money.
     Paid,
-    /// Settled to the merchant.
     Settled,
 }
 
-/// The stored state of a charge.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Body {
     pub terms: Terms,
@@ -95,7 +91,7 @@ impl Body {
         codec::peek_hot(&order.body).expect("a stored charge body decodes")
     }
 
-    /// Reads it for a step, in the version of the level in force.
+    /// Reads the charge for a step, upgraded to the current feature level.
     pub(super) fn upgraded(order: &Order, present: Present<'_>) -> Self {
         let mut body = Self::of(order);
         body.has_details = body.has_details || present.has(Feature::ChargeDetails);
@@ -150,7 +146,7 @@ impl Body {
         &self.transfers
     }
 
-    /// Adds a transfer. A full list loses the oldest one after the payment.
+    /// Adds a transfer. A full list drops its oldest transfer other than the payment.
     pub(super) fn add_transfer(&mut self, transfer: TransferId) {
         if self.transfers.len() >= TRANSFERS_MAX {
             self.transfers.remove(1);
@@ -182,13 +178,14 @@ impl Body {
         order.balance.saturating_sub(self.owed()).saturating_sub(deposit)
     }
 
-    /// The merchant, unless the charge is in a remote bucket. That depends on slots, and not on the number of shards.
+    /// The merchant, unless the charge is in a remote bucket. This compares slots, so it does not
+    /// depend on the number of shards.
     #[must_use]
     pub fn merchant_beside(&self, charge: OrderId) -> Option<AccountId> {
         Some(self.terms.merchant).filter(|merchant| merchant.slot() == charge.slot())
     }
 
-    /// Pending money is the merchant's, so a freeze holds it like the balance.
+    /// Pending money belongs to the merchant, so a freeze applies to it as it does to the balance.
     pub(super) fn check_unfrozen(
         &self,
         order: &Order,
@@ -219,7 +216,7 @@ impl Body {
         self.report_numbered(event_kind, None)
     }
 
-    /// The same with details, which feature level 1 leaves out.
+    /// An event with details, which feature level 1 leaves out.
     pub(super) fn report_with(
         &self,
         event_kind: EventKind,

@@ -40,7 +40,6 @@ pub(super) fn take(
     Ok(body.step(order.due))
 }
 
-/// Returns the deposit to the merchant.
 pub(super) fn give_back(mut body: Body, due: Time) -> Step {
     let receiver = body.terms.merchant;
     let unused = Amount::from_minor(body.take_deposit(u64::MAX)).ok();

@@ -37,23 +37,21 @@ pub use refund::{
 };
 pub use terms::{Action, NewCharge, PAY_MS, TTL_MS_MAX, Terms, is_trade_no, merchant_of};
 
-/// Maximum refunds of one payment.
 pub const REFUNDS_MAX: u32 = 50;
 
 /// Days after a payment's date during which it can be refunded.
 pub const REFUND_DAYS: u32 = 365;
 
-/// Maximum profit-sharing requests for one payment.
 pub const SHARINGS_MAX: u32 = 50;
 
-/// Maximum receivers in one profit-sharing request.
 pub const RECEIVERS_MAX: usize = 50;
 
 /// Maximum distinct partners of one payment. It bounds the order's body.
 pub const PARTNERS_MAX: usize = 300;
 
-/// Maximum transfers that a charge names: room for the payment, every refund with its deposit, every sharing and the
-/// settlement. Only returned shares and unused deposits have no limit of their own.
+/// Maximum transfers that a charge lists: room for the payment, every refund with its deposit,
+/// every sharing request and the settlement. Only returned shares and unused deposits have no limit
+/// of their own.
 pub const TRANSFERS_MAX: usize = 200;
 
 /// A payment to a merchant, with its refunded and shared totals.

@@ -36,7 +36,6 @@ use crate::tables;
 /// A charge with profit sharing is settled at most this many days after its payment.
 pub const SHARE_DAYS: u32 = 30;
 
-/// The rules of charges.
 pub(crate) struct Charges;
 
 impl Product for Charges {
@@ -285,7 +284,6 @@ fn ask(order: &Order, action: Action, present: Present<'_>) -> Result<Step, Reje
     }
 }
 
-/// Closes an unpaid charge.
 fn close(body: &Body, now: Time) -> Step {
     body.step(now).report(body.report(EventKind::ChargeClosed)).end()
 }
@@ -368,7 +366,7 @@ fn on_deadline(order: &Order, present: Present<'_>) -> Result<Step, Rejection> {
         return Ok(funded::pay_out(body, payer, soon));
     }
     if next > now {
-        // The deadline was that of a deposit, which a refund has used since.
+        // The deadline belonged to a deposit that a refund has since used.
         return Ok(body.step(next));
     }
     if !payment.is_finished() {

@@ -19,10 +19,9 @@ pub const REFUNDS: Family = Family(35);
 /// The one [`NumberedRefund`] of a refund number.
 const REFUND_NUMBERS: Family = Family(36);
 
-/// Maximum bytes of a refund number.
 pub const REFUND_NO_BYTES_MAX: usize = 64;
 
-/// Maximum bytes of a refund's reason. With the order and refund numbers it fits one event.
+/// Chosen so that a reason fits in one event, together with the order and refund numbers.
 pub const REASON_BYTES_MAX: usize = 80;
 
 /// Whether a text can be a merchant's refund number 商户退款单号: 1 to 64 letters, digits and `_-|*`.
@@ -31,7 +30,6 @@ pub fn is_refund_no(text: &str) -> bool {
     is_number(text, REFUND_NO_BYTES_MAX)
 }
 
-/// The parent of a charge's refunds.
 #[must_use]
 pub const fn refunds_of(charge: OrderId) -> Parent {
     Parent { family: REFUNDS, owner: charge.to_u128() }
@@ -40,7 +38,8 @@ pub const fn refunds_of(charge: OrderId) -> Parent {
 /// A merchant's own number for a refund.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct RefundNumber {
-    /// The charge's merchant. A request repeats it, because the number is fetched before the charge is read.
+    /// The charge's merchant. The request names it because the number is fetched before the charge
+    /// is read.
     pub merchant: AccountId,
     pub out_refund_no: String,
 }
@@ -55,9 +54,8 @@ impl RefundNumber {
 
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct RefundRequest {
-    /// The amount to refund to the payer.
     pub amount: Amount,
-    /// The number, which refunds at most once.
+    /// Each number can be used for at most one refund.
     pub number: Option<RefundNumber>,
     /// The reason, or empty.
     pub reason: String,
@@ -74,9 +72,9 @@ impl From<Amount> for RefundRequest {
 pub struct Refund {
     /// The transfer that paid it.
     pub transfer: TransferId,
-    /// The amount that went back to the payer.
     pub amount: Amount,
-    /// The part of it that came out of the fee, in minor units. Before settlement no fee is taken, so none returns.
+    /// The part of the amount that came out of the fee, in minor units. Before settlement no fee is
+    /// taken, so none is returned.
     pub returned_fee: u64,
     /// The merchant's number, or empty.
     pub out_refund_no: String,
@@ -124,13 +122,14 @@ pub struct EventDetails {
 }
 
 impl EventDetails {
-    /// The details of a refund of which the merchant's account pays `cost`.
+    /// The details of a refund that costs the merchant's account `cost`.
     pub(super) fn costing(cost: u64, returned_fee: u64) -> Self {
         Self { net: 0_i64.saturating_sub_unsigned(cost), returned_fee, ..Self::default() }
     }
 }
 
-/// Pays a refund: first from the fee's part, then from what the charge holds, and last from the merchant's account.
+/// Pays a refund: first from the refunded fee, then from what the charge holds, and last from the
+/// merchant's account.
 pub(super) fn refund(
     order: &Order,
     mut body: Body,

@@ -25,7 +25,7 @@ pub(super) fn is_number(text: &str, bytes_max: usize) -> bool {
     (1..=bytes_max).contains(&text.len()) && text.bytes().all(is_allowed)
 }
 
-/// All that a command to create a charge carries.
+/// The full payload of a command that creates a charge.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NewCharge {
     pub terms: Terms,
@@ -35,7 +35,6 @@ pub struct NewCharge {
     pub ttl_ms: Option<u64>,
 }
 
-/// The terms that create a charge.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Terms {
     /// The account that is paid. The charge is in one of its buckets.
@@ -47,12 +46,10 @@ pub struct Terms {
     pub share_cap: Rate,
 }
 
-/// An action on a charge.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Action {
-    /// Closes it unpaid.
+    /// Closes an unpaid charge.
     Close,
-    /// Refunds an amount to the payer.
     Refund(Amount),
     /// Pays parts of it to 1 to [`super::RECEIVERS_MAX`] partners.
     Share(Vec<(AccountId, Amount)>),

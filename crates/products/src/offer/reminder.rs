@@ -21,7 +21,7 @@ pub(super) fn send(body: Body) -> Step {
     body.step().report(event)
 }
 
-/// Reminds the receiver on request, in place of the timer.
+/// Reminds the receiver on request, instead of by timer.
 pub(super) fn ask(body: Body, now: Time) -> Result<Step, Rejection> {
     let is_open = body.state == State::Open && now < body.expires_at;
     if is_open { Ok(send(body)) } else { Err(Rejection::OfferEnded) }

@@ -20,7 +20,6 @@ pub const ORDER_MAX_OTHER: u64 = 1_000_000;
 /// The default withdrawal fee: 0.1 %, and at least 0.10 yuan.
 pub const WITHDRAWAL: Fee = Fee { rate: Rate::THOUSANDTH, min: 10 };
 
-/// Where the money comes from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Funding {
     /// The wallet 零钱.
@@ -32,7 +31,6 @@ pub enum Funding {
 /// The fee and the quota from a date on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Tariff {
-    /// The first day.
     pub from: BusinessDate,
     /// The fee on the amount above the quota.
     pub fee: Fee,

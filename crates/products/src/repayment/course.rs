@@ -24,7 +24,6 @@ use ledger::{Amount, Time};
 use crate::bank::{BankPayment, Fate, Word};
 use crate::repayment::Funding;
 
-/// The state of a repayment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum State {
     /// The money was requested from the payer's bank.
@@ -44,9 +43,7 @@ pub enum State {
 /// The destination of a repayment's money.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Goal {
-    /// To a card.
     Card,
-    /// Into the payer's account.
     Account,
     /// Through the payer's account to a payee.
     Payee,
@@ -189,7 +186,6 @@ impl Course {
         Self { state, ..self }
     }
 
-    /// Counts one more status inquiry at a bank.
     #[must_use]
     pub fn inquired(self, bank: Bank) -> Self {
         match bank {
@@ -212,9 +208,6 @@ impl Course {
     }
 
     /// When the repayment started.
-    ///
-    /// # Panics
-    /// Never, because every course starts with a request to a bank.
     #[must_use]
     pub fn made_at(&self) -> Time {
         let first = self.funding.or(self.repaying);

@@ -45,7 +45,6 @@ pub const LATE_MS: u64 = 3 * DAY_MS;
 /// The longest time that a bank may take to make a payment: a day.
 pub const WINDOW_MS_MAX: u32 = 24 * 60 * 60 * 1_000;
 
-/// Maximum bytes of a bank's card token.
 pub const CARD_BYTES_MAX: usize = 64;
 
 pub(super) const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
@@ -93,7 +92,6 @@ pub struct BankCard {
     pub window_ms: u32,
 }
 
-/// The terms that create a repayment.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Terms {
     pub kind: Kind,
@@ -120,7 +118,7 @@ pub struct Ended {
     pub note: Vec<u8>,
     /// Whether the money reached its destination. Otherwise it was refunded or never paid.
     pub has_moved: bool,
-    /// Whether a card's money has stayed in the account.
+    /// Whether money debited from a card was left in the account.
     pub is_kept: bool,
 }
 
@@ -140,7 +138,6 @@ pub enum Action {
     Release(AccountId),
 }
 
-/// The stored state of a repayment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Body {
     pub terms: Terms,
@@ -188,15 +185,10 @@ impl Terms {
         encode(self)
     }
 
-    /// The amount plus the fee.
-    ///
-    /// # Errors
-    /// If the sum is out of range.
     pub fn whole(&self) -> Result<Amount, Rejection> {
         Ok(Amount::from_minor(self.amount.minor().saturating_add(self.fee))?)
     }
 
-    /// The card at one of its banks.
     #[must_use]
     pub const fn card(&self, side: Bank) -> Option<&BankCard> {
         match side {
@@ -271,8 +263,8 @@ pub fn is_ignored(order: &Order, action: &[u8], now: Time) -> bool {
     order.ended_at.is_some() || payment.is_some_and(stays)
 }
 
-/// The terms of the order that books a payment which a bank reports after its repayment has ended. `None` unless that payment had
-/// failed: in every other case the repayment books it, or has booked it.
+/// The terms of an order that books a bank payment reported after its repayment ended. `None`
+/// unless that payment had failed: in every other case the repayment books it, or already has.
 #[must_use]
 pub fn late(order: &Order, side: Bank) -> Option<Terms> {
     let Body { terms, course, .. } = Body::of(order);
@@ -287,7 +279,6 @@ pub fn late(order: &Order, side: Bank) -> Option<Terms> {
     })
 }
 
-/// The rules of money that moves through a bank.
 pub(crate) struct Repayments;
 
 impl Product for Repayments {
@@ -430,7 +421,8 @@ fn make(order: &Order, terms: &[u8], present: Present<'_>) -> Result<Step, Rejec
     if terms.lender().is_some() {
         return Ok(credit::make(terms, now));
     }
-    // The ledger checks what the account pays. A card must not even be debited.
+    // The ledger checks payments from the account. A frozen account's card must not be debited
+    // either, so that is checked here.
     let stops = |scope| scope == FreezeScope::All || *kind != Kind::TopUp;
     if from.is_some() && present.freeze(*account, order.tenant).is_some_and(stops) {
         return Err(Rejection::AccountFrozen);
@@ -509,7 +501,8 @@ fn pay(order: &Order, payer: AccountId, amount: Amount, now: Time) -> Result<Ste
     Ok(Body { course: Some(course), ..body }.step(now))
 }
 
-/// Before the cut-off a request in flight may still reach the bank and be paid, whatever the operator was told.
+/// Rejected before the cut-off: a request in flight may still reach the bank and be paid, whatever
+/// the operator was told.
 fn resolve_not_paid(order: &Order, side: Bank, present: Present<'_>) -> Result<Step, Rejection> {
     if let Some(payment) = Body::of(order).course.and_then(|course| course.payment(side))
         && payment.fate() == Fate::Open
@@ -564,7 +557,8 @@ fn move_money(body: Body, moved: Move, due: Time, now: Time) -> Result<Step, Rej
             body.step(now).post(Movement::pay(pays).after_clearing([comes_in]))
         }
         Move::ToWallet => {
-            // A top-up is counted only for a protected wallet. One that is paid late was released before.
+            // A top-up is counted only for a protected wallet. If it is paid late, its reservation
+            // was already released.
             let is_late = body.progress.iter().any(|(state, _)| *state == State::NotFunded);
             let is_counted = body.terms.kind == Kind::TopUp && !is_late;
             let told = tell_customer(&body, true).filter(|_| is_counted);

@@ -46,7 +46,7 @@ pub(super) fn watches(&Body { ref terms, course, .. }: &Body) -> Option<RefundWa
     })
 }
 
-/// Whether this is the one payment of a charge, with nothing left to do but wait for refunds.
+/// Whether this is a charge's only payment, and it is just waiting for refunds.
 pub(super) fn awaits_charge_refunds(body: &Body) -> bool {
     let is_its_payment = |RefundWatch { of, .. }| {
         let is_for_service =

@@ -121,7 +121,7 @@ pub(super) fn release(order: &Order, receiver: AccountId, now: Time) -> Result<S
         amount,
     }]);
     let event = EventKind::SuspenseReleased { amount }.to(receiver);
-    // Only the operator releases, to any tenant: this time precedes every isolation rule.
+    // Only the operator can release, and to any tenant. Time zero predates every isolation rule.
     Ok(body.step(now).post(payout.agreed_at(Time(0)).strict()).report(event).end())
 }
 

@@ -10,7 +10,7 @@ use super::stored::encoded;
 /// Maximum bytes of an id from the tenant's systems: a snapshot, a consent, a case or a decision.
 pub const ID_BYTES_MAX: usize = 64;
 
-/// Maximum bytes of an appeal's statement. With one for each incident, the body stays below its bound.
+/// Chosen so that the body stays within its size limit even with a statement for every incident.
 pub const STATEMENT_BYTES_MAX: usize = 256;
 
 /// What the ledger cannot see, and the tenant supplies. An absent value keeps the previous one.
@@ -28,10 +28,10 @@ pub struct Inputs {
     pub snapshot: String,
 }
 
-/// A request to a score record.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Action {
-    /// Adds the payments from before the opening, once. A gateway counts them in the statement.
+    /// Adds the payments made before the score was opened, once. A gateway counts them from the
+    /// statement.
     CountEarlier(DailyCounts),
     /// Sets the inputs of the next update.
     SetInputs(Inputs),
@@ -42,27 +42,23 @@ pub enum Action {
     },
     /// Puts the customer on the blacklist.
     Blacklist {
-        /// The id of a person's decision.
+        /// The id of the human decision behind it.
         decision: String,
     },
     /// Appeals against an incident.
     Appeal {
-        /// The incident's number.
         incident: u32,
         statement: String,
     },
-    /// Notes that a person has taken up an appeal.
+    /// Records that a reviewer has taken up an appeal.
     Review {
-        /// The incident's number.
         incident: u32,
     },
     /// Ends a review.
     Decide {
-        /// The incident's number.
         incident: u32,
-        /// Whether the appeal succeeds.
         is_upheld: bool,
-        /// The id of a person's decision.
+        /// The id of the human decision behind it.
         decision: String,
     },
 }

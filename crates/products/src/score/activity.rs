@@ -11,7 +11,7 @@ const UPDATE_AFTER_MS: u64 = 3 * 60 * 60 * 1_000;
 /// How long evidence counts.
 const WINDOW_MONTHS: i32 = 6;
 
-/// The longest six months, and the current day.
+/// The longest six-month span, plus the current day.
 const DAYS_MAX: usize = 185;
 
 /// The day of a time, where a day runs from one update to the next.
@@ -31,7 +31,8 @@ pub fn window_start(now: Time) -> Time {
     update_time(score_day(now).plus_months(-WINDOW_MONTHS).unwrap_or_default())
 }
 
-/// A count for each day. A record is rewritten daily, so a day takes one byte, and counts up to 255.
+/// A count for each day. The record is rewritten daily, so each day takes one byte and saturates at
+/// 255.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct DailyCounts {
     first: BusinessDate,
@@ -58,7 +59,6 @@ impl DailyCounts {
         }
     }
 
-    /// The sum over all days.
     #[must_use]
     pub fn total(&self) -> u32 {
         self.counts.iter().copied().map(u32::from).sum()

@@ -12,12 +12,11 @@ use super::sanctions::Sanctions;
 use super::stored::encoded;
 use crate::tables::ScoreTable;
 
-/// The stored state of a customer's score.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Body {
     pub account: AccountId,
     pub opened_at: Time,
-    /// The request that opened it, until the payments before that have been counted.
+    /// The request that opened the score. Cleared once earlier payments have been counted.
     pub uncounted_before: Option<TransferId>,
     /// The id of a guardian's consent, or empty.
     pub guardian_consent: String,
@@ -30,7 +29,7 @@ pub struct Body {
     pub sub_scores: SubScores,
     /// What the sub-scores were computed from.
     pub evidence: Evidence,
-    /// The incidents, by rising number.
+    /// Sorted by number.
     pub incidents: Vec<Incident>,
     /// The sanctions that the defaults have led to. An open appeal pauses them.
     pub sanctions: Sanctions,
@@ -94,13 +93,13 @@ impl Body {
         self.incidents.iter().any(Incident::is_contested) && !Plant::FreezeDespiteAppeal.is_on()
     }
 
-    /// Whether the customer is on the blacklist.
     #[must_use]
     pub fn is_blacklisted(&self) -> bool {
         self.incidents.iter().any(Incident::blacklists)
     }
 
-    /// Whether all benefits are refused. Only its own appeal pauses a blacklisting, and none the operator's.
+    /// Whether all benefits are refused. A blacklisting is paused only by an appeal against it, and
+    /// the operator's is never paused.
     #[must_use]
     pub fn is_suspended(&self, now: Time) -> bool {
         self.incidents.iter().any(|it| it.blacklists() && (it.is_operators() || !it.is_contested()))

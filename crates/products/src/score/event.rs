@@ -16,11 +16,8 @@ const HISTORY: Family = Family(130);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum ScoreEvent {
     Opened,
-    /// The score has changed.
     Updated,
-    /// The tenant has supplied inputs.
     InputsSet,
-    /// The score is in another zone.
     ZoneChanged(Zone),
     /// A default was recorded, with its amount in minor units.
     Defaulted(u32, u64),
@@ -31,13 +28,10 @@ pub enum ScoreEvent {
     Reversed(u32),
     /// Large orders are refused before this day.
     Restricted(BusinessDate),
-    /// The restriction has ended.
     Unrestricted,
     /// Benefits are frozen before this day.
     Frozen(BusinessDate),
-    /// The freeze has ended.
     Unfrozen,
-    /// An appeal has a new state.
     Appeal {
         incident: u32,
         state: AppealState,
@@ -48,13 +42,11 @@ pub enum ScoreEvent {
     AppealOverdue(u32),
 }
 
-/// A row of the history: a point of the curve.
+/// A row of the score's history.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Change {
     pub reason: Reason,
-    /// The score before.
     pub previous: u16,
-    /// The score after.
     pub score: u16,
     pub zone: Zone,
     pub sub_scores: SubScores,

@@ -27,15 +27,13 @@ pub struct Evidence {
 pub struct SubScores {
     /// Payment behaviour.
     pub payment: u16,
-    /// Keeping agreements (守约).
+    /// Keeping to agreements (守约).
     pub compliance: u16,
     /// Social stability.
     pub social: u16,
-    /// Assets.
     pub assets: u16,
 }
 
-/// A band of scores.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 pub enum Zone {
     /// Paying later is suspended.
@@ -96,7 +94,8 @@ impl SubScores {
 }
 
 impl Zone {
-    /// A score falls into a zone at its bound, and leaves it only well above.
+    /// A score drops into a zone as soon as it crosses the zone's bound, but must rise well above
+    /// the bound to leave.
     pub(super) fn after(self, score: u16, table: &ScoreTable) -> Self {
         let is_in = |zone, below: u16| {
             score < below.saturating_add(if self <= zone { table.hysteresis } else { 0 })

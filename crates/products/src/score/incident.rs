@@ -9,13 +9,14 @@
 use bincode::{Decode, Encode};
 use ledger::{OrderId, Rejection, Time};
 
-/// Incidents in a record. By the built-in table, far fewer take compliance to zero.
+/// Maximum incidents per record. With the built-in table, far fewer reduce compliance to zero.
 pub const INCIDENTS_MAX: usize = 32;
 
-/// Open appeals of a customer. Fewer than incidents, so that a full record can always drop one.
+/// Maximum open appeals per customer. It is below the limit on incidents, so that a full record can
+/// always drop one.
 pub(super) const OPEN_APPEALS_MAX: usize = 8;
 
-/// How often an incident is reviewed.
+/// Maximum reviews of one incident.
 pub const REVIEWS_MAX: u8 = 3;
 
 /// A customer is promised an answer within 48 hours.
@@ -32,7 +33,6 @@ pub struct Incident {
     pub appeal: Option<Appeal>,
 }
 
-/// The kind of an incident.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Cause {
     /// A debt was not paid.
@@ -44,7 +44,7 @@ pub enum Cause {
     },
     /// A complaint, with the tenant's case id.
     Complaint(String),
-    /// A blacklisting, with the id of a person's decision.
+    /// A blacklisting, with the id of the human decision behind it.
     Blacklist(String),
     /// A blacklisting by the operator, which a tenant can neither pause nor lift.
     OperatorBlacklist(String),
@@ -68,7 +68,6 @@ pub struct Appeal {
 pub enum AppealState {
     /// It waits for a reviewer.
     Submitted,
-    /// A reviewer has taken it up.
     Reviewing,
     /// The incident is struck out. Final.
     Upheld,

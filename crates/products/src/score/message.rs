@@ -20,12 +20,10 @@ pub enum Message {
     Gate(Gate),
     /// An order or a bill was paid on time.
     OnTime {
-        /// When it was paid.
         at: Time,
     },
     /// An order or a bill is in default. The sender reports each default once.
     Defaulted {
-        /// When it defaulted.
         at: Time,
         /// The unpaid amount, in minor units.
         amount: u64,
@@ -42,7 +40,6 @@ pub struct Gate {
     pub amount: u64,
 }
 
-/// What a good score gives.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Benefit {
     /// A service without its deposit.
@@ -90,7 +87,6 @@ pub enum CreditMessage {
     },
     /// An appeal against one of the line's defaults was upheld, so its marks are withdrawn. From feature level 3.
     Upheld {
-        /// The incident's number.
         incident: u32,
         /// When the bill defaulted.
         at: Time,
@@ -104,7 +100,7 @@ impl Decision {
         format!("dec_{:016x}", self.id)
     }
 
-    /// The decision that an undelivered [`Gate`] stands for.
+    /// The decision to assume when a [`Gate`] cannot be delivered.
     #[must_use]
     pub const fn not_opened(now: Time) -> Self {
         Self { id: 0, refused: Some(ReasonClass::NotOpened), valid_until: now }
@@ -112,7 +108,6 @@ impl Decision {
 }
 
 impl ReasonClass {
-    /// Its public name.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {

@@ -11,7 +11,7 @@ use crate::calendar::BusinessDate;
 use crate::customer::{self, wallet};
 use crate::tables::ScoreTable;
 
-/// An earlier year of birth is a typing error.
+/// An earlier year of birth is assumed to be a typo.
 const BIRTH_YEAR_MIN: i16 = 1900;
 
 /// A date of birth. Unlike a business date, it can be before 1970.
@@ -40,7 +40,6 @@ impl BirthDate {
     }
 }
 
-/// The terms that open a score.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Terms {
     pub account: AccountId,
@@ -48,7 +47,6 @@ pub struct Terms {
     pub born: BirthDate,
     /// The id of a guardian's consent, or empty.
     pub guardian_consent: String,
-    /// The first inputs.
     pub inputs: Inputs,
 }
 

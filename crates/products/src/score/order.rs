@@ -16,11 +16,9 @@ use crate::person;
 
 /// The list of the scores that have had an appeal since feature level 3, by wallet.
 pub const APPEALED: ListKind = ListKind(130);
-/// A score with an open appeal.
 pub const APPEAL_OPEN: ListState = ListState::Live(1);
 const APPEALS_DECIDED: ListState = ListState::Live(2);
 
-/// The rules of score records.
 pub(crate) struct Scores;
 
 impl Product for Scores {

@@ -51,7 +51,7 @@ impl<'a> Update<'a> {
         update
     }
 
-    /// Does what was due, so that a late timer changes no decision.
+    /// First runs whatever was due, so that a late timer changes no decision.
     pub(super) fn resume(order: &'a Order, body: Body, present: Present<'a>) -> Self {
         let mut update = Self::new(order, body, present);
         update.read_meter();
@@ -64,12 +64,12 @@ impl<'a> Update<'a> {
         update
     }
 
-    /// The meter is read at every update, so new payments belong to the day of the last one.
+    /// The meter is read at every update, so new payments belong to the day of the previous update.
     fn read_meter(&mut self) {
         let body = &mut self.body;
         let reading = self.present.account(body.account).and_then(|account| account.payments);
         let Some(reading) = reading.map(ledger::MeterReading::count) else { return };
-        // A payment that was counted and then returned is set against the next one.
+        // A payment that was counted and then returned is offset against the next one.
         let payments = reading.wrapping_sub(body.meter);
         if payments.wrapping_neg() > u8::MAX.into() {
             body.payments.add(score_day(body.updated_at), payments.try_into().unwrap_or(u8::MAX));
@@ -132,8 +132,8 @@ impl<'a> Update<'a> {
         self.effects.push(Effect::Send(from, decision.encode()));
     }
 
-    /// Overdue debt refuses a benefit, unless its default is under appeal. The person's other scores add
-    /// their sanctions, but not their numbers.
+    /// Overdue debt blocks a benefit, unless its default is under appeal. The person's other scores
+    /// contribute their sanctions, but not their values.
     fn refusal(&self, gate: Gate) -> Option<ReasonClass> {
         let of = |body: &Body, gate| body.refusal(gate, &self.table, self.present.now);
         let mut others = self.standing.scores.iter();
@@ -287,7 +287,7 @@ impl<'a> Update<'a> {
             body.is_watched = is_sanctioned || body.zone == Zone::Red;
             body.is_listed |= body.incidents.iter().any(Incident::is_contested);
         }
-        // The sanctions and the zone of a closed wallet must still end, because they follow the person.
+        // A closed wallet's sanctions and zone must still expire, because they follow the person.
         let can_improve = self.body.is_watched && !self.body.is_blacklisted();
         let due = (!self.is_closed() || can_improve).then(|| self.body.deadline());
         Step { effects: self.effects, ..Step::new(self.body.encode(), due) }

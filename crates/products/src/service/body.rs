@@ -27,13 +27,11 @@ pub struct Body {
     pub testers: Vec<AccountId>,
     /// Whether an operator has waived a gate.
     pub is_waived: bool,
-    /// The latest sandbox run.
     pub sandbox: Option<SandboxRun>,
     /// The sample of the gray release, and its counts.
     pub gray: GrayRelease,
     /// The circuit breaker. Every live service has one.
     pub breaker: Option<Breaker>,
-    /// The outcomes of its orders.
     pub orders: OrderCounts,
 }
 
@@ -57,7 +55,6 @@ impl Body {
         }
     }
 
-    /// The service in an order, if the order is one.
     #[must_use]
     pub fn read(order: &Order) -> Option<Self> {
         let is_service = order.id.product() == Some(SubKind::Service.into());

@@ -22,20 +22,17 @@ const BUCKETS: u64 = 10;
 /// When a breaker opens and closes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct BreakerSettings {
-    /// The fewest collections in the window that can open it.
+    /// The minimum collections in the window before the breaker can open.
     pub min_calls: u32,
     /// The share of failures that opens it.
     pub failure_percent: u32,
-    /// The length of the window.
     pub window_seconds: u32,
-    /// How long it stays open.
     pub open_seconds: u32,
     /// The orders that it admits while half open, and the successes that close it.
     pub probes: u32,
 }
 
 impl BreakerSettings {
-    /// The default settings.
     pub const DEFAULT: Self = Self {
         min_calls: 50,
         failure_percent: 50,
@@ -45,7 +42,6 @@ impl BreakerSettings {
     };
     /// The valid values of `min_calls` and `probes`.
     pub const COUNTS: RangeInclusive<u32> = 1..=1_000_000;
-    /// The valid values of `failure_percent`.
     pub const PERCENTS: RangeInclusive<u32> = 1..=100;
     /// The valid durations: up to a day.
     pub const SECONDS: RangeInclusive<u32> = 1..=86_400;
@@ -65,7 +61,6 @@ fn milliseconds(seconds: u32) -> u64 {
     u64::from(seconds).saturating_mul(1_000)
 }
 
-/// A breaker's state at some time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BreakerState {
     /// Orders are admitted.
@@ -106,7 +101,6 @@ impl Breaker {
         Self { settings, window: Vec::new(), trip: None }
     }
 
-    /// Its state at a log time.
     #[must_use]
     pub fn state(&self, now: Time) -> BreakerState {
         match self.trip {

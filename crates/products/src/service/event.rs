@@ -8,16 +8,11 @@ use super::monitor::AbnormalOrder;
 /// A change of a service. Encoded: variants are only added at the end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum ServiceEvent {
-    /// It entered a stage.
     Entered(Stage),
     /// An operator changed its settings.
     Configured,
-    /// A sandbox run was recorded.
     SandboxRecorded,
-    /// Its breaker opened.
     BreakerOpened,
-    /// Its breaker closed.
     BreakerClosed,
-    /// The monitor flagged an order.
     OrderFlagged(AbnormalOrder),
 }

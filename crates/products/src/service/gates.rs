@@ -16,7 +16,6 @@ const CALLS_PER_FAILURE: u64 = 10_000;
 /// The share of a gray release's users who must pay for an order.
 const CONVERSION_PERCENT: u64 = 15;
 
-/// The result of a sandbox run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct SandboxRun {
     /// The scenarios that passed.
@@ -68,7 +67,8 @@ impl GrayRelease {
     pub(super) const DEFAULT: Self =
         Self { one_in: 10, users_needed: 50_000, users: 0, conversions: 0 };
 
-    /// Whether a customer is in the sample. The service is hashed too, so each has other early users.
+    /// Whether a customer is in the sample. The hash includes the service, so each service has
+    /// different early users.
     #[must_use]
     pub fn includes(self, service: OrderId, customer: AccountId) -> bool {
         hash(&(b"paycore/gray", customer, service)).is_multiple_of(self.one_in.into())

@@ -16,13 +16,10 @@ pub const TESTERS_MAX: usize = 16;
 /// A request to a service. Encoded: variants are only added at the end.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Action {
-    /// Begins the review.
     StartReview,
-    /// Approves the application.
     Approve,
     /// Rejects the application, with a note for the merchant.
     Reject(String),
-    /// Records the signed contract.
     Sign {
         /// The contract's number.
         contract: String,
@@ -31,7 +28,6 @@ pub enum Action {
     },
     /// Replaces the result that the sandbox gate reads.
     RecordSandbox(SandboxRun),
-    /// Changes settings.
     Configure(Settings),
     /// Passes the gate from sandbox to gray, or from gray to live.
     Promote,
@@ -97,7 +93,7 @@ impl Action {
         encode(self)
     }
 
-    /// The detail of its audit record, if only an operator may send it.
+    /// The detail for the action's audit record, if only an operator may send it.
     #[must_use]
     pub fn audit_detail(&self) -> Option<String> {
         Some(match self {
@@ -130,10 +126,7 @@ impl Action {
 }
 
 impl Body {
-    /// Performs an action, and returns its event.
-    ///
-    /// # Errors
-    /// When the stage forbids it or a gate is not met. Nothing changes then.
+    /// Performs an action, and returns its event. A rejection changes nothing.
     pub fn perform(&mut self, action: Action) -> Result<ServiceEvent, Rejection> {
         if !action.is_valid() {
             return Err(Rejection::InvalidCommand);

@@ -12,7 +12,6 @@ pub enum Message {
     Admit(Admit),
     /// Reports on an admitted order. There is no reply.
     Outcome {
-        /// The order's customer.
         customer: AccountId,
         /// The amount concerned, in minor units.
         amount: u64,
@@ -39,7 +38,6 @@ pub enum Outcome {
     CollectionFailed,
     /// It stayed unpaid until it counted as a default.
     Defaulted,
-    /// It was cancelled.
     Cancelled,
 }
 
@@ -48,7 +46,6 @@ pub enum Outcome {
 pub enum Admission {
     /// The order may go ahead under these rules.
     Granted(Policy),
-    /// The order is refused.
     Refused(Rejection),
 }
 
@@ -60,7 +57,6 @@ impl Message {
 }
 
 impl Admission {
-    /// Decodes a service's reply.
     #[must_use]
     pub fn read(bytes: &[u8]) -> Option<Self> {
         codec::get_hot(bytes).ok()

@@ -20,11 +20,10 @@ const BURST_MS: u64 = 10 * 60 * 1_000;
 pub enum Anomaly {
     /// Its first attempt to collect failed.
     CollectionFailed,
-    /// It counts as a default.
     Defaulted,
     /// It was paid with at least 90% of the service's risk cap.
     NearRiskCap,
-    /// It is at least its customer's fifth in ten minutes.
+    /// The customer has placed at least five orders in ten minutes.
     Burst,
 }
 
@@ -45,7 +44,6 @@ impl Anomaly {
 /// A finding of the monitor, stored as a child record of the service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct AbnormalOrder {
-    /// The service order.
     pub order: OrderId,
     pub customer: AccountId,
     /// The amount owed or paid, or the risk fund in a burst, in minor units.
@@ -60,14 +58,13 @@ impl AbnormalOrder {
         Parent { family: ABNORMAL_ORDERS, owner: service.to_u128() }
     }
 
-    /// Decodes a child record.
     #[must_use]
     pub fn read(bytes: &[u8]) -> Option<Self> {
         codec::get_hot(bytes).ok().map(|(Version2, finding)| finding)
     }
 }
 
-/// A customer's orders in the ten minutes that the first of them began.
+/// A customer's orders in the ten minutes since the first of them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub(super) struct Burst {
     until: Time,
@@ -89,11 +86,9 @@ impl Burst {
 pub struct OrderCounts {
     /// Confirmations that the service admitted.
     pub admitted: u64,
-    /// Orders that are paid.
     pub paid: u64,
     /// Orders whose first attempt to collect failed.
     pub collection_failed: u64,
-    /// Orders that counted as a default.
     pub defaulted: u64,
     /// Orders that were cancelled after their admission.
     pub cancelled: u64,

@@ -15,13 +15,11 @@ use super::terms::{Terms, decode, encode, record_id};
 /// The list of services, by merchant.
 pub const LIST: ListKind = ListKind(150);
 
-/// The state under which services in a stage are listed.
 #[must_use]
 pub const fn list_state(stage: Stage) -> ListState {
     if stage.is_final() { ListState::Final(stage as u8) } else { ListState::Live(stage as u8) }
 }
 
-/// The rules of services.
 pub(crate) struct Services;
 
 impl Product for Services {

@@ -7,10 +7,10 @@ use sha2::{Digest, Sha256};
 /// The highest score, and so the highest threshold.
 pub const THRESHOLD_MAX: u16 = 1_000;
 
-/// As long as a merchant's order number.
+/// The same limit as for a merchant's order number.
 const CODE_BYTES_MAX: usize = 32;
 
-/// A record has four texts, and is rewritten for each order, so they stay short.
+/// A record has four texts and is rewritten for each order, so the texts must be short.
 const TEXT_CHARS_MAX: usize = 64;
 
 /// What happens to a customer whose score is below the threshold.
@@ -32,10 +32,9 @@ pub struct Policy {
     pub risk_cap: Amount,
 }
 
-/// An application.
+/// A merchant's application for a service.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Terms {
-    /// The merchant's account.
     pub merchant: AccountId,
     /// The merchant's own name for the service. See [`is_code`].
     pub code: String,
@@ -43,7 +42,6 @@ pub struct Terms {
     pub title: String,
     /// The merchant's ICP licence number. A review cannot approve an application without one.
     pub licence: String,
-    /// The rules for its orders.
     pub policy: Policy,
 }
 
@@ -74,7 +72,6 @@ pub fn is_text(text: &str) -> bool {
     text.chars().count() <= TEXT_CHARS_MAX
 }
 
-/// The id of a merchant's service with this code.
 #[must_use]
 pub fn record_id(tenant: TenantId, merchant: AccountId, code: &str) -> OrderId {
     let bits = hash(&(b"paycore/serv", tenant, merchant, code));

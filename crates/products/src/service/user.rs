@@ -47,7 +47,6 @@ struct User {
     burst: Burst,
 }
 
-/// The rules of users' records.
 pub(crate) struct ServiceUsers;
 
 impl Product for ServiceUsers {

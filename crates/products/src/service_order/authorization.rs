@@ -16,7 +16,7 @@ use super::event::{Change, ServiceOrderEvent};
 use super::message::{Grant, Reply, ToAuthorization, ToCustomer, decode, encode};
 use crate::{lists, person};
 
-/// Open orders of one customer for one service. They take 1 KiB of the record.
+/// Maximum open orders per customer and service. They take 1 KiB of the record.
 pub const OPEN_ORDERS_MAX: usize = 64;
 
 /// The maximum lifetime of a grant that expires: ten years. A grant may also have no expiry.
@@ -25,13 +25,12 @@ pub const GRANT_MS_MAX: u64 = 3_660 * 24 * 60 * 60 * 1_000;
 /// The limits that a customer sets on a grant.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Bounds {
-    /// The total of the orders without confirmation in a business day.
+    /// The daily total for orders placed without confirmation.
     pub day_max: Option<Amount>,
     /// The lifetime, up to [`GRANT_MS_MAX`].
     pub ttl_ms: Option<u64>,
 }
 
-/// The parties to an authorization.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Parties {
     pub customer: AccountId,
@@ -41,7 +40,6 @@ pub struct Parties {
     pub merchant: AccountId,
 }
 
-/// An action on an authorization.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Action {
     /// Stops new orders without confirmation.
@@ -55,7 +53,6 @@ impl Action {
     }
 }
 
-/// The stored state of an authorization.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Body {
     pub parties: Parties,
@@ -68,7 +65,7 @@ pub struct Body {
     /// The open orders, oldest first.
     pub open_orders: Vec<OrderId>,
     pub(super) bounds: Bounds,
-    /// A new grant does not reset it.
+    /// Today's usage. A new grant does not reset it.
     pub(super) day: DayTotal,
     /// The open orders that are overdue.
     pub(super) overdue: Vec<OrderId>,
@@ -90,7 +87,6 @@ impl Body {
         }
     }
 
-    /// Reads the authorization in an order.
     #[must_use]
     pub fn read(order: &Order) -> Option<Self> {
         decode(&order.body).ok()
@@ -104,13 +100,11 @@ impl Body {
             && self.expires_at().is_none_or(|expiry| now < expiry)
     }
 
-    /// When the latest grant expires, if it does.
     #[must_use]
     pub fn expires_at(&self) -> Option<Time> {
         Some(self.granted_at?.plus_ms(self.bounds.ttl_ms?))
     }
 
-    /// The latest grant's daily total, if it has one.
     #[must_use]
     pub const fn day_max(&self) -> Option<Amount> {
         self.bounds.day_max
@@ -150,7 +144,6 @@ impl Body {
     }
 }
 
-/// The rules of authorizations.
 pub(crate) struct Authorizations;
 
 impl Product for Authorizations {

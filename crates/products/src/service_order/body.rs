@@ -15,12 +15,11 @@ use crate::score::Decision;
 /// How long an order waits for its confirmation: 30 days.
 const CONFIRM_MS: u64 = 30 * 24 * HOUR_MS;
 
-/// The stored state of a service order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Body {
     /// Its terms, with the latest lines.
     pub terms: Terms,
-    /// Identifies the original terms, to tell a repetition from a conflict.
+    /// Identifies the original terms, to tell a retry from a conflict.
     pub(super) fingerprint: u128,
     pub(super) stage: Stage,
     pub created_at: Time,
@@ -36,9 +35,8 @@ pub struct Body {
     pub collection: Option<Collection>,
     /// The number of payments that it has requested.
     pub(super) payments: u32,
-    /// What paid it.
     pub paid_by: Option<PaidBy>,
-    /// The reason of its cancellation or last modification.
+    /// The reason for its cancellation or last modification.
     pub reason: String,
     /// When it reached its final state.
     pub ended_at: Option<Time>,
@@ -71,7 +69,7 @@ pub(super) enum Stage {
         request: Option<TransferId>,
     },
     Done,
-    /// With the reason why an order without confirmation could not start.
+    /// Holds the rejection, if an order without confirmation could not start.
     Revoked(Option<Rejection>),
     Expired,
 }
@@ -107,7 +105,7 @@ impl Body {
         }
     }
 
-    /// Reads a service order. `None` for any other order.
+    /// `None` if the order is not a service order.
     #[must_use]
     pub fn read(order: &Order) -> Option<Self> {
         is_service_order(order.id).then(|| decode(&order.body).ok())?

@@ -98,7 +98,8 @@ impl Transition<'_> {
         self.climb_ladder()
     }
 
-    /// Reports the steps whose day has come. They wait for an attempt that is open or due, which may succeed.
+    /// Reports the ladder steps whose day has come. They wait while an attempt is open or due,
+    /// because it may succeed.
     pub(super) fn climb_ladder(&mut self) -> Ruling {
         let now = self.present.now;
         if self.body.stage != Stage::Unpaid || self.collection()?.next_attempt <= now {
@@ -158,7 +159,7 @@ impl Transition<'_> {
         self.end_paid(self.body.paid_by.ok_or(Rejection::InvalidCommand)?)
     }
 
-    /// An order that its deposit covers was no credit, so it earns no points.
+    /// An order covered by its deposit involved no credit, so it earns no points.
     pub(super) fn end_paid(&mut self, by: PaidBy) -> Ruling {
         if self.collection()?.overdue_day == 0 && by != PaidBy::Deposit {
             self.tell_score(score::Message::OnTime { at: self.present.now });

@@ -117,7 +117,8 @@ impl Transition<'_> {
         Ok(())
     }
 
-    /// The order can be confirmed again, unless it was created for one customer.
+    /// Refuses a confirmation. The order can be confirmed again, unless it was created for a
+    /// specific customer.
     pub(super) fn refuse(&mut self, why: Rejection) {
         self.answer(Err(why));
         if self.body.terms.customer.is_some() {

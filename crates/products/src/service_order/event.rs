@@ -6,7 +6,6 @@ use ledger::{AccountId, OrderId, Report, codec};
 use super::body::PaidBy;
 use crate::event::EventKind;
 
-/// A change to a service order or an authorization.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct ServiceOrderEvent {
     pub change: Change,
@@ -24,7 +23,6 @@ pub enum Change {
     Created,
     /// The service has started.
     Confirmed {
-        /// Whether the customer paid the deposit.
         is_deposit_paid: bool,
     },
     /// The total was set.
@@ -47,9 +45,7 @@ pub enum Change {
     Revoked,
     /// The order was not confirmed in time.
     Expired,
-    /// The customer authorized the service.
     Granted,
-    /// The authorization was withdrawn.
     Withdrawn,
 }
 

@@ -26,7 +26,6 @@ pub fn charge_of(order: OrderId) -> OrderId {
     OrderId::new(AccountKind::Charge, order.to_u128(), order.slot())
 }
 
-/// Whether an id is that of a service order.
 #[must_use]
 pub fn is_service_order(id: OrderId) -> bool {
     id.product() == Some(SubKind::ServiceOrder.into())

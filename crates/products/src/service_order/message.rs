@@ -20,7 +20,7 @@ pub(crate) enum ToCustomer {
     Pay { amount: Amount, card: Option<CardId>, number: u32 },
     /// The authorization from this request has been stored.
     Granted(TransferId),
-    /// Uses up the consent to this request, if the customer has a password.
+    /// Consumes the consent to this request, if the customer has a password.
     ConsentTo(RequestDigest),
     /// [`Self::Pay`] for a total that an earlier attempt left unpaid, from feature level 3. No limit stops it.
     PayDebt { amount: Amount, card: Option<CardId>, number: u32 },

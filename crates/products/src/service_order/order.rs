@@ -18,7 +18,6 @@ use crate::lists;
 use crate::score::{self, Decision};
 use crate::service::{self, Admission};
 
-/// The rules of service orders.
 pub(crate) struct ServiceOrders;
 
 impl Product for ServiceOrders {

@@ -9,7 +9,7 @@ pub(super) const HOUR_MS: u64 = 60 * 60 * 1_000;
 
 /// Days from the receipt of pay-later goods to their collection.
 const RETURN_DAYS: u32 = 7;
-/// Hours after the due time at which an attempt starts.
+/// Hours after the due time at which the first attempts start.
 const FIRST_HOURS: [u64; 4] = [0, 1, 4, 12];
 /// The time of day of the later attempts: 10:00, when the customer can react.
 const RETRY_AT_MS: u64 = 10 * HOUR_MS;
@@ -25,7 +25,6 @@ const LADDER: [u32; 4] = [1, 3, 7, DEFAULT_DAY];
 pub struct Collection {
     /// The total, in minor units.
     pub total: u64,
-    /// When the order was completed.
     pub completed_at: Time,
     /// When the total is first due.
     pub due_at: Time,
@@ -35,7 +34,6 @@ pub struct Collection {
     pub next_attempt: Time,
     /// The last step reached before the default, or 0.
     pub overdue_day: u32,
-    /// Whether the order has defaulted.
     pub is_defaulted: bool,
 }
 

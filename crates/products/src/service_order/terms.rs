@@ -16,32 +16,28 @@ use crate::rate::Rate;
 pub const ITEMS_MAX: usize = 100;
 /// Maximum discounts of an order, as in WeChat Pay.
 pub const DISCOUNTS_MAX: usize = 30;
-/// Encoded bytes of an order's lines. With the other fields they fit a request of 4 KiB.
+/// Maximum encoded size of an order's lines. With the other fields, they fit in a request of 4 KiB.
 pub const LINES_BYTES_MAX: usize = 3_500;
-/// Bytes of an item's name: 20 Chinese characters fit.
+/// Fits 20 Chinese characters.
 pub const NAME_BYTES_MAX: usize = 64;
-/// Bytes of a description: 40 Chinese characters fit.
+/// Fits 40 Chinese characters.
 pub const DESCRIPTION_BYTES_MAX: usize = 128;
-/// Bytes of a reason: 50 Chinese characters fit.
+/// Fits 50 Chinese characters.
 pub const REASON_BYTES_MAX: usize = 160;
 
 /// The discount that sums up the returns of a pay-later order.
 const RETURNS: &str = "Returned goods";
 
-/// The terms that create a service order.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Terms {
     /// The service's record.
     pub service: OrderId,
     /// The service's merchant.
     pub merchant: AccountId,
-    /// The merchant's order number.
     pub out_order_no: String,
     /// The deposit or the estimated cost.
     pub risk_fund: Amount,
-    /// What the risk fund stands for.
     pub kind: RiskFundKind,
-    /// What the order is for.
     pub description: String,
     /// The expected lines. Completion replaces them.
     pub lines: Lines,
@@ -72,29 +68,22 @@ pub struct Item {
     pub name: String,
     /// The amount of the whole line, in minor units.
     pub minor: u64,
-    /// Optional text.
     pub description: String,
     /// The quantity, or 0.
     pub count: u32,
 }
 
-/// The items and discounts of an order.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Lines {
-    /// What is charged.
     pub items: Vec<Item>,
-    /// What is taken off.
     pub discounts: Vec<Item>,
 }
 
 /// Where a customer's money comes from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Source {
-    /// The wallet's balance.
     Wallet,
-    /// A bound card.
     Card(CardId),
-    /// The credit line.
     Credit,
 }
 
@@ -107,14 +96,12 @@ pub enum Action {
     Cancel(String),
     /// Sets its total.
     Complete {
-        /// The final lines.
         lines: Lines,
         /// The items less the discounts.
         total: u64,
     },
     /// Lowers its total.
     Modify {
-        /// The new lines.
         lines: Lines,
         /// The items less the discounts.
         total: u64,
@@ -159,10 +146,6 @@ impl Action {
         encode(self)
     }
 
-    /// Decodes an action.
-    ///
-    /// # Errors
-    /// [`Rejection::InvalidCommand`] if it is malformed or out of bounds.
     pub fn read(bytes: &[u8]) -> Result<Self, Rejection> {
         let action = decode(bytes)?;
         let is_valid = match &action {
@@ -185,7 +168,6 @@ pub fn confirming_customer(order: OrderId, action: &[u8]) -> Option<AccountId> {
 }
 
 impl Item {
-    /// A line without a description or a quantity.
     #[must_use]
     pub fn new(name: &str, minor: u64) -> Self {
         Self { name: name.to_owned(), minor, ..Self::default() }
@@ -199,7 +181,7 @@ impl Item {
 }
 
 impl Lines {
-    /// Their size, which [`LINES_BYTES_MAX`] bounds.
+    /// The encoded size, which [`LINES_BYTES_MAX`] bounds.
     #[must_use]
     pub fn bytes(&self) -> usize {
         encode(self).len()

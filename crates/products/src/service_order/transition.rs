@@ -16,8 +16,8 @@ use crate::customer::CardId;
 use crate::customer::wallet::{RequestDigest, record_id};
 use crate::{score, service};
 
-/// How long a paid order stays dormant before it ends. It outlives its charge, whose id would be used
-/// again if the order's number were forgotten.
+/// How long a paid order stays dormant before it ends. It must outlive its charge, whose id would
+/// be reused if the order number were forgotten.
 const KEPT_MS: u64 = 400 * 24 * HOUR_MS;
 
 pub(super) type Ruling = Result<(), Rejection>;
@@ -49,7 +49,8 @@ impl Transition<'_> {
         Step { body: Some(encode(&body)), next, effects }
     }
 
-    /// Repeated at each step between attempts, which also covers an order that fell overdue below feature level 3.
+    /// Sent again at each step between attempts, which also covers orders that fell overdue below
+    /// feature level 3.
     fn tell_overdue(&mut self) {
         let is_unpaid = self.body.stage == Stage::Unpaid;
         if self.present.has(Feature::OnePerson)
@@ -170,7 +171,8 @@ impl Transition<'_> {
         }
     }
 
-    /// Enters a final stage. The wallet may close once the message arrives, behind any deposit.
+    /// Enters a final stage. The wallet may close once the message arrives, which is after any
+    /// returned deposit.
     pub(super) fn end(&mut self, stage: Stage, change: Change) {
         let leave = if self.body.is_counted && stage == Stage::Done {
             ToAuthorization::LeavePaid(self.amount())

@@ -15,8 +15,8 @@ use crate::repayment::wechat;
 /// All effective values of a table at a log time, as JSON. `None` if no product reads a table of
 /// this name.
 ///
-/// `published` is the content that is in force then, if any is. `fee` and `share_cap` are the fee and the part that may be shared that merchants agree to
-/// without a table.
+/// `published` is the content in force at that time, if any. `fee` and `share_cap` are the merchant
+/// rates that apply without a table.
 #[must_use]
 pub fn applied(
     name: &str,

@@ -3,7 +3,6 @@
 use ledger::{AMOUNT_MAX, Directory, Time};
 use serde::{Deserialize, Serialize};
 
-/// The name of [`Authorizations`].
 pub const AUTHORIZATIONS: &str = "authorizations";
 
 /// Limits on payments without the password, in minor units. Zero switches a method off.
@@ -29,7 +28,6 @@ impl Default for Authorizations {
 }
 
 impl Authorizations {
-    /// The table in force at a log time.
     #[must_use]
     pub fn at(directory: &Directory, now: Time) -> Self {
         super::in_force(directory, AUTHORIZATIONS, now).filter(Self::is_sound).unwrap_or_default()

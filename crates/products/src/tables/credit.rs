@@ -11,7 +11,6 @@ use crate::credit::line::{Due, EarlySettlement, LateCharge, Options};
 use crate::credit::{Division, PERIODS_MAX, Parts, Remainder, Rounding};
 use crate::rate::Rate;
 
-/// The prefix of a product's table name.
 pub const CREDIT_PREFIX: &str = "credit.";
 
 /// The shipped product for purchases and cash.
@@ -29,7 +28,7 @@ const FEES: [(u16, u32, Option<Feature>); 5] = [
     (24, 150_000, Some(Feature::MorePlanPeriods)),
 ];
 
-/// A credit product's table. What it leaves out is as in the shipped products.
+/// A credit product's table. Omitted fields take the shipped products' values.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct CreditProduct {
@@ -227,7 +226,7 @@ impl CreditProduct {
     }
 }
 
-/// The key of a product's table that releases before feature level 3 cannot read.
+/// The key in a product's table that releases before feature level 3 cannot read.
 const APPLICATION: &str = "application";
 
 /// Whether a table needs [`Feature::CreditApplications`] to be published.

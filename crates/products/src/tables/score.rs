@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 use crate::rate::PPM;
 use crate::score::SCORE_MAX;
 
-/// The name of [`ScoreTable`].
 pub const SCORE: &str = "score";
 
 /// The rules of Pay Score. Points are those of a sub-score, before its weight.
@@ -27,11 +26,11 @@ pub struct ScoreTable {
     pub social_weight: u8,
     /// The weight of assets, in percent.
     pub assets_weight: u8,
-    /// Payment behaviour without any payment.
+    /// The payment sub-score of a customer with no payments.
     pub payment_base: u16,
     /// For each payment.
     pub payment_points: u16,
-    /// For all payments together.
+    /// The cap on points from payments.
     pub payment_points_max: u16,
     /// Payments that make a calendar month active.
     pub active_month_payments: u16,
@@ -39,9 +38,9 @@ pub struct ScoreTable {
     pub active_month_points: u16,
     /// Payments that make a calendar month busy.
     pub busy_month_payments: u16,
-    /// For each busy month, on top.
+    /// For each busy month, in addition to its points as an active month.
     pub busy_month_points: u16,
-    /// Compliance without any order.
+    /// The compliance sub-score of a customer with no orders.
     pub compliance_base: u16,
     /// For each order or bill that was paid on time.
     pub on_time_points: u16,
@@ -53,7 +52,7 @@ pub struct ScoreTable {
     pub input_base: u16,
     /// For each friend in good standing.
     pub friend_points: u16,
-    /// For all friends together.
+    /// The cap on points from friends.
     pub friend_points_max: u16,
     /// A money fund above this earns its bonus.
     pub money_fund_above_minor: u64,
@@ -69,7 +68,7 @@ pub struct ScoreTable {
     pub restrict_month_defaults: u8,
     /// The largest risk fund of a restricted customer's order.
     pub restricted_order_max_minor: u64,
-    /// Defaults that add up to more freeze the benefits.
+    /// Benefits are frozen when defaults add up to more than this.
     pub freeze_above_minor: u64,
     /// How long a freeze lasts.
     pub freeze_days: u16,
@@ -127,7 +126,6 @@ impl Default for ScoreTable {
 }
 
 impl ScoreTable {
-    /// The table in force at a log time.
     #[must_use]
     pub fn at(directory: &Directory, now: Time) -> Self {
         let published = super::in_force::<Self>(directory, SCORE, now);

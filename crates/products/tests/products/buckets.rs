@@ -1,5 +1,5 @@
-//! A charge in a bucket, on a different shard from its merchant and its payer. The final balances
-//! match the reported outcomes, for any batching of requests and any delay of messages.
+//! Tests a charge in a bucket, on a different shard from its merchant and its payer. The final
+//! balances match the reported outcomes, for any batching of requests and any delay of messages.
 
 #![allow(
     clippy::unwrap_used,

@@ -1,6 +1,6 @@
-//! Charges on the real ledger, under any sequence of refunds, shares, settlements and deadlines.
-//! The payer gets every refund, no more goes out than came in, and the difference is the operator's
-//! fee income.
+//! Tests charges on the real ledger, under any sequence of refunds, shares, settlements and
+//! deadlines. The payer gets every refund, no more goes out than came in, and the difference is the
+//! operator's fee income.
 
 #![allow(
     clippy::unwrap_used,
@@ -166,7 +166,6 @@ impl Run {
         self.ask(Command::Act { order, action: action.encode() })
     }
 
-    /// Creates and pays a charge.
     fn paid(&mut self, units: u64, share_cap: u32) -> OrderId {
         let (id, made) = self.make(&terms(2, units, share_cap));
         made.unwrap();
@@ -328,7 +327,6 @@ fn a_share_that_comes_back_is_settled_with_the_rest() {
     assert_eq!((run.has(2), run.total(AccountKind::Fees)), (994, 6));
 }
 
-/// A share cannot be returned to a closed account.
 #[test]
 fn a_share_stays_where_it_is_when_its_merchant_is_gone() {
     let mut run = Run::new();
@@ -362,7 +360,6 @@ fn a_share_comes_back_just_before_a_refund() {
     assert_eq!((run.has(0), run.has(2)), (0, 0));
 }
 
-/// A refund that the merchant cannot cover is rejected, and changes nothing.
 #[test]
 fn a_refund_needs_money() {
     let mut run = Run::new();

@@ -67,7 +67,6 @@ impl Cluster {
         scoped
     }
 
-    /// Delivers the pending messages from one shard to another.
     pub(crate) fn carry(&mut self, from: u16, to: u16) {
         if from == to {
             return;

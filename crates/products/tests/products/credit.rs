@@ -167,7 +167,7 @@ impl Borrower {
         body
     }
 
-    /// The line once nothing is pending, when no money may be left in between.
+    /// The line once nothing is pending. Checks that no money is left in intermediate accounts.
     fn settled(&self) -> Line {
         assert_eq!(self.body().pending().count(), 0);
         for kind in [AccountKind::CreditClearing, AccountKind::Unclaimed, AccountKind::Suspense] {

@@ -39,7 +39,6 @@ const fn person(who: u8) -> AccountId {
     AccountId::from_u128(0x0192_0000_0000_7000_8000_0000_0000_0000 | (who as u128) << 12)
 }
 
-/// The id that these tests use for an account's customer record.
 fn customer_of(account: AccountId) -> OrderId {
     OrderId::new(AccountKind::Customer, account.to_u128(), account.slot())
 }
@@ -483,7 +482,6 @@ fn autopay_can_report_the_bill_without_repaying() {
     assert_eq!(told(&run)[1..], [EventKind::AutopayMissed { card: CardId(1) }], "silence");
 }
 
-/// Top-ups and withdrawals, paid and declined.
 #[test]
 fn money_comes_from_a_card_and_goes_to_one() {
     let mut run = Run::new();

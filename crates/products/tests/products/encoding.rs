@@ -26,7 +26,7 @@ const LEVEL_2_GOLDEN: &str = include_str!("../golden/level-2.txt");
 /// Words of the released texts that named the nesting of a record, and none of its values.
 const DROPPED: [&str; 5] = ["added", "level_3", "rare", "V2", "version"];
 
-/// Fields that got another name when their records became flat.
+/// Fields that were renamed when their records were flattened.
 const RENAMED: [(&str, &str); 3] =
     [("cards", "card_state"), ("is_on", "is_upgraded"), ("plans", "plan_details")];
 
@@ -107,7 +107,7 @@ fn records_keep_their_bytes_and_their_meaning() {
     }
 }
 
-/// The recorded words are among the actual ones, in their order.
+/// Checks that the recorded words appear among the actual ones, in the same order.
 pub(crate) fn assert_same_meaning(kind: &str, text: &str, actual: &str) {
     let mut rest = words(actual);
     let lost = words(text)

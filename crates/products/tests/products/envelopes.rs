@@ -309,7 +309,6 @@ impl Run {
         self.shards[shard].ledger.account(&person(who)).unwrap().posted
     }
 
-    /// Delivers the pending messages from one shard to another.
     fn carry(&mut self, from: u16, to: u16) {
         if from == to {
             return;

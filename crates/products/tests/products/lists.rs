@@ -1,4 +1,5 @@
-//! The indexes of lists against the objects themselves, from feature level 1 on and through restarts.
+//! Checks the list indexes against the objects themselves, from feature level 1 on and across
+//! restarts.
 
 #![allow(
     clippy::unwrap_used,
@@ -178,7 +179,8 @@ impl Shard {
         listings
     }
 
-    /// Each index has exactly the objects that belong in it, so no filter reads a row in vain.
+    /// Checks that each index has exactly the objects that belong in it, so that no filter reads a
+    /// row needlessly.
     fn check(&self, numbers: u128) {
         let listings = self.listings(numbers);
         for all in [CHARGES, ENVELOPES, ListKind::HOLDS].map(every_state) {

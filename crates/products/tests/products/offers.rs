@@ -143,7 +143,6 @@ impl Run {
         self.cluster.outcomes[&scoped]
     }
 
-    /// An offer's state, if it was created.
     fn state(&mut self, offer: usize) -> Option<State> {
         let id = self.offers[offer].id;
         self.cluster.at(id.to_u128()).ledger.order(&id).map(|order| Body::of(order).state)

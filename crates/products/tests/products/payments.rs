@@ -35,7 +35,6 @@ enum Step {
     Charge(u8, u8, u64, bool),
     /// A bank pays or declines one of the card payments.
     Hear(usize, bool),
-    /// Freezes or unfreezes an account.
     Freeze(u8, bool),
     Carry(u16, u16),
     Pass(u64),

@@ -1,5 +1,5 @@
-//! Every operation that moves money, under every freeze and towards another tenant, within a shard
-//! and across shards. `docs/freezes.md` and `docs/tenants.md` describe the same rules.
+//! Tests every operation that moves money: under every freeze and to another tenant, both within a
+//! shard and across shards. `docs/freezes.md` and `docs/tenants.md` describe the same rules.
 
 #![allow(
     clippy::unwrap_used,
@@ -30,7 +30,7 @@ enum Stop {
     Never,
 }
 
-/// When an operation reaches another tenant.
+/// When an operation may pay another tenant.
 #[derive(Clone, Copy, PartialEq)]
 enum Tenants {
     IfAllowed,
@@ -104,7 +104,7 @@ impl Scene {
         self.ask(party.tenant, freeze(party.account, by, scope)).unwrap();
     }
 
-    /// Takes a step to its end. Returns whether the money arrived.
+    /// Runs a step to completion. Returns whether the money arrived.
     fn moves(&mut self, step: Step, gauge: Gauge) -> bool {
         let before = gauge(self);
         match step {
@@ -176,7 +176,8 @@ impl Case {
         }
     }
 
-    /// In an upgraded cluster that is then isolated, and for a pair that is then disallowed.
+    /// Tests an upgraded cluster that is later isolated, and a pair of tenants that is later
+    /// disallowed.
     fn across_tenants(&self, tenants: Tenants) {
         for (level, is_withdrawn) in
             [(LEVEL_FIRST, false), (LEVEL_FIRST, true), (LEVEL_2, false), (LEVEL_2, true)]
@@ -203,7 +204,8 @@ impl Case {
         }
     }
 
-    /// Whatever the payee's state, the payer sees what it sees for a missing account.
+    /// Checks that the payer sees the same result as for a missing account, whatever the payee's
+    /// state.
     fn hidden(&self) {
         let seen = |state: &str| {
             let mut scene = Scene::without_payee(LEVEL_2, self.layout, 2);

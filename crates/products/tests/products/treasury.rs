@@ -1,4 +1,5 @@
-//! Overdrafts, assets and the operator's income, where they meet products. The ledger's model has the limits and caps.
+//! Tests how overdrafts, assets and the operator's income interact with products. The ledger's
+//! model covers the limits and caps.
 
 #![allow(
     clippy::unwrap_used,
@@ -72,7 +73,7 @@ fn sell(scene: &mut Scene, number: u128, payer: u8, merchant: u8, units: u64) ->
     order
 }
 
-/// A payout with the figures of this moment.
+/// A payout based on the current figures.
 fn payout(scene: &Scene, who: u8, units: u64) -> Command {
     let shards = scene.groups[..3].iter().map(|it| collected_income(it.ledger.totals(), CNY));
     let collected = shards.map(|it| i64::try_from(it).unwrap()).collect();

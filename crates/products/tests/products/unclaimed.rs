@@ -45,7 +45,7 @@ fn listed(cluster: &Cluster) -> Vec<OrderId> {
     cluster.shards[0].ledger.unclaimed(OrderId::from_u128(0)).map(|order| order.id).collect()
 }
 
-/// The numbers of an account's `UnclaimedKept` and `UnclaimedPaid` events.
+/// Counts an account's `UnclaimedKept` and `UnclaimedPaid` events.
 fn heard(cluster: &mut Cluster, account: AccountId) -> [usize; 2] {
     let events = cluster.at(account.to_u128()).events(account, EventPlace::default());
     let amount = Amount::from_minor(OPENING).unwrap();

@@ -27,7 +27,7 @@ impl Annotations {
         of_line(key.account, posting.transfer(shard), kind, counter).into_iter().flatten()
     }
 
-    /// The same for an account's event.
+    /// The objects whose annotation an account's event may show, in order of precedence.
     pub fn of_event(account: AccountId, event: &Event) -> impl Iterator<Item = Annotated> + use<> {
         let objects = match EventKind::read(&event.what) {
             Some(EventKind::Posted { transfer, kind, counter, .. }) => {
@@ -47,7 +47,6 @@ impl Annotations {
         objects.into_iter().flatten()
     }
 
-    /// Encodes them for a shard's reply.
     #[must_use]
     pub fn encode(&self) -> Vec<Bytes> {
         let encode = |row| {
@@ -58,7 +57,7 @@ impl Annotations {
         self.0.iter().map(encode).collect()
     }
 
-    /// Reads those of a shard's reply; `None` if one is malformed.
+    /// Decodes the annotations in a shard's reply. `None` if one is malformed.
     #[must_use]
     pub fn read(rows: &[Bytes]) -> Option<Self> {
         rows.iter().map(|row| codec::get_cold(row).ok()).collect::<Option<_>>().map(Self)
@@ -72,9 +71,6 @@ impl Annotations {
     }
 
     /// [`super::posting`], with its memo and metadata.
-    ///
-    /// # Errors
-    /// [`Refusal::BalanceUnrepresentable`].
     pub fn posting(
         &self,
         posting: &Posting,

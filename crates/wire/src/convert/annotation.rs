@@ -13,19 +13,13 @@ use super::requests::{Intent, ToIntent, intent};
 use crate::limits::TEXT_BYTES_MAX;
 use crate::proto::v1;
 
-/// A `metadata` field.
 pub type Metadata = HashMap<String, String>;
 
-/// Reads the `memo` and `metadata` fields of a request.
-///
-/// # Errors
-/// When one exceeds its limits.
 pub fn read_annotation(memo: &str, metadata: &Metadata) -> Result<Annotation, Refusal> {
     Annotation::new(memo.to_owned(), metadata.clone().into_iter().collect())
         .map_err(|why| Refusal::field(why.field(), why.to_string()))
 }
 
-/// The `memo` and `metadata` fields of a resource.
 #[must_use]
 pub fn annotation_fields(annotation: &Annotation) -> (String, Metadata) {
     (annotation.memo().to_owned(), annotation.metadata().clone().into_iter().collect())
@@ -33,9 +27,6 @@ pub fn annotation_fields(annotation: &Annotation) -> (String, Metadata) {
 
 impl Intent {
     /// Attaches the `memo` and `metadata` fields of a request, unless both are empty.
-    ///
-    /// # Errors
-    /// When one exceeds its limits.
     #[inline]
     pub fn annotated(mut self, memo: &str, metadata: &Metadata) -> Result<Self, Refusal> {
         if !memo.is_empty() || !metadata.is_empty() {

@@ -57,7 +57,6 @@ impl Made {
     }
 }
 
-/// Converts log time to a protobuf timestamp.
 #[must_use]
 pub fn timestamp(time: Time) -> Timestamp {
     let seconds = i64::try_from(time.0 / 1_000).expect("a thousandth of a u64 fits an i64");

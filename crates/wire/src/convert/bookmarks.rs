@@ -10,10 +10,7 @@ use super::requests::{Intent, ToIntent, intent};
 use crate::limits::TEXT_BYTES_MAX;
 use crate::proto::v1;
 
-/// The order that holds a tenant's bookmark of this name.
-///
-/// # Errors
-/// When the name is empty or too long.
+/// The order that holds a tenant's bookmark with this name.
 pub fn bookmark_id(tenant: TenantId, name: &str) -> Result<OrderId, Refusal> {
     if !(1..=TEXT_BYTES_MAX).contains(&name.len()) {
         let why = format!("has {} bytes; use 1 to {TEXT_BYTES_MAX}", name.len());

@@ -43,7 +43,6 @@ impl HolderSecret {
     }
 }
 
-/// The key and the card of a verification request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CardCall {
     pub key: Key,

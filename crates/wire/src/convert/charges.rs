@@ -18,14 +18,12 @@ use crate::proto::v1;
 /// The rates for a new charge. A charge keeps the rates in force at its creation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ChargeTariff {
-    /// The operator's fee rate.
     pub fee: Rate,
     /// The cap on profit sharing, if the charge enables it.
     pub share_cap: Rate,
 }
 
 impl ChargeTariff {
-    /// The same tariff with profit sharing off.
     #[must_use]
     pub const fn unshared(self) -> Self {
         Self { share_cap: Rate::ZERO, ..self }
@@ -40,7 +38,6 @@ impl Default for ChargeTariff {
     }
 }
 
-/// Parses a request to create a charge.
 pub fn new_charge<'a>(
     asked: &v1::CreateChargeRequest,
     context: impl Into<TenantContext<'a>>,
@@ -207,7 +204,6 @@ fn read_shares(
     Some(read)
 }
 
-/// Parses a charge's resource name.
 pub fn charge_id(field: &'static str, name: &str) -> Result<ChargeId, Refusal> {
     let mut fields = Fields::of(TenantId(0));
     let id = fields.charge(field, name);

@@ -37,7 +37,6 @@ impl ClosureCall {
         )
     }
 
-    /// Sends the action.
     #[must_use]
     pub fn act(&self) -> Intent {
         let Wallet { tenant, account } = self.wallet;
@@ -49,7 +48,6 @@ impl ClosureCall {
 
 /// A request of the `Closures` service that changes something.
 pub trait ClosureRequest {
-    /// Validates the request.
     fn read(&self, context: TenantContext<'_>) -> Result<ClosureCall, Refusal>;
 }
 

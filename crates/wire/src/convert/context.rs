@@ -21,7 +21,6 @@ impl From<TenantId> for TenantContext<'_> {
 }
 
 impl<'a> TenantContext<'a> {
-    /// A tenant whose aliases are in this directory.
     #[must_use]
     pub const fn new(tenant: TenantId, directory: &'a Directory) -> Self {
         Self { tenant, directory: Some(directory), is_directory_read: true }
@@ -33,10 +32,7 @@ impl<'a> TenantContext<'a> {
         Self { tenant, directory: None, is_directory_read: false }
     }
 
-    /// Checks that an answer may rely on the directory.
-    ///
-    /// # Errors
-    /// [`Refusal::DirectoryUnread`].
+    /// Checks that the directory has been read, so that an answer may rely on it.
     pub const fn check_directory(&self) -> Result<(), Refusal> {
         if self.is_directory_read { Ok(()) } else { Err(Refusal::DirectoryUnread) }
     }

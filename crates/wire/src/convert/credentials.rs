@@ -16,7 +16,6 @@ use super::{
 };
 use crate::proto::v1;
 
-/// The default lifetime of a session.
 const SESSION_MS_DEFAULT: u64 = 30 * 60 * 1_000;
 
 /// The maximum lifetime of a merchant key that expires.
@@ -46,7 +45,6 @@ pub struct NewCredential<'a> {
 }
 
 impl AccessChange {
-    /// Parses a request for a credential, and also returns its id.
     pub fn issue(
         new: NewCredential<'_>,
         context: TenantContext<'_>,
@@ -71,7 +69,6 @@ impl AccessChange {
         Ok((Self { account, action: AccessAction::Issue { id, label, ttl_ms }, key, tenant }, id))
     }
 
-    /// Parses a request to revoke a credential, and also returns its id.
     pub fn revoke(
         asked: &v1::RevokeCredentialRequest,
         context: TenantContext<'_>,
@@ -129,7 +126,8 @@ impl AccessChange {
     }
 }
 
-/// One line of text. A character that changes the direction of writing could disguise a name or the amount beside it.
+/// Reads one line of text. Bidirectional control characters are refused, because they could
+/// disguise a name or the amount next to it.
 fn text(fields: &mut Fields<'_>, field: &'static str, value: &str, bytes_max: usize) -> String {
     let is_hidden = |letter: char| {
         letter.is_control() || matches!(letter, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
@@ -142,7 +140,6 @@ fn text(fields: &mut Fields<'_>, field: &'static str, value: &str, bytes_max: us
     value.to_owned()
 }
 
-/// A credential as the API shows it.
 #[must_use]
 pub fn credential(account: AccountId, credential: &Credential) -> v1::Credential {
     let kind = match credential.id.kind() {

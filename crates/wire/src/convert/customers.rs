@@ -113,11 +113,7 @@ pub struct BoundCard {
     pub bind: Intent,
 }
 
-/// Parses a request to bind a card.
-///
-/// # Errors
-/// If a field is invalid, the bank is unknown or the key is missing. The error never contains the
-/// card number.
+/// The error never contains the card number.
 pub fn new_card<'a>(
     asked: &v1::BindCardRequest,
     context: impl Into<TenantContext<'a>>,
@@ -190,7 +186,8 @@ pub fn customer_intent(
     intent(key, tenant, Command::Make { order, currency, terms, seed: [0; 32] })
 }
 
-/// The requests that make an account's customer record, and give it the owner that the account was opened with.
+/// The requests that create an account's customer record and set the owner that the account was
+/// opened with.
 #[must_use]
 pub fn owner_intents(
     tenant: TenantId,
@@ -384,7 +381,6 @@ impl ToIntent for v1::SetCustomerLimitRequest {
     }
 }
 
-/// Parses a card's resource name.
 pub fn named_card<'a>(
     field: &'static str,
     name: &str,
@@ -395,7 +391,6 @@ pub fn named_card<'a>(
     fields.done(named)
 }
 
-/// The API's view of a customer at a log time.
 #[must_use]
 pub fn customer(
     (order, now): (&Order, Time),

@@ -107,7 +107,7 @@ pub fn correction_ids(repayment: OrderId, side: Bank) -> [OrderId; 2] {
     })
 }
 
-/// The one order that clears what another has booked to suspense, in the same slot.
+/// The only order that can clear what `booked` put into suspense. It is in the same slot.
 #[must_use]
 pub fn clearing_id(booked: OrderId) -> OrderId {
     let hash = hash(b"paycore/susp", TenantId(0), &booked.to_u128().to_be_bytes());

@@ -240,7 +240,8 @@ pub fn read_time(at: &Timestamp) -> Option<Time> {
     seconds.checked_mul(1_000)?.checked_add(nanos / 1_000_000).map(Time)
 }
 
-/// An end of the range `since <= time < until`. Log times are whole milliseconds, so rounding both ends up keeps the range exact.
+/// One end of the range `since <= time < until`. Log times are whole milliseconds, so rounding both
+/// ends up keeps the range exact.
 #[must_use]
 pub fn read_bound(at: &Timestamp) -> Option<Time> {
     Some(read_time(at)?.plus_ms((at.nanos % 1_000_000 != 0).into()))

@@ -70,7 +70,6 @@ pub fn new_endpoint<'a>(
     Ok(NewEndpoint { key, tenant, account, url, without_postings, header })
 }
 
-/// Checks an endpoint's URL and custom header.
 pub(super) fn check_target(
     fields: &mut Fields<'_>,
     url: &str,
@@ -177,7 +176,6 @@ pub fn event_id(field: &'static str, text: &str) -> Result<EventId, Refusal> {
     fields.done(event)
 }
 
-/// The API's view of an endpoint.
 #[must_use]
 pub fn endpoint(order: &Order, position: v1::Position) -> v1::Endpoint {
     let body = Body::of(order);

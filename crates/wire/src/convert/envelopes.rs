@@ -137,14 +137,12 @@ impl ToIntent for v1::ClaimEnvelopeRequest {
     }
 }
 
-/// Parses an envelope's resource name.
 pub fn envelope_id(field: &'static str, name: &str) -> Result<EnvelopeId, Refusal> {
     let mut fields = Fields::of(ledger::TenantId(0));
     let id = fields.envelope(field, name);
     fields.done(id)
 }
 
-/// The API's view of an envelope at a log time.
 #[must_use]
 pub fn envelope(order: &Order, now: Time, position: v1::Position) -> v1::Envelope {
     let Body { sender, is_paid, envelope, .. } = Body::of(order);

@@ -16,7 +16,6 @@ use super::refunds::{RefundId, refund_name};
 use super::wallets;
 use crate::proto::{cluster, v1};
 
-/// A page of an account's events.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EventPage {
     /// Oldest first.

@@ -28,7 +28,6 @@ impl<'a> Fields<'a> {
         Self { context: context.into(), violations: Vec::new(), unknown: None }
     }
 
-    /// Records an invalid field.
     pub(super) fn wrong(
         &mut self,
         field: impl Into<Cow<'static, str>>,

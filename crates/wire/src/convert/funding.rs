@@ -19,7 +19,8 @@ use products::merchant::Body;
 use super::payments::derived;
 use super::requests::{Intent, intent};
 
-/// Maximum deposits for one refund. Each of a charge's 50 refunds can use up a deposit that was made for another.
+/// Maximum deposits for one refund. Each of a charge's 50 refunds can consume a deposit that was
+/// made for another.
 const ROUNDS_MAX: u8 = 64;
 
 /// The next request of a [`FundedRefund`].
@@ -48,7 +49,7 @@ enum Stage {
     FirstAsk,
     WholeTransfer,
     Deposit,
-    /// If the merchant could not pay the deposit, this has that answer.
+    /// Holds the deposit's answer, if the merchant could not pay it.
     Ask(Option<Answer>),
 }
 
@@ -85,7 +86,7 @@ impl FundedRefund {
         body.merchant_beside(charge).is_none().then_some(refund)
     }
 
-    /// Takes the answer to the last step, and gives the next step or the caller's answer.
+    /// Takes the answer to the last step, and returns the next step or the caller's final answer.
     pub fn after(&mut self, answer: Answer) -> ControlFlow<Answer, FundingStep> {
         let is_not_taken = matches!(
             answer.outcome,

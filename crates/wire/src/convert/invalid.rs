@@ -40,7 +40,7 @@ pub fn number(value: impl Display, expected: impl Display) -> String {
     format!("{value} is out of range; use {expected}")
 }
 
-/// The same for a number that must be sent. Protobuf reads a missing one as 0.
+/// Like [`number`], for a required field. Protobuf reads a missing number as 0.
 #[must_use]
 pub fn required_number(value: impl Display, expected: impl Display) -> String {
     match value.to_string().as_str() {
@@ -58,26 +58,22 @@ pub fn choice(value: i32, expected: &str) -> String {
     }
 }
 
-/// Describes an unsupported currency code.
 #[must_use]
 pub fn currency(code: &str) -> String {
     text(code, "is not a supported currency", "an upper-case ISO 4217 code such as CNY")
 }
 
-/// Describes a malformed alias.
 #[must_use]
 pub fn alias(value: &str) -> String {
     let expected = "acc_ and 1 to 64 letters, digits, `_`, `-` or `.`, other than 32 hex digits";
     text(value, "is not a valid alias", expected)
 }
 
-/// Describes a malformed card id.
 #[must_use]
 pub fn card(value: &str) -> String {
     text(value, "is not a card id", "the id returned when it was bound: card_ and 16 hex digits")
 }
 
-/// Describes a malformed id.
 pub(super) fn id(value: &str, error: &IdError) -> String {
     let cause = "is not a valid id";
     match error {

@@ -83,7 +83,6 @@ macro_rules! order_ids {
         pub struct $name(OrderId);
 
         impl $name {
-            /// The id of the underlying ledger order.
             #[must_use]
             pub const fn order(self) -> OrderId {
                 self.0
@@ -192,7 +191,7 @@ pub fn counter_name(id: AccountId) -> String {
     } else if products::credit::order::is_line(order)
         || products::credit::refund::is_refund_order(order)
     {
-        // Released clients fail a statement at a collection that they do not know.
+        // Released clients fail a whole statement if it names a collection that they do not know.
         account_name(id)
     } else {
         format!("{UNCLAIMED}{order}")
@@ -255,7 +254,6 @@ pub(crate) fn plain_account(text: &[u8]) -> Option<AccountId> {
     quick(id, b"acc_").map(AccountId::from_u128)
 }
 
-/// Strips `accounts/` from a name.
 pub(super) fn bare_account(text: &str) -> &str {
     text.strip_prefix(ACCOUNTS).unwrap_or(text)
 }

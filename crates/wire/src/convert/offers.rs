@@ -15,7 +15,6 @@ use super::refusal::Refusal;
 use super::requests::{Intent, ToIntent, intent};
 use crate::proto::v1;
 
-/// Parses a request to create an offer.
 pub fn new_offer<'a>(
     asked: &v1::CreateOfferRequest,
     context: impl Into<TenantContext<'a>>,
@@ -71,14 +70,12 @@ impl ToIntent for v1::ReturnOfferRequest {
     }
 }
 
-/// Parses an offer's resource name.
 pub fn offer_id(field: &'static str, name: &str) -> Result<OfferId, Refusal> {
     let mut fields = Fields::of(TenantId(0));
     let id = fields.offer(field, name);
     fields.done(id)
 }
 
-/// The API's view of an offer at a log time.
 #[must_use]
 pub fn offer(order: &Order, now: Time, position: v1::Position) -> v1::Offer {
     let Body { terms, state, expires_at } = Body::of(order);

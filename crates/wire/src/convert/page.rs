@@ -24,9 +24,6 @@ pub struct PageToken {
 
 impl PageToken {
     /// Parses a token that was issued for this account. An empty one starts at the first page.
-    ///
-    /// # Errors
-    /// [`Refusal::PageTokenInvalid`].
     pub fn read(text: &str, account: AccountId) -> Result<Self, Refusal> {
         if text.is_empty() {
             return Ok(Self { account, cursor: Vec::new() });

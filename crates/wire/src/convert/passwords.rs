@@ -52,8 +52,8 @@ const SAME_FOR: Duration = Duration::from_secs(300);
 pub struct PasswordIntent {
     /// The request with the current key.
     pub now: Intent,
-    /// The request with the key of five minutes ago, if that differs. If the ledger knows that key,
-    /// this is a retry, and this one must be sent.
+    /// The request with the key from five minutes ago, if that differs. If the ledger knows that
+    /// key, the call is a retry, and this request must be sent instead.
     pub before: Option<Intent>,
 }
 
@@ -143,10 +143,7 @@ fn optional(fields: &mut Fields<'_>, field: &'static str, text: &str) -> Option<
     if text.is_empty() { Some(None) } else { password(fields, field, text).map(Some) }
 }
 
-/// Parses a request to set a payment password.
-///
-/// # Errors
-/// If a field is invalid or the key is missing. The error never contains a password.
+/// The error never contains a password.
 pub fn new_password<'a>(
     asked: &v1::SetPasswordRequest,
     context: impl Into<TenantContext<'a>>,
@@ -158,10 +155,7 @@ pub fn new_password<'a>(
     Ok(NewPassword { owner, old, new })
 }
 
-/// Parses a request to check a payment password.
-///
-/// # Errors
-/// As [`new_password`].
+/// Parses a request to check a payment password. The error never contains the password.
 pub fn shown_password<'a>(
     asked: &v1::CheckPasswordRequest,
     context: impl Into<TenantContext<'a>>,

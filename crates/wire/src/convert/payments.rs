@@ -46,7 +46,6 @@ pub(super) fn pays(key: Key, tenant: TenantId, account: AccountId, payment: Paym
     Intent { made, payer: Some(account), ..pays }
 }
 
-/// Parses a payment request.
 pub fn new_payment<'a>(
     asked: &v1::PayRequest,
     context: impl Into<TenantContext<'a>>,

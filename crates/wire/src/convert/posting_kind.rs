@@ -1,7 +1,8 @@
 //! The kind of a posting, as clients see it.
 //!
-//! A released client fails a whole statement at the first `v1::JournalKind` that it does not know.
-//! So that enum is closed: a new kind is sent as the nearest listed one, with its own name beside it.
+//! A released client fails a whole statement if it has a `v1::JournalKind` that the client does not
+//! know. So that enum is closed: a new kind is sent as the nearest listed one, along with its own
+//! name.
 
 use ledger::{AccountId, AccountKind, JournalKind, OrderId, OrderKind, Posting};
 
@@ -45,7 +46,7 @@ impl PostingKind {
             return Self::added("income_payout");
         }
         let product = OrderId::credited_by(counter).and_then(OrderId::product);
-        // No order is named, or one of a product that the nodes have and this gateway does not.
+        // Either no order is named, or its product is known to the nodes but not to this gateway.
         let Some(control) = product.map(OrderKind::control).or_else(|| control_kind(counter))
         else {
             return Self::added("order");
@@ -99,7 +100,8 @@ impl PostingKind {
     }
 }
 
-/// The kind of a control account. Credit lines pay from credit clearing instead of theirs.
+/// The kind of a control account. Credit lines pay from credit clearing instead of a control
+/// account.
 fn control_kind(account: AccountId) -> Option<AccountKind> {
     if AccountKind::CreditClearing.has_system_id(account) {
         return Some(AccountKind::CreditLine);

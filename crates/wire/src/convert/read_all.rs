@@ -22,9 +22,6 @@ pub fn wanted_currency(asked: &v1::ReadAllRequest) -> Result<Option<Currency>, R
 }
 
 /// The piece with accounts from one shard's part of a cut.
-///
-/// # Errors
-/// [`Refusal::BalanceUnrepresentable`].
 pub fn all_accounts(shard: u16, part: &Cut, accounts: &[LimitedAccount]) -> Result<Piece, Refusal> {
     let show = |of: &LimitedAccount| {
         let shown = limited_account(of, position(part.index, part.at))?;

@@ -25,9 +25,6 @@ pub fn account_id(field: &'static str, name: &str) -> Result<AccountId, Refusal>
 }
 
 /// Parses an account's resource name, or resolves one of the tenant's aliases.
-///
-/// # Errors
-/// [`Refusal::InvalidField`], [`Refusal::AliasNotFound`].
 pub fn named_account<'a>(
     field: &'static str,
     name: &str,
@@ -38,17 +35,14 @@ pub fn named_account<'a>(
     fields.done(id)
 }
 
-/// Parses a hold's resource name.
 pub fn hold_id(field: &'static str, name: &str) -> Result<HoldId, Refusal> {
     let mut fields = Fields::of(TenantId(0));
     let id = fields.hold(field, name);
     fields.done(id)
 }
 
-/// Parses a page size. 0 means the default, and a larger size than the maximum is capped.
-///
-/// # Errors
-/// [`Refusal::InvalidField`] if it is negative.
+/// Parses a page size. 0 means the default, a size above the maximum is capped, and a negative one
+/// is refused.
 pub fn page_size(asked: i32) -> Result<u32, Refusal> {
     match u32::try_from(asked) {
         Ok(0) => Ok(PAGE_SIZE_DEFAULT),
@@ -149,10 +143,6 @@ pub fn position(index: u64, time: Time) -> v1::Position {
     v1::Position { index, log_time: Some(timestamp(time)) }
 }
 
-/// The API's view of an account.
-///
-/// # Errors
-/// [`Refusal::BalanceUnrepresentable`].
 pub fn account(account: &Account, position: v1::Position) -> Result<v1::Account, Refusal> {
     let currency = account.currency;
     let freezes = [
@@ -188,9 +178,6 @@ pub fn account(account: &Account, position: v1::Position) -> Result<v1::Account,
 }
 
 /// [`account`] with its overdraft limit, if it can have one.
-///
-/// # Errors
-/// [`Refusal::BalanceUnrepresentable`].
 pub fn limited_account(
     limited: &LimitedAccount,
     position: v1::Position,
@@ -243,10 +230,7 @@ const fn listed_kind(kind: AccountKind) -> v1::AccountKind {
     }
 }
 
-/// The API's view of a hold.
-///
-/// # Errors
-/// Never in practice: a hold's amounts are within a request's bounds.
+/// Never fails in practice, because a hold's amounts are within a request's bounds.
 pub fn hold(hold: &Hold, position: v1::Position) -> Result<v1::Hold, Refusal> {
     let state = match hold.state {
         HoldState::Active => v1::HoldState::Active,
@@ -268,15 +252,11 @@ pub fn hold(hold: &Hold, position: v1::Position) -> Result<v1::Hold, Refusal> {
     })
 }
 
-/// The API's view of a posting.
-///
-/// # Errors
-/// [`Refusal::BalanceUnrepresentable`].
 pub fn posting(posting: &Posting, shard: u16, currency: Currency) -> Result<v1::Posting, Refusal> {
     let key = posting.key;
     let side = if key.is_credit() { v1::Side::Credit } else { v1::Side::Debit };
     let kind = PostingKind::of_posting(posting);
-    // Released clients fail a whole statement at a collection that they do not know.
+    // Released clients fail a whole statement if it names a collection that they do not know.
     let is_service_order = ledger::OrderId::of_payee(posting.counter)
         .is_some_and(products::service_order::is_service_order);
     let name = if is_service_order { account_name } else { counter_name };

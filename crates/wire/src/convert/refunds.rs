@@ -28,7 +28,6 @@ pub struct RefundId {
     position: u16,
 }
 
-/// The text is not a refund id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("a refund id must have the form `ref_DIGITS-INDEX-POSITION`")]
 pub struct RefundIdError;
@@ -40,7 +39,6 @@ impl RefundId {
         Self { charge, index: transfer.index, position: transfer.position }
     }
 
-    /// The refunded charge.
     #[must_use]
     pub const fn charge(self) -> ChargeId {
         self.charge
@@ -75,14 +73,12 @@ pub fn refund_name(id: RefundId) -> String {
     format!("{REFUNDS}{id}")
 }
 
-/// Parses a refund's resource name.
 pub fn refund_id(field: &'static str, name: &str) -> Result<RefundId, Refusal> {
     let expected = "the ref_… id that the refund returned";
     name.parse()
         .map_err(|_| Refusal::field(field, invalid::text(name, "is not a refund id", expected)))
 }
 
-/// Parses a request to find a refund.
 pub fn refund_number(
     asked: &v1::FindRefundRequest,
     context: TenantContext<'_>,
@@ -143,8 +139,8 @@ impl NewRefund {
         !self.out_refund_no.is_empty()
     }
 
-    /// Binds its number to its charge, on one shard for all of the merchant's buckets. If the number
-    /// is bound to another charge, this is rejected with `KEY_REUSED`.
+    /// Binds the refund number to its charge, on one shard for all of the merchant's buckets. If
+    /// the number is bound to another charge, the request is rejected with `KEY_REUSED`.
     ///
     /// # Errors
     /// Never, for a valid refund number.
@@ -153,7 +149,7 @@ impl NewRefund {
         v1::CreateBookmarkRequest { name, content: self.charge.to_string() }.to_intent(self.tenant)
     }
 
-    /// The action on the charge. `merchant` must be given exactly if the refund is numbered.
+    /// The action on the charge. `merchant` must be `Some` if and only if the refund is numbered.
     #[must_use]
     pub fn into_intent(self, merchant: Option<AccountId>) -> Intent {
         let Self { charge, key, tenant, amount, out_refund_no, reason, annotation } = self;

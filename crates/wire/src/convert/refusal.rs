@@ -7,7 +7,6 @@ use ledger::Time;
 use super::timestamp;
 use crate::catalogue;
 
-/// An invalid field.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FieldViolation {
     /// Its path in the request, such as `amount.units_minor`.
@@ -35,7 +34,7 @@ pub enum Refusal {
         timestamp(*.since)
     )]
     CursorLost {
-        /// The reader has exactly the ledger's events before this time.
+        /// The reader's events before this time match the ledger's exactly.
         since: Time,
         /// The time of the newest event that was read.
         until: Time,
@@ -122,7 +121,6 @@ pub enum Forbidden {
 }
 
 impl Refusal {
-    /// A refusal for one invalid field.
     #[must_use]
     pub fn field(
         field: impl Into<Cow<'static, str>>,
@@ -159,10 +157,7 @@ impl Refusal {
         }
     }
 
-    /// The catalogue's entry for its code.
-    ///
-    /// # Panics
-    /// Never: a test checks that every refusal has an entry.
+    /// The catalogue entry for this refusal. A test checks that every refusal has one.
     #[must_use]
     pub fn entry(&self) -> &'static catalogue::Entry {
         catalogue::find(self.code()).expect("every refusal is in the catalogue")

@@ -90,7 +90,6 @@ impl Banks {
         known
     }
 
-    /// The number of the bank with this name.
     #[must_use]
     pub fn number(&self, name: &str) -> Option<u16> {
         self.0.get(name).map(|known| known.number)
@@ -291,14 +290,12 @@ pub fn late_payment(key: Key, ended: &Order, side: Bank) -> Option<Intent> {
     Some(intent(key, ended.tenant, Command::Make { order, currency, terms, seed: [0; 32] }))
 }
 
-/// Parses a repayment's resource name.
 pub fn repayment_id(field: &'static str, name: &str) -> Result<RepaymentId, Refusal> {
     let mut fields = Fields::of(TenantId(0));
     let id = fields.repayment(field, name);
     fields.done(id)
 }
 
-/// The API's view of a repayment at a log time.
 #[must_use]
 pub fn repayment(
     (order, now): (&Order, Time),
@@ -370,7 +367,6 @@ pub const fn read_portion(portion: v1::RepaymentPortion) -> Option<Portion> {
     }
 }
 
-/// Converts to the protobuf enum.
 #[must_use]
 pub const fn write_portion(portion: Option<Portion>) -> v1::RepaymentPortion {
     match portion {
@@ -382,7 +378,6 @@ pub const fn write_portion(portion: Option<Portion>) -> v1::RepaymentPortion {
     }
 }
 
-/// Converts to the protobuf enum.
 #[must_use]
 pub const fn repayment_kind(kind: Kind) -> v1::RepaymentKind {
     match kind {

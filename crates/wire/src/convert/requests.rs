@@ -26,7 +26,6 @@ pub struct Intent {
     pub payer: Option<AccountId>,
 }
 
-/// An API message that converts to a ledger request.
 pub trait ToIntent {
     /// Validates the message, and converts it for a tenant.
     ///

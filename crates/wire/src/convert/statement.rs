@@ -10,7 +10,6 @@ use super::posting_kind::PostingKind;
 use super::refusal::Refusal;
 use crate::proto::{cluster, v1};
 
-/// A page of an account's statement.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Page {
     /// Newest first.
@@ -33,7 +32,6 @@ pub struct WantedPostings {
 }
 
 impl WantedPostings {
-    /// Parses the filter of a request.
     pub fn read(asked: &v1::ListPostingsRequest) -> Result<Self, Refusal> {
         let time = |field, at: &Option<Timestamp>| match at {
             None => Ok(None),

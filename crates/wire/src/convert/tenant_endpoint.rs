@@ -1,4 +1,5 @@
-//! The endpoint of a whole tenant: requests as commands for its parts, and its parts as one resource.
+//! A tenant's endpoint: converts requests to commands for its parts, and shows the parts as one
+//! resource.
 
 use ledger::{AccountId, Command, Currency, Order, OrderId, Slot, TenantId};
 use products::endpoint::tenant::{PartAction, Settings, part_id};
@@ -13,10 +14,8 @@ use super::refusal::Refusal;
 use super::requests::{Intent, intent};
 use crate::proto::v1;
 
-/// Reads the settings of a request. `check` validates the URL, and `encrypt` encrypts the header's value.
-///
-/// # Errors
-/// When a field is wrong.
+/// Reads the settings of a request. `check` validates the URL, and `encrypt` encrypts the header's
+/// value.
 pub fn settings(
     request: &v1::SetTenantEndpointRequest,
     tenant: TenantId,
@@ -55,10 +54,8 @@ pub fn create(tenant: TenantId, slot: Slot, url: String) -> Intent {
     intent(untimed_key(), tenant, Command::Make { order, currency, terms, seed: [0; 32] })
 }
 
-/// An action for a part, under the caller's idempotency key. An action that is idempotent by itself needs none.
-///
-/// # Errors
-/// When the key is malformed.
+/// An action for a part, under the caller's idempotency key. An action that is naturally idempotent
+/// needs no key.
 pub fn act(
     tenant: TenantId,
     slot: Slot,

@@ -30,7 +30,6 @@ pub fn transaction_id(name: &str) -> Result<TransferId, Refusal> {
     super::transfer_id("name", name.strip_prefix("transactions/").unwrap_or(name))
 }
 
-/// Parses a request to create a transaction.
 pub fn new_transaction(
     request: &v1::CreateTransactionRequest,
     context: TenantContext<'_>,
@@ -81,7 +80,7 @@ pub fn end_transaction(
     Ok(Intent { made: Some(Made::Transaction(Some(id))), ..intent(key, tenant, command) })
 }
 
-/// The public form. `reversals` are the newest first.
+/// The API's view of a transaction. `reversals` must be newest first.
 #[must_use]
 pub fn transaction(
     id: TransferId,
@@ -126,10 +125,7 @@ const fn public_state(state: TransactionState) -> v1::TransactionState {
     }
 }
 
-/// The state that a list of transactions is filtered by, if any.
-///
-/// # Errors
-/// [`Refusal::InvalidField`] for an unknown number.
+/// Parses the state filter of a list of transactions, if there is one.
 pub fn transaction_state(number: i32) -> Result<Option<TransactionState>, Refusal> {
     let state = TransactionState::ALL.into_iter().find(|it| i32::from(public_state(*it)) == number);
     if state.is_none() && number != 0 {

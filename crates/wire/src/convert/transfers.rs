@@ -23,7 +23,7 @@ pub struct TransferView {
     pub reversed_by: Option<TransferId>,
     /// The latest transactions that reverse it, newest first.
     pub reversals: Vec<Reversed>,
-    /// The order that made or took it on the payer's shard, if that is known.
+    /// The order that sent or received the transfer on the payer's shard, if known.
     order: Option<OrderId>,
 }
 
@@ -36,7 +36,6 @@ pub struct LegView {
     pub payee: AccountId,
     /// Whether the payee is an account of the tenant.
     pub is_payee_own: bool,
-    /// Whether the money has arrived.
     pub state: LegState,
     booked: BookedLeg,
     /// Its index in the journal.
@@ -71,8 +70,8 @@ impl TransferView {
         })
     }
 
-    /// The view of a tenant that has no account in the transfer, but owns these of its orders.
-    /// `order` is the one that made the transfer. Its internal bookings are shown only if it paid
+    /// The view for a tenant that has no account in the transfer, but owns the orders in `own`.
+    /// `order` is the order that made the transfer. Its internal bookings are shown only if it paid
     /// no account.
     #[must_use]
     pub fn of_orders(
@@ -101,14 +100,15 @@ impl TransferView {
         })
     }
 
-    /// The order that made or took a journal on its own shard. A leg to another shard names only its payee.
+    /// The order that sent or received a journal on its own shard. A cross-shard leg names only its
+    /// payee.
     #[must_use]
     pub fn order_of(journal: &BookedJournal) -> Option<OrderId> {
         let mut local = journal.legs.iter().filter(|leg| !is_outbound(leg));
         local.find_map(|leg| OrderId::credited_by(leg.counterparty?))
     }
 
-    /// The state of its visible legs together.
+    /// The combined state of the visible legs.
     #[must_use]
     pub fn state(&self) -> LegState {
         self.legs.iter().map(|leg| leg.state).fold(LegState::Posted, Ord::max)
@@ -132,17 +132,13 @@ impl TransferView {
         self.reversed_by.map_or(in_parts.copied().unwrap_or(0), |_| leg.booked.amount.minor())
     }
 
-    /// The reversal that left nothing of its visible legs.
+    /// The final reversal, if all visible legs have been reversed in full.
     fn last_reversal(&self) -> Option<TransferId> {
         let mut paid = self.legs.iter().filter(|leg| leg.state != LegState::Returned);
         let is_whole = paid.all(|leg| self.reversed(leg) == leg.booked.amount.minor());
         self.reversed_by.or(self.reversals.first().filter(|_| is_whole).map(|newest| newest.by))
     }
 
-    /// The public form.
-    ///
-    /// # Errors
-    /// When an amount does not fit the wire.
     pub fn to_proto(&self, annotation: &Annotation) -> Result<v1::TransferDetails, Refusal> {
         let BookedJournal { id, at, kind, reverses, .. } = self.journal;
         let product = self.order.map(OrderId::payee).or(self.legs.first().map(LegView::product));
@@ -183,7 +179,8 @@ impl LegView {
         Self { payer: self.booked.debit.account, payee: self.booked.credit.account, ..self }
     }
 
-    /// The control account or the order that names the product of a leg to another shard.
+    /// The id that identifies a cross-shard leg's product: the payer if it is a control account,
+    /// and otherwise the payee.
     const fn product(&self) -> AccountId {
         if AccountKind::reserves(self.payer) { self.payer } else { self.payee }
     }
@@ -213,10 +210,7 @@ const fn state(state: LegState) -> v1::TransferState {
     }
 }
 
-/// The state that a list of transfers is filtered by, if any.
-///
-/// # Errors
-/// [`Refusal::InvalidField`] for an unknown number.
+/// Parses the state filter of a list of transfers, if there is one.
 pub fn transfer_state(number: i32) -> Result<Option<LegState>, Refusal> {
     match v1::TransferState::try_from(number) {
         Ok(v1::TransferState::Unspecified) => Ok(None),
@@ -227,14 +221,13 @@ pub fn transfer_state(number: i32) -> Result<Option<LegState>, Refusal> {
     }
 }
 
-/// Parses a transfer's resource name.
 pub fn transfer_id(field: &'static str, name: &str) -> Result<TransferId, Refusal> {
     let mut fields = Fields::of(TenantId(0));
     let id = fields.transfer(field, name);
     fields.done(id)
 }
 
-/// Stands for the payee of a reversal until the gateway has looked it up. No account has this id.
+/// A placeholder for a reversal's payee until the gateway has looked it up. No account has this id.
 pub(super) fn unresolved_payee() -> AccountId {
     AccountKind::Wallet.system_id(Currency::CNY, Slot::of(0))
 }
@@ -254,7 +247,7 @@ impl Intent {
     pub fn resolve_reversal(&mut self, payee: AccountId) {
         if let Command::Reverse { credit, .. } = self.request.command.bare_mut() {
             *credit = payee;
-            // A wrapper repeats the subject, so it is built again.
+            // A wrapper command repeats the subject, so it must be rebuilt.
             self.request.attach(|_| {});
         }
     }

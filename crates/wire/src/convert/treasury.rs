@@ -113,7 +113,6 @@ impl ToIntent for v1::SetMerchantFeeRequest {
     }
 }
 
-/// A tenant's assets.
 #[must_use]
 pub fn assets(directory: &Directory, tenant: TenantId) -> v1::ListAssetsResponse {
     let own = directory.assets().filter(|(owner, _)| *owner == tenant);
@@ -125,7 +124,6 @@ pub fn assets(directory: &Directory, tenant: TenantId) -> v1::ListAssetsResponse
     v1::ListAssetsResponse { assets: assets.collect() }
 }
 
-/// A tenant's overdraft caps.
 #[must_use]
 pub fn overdraft_caps(directory: &Directory, tenant: TenantId) -> v1::ListOverdraftCapsResponse {
     let own = directory.overdraft_caps().filter(|(owner, _)| *owner == tenant);

@@ -32,7 +32,6 @@ pub fn unclaimed_id(field: &'static str, name: &str) -> Result<UnclaimedId, Refu
     id.parse().map_err(|why: IdError| Refusal::field(field, invalid::id(name, &why)))
 }
 
-/// The API's view of unclaimed funds.
 #[must_use]
 pub fn unclaimed(order: &Order) -> v1::Unclaimed {
     v1::Unclaimed {

@@ -101,10 +101,7 @@ impl v1::GetDayBalancesRequest {
         Ok((account, question(account, context, value_date("date", &self.date)?)))
     }
 
-    /// The response, from the balances by value date and as booked.
-    ///
-    /// # Errors
-    /// [`Refusal::BalanceUnrepresentable`].
+    /// Builds the response from the balances by value date and as booked.
     pub fn response(
         &self,
         account: AccountId,
@@ -148,9 +145,6 @@ impl v1::ListValuePostingsRequest {
 }
 
 /// Copies the value date and the value balance from a shard's posting to the API's.
-///
-/// # Errors
-/// [`Refusal::BalanceUnrepresentable`].
 pub fn add_value_date(
     shown: &mut v1::Posting,
     sent: &cluster::Posting,

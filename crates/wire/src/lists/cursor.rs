@@ -10,10 +10,11 @@ use sha2::{Digest, Sha256};
 
 const VERSION: u8 = 1;
 const CHECKSUM_BYTES: usize = 8;
-/// The longest positions of 64 shards and the meta group take about 2,100 characters.
+/// The longest cursor, for 64 shards and the meta group, takes about 2,100 characters.
 const TEXT_BYTES_MAX: usize = 4_096;
 
-/// For each group, the position that the next page starts past. `None` if it can have no more rows.
+/// For each group, the position after which the next page starts. `None` if the group can have no
+/// more rows.
 pub(super) type Positions = Vec<Option<Sequence>>;
 
 pub(super) fn write(list: &[u8], positions: &Positions) -> String {

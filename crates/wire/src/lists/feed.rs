@@ -6,7 +6,8 @@ use super::{cursor, filters};
 use crate::convert::Refusal;
 use crate::proto::v1;
 
-/// For each shard, the position of the last event that was read. It does not depend on the filter, so a reader may change that.
+/// For each shard, the position of the last event that was read. It does not depend on the filter,
+/// so a reader may change filters.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FeedCursor {
     identity: Vec<u8>,
@@ -48,7 +49,6 @@ impl FeedCursor {
         }
     }
 
-    /// The cursor as callers see it.
     #[must_use]
     pub fn text(&self) -> String {
         cursor::write(&self.identity, &self.positions)

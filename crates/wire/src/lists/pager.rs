@@ -15,7 +15,8 @@ use super::filters;
 use crate::convert::Refusal;
 use crate::proto::v1;
 
-/// Reads of one group for one page. After them the page is returned as it is, with a cursor.
+/// Maximum reads of one group for one page. After that, the page is returned as it is, with a
+/// cursor.
 pub(super) const ROUNDS_MAX: usize = 4;
 
 /// A page ends with the row that reaches this size, well below the 4 MiB that gRPC clients accept.
@@ -24,14 +25,14 @@ const PAGE_BYTES: usize = 2 << 20;
 /// Extra rows to request from a group beyond its share, so that one round usually fills the page.
 const SPARE_ROWS: usize = 8;
 
-/// One page of a list.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Page<T> {
     /// The rows, by time and then by group.
     pub rows: Vec<T>,
     /// The cursor for the next page. Empty if this is the last.
     pub next_page_token: String,
-    /// Oldest first, a cursor that even the last page has. It leads to the rows that are written later.
+    /// When reading oldest first, a cursor that is set even on the last page. It leads to rows that
+    /// are written later.
     pub resume_token: String,
 }
 
@@ -175,8 +176,8 @@ impl<T: Message> Merge<T> {
         Self { window: pager.window, sources: sources.collect(), rows: Vec::new(), bytes: 0 }
     }
 
-    /// At first twice a group's share. A group that runs out is then asked for a whole page.
-    /// One row more than a page tells whether another page follows.
+    /// The first round requests twice a group's share of the page. A group that runs out is then
+    /// asked for a whole page. One extra row tells whether another page follows.
     fn rows_to_ask(&self, round: usize) -> u16 {
         let page = usize::from(self.window.limit).saturating_add(1);
         let open = self.sources.iter().filter_map(Source::head).count().max(1);

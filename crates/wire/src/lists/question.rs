@@ -16,7 +16,6 @@ const REPLY_BYTES: usize = 1 << 20;
 pub enum List {
     /// Accounts, holds, orders or refunds.
     Objects(ObjectList),
-    /// Events.
     Events(EventList),
     /// Credit lines, as rows of the portfolio report at a time.
     Portfolio(ObjectList, Time),
@@ -24,7 +23,6 @@ pub enum List {
     LineWork(ObjectList, LineWork, Time),
 }
 
-/// The filters of a list of objects.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct ObjectList {
     /// The tenant, kind, states and account.
@@ -37,7 +35,6 @@ pub struct ObjectList {
     pub charge: Option<OrderId>,
 }
 
-/// A metadata pair.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct MetadataFilter {
     pub key: String,
@@ -46,13 +43,11 @@ pub struct MetadataFilter {
     pub index: Parent,
 }
 
-/// The filters of a list of events.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct EventList {
     pub tenant: TenantId,
-    /// The only account, if any.
+    /// Restricts the list to one account.
     pub account: Option<AccountId>,
-    /// Whether postings are left out.
     pub without_postings: bool,
 }
 
@@ -67,7 +62,7 @@ impl List {
         self
     }
 
-    /// An id on the only shard that can have rows, if the filters name one.
+    /// An id on the only shard that can have rows, if the filters imply one.
     #[must_use]
     pub fn home(&self) -> Option<AccountId> {
         match self {

@@ -16,15 +16,10 @@ use crate::convert::{
 };
 use crate::proto::v1;
 
-/// A request for a page of a list.
 pub trait ListRequest {
-    /// A row of the list.
     type Row: Message + Default;
 
     /// The list with its filters, and the query.
-    ///
-    /// # Errors
-    /// When a filter is invalid, or names an unknown alias.
     fn read(&self, context: TenantContext<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal>;
 }
 
@@ -145,9 +140,7 @@ impl ListRequest for v1::GetPortfolioRequest {
 /// A request for the credit lines that have some work for the lender. A row has the items of one line.
 #[derive(Clone, Debug)]
 pub struct LinesWithWork {
-    /// The work.
     pub work: LineWork,
-    /// The page.
     pub query: Option<v1::ListQuery>,
 }
 

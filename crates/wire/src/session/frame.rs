@@ -17,7 +17,6 @@ pub struct Frame {
     pub requests: Vec<Request>,
 }
 
-/// One request of a frame.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Request {
     /// A valid plain transfer, decoded by the fast path.
@@ -36,7 +35,6 @@ pub struct Transfer {
 }
 
 impl Request {
-    /// Whether it reverses a transfer.
     #[must_use]
     pub fn is_reversal(&self) -> bool {
         let Self::Message(message) = self else { return false };
@@ -165,7 +163,6 @@ impl Message for Frame {
 }
 
 impl Frame {
-    /// Converts the frame to the generated type.
     fn message(&self) -> v1::SessionRequest {
         let requests = self.requests.iter().map(Request::message).collect();
         v1::SessionRequest { requests, ..self.head.clone() }

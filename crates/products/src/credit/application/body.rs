@@ -9,7 +9,6 @@ use sha2::{Digest, Sha256};
 
 use crate::score::BirthDate;
 
-/// The applicant's input.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Terms {
     pub account: AccountId,
@@ -25,13 +24,14 @@ pub struct Terms {
 /// A wallet's payments to others and income from them over six months, in minor units.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Turnover {
-    /// Payments, with credit purchases.
+    /// Includes credit purchases.
     pub payments: u64,
     /// Income, excluding top-ups, borrowed money and refunds.
     pub income: u64,
 }
 
-/// A request to an application. Each repeats the wallet, because its lines are fetched before the application is read.
+/// A request to an application. Each one names the wallet, because the wallet's lines are fetched
+/// before the application is read.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Action {
     /// Decides by the product's policy. Only a gateway sends it.
@@ -58,24 +58,23 @@ pub enum State {
     Refused,
 }
 
-/// Why an application got its answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Reason {
     /// Refused: the name or the face is not checked.
     IdentityNotVerified,
     /// Refused: the applicant is too young.
     UnderAge,
-    /// Refused: no card of the applicant's own is bound.
+    /// Refused: the applicant has not bound a card of their own.
     NoCard,
     /// Refused: the wallet is frozen or closed.
     WalletBlocked,
-    /// Refused: the wallet has an open line of the product, or a closed one with debt.
+    /// Refused: the wallet already has an open line for the product, or a closed one with debt.
     LineExists,
-    /// Refused: another application of the person for the product waits for the lender.
+    /// Refused: the person's earlier application for the product is still waiting for the lender.
     AlreadyReferred,
     /// Refused: the person has overdue, restructured or written-off debt.
     Arrears,
-    /// Refused: a freeze or the blacklist of Pay Score.
+    /// Refused: Pay Score has frozen or blacklisted the applicant.
     Sanctioned,
     /// Refused: the score is below every band.
     ScoreTooLow,
@@ -93,20 +92,17 @@ pub enum Reason {
     ScoreAndHistory,
     /// The limit is the lower one that the applicant asked for.
     AsRequested,
-    /// The lender decided.
     LenderDecided,
     /// Refused: the product has stopped taking applications.
     NotOffered,
 }
 
-/// The stored state of an application.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Body {
     pub account: AccountId,
     pub product: String,
     pub bill_day: u8,
     pub age: u64,
-    /// The highest limit that the applicant wants.
     pub wanted: Option<Amount>,
     pub created_at: Time,
     pub state: State,
@@ -172,7 +168,7 @@ impl Action {
 }
 
 impl Body {
-    /// Reads the application in an order. `None` for any other order.
+    /// `None` if the order is not an application.
     #[must_use]
     pub fn read(order: &Order) -> Option<Self> {
         is_application(order.id).then(|| codec::get_cold(&order.body).ok())?

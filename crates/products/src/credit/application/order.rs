@@ -27,7 +27,6 @@ pub const fn list_state(state: State) -> ListState {
     }
 }
 
-/// The rules of applications.
 pub(crate) struct Applications;
 
 impl Product for Applications {
@@ -148,7 +147,7 @@ fn make(order: &Order, terms: Terms, present: Present<'_>) -> Result<Step, Rejec
     Ok(Step::new(encode(&body), None).with(Effect::RequireOwner(account)))
 }
 
-/// Reports the new state, and opens the line of a grant.
+/// Reports the new state, and opens the line if the application was granted.
 fn answer(order: &Order, body: &Body) -> Step {
     let Body { account, bill_day, state, limit, .. } = *body;
     let mut what = Vec::new();

@@ -7,7 +7,8 @@ use crate::credit::line::LIMIT_MAX;
 use crate::rate::PPM;
 use crate::score::SCORE_MAX;
 
-/// Payments and income of six months each, so their sum is twelve times the monthly mean.
+/// Turnover adds six months of payments to six months of income, so it is twelve times their
+/// monthly mean.
 const TURNOVER_MONTHS: u64 = 12;
 
 /// How a product answers applications.
@@ -17,15 +18,15 @@ pub struct Policy {
     /// Whether the product takes applications.
     pub is_open: bool,
     pub age_min: u8,
-    /// A score below all of them is refused.
+    /// An applicant who scores below every band is refused.
     pub bands: Vec<Band>,
     /// A limit is rounded down to a multiple of this.
     pub limit_step_minor: u64,
-    /// A history that supports less is referred to the lender.
+    /// An applicant whose history supports less than this is referred to the lender.
     pub limit_min_minor: u64,
     /// A higher limit is referred to the lender.
     pub refer_above_minor: u64,
-    /// How long the lender may take over a referred application.
+    /// How long the lender has to answer a referred application.
     pub answer_hours: u16,
 }
 

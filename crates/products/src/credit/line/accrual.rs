@@ -16,7 +16,7 @@ use super::debts::{Item, Kind};
 use super::{Account, Line, Outcome, share};
 use crate::{BusinessDate, PPM, Rate};
 
-/// Divides principal × days × an annual rate in ppm.
+/// The divisor that turns principal × days × an annual rate in ppm into minor units.
 pub(super) const YEAR: u64 = 365 * PPM;
 
 /// Principal × the days after `from`, up to and including `until`.
@@ -91,7 +91,7 @@ impl Cost {
 }
 
 impl Line {
-    /// Moves the date over days on which neither principal nor a bill's status changes.
+    /// Advances the date across days on which no principal and no bill's status changes.
     pub(super) fn accrue(&mut self, days: u32) {
         self.today = self.today.plus_days(days);
         let days = u64::from(days);
@@ -131,7 +131,7 @@ impl Line {
         }
         self.cost.lend(self.receivables().principal, days);
         for (number, plan) in &mut self.plans {
-            // Principal that is charged daily earns no room for other charges.
+            // Principal that bears a daily charge adds no headroom for other charges.
             let is_overdue =
                 |number| self.bills.iter().any(|bill| bill.number == number && bill.is_overdue());
             let counts = |item: Item| {

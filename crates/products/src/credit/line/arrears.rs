@@ -49,7 +49,7 @@ impl Bill {
 }
 
 impl Line {
-    /// The unpaid rest of overdue bills, without the penalty that is not posted yet.
+    /// The unpaid balance of overdue bills, excluding any penalty that is not posted yet.
     #[must_use]
     pub fn past_due(&self) -> u64 {
         self.debts.sum(|item| self.is_overdue(item.bill))
@@ -67,7 +67,8 @@ impl Line {
         sum([self.past_due(), self.unposted_penalty(), billed])
     }
 
-    /// What the next payment adds to the oldest overdue bill. Level 2 does not show it.
+    /// The penalty that the next payment will post to the oldest overdue bill. Level 2 does not
+    /// show it.
     pub(super) fn unposted_penalty(&self) -> u64 {
         self.oldest_overdue()
             .filter(|_| self.has(Feature::FullArrears))
@@ -104,7 +105,7 @@ impl Outcome {
         let oldest = self.line.oldest_overdue().filter(|_| self.line.has(Feature::SmallBills));
         for bill in &mut self.line.bills {
             let late = self.line.today.days_since(bill.due);
-            // Level 2 let the charges on one overdue bill become another.
+            // Level 2 let the charges on one overdue bill turn into a second overdue bill.
             let is_lent = |item: Item| item.kind.is_principal() || item.plan.is_some();
             let is_silent = oldest.is_some_and(|oldest| oldest != bill.number)
                 && self.line.debts.sum(|item| item.bill == bill.number && is_lent(item)) == 0;

@@ -11,13 +11,15 @@
 //!
 //! From level 3:
 //!
-//! - A bill ends as paid only if something was paid, and nothing is past due. Otherwise it is merged.
-//! - A rest is tolerated once. If the next bill does not pay it, that bill has no tolerance.
-//! - A bill without principal starts no arrears beside an overdue one, but joins that. Penalties
-//!   alone never start arrears, and join the open cycle.
+//! - A bill ends as paid only if something was paid, and nothing is past due. Otherwise it is
+//!   merged.
+//! - A remainder is tolerated once. If the next bill does not pay it, that bill has no tolerance.
+//! - A bill without principal joins an overdue bill, if there is one, instead of starting new
+//!   arrears. Penalties alone never start arrears, and join the open cycle.
 //!
-//! Debt of level 2 must never cost more. So it keeps its tolerance for ever, and a bill of its
-//! charges stays apart, to be paid after the overdue principal. That bill climbs no ladder.
+//! Debt from level 2 must never become more expensive. So it keeps its tolerance forever, and a
+//! bill for its charges stays separate, to be paid after the overdue principal. That bill skips the
+//! arrears ladder.
 //!
 //! A cycle with nothing to bill has no bill. To bound the state, a bill beyond [`BILLS_MAX`] merges
 //! the two oldest. Both have finished the arrears ladder by then.
@@ -30,7 +32,6 @@ use super::debts::{Debts, Item, Kind};
 use super::{BillEnd, Due, Event, Line, Options, Outcome, Receivables, Record, Statement, share};
 use crate::{BusinessDate, PPM};
 
-/// Maximum open bills of a line.
 pub const BILLS_MAX: usize = 6;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
@@ -53,9 +54,9 @@ pub(super) struct Bill {
 pub(super) struct Rest {
     /// Whether anything was paid since the latest bill.
     pub(super) has_payment: bool,
-    /// What the bill before it left within the tolerance, less the payments since.
+    /// The remainder that the previous bill left within the tolerance, less later payments.
     pub(super) tolerated: u64,
-    /// The penalties that it left, and that level 2 would have kept on a bill of their own.
+    /// The penalties that the previous bill left, which level 2 would have kept on a separate bill.
     pub(super) carried: u64,
 }
 
@@ -68,7 +69,7 @@ impl Bill {
         debts.sum(|item| item.bill == self.number)
     }
 
-    /// Its unpaid interest, fees and penalties, without those of plans.
+    /// The bill's unpaid interest, fees and penalties, excluding those of plans.
     pub(super) fn charges(&self, debts: &Debts) -> u64 {
         debts.sum(|it| it.bill == self.number && !it.kind.is_principal() && it.plan.is_none())
     }
@@ -182,7 +183,7 @@ impl Outcome {
         }
     }
 
-    /// Ends a bill whose minimum is paid. Its rest bears interest in the open cycle.
+    /// Ends a bill whose minimum is paid. The remainder bears interest in the open cycle.
     pub(super) fn revolve(&mut self, bill: Bill, end: BillEnd) {
         let line = &mut self.line;
         let cycle = line.cycle;

@@ -22,13 +22,13 @@ use crate::{BusinessDate, PPM};
 /// A card repayment to undo.
 #[derive(Clone, Copy, Debug)]
 pub struct Bounced<'a> {
-    /// Its receipt, with only that part of the excess which the wallet returns.
+    /// The repayment's receipt. Its excess is only the part that the wallet returns.
     pub receipt: Receipt,
     /// The rest of the excess, which becomes debt.
     pub spent: u64,
-    /// The line just before it.
+    /// The line just before the repayment.
     pub before: &'a Line,
-    /// The line just after it.
+    /// The line just after the repayment.
     pub after: &'a Line,
 }
 
@@ -168,7 +168,8 @@ impl Line {
         back
     }
 
-    /// Opens a bill again, or as a new one if the line has issued none for it. `None` if it fits nowhere in the order of bills.
+    /// Reopens a bill, or creates it if the line never issued it. `None` if it fits nowhere in the
+    /// order of bills.
     fn reopen_bill(&mut self, bill: Bill) -> Option<u32> {
         let fits = |number: &u32| {
             self.bills.iter().all(|open| {
@@ -191,7 +192,8 @@ impl Line {
 }
 
 impl Accrual {
-    /// Adds the difference between two accumulators. Returns the whole units that it had too few to give up.
+    /// Adds the difference between two accumulators. Returns the shortfall, in whole units, if the
+    /// carry is too small.
     fn shift(&mut self, from: Self, to: Self) -> u64 {
         let carry = self.carry.saturating_add(to.carry);
         self.carry = carry.saturating_sub(from.carry);
@@ -235,7 +237,7 @@ impl Outcome {
         plans.into_iter().for_each(|number| self.record_schedule(number));
     }
 
-    /// Books the difference between the debt that has come back and what the repayment paid.
+    /// Books the difference between the restored debt and what the repayment had paid.
     fn adjust_income(&mut self, old: &Line, Bounced { receipt, before, after, .. }: Bounced<'_>) {
         let (old_all, new_all) = (old.receivables(), self.line.receivables());
         let paid_penalties =
@@ -321,7 +323,8 @@ impl Line {
         self.reopen_bill(bill).map(|number| Bill { number, ..bill })
     }
 
-    /// Without its bill, a charge joins the arrears, and principal revolves. So does a plan that has found no room.
+    /// If its bill is gone, a charge joins the arrears and principal revolves. So does the
+    /// principal of a plan that had no room to reopen.
     fn put_back(&mut self, place: Place, item: Item, amount: u64) {
         let plan = item.plan.filter(|number| self.plans.contains_key(number));
         let bill = self.number_at(place).filter(|bill| *bill != FUTURE || plan.is_some());

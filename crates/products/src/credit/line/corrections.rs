@@ -1,7 +1,8 @@
 //! Debt that the lender gives up.
 //!
-//! A waiver reverses income, and the rest is an expense. None of them can exceed the debt, so none
-//! reaches the wallet. `forgiveness.rs` sees to it that no later refund does so in their place.
+//! A waiver reverses income, and every other correction is an expense. No correction can exceed the
+//! debt, so none pays into the wallet. `forgiveness.rs` ensures that a later refund does not pay
+//! out forgiven debt either.
 
 use ledger::Rejection;
 
@@ -15,7 +16,7 @@ impl Line {
         self.receivables().total().saturating_add(self.written_off)
     }
 
-    /// Gives up the written-off charges on written-off principal that a dispute has cancelled.
+    /// Drops the written-off charges on principal that a dispute cancelled after its write-off.
     pub(super) fn drop_written_off_charges(&mut self, cancelled: u64) {
         let parts = &mut self.servicing.charged_off;
         let principal = cancelled.min(parts.principal);
@@ -79,7 +80,7 @@ impl Outcome {
         }
     }
 
-    /// Takes debt in the order of a repayment, then the plans' last periods, then written-off debt.
+    /// Forgives debt in repayment order, then the plans' last periods, then written-off debt.
     pub(super) fn give_credit(&mut self, amount: u64) -> Result<u64, Rejection> {
         self.post_accrued();
         check_amount(amount, self.line.claim())?;
@@ -110,7 +111,8 @@ impl Outcome {
         Ok(self.give_up_all_but(0, Mark::Fraud))
     }
 
-    /// A bounce or a late capture is no claim on the victim, and no arrears.
+    /// Writes off debt that a bounce or a late capture adds after a fraud, so that the victim does
+    /// not owe it or fall into arrears.
     pub(super) fn repeat_fraud_write_off(&mut self) {
         if self.line.servicing.is_fraud
             && self.line.claim() > 0

@@ -13,7 +13,7 @@ use super::{Account, sum};
 /// The bill number of principal that a plan has yet to bill.
 pub(super) const FUTURE: u32 = u32::MAX;
 
-/// In the order of repayment. Principal that bears interest comes before free purchases.
+/// Listed in repayment order. Principal that bears interest comes before interest-free purchases.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 pub(super) enum Kind {
     Penalty,

@@ -17,7 +17,6 @@ use super::refusal::within;
 use super::{Account, BillEnd, CaseKind, Line, Outcome, share};
 use crate::BusinessDate;
 
-/// Maximum open disputes of a line.
 pub const DISPUTES_MAX: u32 = 8;
 
 /// Days after a purchase in which it can be disputed.
@@ -34,14 +33,14 @@ const FIRST_PLACE: u32 = FUTURE - DISPUTES_MAX;
 pub struct Bought {
     /// The id of the purchase's activity.
     pub id: TransferId,
-    /// The order from which its refunds come.
+    /// The order that issues its refunds.
     pub refunder: u128,
     pub date: BusinessDate,
     pub price: u64,
     pub plan: Option<u32>,
 }
 
-/// A dispute that waits for the lender.
+/// A dispute that is waiting for the lender's decision.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Dispute {
     /// The purchase's activity.
@@ -56,7 +55,7 @@ pub struct Dispute {
     plan: Option<u32>,
     /// Bills that are due earlier were issued before the purchase.
     first_due: BusinessDate,
-    /// The bill number of what it withholds.
+    /// The bill number under which the withheld debt is kept.
     place: u32,
 }
 
@@ -73,7 +72,7 @@ impl Line {
         &self.servicing.disputes
     }
 
-    /// The debt that they withhold, with its charges.
+    /// The debt that open disputes withhold, with its charges.
     #[must_use]
     pub fn disputed(&self) -> u64 {
         self.debts.sum(Item::is_disputed)
@@ -92,7 +91,7 @@ impl Line {
     ) -> Result<Outcome, Rejection> {
         let is_free = |place: &u32| self.disputes().iter().all(|open| open.place != *place);
         let place = (FIRST_PLACE..FUTURE).find(is_free).ok_or(Rejection::TooManyDisputes)?;
-        // Without the sum of its refunds, only what is still owed can safely be given up.
+        // If the refund total is unknown, only what is still owed can safely be given up.
         let left = self.servicing.forgiveness.returned(bought).map_or_else(
             || bought.price.min(self.purchase_principal()),
             |returned| bought.price.saturating_sub(returned),
@@ -120,13 +119,13 @@ impl Line {
         })
     }
 
-    /// No bill issued after a date is due before this.
+    /// The earliest due date of any bill issued after `date`.
     fn first_due_after(&self, date: BusinessDate) -> BusinessDate {
         let has_moved = self.servicing.repricing.has_moved_bill_day_since(date);
         self.due_date(if has_moved { date } else { day_after(date, self.bill_day) })
     }
 
-    /// Whether an item is principal that a purchase can have become.
+    /// Whether an item is principal that may have come from a purchase.
     fn may_be_purchase(&self, item: Item) -> bool {
         let plan = item.plan.and_then(|number| self.plans.get(&number));
         item.kind.is_principal()
@@ -194,7 +193,8 @@ impl Line {
         }
     }
 
-    /// Lowers the dispute of a purchase by its refund, and ends it at zero. Returns it as it was.
+    /// Reduces a purchase's dispute by a refund, and ends it at zero. Returns the dispute as it was
+    /// before.
     pub(super) fn lower_dispute(&mut self, refunder: u128, refund: u64) -> Option<Dispute> {
         let disputes = &mut self.servicing.disputes;
         let open = disputes.iter_mut().find(|open| open.refunder == refunder)?;
@@ -212,7 +212,8 @@ impl Line {
 }
 
 impl Outcome {
-    /// Withholds what each dispute still lacks, from the open bills and perhaps from the open cycle.
+    /// Withholds what each dispute still lacks, from the open bills and optionally from the open
+    /// cycle.
     pub(super) fn withhold_disputed(&mut self, includes_cycle: bool) {
         for dispute in self.line.disputes().to_vec() {
             let is_withheld = |item: Item| item.bill == dispute.place && item.kind.is_principal();

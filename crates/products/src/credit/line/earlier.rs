@@ -1,4 +1,5 @@
-//! The rules of level 2, where they differ throughout from today's, and a line's way out of them.
+//! The level-2 rules that differ throughout from today's, and the upgrade that moves a line off
+//! them.
 //!
 //! They run when an old log is replayed, and for debt that was borrowed before the line's upgrade.
 
@@ -23,11 +24,11 @@ impl Line {
             (*number, Details { lent_days: plan.cost.principal_days, ..Details::default() })
         };
         self.plan_details = self.plans.iter().map(details).collect();
-        // Level 2 has not kept this, and took every small bill for paid.
+        // Level 2 did not track this, and treated every small bill as paid.
         self.rest.has_payment = self.current_bill().is_some();
     }
 
-    /// Whether it may still owe what was borrowed at level 2, which must never become dearer.
+    /// Whether the line may still have debt from level 2, which must never become more expensive.
     #[must_use]
     pub const fn has_earlier_debt(&self) -> bool {
         self.has_earlier_debt

@@ -35,7 +35,7 @@ pub enum Prepayment {
 }
 
 impl Plan {
-    /// Its interest on principal × days.
+    /// The plan's interest on principal × days.
     fn interest_on(&self, lent_days: u64) -> u64 {
         match self.terms.model {
             Model::FlatFee(_) => 0,
@@ -159,7 +159,7 @@ impl Outcome {
         );
     }
 
-    /// Sets what a plan has charged too much off against its debt. Something is always left to pay.
+    /// Offsets a plan's overcharge against its debt. Something is always left to pay.
     fn rebate(&mut self, number: u32) {
         let line = &mut self.line;
         let Some(plan) = line.plans.get(&number).filter(|_| line.has(Feature::DatedPlans)) else {

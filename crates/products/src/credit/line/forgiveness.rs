@@ -21,10 +21,10 @@ use super::{Account, CaseKind, Line, Outcome};
 use crate::BusinessDate;
 use crate::merchant::REFUND_DAYS;
 
-/// Purchases with refunds or upheld disputes that a line remembers.
+/// Maximum refunded or upheld purchases that a line remembers.
 const RETURNS_MAX: usize = 32;
 
-/// Purchases since the latest forgiveness that it remembers.
+/// Maximum purchases that a line remembers since the latest forgiveness.
 const LATER_MAX: usize = 64;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
@@ -32,7 +32,8 @@ pub(super) struct Forgiveness {
     /// Forgiven, and not reclaimed from refunds.
     forgiven: u64,
     forgiven_on: Option<BusinessDate>,
-    /// The payable purchases that a credit left owing. Refunds cancel them before they are reclaimed.
+    /// The payable purchases that were still owed after a credit. Refunds cancel these before the
+    /// lender reclaims anything.
     unforgiven: u64,
     /// The refunders of purchases since `forgiven_on`, oldest first.
     later: Vec<u128>,
@@ -129,7 +130,7 @@ impl Forgiveness {
 }
 
 impl Line {
-    /// Notes that the line may have taken refunds up to a date, at level 2, without remembering them.
+    /// Records that the line may have received untracked level-2 refunds up to a date.
     pub(crate) const fn note_unknown_refunds(&mut self, until: Option<BusinessDate>) {
         self.servicing.forgiveness.unknown_until = until;
     }

@@ -21,9 +21,7 @@ use crate::credit::Period;
 /// A loan as recorded in the lender's books. Amounts are minor units.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct RunningLoan {
-    /// The amount that was lent.
     pub principal: u64,
-    /// The total number of periods.
     pub periods: u16,
     /// Its price, listed or agreed.
     pub pricing: Pricing,
@@ -33,7 +31,7 @@ pub struct RunningLoan {
     pub bill_day: u8,
     /// The periods that have been paid in full.
     pub paid_periods: u16,
-    /// What is unpaid of the periods that were due before today, if it is stated.
+    /// The unpaid amount of the periods that were due before today, if the lender states it.
     pub arrears: Option<u64>,
     /// Penalties that were charged and are unpaid.
     pub penalties: u64,
@@ -42,11 +40,10 @@ pub struct RunningLoan {
 /// Where a loan stood when it was taken over.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct ImportedLoan {
-    /// The number of its plan.
     pub plan: u32,
     /// The principal that was still owed.
     pub principal: u64,
-    /// What was unpaid of the periods due before that day, with the penalties.
+    /// The unpaid amount of the periods due before the import, plus penalties.
     pub arrears: u64,
     /// The due date of its last period.
     pub last_due: BusinessDate,
@@ -55,15 +52,15 @@ pub struct ImportedLoan {
 /// Why a loan cannot be taken over.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ImportError {
-    /// It starts after the line's date, which is given.
+    /// The loan starts after the line's date, which this holds.
     Start(BusinessDate),
-    /// The line has this other billing day.
+    /// The line has a different billing day, which this holds.
     BillDay(u8),
     /// At most this many periods can have been paid.
     PaidPeriods(u16),
     /// The paid periods leave arrears between these two amounts.
     Arrears(u64, u64),
-    /// It has penalties although no period is late, or too many.
+    /// The loan has penalties although no period is late, or they are too high.
     Penalties,
     /// Its unpaid periods are older than the line's own bills or purchases.
     LaterDebt,
@@ -118,7 +115,7 @@ impl Line {
         }
         let mut next = Outcome::of(self);
         (next.line.today, next.line.next_bill) = (start, day_after(start, self.bill_day));
-        // Capturing a hold lends whatever the limit and the status are.
+        // Capturing a hold bypasses the checks of the limit and the status.
         next.line.holds.insert(HOLD, LIMIT_MAX.saturating_sub(self.receivables().principal));
         let financed = Financed::New(Spending::Draw(Funds::Card), principal, Some(HOLD));
         next.start_plan(PlanRequest { financed, periods, pricing })?;
@@ -166,7 +163,8 @@ impl Line {
         Ok(unpaid)
     }
 
-    /// Takes a part payment off the oldest period, its charges first. Returns the arrears with the penalties.
+    /// Applies a partial payment to the oldest period, charges first. Returns the arrears,
+    /// including penalties.
     fn apply_arrears(&self, unpaid: &mut [Period], loan: &RunningLoan) -> Result<u64, ImportError> {
         let late = || unpaid.iter().filter(|period| period.due < self.today).map(Period::payment);
         let (most, least) = (sum(late()), sum(late().skip(1)).saturating_add(1));

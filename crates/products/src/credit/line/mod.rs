@@ -105,10 +105,10 @@ pub struct Line {
     earlier_holds: BTreeSet<u128>,
     /// The number of the last plan of level 2.
     last_earlier_plan: u32,
-    /// By the number of each open plan.
+    /// Keyed by the number of each open plan.
     plan_details: BTreeMap<u32, plan::Details>,
     rest: billing::Rest,
-    /// The plans that were made of earlier purchases. Any refund may be for one of those.
+    /// The plans that were converted from earlier purchases. Any refund may be for one of those.
     converted: Vec<u32>,
     servicing: servicing::Servicing,
 }
@@ -218,7 +218,7 @@ fn sum(amounts: impl IntoIterator<Item = u64>) -> u64 {
     amounts.into_iter().fold(0, u64::saturating_add)
 }
 
-/// `amount × part / whole`, rounded down. Zero if the whole is.
+/// `amount × part / whole`, rounded down. Zero if `whole` is zero.
 fn share(amount: impl Into<u128>, part: impl Into<u128>, whole: impl Into<u128>) -> u64 {
     let exact = amount.into().saturating_mul(part.into()).checked_div(whole.into());
     u64::try_from(exact.unwrap_or(0)).unwrap_or(u64::MAX)

@@ -11,7 +11,6 @@ use crate::BusinessDate;
 pub enum Operation {
     SetLimit(Grant),
     SetFrozen(bool),
-    /// Chooses what autopay collects.
     SetAutopay(Autopay),
     /// Buys, or draws cash.
     Spend(Spending, u64),
@@ -19,7 +18,6 @@ pub enum Operation {
     Hold(u128, u64),
     /// Spends up to the held amount, and releases the rest.
     Capture(u128, Spending, u64),
-    /// Releases a hold.
     Release(u128),
     /// Returns cash that was drawn today, from the wallet.
     CancelDraw(u64),
@@ -41,7 +39,6 @@ pub enum Operation {
     Accelerate,
     /// Writes off all debt, and closes the line.
     WriteOff,
-    /// Closes the credit service.
     Close,
     /// Repays everything, plans included.
     PayOff(Funds),

@@ -20,7 +20,7 @@ pub struct Options {
     pub due: Due,
     /// Days after the due date on which a payment is still on time.
     pub grace_days: u8,
-    /// Days before the due date on which to remind.
+    /// Days before the due date on which the reminder is sent.
     pub reminder_days: u8,
     /// An unpaid remainder up to this amount still counts as paid.
     pub tolerance: u64,
@@ -31,9 +31,8 @@ pub struct Options {
     /// Interest for one day, at most 0.25 %.
     pub daily_interest: Rate,
     pub late_charge: LateCharge,
-    /// Up to eight numbers of periods, each with its flat fee.
+    /// Up to eight plan lengths, in periods, each with its flat fee.
     pub instalment_fees: Vec<(u16, Rate)>,
-    /// How schedules are rounded.
     pub division: Division,
     pub early_settlement: EarlySettlement,
     /// The cap on interest, fees and penalties together, as a simple annual rate.
@@ -44,7 +43,6 @@ pub struct Options {
     pub allows_purchases: bool,
 }
 
-/// When a bill is due.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Due {
     /// This many days after the bill is issued.
@@ -60,7 +58,7 @@ pub enum LateCharge {
     Daily(Rate),
     /// A daily penalty on the principal in its unpaid minimum.
     DailyOnMinimum(Rate),
-    /// One fee: a share of the unpaid minimum, and the lowest amount.
+    /// A single fee: a share of the unpaid minimum, with a floor.
     Once(Rate, u64),
 }
 
@@ -71,7 +69,7 @@ pub enum EarlySettlement {
     WaiveFutureFees(Rate),
     /// All future fees, and the open period's whole interest.
     AllFeesDue,
-    /// Only the interest to the day.
+    /// Only the interest accrued to date.
     InterestToDate,
 }
 

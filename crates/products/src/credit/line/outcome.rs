@@ -14,7 +14,6 @@ pub struct Outcome {
     pub line: Line,
     /// The journal. In this order, no entry overdraws a receivable.
     pub entries: Vec<Entry>,
-    /// Events that need a notice or an action.
     pub events: Vec<Event>,
     /// History, which the line does not keep.
     pub records: Vec<Record>,
@@ -25,9 +24,9 @@ pub struct Outcome {
 pub enum Account {
     /// The line's principal receivable.
     Principal,
-    /// Its interest receivable.
+    /// The line's interest receivable.
     Interest,
-    /// Its fee and penalty receivable.
+    /// The line's receivable for fees and penalties.
     Fees,
     Wallet,
     /// The merchant of a purchase or refund.
@@ -40,11 +39,9 @@ pub enum Account {
     FeeIncome,
     /// Income from penalties and late fees.
     PenaltyIncome,
-    /// The expense of write-offs.
     Expense,
 }
 
-/// A debit and its credit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Entry {
     pub debit: Account,
@@ -56,7 +53,6 @@ pub struct Entry {
 /// An event that needs a notice or an action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Event {
-    /// The line has a new status.
     Status(Status),
     /// The bill with this number was issued.
     Billed(u32),

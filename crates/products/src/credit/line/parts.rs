@@ -25,7 +25,7 @@ pub enum PartKind {
     Penalty,
 }
 
-/// One sum of a bill. A bill's parts add up to what it bills.
+/// One line item of a bill. The parts add up to the billed amount.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct BillPart {
     pub kind: PartKind,
@@ -34,7 +34,6 @@ pub struct BillPart {
 }
 
 impl Outcome {
-    /// Records the parts of a bill that is being issued.
     pub(super) fn record_parts(&mut self, number: u32) {
         if !self.line.has(Feature::BillParts) {
             return;

@@ -4,7 +4,7 @@ use super::refusal::require;
 use super::{Allocation, Funds, Missing, Outcome, Receipt, Receivables, Record, Refusal, sum};
 
 impl Outcome {
-    /// It has one receipt, because it is one payment that can bounce.
+    /// Writes a single receipt, because a payoff is one payment and bounces as a whole.
     pub(super) fn pay_off(&mut self, funds: Funds) -> Result<(), Refusal> {
         for number in self.line.plans.keys().copied().collect::<Vec<_>>() {
             self.settle(number, funds)?;

@@ -1,4 +1,5 @@
-//! A line's part in the rules about its borrower: arrears, detours to cash, and opening it again.
+//! A line's share of the rules that apply to its borrower: arrears, indirect cash-outs and
+//! reopening.
 
 use ledger::Feature;
 
@@ -21,9 +22,6 @@ impl Line {
 
     /// Opens a new line in place of this closed one. Bill and plan numbers continue, because the
     /// two share a history.
-    ///
-    /// # Errors
-    /// As [`Self::open`].
     pub fn reopen(
         &self,
         options: Options,
@@ -45,7 +43,8 @@ impl Line {
         }
     }
 
-    /// Spends a refund on what purchases left behind, so that it cannot turn them into cash.
+    /// Applies a refund to debt that came from purchases, so that refunds cannot turn purchases
+    /// into cash.
     pub(super) fn refund_purchases(&mut self, money: &mut u64) -> Vec<(Item, u64)> {
         if !self.has(Feature::CashControls) || self.has_earlier_debt() {
             return Vec::new();

@@ -27,10 +27,8 @@ use crate::credit::day_count::Span;
 use crate::credit::{AnnualRate, DayCount, Model, PERIODS_MAX, Period, Terms, TermsError};
 use crate::{BusinessDate, PPM, Rate};
 
-/// Maximum open plans of a line.
 pub const PLANS_MAX: usize = 12;
 
-/// A new plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct PlanRequest {
     pub financed: Financed,
@@ -68,7 +66,7 @@ pub enum Pricing {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub(super) struct Plan {
     pub(super) terms: Terms,
-    /// Its unbilled principal's place in the debts.
+    /// The key of the plan's unbilled principal in the line's debts.
     pub(super) future: Item,
     /// How many periods of the terms have been billed.
     pub(super) billed: u16,
@@ -79,13 +77,13 @@ pub(super) struct Plan {
     /// Its simple annual rate when it started.
     pub(super) annual_ppm: u32,
     pub(super) cost: Cost,
-    /// The sum of the balances with which its billed periods began.
+    /// The sum of the opening balances of its billed periods.
     pub(super) principal_months: u64,
     /// What to record when nothing is left.
     pub(super) end: PlanEnd,
 }
 
-/// What level 3 keeps of a plan.
+/// The state that level 3 adds to a plan.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub(super) struct Details {
     /// Principal × days so far. Billed principal counts up to its due date, whenever it is paid.
@@ -206,7 +204,8 @@ impl Line {
         }
     }
 
-    /// From billing day to billing day. `None` if they leave the calendar.
+    /// The periods, each from one billing day to the next. `None` if they run past the end of the
+    /// calendar.
     pub(super) fn spans(&self, terms: &Terms) -> Option<Vec<Span>> {
         let mut start = terms.start;
         let month_before = day_after(start, self.bill_day).plus_months(-1)?.month();

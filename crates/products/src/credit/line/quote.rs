@@ -74,7 +74,8 @@ impl Line {
         })
     }
 
-    /// Overdue principal ranks at the penalty rate, even if only its minimum bears that.
+    /// Overdue principal ranks at the penalty rate, even if only the minimum payment bears the
+    /// penalty.
     pub(super) fn daily_ppm(&self, item: Item) -> u32 {
         let has_penalty = !matches!(self.options.late_charge, LateCharge::Once(..));
         if !self.is_charged_daily(item) {

@@ -29,7 +29,7 @@ pub struct Statement {
     pub number: u32,
     pub due: BusinessDate,
     pub billed: Receivables,
-    /// What overdue bills add to that.
+    /// The additional amount owed on overdue bills.
     pub past_due: u64,
     /// The minimum payment, including what is past due.
     pub minimum: u64,
@@ -49,7 +49,7 @@ pub enum BillEnd {
     /// Not paid in full. What is left is on another bill.
     Merged,
     WrittenOff,
-    /// All that was left of it is withheld by a dispute.
+    /// A dispute withholds its whole remainder.
     Disputed,
 }
 
@@ -58,7 +58,6 @@ pub enum BillEnd {
 pub enum PlanEnd {
     /// Repaid, refunded or restructured in full.
     Completed,
-    /// Paid off early.
     SettledEarly,
     /// Returned on its first day.
     Cancelled,
@@ -72,9 +71,9 @@ pub struct Receipt {
     pub funds: Funds,
     /// The receivables that it paid.
     pub paid: Receivables,
-    /// The part of that principal that bore no daily charge yet.
+    /// The part of the paid principal that did not bear a daily charge yet.
     pub free_principal: u64,
-    /// The latest due date of that part.
+    /// The latest due date of `free_principal`.
     pub free_until: BusinessDate,
     /// The written-off debt that it paid.
     pub recovered: u64,
@@ -95,13 +94,12 @@ pub enum Mark {
     Bounced(u64),
     /// This much overdue principal became a plan.
     Restructured(u64),
-    /// This much unbilled principal was called in.
+    /// This much unbilled principal was made due at once.
     Accelerated(u64),
     /// This much was written off.
     WrittenOff(u64),
     /// This much was paid after a write-off.
     Recovered(u64),
-    /// The credit service was closed.
     Closed,
     /// An earlier mark was withdrawn or corrected.
     Amended(crate::credit::order::Amendment),

@@ -10,10 +10,8 @@ pub enum Refusal {
     /// A field, its value, and the lowest and highest values allowed.
     #[error("{0}: {1} is out of range; use {2} to {3}")]
     OutOfRange(&'static str, u64, u64, u64),
-    /// The operation is dated before the line's date.
     #[error("the line has reached {0}; use that date or a later one")]
     Backdated(BusinessDate),
-    /// A timer must run first.
     #[error("the line has work due on {0}; advance it first")]
     Behind(BusinessDate),
     #[error("the line's status, {0:?}, does not allow this")]
@@ -34,7 +32,6 @@ pub enum Refusal {
     TooManyPlans,
     #[error("the line already has {HOLDS_MAX} open holds; finish one first")]
     TooManyHolds,
-    /// The plan has no schedule.
     #[error(transparent)]
     Terms(#[from] TermsError),
 }

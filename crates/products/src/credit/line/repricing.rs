@@ -18,15 +18,16 @@ use super::options::ppm;
 use super::{Line, Outcome, share};
 use crate::BusinessDate;
 
-/// Set in an item's `plan` if the other bits are a daily rate. No line has that many plans.
+/// Set in an item's `plan` when the other bits hold a daily rate. No plan number gets this high.
 const RATE_MARK: u32 = 1 << 31;
 
-/// Maximum old rates of ordinary principal. Beyond it, the highest is lowered to the next.
+/// Maximum old rates kept for ordinary principal. Beyond that, the highest rate is lowered to the
+/// next one.
 const OLD_RATES_MAX: usize = 4;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub(super) struct Repricing {
-    /// The daily rates under which open plans began, where the line's has changed since.
+    /// The original daily rate of each open plan, if the line's rate has changed since it began.
     plan_ppm: BTreeMap<u32, u32>,
     /// A billing day that is not in force yet.
     bill_day: Option<u8>,
@@ -81,7 +82,8 @@ impl Line {
         }
     }
 
-    /// Charges a bill's grace days: the penalty on a part, and interest at its own rates on the rest.
+    /// Charges a bill's grace days: the penalty on the `penalised` part, and interest at the bill's
+    /// own rates on the rest.
     pub(super) fn accrue_grace(&mut self, bill: Bill, penalised: u64) {
         if !self.has_old_rates() {
             return self.accrue_on(bill.grace, penalised);
@@ -91,7 +93,7 @@ impl Line {
         self.accrue_interest_of(bill.grace.saturating_sub(penalised), is_own);
     }
 
-    /// The charges of some days, on a line whose debts bear several rates.
+    /// Accrues `days` of charges on a line whose debts bear different rates.
     pub(super) fn accrue_at_old_rates(&mut self, days: u64) {
         let charged: BTreeSet<Item> = self
             .debts
@@ -149,7 +151,7 @@ impl Line {
         self.servicing.repricing.plan_ppm.retain(|number, _| open.contains(number));
     }
 
-    /// Marks what is owed with the line's rate, unless that is the given one.
+    /// Marks existing debt with the line's current rate, unless that equals `new_ppm`.
     pub(super) fn keep_rate_apart_from(&mut self, new_ppm: u32) {
         let old = self.options.interest_ppm();
         if old == new_ppm {
@@ -161,7 +163,8 @@ impl Line {
         }
     }
 
-    /// Takes over the rates of an earlier state's plans, which a bounce may reopen.
+    /// Copies the plan rates from an earlier state of the line, because a bounce may reopen those
+    /// plans.
     pub(super) fn keep_plan_rates_of(&mut self, earlier: &Self) {
         self.servicing.repricing.plan_ppm.extend(&earlier.servicing.repricing.plan_ppm);
     }

@@ -1,7 +1,8 @@
-//! A borrower's request for restructuring, and the room that a restructuring needs.
+//! A borrower's request for restructuring, and making room for the resulting plan.
 //!
-//! While a request is open, a restructuring grants it: it needs no arrears, and takes in all principal
-//! that is not disputed. Otherwise it takes the arrears only, and the smallest plan if no other can start.
+//! While a request is open, a restructuring grants it: it needs no arrears, and covers all
+//! undisputed principal. Otherwise it covers only the arrears, plus the smallest plan if there is
+//! no room for a new one.
 
 use bincode::{Decode, Encode};
 use ledger::{Feature, Rejection};
@@ -27,7 +28,6 @@ pub struct RestructuringRequest {
 }
 
 impl Line {
-    /// The borrower's open request.
     #[must_use]
     pub fn restructuring_request(&self) -> Option<&RestructuringRequest> {
         self.servicing.request.as_ref()
@@ -68,7 +68,7 @@ impl Outcome {
         request.map(|_| 0).ok_or(Rejection::NoRestructuringRequest)
     }
 
-    /// Ends the plans that a restructuring takes in.
+    /// Ends the plans that a restructuring absorbs.
     pub(super) fn make_room_to_restructure(&mut self) {
         let line = &self.line;
         let plans = line.plans.keys().copied();

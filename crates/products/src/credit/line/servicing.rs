@@ -13,7 +13,7 @@ use super::repricing::Repricing;
 use super::restructuring::RestructuringRequest;
 use super::{Line, Outcome, Receivables, Record};
 
-/// Maximum bytes of a reason. Those of open cases are part of the line's state.
+/// The reasons of open cases are part of the line's state, so their size is bounded.
 pub const REASON_BYTES_MAX: usize = 200;
 
 /// A line's open cases, and what past ones still affect.
@@ -37,9 +37,8 @@ pub(super) struct Servicing {
 pub enum Decision {
     /// Ends the dispute of this purchase in the borrower's favour.
     Uphold(TransferId),
-    /// Ends it, and bills the amount again.
+    /// Ends the dispute of this purchase, and bills the amount again.
     Reject(TransferId),
-    /// Refuses the open request for restructuring.
     RefuseRestructuring,
     /// Waives this much of the unpaid penalties, fees and interest, or all of them.
     Waive(Option<u64>),
@@ -51,40 +50,32 @@ pub enum Decision {
     Fraud,
     /// Sets the daily interest of new borrowing, in parts per million.
     SetRate(u32),
-    /// Sets the billing day.
     SetBillDay(u8),
 }
 
-/// What a [`Case`] records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum CaseKind {
     /// The borrower disputed this purchase.
     Disputed(TransferId),
-    /// The lender upheld its dispute.
+    /// The lender upheld the dispute of this purchase.
     Upheld(TransferId),
-    /// The lender rejected its dispute.
+    /// The lender rejected the dispute of this purchase.
     Rejected(TransferId),
     /// The merchant refunded the disputed amount.
     Refunded(TransferId),
     /// The borrower requested restructuring over this many periods.
     Requested(u16),
-    /// The lender restructured the debt.
     Granted,
-    /// The lender refused to restructure.
     Refused,
-    /// Charges were waived.
     Waived,
-    /// A credit was given.
     Credited,
     /// The debt was settled for less. The amount is what was forgiven.
     SettledForLess,
-    /// The debt was written off as fraud.
     Fraud,
     /// Part of a refund went to the lender, who had forgiven that debt.
     Reclaimed,
     /// The daily interest was set to this rate, in parts per million.
     RateSet(u32),
-    /// The billing day was set to this.
     BillDaySet(u8),
 }
 
@@ -149,7 +140,7 @@ impl Line {
         })
     }
 
-    /// Makes a change that returns the kind and amount of its case.
+    /// Runs `change`, which returns the kind and amount of the case to record.
     pub(super) fn service(
         &self,
         reason: &str,

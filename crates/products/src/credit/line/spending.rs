@@ -15,7 +15,6 @@ use super::{
     Account, Funds, Grant, LIMIT_MAX, Line, Mark, Missing, Outcome, Refusal, Spending, Status,
 };
 
-/// Maximum open holds of a line.
 pub const HOLDS_MAX: usize = 16;
 
 impl Line {

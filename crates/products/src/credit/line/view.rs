@@ -7,18 +7,19 @@ use super::{Autopay, Line, Options, sum};
 use crate::BusinessDate;
 use crate::credit::Terms;
 
-/// A bill that is not paid yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct OpenBill {
     pub number: u32,
     pub due: BusinessDate,
-    /// What is left of its own items.
+    /// The unpaid amount of this bill alone.
     pub unpaid: u64,
-    /// What is left of its own minimum payment.
+    /// The unpaid minimum payment of this bill alone.
     pub unpaid_minimum: u64,
-    /// The repayment that pays it today. From level 3 that includes the older bills and their penalty, which are paid first.
+    /// The repayment that clears the bill today. From level 3 it includes older bills and their
+    /// penalty, which are paid first.
     pub payable: u64,
-    /// The same for its minimum payment. From level 3, that of an overdue bill is all of it.
+    /// The repayment that covers the minimum today. From level 3, an overdue bill's minimum is the
+    /// whole bill.
     pub payable_minimum: u64,
     pub is_overdue: bool,
 }

@@ -25,7 +25,7 @@ pub struct Terms {
     pub limit: u64,
 }
 
-/// The shape of a new plan.
+/// The length and price of a new plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Instalments {
     /// The number of monthly periods.
@@ -33,15 +33,12 @@ pub struct Instalments {
     pub pricing: Pricing,
 }
 
-/// A payment with credit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Purchase {
     /// A charge or a merchant's account, on any shard.
     pub payee: AccountId,
     pub amount: Amount,
-    /// The plan, if it is paid in instalments.
     pub plan: Option<Instalments>,
-    /// The payment method. A payment by code needs the wallet's customer record.
     pub way: Way,
     /// Whether the tenant has verified the payer without the password.
     pub is_confirmed: bool,
@@ -57,7 +54,6 @@ pub enum Action {
     /// Draws cash, or takes a loan.
     Draw {
         amount: Amount,
-        /// The card that is paid.
         card: Option<CardId>,
         /// The plan of a loan.
         plan: Option<Instalments>,
@@ -69,19 +65,16 @@ pub enum Action {
     /// Repays bills, the open cycle and written-off debt.
     Repay {
         amount: Amount,
-        /// The card that pays.
         card: Option<CardId>,
         allocation: Allocation,
     },
     /// Sets what is collected on each due date.
     SetAutopay {
         autopay: Autopay,
-        /// The card that pays.
         card: Option<CardId>,
     },
     /// Turns unbilled purchases into a plan.
     ConvertPurchase {
-        /// The amount of purchases to convert.
         amount: Amount,
         /// The charge whose refunds reduce the plan.
         payee: Option<AccountId>,
@@ -92,7 +85,6 @@ pub enum Action {
     /// Pays off a plan.
     Settle {
         plan: u32,
-        /// The card that pays.
         card: Option<CardId>,
         /// The quoted price. A higher one is refused.
         quoted: Option<Amount>,
@@ -102,16 +94,13 @@ pub enum Action {
         plan: u32,
         /// The principal. Charges come on top.
         amount: Amount,
-        /// The card that pays.
         card: Option<CardId>,
-        /// Whether the plan gets shorter, or its payments lower.
         how: Prepayment,
     },
-    /// Closes the credit service.
     Close,
-    /// Sets the limit.
     SetLimit {
-        /// The line's wallet. A request repeats it, because the other lines are fetched before this one is read.
+        /// The line's wallet. The request names it because the person's other lines are fetched
+        /// before this one is read.
         account: AccountId,
         /// As in [`Terms`].
         decision: String,
@@ -123,7 +112,7 @@ pub enum Action {
     Bounce(ActivityId),
     /// Turns all overdue principal into a plan.
     Restructure {
-        /// The most that is waived of the penalties, in minor units.
+        /// The maximum penalties to waive, in minor units.
         waiver: u64,
         plan: Instalments,
     },
@@ -176,8 +165,8 @@ impl Action {
         codec::get_hot(bytes).ok()
     }
 
-    /// The matching operation on the line, for a quote or preview. A limit and a bounce depend on
-    /// other records, and have none.
+    /// The matching operation on the line, for a quote or preview. `None` for limit changes and
+    /// bounces, which depend on other records.
     #[must_use]
     pub fn operation(&self) -> Option<Operation> {
         Some(match *self {
@@ -219,7 +208,7 @@ impl Action {
         self.lenders_decision().is_some()
     }
 
-    /// Its text in the audit log.
+    /// The action's text in the audit log.
     pub(super) fn lenders_decision(&self) -> Option<String> {
         let priced = |&Instalments { periods, pricing }: &Instalments| match pricing {
             Pricing::Agreed(_) => Some(format!("agreed the price of {periods} periods")),

@@ -8,7 +8,6 @@ use super::{Dated, History};
 use crate::BusinessDate;
 use crate::credit::line::{Mark, Record};
 
-/// Maximum bytes of an amendment's reason.
 pub const AMENDMENT_REASON_BYTES_MAX: usize = 256;
 
 /// A bill defaults within this many days of its due date, and the next one is due later.
@@ -26,7 +25,6 @@ pub enum Amendment {
     },
     /// An upheld appeal withdraws the overdue marks of a bill, later ones included.
     Default {
-        /// The number of the score's incident.
         incident: u32,
         /// The day on which the bill defaulted.
         date: BusinessDate,
@@ -60,7 +58,6 @@ pub fn mark_id(Sequence { at, index, number }: Sequence) -> String {
     format!("mk_{:x}-{index:x}-{number:x}", at.0)
 }
 
-/// Reads what [`mark_id`] wrote.
 #[must_use]
 pub fn read_mark_id(text: &str) -> Option<Sequence> {
     let mut parts = text.strip_prefix("mk_")?.split('-').map(|it| u64::from_str_radix(it, 16).ok());
@@ -80,7 +77,7 @@ impl Mark {
 }
 
 impl Draft<'_> {
-    /// Writes the amendment into the record, and once more where a reader of any page finds it.
+    /// Writes the amendment to the credit record, and a copy that readers of any page can look up.
     pub(super) fn amend(&mut self, amendment: Amendment, reason: String) -> Result<(), Rejection> {
         if !(1..=AMENDMENT_REASON_BYTES_MAX).contains(&reason.len()) {
             return Err(Rejection::InvalidCommand);

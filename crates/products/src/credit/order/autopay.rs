@@ -16,7 +16,7 @@ use crate::customer::credit::CreditUse;
 const TRY_EVERY_MS: u64 = 6 * 60 * 60 * 1_000;
 
 impl Draft<'_> {
-    /// The first try. What it cannot collect is reported as missed.
+    /// The first attempt. Any shortfall is reported as missed.
     pub(super) fn autopay(&mut self, bill: u32, owed: u64) {
         let missing = owed.saturating_sub(self.collect_by_autopay(ActivityId::Autopay(bill), owed));
         if missing > 0 {
@@ -24,14 +24,15 @@ impl Draft<'_> {
         }
     }
 
-    /// The bill whose due date has come, while autopay still lacks something.
+    /// The bill that is due, if autopay has not collected all of it yet.
     pub(super) fn retried_bill(&self) -> Option<OpenBill> {
         let line = &self.body.line;
         let bill = line.bills().last().filter(|it| !it.is_overdue && it.due <= line.today());
         bill.filter(|_| line.has(Feature::AutopayRetries) && line.autopay_amount() > 0)
     }
 
-    /// The next try on the line's date. There is none while a repayment may still cover the bill.
+    /// The next attempt on the line's date. There is none while a pending repayment may still cover
+    /// the bill.
     pub(super) fn next_try(&self) -> Option<Time> {
         self.retried_bill()?;
         let may_cover = |it: &Pending| {
@@ -49,7 +50,8 @@ impl Draft<'_> {
         (1..=4_u64).map(move |number| start.plus_ms(number.saturating_mul(TRY_EVERY_MS)))
     }
 
-    /// Makes one try for all that are due on the line's date. Returns whether any was.
+    /// Makes a single attempt in place of all those that are due on the line's date. Returns
+    /// whether any was due.
     pub(super) fn retry_autopay(&mut self) -> bool {
         let is_due = self.next_try().is_some_and(|at| at <= self.now);
         let latest = self.tries().take_while(|at| *at <= self.now).last();
@@ -63,7 +65,8 @@ impl Draft<'_> {
         true
     }
 
-    /// Collects as much as the wallet has or one card order may move, and returns that.
+    /// Collects up to the wallet's balance or the limit of one card order, and returns the amount
+    /// collected.
     fn collect_by_autopay(&mut self, id: ActivityId, owed: u64) -> u64 {
         let card = self.body.autopay_card;
         let most = match (card, &self.borrower) {

@@ -16,7 +16,6 @@ use crate::customer::CardId;
 use crate::feature::upgrades_lines;
 use crate::tables::CreditProduct;
 
-/// The stored state of a credit line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Body {
     pub account: AccountId,
@@ -30,7 +29,7 @@ pub struct Body {
     pub autopay_card: Option<CardId>,
     /// The debt, as of the line's own date. See [`Self::as_of`].
     pub line: Line,
-    /// The highest limit to which a score may lift it within the exposure cap.
+    /// The highest limit that a score may grant within the exposure cap.
     pub(super) ceiling: u64,
     /// Oldest first.
     pub(super) pending: Vec<Pending>,
@@ -38,7 +37,8 @@ pub struct Body {
     pub(super) plan_payees: BTreeMap<u32, AccountId>,
     /// The latest bill results that have not been sent to the borrower's score.
     pub(super) unscored: Vec<BillResult>,
-    /// Whether a repayment or refund has come since the latest bill. A small bill ends as paid even without one.
+    /// Whether a repayment or refund has arrived since the latest bill. A small bill ends as paid
+    /// even without one.
     pub(super) has_paid: bool,
     /// The date of the latest completed activity, for the wallet's dormancy timer.
     pub(crate) used_on: Option<BusinessDate>,
@@ -84,7 +84,7 @@ impl Body {
         }
     }
 
-    /// Reads the line in an order. `None` if the order is not a line.
+    /// `None` if the order is not a line.
     #[must_use]
     pub fn read(order: &Order) -> Option<Self> {
         super::is_line(order.id).then(|| codec::get_cold(&order.body).ok())?
@@ -105,7 +105,7 @@ impl Body {
         self.pending.iter().map(|pending| &pending.activity)
     }
 
-    /// In the compact encoding, because every version of a dormant line is kept on disk.
+    /// Uses the compact encoding, because every version of a dormant line is kept on disk.
     pub(super) fn stored(&self) -> Vec<u8> {
         let mut bytes = Vec::with_capacity(256);
         codec::put_cold(self, &mut bytes);
@@ -113,7 +113,7 @@ impl Body {
     }
 }
 
-/// The id of a wallet's line of a product. It is in the wallet's slot.
+/// The id of a wallet's line for a product. It is in the wallet's slot.
 #[must_use]
 pub fn line_id(tenant: TenantId, account: AccountId, product: &str) -> OrderId {
     let digest = Sha256::new()

@@ -13,14 +13,14 @@ use crate::credit::line::{Bounced, Line, Operation};
 /// A child record holds 8 KiB. A line with every plan, bill and hold in use takes about half.
 const SNAPSHOT_BYTES_MAX: usize = 8_000;
 
-/// The parents of the line's copies from before and after a repayment.
+/// The parents of the line's snapshots from before and after a repayment.
 pub(super) fn snapshots(line: OrderId, id: ActivityId) -> [Parent; 2] {
     let family = History::Activity(id).parent(line).family;
     [false, true].map(|is_after| Parent::named(family, &(line, id, is_after)))
 }
 
 impl Draft<'_> {
-    /// Keeps what a bounce needs of a card repayment that is about to be committed.
+    /// Saves the snapshots that a bounce would need, just before a card repayment is committed.
     pub(super) fn keep_snapshots(&mut self, id: ActivityId, after: &Line) {
         let mut copy = self.body.clone();
         copy.pending.clear();
@@ -33,7 +33,8 @@ impl Draft<'_> {
         }
     }
 
-    /// An overpayment comes back out of the wallet. If the wallet lacks it, or is protected, it becomes debt.
+    /// An overpayment is taken back from the wallet. If the wallet lacks the funds or is protected,
+    /// the overpayment becomes debt.
     pub(super) fn bounce(&mut self, id: ActivityId, present: Present<'_>) -> Result<(), Rejection> {
         let found = present.newest(History::Activity(id).parent(self.order.id));
         let Some(activity @ Activity { receipt: Some(mut receipt), bank: Some((bank, _)), .. }) =

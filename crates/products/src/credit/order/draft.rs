@@ -15,7 +15,7 @@ use crate::credit::line::{BillEnd, Event, Mark, Operation, Outcome, Record};
 use crate::customer::credit::{Approved, Borrower, CreditUse};
 use crate::{BusinessDate, EventKind, score};
 
-/// Bills that wait for a score to be opened. A new score looks back six months.
+/// Maximum bill results kept until the borrower has a score. A new score looks back six months.
 const UNSCORED_MAX: usize = 12;
 
 pub(super) struct Draft<'a> {
@@ -34,7 +34,7 @@ pub(super) struct Draft<'a> {
 impl<'a> Draft<'a> {
     pub(super) fn new(order: &'a Order, mut body: Body, present: Present<'a>) -> Self {
         body.upgrade(present.level());
-        // A closing notice freezes a wallet, but not against its own debt.
+        // A closing notice freezes a wallet, but still lets it repay its own debt.
         let can_repay = |it: &&Account| !it.freezes.with_closing(false).stops_debit();
         let wallet = present.account(body.account).filter(can_repay);
         let borrower = Some(Borrower::new(order, body.account, present));
@@ -163,7 +163,7 @@ impl<'a> Draft<'a> {
                 self.body.plan_payees.remove(&plan);
                 (History::Plan(plan), Some(CreditEvent::PlanEnded(plan, end)))
             }
-            // It is part of its activity.
+            // The receipt is stored with its activity.
             Record::Repaid(_) => return,
             Record::Credit(Mark::Granted(grant)) => {
                 decision.clone_from(&self.body.decision);
@@ -209,7 +209,7 @@ impl<'a> Draft<'a> {
                 });
             }
             Event::AutopayDue(bill, minor) => self.autopay(bill, minor),
-            // The bill's record has announced it, and the fee went with its payment.
+            // The bill's record already announces the bill, and the fee was sent with its payment.
             Event::Billed(_) | Event::MerchantFee(_) => {}
         }
     }

@@ -37,7 +37,7 @@ impl Earned {
 }
 
 impl Body {
-    /// Its income since feature level 3, and all its losses.
+    /// The line's income since feature level 3, and all its losses.
     #[must_use]
     pub fn earned(&self) -> Earned {
         let stored = self.earned;

@@ -13,9 +13,7 @@ pub enum CreditEvent {
     Opened(u64),
     /// The limit was set to this.
     LimitSet(u64),
-    /// The line has a new status.
     Status(Status),
-    /// Autopay was set.
     AutopaySet(Autopay),
     /// An activity is done, has failed or has bounced.
     Activity {
@@ -30,14 +28,12 @@ pub enum CreditEvent {
     /// A bill is due soon.
     Reminder {
         bill: u32,
-        /// What is left to pay.
         unpaid: u64,
         due: BusinessDate,
     },
     /// Autopay could not collect all that it should.
     AutopayMissed {
         bill: u32,
-        /// What was not collected.
         missing: u64,
     },
     /// A bill has reached a step of the arrears ladder.
@@ -46,11 +42,9 @@ pub enum CreditEvent {
         /// The step: day 1, 3, 7, 30 or 90.
         day: u8,
     },
-    /// The bill with this number has ended.
     BillEnded(u32, BillEnd),
-    /// The plan with this number has ended.
     PlanEnded(u32, PlanEnd),
-    /// This much unbilled principal was called in.
+    /// This much unbilled principal was made due at once.
     Accelerated(u64),
     /// This much was written off.
     WrittenOff(u64),

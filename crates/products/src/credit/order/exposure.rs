@@ -103,7 +103,8 @@ impl<'a> Draft<'a> {
     fn set_ceilings(&mut self, mut others: OtherLines) {
         let exposure = others.exposure().saturating_add(self.body.line.exposure());
         let can_rise = |body: &Body| body.product == PAY_LATER;
-        // A line that was written off at level 2 takes no step by itself, so it joins its person's group here.
+        // A line that was written off at level 2 never takes a step on its own, so it is added to
+        // its person's group here.
         for (id, body) in others.0.iter_mut().filter(|_| self.body.line.has(Feature::OnePerson)) {
             if !body.line.has(Feature::OnePerson) && body.is_in_arrears() {
                 body.upgrade(Feature::OnePerson.level());

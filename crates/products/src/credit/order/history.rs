@@ -33,7 +33,6 @@ pub enum History {
 }
 
 impl History {
-    /// The parent of its records.
     #[must_use]
     pub fn parent(self, line: OrderId) -> Parent {
         let family = match self {
@@ -67,21 +66,20 @@ pub struct Dated {
 }
 
 impl Dated {
-    /// Decodes a child record.
     #[must_use]
     pub fn read(value: &[u8]) -> Option<Self> {
         codec::get_cold(value).ok()
     }
 }
 
-/// Names an activity within its line.
+/// Identifies an activity within its line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum ActivityId {
     /// The request or message that began it.
     Request(TransferId),
     /// The autopay of the bill with this number.
     Autopay(u32),
-    /// A later try of that autopay, numbered by the six hours since the due date began.
+    /// A retry of that autopay, numbered by the six-hour interval since the due date began.
     AutopayRetry(u32, u16),
 }
 
@@ -153,7 +151,6 @@ pub struct Activity {
     pub amount: u64,
     /// The charge or account that was paid, or that refunds.
     pub payee: Option<AccountId>,
-    /// The card that pays or is paid.
     pub card: Option<CardId>,
     /// That card's bank, and the order that calls the bank.
     pub bank: Option<(u16, OrderId)>,
@@ -175,7 +172,6 @@ impl Activity {
         Self { id, kind, state, date, amount, payee, card, bank, plan, receipt }
     }
 
-    /// Decodes a child record.
     #[must_use]
     pub fn read(value: &[u8]) -> Option<Self> {
         codec::get_cold(value).ok()

@@ -12,23 +12,20 @@ use crate::BusinessDate;
 use crate::credit::line::{Grant, ImportError, ImportedLoan, Line, RunningLoan};
 use crate::tables::CreditProduct;
 
-/// Maximum bytes of a loan's id.
 pub const LOAN_ID_BYTES_MAX: usize = 64;
 
 /// One [`ImportedLoan`] under each line and loan id.
 const IMPORTS: Family = Family(118);
 
-/// A loan to take over.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Import {
     /// Its id in the lender's books.
     pub id: String,
-    /// Its terms and state.
     pub loan: RunningLoan,
 }
 
 impl Import {
-    /// The parent of the record that its import leaves.
+    /// The parent of the record that marks this loan as imported.
     #[must_use]
     pub fn parent(&self, line: OrderId) -> Parent {
         Parent::named(IMPORTS, &(line, &self.id))

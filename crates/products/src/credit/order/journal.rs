@@ -11,11 +11,11 @@ use crate::credit::line::{Account, Entry};
 pub(super) enum Route {
     /// The wallet itself, and credit clearing for merchants and banks.
     Direct,
-    /// Credit clearing for the wallet too, whose money has moved already.
+    /// Credit clearing for the wallet too, because its money has already moved.
     Cleared,
     /// As `Direct`, but with the account of the bank that took its money back.
     Bank(u16),
-    /// The lender's funding for a payout that was made before the loan was imported.
+    /// The lender's funding account, for a payout that was made before the loan was imported.
     Imported,
 }
 
@@ -27,7 +27,7 @@ pub(super) const CLEARING: Side = Some(AccountKind::CreditClearing);
 
 #[derive(Debug, Default)]
 pub(super) struct Journal {
-    /// By debited and credited account.
+    /// Amounts by debited and credited account.
     legs: Vec<((Side, Side), u64)>,
     /// Whether money for the wallet is returned money, which no freeze stops.
     pub(super) is_refund: bool,
@@ -81,7 +81,7 @@ impl Journal {
         self.legs.is_empty()
     }
 
-    /// What it takes from the wallet.
+    /// The amount that the journal takes from the wallet.
     pub(super) fn drawn(&self) -> u64 {
         self.sum(|(debit, _)| debit == WALLET)
     }

@@ -21,7 +21,6 @@ pub enum Message {
     Resolved {
         /// The activity's encoded id.
         note: Vec<u8>,
-        /// Whether the money has moved.
         has_moved: bool,
     },
 }
@@ -42,7 +41,7 @@ impl Message {
 pub struct Collected {
     /// The order that was to be paid.
     pub payee: AccountId,
-    /// Whether it took the money.
+    /// Whether the payee accepted the money.
     pub is_paid: bool,
 }
 

@@ -57,7 +57,7 @@ impl Pending {
         Self { activity, operation, is_confirmed, hold, collector, approved, since, early_refunds }
     }
 
-    /// Whether it uses a card, but has no bank order yet.
+    /// Whether the activity uses a card, but has no bank order yet.
     pub(super) const fn is_unsent(&self) -> bool {
         self.approved.card.is_some()
     }
@@ -66,7 +66,7 @@ impl Pending {
         self.since.plus_ms(BANK_WAIT_MS)
     }
 
-    /// Whether the line must not pass its date.
+    /// Whether the line must not advance past this activity's date.
     pub(super) fn stops_clock(&self, now: Time) -> bool {
         self.is_confirmed
             || (self.activity.kind == ActivityKind::Repayment && now < self.waits_until())
@@ -78,8 +78,8 @@ impl Draft<'_> {
         if self.body.pending.len() < PENDING_MAX { Ok(()) } else { Err(Rejection::TooManyPending) }
     }
 
-    /// When the wait for an activity begins. One that takes the date of a waiting line joins that
-    /// wait, or overlapping requests could stop the date for ever.
+    /// When the wait for an activity begins. An activity that is backdated to a waiting line's date
+    /// joins the existing wait. Otherwise overlapping requests could hold the date back forever.
     pub(super) fn wait_start(&self, activity: &Activity) -> Time {
         let is_backdated = activity.date < self.today();
         let is_joined = |it: &&Pending| {
@@ -143,7 +143,7 @@ impl Draft<'_> {
         while let Some(place) = self.body.pending.iter().position(is_ready) {
             let pending = self.body.pending.remove(place);
             let Pending { activity, .. } = pending;
-            // Otherwise its money stays in credit clearing, where the audit shows it.
+            // On failure the money stays in credit clearing, where the audit shows it.
             let Ok(outcome) = self.outcome_of(&pending) else { continue };
             if activity.kind == ActivityKind::Repayment {
                 let used = outcome.debited(funds(activity.card).source());
@@ -160,8 +160,8 @@ impl Draft<'_> {
         }
     }
 
-    /// The money has moved, so a plan that can no longer be started, settled or prepaid as agreed
-    /// gives way to a plain purchase, draw or repayment.
+    /// The money has already moved. So if a plan can no longer be started, settled or prepaid as
+    /// agreed, this falls back to a plain purchase, draw or repayment.
     fn outcome_of(&self, pending: &Pending) -> Result<Outcome, Rejection> {
         let Activity { amount, card, .. } = pending.activity;
         let agreed = self.preview(pending.operation);

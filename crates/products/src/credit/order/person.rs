@@ -31,7 +31,7 @@ impl Body {
         self.line.is_in_arrears() || (self.personal.is_restructured && owes)
     }
 
-    /// Whether a decision of the lender restricts it, which a new application must not get around.
+    /// Whether a lender's decision restricts the line. A new application must not bypass that.
     pub(crate) const fn is_held_back(&self) -> bool {
         let Personal { is_cut, is_restructured, .. } = self.personal;
         is_cut || is_restructured || self.line.is_frozen()
@@ -62,7 +62,8 @@ impl Draft<'_> {
             return Err(Rejection::BorrowerSanctioned);
         }
         let CreditUse::Purchase { payee, .. } = usage else { return Ok(()) };
-        // A charge on this shard checks its own merchant. One in a bucket elsewhere cannot.
+        // A charge on this shard checks its own merchant. A charge in a bucket on another shard
+        // cannot.
         let is_far_charge = OrderId::of_payee(payee).is_some() && !present.is_here(payee);
         let is_own = |wallet: &AccountId| {
             *wallet == payee

@@ -38,7 +38,6 @@ pub fn is_line(id: OrderId) -> bool {
     id.is_lender()
 }
 
-/// The rules of credit lines.
 pub(crate) struct CreditLines;
 
 impl Product for CreditLines {

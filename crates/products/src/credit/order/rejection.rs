@@ -16,7 +16,8 @@ impl From<Refusal> for Rejection {
             Refusal::Limit(available) => Self::CreditLimitExceeded { available },
             Refusal::Exposure(max) => Self::ExposureCapExceeded { max },
             Refusal::CostCap => Self::CostCapExceeded,
-            // The API checks the fixed ranges. That leaves a billing day too far from the product's due day.
+            // The API checks the fixed ranges, so the only case left is a billing day too far from
+            // the product's due day.
             Refusal::OutOfRange(..) | Refusal::NotOffered(_) => Self::CreditNotOffered,
             Refusal::Missing(Missing::Plan) => Self::PlanNotFound,
             Refusal::Missing(Missing::OverdueBill) => Self::NotOverdue,

@@ -21,7 +21,8 @@ use crate::customer::credit::CreditUse;
 use crate::customer::wallet::RequestDigest;
 
 impl Draft<'_> {
-    /// Uses up the borrower's consent to an action that moves no money now. Payments have authorizations.
+    /// Consumes the borrower's consent to an action that moves no money now. Payments use
+    /// authorizations instead.
     pub(super) fn use_consent(
         &mut self,
         action: &Action,
@@ -113,7 +114,8 @@ impl Draft<'_> {
         Activity::new(ActivityId::Request(present.transfer()), kind, self.today(), minor)
     }
 
-    /// Envelopes, offers and the borrower's own wallet would turn credit into interest-free cash.
+    /// Refuses to pay envelopes, offers and the borrower's own wallet, which would turn credit into
+    /// interest-free cash.
     fn pay(&mut self, purchase: Purchase, present: Present<'_>) -> Result<(), Rejection> {
         let Purchase { payee, amount, plan, way, is_confirmed, until } = purchase;
         if until.is_some_and(|until| until <= self.now) {
@@ -286,8 +288,8 @@ impl Draft<'_> {
         self.collect_by_hand(activity, operation, present)
     }
 
-    /// What a card pays beyond the debt tops up the wallet, so it follows the rules of a top-up.
-    /// Level 3 refuses that, because a bounce would turn it into an unapproved loan.
+    /// A card's overpayment tops up the wallet, so it follows the top-up rules. Level 3 refuses
+    /// overpayments, because a bounce would turn one into an unapproved loan.
     fn collect_by_hand(
         &mut self,
         activity: Activity,

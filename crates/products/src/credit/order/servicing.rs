@@ -16,7 +16,6 @@ use crate::customer::CardId;
 pub enum Servicing {
     /// Repays everything, plans included.
     PayOff {
-        /// The card that pays.
         card: Option<CardId>,
         /// The quoted price. A higher one is refused.
         quoted: Option<Amount>,
@@ -43,14 +42,13 @@ impl Servicing {
         Some(Operation::PayOff(funds(card)))
     }
 
-    /// The records that it reads.
     pub(super) fn reads(&self, line: OrderId) -> Option<[Parent; 2]> {
         let Self::Dispute { purchase, .. } = *self else { return None };
         let parts = [History::Activity(ActivityId::Request(purchase)), History::Dispute(purchase)];
         Some(parts.map(|part| part.parent(line)))
     }
 
-    /// Its text in the audit log, if it is the lender's.
+    /// The text for the audit log, if this is a lender's decision.
     pub(super) fn lenders_decision(&self) -> Option<String> {
         let Self::Decide(decision, reason) = self else { return None };
         let what = match *decision {
@@ -70,7 +68,8 @@ impl Servicing {
 }
 
 impl Activity {
-    /// The order from which a purchase's refunds come: its charge, or the one that refunds an account.
+    /// The order that issues a purchase's refunds: its charge, or the refund order if it paid an
+    /// account directly.
     #[must_use]
     pub fn refunder(&self) -> Option<AccountId> {
         let payee = self.payee?;
@@ -130,7 +129,7 @@ impl Draft<'_> {
         Ok(Bought { id, refunder: refunder.to_u128(), date, price, plan })
     }
 
-    /// A decision that lowers the debt is a line of the statement.
+    /// A decision that lowers the debt appears on the statement.
     fn decide(
         &mut self,
         decision: Decision,
@@ -145,7 +144,7 @@ impl Draft<'_> {
             let activity = self.activity(ActivityKind::Correction, amount, present);
             self.record(Activity { date: outcome.line.today(), ..activity }, ActivityState::Done);
         }
-        // What an upheld dispute returns to the wallet passes a freeze, as a refund does.
+        // Money that an upheld dispute returns to the wallet bypasses a freeze, as a refund does.
         self.journal.is_refund =
             matches!(decision, Decision::Uphold(_)) && self.journal.drawn() == 0;
         self.commit(outcome, Route::Direct);

@@ -1,7 +1,8 @@
-//! Cash that is drawn to a card and soon repaid from the wallet is a withdrawal, and costs no less than one.
+//! Drawing cash to a card and soon repaying it from the wallet amounts to a withdrawal, so it must
+//! cost at least as much.
 //!
-//! From feature level 3, such a repayment takes the withdrawal fee from the wallet too, less the
-//! interest that the cash has borne. With the shipped tables nothing is left of it after two days.
+//! From feature level 3, such a repayment also takes the withdrawal fee from the wallet, less the
+//! interest that the cash has borne. With the shipped tables, the fee falls to zero after two days.
 
 use bincode::{Decode, Encode};
 use ledger::{AccountKind, Feature};
@@ -11,10 +12,11 @@ use super::draft::Draft;
 use super::journal::WALLET;
 use crate::{BusinessDate, Fee, PPM, Rate};
 
-/// How long a draw is watched. A first bill is due later, so a punctual borrower pays no fee.
+/// How long a draw is tracked. The first bill is due later than this, so a punctual borrower pays
+/// no fee.
 const WATCHED_DAYS: u32 = 7;
 
-/// What one day's draws paid to cards, and the wallet has not repaid.
+/// One day's draws to cards that the wallet has not repaid yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub(super) struct CardCash {
     date: BusinessDate,
@@ -24,7 +26,7 @@ pub(super) struct CardCash {
 }
 
 impl Body {
-    /// What a repayment of this amount from the wallet would cost on top, in minor units.
+    /// The extra fee for repaying this amount from the wallet, in minor units.
     #[must_use]
     pub fn withdrawal_fee(&self, repaid: u64) -> u64 {
         self.repay_card_cash(&mut self.personal.card_cash.clone(), repaid)

@@ -41,18 +41,15 @@ pub struct PlanEntry {
     pub state: EntryState,
 }
 
-/// The state of a plan's entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum EntryState {
     /// No repayment exists yet.
     Scheduled {
         next: Time,
-        /// Failed attempts so far.
         tries: u8,
     },
     /// Its repayment waits for a bank.
     UnderWay,
-    /// The card was repaid.
     Repaid,
     /// Every attempt was rejected, for example for lack of funds.
     Missed,
@@ -69,7 +66,6 @@ pub(in crate::customer) struct EntryId {
 }
 
 impl PlanEntry {
-    /// The next attempt, if there is one.
     #[must_use]
     pub const fn next(&self) -> Option<Time> {
         if let EntryState::Scheduled { next, .. } = self.state { Some(next) } else { None }
@@ -149,7 +145,8 @@ impl Body {
         Some(after.step().with(Effect::Make(making)))
     }
 
-    /// The entry that is due was rejected. It is retried like an autopay, and reported when it is missed.
+    /// Handles the rejection of the due entry. It is retried like an autopay, and reported once it
+    /// is missed.
     pub(in crate::customer) fn retry_plan(&mut self, now: Time) -> Option<Report> {
         let (id, _) = self.due_entry(now)?;
         let entry = self.entry_mut(id)?;
@@ -163,7 +160,8 @@ impl Body {
         self.missed(id)
     }
 
-    /// An entry's repayment has ended. A decline is reported even if the plan was replaced meanwhile.
+    /// Handles the end of an entry's repayment. A decline is reported even if the plan has since
+    /// been replaced.
     pub(in crate::customer) fn end_entry(
         &mut self,
         id: EntryId,

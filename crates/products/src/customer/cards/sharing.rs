@@ -5,7 +5,7 @@ use ledger::{AccountId, Present, Rejection, Report, Step};
 use crate::customer::{Body, CardId};
 use crate::event::EventKind;
 
-/// Accounts with which one card's reminders can be shared: a household.
+/// Maximum accounts that share one card's reminders: enough for a household.
 pub const SHARED_ACCOUNTS_MAX: usize = 4;
 
 impl Body {

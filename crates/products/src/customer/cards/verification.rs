@@ -28,11 +28,8 @@ pub struct CheckId(pub u128);
 /// A bank's answer to a check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum BankVerdict {
-    /// The name or code is right.
     Match,
-    /// The name or code is wrong.
     Mismatch,
-    /// The verification has expired.
     Expired,
 }
 
@@ -49,13 +46,12 @@ pub struct Verification {
 }
 
 impl Verification {
-    /// How many more codes may be tried.
     #[must_use]
     pub fn attempts_left(&self) -> u32 {
         u32::try_from(CODE_ATTEMPTS_MAX.saturating_sub(self.attempts.len())).unwrap_or(0)
     }
 
-    /// Whether a check was counted. No other may be sent to the bank.
+    /// Whether a check was counted. Only counted checks may be sent to the bank.
     #[must_use]
     pub fn has_counted(&self, check: CheckId) -> bool {
         self.reference == check || self.attempts.contains(&check)

@@ -16,36 +16,30 @@ use crate::tables::Authorizations;
 /// How a request shows that the payer was verified.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Verification {
-    /// By the proof of the password.
     Password(Proof),
-    /// Attested by the tenant, for any other method.
+    /// Any other method, attested by the tenant.
     Attested(Method),
 }
 
-/// A change to a wallet's protection.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum WalletAction {
-    /// Switches protection on.
     Protect,
-    /// Switches protection off.
     Unprotect(Proof),
     /// Authorizes each of the listed payments once.
     Authorize {
         /// See [`AuthorizationId::new`].
         nonce: u64,
         verification: Verification,
-        /// The payees and their amounts.
         payments: Vec<(Payee, Amount)>,
         /// The wallet's currency.
         currency: Currency,
         /// The lifetime, up to [`AUTHORIZED_MS_MAX`].
         ttl_ms: u64,
     },
-    /// Creates a standing authorization, in place of any with the same scope.
+    /// Creates a standing authorization, replacing any with the same scope.
     AuthorizeStanding {
         /// See [`AuthorizationId::new`].
         nonce: u64,
-        /// The proof of the password.
         proof: Proof,
         terms: StandingTerms,
         /// The wallet's currency.
@@ -59,7 +53,6 @@ pub enum WalletAction {
     Consent(Proof, RequestDigest),
 }
 
-/// What happened to a wallet's protection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum WalletEvent {
     Protected,

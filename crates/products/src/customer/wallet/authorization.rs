@@ -8,24 +8,25 @@ use ledger::{AccountId, Amount, OrderId, Time};
 use crate::credit::order::Instalments;
 use crate::customer::CardId;
 
-/// Authorized payments that can wait in one wallet: enough for the longest multi-leg transfer.
+/// Maximum authorized payments waiting in one wallet: enough for the longest multi-leg transfer.
 pub const AUTHORIZED_MAX: usize = ledger::batch::LEGS_MAX;
 
 /// The maximum lifetime of a bound authorization: five minutes.
 pub const AUTHORIZED_MS_MAX: u64 = 5 * 60 * 1_000;
 
-/// Standing authorizations of one wallet, besides its scheduled repayments.
+/// Maximum standing authorizations per wallet, not counting scheduled repayments.
 pub const STANDING_MAX: usize = 16;
 
 /// The maximum lifetime of a standing authorization: 366 days.
 pub const STANDING_MS_MAX: u64 = 366 * 24 * 60 * 60 * 1_000;
 
-/// Names an authorization within its wallet. It is not a secret.
+/// Identifies an authorization within its wallet. It is not a secret.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct AuthorizationId(pub u64);
 
 impl AuthorizationId {
-    /// The id that a request's nonce gives at a log time, so a replayed outcome gives it again.
+    /// Derives the id from a request's nonce and log time, so a replayed outcome yields the same
+    /// id.
     #[must_use]
     pub const fn new(nonce: u64, created: Time) -> Self {
         Self(nonce ^ created.0)
@@ -74,7 +75,6 @@ pub enum Payee {
 pub struct CreditTerms {
     /// The line that lends.
     pub line: OrderId,
-    /// The instalments, if there are any.
     pub plan: Option<Instalments>,
 }
 
@@ -98,7 +98,7 @@ impl Payee {
         }
     }
 
-    /// The payee of a transfer. A charge is one payee under all its ids.
+    /// The payee of a transfer. All of a charge's ids map to the same payee.
     #[must_use]
     pub fn of(credit: AccountId) -> Self {
         Self::Account(OrderId::credited_by(credit).map_or(credit, OrderId::payee))
@@ -109,12 +109,11 @@ impl Payee {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Authorized {
     pub id: AuthorizationId,
-    /// How the payer was verified.
     pub method: Method,
     pub payee: Payee,
     /// The exact amount, without fees.
     pub amount: Amount,
-    /// The first moment at which it is no longer valid.
+    /// The expiry time, exclusive.
     pub expires: Time,
 }
 
@@ -129,7 +128,6 @@ pub enum Scope {
     CreditCode(OrderId),
 }
 
-/// The bounds of a standing authorization.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct StandingTerms {
     /// What it covers. A wallet has at most one for each scope.
@@ -140,11 +138,10 @@ pub struct StandingTerms {
     pub day_max: Amount,
 }
 
-/// A standing authorization.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Standing {
     pub id: AuthorizationId,
     pub terms: StandingTerms,
-    /// The first moment at which it is no longer valid.
+    /// The expiry time, exclusive.
     pub expires: Time,
 }

@@ -10,7 +10,8 @@ use sha2::{Digest, Sha256};
 
 use crate::customer::{Body, SHOWN_MS};
 
-/// Unused consents in a record. Each is normally used at once, so a new one replaces the oldest.
+/// Maximum unused consents per record. Each is normally used at once, so a new one may evict the
+/// oldest.
 const CONSENTS_MAX: usize = 16;
 
 /// Identifies an action on an order, with all its fields.
@@ -54,8 +55,8 @@ impl Body {
         all.iter().position(|one| matches(one.request)).map(|place| all.remove(place)).is_some()
     }
 
-    /// Uses up the consent to a request, which any account with a password needs. Below feature
-    /// level 3 an unbound password check takes its place.
+    /// Consumes the consent to a request, which any account with a password needs. Below feature
+    /// level 3, an unbound password check is used instead.
     pub(crate) fn use_consent(
         &mut self,
         request: RequestDigest,

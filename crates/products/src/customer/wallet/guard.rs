@@ -58,8 +58,8 @@ impl Guard for WalletGuard {
         (order.id.kind() == Some(AccountKind::Customer)).then(|| Body::of(order).account)
     }
 
-    /// A card payment passes the bank's money through the wallet, and its refunds the other way. A
-    /// credit line checks the record within its own step.
+    /// A card payment passes the bank's money through the wallet, and its refunds go back the same
+    /// way. A credit line checks the record within its own step.
     fn has_approved(&self, order: &Order, wallet: AccountId) -> bool {
         if crate::closure::is_closure(order.id) {
             return true;
@@ -113,8 +113,9 @@ impl Guard for WalletGuard {
     }
 }
 
-/// The amount that a debit's authorization must have. A merchant authorizes a refund, but deposits only
-/// what a charge on another shard lacks for it, so the smallest refund that covers the deposit is taken.
+/// The amount that a debit's authorization must match. A merchant authorizes a whole refund, but
+/// deposits only the shortfall of a charge on another shard. So a deposit matches the smallest
+/// authorized refund that covers it.
 fn requested(body: &Body, debit: &Debit, now: Time) -> Amount {
     if OrderId::credited_by(debit.payee).map(OrderId::deposit_payee) != Some(debit.payee) {
         return debit.requested;

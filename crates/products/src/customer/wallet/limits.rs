@@ -41,14 +41,16 @@ impl Body {
         [(Count::Ever, (Limit::Ever, ever)), (Count::Year, (Limit::Year, year))]
     }
 
-    /// Top-ups have the same limits and their own counters, so that money can come in and be spent.
+    /// Top-ups have the same limits as spending but separate counters, so that money that comes in
+    /// can still be spent.
     pub(in crate::customer) fn top_up_limits(&self, table: &Payments) -> [Cap; 2] {
         let [(_, ever), (_, year)] = self.class_limits(table);
         [(Count::TopUpsEver, ever), (Count::TopUpsYear, year)]
     }
 
-    /// Counts card money that a failed payment has left in a protected wallet: as a top-up, or else as
-    /// spent. Returns the payment's note without the class limits, which this settles.
+    /// Counts card money that a failed payment left in a protected wallet: as a top-up if possible,
+    /// and otherwise as spent. Returns the payment's note without the class limits, which are
+    /// settled here.
     pub(in crate::customer) fn count_kept(
         &mut self,
         note: &[u8],
@@ -73,7 +75,6 @@ impl Body {
         (Count::Moved, (Limit::Day, max))
     }
 
-    /// The limits that apply to the account.
     #[must_use]
     pub fn allowances(
         &self,

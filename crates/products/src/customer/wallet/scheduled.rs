@@ -10,7 +10,6 @@ use crate::tables::Cards;
 /// A card's autopay or repayment plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Scheduled {
-    /// The card that it repays.
     pub card: CardId,
     /// Whether it is a plan of dated repayments.
     pub is_plan: bool,

@@ -40,7 +40,7 @@ impl Body {
         self.wallet.standing.iter().filter(move |one| now < one.expires)
     }
 
-    /// Uses the authorization for a payment. An unprotected account may do without one.
+    /// Consumes the authorization for a payment. An unprotected account does not need one.
     pub(in crate::customer) fn authorize(
         &mut self,
         payee: Payee,
@@ -53,7 +53,7 @@ impl Body {
         self.drop_expired(now);
         let used = |id, method| WalletEvent::Used { id, method, payee, amount }.to(account);
         let authorized = &mut self.wallet.authorized;
-        // The newest first: a payer who met the limit of one method verifies again by another.
+        // Newest first, because a payer who hits one method's limit verifies again with another.
         let place = authorized.iter().rposition(|one| (one.payee, one.amount) == (payee, amount));
         if let Some(Authorized { id, method, .. }) = place.map(|place| authorized.remove(place)) {
             let limit = attested_limit(method, present.directory, now);
@@ -81,7 +81,7 @@ impl Body {
         Ok(Consent { is_verified: false, limit, event: used(id, None) })
     }
 
-    /// A protected wallet uses up one password check for each change that loosens its protection.
+    /// A protected wallet needs one password check for each change that loosens its protection.
     pub(crate) fn confirm_loosening(&mut self, present: Present<'_>) -> Result<(), Rejection> {
         if present.is_protected(self.account) { self.use_check(present) } else { Ok(()) }
     }
@@ -95,7 +95,8 @@ impl Body {
         }
     }
 
-    /// The old password may have been stolen, so a new one ends what it has authorized.
+    /// Ends everything that the password has authorized. A password change does this because the
+    /// old one may have been stolen.
     pub(in crate::customer) fn revoke_all(&mut self) {
         self.wallet.authorized.clear();
         self.consents.clear();

@@ -15,7 +15,7 @@ use crate::cluster::person;
 use crate::scene::{Layout, OPENING, Scene, minor};
 use crate::world::World;
 
-/// Takes the place of scores and bookmarks. It sends each action to the line, and keeps the last answer.
+/// Stands in for scores and bookmarks. It sends each action to the line, and keeps the last answer.
 #[derive(Debug)]
 struct Relay;
 

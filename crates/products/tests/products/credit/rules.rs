@@ -15,7 +15,6 @@ use crate::operations as op;
 use crate::sample::{self, Dice};
 use crate::scene::{Layout, Scene};
 
-/// Fails the property with a message, unless the condition holds.
 macro_rules! ensure {
     ($condition:expr, $($message:tt)+) => {
         let holds: bool = $condition;
@@ -36,13 +35,12 @@ mod within_a_line;
 /// The limit of a random borrower's line.
 const LIMIT: u64 = 5_000_000;
 
-/// The seeds among which level 2 must fail.
+/// The seeds searched for a level-2 counterexample.
 const SEARCH: std::ops::Range<u64> = 0..200;
 
 /// `Err` describes a counterexample.
 type Verdict = Result<(), String>;
 
-/// One run of a property.
 struct Case {
     level: u32,
     dice: Dice,
@@ -57,7 +55,7 @@ fn holds(cases: u64, property: impl Fn(&mut Case) -> Verdict) {
     }
 }
 
-/// Also checks that the rules of level 2 break it.
+/// Checks a property at level 3, and that the rules of level 2 break it.
 fn holds_from_level_3(cases: u64, property: impl Fn(&mut Case) -> Verdict) {
     let run = |seed| property(&mut Case { level: LEVEL_2, dice: Dice(seed) }).err();
     let why = SEARCH.into_iter().find_map(run).expect("level 2 has a counterexample");

@@ -8,7 +8,7 @@ use products::{closure, customer, endpoint, envelope, merchant, offer, repayment
 
 use super::probe::{Decoder, decode};
 
-/// The names are those in the golden files, and stay when a type is renamed.
+/// The names match the golden files, and do not change when a type is renamed.
 pub(super) const KINDS: &[(&str, Decoder)] = &[
     ("authorization/action", decode::<authorization::Action>),
     ("authorization/body", decode::<authorization::Body>),

@@ -78,7 +78,8 @@ pub(super) struct Variant {
     pub(super) tag: u32,
 }
 
-/// The variants that the four-byte field after `prefix` can name. Empty if it is no enum's tag.
+/// The variants that the four-byte field after `prefix` can name. Empty if the field is not an enum
+/// tag.
 pub(super) fn variants_after(decode: Decoder, prefix: &[u8]) -> Vec<Variant> {
     let probed = decode(&[prefix, &[0xff; 4]].concat()).value;
     let Err(DecodeError::UnexpectedVariant { type_name: of, allowed, .. }) = probed else {
@@ -96,7 +97,7 @@ pub(super) fn variants_after(decode: Decoder, prefix: &[u8]) -> Vec<Variant> {
     tags.iter().map(|&tag| Variant { of, count: tags.len(), tag }).collect()
 }
 
-/// The variants of the enums that some samples contain, and those among them that they use.
+/// The variants of all enums that the samples contain, and the subset that the samples use.
 #[derive(Default)]
 pub(super) struct Coverage {
     known: BTreeSet<Variant>,

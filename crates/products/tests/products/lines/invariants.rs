@@ -123,7 +123,7 @@ proptest! {
             }
             act(&mut lazy, operation, bounces);
             act(&mut daily, operation, bounces);
-            // An order's body stores the part of level 3.
+            // The level-3 fields are stored by the order's body, not by the line.
             if !lazy.line.has(Feature::SmallBills) {
                 let bytes = bincode::encode_to_vec(&lazy.line, standard()).unwrap();
                 lazy.line = bincode::decode_from_slice(&bytes, standard()).unwrap().0;
@@ -145,8 +145,8 @@ proptest! {
         prop_assert_eq!((books.line.owed(), books.line.next_timer()), (vec![], None));
     }
 
-    /// A line of level 2, in any state, continues under each level with the same calls, but borrows
-    /// no more.
+    /// Continues a level-2 line from any state under each level, with the same calls but no new
+    /// borrowing.
     #[test]
     fn raising_the_level_makes_no_debt_dearer(
         mut old in books().prop_filter("level 2", |books| !books.line.has(Feature::SmallBills)),

@@ -1,5 +1,5 @@
-//! A year of borrowers with mixed habits, against the naive model.
-//! `PAYCORE_TEST_BORROWERS` sets how many.
+//! Compares a year of borrowers with mixed habits against the naive model. `PAYCORE_TEST_BORROWERS`
+//! sets how many.
 
 use std::collections::BTreeMap;
 

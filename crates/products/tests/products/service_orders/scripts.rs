@@ -1,5 +1,6 @@
-//! Runs `tests/scripts/service_orders` in every layout, in one with a restart after each command. A command
-//! prints its rejection, and the merchant's new events. Amounts are in fen, and times in UTC+8.
+//! Runs `tests/scripts/service_orders` in every layout, and in one of them restarts after each
+//! command. A command prints its rejection, and the merchant's new events. Amounts are in fen, and
+//! times in UTC+8.
 
 use std::error::Error;
 

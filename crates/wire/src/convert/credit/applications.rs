@@ -37,10 +37,6 @@ pub struct ApplicationId {
 }
 
 impl ApplicationId {
-    /// Reads an application's name.
-    ///
-    /// # Errors
-    /// When it is malformed, or has an unknown alias.
     pub fn read(name: &str, context: TenantContext<'_>) -> Result<Self, Refusal> {
         let parts = name.split_once(APPLICATIONS).and_then(|(account, id)| {
             let digits = id.strip_prefix("app_").filter(|it| it.len() == 32)?;
@@ -131,7 +127,6 @@ pub(super) fn application_state(state: State) -> CreditApplicationState {
     shown.map_or(CreditApplicationState::Unspecified, |(shown, _)| *shown)
 }
 
-/// The application in an order, as callers see it.
 #[must_use]
 pub fn application(order: &Order) -> Option<v1::CreditApplication> {
     let body = Body::read(order)?;

@@ -88,7 +88,6 @@ impl LineView {
         self.body.line.disputes().iter().map(shown).collect()
     }
 
-    /// The open request for restructuring.
     pub fn restructuring_request(&self) -> Option<v1::CreditRestructuringRequest> {
         self.body.line.restructuring_request().map(|it| v1::CreditRestructuringRequest {
             periods: it.periods.into(),
@@ -124,7 +123,7 @@ impl LineView {
         parts.into_iter().map(part).collect()
     }
 
-    /// The activity in a record, if it changed the debt from one date up to the day before another.
+    /// The activity in a record, if it changed the debt within `dates`.
     pub fn activity_between(
         &self,
         child: &Child,

@@ -51,7 +51,7 @@ pub(crate) fn event(
     event: CreditEvent,
     (account, currency): (AccountId, Currency),
 ) -> v1::Event {
-    // A stored event has one text. For a line it is the product.
+    // A stored event has one text field, which for a line holds the product.
     let line = LineId::new(account, std::mem::take(&mut shown.out_trade_no));
     let (mut data, money) = (v1::CreditEventData::default(), |minor| money(currency, minor));
     match event {

@@ -20,7 +20,7 @@ impl LineView {
             return None;
         };
         let Statement { number, due, billed, past_due, minimum } = issued;
-        // The line and its records are read one after the other, so it may not know the bill.
+        // The line and its records are read separately, so the line may not know this bill yet.
         let (unpaid, unpaid_minimum) = (billed.total(), minimum.saturating_sub(past_due));
         let (payable, payable_minimum, is_overdue) = (unpaid, unpaid_minimum, false);
         let fresh =

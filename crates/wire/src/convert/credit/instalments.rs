@@ -38,7 +38,7 @@ pub(in crate::convert) fn optional(
     terms.and_then(|terms| required(fields, Some(terms)))
 }
 
-/// The terms that a request would have for a plan.
+/// A plan's terms, in the form that a request uses.
 pub(in crate::convert) fn shown_instalments(plan: Instalments) -> v1::InstalmentTerms {
     let (kind, rate, days) = match plan.pricing {
         Pricing::Listed => (Kind::Listed, None, None),
@@ -95,7 +95,6 @@ fn pricing(fields: &mut Fields<'_>, terms: v1::InstalmentTerms) -> Option<Pricin
     })
 }
 
-/// Calculates a schedule from its terms.
 pub fn instalment_quote(
     asked: &v1::GetInstalmentQuoteRequest,
     today: BusinessDate,

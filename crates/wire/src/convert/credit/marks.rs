@@ -14,15 +14,10 @@ use crate::proto::v1;
 const MARKS: &str = "/marks/";
 
 impl LineId {
-    /// The name of one of its marks.
     pub fn mark_name(&self, id: impl std::fmt::Display) -> String {
         format!("{self}{MARKS}{id}")
     }
 
-    /// Reads a mark's name.
-    ///
-    /// # Errors
-    /// As [`Self::read`].
     pub fn read_mark(name: &str, context: TenantContext<'_>) -> Result<(Self, Sequence), Refusal> {
         let parts = name.rsplit_once(MARKS).and_then(|(line, id)| Some((line, read_mark_id(id)?)));
         let (line, mark) = parts.ok_or_else(|| super::names::malformed(name, "/marks/mk_…"))?;
@@ -46,7 +41,7 @@ impl LineRequest for v1::AmendCreditMarkRequest {
 }
 
 impl LineView {
-    /// An entry of the credit record, with the newest of the `amendments` that concerns it. They are newest first.
+    /// An entry of the credit record, with its newest amendment. `amendments` must be newest first.
     pub fn amended_mark(&self, child: &Child, amendments: &[Child]) -> Option<v1::CreditMark> {
         let marked = Dated::read(&child.value)?;
         let mut shown = self.mark(child)?;

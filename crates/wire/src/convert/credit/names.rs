@@ -19,80 +19,57 @@ const ACTIVITIES: &str = "/activities/";
 pub struct LineId {
     /// The borrower's wallet.
     pub account: AccountId,
-    /// The product.
     pub product: String,
 }
 
 impl LineId {
-    /// A wallet's line of a product.
     pub fn new(account: AccountId, product: impl Into<String>) -> Self {
         Self { account, product: product.into() }
     }
 
-    /// A wallet's line of the shipped pay-later product.
     pub fn pay_later(account: AccountId) -> Self {
         Self::new(account, PAY_LATER)
     }
 
-    /// A wallet's line of the shipped cash-loan product.
     pub fn cash_loan(account: AccountId) -> Self {
         Self::new(account, CASH_LOAN)
     }
 
-    /// The order that holds it.
     pub fn order(&self, tenant: TenantId) -> OrderId {
         line_id(tenant, self.account, &self.product)
     }
 
-    /// The name of one of its plans.
     pub fn plan_name(&self, number: u32) -> String {
         format!("{self}{PLANS}{number}")
     }
 
-    /// The name of one of its bills.
     pub fn bill_name(&self, number: u32) -> String {
         format!("{self}{BILLS}{number}")
     }
 
-    /// The name of one of its activities. The id is that of the transfer that began it, or `autopay-BILL`.
+    /// `id` is the id of the transfer that began the activity, or `autopay-BILL`.
     pub fn activity_name(&self, id: impl fmt::Display) -> String {
         format!("{self}{ACTIVITIES}{id}")
     }
 
-    /// Reads a line's name.
-    ///
-    /// # Errors
-    /// When it is malformed, or has an unknown alias.
     pub fn read(name: &str, context: TenantContext<'_>) -> Result<Self, Refusal> {
         let parts = name.split_once(LINES).filter(|(_, product)| is_name(product));
         let (account, product) = parts.ok_or_else(|| malformed(name, ""))?;
         Ok(Self::new(named_account("name", account, context)?, product))
     }
 
-    /// Reads a plan's name.
-    ///
-    /// # Errors
-    /// As [`Self::read`].
     pub fn read_plan(name: &str, context: TenantContext<'_>) -> Result<(Self, u32), Refusal> {
         let parts = name.rsplit_once(PLANS).and_then(|(line, it)| Some((line, it.parse().ok()?)));
         let (line, number) = parts.ok_or_else(|| malformed(name, "/plans/NUMBER"))?;
         Ok((Self::read(line, context)?, number))
     }
 
-    /// Reads a bill's name.
-    ///
-    /// # Errors
-    /// As [`Self::read`].
     pub fn read_bill(name: &str, context: TenantContext<'_>) -> Result<(Self, u32), Refusal> {
         let parts = name.rsplit_once(BILLS).and_then(|(line, it)| Some((line, it.parse().ok()?)));
         let (line, number) = parts.ok_or_else(|| malformed(name, "/bills/NUMBER"))?;
         Ok((Self::read(line, context)?, number))
     }
 
-    /// Reads an activity's name.
-    ///
-    /// # Errors
-    /// As [`Self::read`].
     pub fn read_activity(
         name: &str,
         context: TenantContext<'_>,
@@ -103,10 +80,7 @@ impl LineId {
         Ok((Self::read(line, context)?, id))
     }
 
-    /// The line in the name of a line, a plan or an activity.
-    ///
-    /// # Errors
-    /// As [`Self::read`].
+    /// Extracts the line from the name of a line, a plan or an activity.
     pub fn within(name: &str, context: TenantContext<'_>) -> Result<Self, Refusal> {
         let plan = || Self::read_plan(name, context).map(|(line, _)| line);
         let activity = || Self::read_activity(name, context).map(|(line, _)| line);

@@ -22,10 +22,7 @@ pub struct Quoted {
 }
 
 impl Quoted {
-    /// Parses a request.
-    ///
-    /// # Errors
-    /// If a field is invalid, or does not apply to the operation.
+    /// Refuses fields that are invalid, or that do not apply to the operation.
     pub fn read(
         asked: &v1::GetCreditQuoteRequest,
         context: TenantContext<'_>,

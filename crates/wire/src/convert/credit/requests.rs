@@ -56,7 +56,7 @@ impl NewPayment {
         self.payment.payee
     }
 
-    /// The same payment, made by the payer's line of a product.
+    /// The same payment, made from the payer's credit line for a product.
     #[must_use]
     pub fn with_credit(mut self, product: &str, plan: Option<Instalments>) -> Self {
         let Payment { payee, amount, currency, way, is_confirmed, until, .. } = self.payment;

@@ -171,7 +171,7 @@ impl LineRequest for v1::SetCreditTermsRequest {
 pub struct PurchaseRefund {
     /// The purchase.
     pub transfer: TransferId,
-    /// The line in the request's name, if it names an activity. It may not have that activity.
+    /// The line, if the request names an activity. The line may not actually have that activity.
     pub line: Option<OrderId>,
     key: ledger::Key,
     amount: Option<(Amount, Currency)>,
@@ -191,10 +191,11 @@ impl PurchaseRefund {
         Ok(Self { transfer: fields.done(transfer)?, line, key, amount })
     }
 
-    /// The commands of the refund, given the transfer as the merchant's tenant sees it and the order that made it.
+    /// The refund's commands, given the transfer as the merchant's tenant sees it and the order
+    /// that made it.
     ///
     /// # Errors
-    /// When the transfer is no payment from a line to one of the tenant's accounts.
+    /// If the transfer is not a payment from a line to one of the tenant's accounts.
     pub fn commands(
         &self,
         view: &TransferView,

@@ -22,7 +22,7 @@ pub(crate) const LINE_STATES: [(CreditLineState, Status); 5] = [
 /// A line that has been brought up to date for a reader.
 #[derive(Clone, Debug)]
 pub struct LineView {
-    /// The order that holds it, and owns its history.
+    /// The order that holds the line and owns its history.
     pub order: OrderId,
     pub(super) id: LineId,
     pub(super) currency: Currency,

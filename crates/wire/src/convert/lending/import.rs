@@ -16,7 +16,6 @@ use crate::status;
 /// A valid request to import a loan.
 #[derive(Clone, Debug)]
 pub struct LoanImport {
-    /// The line that takes it.
     pub line: LineId,
     pub import: Import,
     /// The currency of its amounts.
@@ -81,7 +80,6 @@ impl LoanImport {
         Ok(Self { line, import: Import { id, loan }, currency, tenant: context.tenant })
     }
 
-    /// The line's order.
     #[must_use]
     pub fn order(&self) -> OrderId {
         self.line.order(self.tenant)
@@ -105,10 +103,8 @@ impl LoanImport {
         )
     }
 
-    /// What the import would do to a line, or to a new one. `spendable` is what a late autopay would find.
-    ///
-    /// # Errors
-    /// When it would be refused.
+    /// What the import would do to an existing or a new line. `spendable` is what a late autopay
+    /// would find in the wallet.
     pub fn preview(
         &self,
         order: Option<&Order>,
@@ -133,14 +129,14 @@ impl LoanImport {
         intent(untimed_key(), self.tenant, Command::Make { order, currency, terms, seed: [0; 32] })
     }
 
-    /// Imports the loan. Its key is new each time, so that a rejection does not outlast its cause.
+    /// Imports the loan. Each call uses a new key, so that a stored rejection is not replayed after
+    /// its cause is fixed.
     #[must_use]
     pub fn intent(&self) -> Intent {
         let action = Action::Import(Box::new(self.import.clone())).encode_in(Some(self.currency));
         intent(untimed_key(), self.tenant, Command::Act { order: self.order(), action })
     }
 
-    /// The API's response.
     #[must_use]
     pub fn view(&self, loan: ImportedLoan, already_imported: bool) -> v1::ImportedLoan {
         v1::ImportedLoan {
@@ -213,7 +209,7 @@ impl LoanImport {
     }
 }
 
-/// Spreadsheets change the case of text and drop the zeros before a number.
+/// Normalizes the id, because spreadsheets change the case of text and drop leading zeros.
 fn loan_id(text: &str) -> String {
     let id = text.trim().to_ascii_uppercase();
     if id.starts_with('0') && id.bytes().all(|byte| byte.is_ascii_digit()) {

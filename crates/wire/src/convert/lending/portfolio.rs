@@ -1,6 +1,6 @@
-//! The portfolio report. A shard makes a row of each line, and rows of one product add up.
+//! The portfolio report. A shard produces one row per line, and the rows are summed by product.
 //!
-//! A row shows the line as it is stored and not as of today, so the sums are those of the receivable accounts.
+//! A row shows the line as stored, not as of today, so the sums match the receivable accounts.
 
 use std::collections::BTreeMap;
 

@@ -19,19 +19,17 @@ const REVIEW_DAY: u32 = 90;
 /// How long after its submission an appeal is due.
 const APPEAL_MS: u64 = 48 * 60 * 60 * 1_000;
 
-/// The work that a credit line holds.
+/// A kind of work that a credit line can have for the lender.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum LineWork {
     /// A bill that is at least this many days overdue.
     Overdue(u32),
-    /// Open disputes.
     Disputes,
-    /// An open request for restructuring.
     Restructuring,
 }
 
 impl LineWork {
-    /// Whether a line in this state can have such work. The others need not be read.
+    /// Whether a line with this status can have such work. Other lines need not be read.
     #[must_use]
     pub const fn may_have(self, status: Status) -> bool {
         !matches!((self, status), (Self::Overdue(_), Status::Active | Status::Closed))

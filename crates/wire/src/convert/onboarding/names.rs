@@ -17,18 +17,11 @@ pub fn service_name(id: OrderId) -> String {
 }
 
 /// Reads a service's name, with or without its collection.
-///
-/// # Errors
-/// [`Refusal::InvalidField`].
 pub fn named_service(field: &'static str, name: &str) -> Result<OrderId, Refusal> {
     let id = name.strip_prefix(SERVICES).unwrap_or(name).parse().map(ServiceId::order);
     id.map_err(|error| Refusal::field(field, invalid::id(name, &error)))
 }
 
-/// The id of the service that a merchant has under a code.
-///
-/// # Errors
-/// When a field is invalid, or the alias is unknown.
 pub fn service_by_code(
     asked: &v1::FindServiceRequest,
     context: TenantContext<'_>,

@@ -11,7 +11,6 @@ use crate::convert::envelopes::money;
 use crate::convert::{account_name, counter_name, timestamp};
 use crate::proto::v1;
 
-/// The service in an order, at a log time.
 #[must_use]
 pub fn service(record: &Order, now: Time, position: v1::Position) -> Option<v1::Service> {
     let body = Body::read(record)?;
@@ -78,7 +77,6 @@ fn breaker(breaker: &Breaker, now: Time) -> v1::CircuitBreaker {
     v1::CircuitBreaker { state: state.into(), half_open_time, settings: Some(settings) }
 }
 
-/// A finding of the monitor.
 #[must_use]
 pub fn abnormal_order(
     finding: AbnormalOrder,

@@ -51,7 +51,8 @@ impl ToIntent for NewScore<'_> {
     }
 }
 
-/// The request that adds the payments from before its opening to a record. Every gateway gives it the same key.
+/// The request that adds the payments made before a score was opened. Every gateway derives the
+/// same key.
 #[must_use]
 pub fn count_earlier(record: &Order, payments: DailyCounts) -> Intent {
     let (order, action) = (record.id, Action::CountEarlier(payments).encode());

@@ -30,7 +30,6 @@ pub struct KnownService {
     pub currency: Currency,
 }
 
-/// Parses a request to create a service order.
 pub fn new_service_order(
     asked: &v1::CreateServiceOrderRequest,
     context: TenantContext<'_>,
@@ -75,7 +74,6 @@ pub fn new_service_order(
     Ok((Intent { made, ..intent(key, context.tenant, make) }, terms))
 }
 
-/// Parses a service order's resource name.
 pub fn service_order_id(field: &'static str, name: &str) -> Result<ServiceOrderId, Refusal> {
     read_service_order(name).map_err(|error| Refusal::field(field, invalid::id(name, &error)))
 }
@@ -143,7 +141,6 @@ fn act<R>(
     Ok(Intent { made: Some(Made::ServiceOrder(id)), ..intent(key, context.tenant, command) })
 }
 
-/// Parses a request to authorize a service.
 pub fn authorize_service(
     asked: &v1::AuthorizeServiceRequest,
     context: TenantContext<'_>,
@@ -322,7 +319,8 @@ fn number(fields: &mut Fields<'_>, field: &'static str, value: &str) -> String {
     value.to_owned()
 }
 
-/// A card may have its full name. The customer's record checks that it is the customer's own.
+/// A card may be given by its full name. The customer record checks that the card belongs to the
+/// customer.
 fn source(fields: &mut Fields<'_>, field: &str, name: &str) -> Option<Source> {
     let source = name.rsplit_once("/cards/").map_or(name, |(_, card)| card).parse().ok();
     if source.is_none() {

@@ -59,7 +59,6 @@ pub fn service_order(order: &Order, now: Time, position: v1::Position) -> Option
     })
 }
 
-/// A state as the API has it.
 #[must_use]
 pub const fn service_order_state(state: ServiceOrderState) -> v1::ServiceOrderState {
     match state {
@@ -89,7 +88,6 @@ fn collection(collection: Collection, body: &Body) -> v1::ServiceCollection {
     }
 }
 
-/// The view of a customer's authorization of a service.
 #[must_use]
 pub fn service_authorization(
     body: authorization::Body,
@@ -110,7 +108,6 @@ pub fn service_authorization(
     }
 }
 
-/// The view of a customer's funding order.
 #[must_use]
 pub fn funding_order(customer: &customer::Body) -> v1::FundingOrder {
     let sources = customer.funding_order().iter().map(ToString::to_string).collect();

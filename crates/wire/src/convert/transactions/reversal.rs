@@ -40,16 +40,12 @@ impl From<v1::CreateTransferReversalRequest> for v1::ReverseTransactionRequest {
 }
 
 impl ReversalRequest {
-    /// Parses the key and the name.
     pub fn read(request: v1::ReverseTransactionRequest) -> Result<Self, Refusal> {
         let key = key(&request.idempotency_key)?;
         Ok(Self { original: transaction_id(&request.name)?, key, request })
     }
 
     /// The command, given the original with all its legs in their final states.
-    ///
-    /// # Errors
-    /// When a field is wrong, or does not fit the original.
     pub fn intent(
         &self,
         view: &TransferView,
@@ -127,7 +123,7 @@ fn read_chosen(
     Some(read)
 }
 
-/// An amount that must be in a currency.
+/// Reads an amount that must be in the given currency.
 fn read_in(
     fields: &mut Fields<'_>,
     path: &str,

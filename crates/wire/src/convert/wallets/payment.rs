@@ -18,7 +18,8 @@ use crate::proto::v1::{self, AuthorizedKind as Kind};
 pub(super) struct Payment {
     pub(super) payee: Payee,
     pub(super) money: (Amount, Currency),
-    /// Creates its order, if the id alone does not fix who receives the money.
+    /// The request that creates the payment's order, if the id alone does not determine who
+    /// receives the money.
     pub(super) make: Option<Intent>,
 }
 

@@ -66,7 +66,7 @@ impl NewAuthorization {
         Ok(Self { owner, password, orders, method, payments, currency, ttl_ms })
     }
 
-    /// Whether it creates a repayment by a bank's token, which only the operator may.
+    /// Whether it creates a repayment to a raw bank token, which only the operator may do.
     #[must_use]
     pub fn pays_unbound_card(&self) -> bool {
         let mut orders =
@@ -92,7 +92,7 @@ impl NewAuthorization {
         act(self.owner, self.action(None))
     }
 
-    /// The authorization that an outcome stands for.
+    /// The authorization that a posted outcome created.
     #[must_use]
     pub fn created(&self, posted: &v1::Posted) -> v1::Authorization {
         let ((id, expires), method) = (created(self.owner, posted, self.ttl_ms), self.method);
@@ -166,7 +166,7 @@ impl NewStanding {
         WalletAction::AuthorizeStanding { nonce: nonce(owner), proof, terms, currency, ttl_ms }
     }
 
-    /// The authorization that an outcome stands for.
+    /// The authorization that a posted outcome created.
     #[must_use]
     pub fn created(&self, posted: &v1::Posted) -> v1::StandingAuthorization {
         let (id, expires) = created(self.owner, posted, self.ttl_ms);
@@ -239,7 +239,6 @@ fn act(PasswordOwner { tenant, account, key }: PasswordOwner, action: WalletActi
     intent(key, tenant, Command::Act { order, action })
 }
 
-/// Parses a request to switch protection off.
 pub fn unprotect_wallet(
     asked: &v1::UnprotectWalletRequest,
     context: TenantContext<'_>,

@@ -1,4 +1,4 @@
-//! No detour is cheaper than the draw or withdrawal that it amounts to.
+//! Tests that no indirect route to cash is cheaper than the equivalent draw or withdrawal.
 
 use ledger::{Buckets, Command, OrderId};
 use products::bank::Word;
@@ -44,7 +44,7 @@ struct Search {
     lines: [OrderId; 2],
     /// The purchases that the shop has yet to refund.
     purchases: Vec<(OrderId, u64)>,
-    /// What the wallets hold beyond their opening balances, over all nights.
+    /// The wallets' balances above their opening balances, summed over all nights.
     cash_days: u64,
 }
 

@@ -21,7 +21,8 @@ impl Case {
         it.shop(price, plan, self.pick(&[false, true]))
     }
 
-    /// Up to 300 days that end in any state. Refused requests are part of them.
+    /// Runs a random history of up to 300 days, including refused requests. It can end in any
+    /// state.
     fn any_history(&mut self, it: &mut Borrower) -> Vec<Bought> {
         it.fund();
         let mut bought = Vec::new();

@@ -1,7 +1,8 @@
-//! A borrower, computed one day at a time. It uses nothing of the product, and has its own calendar.
+//! A model of a borrower, computed one day at a time. It shares no code with the product, and has
+//! its own calendar.
 //!
-//! Bills are due after 8 days, the daily rates are 500 ppm, the minimum is 10 %, and costs are capped at 24 %.
-//! The simulator checks its credit lines against this model too.
+//! Bills are due after 8 days, the daily rates are 500 ppm, the minimum is 10 %, and costs are
+//! capped at 24 %. The simulator checks its credit lines against this model too.
 
 #![allow(dead_code, reason = "the simulator uses only a part")]
 #![allow(

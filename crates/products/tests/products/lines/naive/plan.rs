@@ -38,7 +38,7 @@ fn half_even(dividend: impl Into<u128>, divisor: impl Into<u128>) -> u64 {
     u64::try_from((twice + divisor) / (2 * divisor)).unwrap() - u64::from(is_tie_above_even)
 }
 
-/// What 24 % a year leaves.
+/// The headroom left under the cap of 24 % a year.
 pub(super) fn room(principal_days: u64, charged: u64) -> u64 {
     (principal_days * 24 / 36_500).saturating_sub(charged)
 }
@@ -64,7 +64,8 @@ impl Plan {
             charged: 0,
         };
         if price == Price::Annuity {
-            // The debt at the first bill, over the value then of one unit on every bill. Both are exact.
+            // The debt at the first bill, divided by the value on that day of one unit paid on
+            // every bill. Both are exact.
             let (days, month) = open;
             let debt = u128::from(balance * (250 * month + 3 * days)) * 253_u128.pow(periods - 1);
             let units: u128 =
@@ -80,7 +81,7 @@ impl Plan {
             && self.balance < self.coming.iter().map(|period| period.0).sum()
     }
 
-    /// On a billing day, what the cap leaves of a shortened plan over all its days.
+    /// The headroom that the cap leaves a shortened plan over its whole life, as of a billing day.
     pub(super) fn room_on_dates(
         &self,
         bill_days: &[u64],
