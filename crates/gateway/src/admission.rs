@@ -69,7 +69,7 @@ impl Api {
         self.head(call).lender_or_writer()
     }
 
-    /// Admits only an operator, and gives the call's deadline.
+    /// Admits only an operator, and returns the call's deadline.
     pub(crate) fn authorize_operator<T>(
         &self,
         call: &Request<T>,
@@ -77,7 +77,8 @@ impl Api {
         self.head(call).operate()
     }
 
-    /// The deadline, trace and proof of an authenticated call. No other call is traced.
+    /// The deadline, trace and proof of an authenticated call. Unauthenticated calls are never
+    /// traced.
     pub(crate) fn caller<T>(&self, grant: &Grant, call: &Request<T>) -> Caller {
         self.head(call).caller(grant)
     }

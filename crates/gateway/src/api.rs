@@ -28,11 +28,8 @@ use crate::services::turn::Turns;
 /// The state behind the public services. Each service is implemented on it.
 #[derive(Debug)]
 pub struct Api {
-    /// Authenticates callers.
     pub access: Access,
-    /// Sends requests to the shards.
     pub router: Arc<Router>,
-    /// Reads from the shards.
     pub reads: Arc<Reads>,
     pub(crate) follower: Arc<Follower>,
     pub(crate) draining: watch::Sender<bool>,
@@ -46,13 +43,11 @@ pub struct Api {
     pub(crate) callbacks: Option<Callbacks>,
     /// Computes payment password proofs. Without it, payment passwords are disabled.
     pub(crate) passwords: Option<Passwords>,
-    /// The rate limits of restricted credentials.
     pub(crate) token_limits: Arc<TokenLimits>,
     /// See [`crate::Options::public_url`].
     pub(crate) public_url: String,
     /// The risk engine that checks payments before they are sent, if configured.
     pub(crate) risk: Option<RiskCheck>,
-    /// Whether the cluster has a test clock.
     pub(crate) has_test_clock: bool,
     /// The open event streams.
     pub(crate) watchers: Arc<Watchers>,

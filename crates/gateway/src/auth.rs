@@ -33,7 +33,6 @@ pub const AUTHORIZATION: &str = "authorization";
 /// their own tenant.
 pub const TENANT: &str = "paycore-tenant";
 
-/// Authenticates a gateway's callers.
 #[derive(Clone, Debug)]
 pub struct Access {
     /// The valid API keys. With `None`, every caller is the operator, which is meant for a gateway
@@ -230,10 +229,11 @@ impl Grant {
         self.bucket.as_ref().map_or(requests, |bucket| bucket.take(requests))
     }
 
-    /// Checks the commands that need more than the method's scope, and attributes the privileged ones.
+    /// Checks the commands that need more than the method's scope, and attributes the privileged
+    /// ones.
     ///
-    /// Opening balances and judicial freezes are the operator's. A purchase at the lender's price is both a decision and a
-    /// payment, so it needs both scopes.
+    /// Only the operator may set opening balances and judicial freezes. A purchase at the lender's
+    /// price is both a decision and a payment, so it needs both scopes.
     pub(crate) fn allow(&self, mut intent: Intent) -> Result<Intent, Refusal> {
         let command = intent.request.command.bare();
         let is_lenders = credit::is_lenders(command);
@@ -266,7 +266,6 @@ impl Grant {
         }
     }
 
-    /// The widest scope of the caller.
     pub(crate) fn scope(&self) -> Option<Scope> {
         self.scopes.widest()
     }

@@ -13,7 +13,8 @@ use ledger::TenantId;
 use self::counter::Counter;
 use crate::pool::PerTenant;
 
-/// A tenant may hold up to this many times what is still free, which is three quarters of what the other tenants leave.
+/// A tenant may hold up to this multiple of what is still free. That comes to three quarters of
+/// what the other tenants leave.
 const HELD_PER_FREE: usize = 3;
 
 /// One worker's handle on the gateway's budget.
@@ -73,7 +74,6 @@ impl Budget {
         Some(Arc::clone(&*seen))
     }
 
-    /// The number of requests in flight.
     pub(crate) fn requests_taken(&self) -> usize {
         self.requests.taken()
     }
@@ -86,7 +86,6 @@ impl Budget {
             && self.usage(tenant).is_none_or(|own| self.requests.is_fair(&own.requests, requests))
     }
 
-    /// The bytes in flight.
     pub(crate) fn bytes_taken(&self) -> usize {
         self.bytes.taken()
     }

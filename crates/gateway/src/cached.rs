@@ -25,7 +25,7 @@ impl<T: Clone> Cached<T> {
     }
 }
 
-/// A closed channel does not tell whether its last value has been seen.
+/// A closed channel counts as changed, because it cannot tell whether its last value has been seen.
 pub(crate) fn may_have_changed<T>(source: &watch::Receiver<T>) -> bool {
     source.has_changed().unwrap_or(true)
 }

@@ -23,11 +23,9 @@ const VIOLATION_BYTES_MAX: usize = 512 << 10;
 /// The state of one request of a call.
 #[derive(Debug)]
 enum Place {
-    /// No reply yet.
     Waiting,
     /// The shard's reply, or a failure.
     Replied(Reply),
-    /// The gateway refused the request.
     Refused(Refusal),
     /// The shard's rejection, with details that the gateway added.
     Explained(Box<v1::Rejected>),
@@ -178,13 +176,11 @@ impl Opening {
         self.end.made.extend(made.map(|made| (place, made)));
     }
 
-    /// Remembers that the request at this place is a multi-leg transfer.
     #[cold]
     pub(crate) fn note_split(&mut self, place: usize, key: ScopedKey, legs: usize) {
         self.end.splits.push(Split { place, key, legs, deadline: self.call.deadline });
     }
 
-    /// Refuses the request at `place`.
     pub(crate) fn refuse(&self, place: usize, refusal: Refusal) {
         let mut state = self.call.lock();
         let refusal = state.bound(refusal);
@@ -232,7 +228,6 @@ impl State {
 }
 
 impl Call {
-    /// Writes the replies to requests at these places.
     pub(crate) fn reply(&self, replies: impl IntoIterator<Item = (usize, Reply)>) {
         let mut state = self.lock();
         for (place, reply) in replies {

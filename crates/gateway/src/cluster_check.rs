@@ -1,10 +1,11 @@
 //! Keeps a gateway away from a cluster that its topology does not describe.
 //!
-//! With another shard count a gateway would route accounts to the wrong shard, and with another bank number it would have
-//! the wrong bank paid. So it sends nothing until it has compared its settings with the nodes' records. Until then calls
-//! fail as they do without a leader.
+//! With a different shard count, a gateway would route accounts to the wrong shard. With a
+//! different bank number, it would pay the wrong bank. So it sends nothing until it has compared
+//! its settings with the nodes' records. Until then, calls fail as if there were no leader.
 //!
-//! Most of the nodes that answer must agree, so that one misconfigured new node does not keep every gateway down.
+//! Most of the nodes that answer must agree, so that one misconfigured new node does not keep every
+//! gateway down.
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -26,7 +27,7 @@ use crate::nodes::Nodes;
 /// How long a node may take to answer.
 const ANSWER_MAX: Duration = Duration::from_secs(1);
 
-/// Between two attempts while no node answers.
+/// The pause between attempts while no node answers.
 const RETRY_AFTER: Duration = Duration::from_millis(50);
 
 /// How often the settings are offered to nodes that were down, or have joined since.
@@ -50,7 +51,8 @@ impl Findings {
         self.is_drill.load(Ordering::SeqCst)
     }
 
-    /// Whether another process has a password secret that this one lacks. A right password may then look wrong here.
+    /// Whether another process has a password secret that this one lacks. A correct password may
+    /// then be rejected here.
     pub(crate) fn lacks_password_secret(&self) -> bool {
         self.lacks_password_secret.load(Ordering::SeqCst)
     }
@@ -65,11 +67,10 @@ impl Findings {
 #[derive(Clone, Debug)]
 pub struct ClusterCheck {
     pub shards: Shards,
-    /// Whether the cluster has a test clock.
     pub has_test_clock: bool,
     /// The other settings that stored data depends on.
     pub settings: FixedSettings,
-    /// The changes of them that the operator has accepted.
+    /// The changes to those settings that the operator has accepted.
     pub accepted: FixedSettings,
     /// Where the results are published: [`crate::Options::findings`].
     pub findings: Arc<Findings>,
@@ -206,7 +207,8 @@ fn root_cause(status: &tonic::Status) -> String {
     causes.last().map_or_else(|| status.message().to_owned(), ToString::to_string)
 }
 
-/// A cause without its numbers: an expired certificate is reported with the current time.
+/// Strips the digits from a cause for comparison, because an expired-certificate error includes the
+/// current time.
 fn kind(cause: &str) -> String {
     cause.replace(|character: char| character.is_ascii_digit(), "")
 }

@@ -77,7 +77,6 @@ pub struct Limits {
     pub frames_in_flight: usize,
     /// Concurrent calls and sessions on one connection.
     pub streams_per_connection: u32,
-    /// Concurrent connections.
     pub connections: usize,
 }
 
@@ -125,7 +124,6 @@ impl Limits {
     }
 }
 
-/// A gateway's configuration.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GatewayConfig {
     pub topology: Topology,
@@ -133,20 +131,17 @@ pub struct GatewayConfig {
 }
 
 impl GatewayConfig {
-    /// A configuration with the default limits.
     #[must_use]
     pub fn new(topology: Topology) -> Self {
         Self { topology, limits: Limits::default() }
     }
 
-    /// Checks the topology and the limits.
     pub fn validate(&self) -> Result<(), ConfigError> {
         self.topology.check()?;
         self.limits.check()
     }
 }
 
-/// An invalid gateway configuration.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ConfigError {
     #[error("{shards} shards and the meta group, but replicas of {placed} are placed")]

@@ -12,8 +12,8 @@ use crate::outer::Outer;
 /// The header that says how long a caller waits, on gRPC and HTTP.
 pub const TIMEOUT: &str = "grpc-timeout";
 
-/// The gateway answers a tenth of the timeout before the deadline, but at most this much. The
-/// answer needs time to arrive, and is more informative than the caller's own timeout.
+/// The gateway answers early by a tenth of the timeout, up to this margin. The answer needs time to
+/// arrive, and is more informative than the caller's own timeout.
 const MARGIN_MAX: Duration = Duration::from_millis(100);
 
 /// The deadline from a call's `grpc-timeout`: 10 s by default, and at most a minute.

@@ -38,7 +38,6 @@ pub trait Dial: fmt::Debug + Send + Sync {
 /// A stream to a node.
 pub struct Wire {
     pub node: u64,
-    /// Outgoing frames.
     pub frames: mpsc::Sender<Frame>,
     /// Incoming replies. The stream yields an error or ends when it breaks.
     pub answers: BoxStream<'static, Result<FrameAnswer, Status>>,

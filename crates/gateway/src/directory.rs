@@ -86,7 +86,6 @@ impl Follower {
         self.shared.is_read.subscribe()
     }
 
-    /// The current copy.
     pub(crate) fn known(&self) -> Arc<Directory> {
         Arc::clone(&self.shared.known.borrow())
     }
@@ -112,7 +111,8 @@ impl Follower {
         let asked = Instant::now();
         let turn = runtime::timeout_at(deadline, self.shared.looking.lock()).await;
         let mut last = turn.map_err(|_| status::failure(Failure::NoLeader, None))?;
-        // Callers that waited together share one read, so one tenant's look-ups cannot build a queue before the others'.
+        // Callers that waited together share one read, so one tenant's lookups cannot queue up
+        // ahead of other tenants'.
         if last.is_some_and(|began| began > asked) {
             return Ok(());
         }

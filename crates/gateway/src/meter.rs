@@ -115,7 +115,6 @@ impl fmt::Debug for Meter {
 }
 
 impl Meter {
-    /// Registers the metrics with a recorder.
     #[must_use]
     pub fn new(recorder: &dyn Recorder) -> Self {
         metrics::with_local_recorder(recorder, || Self {
@@ -202,7 +201,6 @@ pub struct Vitals {
 pub struct Standing {
     /// Each shard's leader if known, in shard order.
     pub leaders: Vec<Option<u64>>,
-    /// Whether the gateway refuses new requests.
     pub draining: bool,
     /// Whether it has read the directory since it started.
     pub is_directory_read: bool,
@@ -252,7 +250,6 @@ impl Vitals {
         self.budget.requests_taken()
     }
 
-    /// The size of those requests in bytes.
     #[must_use]
     pub fn bytes_in_flight(&self) -> usize {
         self.budget.bytes_taken()

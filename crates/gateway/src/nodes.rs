@@ -19,7 +19,6 @@ use wire::proto::cluster::{Leader, ReadReply, ReadRequest};
 use crate::config::{Topology, is_address};
 use crate::dial::{Dial, Wire};
 
-/// The connect timeout.
 const CONNECT_MAX: Duration = Duration::from_secs(1);
 
 /// The keep-alive interval and timeout. They detect a paused leader within two seconds, but
@@ -70,7 +69,6 @@ impl Nodes {
         Self { is_open, ..self }
     }
 
-    /// Allows or forbids requests to the nodes.
     pub(crate) fn set_open(&self, is_open: bool) {
         self.is_open.store(is_open, Ordering::Relaxed);
     }
@@ -121,7 +119,6 @@ impl Nodes {
         self.lock().keys().copied().collect()
     }
 
-    /// The address of every node that is known.
     pub(crate) fn addresses(&self) -> Vec<(u64, String)> {
         self.lock().iter().map(|(id, node)| (*id, node.address.clone())).collect()
     }

@@ -146,7 +146,8 @@ fn subject(command: &Command) -> String {
     }
 }
 
-/// Such as ` of 9.00 CNY to acc_…`. Many payees are only counted, which bounds the record.
+/// Describes a payment, such as ` of 9.00 CNY to acc_…`. Multiple payees are counted and not
+/// listed, which bounds the record's size.
 fn payment(part: &Part) -> String {
     let amount = match (part.minor, part.currency) {
         (Some(minor), Some(currency)) => {

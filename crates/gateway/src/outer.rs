@@ -1,7 +1,8 @@
-//! The HTTP request on which a method runs.
+//! The HTTP request on whose behalf a gRPC method runs.
 //!
-//! Three things were decided when that request arrived, and must not be decided again: its deadline, its trace, and its
-//! count against the rate limit. They reach the method in a task-local, which no remote caller can set.
+//! Three things were decided when that request arrived, and must not be decided again: its
+//! deadline, its trace, and its count against the rate limit. They reach the method in a
+//! task-local, which no remote caller can set.
 
 use std::sync::Arc;
 
@@ -13,12 +14,10 @@ tokio::task_local! {
     static OUTER: Outer;
 }
 
-/// The HTTP request for which a method runs.
 #[derive(Clone, Debug)]
 pub struct Outer {
     /// When its caller stops waiting.
     pub deadline: Instant,
-    /// Its trace, if it is sampled.
     pub trace: Option<Arc<Traced>>,
 }
 

@@ -1,4 +1,4 @@
-//! Pools that tenants share, so that one tenant cannot keep the others out.
+//! Pools that tenants share, with limits so that one tenant cannot starve the others.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -6,7 +6,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use ledger::TenantId;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// Tenants that are remembered before the idle ones are forgotten. An operator's key can name any of 2^32.
+/// How many tenants are tracked before idle ones are evicted. An operator's key can name any of
+/// 2^32 tenants.
 const TENANTS_KEPT: usize = 4_096;
 
 /// A value for each tenant that uses a pool.

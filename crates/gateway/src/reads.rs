@@ -73,7 +73,6 @@ impl ReadOptions {
     }
 }
 
-/// Sends reads to the shards.
 #[derive(Debug)]
 pub struct Reads {
     router: Arc<Router>,
@@ -103,7 +102,8 @@ impl Reads {
         Self { router, nodes, replicas, known, envelope_views: EnvelopeViews::default() }
     }
 
-    /// The directory, for its tables. Fails until it has been read, so that no answer shows built-in tables for published ones.
+    /// The directory, for its tables. Fails until the directory has been read, so that no response
+    /// shows built-in defaults in place of published tables.
     pub(crate) fn known(&self, context: TenantContext<'_>) -> Result<Arc<Directory>, Status> {
         context.check_directory().map_err(refused)?;
         Ok(self.known.get())
@@ -518,7 +518,8 @@ impl Reads {
         }
     }
 
-    /// A page of unclaimed money, from the first shard that has more. A page token is the last name of the page before.
+    /// A page of unclaimed money, from the first shard that has more. The page token is the last
+    /// name on the previous page.
     pub(crate) async fn unclaimed(
         &self,
         asked: &v1::ListUnclaimedRequest,
@@ -661,7 +662,8 @@ impl Reads {
                 Err(Miss::Failed(failure)) => last = failure,
                 Err(Miss::NotLeader(instead)) => {
                     last = Failure::NoLeader;
-                    // The leader of a group that has ended names itself. The link finds the successor's.
+                    // The leader of a group that has ended names itself as the hint. The link finds
+                    // the successor's leader.
                     hint = instead.clone().filter(|named| named.node_id != node);
                     link.suspect(Suspicion { node, instead });
                 }
@@ -723,13 +725,10 @@ impl Reads {
     }
 }
 
-/// Why an attempt failed.
 enum Miss {
     /// The node is not the leader, and may have a hint.
     NotLeader(Option<Leader>),
-    /// A temporary failure.
     Failed(Failure),
-    /// A permanent error.
     Final(Box<Status>),
 }
 
@@ -747,7 +746,7 @@ fn show(
     next: &PageToken,
     position: v1::Position,
 ) -> Result<v1::ListPostingsResponse, Status> {
-    // A filter may have taken some of the postings that were sent out of the page.
+    // A filter may have removed some of the shard's postings from the page.
     let mut sent = sent.postings.iter();
     let postings = page.postings.iter().map(|posting| {
         let mut shown = annotations.posting(posting, page.shard, page.currency)?;

@@ -227,7 +227,6 @@ impl Part {
         }
     }
 
-    /// The form that is sent to the engine.
     fn payment(self, request: &Request, proof: Option<&Arc<str>>) -> Payment {
         let Self { by, payer, payees, minor, currency } = self;
         Payment {

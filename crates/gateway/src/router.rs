@@ -72,7 +72,6 @@ impl Router {
         Self { shards, links, meta, budget, draining, meter, sampling: Sampling::default() }
     }
 
-    /// Adds metrics and trace sampling.
     pub(crate) fn watched(self, meter: Arc<Meter>, sampling: Sampling) -> Self {
         Self { meter, sampling, ..self }
     }
@@ -81,7 +80,6 @@ impl Router {
         &self.meter
     }
 
-    /// Which calls are traced.
     pub const fn sampling(&self) -> Sampling {
         self.sampling
     }
@@ -97,7 +95,6 @@ impl Router {
         !self.budget.has_room(tenant, requests)
     }
 
-    /// Opens a call with this many requests.
     pub(crate) fn open(&self, caller: impl Into<Caller>, requests: usize, way: Way) -> Opening {
         let permit = Permit::empty(Arc::clone(&self.budget));
         Opening::new(caller, requests, permit, Arc::clone(&self.meter), way)
@@ -157,7 +154,6 @@ impl Router {
         self.shards
     }
 
-    /// The link of a slot's shard.
     pub(crate) fn link(&self, slot: Slot) -> &Arc<Link> {
         let shard = usize::from(self.shards.shard(slot));
         self.links.get(shard).expect("the configuration places every shard")

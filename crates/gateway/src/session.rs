@@ -27,10 +27,8 @@ use crate::trace::{About, TRACEPARENT};
 /// its next frame is not read, so that one session cannot use up the gateway's budget.
 const REQUESTS_IN_FLIGHT_MAX: u32 = 32_768;
 
-/// A session's answers.
 pub(crate) type Answers = Pin<Box<dyn Stream<Item = Result<Outcomes, Status>> + Send>>;
 
-/// A session's incoming frames.
 pub(crate) trait Frames:
     Stream<Item = Result<Frame, Status>> + Send + Unpin + 'static
 {

@@ -1,7 +1,9 @@
-//! Puts a gateway's parts together. Production and the simulator both start here, and differ only in the [`Dial`].
+//! Assembles a gateway. Production and the simulator both start here, and differ only in the
+//! [`Dial`].
 //!
-//! A gateway has one or more workers. Each has its own [`Api`], router and links. They share what a client could tell apart: the
-//! budget, the directory, the keyring with its rate limiters, and the pools.
+//! A gateway has one or more workers. Each has its own [`Api`], router and links. They share all
+//! state that a client can observe: the budget, the directory, the keyring with its rate limiters,
+//! and the pools.
 
 use std::num::NonZeroUsize;
 use std::sync::Arc;
@@ -33,14 +35,13 @@ use crate::services::passwords::Passwords;
 use crate::services::turn::Turns;
 use crate::trace::Sampling;
 
-/// What the services are given beside the cluster. By default every caller is the operator, and nothing outside is called.
+/// The services' dependencies other than the cluster. By default every caller is the operator, and
+/// no external system is called.
 #[derive(Clone, Debug, Default)]
 pub struct Options {
-    /// The API keys of the key file. Each call is checked against the keyring that is in the channel then.
+    /// The API keys from the key file. Each call is checked against the channel's current keyring.
     pub keys: Option<watch::Receiver<Arc<Keyring>>>,
-    /// The gateway's metrics.
     pub meter: Arc<Meter>,
-    /// Which calls are traced.
     pub sampling: Sampling,
     /// The banks whose cards can be repaid.
     pub banks: Banks,
@@ -87,7 +88,8 @@ struct Shared {
 #[derive(Debug)]
 enum Role {
     Only,
-    /// It polls the directory for all, and combines the workers' standings into the gateway's.
+    /// The first worker polls the directory for all of them, and combines their standings into the
+    /// gateway's.
     First {
         whole: watch::Sender<Standing>,
         parts: Vec<watch::Receiver<Standing>>,
@@ -133,7 +135,6 @@ impl Setup {
         workers
     }
 
-    /// The topology and the limits.
     #[must_use]
     pub const fn config(&self) -> &GatewayConfig {
         &self.config
@@ -208,7 +209,7 @@ impl Setup {
     }
 }
 
-/// Publishes the gateway's standing each time that a worker's changes.
+/// Publishes the gateway's standing whenever a worker's standing changes.
 async fn combine(whole: watch::Sender<Standing>, mut parts: Vec<watch::Receiver<Standing>>) {
     loop {
         let standings = parts.iter_mut().map(|part| part.borrow_and_update().clone());

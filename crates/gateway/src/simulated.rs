@@ -86,7 +86,6 @@ impl Edge {
         finished.map(|finished| finished.ok().as_ref().map(Finished::replies))
     }
 
-    /// Requests that wait for their replies.
     #[must_use]
     pub fn requests_in_flight(&self) -> usize {
         self.vitals.budget.requests_taken()

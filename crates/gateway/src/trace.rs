@@ -20,10 +20,8 @@ use runtime::Instant;
 /// The instrumentation's name in every span.
 const SCOPE: &str = "paycore.gateway";
 
-/// The W3C Trace Context header.
 pub const TRACEPARENT: &str = "traceparent";
 
-/// The header with vendor-specific trace state.
 const TRACESTATE: &str = "tracestate";
 
 /// The name and attributes of a call's span, by OpenTelemetry's semantic conventions.
@@ -111,7 +109,6 @@ impl Traced {
         about.is_valid().then(|| about.trace_id().to_string())
     }
 
-    /// Records the HTTP response status.
     pub fn answered(&self, status: u16) {
         let span = self.context.span();
         span.set_attribute(KeyValue::new("http.response.status_code", i64::from(status)));

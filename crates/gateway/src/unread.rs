@@ -12,7 +12,8 @@ use futures::stream::{self, BoxStream};
 use tonic::Status;
 use wire::{Failure, status};
 
-/// A stream is checked this often, and ends after more than this many checks without a read: a minute, like the longest call.
+/// A stream is checked every `CHECK_EVERY`, and ends after more than `CHECKS_MAX` checks without a
+/// read. That is a minute, the same as the longest call.
 const CHECK_EVERY: Duration = Duration::from_secs(5);
 const CHECKS_MAX: u32 = 12;
 

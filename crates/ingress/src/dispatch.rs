@@ -20,7 +20,6 @@ use crate::AllowedHosts;
 
 type FutureOf<S> = <S as Service<Request<Body>>>::Future;
 
-/// All services of a gateway.
 #[derive(Clone, Debug)]
 pub(crate) struct Services {
     pub(crate) payments: PaymentsServer<Api>,
@@ -45,7 +44,6 @@ impl Services {
         Ok(())
     }
 
-    /// Hands a call to its service.
     #[inline]
     pub(crate) fn route(&mut self, call: Request<Body>) -> FutureOf<Self> {
         if call.uri().path().split('/').nth(1) == Some(SERVICE_NAME) {

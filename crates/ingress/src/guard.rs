@@ -1,8 +1,9 @@
-//! The one way in for customer sessions, merchant keys and checkout links.
+//! The only entry point for customer sessions, merchant keys and checkout links.
 //!
-//! Every method refuses these credentials unless the call is [`Admitted`], and only this module admits one. It does so if the
-//! proto opens the method to the credential and the request keeps that [`AccessRule`]. It then removes from the response what the
-//! caller may not see. Calls with an API key never come here.
+//! Every method refuses these credentials unless the call is [`Admitted`], and only this module
+//! admits calls. It does so if the proto opens the method to the credential and the request
+//! satisfies that [`AccessRule`]. It then removes from the response whatever the caller may not
+//! see. Calls with an API key never come here.
 
 use access::{Remote, TokenKind};
 use bytes::Bytes;
@@ -26,7 +27,7 @@ use crate::in_process::{frame, message_of, unframe};
 /// The largest request, as on a derived HTTP route.
 const REQUEST_BYTES_MAX: usize = 64 << 10;
 
-/// The collections of the ids that a request may give without one.
+/// Maps an id's prefix to its collection, for requests that give a bare id.
 const COLLECTIONS: [(&str, &str); 6] = [
     ("chg_", "charges/"),
     ("off_", "offers/"),
@@ -194,7 +195,7 @@ async fn filter(
     Ok(response)
 }
 
-/// A rejection's message and metadata can give another account's balance or limit.
+/// A rejection's message and metadata can reveal another account's balance or limit.
 fn without_details(rule: &AccessRule, status: Status) -> Status {
     match Said::read(&status) {
         Said::Coded { entry, metadata, .. }

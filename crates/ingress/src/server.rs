@@ -95,10 +95,10 @@ impl Gateway {
         Self { web, ..self }
     }
 
-    /// Uses TLS towards callers and nodes. Each new connection uses the identity that is in the channel then.
+    /// Uses TLS towards callers and nodes. Each new connection uses the channel's current identity.
     ///
     /// # Errors
-    /// When the identity's files are invalid.
+    /// If the identity's files are invalid.
     pub fn with_tls(
         self,
         identity: watch::Receiver<Arc<Identity>>,

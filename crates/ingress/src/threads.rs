@@ -14,7 +14,7 @@ use tokio::task::JoinSet;
 
 use crate::worker::{ServeError, Worker};
 
-/// As much as the main thread usually has, on which a single worker runs.
+/// The usual stack size of the main thread, which is where a single worker runs.
 const STACK_BYTES: usize = 8 << 20;
 
 /// Shows that a gateway's worker threads still run.
@@ -88,7 +88,8 @@ fn spawn(
                 result = serving => drop(report.send(result)),
                 () = closed(&mut draining) => {}
             }
-            // The others may still need this runtime: it drives some of the pooled connections to banks and the risk engine.
+            // Other workers may still need this runtime: it drives some of the pooled connections
+            // to banks and the risk engine.
             closed(&mut draining).await;
         };
         runtime::block_on(pin!(life))

@@ -134,7 +134,8 @@ impl Worker {
     }
 }
 
-/// Reports readiness to the gRPC health service. When the gateway drains it ends, and so do the health watches.
+/// Reports readiness to the gRPC health service. Returns when the gateway drains, which ends the
+/// health watches too.
 async fn report(mut reporter: HealthReporter, mut standing: watch::Receiver<Standing>) {
     loop {
         let now = standing.borrow_and_update().clone();

@@ -21,7 +21,7 @@ use cli::commands::{
     statement, tables, tenants, transaction, transfer, treasury, unclaimed, wallet, webhook,
 };
 
-/// The release, and the feature levels whose data it opens.
+/// The release, and the feature levels that it supports.
 static VERSION: LazyLock<String> = LazyLock::new(|| {
     format!("{} (feature levels 1 to {})", env!("CARGO_PKG_VERSION"), ledger::LEVEL_MAX)
 });

@@ -57,7 +57,6 @@ const SHARDS: u16 = 4;
 /// The groups of a new demo, which can then be split as well as merged.
 const GROUPS: u16 = 2;
 
-/// The topology's file in the data directory.
 const TOPOLOGY: &str = "cluster.toml";
 
 /// The offset of the gateway's HTTP port from its gRPC port.
@@ -76,7 +75,7 @@ const ASK_EVERY: Duration = Duration::from_millis(20);
 const ACCOUNTS: [(&str, i64); 3] =
     [("acc_lin", 10_000_000), ("acc_wang", 5_000_000), ("acc_shop", 10_000_000)];
 
-/// The accounts in data that release 0.1.0 kept. Their keys replay only with these balances.
+/// The accounts in data created by release 0.1.0. Their keys replay only with these balances.
 const RELEASED_ACCOUNTS: [(&str, i64); 2] = [("acc_lin", 100_000), ("acc_wang", 50_000)];
 
 /// The offset of a process's admin port from its gRPC port.
@@ -483,7 +482,6 @@ async fn open_accounts(topology: &Topology) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Commands for the user to try.
 const COMMANDS: &[&str] = &[
     "transfer acc_lin acc_wang 8.88 --currency CNY",
     "balance acc_lin",
@@ -606,7 +604,6 @@ fn program() -> String {
     }
 }
 
-/// Returns when any of the demo's threads has exited.
 async fn any_ended(threads: &[Part]) {
     while !threads.iter().any(JoinHandle::is_finished) {
         tokio::time::sleep(ASK_EVERY).await;

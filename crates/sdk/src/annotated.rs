@@ -23,15 +23,15 @@ pub struct Annotated<T> {
     pub memo: String,
     /// Its metadata. Empty if another tenant wrote it.
     pub metadata: BTreeMap<String, String>,
-    /// Only postings have one.
+    /// Set only for postings.
     pub(crate) value_date: Option<ValueDate>,
-    /// Only events have one.
+    /// Set only for events.
     pub(crate) refund: Option<Box<RefundSummary>>,
     pub(crate) credit: Option<Box<v1::CreditEventData>>,
     pub(crate) service_order: Option<Box<v1::ServiceOrderEvent>>,
     pub(crate) pay_score: Option<Box<v1::ScoreEvent>>,
     pub(crate) abnormal_order: Option<Box<v1::AbnormalOrder>>,
-    /// Only accounts have one.
+    /// Set only for accounts.
     pub(crate) overdraft: Option<crate::Overdraft>,
 }
 

@@ -46,10 +46,10 @@ pub struct BooksExport {
 }
 
 impl BooksExport {
-    /// The next lines, without line breaks. `None` after the last.
+    /// The next lines, without line breaks. `None` at the end of the export.
     ///
     /// # Errors
-    /// When the range is not valid, or the cluster does not answer. The call can be repeated.
+    /// If the range is invalid or the cluster does not answer. The call can be retried.
     pub async fn next_lines(&mut self) -> Result<Option<Vec<String>>, Error> {
         let Some(request) = self.next.clone() else { return Ok(None) };
         let v1::ExportBooksResponse { lines, next_page_token: page_token } =
@@ -84,7 +84,7 @@ impl Client {
         Ok(ListPage::new(page.seals, page.next_page_token))
     }
 
-    /// Exports a range of business dates, written like `2026-12-31`. It includes both ends, which
+    /// Exports a range of business dates, such as `2026-12-31`. Both ends are inclusive, and
     /// default to the start of the chain and to yesterday.
     #[must_use]
     pub fn export_books(&self, from: Option<&str>, to: Option<&str>) -> BooksExport {

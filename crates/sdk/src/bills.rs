@@ -104,7 +104,8 @@ impl Client {
         self.summary_with_credit(account, period).await.map(|(summary, _)| summary)
     }
 
-    /// As [`Self::summary`], with the totals of the account's credit lines, whose purchases do not pass through it.
+    /// Like [`Self::summary`], plus the totals of the account's credit lines. Credit purchases do
+    /// not pass through the account itself.
     ///
     /// # Errors
     /// As [`Self::balance_at`].

@@ -35,7 +35,6 @@ pub struct Bucket {
 }
 
 impl PendingBalance {
-    /// Converts the API's response. `None` if it is malformed.
     fn read(answer: &v1::PendingBalance) -> Option<Self> {
         let (pending, currency) = money(answer.pending.as_ref())?;
         let read = |bucket: &v1::Bucket| {

@@ -157,7 +157,8 @@ impl Client {
         request: Request<Encoded>,
     ) -> Result<Response<Encoded>, Status> {
         let mut grpc = Grpc::new(self.transport()).max_decoding_message_size(MESSAGE_BYTES_MAX);
-        // As in a session. The other services leave it to the gateway to refuse a request that is too large.
+        // The same limit as in a session. For other services, the gateway refuses an oversized
+        // request.
         if path.starts_with("/paycore.v1.Payments/") {
             grpc = grpc.max_encoding_message_size(MESSAGE_BYTES_MAX);
         }

@@ -1,4 +1,4 @@
-//! Quotes of what a card repayment or a withdrawal costs. They need feature level 3.
+//! Fee quotes for card repayments and withdrawals. They need feature level 3.
 
 use ledger::{AccountId, Amount};
 use wire::convert::account_name;
@@ -10,8 +10,8 @@ use crate::error::Error;
 use crate::money::units;
 
 impl Client {
-    /// Quotes the fee of a repayment that another card funds, and the month's free quota. Without an amount, it gives only
-    /// the quota. Repaying from the account is free.
+    /// Quotes the fee for a repayment funded by another card, and the month's free quota. Without
+    /// an amount, it returns only the quota. Repaying from the account is free.
     ///
     /// # Errors
     /// `ACCOUNT_NOT_FOUND`, or another [`Error`] if the call fails.

@@ -280,7 +280,6 @@ pub struct Charge {
 }
 
 impl Charge {
-    /// Converts the API's response. `None` if it is malformed.
     fn read(charge: &v1::Charge) -> Option<Self> {
         let (amount, currency) = money(charge.amount.as_ref())?;
         let minor = |sum: &Option<v1::Money>| money(sum.as_ref()).map(|(minor, _)| minor);
@@ -324,7 +323,8 @@ pub struct ChargeDetails {
     pub memo: String,
     /// The metadata.
     pub metadata: BTreeMap<String, String>,
-    /// While it is unpaid: the page on which a customer pays it. A path alone, unless the gateway has a public URL.
+    /// The page on which a customer pays the charge, while it is unpaid. It is only a path unless
+    /// the gateway has a public URL.
     pub checkout_url: Option<String>,
     /// The transfers that moved money into or out of it, oldest first, starting with the payment.
     pub transfers: Vec<TransferId>,

@@ -21,7 +21,6 @@ use crate::request::Request;
 use crate::session::Session;
 use crate::tls::Tls;
 
-/// The connect timeout.
 const CONNECT_MAX: Duration = Duration::from_secs(5);
 
 /// The HTTP/2 keep-alive interval and timeout. Together they detect a dead server within a call's

@@ -47,11 +47,12 @@ impl Client {
         self.advance_clock_to(self.clock().await?.time.plus_ms(ms)).await
     }
 
-    /// Advances a test clock to `time`, unless it is past that already. When it returns, every shard is at the new time and has
-    /// done what came due. Operators only.
+    /// Advances a test clock to `time`, unless it is already past that. On return, every shard is
+    /// at the new time and has processed everything that came due. Operators only.
     ///
     /// # Errors
-    /// `TEST_CLOCK_ABSENT` when the cluster was not created with a test clock. After [`Error::Unknown`], repeat the call.
+    /// `TEST_CLOCK_ABSENT` if the cluster was not created with a test clock. After
+    /// [`Error::Unknown`], repeat the call.
     pub async fn advance_clock_to(&self, time: Time) -> Result<ClockReading, Error> {
         let request = v1::AdvanceClockRequest { target: Some(Target::ToTime(timestamp(time))) };
         ClockReading::read(self.read(request).await?)

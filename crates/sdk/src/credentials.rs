@@ -17,7 +17,6 @@ use crate::error::Error;
 /// A connection that sends a client's credentials with every call.
 pub(crate) type Transport = InterceptedService<Channel, Credentials>;
 
-/// The client of the `Payments` service.
 pub(crate) type PaymentsApi = PaymentsClient<Transport>;
 
 /// The headers that a client sends with every call. The key is marked as sensitive, so it is never

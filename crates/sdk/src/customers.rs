@@ -401,7 +401,6 @@ impl Card {
 }
 
 impl Customer {
-    /// Converts the API's response. `None` if it is malformed.
     fn read(customer: &v1::Customer) -> Option<Self> {
         let (day_max, currency) = money(customer.day_max.as_ref())?;
         let minor = |sum: &Option<v1::Money>| money(sum.as_ref()).map(|(minor, _)| minor);

@@ -126,7 +126,7 @@ impl Client {
         account.map_err(|_| Error::Unreadable("alias"))
     }
 
-    /// Like [`Self::alias`], but tells a deleted alias from one that never existed.
+    /// Like [`Self::alias`], but distinguishes a deleted alias from one that never existed.
     ///
     /// # Errors
     /// An [`Error`] if the call is refused or fails.

@@ -12,7 +12,7 @@ use crate::posted::time;
 pub enum DeliveryFailure {
     /// The response had a status other than 2xx.
     HttpStatus,
-    /// No response came within the time-out, 15 seconds by default.
+    /// No response came within the timeout, 15 seconds by default.
     Timeout,
     /// Nothing listens on the port.
     ConnectionRefused,

@@ -160,7 +160,6 @@ pub struct Envelope {
 }
 
 impl Envelope {
-    /// Converts the API's response. `None` if it is malformed.
     pub(crate) fn read(envelope: &v1::Envelope) -> Option<Self> {
         let (amount, currency) = money(envelope.amount.as_ref())?;
         let state = match envelope.state() {

@@ -158,8 +158,8 @@ impl Error {
         }
     }
 
-    /// Reinterprets the error of a retry that follows an attempt with an unknown outcome. That the
-    /// retry was not applied proves nothing about the earlier attempt. Neither does a refusal: an
+    /// Reinterprets the error of a retry that follows an attempt with an unknown outcome. A retry
+    /// that was not applied proves nothing about the earlier attempt. Neither does a refusal: an
     /// API key may be revoked, or a clock corrected, between the two.
     pub(crate) fn after_unknown(self) -> Self {
         match self {

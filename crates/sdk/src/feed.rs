@@ -32,9 +32,11 @@ use crate::posted::Posted;
 const REOPEN_AFTER: Duration = Duration::from_millis(200);
 
 impl Client {
-    /// Follows the tenant's events: each once, and each account's in order. A broken stream is resumed.
+    /// Streams the tenant's events. Each event arrives once, and each account's events arrive in
+    /// order. A broken stream is resumed.
     ///
-    /// The stream ends only after an error: a refusal, or a cluster that could not be reached within the client's time-out.
+    /// The stream ends only after an error: a refusal, or a cluster that could not be reached
+    /// within the client's timeout.
     #[must_use]
     pub fn feed(&self, request: WatchFeedRequest) -> BoxStream<'static, Result<FeedItem, Error>> {
         let follower = Follower { client: self.clone(), request, open: None };

@@ -51,10 +51,12 @@ impl Client {
         Ok(ListPage::new(page.items, page.next_page_token))
     }
 
-    /// Takes over a running loan without paying it out. Lender only. A loan's id is imported once, so this is retried.
+    /// Takes over a running loan without paying it out. Lender only. Each loan id is imported only
+    /// once, so the call is safely retried.
     ///
     /// # Errors
-    /// `INVALID_FIELD` if the loan's figures contradict each other or its line, and the rejections of a new plan.
+    /// `INVALID_FIELD` if the loan's figures contradict each other or its line, or any rejection
+    /// that a new plan can get.
     pub async fn import_loan(&self, loan: ImportLoanRequest) -> Result<ImportedLoan, Error> {
         self.read(loan).await
     }

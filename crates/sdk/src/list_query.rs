@@ -40,7 +40,7 @@ impl ListQuery {
         self
     }
 
-    /// The query as a request carries it.
+    /// Converts the query to its protobuf message.
     #[must_use]
     pub fn to_proto(&self) -> v1::ListQuery {
         self.0.clone()
@@ -53,7 +53,7 @@ impl From<v1::ListQuery> for ListQuery {
     }
 }
 
-/// One page of a list. It can be short, or empty, although more follow.
+/// One page of a list. It can be short or empty even if more pages follow.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct ListPage<T> {
@@ -61,7 +61,8 @@ pub struct ListPage<T> {
     pub items: Vec<T>,
     /// The cursor for the next page. `None` on the last page.
     pub next_cursor: Option<String>,
-    /// For events listed oldest first, a cursor that even the last page has. It leads to later events.
+    /// A cursor for reading later events, present even on the last page. Set only for events listed
+    /// oldest first.
     pub resume_cursor: Option<String>,
 }
 

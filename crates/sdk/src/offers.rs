@@ -82,7 +82,6 @@ pub struct Offer {
 }
 
 impl Offer {
-    /// Converts the API's response. `None` if it is malformed.
     fn read(offer: &v1::Offer) -> Option<Self> {
         let (amount, currency) = money(offer.amount.as_ref())?;
         let state = match offer.state() {

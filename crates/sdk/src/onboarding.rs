@@ -21,7 +21,8 @@ use crate::{Error, ListPage, ListQuery, Money};
 pub struct NewService(v1::CreateServiceRequest);
 
 impl NewService {
-    /// A service that trusts customers from the score `threshold` on, for up to `risk_cap` an order.
+    /// A service that trusts customers whose score is at least `threshold`, for up to `risk_cap`
+    /// per order.
     pub fn new(
         merchant: AccountId,
         code: impl Into<String>,

@@ -81,7 +81,7 @@ impl Client {
         self.credit_payment_code(payer, "").await
     }
 
-    /// Creates a payment code that pays with the payer's credit line of a product.
+    /// Creates a payment code that pays with the payer's credit line for a product.
     ///
     /// # Errors
     /// As [`Self::payment_code`].

@@ -75,7 +75,6 @@ impl Posted {
     }
 }
 
-/// Parses a transfer's resource name.
 pub(crate) fn transfer_id(name: &str) -> Option<TransferId> {
     name.strip_prefix("transfers/").unwrap_or(name).parse().ok()
 }

@@ -100,7 +100,6 @@ async fn next(
 }
 
 impl Piece {
-    /// Converts a message of the stream. `None` if it is malformed.
     fn read(message: &v1::ReadAllResponse) -> Option<Self> {
         use v1::read_all_response::Piece as Said;
         match message.piece.as_ref()? {

@@ -173,7 +173,6 @@ pub struct Repayment {
 }
 
 impl Repayment {
-    /// Converts the API's response. `None` if it is malformed.
     fn read(repayment: &v1::Repayment) -> Option<Self> {
         let (amount, currency) = money(repayment.amount.as_ref())?;
         let kind = RepaymentKind::read(repayment.kind())?;

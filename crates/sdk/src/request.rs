@@ -397,7 +397,6 @@ mod tests {
         assert_eq!(request.with_key("order 17").key(), "order 17");
     }
 
-    /// The gateway decodes every request into the intended command.
     #[test]
     fn every_request_is_read_as_it_was_meant() {
         let (lin, wang) = (AccountId::from_u128(0x1000), AccountId::from_u128(0x2000));

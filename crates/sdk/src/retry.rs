@@ -52,7 +52,6 @@ impl Attempts {
         Self { deadline, retries: RETRIES_MAX, pauses: Pauses::default() }
     }
 
-    /// The time until the deadline.
     pub(crate) fn left(&self) -> Duration {
         self.deadline.saturating_duration_since(Instant::now())
     }

@@ -30,7 +30,7 @@ use crate::{ListPage, new_key};
 pub struct NewScore(v1::OpenScoreRequest);
 
 impl NewScore {
-    /// For a wallet whose holder was born on `YYYY-MM-DD`.
+    /// A request for a wallet whose holder was born on `birth_date` (`YYYY-MM-DD`).
     pub fn new(account: AccountId, birth_date: &str) -> Self {
         Self(v1::OpenScoreRequest {
             idempotency_key: new_key(),
@@ -65,7 +65,7 @@ pub struct IncidentId {
     pub number: u32,
 }
 
-/// The result of a review, with the id of a person's decision.
+/// The result of a review, with the id of the reviewer's decision.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict<'a> {
     /// The appeal succeeds, and the incident is struck out.
@@ -155,7 +155,7 @@ impl Client {
         self.write(Call::of(&request)).await
     }
 
-    /// Puts a customer on the blacklist, by a person's decision.
+    /// Puts a customer on the blacklist. `decision_id` identifies the manual decision behind it.
     ///
     /// # Errors
     /// As [`Client::send`], and `ALREADY_BLACKLISTED`.

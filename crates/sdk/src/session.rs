@@ -159,11 +159,9 @@ struct Driver {
     next_id: u64,
 }
 
-/// Why a stream ended.
 enum Ended {
     /// All handles were dropped, and every frame is answered.
     Done,
-    /// The stream broke.
     Broken,
 }
 

@@ -1,4 +1,4 @@
-//! Atomic transactions, and reversals in part.
+//! Atomic transactions, and partial reversals.
 
 use std::time::Duration;
 
@@ -14,7 +14,8 @@ use crate::list_query::{ListPage, ListQuery};
 use crate::money::Money;
 use crate::posted::Posted;
 
-/// A transaction to create or to try. It has up to 64 legs: the single ones, then the split's, then the exchange's.
+/// A transaction to create or dry-run. It has up to 64 legs: first the individual legs, then those
+/// of the split, then those of the exchange.
 #[derive(Clone, Debug, Default, PartialEq)]
 #[must_use]
 pub struct NewTransaction(v1::CreateTransactionRequest);
@@ -30,7 +31,8 @@ pub struct Exchange {
     pub amount: Money,
     /// The payee's currency.
     pub target_currency: Currency,
-    /// Whole units of that currency for one of the payer's, as a decimal. The payee's amount is rounded down.
+    /// The exchange rate as a decimal: major units of the target currency per major unit of the
+    /// payer's. The payee's amount is rounded down.
     pub rate: String,
     /// The account that receives the payer's currency.
     pub source_liquidity: AccountId,
@@ -39,7 +41,7 @@ pub struct Exchange {
 }
 
 impl NewTransaction {
-    /// Adds a leg. It may spend what an earlier one brought.
+    /// Adds a leg. It may spend money that an earlier leg credited.
     pub fn leg(mut self, debit: AccountId, credit: AccountId, amount: Money) -> Self {
         self.0.legs.push(v1::TransactionLeg {
             debit_account: account_name(debit),
@@ -84,26 +86,26 @@ impl NewTransaction {
         self
     }
 
-    /// Sets the day on which it counts: today or earlier, in UTC+8.
+    /// Sets the value date: today or earlier, in UTC+8.
     pub fn value_date(mut self, date: ValueDate) -> Self {
         self.0.value_date = date.to_string();
         self
     }
 
-    /// Sets a text for every payer and payee, at most 256 bytes.
+    /// Sets the memo that every payer and payee sees, of up to 256 bytes.
     pub fn memo(mut self, memo: impl Into<String>) -> Self {
         self.0.memo = memo.into();
         self
     }
 
-    /// Sets up to 20 pairs for the caller's own use.
+    /// Sets up to 20 metadata pairs for the caller's own use.
     pub fn metadata(mut self, pairs: impl IntoIterator<Item = (String, String)>) -> Self {
         self.0.metadata = pairs.into_iter().collect();
         self
     }
 }
 
-/// What to reverse of a transaction or a transfer. The default is all that is left.
+/// The part of a transaction or a transfer to reverse. The default is all that is left.
 #[derive(Clone, Debug, Default, PartialEq)]
 #[must_use]
 pub struct NewReversal(v1::ReverseTransactionRequest);
@@ -115,25 +117,25 @@ impl NewReversal {
         self
     }
 
-    /// Takes an amount from the leg with an index, from 0. Call it once for each leg.
+    /// Reverses an amount of the leg with this zero-based index. Call it once for each leg.
     pub fn leg(mut self, leg: u32, amount: Money) -> Self {
         self.0.legs.push(v1::LegReversal { leg, amount: Some(amount.into()) });
         self
     }
 
-    /// Sets the day on which it counts: today or earlier, in UTC+8.
+    /// Sets the value date: today or earlier, in UTC+8.
     pub fn value_date(mut self, date: ValueDate) -> Self {
         self.0.value_date = date.to_string();
         self
     }
 
-    /// Sets a text for every payer and payee, at most 256 bytes.
+    /// Sets the memo that every payer and payee sees, of up to 256 bytes.
     pub fn memo(mut self, memo: impl Into<String>) -> Self {
         self.0.memo = memo.into();
         self
     }
 
-    /// Sets up to 20 pairs for the caller's own use.
+    /// Sets up to 20 metadata pairs for the caller's own use.
     pub fn metadata(mut self, pairs: impl IntoIterator<Item = (String, String)>) -> Self {
         self.0.metadata = pairs.into_iter().collect();
         self

@@ -31,7 +31,7 @@ pub struct Transfer {
     pub at: Time,
     /// The transfer that this one reverses.
     pub reverses: Option<TransferId>,
-    /// The transfer that reversed this one in full, or reversed the last of it.
+    /// The transfer that reversed this one in full, or that reversed its last remaining part.
     pub reversed_by: Option<TransferId>,
     /// The latest 100 transactions that reverse it, whole or in part, newest first.
     pub reversals: Vec<TransferId>,

@@ -14,7 +14,8 @@ use crate::{Account, Annotated, Client, Error, Money, Posted};
 pub enum OverdraftKind {
     /// An account whose holder may spend more than it has.
     Overdraft,
-    /// The mirror of money outside, such as a bank account or an asset's issuer.
+    /// An account that mirrors money held outside paycore, such as a bank account or an asset's
+    /// issuer.
     External,
 }
 
@@ -100,7 +101,8 @@ impl Client {
         self.write(Call::of(&message)).await
     }
 
-    /// Creates an asset with three letters and a scale. Its currency is then such as `Currency::from_code("PTS/0")`.
+    /// Creates an asset from a three-letter code and a scale. Refer to it afterwards as, for
+    /// example, `Currency::from_code("PTS/0")`.
     ///
     /// # Errors
     /// `NAME_TAKEN`, `TOO_MANY_ASSETS`, or as [`Client::send`].

@@ -117,7 +117,8 @@ impl Client {
         self.read(request).await
     }
 
-    /// Closes the tenant's books to back-dating through a past day. An earlier day than before reopens the days after it.
+    /// Closes the tenant's books to back-dating, up to and including a past day. Passing an earlier
+    /// day than before reopens the days after it.
     ///
     /// # Errors
     /// As [`Client::send`].

@@ -121,7 +121,6 @@ impl Position {
 }
 
 impl Account {
-    /// Converts the API's response. `None` if it is malformed.
     pub(crate) fn read(account: &v1::Account) -> Option<Self> {
         let (posted, currency) = money(account.posted.as_ref())?;
         let id = account_id("name", &account.name).ok()?;
@@ -170,7 +169,6 @@ impl Account {
 }
 
 impl Hold {
-    /// Converts the API's response. `None` if it is malformed.
     pub(crate) fn read(hold: &v1::Hold) -> Option<Self> {
         let (amount, currency) = money(hold.amount.as_ref())?;
         let state = match hold.state() {
@@ -196,7 +194,6 @@ impl Hold {
 }
 
 impl Posting {
-    /// Converts the API's posting. `None` if it is malformed.
     pub(crate) fn read(posting: &v1::Posting) -> Option<Self> {
         let (amount, currency) = money(posting.amount.as_ref())?;
         let (side, kind) = (read_side(posting.side())?, read_kind(posting.kind())?);

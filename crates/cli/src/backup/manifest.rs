@@ -24,7 +24,6 @@ const END: &str = "\"\n}\n";
 /// The size limit for reading a manifest. 65 groups with 100 volumes each take about 1 MB.
 const LEN_MAX: u64 = 64 << 20;
 
-/// Describes a backup and lists its files.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Manifest {
     pub(crate) format: u32,
@@ -50,11 +49,9 @@ pub(crate) struct Manifest {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Sum {
     pub(crate) currency: String,
-    /// Customer balances.
     pub(crate) customers: i64,
     /// Money in transit between shards.
     pub(crate) under_way: i64,
-    /// Money in suspense accounts.
     pub(crate) suspense: i64,
     /// Money in orders, such as envelopes and unclaimed funds.
     #[serde(default)]
@@ -62,13 +59,11 @@ pub(crate) struct Sum {
     /// The net amount that banks have paid out for customers.
     #[serde(default)]
     pub(crate) banks: i64,
-    /// Fee income.
     #[serde(default)]
     pub(crate) fees: i64,
     /// Credit funding and income, less receivables and write-offs. Absent if that is zero.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) credit: Option<i64>,
-    /// Opening balances.
     pub(crate) opening: i64,
 }
 
@@ -80,13 +75,11 @@ pub(crate) struct Group {
     pub(crate) index: u64,
     /// Log time at the cut, in milliseconds since 1970.
     pub(crate) log_time_ms: u64,
-    /// The digest of the group's state.
     pub(crate) digest: String,
     /// The number of accounts and active holds, plus one.
     pub(crate) records: u64,
     /// The number of immutable records, such as outcomes and postings.
     pub(crate) cold_records: u64,
-    /// The group's files.
     pub(crate) files: Vec<File>,
 }
 
@@ -119,7 +112,6 @@ impl Manifest {
         }
     }
 
-    /// The total size of all files.
     pub(crate) fn bytes(&self) -> u64 {
         let files = self.groups.iter().flat_map(|group| &group.files);
         files.map(|file| file.bytes).fold(0, u64::saturating_add)

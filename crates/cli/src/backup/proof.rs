@@ -24,7 +24,6 @@ pub(crate) struct Problem {
     pub(crate) what: String,
 }
 
-/// The result of verifying a backup.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Proof {
     pub(crate) problems: Vec<Problem>,
@@ -126,7 +125,6 @@ impl<'a> Found<'a> {
         self.problems.push(Problem { file: file.into(), what: what.into() });
     }
 
-    /// Reads and verifies a group.
     fn group(&mut self, group: u16) -> Option<Group> {
         let folder = group_folder(group, self.shards.count());
         match self.read_group(group, &folder) {
@@ -179,7 +177,6 @@ impl<'a> Found<'a> {
         }
     }
 
-    /// Reports files that the manifest does not list.
     fn check_unlisted_files(&mut self, manifest: &Manifest) {
         let files = manifest.groups.iter().flat_map(|group| &group.files);
         let mut named: BTreeSet<PathBuf> = files.map(|file| self.dir.join(&file.name)).collect();
@@ -246,7 +243,6 @@ fn minor(sums: impl Iterator<Item = i128>) -> i64 {
     i64::try_from(sums.fold(0_i128, i128::saturating_add)).unwrap_or(i64::MAX)
 }
 
-/// Why a group or a file cannot be used.
 struct Wrong {
     path: Option<PathBuf>,
     what: String,

@@ -249,7 +249,8 @@ fn open(args: &Open, context: &CliContext<'_>) -> Result<(), Failure> {
     if let Some(id) = args.id {
         request = request.with_account(id);
     }
-    // A repeated command finds that the alias names the account that it opened before.
+    // On a retry with an explicit key, the alias may already name the account that the first run
+    // opened.
     if let (Some(alias), None) = (&args.alias, &args.key.idempotency_key) {
         context.aliases().check_new(alias)?;
         super::alias::check_unused(alias, context)?;
@@ -280,7 +281,7 @@ fn open(args: &Open, context: &CliContext<'_>) -> Result<(), Failure> {
     })
 }
 
-/// A second request under the key of the first, so that the command can be repeated.
+/// Sets the limit in a second request under the same key, so that the command can be rerun.
 async fn first_limit(account: AccountId, limit: i64, opened: &Sent) -> Result<(), Failure> {
     let set = opened.client.set_overdraft_limit(account, limit, &opened.key).await;
     set.map(drop).map_err(|error| {

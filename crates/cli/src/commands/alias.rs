@@ -92,10 +92,11 @@ pub(super) fn check_unused(alias: &str, context: &CliContext<'_>) -> Result<(), 
     Ok(())
 }
 
-/// Names a new account in the cluster, or else in the context file. Returns `None` if the command is a repetition, and the alias
-/// has been moved since.
+/// Stores a new account's alias in the cluster, or else in the context file. Returns `None` if the
+/// command is a retry and the alias has since been moved.
 ///
-/// An alias that is taken in the cluster is kept locally too, so that a later command stops instead of paying the other account.
+/// An alias that is taken in the cluster is kept locally too, so that a later command stops instead
+/// of paying the other account.
 pub(super) async fn give(
     opened: &Sent,
     alias: &str,
@@ -167,7 +168,7 @@ struct Named<'a> {
 }
 
 impl Show for Named<'_> {
-    /// The account alone, so that `ACCOUNT=$(paycore alias show …)` works.
+    /// Prints only the account, so that `ACCOUNT=$(paycore alias show …)` works.
     fn text(&self, _paint: Paint) -> String {
         self.account.clone()
     }

@@ -88,7 +88,7 @@ impl AnnotationView {
         self.memo().into_iter().chain(pairs).reduce(|line, part| format!("{line} {part}"))
     }
 
-    /// Another view, followed by this one.
+    /// Shows `view` with this annotation below it.
     pub(super) fn below(self, view: impl Show) -> impl Show {
         Below { view, annotation: self }
     }

@@ -86,7 +86,6 @@ impl Show for Then {
     }
 }
 
-/// An account's balances at the end of a day.
 #[derive(Debug, Serialize)]
 struct OnDay {
     account: String,

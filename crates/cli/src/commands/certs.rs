@@ -29,7 +29,6 @@ const GOOD_FOR_DAYS: u16 = 397;
 /// Replacing a production CA touches every process and client, so it outlasts many certificates.
 const PRODUCTION_CA_DAYS: u16 = 3_650;
 
-/// What a new CA is for.
 #[derive(Clone, Copy)]
 pub(super) enum Purpose {
     Development,
@@ -76,7 +75,6 @@ struct Holder {
     /// The base name of its files.
     file: String,
     role: Role,
-    /// The node id, for a node.
     node: Option<u64>,
     /// The host names that peers connect to.
     hosts: Vec<String>,
@@ -122,7 +120,6 @@ fn holders(topology: &Topology) -> Vec<Holder> {
     nodes.chain(gateways).chain([admin]).collect()
 }
 
-/// The hosts of a gateway's gRPC and HTTP listeners.
 fn gateway_hosts(gateway: &GatewaySpec) -> Vec<String> {
     let mut hosts = vec![host(&gateway.grpc)];
     hosts.extend(gateway.http.as_deref().map(host));
@@ -130,7 +127,7 @@ fn gateway_hosts(gateway: &GatewaySpec) -> Vec<String> {
     hosts
 }
 
-/// The host of an address; an IPv6 one without its brackets.
+/// The host part of an address, without IPv6 brackets.
 fn host(address: &str) -> String {
     let host = address.rsplit_once(':').map_or(address, |(host, _port)| host);
     host.trim_matches(['[', ']']).to_owned()

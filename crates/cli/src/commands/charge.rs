@@ -310,7 +310,8 @@ fn create(args: &Create, context: &CliContext<'_>) -> Result<(), Failure> {
         let url = checkout_url(&sent).await;
         let done = Done::new("charged", &sent).with_amount(units(money.amount), money.currency);
         context.screen().show(&done.with_checkout_url(url.clone()))?;
-        // The address repeats the charge's id, which scripts search standard output for.
+        // The URL goes to standard error, because it repeats the charge id that scripts search
+        // standard output for.
         if let Some(url) = url.filter(|_| context.screen().format() == Format::Table) {
             context.screen().say(format_args!("pay at {url}"));
         }

@@ -185,7 +185,7 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     })
 }
 
-/// Its JSON is that of the HTTP API.
+/// Serializes to the same JSON as the HTTP API.
 struct View(Closure);
 
 impl Serialize for View {

@@ -482,7 +482,6 @@ fn load(topology: Option<&PathBuf>, invocation: &Invocation) -> Result<Topology,
     Topology::load(&topology).map_err(|wrong| Failure::of_problems(&wrong))
 }
 
-/// Runs a command that needs no cluster.
 fn offline(command: &Command, invocation: &Invocation) -> Result<(), Failure> {
     match command {
         Command::Backup { dir, kind, around } => {

@@ -50,7 +50,6 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     }
 }
 
-/// The result of validating one file.
 #[derive(Debug, Serialize)]
 struct Checked {
     file: String,

@@ -19,7 +19,6 @@ use app::output::{Screen, money, time};
 /// the confirmation.
 pub(super) const READ_BACK_MAX: Duration = Duration::from_secs(2);
 
-/// Sends requests to the cluster and resolves account aliases.
 pub(super) struct CliContext<'a> {
     invocation: &'a Invocation,
     resolver: Resolver,
@@ -80,7 +79,7 @@ impl<'a> CliContext<'a> {
         self.find_account(text)?.ok_or_else(|| self.aliases().unknown(text))
     }
 
-    /// Like [`Self::account`], but an unknown name is no error.
+    /// Like [`Self::account`], but returns `None` for an unknown name.
     pub(super) fn find_account(&self, text: &str) -> Result<Option<AccountId>, Failure> {
         self.resolver.meaning(text)
     }

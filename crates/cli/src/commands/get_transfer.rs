@@ -81,7 +81,7 @@ impl TransferView {
         }
     }
 
-    /// Its cells under [`Self::HEADER`].
+    /// The transfer's cells, in the order of [`Self::HEADER`].
     pub(super) fn cells(&self) -> [String; 6] {
         let legs = match self.legs.as_slice() {
             [] => String::new(),

@@ -127,7 +127,7 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
         app::block_on(async {
             let client = match CliContext::new(invocation)?.connect().await {
                 Ok(client) => client,
-                // A fault in the file is reported first.
+                // Report an error in the file before this one.
                 Err(failure) => return import.rehearse().and(Err(failure)),
             };
             import.pay(&client, args.batch(), args.timeout, Box::pin(interrupted())).await

@@ -18,7 +18,7 @@ use app::config::{Topology, settings};
 use app::context::{self, Aliases, Contexts};
 use app::exit::Failure;
 
-/// The name and the folder of a cluster on this machine, unless others are given.
+/// The default name and folder of a local cluster.
 pub(super) const LOCAL: &str = "local";
 
 /// Create the files of a new cluster, with TLS and API keys

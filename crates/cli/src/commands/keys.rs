@@ -150,7 +150,7 @@ struct Made<'a> {
 }
 
 impl Show for Made<'_> {
-    /// The key alone, so that `KEY=$(paycore keys new …)` works.
+    /// Prints only the key, so that `KEY=$(paycore keys new …)` works.
     fn text(&self, _paint: Paint) -> String {
         self.key.clone()
     }

@@ -30,7 +30,6 @@ enum List {
     Events(objects::Events),
 }
 
-/// Prints one page of a list.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(invocation)?;
     match &args.list {

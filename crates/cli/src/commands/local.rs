@@ -154,7 +154,8 @@ impl Process<'_> {
         }
     }
 
-    /// Without this, another cluster on the same ports could answer the probe.
+    /// Checks that the ports are free. Otherwise another cluster on the same ports could answer the
+    /// probe.
     fn check_ports(&self) -> Result<(), Failure> {
         for address in std::iter::once(self.grpc).chain(self.admin) {
             TcpListener::bind(address).map_err(|why| {

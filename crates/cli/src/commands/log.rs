@@ -37,7 +37,6 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     walk(directory, *brief, &invocation.screen)
 }
 
-/// One finding, for output.
 #[derive(Debug, Serialize)]
 struct Found {
     #[serde(skip_serializing_if = "std::ops::Not::not")]

@@ -60,7 +60,7 @@ pub(super) struct Password {
 }
 
 impl Password {
-    /// Empty without the flag.
+    /// Returns an empty string if the flag was not given.
     pub(super) fn read(&self, context: &CliContext<'_>) -> Result<String, Failure> {
         if self.is_given { context.read_secret("the password") } else { Ok(String::new()) }
     }

@@ -10,9 +10,8 @@ use spreadsheet::{BadRow, ColumnName, Layout, Options, PaymentColumns, Source, T
 /// Maximum size of such a file: 2 KiB for each row of the largest payroll.
 const FILE_BYTES_MAX: u64 = 16 << 20;
 
-/// What a command expects of its file.
 pub(super) struct Expected {
-    /// The titles beside `amount`.
+    /// The column titles other than `amount`.
     pub(super) titles: [&'static str; 2],
     pub(super) currency: Currency,
     pub(super) rows_max: usize,
@@ -29,7 +28,7 @@ pub(super) struct PaymentFile {
     pub(super) zero_rows: Vec<u64>,
     /// How the file was read.
     pub(super) detected: String,
-    /// An error if a title fits two columns. The exact one was read, as the first release did.
+    /// An error if a title matches two columns. The exact match was read, as in the first release.
     pub(super) titles_checked: Result<(), Failure>,
 }
 

@@ -289,7 +289,7 @@ impl Batch<'_> {
             .with_hint("to extend the batch, keep its earlier rows in the file and raise --total; for other payments, use another --batch"))
     }
 
-    /// A rejection is final, so a batch that the payer cannot afford is not begun.
+    /// A rejection is final, so do not start a batch that the payer cannot afford.
     async fn check_payer(&self, client: &Client, needed: i64) -> Result<(), Failure> {
         let account = client.account(self.payer, Freshness::Linearizable).await?;
         if account.currency != self.total.currency {

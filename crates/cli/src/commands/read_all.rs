@@ -94,7 +94,6 @@ impl List {
     }
 }
 
-/// A row of a list, as text or JSON.
 trait Row: Serialize {
     fn text(&self) -> String;
 }

@@ -299,7 +299,6 @@ pub(super) const fn word_of_kind(kind: RepaymentKind) -> &'static str {
     }
 }
 
-/// A stage that a repayment has reached.
 #[derive(Debug, Serialize)]
 struct StageView {
     stage: &'static str,

@@ -1,7 +1,8 @@
-//! Resolves the names of one command, each once.
+//! Resolves account names for one command, looking each up only once.
 //!
-//! Names are needed by synchronous code both outside and inside a command's runtime, so a thread with its own connection asks
-//! the cluster. It starts with the first alias; a command that meets only ids needs none.
+//! Synchronous code needs names both outside and inside a command's runtime, so a separate thread
+//! with its own connection queries the cluster. The thread starts at the first alias, so a command
+//! that uses only ids never starts it.
 
 use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
@@ -75,7 +76,8 @@ async fn answer(
     Ok(())
 }
 
-/// The list of aliases is closed to customer sessions and merchant keys. A session can read any payee, and a key its own.
+/// Customer sessions and merchant keys cannot list aliases, so resolve the name as a payee. A
+/// session can read any payee, and a key only its own.
 async fn payee(client: &Client, text: &str) -> Result<Meaning, Failure> {
     match client.payee(bare(text)).await {
         Ok(payee) => Ok(Ok(id(&payee.account).parse().ok())),
@@ -89,7 +91,8 @@ async fn payee(client: &Client, text: &str) -> Result<Meaning, Failure> {
     }
 }
 
-/// A lookup without an answer leaves no outcome in doubt.
+/// A lookup changes nothing, so an unanswered one is a temporary failure and not an unknown
+/// outcome.
 fn failed(text: &str, error: client::Error) -> Failure {
     let client::Error::Unknown { message } = &error else { return error.into() };
     Failure::new(exit::TEMPORARY, format!("cannot look up `{text}`: {message}; nothing was sent"))

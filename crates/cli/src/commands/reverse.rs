@@ -72,7 +72,6 @@ impl Part {
         self.amount.is_some() || !self.legs.is_empty()
     }
 
-    /// Reverses this part of a transaction.
     pub(super) fn reverse(
         &self,
         id: TransferId,

@@ -53,7 +53,6 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     }
 }
 
-/// The score that a command is about.
 struct Target<'a> {
     context: &'a CliContext<'a>,
     account: AccountId,

@@ -194,7 +194,6 @@ async fn page(
     }
 }
 
-/// A page of a statement.
 #[derive(Debug, Serialize)]
 struct Statement {
     account: String,
@@ -361,7 +360,6 @@ pub(super) fn reason(kind: &str, repayment_kind: Option<&str>) -> String {
     }
 }
 
-/// Converts a protobuf timestamp to milliseconds.
 fn read_time(stamp: &prost_types::Timestamp) -> Option<Time> {
     let whole = u64::try_from(stamp.seconds).ok()?.checked_mul(1_000)?;
     let part = u64::try_from(stamp.nanos).ok()?.checked_div(1_000_000)?;

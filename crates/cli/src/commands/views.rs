@@ -81,7 +81,6 @@ pub(super) struct Done {
     index: u64,
 }
 
-/// One posting.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Line {
     side: &'static str,

@@ -85,7 +85,6 @@ pub(super) struct HeaderFlags {
 }
 
 impl HeaderFlags {
-    /// The header's name and value.
     pub(super) fn read(&self) -> Result<Option<(String, String)>, Failure> {
         let from_file = self.header_file.as_deref().map(read_header).transpose()?;
         let Some(header) = from_file.as_ref().or(self.header.as_ref()) else { return Ok(None) };

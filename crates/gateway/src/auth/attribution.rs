@@ -36,7 +36,8 @@ impl Grant {
     }
 }
 
-/// Whether a command is privileged in every call. Services attribute the others themselves.
+/// Whether a command is always privileged. For other commands, the service adds the attribution
+/// itself.
 pub(crate) const fn is_privileged(command: &Command) -> bool {
     if let Command::Direct { name, .. } = command {
         return !matches!(name, Name::Alias(..));

@@ -27,12 +27,9 @@ use crate::deadline;
 /// to them.
 const SHARDS_POLL: Duration = Duration::from_millis(20);
 
-/// The state behind the directory services.
 #[derive(Clone, Debug)]
 pub struct DirectoryApi {
-    /// The other services' state.
     pub api: Arc<Api>,
-    /// Whether the gateway belongs to the demo.
     pub is_demo: bool,
 }
 
@@ -139,7 +136,8 @@ impl DirectoryApi {
         Ok(grant)
     }
 
-    /// Refuses the name of a key in this gateway's key file, which no change of the directory affects.
+    /// Refuses the name of a key in this gateway's key file, because directory changes do not
+    /// affect such a key.
     fn check_key_name(&self, field: &'static str, name: &str, remedy: &str) -> Result<(), Status> {
         if self.api.access.keys.as_ref().is_some_and(|keys| keys.is_in_file(name)) {
             let cause = format!("{name:?} is a key in the gateway's key file; {remedy}");

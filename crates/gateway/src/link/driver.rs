@@ -48,7 +48,8 @@ const GATHER_MAX: Duration = Duration::from_millis(10);
 /// than this means that other groups are in trouble, and more frames would not help.
 const DEFERRED_FRAMES_MAX: usize = 1_024;
 
-/// How long a leader that has stepped down is still published. Otherwise a split of the only group would make every gateway unready.
+/// How long a leader that has stepped down is still reported as the leader. Otherwise a split of
+/// the only group would make every gateway unready.
 const HAND_OVER_MAX: Duration = Duration::from_secs(1);
 
 /// A stream that has lasted this long had a real leader, even if it carried no request.
@@ -58,7 +59,8 @@ const STEADY_AFTER: Duration = Duration::from_secs(1);
 /// leader cannot learn of its successor from its peers.
 const DOUBT_AFTER: Duration = Duration::from_secs(1);
 
-/// Drives the link of the group that begins with its shard, and sleeps while there is none.
+/// Drives the link of the group whose first shard is `shard`. It sleeps while there is no such
+/// group.
 #[derive(Debug)]
 pub(super) struct Driver {
     shard: u16,
@@ -69,7 +71,6 @@ pub(super) struct Driver {
     in_flight: VecDeque<(u64, Frame)>,
     in_flight_max: usize,
     next_id: u64,
-    /// The last leader hint.
     hint: Option<Leader>,
     /// Attempts to find a leader since the last outcome.
     failed: u32,

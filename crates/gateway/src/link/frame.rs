@@ -106,7 +106,6 @@ pub(super) struct Draft {
     traced: bool,
 }
 
-/// The earliest and the latest deadline of a frame's requests.
 #[derive(Clone, Copy, Debug)]
 struct Times {
     earliest: Instant,
@@ -192,15 +191,12 @@ pub(super) struct Frame {
     pub(super) earliest: Option<Instant>,
     /// The latest deadline of its requests.
     pub(super) latest: Instant,
-    /// How many times it was sent.
     pub(super) sends: u8,
-    /// When it was last sent.
     pub(super) sent: Option<Instant>,
     /// Whether all its outstanding replies are deferred.
     pub(super) is_deferred: bool,
     /// The end of its backoff.
     pub(super) not_before: Option<Instant>,
-    /// Whether any of its calls is traced.
     traced: bool,
 }
 
@@ -355,7 +351,7 @@ impl Frame {
         Ok(())
     }
 
-    /// One frame for each group that its shards are in. Records keep their order, and whether they may have been proposed.
+    /// Splits the frame by group. Records keep their order and their `perhaps_proposed` flag.
     pub(super) fn split(self, mut group_of: impl FnMut(u16) -> u16) -> Vec<(u16, Self)> {
         let Self { records, entries, sends, not_before, .. } = self;
         let mut drafts: BTreeMap<u16, Draft> = BTreeMap::new();

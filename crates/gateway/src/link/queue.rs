@@ -73,19 +73,17 @@ impl Queue {
     }
 
     /// Whether enough is queued for another frame, given `in_flight` requests. A group with few
-    /// callers never gathers [`WORTHWHILE`], and each request would wait for the frame before its
-    /// own. So as many as are in flight are enough too.
+    /// callers never gathers [`WORTHWHILE`] requests, and each would wait for the previous frame.
+    /// So it is also enough to have as many queued as are in flight.
     pub(super) fn is_worthwhile(&self, in_flight: usize) -> bool {
         let enough = in_flight.clamp(1, WORTHWHILE);
         !self.again.is_empty() || !self.sealed.is_empty() || self.draft.len() >= enough
     }
 
-    /// Whether the draft has requests.
     pub(super) const fn has_draft(&self) -> bool {
         self.draft.len() > 0
     }
 
-    /// Takes the next frame to send.
     pub(super) fn next(&mut self, now: Instant) -> Option<Frame> {
         let ripe = |frame: &Frame| frame.not_before.is_none_or(|at| at <= now);
         if let Some(first) = self.again.iter().position(ripe) {
@@ -94,7 +92,6 @@ impl Queue {
         self.sealed.pop_front().or_else(|| self.draft.seal())
     }
 
-    /// The earliest deadline.
     pub(super) fn deadline(&self) -> Option<Instant> {
         let waiting = self.again.iter().chain(&self.sealed);
         waiting.filter_map(|frame| frame.earliest).chain(self.draft.earliest()).min()

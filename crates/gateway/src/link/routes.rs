@@ -135,7 +135,7 @@ impl Routes {
         }
     }
 
-    /// The other shards of the replaced groups count as single-shard groups until their drivers
+    /// The remaining shards of the replaced groups count as single-shard groups until their drivers
     /// have asked the nodes.
     fn regroup(&self, table: &mut Table, group: GroupId) {
         let mut queues = Vec::new();

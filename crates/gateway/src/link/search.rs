@@ -1,9 +1,11 @@
 //! Finds a group's leader, and learns of splits and merges on the way.
 //!
-//! A round asks the node that was last named, then the voters in the directory, and if need be a few other nodes. It also asks every
-//! node that an answer names. So its cost does not grow with the cluster.
+//! A round asks the last hinted node, then the voters in the directory, and if necessary a few
+//! other nodes. It also follows every hint in the answers. So its cost does not grow with the
+//! cluster.
 //!
-//! If a majority of the voters answers, and keeps naming a leader that does not, one of them is asked to take over.
+//! If a majority of the voters respond but keep naming an unreachable leader, one of them is asked
+//! to take over.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -35,17 +37,18 @@ const OPEN_MAX: Duration = Duration::from_secs(1);
 const PAUSE_MS_FIRST: u64 = 10;
 const PAUSE_MS_MAX: u64 = 200;
 
-/// Rounds that follow each other within 40 ms. They last about 0.4 s, which covers a split, a merge or a hand-over.
+/// The number of initial rounds that are at most 40 ms apart. They last about 0.4 s, which covers a
+/// split, a merge or a hand-over.
 const QUICK_ROUNDS: u32 = 15;
 
-/// After this many rounds, about three seconds, the group may have split unnoticed and lost the
-/// nodes of its first part.
+/// After this many rounds (about three seconds), suspect that the group has split unnoticed and
+/// that the nodes of its first part are gone.
 const PROBE_AFTER_ROUNDS: u32 = 32;
 
 /// A leader that stays unreachable for this long is reported. A new connection takes less.
 const UNREACHABLE_AFTER: Duration = Duration::from_secs(1);
 
-/// The most nodes that a round asks at a guess. Later rounds ask the next ones.
+/// The most nodes that a round asks without a hint. Later rounds ask the next ones.
 const GUESSES_MAX: usize = 9;
 
 /// The backoff after `failed` attempts, or zero for none. Half of it is jitter, so that gateways do
@@ -63,7 +66,6 @@ pub(crate) fn voters(directory: &Directory, shard: u16) -> Option<Vec<u64>> {
     Some(placement.voters.clone())
 }
 
-/// One driver's search.
 #[derive(Debug)]
 pub(super) struct Search {
     pub(super) shard: u16,
@@ -86,9 +88,9 @@ struct Round {
 /// A node's answer.
 enum Said {
     Leads(u64, GroupId),
-    /// It has a replica, and may know the leader.
+    /// The node has a replica, and may know the leader.
     Follows(u64, Option<Leader>),
-    /// It has none, and may know a node that has.
+    /// The node has no replica, but may know a node that does.
     NotHere(Option<Leader>),
 }
 
@@ -121,7 +123,7 @@ impl Search {
         matches!(self.ask(node, self.shard).await, Some(Said::Follows(..)))
     }
 
-    /// Each of the group's other shards in turn, once the search has taken long.
+    /// Once the search has gone on for long, picks each of the group's other shards in turn.
     fn shard_to_probe(&self, failed: u32) -> Option<u16> {
         let turn = usize::try_from(failed.checked_sub(PROBE_AFTER_ROUNDS)?).ok()?;
         let shards = self.routes.group(self.shard).shards();
@@ -230,8 +232,8 @@ impl Search {
             return Some(Said::Follows(node, status.leader));
         }
         if self.routes.group(shard) != group {
-            // It leads an older group. Either it is stale, or the cluster was restored and counts its epochs again. Only in the
-            // second case does a majority confirm a read.
+            // The node leads an older group. Either the node is stale, or the cluster was restored
+            // and its epochs restarted. A majority confirms a read only in the second case.
             self.read(node, shard, Question::Cut(CutQuestion { cut: 0 })).await?.ok()?;
             self.routes.adopt(group);
         }

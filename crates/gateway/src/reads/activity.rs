@@ -1,4 +1,5 @@
-//! What a wallet did in the six months before a time: the evidence of a new score and of an application.
+//! A wallet's activity in the six months before a given time, which is the input to a new score or
+//! a credit application.
 
 use ledger::{AccountId, ChildScan, Direction, Posting, Sequence, TenantId, Time};
 use products::credit::application::Turnover;
@@ -14,10 +15,10 @@ use wire::proto::cluster::read_request::Question;
 
 use super::{Ask, Reads, read, sixteen};
 
-/// Statement pages that are read. 10,000 postings are 55 a day for six months.
+/// The most statement pages to read. 10,000 postings are 55 a day for six months.
 const PAGES_MAX: usize = 10;
 
-/// Activities that are read of each credit line.
+/// The most activities to read per credit line.
 const ACTIVITIES_MAX: u16 = 2_000;
 
 impl Reads {

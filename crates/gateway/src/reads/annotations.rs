@@ -1,4 +1,4 @@
-//! Memos and metadata: those that come with a shard's answer, and those that are read by themselves.
+//! Memos and metadata, either included in a shard's reply or read separately.
 
 use ledger::{Annotated, Annotation, Child, StoredAnnotation, TenantId};
 use runtime::Instant;

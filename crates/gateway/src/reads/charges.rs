@@ -74,7 +74,8 @@ impl Reads {
         self.refund(context, RefundId::new(used.charge.into(), used.transfer), deadline).await
     }
 
-    /// A refund among the at most 50 of its charge. The caller has checked the charge's tenant.
+    /// Finds a refund among its charge's refunds, of which there are at most 50. The caller has
+    /// checked the charge's tenant.
     pub(crate) async fn refund_record(
         &self,
         id: RefundId,

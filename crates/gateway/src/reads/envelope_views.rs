@@ -18,7 +18,7 @@ use wire::{Failure, status};
 /// How long a view is shared, and so what sharing adds to its lag: less than a person notices.
 const PERIOD: Duration = Duration::from_millis(25);
 
-/// Views of one period. With a hundred shares each, they take about 12 MB.
+/// The most views in one period. With a hundred shares each, they take about 12 MB.
 const VIEWS_MAX: usize = 1_024;
 
 type View = Arc<OnceCell<v1::Envelope>>;

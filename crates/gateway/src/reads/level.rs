@@ -29,8 +29,8 @@ impl Reads {
         self.known.get().has(feature)
     }
 
-    /// A level that is right about a feature. Unless the feature is proven, that is the first answer
-    /// of the meta group or of the slots' shards.
+    /// A level that correctly tells whether `feature` is in force. Unless the feature is already
+    /// proven, this is the first answer from the meta group or the slots' shards.
     pub(crate) async fn level(
         &self,
         feature: Feature,
@@ -78,7 +78,8 @@ impl Reads {
             || (has_owner(&request.command) && !self.is_proven(Feature::Owners))
     }
 
-    /// Gives requests the form that the cluster's level takes. If no group answers, only those that depend on it fail.
+    /// Converts requests to the form that the cluster's level accepts. If no group answers, only
+    /// the requests that depend on the level fail.
     pub(crate) async fn fit_to_level(
         &self,
         intents: &mut [Result<Intent, Halt>],

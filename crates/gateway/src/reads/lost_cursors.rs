@@ -1,8 +1,9 @@
-//! Refuses a cursor whose reader has seen events that a restore has lost.
+//! Refuses a cursor whose reader has seen events that were lost in a restore.
 //!
-//! Each position in an event cursor is that of an event, or only a time. Events are never removed, and a restored log reuses no
-//! index. So a position without its event is from the lost time. This needs no record of the restore, and works for every release's
-//! cursors.
+//! Each position in an event cursor is either an event's position or just a time. Events are never
+//! removed, and a restored log reuses no index. So a position whose event is missing must come from
+//! the lost period. This check needs no record of the restore, and works for cursors from every
+//! release.
 
 use futures::future::try_join_all;
 use ledger::lists::Window;
@@ -17,7 +18,7 @@ use wire::status::Said;
 
 use super::{Reads, refused};
 
-/// A restore moves a log past this index, which a log does not reach by growing.
+/// A restore moves a log past this index, which normal growth never reaches.
 const RESTORED_INDEX_MIN: u64 = 1 << 40;
 
 impl Reads {

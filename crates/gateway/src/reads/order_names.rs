@@ -1,6 +1,7 @@
 //! Readable names for the orders that statements and transfers show only by an id.
 //!
-//! Released clients fail a statement at a collection that they do not know, so these names have fields of their own.
+//! Released clients fail to parse a statement that names an unknown collection, so these names go
+//! in separate fields.
 
 use std::collections::BTreeMap;
 

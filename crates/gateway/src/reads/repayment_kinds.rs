@@ -17,7 +17,7 @@ use wire::proto::v1;
 
 use super::{Reads, refused};
 
-/// Concurrent repayment reads. There are few, because ended repayments are read from disk.
+/// The limit on concurrent repayment reads. It is low because ended repayments are read from disk.
 pub(super) const LOOK_UPS: usize = 16;
 
 impl Reads {

@@ -27,7 +27,6 @@ use wire::transfers::{
 
 use super::{Ask, Reads, read, refused};
 
-/// Reads transfers for one call of one tenant.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct TransferReader<'a> {
     reads: &'a Reads,

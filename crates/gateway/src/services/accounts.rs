@@ -31,7 +31,8 @@ impl Payments for Api {
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, caller) = self.authorize_write(&call)?;
         let asked = call.get_ref();
-        // A freeze replaces its authority's earlier one, and a session must not narrow that.
+        // A freeze replaces the same authority's earlier one, so a session must not use it to
+        // narrow the scope.
         if grant.token_kind().is_some() && asked.scope() != v1::FreezeScope::All {
             let own = v1::GetAccountRequest { name: asked.name.clone(), stale_ok: false };
             let account = self.reads.account(grant.context(), &own, caller.deadline).await?;

@@ -28,7 +28,7 @@ const FILTERED_RECORDS: u16 = 2_000;
 const PAGE_BYTES: usize = 1 << 20;
 const PAGE_STEPS: usize = 32;
 
-/// How often an export looks for the seal of a day that has just ended, until its deadline.
+/// How often an export polls for the seal of a day that has just ended.
 const SEAL_POLL: Duration = Duration::from_millis(50);
 
 struct Group<'a> {

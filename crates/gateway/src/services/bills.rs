@@ -28,7 +28,6 @@ use crate::reads::ReadOptions;
 use crate::reads::Reads;
 use crate::{deadline, unread};
 
-/// A bill file as a stream of parts.
 pub type Parts = Pin<Box<dyn Stream<Item = Result<v1::BillPart, Status>> + Send>>;
 
 /// Rows in one part. Escaped metadata can make a row 13 kB long, and a part must fit a message.
@@ -42,7 +41,6 @@ struct Pages {
 }
 
 impl Pages {
-    /// The next page; `None` after the last one.
     async fn next(&mut self, deadline: Instant) -> Result<Option<Vec<v1::Posting>>, Status> {
         let Some(asked) = self.asked.take() else { return Ok(None) };
         let page = self.reads.postings(self.grant.context(), &asked, deadline).await?;
@@ -210,7 +208,6 @@ impl Api {
     }
 }
 
-/// The source of a bill's rows.
 enum Source {
     Trade(Trade),
     Funds(Pages, Layout),
@@ -267,7 +264,6 @@ impl Trade {
     }
 }
 
-/// The state of a bill download.
 struct Writer {
     source: Option<Source>,
     ready: VecDeque<String>,

@@ -52,7 +52,8 @@ impl Api {
         let scoped = checked(BankVerdict::Match).request.scoped_key();
         // This read comes second, so it sees a duplicate request that has ended the verification.
         if self.reads.is_known(&scoped, deadline).await? {
-            // The key has an outcome, so these execute nothing. The one with the first verdict replays.
+            // The key already has an outcome, so these requests execute nothing. The one that
+            // matches the original verdict replays it.
             for verdict in [BankVerdict::Match, BankVerdict::Mismatch, BankVerdict::Expired] {
                 let replay = self.carry_out(Ok(checked(verdict)), deadline).await;
                 if !replay.as_ref().is_err_and(|why| is_rejection(why, Rejection::KeyReused)) {

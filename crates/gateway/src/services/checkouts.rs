@@ -73,7 +73,7 @@ pub fn web_address(text: &str) -> Result<Url, String> {
     })
 }
 
-/// The merchant's address, with the charge that the payer comes from.
+/// The merchant's return URL, with the charge added as query parameters.
 fn return_url(merchant: &v1::Payee, charge: &v1::Charge) -> Option<String> {
     let mut url = web_address(&merchant.return_url).ok()?;
     url.query_pairs_mut().append_pair("charge", charge.name.trim_start_matches("charges/"));

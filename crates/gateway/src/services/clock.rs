@@ -38,7 +38,6 @@ impl Api {
         Ok(Time(Box::pin(self.meta_clock(deadline)).await?.now_ms))
     }
 
-    /// Reads the cluster's clock.
     pub(crate) async fn read_clock(&self, deadline: Instant) -> Result<v1::ClockReading, Status> {
         let ClockAnswer { now_ms, is_test_clock, .. } = self.meta_clock(deadline).await?;
         Ok(v1::ClockReading { time: Some(timestamp(Time(now_ms))), is_test_clock })
@@ -66,7 +65,7 @@ impl Api {
             self.catch_up(target, deadline).await?;
             self.read_clock(deadline).await
         };
-        // Some leader may have moved its clock already, and then all the others follow.
+        // One leader may already have moved its clock, in which case all the others will follow.
         advanced.await.map_err(|_| status::failure(Failure::OutcomeUnknown, None))
     }
 

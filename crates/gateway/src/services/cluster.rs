@@ -35,12 +35,9 @@ const STATUS_MAX: Duration = Duration::from_secs(1);
 /// The status of each node that answered.
 type Statuses = BTreeMap<u64, NodeStatus>;
 
-/// The state behind the cluster service.
 #[derive(Debug)]
 pub struct ClusterApi {
-    /// The other services' state.
     pub api: Arc<Api>,
-    /// The connections to the nodes.
     pub nodes: Arc<Nodes>,
 }
 
@@ -223,7 +220,7 @@ fn shard(number: u32, meta: u32, statuses: &Statuses) -> v1::ClusterShard {
     }
 }
 
-/// An earlier release names no group. The id of a shard's own group is the shard's number.
+/// Older releases report no group id. A single-shard group's id is the shard's number.
 fn group(replica: &ReplicaState) -> GroupId {
     GroupId::from_bits(replica.group_id.unwrap_or(replica.shard))
 }

@@ -19,7 +19,6 @@ use crate::reads::ReadOptions;
 use crate::services::passwords::no_record_as;
 
 impl Api {
-    /// An account's customer record, if it has one.
     pub(crate) async fn customer_record(
         &self,
         tenant: TenantId,
@@ -34,7 +33,7 @@ impl Api {
         }
     }
 
-    /// Carries out a change, after making the account's record if it has none.
+    /// Carries out a change, first creating the account's customer record if needed.
     pub(super) async fn change_access(
         &self,
         grant: &Grant,

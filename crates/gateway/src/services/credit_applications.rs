@@ -92,7 +92,7 @@ impl Api {
         }
         let turnover = self.reads.turnover(grant.tenant, account, created_at, deadline).await?;
         let assessed = self.send(credit::assess(&order, account, turnover), deadline.into()).await;
-        // Another gateway was first.
+        // Another gateway completed the assessment first.
         let is_done = is_rejected(&assessed) == Some(Rejection::ApplicationNotReferred.code());
         if is_done { Ok(()) } else { assessed.map(drop) }
     }

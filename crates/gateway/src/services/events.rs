@@ -40,7 +40,6 @@ const LOOK_MAX: Duration = Duration::from_secs(1);
 /// The timeout of one poll.
 const ANSWER_MAX: Duration = Duration::from_secs(10);
 
-/// A live stream of events.
 pub(crate) type Told = Pin<Box<dyn Stream<Item = Result<v1::Event, Status>> + Send>>;
 
 /// The number of open streams, by tenant.
@@ -124,7 +123,6 @@ impl Watcher {
 }
 
 impl Api {
-    /// Streams an account's events.
     pub async fn watch(
         &self,
         grant: Grant,
@@ -165,7 +163,6 @@ impl Api {
         Ok(crate::unread::limit(told.boxed(), Failure::DeadlinePassed))
     }
 
-    /// Sets an account's webhook endpoint.
     pub(crate) async fn set_endpoint(
         &self,
         grant: &Grant,

@@ -12,7 +12,8 @@ use wire::proto::v1::faults_server::Faults;
 
 use crate::api::{Api, refused};
 
-/// The requests a second that a rush may aim for: from one envelope a round to what a laptop can show.
+/// The allowed target rates of a rush, in requests per second: from one envelope per round up to
+/// what a laptop can sustain.
 const RATES: RangeInclusive<u32> = 100..=20_000;
 
 /// How long a rush may send. A forgotten one ends by itself.
@@ -20,7 +21,6 @@ const DURATIONS: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::f
 
 /// The owner of a cluster's nodes, which can break them. No method may block.
 pub trait FaultInjector: fmt::Debug + Send + Sync {
-    /// The faults in effect.
     fn status(&self) -> v1::FaultStatus;
 
     /// Puts a node of [`Self::status`] in a condition.
@@ -36,10 +36,8 @@ pub trait FaultInjector: fmt::Debug + Send + Sync {
     fn start_scaling(&self, groups: u32);
 }
 
-/// The state behind the faults service.
 #[derive(Debug)]
 pub struct FaultsApi {
-    /// The other services' state.
     pub api: Arc<Api>,
     /// Only the demo has one.
     pub injector: Option<Arc<dyn FaultInjector>>,

@@ -36,7 +36,6 @@ const PAUSE_MAX: Duration = Duration::from_secs(1);
 /// A shard that does not answer delays the others' events this long in each poll.
 const POLL_MAX: Duration = Duration::from_secs(3);
 
-/// The stream of a feed.
 pub(crate) type Items = BoxStream<'static, Result<v1::FeedItem, Status>>;
 
 struct Reader {
@@ -47,7 +46,7 @@ struct Reader {
     shards: u16,
     types: Types,
     cursor: FeedCursor,
-    /// Whether the caller has not seen the present cursor.
+    /// Whether the cursor has moved since the caller last saw it.
     has_moved: bool,
     /// Positions that were read and not yet passed, each with its event if the filter admits it.
     ready: VecDeque<(Sequence, u16, Option<v1::Event>)>,

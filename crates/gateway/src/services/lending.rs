@@ -133,7 +133,7 @@ impl Importer<'_> {
         Ok(loan.view(read(self.record().await?)?, !is_new))
     }
 
-    /// Returns whether this call imported the loan, and not another at the same time.
+    /// Returns `true` if this call imported the loan, and `false` if a concurrent one did.
     async fn write(&self, opens_line: bool, caller: Caller) -> Result<bool, Status> {
         let Self { api, ref grant, ref loan, deadline } = *self;
         let is_new = |sent: Result<v1::Posted, Status>| {

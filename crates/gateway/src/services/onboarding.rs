@@ -70,7 +70,8 @@ impl Onboarding for Api {
     async fn create_service(&self, call: Request<v1::CreateServiceRequest>) -> Reply<v1::Posted> {
         let (grant, caller) = self.authorize_write(&call)?;
         let intent = grant.read(call.get_ref()).map_err(refused)?;
-        // A merchant may have more accounts than a person, and is then no borrower's own.
+        // A merchant may have more accounts than one owner can link. It is then treated as
+        // belonging to no borrower.
         let merchant = [&call.get_ref().merchant_account];
         match self.link_named_owners(&grant, merchant, caller.deadline).await {
             Err(why) if why.code() != tonic::Code::FailedPrecondition => Err(why),

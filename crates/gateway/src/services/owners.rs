@@ -106,7 +106,7 @@ impl Api {
         Ok(owners)
     }
 
-    /// Both requests have fixed keys, so a wallet that is linked costs two replays.
+    /// Both requests have fixed keys, so linking a wallet again costs only two replays.
     async fn link(
         &self,
         tenant: TenantId,
@@ -123,7 +123,8 @@ impl Api {
                     Some(Outcome::Rejected(why)) if why.code == Rejection::OwnerConflict.code() => {
                         return Err(status::rejection(&Rejection::OwnerConflict, false));
                     }
-                    // The record exists, or the wallet is closed, which the caller's own request finds too.
+                    // Either the record exists, or the wallet is closed and the caller's own
+                    // request will report that.
                     Some(Outcome::Posted(_) | Outcome::Rejected(_)) => {}
                     Some(Outcome::Failed(_)) | None => {
                         return Err(status::failure(Failure::NoLeader, None));

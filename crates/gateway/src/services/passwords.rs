@@ -45,7 +45,7 @@ impl Passwords {
         Self { secrets: secrets.into(), room: Arc::new(TenantPool::new(AT_ONCE, AT_ONCE)) }
     }
 
-    /// They also authenticate payment codes and make card fingerprints.
+    /// These secrets also authenticate payment codes and key the card fingerprints.
     pub(crate) const fn secrets(&self) -> &Secrets {
         &self.secrets
     }
@@ -81,7 +81,7 @@ fn hash(TenantId(tenant): TenantId, account: AccountId, password: &Password) -> 
     hash
 }
 
-/// A request in one form for each proof.
+/// One form of the request for each proof.
 fn requests(
     owner: PasswordOwner,
     proofs: &[Proof],
@@ -174,7 +174,6 @@ impl Api {
         Ok(proofs)
     }
 
-    /// Verifies a payment password.
     pub(crate) async fn check_password(
         &self,
         grant: &Grant,
@@ -252,7 +251,7 @@ impl Api {
         no_record_as(Rejection::PasswordNotSet, self.ask_once(asked, caller).await)
     }
 
-    /// Sends the first form of a request, unless an earlier attempt was made in another.
+    /// Sends the first form of a request, unless an earlier attempt used another form.
     async fn ask_once(
         &self,
         forms: Vec<PasswordIntent>,
@@ -272,7 +271,7 @@ impl Api {
         }
         let result = self.carry_out(Ok(first), caller).await;
         if is_rejected(&result) == Some(Rejection::PasswordWrong { left: 0 }.code()) {
-            // It may have been set under a secret that this gateway lacks.
+            // The password may have been set under a secret that this gateway lacks.
             self.findings.doubt();
         }
         result

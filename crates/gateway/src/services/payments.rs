@@ -116,7 +116,6 @@ impl Api {
         paid
     }
 
-    /// Issues a payment code for an account.
     pub(crate) async fn create_payment_code(
         &self,
         grant: &Grant,

@@ -35,7 +35,8 @@ impl Api {
         self.carry_out_all(transfers, caller).await
     }
 
-    /// A rejection is final, so a batch that the payer plainly cannot pay is not begun. Rows that were sent before need no money.
+    /// A rejection is final, so do not start a batch that the payer clearly cannot afford. Rows
+    /// that were sent before need no money.
     async fn check_payer(
         &self,
         grant: &Grant,

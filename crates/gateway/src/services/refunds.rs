@@ -77,7 +77,7 @@ impl Api {
         Ok(Some(merchant))
     }
 
-    /// Takes the steps that follow the charge's first answer, if any do.
+    /// Runs any steps that follow the charge's first answer.
     async fn fund(
         &self,
         refund: &Intent,

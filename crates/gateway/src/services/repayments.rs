@@ -32,7 +32,8 @@ impl Api {
         if new.make.is_some() && grant.check_operates().is_err() {
             return Err(refused(Refusal::PermissionDenied(Forbidden::UnboundCard)));
         }
-        // Only the operator can pay an unbound card, so that is recorded in its own tenant too.
+        // Only the operator can pay an unbound card, so audit the call even within the operator's
+        // own tenant.
         if new.make.is_some() {
             caller.operator = Some(Box::new(OperatorWrite::new(grant, "CreateRepaymentRequest")));
         }

@@ -25,7 +25,8 @@ use crate::session::read_all;
 /// Statements that one batch scans at a time.
 const SCANS_AT_ONCE: usize = 32;
 
-/// Postings of each account that a batch looks at, to skip those that have never paid.
+/// How many postings of each account a batch previews, in order to skip accounts that have never
+/// paid.
 const PREVIEW_POSTINGS: i32 = 4;
 
 type Posted = Result<Response<v1::Posted>, Status>;

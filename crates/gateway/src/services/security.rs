@@ -1,4 +1,5 @@
-//! The `Security` service: a bounded number of reads of the account's shard, whatever the length of its history.
+//! The `Security` service. It makes a bounded number of reads on the account's shard, however long
+//! the account's history is.
 
 use std::cmp::Reverse;
 
@@ -114,7 +115,7 @@ impl Security for Api {
         let body = record.map_or_else(|| Body::new(id), Body::of);
         let request = |account, query| v1::ListServiceAuthorizationsRequest { query, account };
         let (mut services, has_more) = self.rows_beside(id, context, request, deadline).await?;
-        // The list also has those in which the account is the merchant.
+        // The list also includes authorizations in which the account is the merchant.
         services.retain(|it| it.account == name && (it.authorized || !it.open_orders.is_empty()));
         Ok(Response::new(v1::SecurityStatus {
             account: name,

@@ -49,7 +49,6 @@ impl Oldest {
 }
 
 impl Api {
-    /// A page of the payments in suspense.
     pub(crate) async fn suspense(
         &self,
         grant: &Grant,

@@ -17,7 +17,6 @@ use crate::call::Caller;
 use crate::operator_write::OperatorWrite;
 use crate::reads::ReadOptions;
 
-/// One call on a tenant's endpoint.
 pub(super) struct TenantEndpoint<'a> {
     api: &'a Api,
     grant: &'a Grant,

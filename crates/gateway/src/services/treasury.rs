@@ -115,7 +115,7 @@ impl Api {
         Ok(Response::new(posted))
     }
 
-    /// The id of an account that the call's tenant has.
+    /// Resolves a name to an account id, and checks that the account belongs to the call's tenant.
     async fn merchant(
         &self,
         grant: &Grant,

@@ -106,7 +106,7 @@ impl Wallets for Api {
             Err(status) if status.code() == Code::NotFound => None,
             Err(status) => return Err(status),
         };
-        // Not the shard's log time, which stands still while it is idle.
+        // Do not use the shard's log time, which stands still while the shard is idle.
         let now = self.now(caller.deadline).await?;
         let directory = self.reads.known(context)?;
         Ok(Response::new(convert::protection(&account, record.as_ref(), &directory, now)))

@@ -34,7 +34,6 @@ pub(super) enum CurrencyOf {
     Hold,
 }
 
-/// Why a body's amounts could not be resolved.
 pub(super) enum AmountError {
     Invalid(Refusal),
     /// The resource that has the currency could not be read.

@@ -79,7 +79,7 @@ fn handler(route: &'static transcode::Route) -> Route {
     }
 }
 
-/// The routes whose shape is not that of a unary method.
+/// The routes that do not map onto a unary method.
 fn handwritten() -> [(Verb, &'static str, Route); 16] {
     [
         (Verb::Post, "/v1/batches", web::to(batch::submit)),
@@ -108,7 +108,7 @@ fn resource(path: &str, handlers: BTreeMap<Verb, Route>) -> Resource {
         (true, false) => "GET, HEAD",
         (false, _) => "POST",
     };
-    // No id has a colon, so a suffix such as `:pay` is never taken for a part of one.
+    // No id contains a colon, so a suffix such as `:pay` is never parsed as part of an id.
     let mut resource = web::resource(path.replace('}', ":[^/:]+}"));
     for (verb, handler) in handlers {
         resource = resource.route(match verb {

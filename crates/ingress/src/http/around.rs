@@ -14,7 +14,6 @@ use super::problem::{About, Problem};
 use super::{server_sent, trace};
 use crate::dispatch::Services;
 
-/// The request id header, in requests and responses.
 pub(super) const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 
 /// The longest request id that is accepted from a caller. A longer one is replaced.

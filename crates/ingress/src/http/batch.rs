@@ -32,7 +32,8 @@ use super::requests::{
     PlaceHold, PostHold, ReturnOffer, ReverseTransfer, Transfer, UnfreezeAccount, VoidHold,
 };
 
-/// Batches and payrolls in progress at once. One tenant gets half: as many full ones as the budget of requests holds.
+/// The most batches and payrolls in progress at once. One tenant may use half, which is as many
+/// full batches as the request budget holds.
 const BATCHES_MAX: usize = 32;
 
 /// How many holds one batch reads at once to check currencies, so that it cannot fill a shard's queue of reads.

@@ -105,7 +105,7 @@ impl Call {
         Ok(response.json(body))
     }
 
-    /// Reads a resource by name, and gives its type too. `None` if no route reads it.
+    /// Reads a resource by name, and returns it with its type. `None` if no route reads it.
     pub(super) async fn read_resource(
         &self,
         name: &str,
@@ -124,7 +124,8 @@ impl Call {
         DynamicMessage::decode(method.output(), bytes).map(Json).map_err(|why| undecodable(&why))
     }
 
-    /// Calls a method with the request's headers as metadata, except for those that say how a body is transported.
+    /// Calls a method with the request's headers as metadata, except for `grpc-*` and `content-*`,
+    /// which describe the transport.
     pub(super) async fn grpc(&self, path: &str, message: &impl Message) -> Result<Bytes, Status> {
         let mut request = Request::post(path);
         for (name, value) in self.request.headers() {

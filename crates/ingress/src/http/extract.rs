@@ -114,7 +114,6 @@ fn deadline_of(request: &HttpRequest) -> Result<Instant, Problem> {
     Ok(deadline::of_header(said.map(|said| said.as_bytes()))?)
 }
 
-/// The path's `id`.
 #[derive(Debug)]
 pub(super) struct Id(pub(super) String);
 
@@ -166,9 +165,7 @@ impl Parameters {
     }
 }
 
-/// A type that a JSON body can be parsed into.
 pub(super) trait Document: DeserializeOwned + 'static {
-    /// The body size limit.
     const BYTES_MAX: usize = BODY_BYTES_MAX;
 }
 

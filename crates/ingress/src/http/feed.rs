@@ -60,7 +60,8 @@ fn read_query(query: &str) -> Result<v1::WatchFeedRequest, Refusal> {
     Ok(request)
 }
 
-/// An id without data moves a client's last event id, and fires no event.
+/// An item without an event is sent as a bare id, which updates the client's last event id without
+/// firing an event.
 fn write_item(v1::FeedItem { event, cursor }: &v1::FeedItem) -> Bytes {
     let Some(event) = event else { return format!("id: {cursor}\n\n").into() };
     let data = serde_json::to_string(&Json::of(event)).unwrap_or_default();

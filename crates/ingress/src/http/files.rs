@@ -1,4 +1,5 @@
-//! The files of the console and the wallet, from the binary. They are built from `console/` in the repository, and need no key.
+//! The console's and the wallet's static files, embedded in the binary. They are built from
+//! `console/` in the repository, and are served without an API key.
 
 use std::io::Write;
 use std::sync::{Arc, LazyLock};
@@ -40,7 +41,8 @@ const FILES: [(&str, &str, &[u8]); 8] = [
     ("/wallet/icon.svg", IMAGE, include_bytes!("../../wallet/icon.svg")),
 ];
 
-/// The files' digests and compressed forms. Their names stay the same in every release, so a browser must revalidate them.
+/// The files' digests and compressed forms. File names stay the same across releases, so a browser
+/// must revalidate them.
 static DERIVED: LazyLock<[(String, Vec<u8>); FILES.len()]> = LazyLock::new(|| {
     FILES.map(|(_, _, content)| {
         let digest = Sha256::digest(content);
@@ -51,7 +53,6 @@ static DERIVED: LazyLock<[(String, Vec<u8>); FILES.len()]> = LazyLock::new(|| {
     })
 });
 
-/// The file at the request's path.
 pub(super) async fn file(request: HttpRequest) -> Answer {
     let path = request.path().trim_end_matches('/');
     let found = FILES.into_iter().zip(DERIVED.iter()).find(|((known, ..), _)| *known == path);

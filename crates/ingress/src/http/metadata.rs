@@ -6,8 +6,8 @@ use ledger::METADATA_PAIRS_MAX;
 use serde::de::{Deserializer, Error, MapAccess, Visitor};
 use wire::convert::{Metadata, invalid};
 
-/// The most pairs that are parsed. A smaller excess over the limit fails only its own request, and
-/// not a whole batch.
+/// The most pairs that are parsed. This is well above the metadata limit, so that a few pairs too
+/// many fail only their own request and not a whole batch.
 const READ_PAIRS_MAX: usize = 1_000;
 
 pub(super) fn pairs<'de, D: Deserializer<'de>>(from: D) -> Result<Metadata, D::Error> {

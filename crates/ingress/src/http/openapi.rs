@@ -79,7 +79,6 @@ fn add_event_stream(list: &mut Value) {
     response["content"][EVENT_STREAM] = json!({ "schema": { "type": "string" } });
 }
 
-/// Serves the document.
 pub(super) async fn document() -> HttpResponse {
     HttpResponse::Ok().content_type("application/json").body(DOCUMENT.as_str())
 }

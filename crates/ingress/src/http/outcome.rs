@@ -16,7 +16,6 @@ use super::posted::Posted;
 use super::problem::{Problem, Wrong, describe};
 use super::requests::Wanted;
 
-/// A handler's result.
 pub(super) type Answer = Result<HttpResponse, Problem>;
 
 impl Call {

@@ -13,12 +13,10 @@ const STYLE: &str = "body{font:1rem/1.5 system-ui,sans-serif;max-width:44rem;mar
      code{font-size:.95em}th{text-align:left;padding-right:1rem;vertical-align:top}td{padding-bottom:.3rem}\
      @media(prefers-color-scheme:dark){body{background:#111;color:#ddd}a{color:#8bf}}";
 
-/// Redirects to the API browser.
 pub(super) async fn to_browser() -> HttpResponse {
     HttpResponse::PermanentRedirect().insert_header((LOCATION, "/docs/")).finish()
 }
 
-/// The list of all codes.
 pub(super) async fn errors() -> HttpResponse {
     let rows = CATALOGUE.iter().map(|Entry { code, http, action, .. }| {
         format!("<tr><th><a href=\"/docs/errors/{code}\"><code>{code}</code></a></th><td>{http}</td><td>{}</td></tr>", escape(action))
@@ -27,7 +25,6 @@ pub(super) async fn errors() -> HttpResponse {
     page("Errors", &format!("<table>{rows}</table><p><a href=\"/docs/\">The API</a></p>"))
 }
 
-/// The page of one code.
 pub(super) async fn error(code: Id) -> Answer {
     let entry = catalogue::find(&code.0).ok_or(Refusal::RouteNotFound)?;
     let Entry { code, kind, grpc, http, retryable, retry_after_ms, action, .. } = entry;

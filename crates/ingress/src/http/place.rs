@@ -10,7 +10,6 @@ use transcode::query::MARK;
 pub(super) enum Place {
     /// In the body, as a JSON pointer. Empty for the whole body.
     Body(String),
-    /// In a header.
     Header(&'static str),
     /// In the path or the query.
     Parameter(String),

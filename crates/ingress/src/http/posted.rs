@@ -21,7 +21,8 @@ use super::problem::REPLAYED_HEADER;
 /// How long the read may delay a successful response: as long as one node may take to answer any read.
 const READ_MAX: Duration = Duration::from_secs(2);
 
-/// Written without reflection, because a batch has thousands. Its schema is the derived one.
+/// Serialized without reflection, because a batch has thousands of these. The schema is still the
+/// derived one.
 #[derive(Clone, Debug)]
 pub(super) struct Posted {
     outcome: v1::Posted,

@@ -19,10 +19,8 @@ use wire::{Failure, status};
 
 use super::place::Place;
 
-/// The media type of problems.
 pub(super) const PROBLEM_JSON: &str = "application/problem+json";
 
-/// The header that marks a replayed response.
 pub(super) const REPLAYED_HEADER: HeaderName = HeaderName::from_static("idempotent-replayed");
 
 /// An HTTP error before it is rendered.
@@ -114,7 +112,6 @@ pub(super) struct About<'a> {
 }
 
 impl Problem {
-    /// A 405, with the methods that the path allows.
     pub(super) fn method_not_allowed(allow: &'static str) -> Self {
         Self { allow: Some(allow), ..Self::from(Refusal::MethodNotAllowed) }
     }
@@ -129,7 +126,6 @@ impl Problem {
         self
     }
 
-    /// Renders the response.
     pub(super) fn response(&self, about: &About<'_>) -> HttpResponse {
         let mut response = HttpResponse::build(self.status_code());
         if let Some(ms) = self.entry.retry_after_ms {

@@ -16,12 +16,10 @@ use wire::proto::v1::request::Command;
 use super::amounts::{AmountFields, Amounts, CurrencyOf};
 use super::extract::Document;
 
-/// The ledger's limit on legs in one transfer.
 const LEGS_MAX: usize = ledger::batch::LEGS_MAX;
 
 /// The body of a write.
 pub(super) trait Wanted: Sized {
-    /// The protobuf request.
     type Message: ToIntent;
 
     /// Builds the message from the body, the idempotency key, and the resource name from the path.
@@ -420,7 +418,7 @@ impl Wanted for PlaceHold {
             debit_account: self.debit_account,
             credit_account: self.credit_account,
             amount: self.amount.map(v1::Money::from),
-            // Every number of milliseconds fits; the shared conversion has the bounds.
+            // Any number of milliseconds converts. The shared conversion checks the bounds.
             ttl: ttl.and_then(Result::ok),
             memo: self.memo,
             metadata: self.metadata,

@@ -12,7 +12,6 @@ use runtime::sleep;
 use tonic::Status;
 use wire::catalogue::Entry;
 
-/// The media type of a stream of events.
 pub(super) const EVENT_STREAM: &str = "text/event-stream";
 
 /// The header in which a browser names the last event that it has seen.
@@ -25,13 +24,12 @@ const HEARTBEAT: &[u8] = b":\n\n";
 /// An `EventSource` does not back off, so it is told to wait at least this long.
 const RETRY_MS_MIN: u64 = 1_000;
 
-/// Whether the caller asks for a stream.
 pub(super) fn is_accepted(request: &HttpRequest) -> bool {
     let accepted = request.headers().get(ACCEPT).and_then(|value| value.to_str().ok());
     accepted.is_some_and(|accepted| accepted.contains(EVENT_STREAM))
 }
 
-/// Sends events that are already written, with heartbeats between them.
+/// Streams already formatted events, with heartbeats between them.
 pub(super) fn send(events: BoxStream<'static, Result<Bytes, Status>>) -> HttpResponse {
     let lines = stream::unfold(events, |mut events| async {
         let line = tokio::select! {
@@ -54,7 +52,8 @@ pub(super) fn retry_later(request: &HttpRequest, error: &Entry) -> Option<HttpRe
     })
 }
 
-/// An `EventSource` sends `Cache-Control`, and an id once it has one. The SDKs set a deadline, and need the error to change gateways.
+/// An `EventSource` sends `Cache-Control`, and a last event id once it has one. The SDKs set a
+/// deadline instead, and need to see the error so that they can switch gateways.
 fn is_event_source(request: &HttpRequest) -> bool {
     let (path, headers) = (request.path(), request.headers());
     let is_stream =

@@ -15,7 +15,6 @@ use actix_web::{HttpMessage, HttpRequest};
 use gateway::{About, Sampling, TRACEPARENT, Traced};
 use opentelemetry::KeyValue;
 
-/// The trace context header, in requests and responses.
 const HEADER: HeaderName = HeaderName::from_static(TRACEPARENT);
 
 /// The listener's URL scheme: `http` or `https`.
@@ -30,7 +29,6 @@ pub(super) fn begin(request: &HttpRequest, sampling: Sampling) -> Option<Arc<Tra
     Some(trace)
 }
 
-/// The trace of a call, if it has one.
 pub(super) fn of(request: &HttpRequest) -> Option<Arc<Traced>> {
     request.extensions().get::<Arc<Traced>>().cloned()
 }
@@ -59,7 +57,8 @@ fn about(request: &HttpRequest) -> About {
     About { name, attributes }
 }
 
-/// A route without the patterns of its parts: `/v1/holds/{id:[^/:]+}:void` is `/v1/holds/{id}:void`.
+/// Strips the regular expressions from a route: `/v1/holds/{id:[^/:]+}:void` becomes
+/// `/v1/holds/{id}:void`.
 fn route(pattern: &str) -> String {
     let mut parts = pattern.split('{');
     let mut route = parts.next().unwrap_or_default().to_owned();

@@ -68,7 +68,6 @@ async fn over_http() {
     }
     assert!(met.keys().any(|status| *status < 300), "nothing gets through: {met:?}");
     assert!(met.keys().any(|status| *status >= 400), "nothing is refused: {met:?}");
-    // The books must still balance.
     assert!(cluster.shared.ledger.lock().unwrap().audit().is_ok());
     cluster.stop_gateway().await;
 }

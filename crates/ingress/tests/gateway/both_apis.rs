@@ -670,7 +670,6 @@ async fn batches(run: &mut Run, lin: &str, wang: &str) {
     run.ask(Ask::All((0..100).map(|n| pay(&format!("many {n}"), 1)).collect())).await;
 }
 
-/// Injects node failures.
 async fn failures(run: &mut Run, lin: &str, wang: &str) {
     for failure in [
         Failure::DiskFull,

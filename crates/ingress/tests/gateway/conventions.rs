@@ -162,7 +162,7 @@ async fn a_bill_can_be_read_after_the_calls_deadline() {
     let request = v1::DownloadBillRequest { account: shop, date, kind: v1::BillKind::Funds.into() };
     let deadline = Duration::from_secs(3);
     let parts = bills.download_bill(within(deadline, request)).await.unwrap().into_inner();
-    // The condition to wait for is the deadline itself.
+    // A sleep is right here: the condition being waited for is the deadline itself.
     tokio::time::sleep(deadline).await;
     let parts: Vec<_> = parts.try_collect().await.unwrap();
     assert_eq!(parts.last().unwrap().rows, 5_000);

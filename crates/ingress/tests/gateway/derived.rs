@@ -56,7 +56,7 @@ async fn every_public_method_is_served_over_http_or_says_why_not() {
         };
         let headers = [("Idempotency-Key", "k"), ("Grpc-Timeout", "0m")];
         let answer = http.send(verb, &example_path(&path), &headers, None).await;
-        // A service that is not registered answers with a status that has none of our codes.
+        // An unregistered service answers with a status that carries none of our error codes.
         for code in ["ROUTE_NOT_FOUND", "METHOD_NOT_ALLOWED", "OUTCOME_UNKNOWN"] {
             assert!(!answer.text().contains(code), "{name}: {}", answer.text());
         }

@@ -50,7 +50,8 @@ async fn until_sent(cluster: &Cluster, key: &str, call: impl Future<Output = Str
     }
 }
 
-/// One transfer of 1 under each of these faults: it is posted, and money moves once.
+/// Sends a transfer of 1 with these faults injected, and checks that it is posted and that money
+/// moves once.
 async fn check_carried_through(faults: &[Fault], times_seen: usize, replayed: bool) {
     let (mut cluster, lin, wang) = rich(|_| ()).await;
     cluster.inject(faults.iter().copied());

@@ -1,4 +1,5 @@
-//! A bank that has declined reports the payment after all. However late and however often, it is booked once.
+//! Tests a bank that declines a payment and later reports it as made. However late and however
+//! often the report comes, the payment is booked once.
 
 use std::sync::atomic::Ordering;
 

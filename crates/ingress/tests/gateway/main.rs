@@ -1,5 +1,5 @@
-//! What a gateway does between its callers and a cluster. One program, because compiling and linking a gateway takes longer than
-//! most of these tests.
+//! Tests the gateway between its callers and a cluster. All tests share one binary, because
+//! compiling and linking a gateway takes longer than most of them run.
 
 #![allow(
     clippy::arithmetic_side_effects,

@@ -1,4 +1,4 @@
-//! A charge's payment and a share that comes back are never taken for each other.
+//! A charge's payment and a returned share are never mistaken for each other.
 
 use client::{ChargeRequest, Client, Currency, Money, Request};
 

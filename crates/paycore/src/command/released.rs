@@ -95,7 +95,8 @@ fn conflict(command: &Command, one: &Arg, other: &Arg) -> bool {
     one != other && (declares(one, other) || declares(other, one) || share_a_choice)
 }
 
-/// The flags that the parser demands in addition to `words`. It is asked because clap has no getters for conditional requirements.
+/// The flags that the parser requires in addition to `words`. This runs the parser, because clap
+/// has no getters for conditional requirements.
 fn missing_flags(command: &Command, words: &[String]) -> BTreeSet<String> {
     let lenient = command.clone().no_binary_name(true).mut_args(|arg| {
         if arg.get_action().takes_values() { arg.value_parser(value_parser!(String)) } else { arg }

@@ -1,7 +1,8 @@
 //! The demo's customers for the wallet's screens: three protected wallets, and a shop.
 //!
-//! Every step has a fixed idempotency key, and an alias marks the end of each stage: the shop's that of the history, and a
-//! wallet's that of its protection. An interrupted start repeats only the stage that it was in.
+//! Every step has a fixed idempotency key, and an alias marks the end of each stage. The shop's
+//! alias means that the history is complete, and a wallet's alias means that the wallet is
+//! protected. An interrupted start repeats only the stage that it was in.
 
 use app::context::{self, Aliases};
 use app::exit::Failure;
@@ -30,13 +31,14 @@ pub(super) struct Customers {
 }
 
 impl Customers {
-    /// Opens what the demo's data lacks. Data below feature level 3 gets nothing.
+    /// Opens any sample accounts that are missing. Does nothing below feature level 3.
     pub(super) async fn open(gateway: &str, screen: &Screen) -> Result<Option<Self>, Failure> {
         let client = &Client::connect(format!("http://{gateway}")).await?;
         if !Feature::Sessions.is_on_at(client.directory().await?.level) {
             return Ok(None);
         }
-        // Kept data may have rules that reject a step, such as lower limits. The demo must still start.
+        // Existing data may have rules that reject a step, such as lower limits. The demo must
+        // still start.
         let opened = match Box::pin(open_all(client)).await {
             Err(error @ (Error::Rejected { .. } | Error::Refused { .. })) => {
                 screen.warn(format_args!("the sample customers were not added: {error}"));

@@ -28,7 +28,6 @@ struct Switches {
 }
 
 impl Faults {
-    /// No fault is in effect at first.
     pub(super) fn new(nodes: impl Iterator<Item = u64>, topology: PathBuf) -> Self {
         let nodes = nodes.map(|node| (node, Switches::default())).collect();
         Self {

@@ -1,4 +1,5 @@
-//! What the demo's customers have done, so that no screen of the wallet is empty. Every step can be repeated.
+//! Sample activity for the demo's customers, so that no screen of the wallet is empty. Every step
+//! is idempotent.
 
 use client::credit::{CreditAutopay, CreditRequest, Instalments, LineId};
 use client::service_orders::{
@@ -21,7 +22,7 @@ pub(super) struct Customer {
     pub(super) id: AccountId,
 }
 
-/// Writes the three histories side by side.
+/// Writes the three histories concurrently.
 pub(super) async fn write(
     client: &Client,
     shop: AccountId,
@@ -137,7 +138,8 @@ impl Story<'_> {
         self.client.send_charge(&request).await?.charge.ok_or(Error::Unreadable("charge"))
     }
 
-    /// A UnionPay number needs no check digit. Each customer gets other numbers, and so other bills.
+    /// A UnionPay number needs no check digit. Each customer gets different numbers, and therefore
+    /// different bills.
     fn card(&self, label: &str, last_four: u16) -> NewCard {
         let holder: u32 = self.me.alias.bytes().map(u32::from).sum();
         let new = NewCard::new(self.me.id, "sim", format!("620000{holder:06}{last_four:04}"));

@@ -22,7 +22,7 @@ const ROUND: Duration = Duration::from_millis(200);
 /// How often the invariants are checked. The load pauses meanwhile.
 const CHECK_EVERY: Duration = Duration::from_secs(3);
 
-/// The latest rush, as the gateway and the task that sends it share it.
+/// The latest rush, shared between the gateway and the task that sends it.
 #[derive(Debug, Default)]
 pub(super) struct Rush(watch::Sender<State>);
 

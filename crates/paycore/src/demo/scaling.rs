@@ -9,7 +9,7 @@ use wire::proto::v1;
 /// How long one scaling may take. No other can start meanwhile.
 const TIME_MAX: &str = "2m";
 
-/// The latest scaling, as the gateway and the thread that waits for it share it.
+/// The latest scaling, shared between the gateway and the thread that waits for it.
 #[derive(Debug)]
 pub(super) struct Scaling {
     topology: PathBuf,

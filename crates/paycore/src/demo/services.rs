@@ -62,7 +62,7 @@ const COMMANDS: [&str; 9] = [
     "complete acc_hospital/H-1 --item Registration=50.00 --item Medicine=86.40",
 ];
 
-/// Opens the four accounts side by side, unless the demo's data has them. Needs feature level 2.
+/// Opens the four accounts concurrently, unless they already exist. Needs feature level 2.
 pub(super) async fn open(gateway: &str) -> Result<(), Failure> {
     let client = &Client::connect(format!("http://{gateway}")).await?;
     let [rental, purchase, visit] = OFFERINGS.each_ref().map(|offering| {
@@ -174,7 +174,6 @@ pub(super) fn key(step: &str) -> String {
     format!("paycore demo: {step}")
 }
 
-/// Prints commands to try.
 pub(super) fn show(screen: &Screen, program: &str, endpoint_flag: &str) -> Result<(), Failure> {
     screen.line(&format!("\n{CUSTOMER} has a Pay Score. Try a power bank, a pay-later purchase and a hospital visit:\n"))?;
     COMMANDS.iter().try_for_each(|line| {

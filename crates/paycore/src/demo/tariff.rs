@@ -6,7 +6,7 @@ use ledger::{Rejection, Time};
 use wire::convert::timestamp;
 use wire::proto::v1::{PublishTableRequest, Table};
 
-/// A link to the file in `examples/`, because a package holds only what is inside its crate.
+/// A symlink to the file in `examples/`, because a package can only contain files inside its crate.
 const TABLE: &str = include_str!("cards-quota.json");
 
 /// Publishes the tariff as an initial table. Data that an earlier demo created keeps its tariff.

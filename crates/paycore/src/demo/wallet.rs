@@ -12,7 +12,7 @@ pub(super) const PASSWORD: &str = "246810";
 const OPENING: u64 = 1_000_000;
 const DAY_MAX: u64 = 200_000;
 
-/// Opens the wallet, unless the demo's data has it already. Data of feature level 1 gets none.
+/// Opens the wallet, unless it already exists. Does nothing at feature level 1.
 pub(super) async fn open(gateway: &str) -> Result<bool, Failure> {
     let client = Client::connect(format!("http://{gateway}")).await?;
     // The alias is written last. Once it exists, the password may be the user's own.
@@ -43,7 +43,6 @@ pub(super) async fn open(gateway: &str) -> Result<bool, Failure> {
     Ok(true)
 }
 
-/// Prints commands to try.
 pub(super) fn show(screen: &Screen, program: &str, endpoint_flag: &str) -> Result<(), Failure> {
     screen.line(&format!(
         "\n{ALIAS} is a protected wallet, which pays only what was authorized:\n"

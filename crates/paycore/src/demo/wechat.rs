@@ -14,7 +14,7 @@ use wechatpay::{Config, PemKeyPair, Server};
 use super::customers::set_name;
 use super::services::{offer_both_modes, open_account, open_score};
 
-/// How far the listener's port lies above the gateway's gRPC port.
+/// The offset of the listener's port from the gateway's gRPC port.
 pub(super) const PORT_ABOVE: u16 = 400;
 
 const MCHID: &str = "1000000001";
@@ -22,7 +22,7 @@ const APPID: &str = "wx0000000000000001";
 const SERIAL_NO: &str = "01";
 const PUBLIC_KEY_ID: &str = "PUB_KEY_ID_0001";
 
-/// The merchant has an account of its own, because the listener takes its webhook endpoint.
+/// The merchant has its own account, because the listener takes over its webhook endpoint.
 const MERCHANT: &str = "acc_wx_shop";
 const PAYER: &str = "acc_wx_payer";
 const EMPTY_PAYER: &str = "acc_wx_empty";
@@ -37,7 +37,7 @@ pub(super) struct Listener {
 }
 
 impl Listener {
-    /// Sets up what `data` lacks, and starts to serve.
+    /// Creates whatever is missing in `data`, and starts serving.
     pub(super) async fn start(
         data: &Path,
         gateway: &str,

@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 
 use super::{BINARY, Cluster, free};
 
-/// The settings of a cluster that does not exist yet.
 #[must_use]
 pub(crate) struct Builder {
     program: PathBuf,
@@ -100,7 +99,6 @@ impl Builder {
         self
     }
 
-    /// Switches a planted bug on.
     pub(crate) fn plant(self, name: &str) -> Self {
         self.env(&[("PAYCORE_PLANT", name)])
     }

@@ -35,11 +35,9 @@ pub(crate) struct Cluster {
     pub(super) tls: Option<ClientTlsConfig>,
     /// The gateway's HTTP address.
     pub(crate) http: String,
-    /// The gateway's own flags.
     pub(super) flags: Vec<String>,
     /// Every process's admin port, by the process's name.
     pub(super) admin: BTreeMap<String, String>,
-    /// Variables for every process's environment.
     pub(super) environment: Vec<(String, String)>,
     /// The shared cluster whose processes this one uses.
     pub(super) host: Option<Arc<Cluster>>,
@@ -47,7 +45,6 @@ pub(crate) struct Cluster {
 }
 
 impl Cluster {
-    /// Starts every node, and then the gateway.
     pub(crate) fn start_all(&mut self) {
         for id in self.ids() {
             self.start_node(id);
@@ -55,7 +52,6 @@ impl Cluster {
         self.start_gateway();
     }
 
-    /// A node's data directory.
     pub(crate) fn data(&self, id: u64) -> PathBuf {
         self.processes.data(id)
     }
@@ -65,12 +61,10 @@ impl Cluster {
         self.home.path().join("failpoints")
     }
 
-    /// A process's log output.
     pub(crate) fn log_of(&self, name: &str) -> String {
         std::fs::read_to_string(self.processes.log(name)).unwrap()
     }
 
-    /// Starts a node, for the first time or again.
     pub(crate) fn start_node(&mut self, id: u64) {
         let topology = self.topology().to_owned();
         self.start_node_with(id, &topology);
@@ -97,7 +91,6 @@ impl Cluster {
         self.stop_node(id)
     }
 
-    /// Starts the gateway, for the first time or again.
     pub(crate) fn start_gateway(&mut self) {
         let topology = self.topology().to_owned();
         self.start_gateway_with(&topology);
@@ -224,7 +217,6 @@ impl Cluster {
         self.processes.with(role, action).unwrap()
     }
 
-    /// Asks a process to stop, and waits until it has.
     fn stop(&self, role: Role) -> ExitStatus {
         self.with_started(role, |process| process.signal(Signal::TERM)).unwrap();
         until("a process that is asked to stop ends", || {

@@ -37,12 +37,11 @@ impl TraceService for Collector {
 }
 
 impl Collector {
-    /// Listens on a free port for as long as the runtime lives, and gives its address.
+    /// Listens on a free port for as long as the runtime lives, and returns its address.
     pub(crate) fn serve(&self, runtime: &Runtime) -> String {
         self.serve_on(runtime, Server::builder(), "http")
     }
 
-    /// Like [`Self::serve`], with TLS.
     pub(crate) fn serve_tls(&self, runtime: &Runtime, identity: Identity) -> String {
         let server = Server::builder().tls_config(ServerTlsConfig::new().identity(identity));
         self.serve_on(runtime, server.unwrap(), "https")

@@ -14,7 +14,7 @@ impl Builder {
 }
 
 impl Cluster {
-    /// Kills the gateway or the demo that runs, and starts a demo in the same directory, on new ports.
+    /// Kills the running gateway or demo, and starts a demo in the same directory, on new ports.
     pub(crate) fn restart_demo(&mut self, flags: &str) {
         self.demo = None;
         drop(self.processes.kill(launcher::Role::GATEWAY));

@@ -10,7 +10,7 @@ pub(crate) fn get(address: &str, path: &str) -> Option<(u16, String)> {
     ask(address, &format!("GET {path} HTTP/1.1\r\n"), "")
 }
 
-/// Posts a document with an idempotency key: the status, and the body.
+/// Posts JSON with an idempotency key. Returns the status and the body.
 pub(crate) fn post(address: &str, path: &str, key: &str, body: &str) -> Option<(u16, String)> {
     let head = format!(
         "POST {path} HTTP/1.1\r\nIdempotency-Key: \"{key}\"\r\nContent-Type: application/json\r\nContent-Length: {}\r\n",
@@ -19,7 +19,6 @@ pub(crate) fn post(address: &str, path: &str, key: &str, body: &str) -> Option<(
     ask(address, &head, body)
 }
 
-/// Like [`post`], without an idempotency key.
 pub(crate) fn post_without_key(address: &str, path: &str, body: &str) -> Option<(u16, String)> {
     let length = body.len();
     let head = format!(

@@ -5,7 +5,6 @@ use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
 use std::sync::{Arc, Mutex};
 
-/// One webhook delivery.
 #[derive(Clone, Debug)]
 pub(crate) struct Message {
     pub(crate) headers: BTreeMap<String, String>,

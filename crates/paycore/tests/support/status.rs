@@ -24,7 +24,6 @@ impl Cluster {
         lines.map(|line| line.rsplit(' ').next().unwrap().parse().unwrap()).collect()
     }
 
-    /// The address of a process's admin port.
     pub(crate) fn admin_of(&self, name: &str) -> &str {
         &self.admin[name]
     }

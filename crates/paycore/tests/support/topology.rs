@@ -52,7 +52,6 @@ impl Cluster {
         free
     }
 
-    /// Removes a node from the topology.
     pub(crate) fn forget_node(&mut self, id: u64) {
         let address = self.addresses.remove(&id).unwrap();
         let text = std::fs::read_to_string(self.topology()).unwrap();
@@ -84,7 +83,7 @@ impl Cluster {
     }
 }
 
-/// An address where nobody listens.
+/// An address that nothing listens on.
 pub(crate) fn free() -> String {
     launcher::free_address().unwrap().to_string()
 }

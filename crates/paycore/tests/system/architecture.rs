@@ -51,7 +51,8 @@ const ALLOWED: &[(&str, &str)] = &[
     ("micro", "ledger products storage wire"),
 ];
 
-/// What each of these may never pull in, however indirectly: the ledger does no IO (A1), group commit is a leaf.
+/// Dependencies that each crate must never have, even transitively. For example, the ledger does no
+/// IO (A1), and group commit is a leaf.
 const ABSENT: &[(&str, &[&str])] = &[
     ("ledger", &["tokio", "actix", "openraft", "sled", "tonic"]),
     ("products", &["tokio", "actix", "openraft", "sled", "tonic"]),

@@ -420,7 +420,7 @@ fn has_history(cluster: &Cluster) -> Option<()> {
     cluster.ids().into_iter().all(has).then_some(())
 }
 
-/// The shard of an account, out of its id's last twelve bits.
+/// An account's shard, from the last twelve bits of its id.
 fn shard(account: &str) -> u16 {
     let id: ledger::AccountId = account.parse().unwrap();
     ledger::Shards::new(SHARDS).unwrap().shard(id.slot())

@@ -364,7 +364,7 @@ fn status(id: u32) -> Option<String> {
     std::fs::read_to_string(format!("/proc/{id}/status")).ok()
 }
 
-/// The customers of a mass event.
+/// The number of customers in a mass event.
 fn due() -> u64 {
     sample::size(200, 1_000)
 }

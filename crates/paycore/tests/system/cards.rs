@@ -213,7 +213,7 @@ fn confirm(cluster: &Cluster, bank: &Bank, card: (AccountId, client::CardId)) {
     assert_eq!([top_up(), top_up()], [None, Some("PASSWORD_NEEDED".to_owned())]);
 }
 
-/// Runs a command with a line on its standard input.
+/// Runs a command with `line` on its standard input.
 fn typed(cluster: &Cluster, words: &str, line: &str) {
     let mut command = cluster.process();
     command.args(words.split_whitespace()).stdin(Stdio::piped()).stdout(Stdio::piped());

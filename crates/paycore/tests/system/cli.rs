@@ -39,7 +39,7 @@ impl Shell {
         command
     }
 
-    /// Runs it: exit code, stdout, stderr.
+    /// Runs a command, and returns its exit code, stdout and stderr.
     pub(crate) fn run(&self, words: &str) -> (i32, String, String) {
         ran(&mut self.paycore(words))
     }

@@ -36,7 +36,6 @@ const SHARDS: u16 = 2;
 /// Concurrent clusters, each with a share of the cases. They mostly wait.
 const SCENES: usize = 2;
 
-/// Replicas per group.
 const REPLICAS: usize = 3;
 
 /// The permanent nodes: one more than a group has replicas.
@@ -80,7 +79,6 @@ struct Plot {
     words: String,
     /// The file that arms the failpoint.
     order: PathBuf,
-    /// The shard, if the operation has one.
     shard: u16,
     /// The node that gets a replica or leadership, or is drained.
     node: u64,

@@ -121,7 +121,7 @@ fn lose_everything(
     interrupt_store: impl FnOnce(&dyn Fn()),
 ) {
     let mut old = three_nodes().env(environment).start();
-    // On a busy machine, the backup to S3 hardly outruns a heavier load.
+    // On a busy machine, the backup to S3 could barely keep up with a heavier load.
     let pause = std::time::Duration::from_millis(200);
     let payers = Payers::start(&old, &account_on_each(&old, SHARDS), pause);
     let follower = follow(&old, store);
@@ -167,7 +167,7 @@ fn a_folder_has_what_was_acknowledged_seconds_before_all_disks_were_lost() {
     let home = tempfile::tempdir().unwrap();
     let (store, away) = (home.path().join("store"), home.path().join("away"));
     lose_everything(store.to_str().unwrap(), &[], |meanwhile| {
-        // As when a mount fails.
+        // Simulate a failed mount.
         std::fs::rename(&store, &away).unwrap();
         std::fs::write(&store, "").unwrap();
         meanwhile();

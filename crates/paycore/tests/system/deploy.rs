@@ -42,7 +42,6 @@ fn yaml(file: &str) -> Vec<Value> {
     serde_saphyr::from_multiple(&text(file)).unwrap_or_else(|why| panic!("{file}: {why}"))
 }
 
-/// Every Kubernetes object.
 fn objects() -> Vec<Value> {
     let files = ["namespace", "cluster-config", "node-service", "gateway", "cli", "monitoring"];
     files.iter().flat_map(|file| yaml(&format!("kubernetes/{file}.yaml"))).collect()
@@ -144,7 +143,7 @@ fn known() -> BTreeSet<String> {
     tables.into_iter().flatten().map(|(name, _)| (*name).to_owned()).collect()
 }
 
-/// Runs a program that must be installed: whether it succeeded, and its output.
+/// Runs a program that must be installed. Returns whether it succeeded, and its output.
 fn run(program: &str, args: &[&str]) -> (bool, String) {
     let output = Command::new(program).args(args).output();
     let output = output.unwrap_or_else(|why| panic!("this needs {program}: {why}"));
@@ -159,7 +158,7 @@ fn every_file_has_its_line() {
     while let Some(folder) = folders.pop() {
         for entry in std::fs::read_dir(folder).unwrap() {
             let path = entry.unwrap().path();
-            // docs/deployment.md has the operator create these here.
+            // docs/deployment.md tells the operator to create these here.
             if ["secrets", "certs", "cluster.toml", "keys.toml", "keys.lock"]
                 .map(deploy)
                 .contains(&path)

@@ -45,7 +45,6 @@ const CUT: &str = "import fcntl,os,struct,sys\n\
 struct Disk {
     image: PathBuf,
     mounted: PathBuf,
-    /// The number of power cuts so far.
     cuts: std::cell::Cell<u32>,
 }
 

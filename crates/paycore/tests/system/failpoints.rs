@@ -61,7 +61,6 @@ fn a_payment_that_is_lost_on_its_way_is_found_by_the_audit() {
     assert!(found[0].contains("shard 0 owes shard 1 7 minor units of CNY more"), "{found:?}");
 }
 
-/// Every combination of a step and an operation.
 fn cases() -> impl Iterator<Item = (Step, Operation)> {
     let of = |(number, step)| Operation::all(number).map(|operation| (step, operation));
     Step::all().enumerate().flat_map(of)
@@ -100,7 +99,7 @@ impl Scene {
         assert_eq!(self.cluster.ended(), None, "a failpoint kills only one process");
     }
 
-    /// Two shards with different leaders; another pair in each case.
+    /// Two shards with different leaders. Each case gets a different pair.
     fn two_shards(&mut self, number: usize) -> (u16, u16) {
         loop {
             let leaders: Vec<_> =
@@ -207,7 +206,6 @@ impl Scene {
         }
     }
 
-    /// The final checks after all cases.
     fn close(&self) {
         for (till, has) in &self.tills {
             let account = self.bank.account(*till).unwrap();

@@ -52,7 +52,7 @@ fn pay(bank: &Bank, accounts: &[AccountId], count: usize) {
     send_all(bank, &(0..count).map(transfer).collect::<Vec<_>>());
 }
 
-/// What each account's own list of events has.
+/// The expected events, read from each account's own list.
 fn expected(bank: &Bank, accounts: &[AccountId]) -> ByAccount {
     let mut all = ByAccount::new();
     for account in accounts {

@@ -79,7 +79,7 @@ fn data_backups_and_restored_data_are_private() {
         assert_private(&path);
     }
 
-    // As the released versions left it.
+    // Earlier releases left the directory with this mode.
     let log = cluster.data(1).join("log");
     fs::set_permissions(&log, Permissions::from_mode(0o755)).unwrap();
     cluster.start_node(1);

@@ -1,4 +1,4 @@
-//! Files as people save them, through the commands that read them.
+//! Tests the commands that read files, with files as people really save them.
 
 #![allow(
     clippy::unwrap_used,

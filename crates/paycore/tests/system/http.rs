@@ -21,7 +21,6 @@ use serde_json::{Value, json};
 
 use crate::support::{Cluster, Shared, sample};
 
-/// A demo, used through its HTTP API.
 struct Demo {
     cluster: Arc<Cluster>,
     /// Keeps the idempotency keys of tests apart.
@@ -60,7 +59,7 @@ impl Demo {
         answer
     }
 
-    /// Sends a request and gives its status and its JSON.
+    /// Sends a request, and returns the status and the JSON body.
     fn send(&self, method: &str, path: &str, key: &str, body: &Value) -> (u16, Value) {
         let body = if body.is_null() { String::new() } else { body.to_string() };
         let bare = key.trim_matches('"');

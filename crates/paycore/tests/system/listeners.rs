@@ -1,4 +1,5 @@
-//! The ports of real processes, with TLS and API keys, as ordinary clients and silent peers meet them.
+//! Tests the ports of real processes, with TLS and API keys, against ordinary clients and silent
+//! peers.
 
 #![allow(
     clippy::unwrap_used,
@@ -91,7 +92,7 @@ fn wait_until_ready(cluster: &Cluster) {
     until("the gateway is ready", || cluster.ask("gateway", "/readyz").filter(|it| it.0 == 200));
 }
 
-/// What a command that must succeed prints.
+/// Runs a command that must succeed, and returns its output.
 fn output(command: &mut Command) -> String {
     let ended = command.output().unwrap();
     let [out, err] = [&ended.stdout, &ended.stderr].map(|bytes| String::from_utf8_lossy(bytes));

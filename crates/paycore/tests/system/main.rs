@@ -1,4 +1,5 @@
-//! The binary from outside: real processes, real disks, the command line and the public APIs.
+//! Tests the binary from outside, with real processes, real disks, the command line and the public
+//! APIs.
 
 mod allowed_hosts;
 mod annotations;

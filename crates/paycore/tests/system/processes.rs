@@ -297,7 +297,7 @@ fn flip(file: &Path, at: u64) {
     file.sync_all().unwrap();
 }
 
-/// Every file below a folder whose path has `part` in it, with the folder it is in.
+/// Every file below a folder whose path contains `part`, together with its parent folder.
 fn files_under(dir: &Path, part: &str) -> Vec<(std::path::PathBuf, std::path::PathBuf)> {
     let mut found = Vec::new();
     for entry in std::fs::read_dir(dir).unwrap() {
@@ -311,7 +311,7 @@ fn files_under(dir: &Path, part: &str) -> Vec<(std::path::PathBuf, std::path::Pa
     found
 }
 
-/// What a command that succeeds prints.
+/// Waits for a command that must succeed, and parses its output.
 fn summary(command: Child) -> Value {
     let output = command.wait_with_output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));

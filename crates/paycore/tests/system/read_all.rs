@@ -160,7 +160,6 @@ fn check_command_line(cluster: &Cluster) {
     assert!(child.wait().unwrap().success());
 }
 
-/// A blocking client.
 struct Bank {
     client: Client,
     runtime: tokio::runtime::Runtime,
@@ -270,7 +269,6 @@ fn yuan(minor: u64) -> Money {
     Money::minor(minor, Currency::CNY).unwrap()
 }
 
-/// One export.
 struct All {
     accounts: Vec<Account>,
     holds: Vec<Hold>,

@@ -20,7 +20,8 @@ use crate::support::{Cluster, get, post, until};
 
 const SHARDS: u16 = 4;
 
-/// Pays round the shards, and remembers each transfer's name. It never retries: a regrouping must not show.
+/// Pays from shard to shard in turn, and remembers each transfer's name. It never retries, because
+/// a regrouping must be invisible to clients.
 struct Payer {
     http: String,
     accounts: Vec<AccountId>,

@@ -115,7 +115,7 @@ fn each_repayment_ends_once() {
     assert!((1..total() * 3 / 4).contains(&late), "{late} answers were late");
 }
 
-/// Sends every repayment until its outcome is known. Gives their ids, in order.
+/// Sends every repayment until its outcome is known. Returns their ids, in order.
 fn send_all(bank: &Bank) -> Vec<client::RepaymentId> {
     let send = |number| async move {
         let (payer, card, amount) = plan(number);
@@ -256,7 +256,6 @@ fn a_bank_calls_back() {
     });
 }
 
-/// A forged bank callback is refused and changes nothing.
 #[test]
 fn a_forged_bank_callback_is_refused() {
     let address = free();

@@ -27,7 +27,6 @@ use crate::support::{Cluster, until};
 
 const SHARDS: u16 = 3;
 
-/// The number of requests.
 const REQUESTS: usize = 20_000;
 
 /// Requests per round. Later rounds use the holds and transfers of earlier ones.
@@ -166,7 +165,6 @@ struct Everything {
     asked: Vec<(Kind, Request, Answer)>,
 }
 
-/// The kind of a request, for counting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Kind {
     Within,

@@ -20,7 +20,7 @@ pub(crate) fn first_word(text: &str) -> (&str, &str) {
     text.split_once(' ').unwrap_or((text, ""))
 }
 
-/// The rest of each line that begins with a word.
+/// The rest of each line that begins with `word`.
 pub(crate) fn lines<'a>(text: &'a str, word: &'a str) -> impl Iterator<Item = &'a str> {
     text.lines().map(first_word).filter(move |line| line.0 == word).map(|line| line.1)
 }
@@ -94,7 +94,7 @@ impl Script {
         self.names.insert(name.to_owned(), value.to_owned());
     }
 
-    /// Runs the lines that begin with a word.
+    /// Runs the lines that begin with `word`.
     pub(crate) fn run(&mut self, text: &str, word: &str) -> Result<(), String> {
         lines(text, word).try_for_each(|step| self.step(step))
     }
@@ -104,7 +104,7 @@ impl Script {
         self.step_with(&step, |request| request.send(&http)).map(drop)
     }
 
-    /// Runs a step over any transport, and gives the answer.
+    /// Runs a step over any transport, and returns the answer.
     pub(crate) fn step_with(
         &mut self,
         step: &Step<'_>,
@@ -160,7 +160,8 @@ impl Script {
         Err(format!("expected {caller} {error} {request} {arrow} {text}, got {answer}"))
     }
 
-    /// Replaces the names that are known, the longer ones before their prefixes, and the amounts.
+    /// Substitutes the known names and the amounts. Longer names are replaced before their
+    /// prefixes.
     pub(crate) fn fill(&self, text: &str) -> String {
         let names = self.names.iter().rev();
         let mut text = names.fold(text.to_owned(), |text, (name, value)| text.replace(name, value));

@@ -18,7 +18,8 @@ use std::time::{Duration, Instant};
 use self::load::Till;
 use crate::support::{Cluster, sample, until};
 
-/// With fewer charges between the sizes, memory and time differ more by chance than by the charges.
+/// With a smaller difference between the sizes, noise outweighs the charges' effect on memory and
+/// time.
 const MEASURABLE: u64 = 500_000;
 
 const BYTES_PER_CHARGE_MAX: u64 = 32;
@@ -39,7 +40,7 @@ const SHORT_LOG: (&str, &str) =
 /// Four segments, of which one is the spare.
 const LOG_BYTES_MAX: u64 = 17 << 20;
 
-/// A node after a restart: medians of three.
+/// A node's footprint after a restart. Each figure is the median of three.
 #[derive(Debug)]
 struct Footprint {
     resident_bytes: u64,

@@ -420,7 +420,6 @@ fn bytes_under(path: &Path) -> u64 {
     inside.map(|entry| bytes_under(&entry.path())).sum()
 }
 
-/// A node's resident memory.
 fn resident_bytes(cluster: &Cluster, node: u64) -> u64 {
     let (_, page) = cluster.ask(&format!("n{node}"), "/metrics").unwrap();
     let line =

@@ -55,7 +55,6 @@ fn codes(outcomes: &[v1::Outcome]) -> Vec<String> {
     said.collect()
 }
 
-/// A caller with a key.
 #[derive(Clone)]
 struct Caller {
     client: PaymentsClient<Channel>,

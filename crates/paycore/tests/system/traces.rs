@@ -95,7 +95,6 @@ impl Collector {
     }
 }
 
-/// A span's attributes.
 fn said(span: &Span) -> BTreeMap<&str, String> {
     let pairs = span.attributes.iter().map(|pair| {
         let value = pair.value.as_ref().and_then(|value| value.value.clone()).unwrap();

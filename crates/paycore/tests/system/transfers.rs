@@ -22,7 +22,7 @@ use tokio::runtime::{Builder, Runtime};
 
 use crate::support::{Cluster, PATIENCE};
 
-/// The SDK of one tenant, for tests that block.
+/// A blocking SDK client for one tenant.
 struct Tenant {
     client: Client,
     runtime: Runtime,

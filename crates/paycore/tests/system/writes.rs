@@ -1,4 +1,5 @@
-//! Every write of the public API, under freezes and in the audit log. `writes/table.txt` is the table.
+//! Tests how every write of the public API behaves under freezes, and what it records in the audit
+//! log. The cases are in `writes/table.txt`.
 
 #![allow(
     clippy::unwrap_used,

@@ -16,7 +16,7 @@ use crate::{Client, Error, ListPage, ListQuery, Money, Posted, new_key};
 pub struct NewApplication(v1::ApplyForCreditRequest);
 
 impl NewApplication {
-    /// For a wallet whose holder was born on `YYYY-MM-DD`.
+    /// An application for a wallet whose holder was born on `birth_date` (`YYYY-MM-DD`).
     pub fn new(line: impl Borrow<LineId>, birth_date: &str) -> Self {
         Self(v1::ApplyForCreditRequest {
             idempotency_key: new_key(),
@@ -56,7 +56,8 @@ impl Client {
         self.credit_application(&name).await
     }
 
-    /// Grants a referred application with a limit, or refuses it without one. Lender only.
+    /// Decides a referred application: grants it if a limit is given, and refuses it otherwise.
+    /// Lender only.
     ///
     /// # Errors
     /// As [`Client::send`].

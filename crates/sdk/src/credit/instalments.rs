@@ -8,7 +8,7 @@ use wire::proto::v1::{DayCount, InstalmentPricing as Pricing, InstalmentTerms};
 pub struct Instalments(InstalmentTerms);
 
 impl Instalments {
-    /// At the product's flat fee for that many periods.
+    /// A plan at the product's listed flat fee for that many periods.
     pub fn listed(periods: u16) -> Self {
         Self::new(periods, Pricing::Listed, None)
     }
@@ -23,7 +23,7 @@ impl Instalments {
         Self::new(periods, Pricing::MerchantPaid, None)
     }
 
-    /// At a fee on the principal for the whole plan. Lender only.
+    /// A plan with one flat fee on the principal. Lender only.
     pub fn flat_fee(periods: u16, fee_ppm: u32) -> Self {
         Self::new(periods, Pricing::FlatFee, Some(fee_ppm))
     }

@@ -89,7 +89,7 @@ impl CreditRequest {
         }))
     }
 
-    /// Draws cash, or with a plan takes a loan.
+    /// Draws cash, or takes a loan if a plan is given.
     pub fn draw(
         line: impl Borrow<LineId>,
         amount: Money,
@@ -186,7 +186,7 @@ impl CreditRequest {
         }))
     }
 
-    /// Repays part of a plan's principal, and shortens it.
+    /// Repays part of a plan's principal, which shortens the plan.
     pub fn prepay(
         line: impl Borrow<LineId>,
         plan: u32,

@@ -24,7 +24,8 @@ impl CreditRequest {
         }))
     }
 
-    /// Disputes the purchase with this activity id. Without an amount, all that was not refunded.
+    /// Disputes the purchase with this activity id. Without an amount, it disputes all that has not
+    /// been refunded.
     pub fn dispute(
         line: impl Borrow<LineId>,
         purchase: impl Display,

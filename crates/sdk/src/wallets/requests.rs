@@ -50,7 +50,8 @@ impl AuthorizedPayment {
         Self::of(AuthorizedKind::Envelope, "", total).with_order_key(key)
     }
 
-    /// Names the payment's idempotency key, as a merchant's printed code and an unbound card require.
+    /// Sets the payment's idempotency key. This is required for a merchant's printed code or an
+    /// unbound card.
     pub fn with_order_key(mut self, key: impl Into<String>) -> Self {
         self.0.order_key = key.into();
         self
@@ -121,7 +122,8 @@ pub struct NewStandingAuthorization {
 }
 
 impl NewStandingAuthorization {
-    /// For 366 days, merchants may collect up to these amounts with the payer's code.
+    /// An authorization that lets merchants collect up to these amounts with the payer's code, for
+    /// 366 days.
     pub fn new(payer: AccountId, password: &str, payment_max: Money, day_max: Amount) -> Self {
         let message = v1::CreateStandingAuthorizationRequest {
             idempotency_key: crate::new_key(),
@@ -161,7 +163,7 @@ impl NewStandingAuthorization {
     }
 }
 
-/// The gateway refuses one that is too long.
+/// A duration that overflows becomes the maximum, which the gateway refuses.
 fn duration(ttl: Duration) -> prost_types::Duration {
     ttl.try_into().unwrap_or(prost_types::Duration { seconds: i64::MAX, nanos: 0 })
 }

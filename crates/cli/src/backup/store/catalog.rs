@@ -29,7 +29,6 @@ const ABOUT_NAME: &str = "store";
 /// The size limit for reading a document: several times the largest segment.
 const DOCUMENT_BYTES_MAX: u64 = 512 << 20;
 
-/// The store's description.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct About {
     format: u32,
@@ -112,7 +111,7 @@ impl BaseShard {
 }
 
 impl Base {
-    /// Its shards in order, the meta group last.
+    /// The shards in order, with the meta group last.
     pub(crate) fn shards(&self) -> impl Iterator<Item = &BaseShard> {
         self.groups.iter().flat_map(|group| &group.shards)
     }
@@ -196,7 +195,6 @@ impl Store {
         &self.objects.location
     }
 
-    /// Loads the private keys that decrypt the store.
     pub(crate) fn identities(&self, file: Option<&Path>) -> Result<Identities, Failure> {
         Identities::read(file, &self.about.recipients, &self.location().to_string())
     }
@@ -231,7 +229,6 @@ impl Store {
         Ok(later)
     }
 
-    /// A segment with its entries.
     pub(super) fn read_segment(
         &self,
         number: u64,

@@ -6,7 +6,7 @@ use std::path::Path;
 use age::{DecryptError, Decryptor, Encryptor, Identity, Recipient, pq, x25519};
 use app::exit::Failure;
 
-/// A post-quantum or a classic public key.
+/// Parses a post-quantum or a classic public key.
 #[expect(deprecated, reason = "`age-keygen` makes classic keys by default")]
 fn public_key(text: &str) -> Option<Box<dyn Recipient>> {
     match text.parse::<pq::Recipient>() {
@@ -15,7 +15,7 @@ fn public_key(text: &str) -> Option<Box<dyn Recipient>> {
     }
 }
 
-/// A private key of either kind, and its public key.
+/// Parses a private key of either kind, and returns it with its public key.
 fn private_key(text: &str) -> Option<(Box<dyn Identity>, String)> {
     if let Ok(key) = text.parse::<pq::Identity>() {
         let public = key.to_public().to_string();
@@ -35,7 +35,7 @@ pub(crate) fn recipients(texts: &[String]) -> Result<Vec<String>, Failure> {
     Ok(keys)
 }
 
-/// An error never repeats the text, which may be a private key by mistake.
+/// The error never repeats the text, in case the user passed a private key by mistake.
 fn recipient(text: &str) -> Result<String, Failure> {
     let text = text.trim().to_ascii_lowercase();
     public_key(&text).map(|_| text).ok_or_else(|| {

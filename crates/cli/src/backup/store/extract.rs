@@ -17,7 +17,6 @@ use crate::backup::{self, Manifest, time_text};
 /// treated as ended.
 const WAITING_BYTES_MAX: usize = 1 << 30;
 
-/// The result of an extraction.
 pub(crate) struct Extracted {
     pub(crate) manifest: Manifest,
     /// Extracting at this time again gives the same state, even after the store has grown.

@@ -1,4 +1,4 @@
-//! Finds missing objects from a listing alone, without a key and without reading them.
+//! Finds missing objects from a listing alone, without reading or decrypting them.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,8 @@ use super::catalog::{Base, Store, number_of, segment_name};
 pub(crate) struct Inventory(pub(super) BTreeMap<String, u64>);
 
 impl Store {
-    /// Lists what is stored. Read the bases first, so that none of them is newer than this.
+    /// Lists what is stored. Call this after reading the bases, so that no base is newer than the
+    /// listing.
     pub(crate) fn inventory(&self) -> Result<Inventory, Failure> {
         let (log, files) = (self.objects.list("log", "")?, self.objects.list("files", "")?);
         Ok(Inventory(log.into_iter().chain(files).collect()))

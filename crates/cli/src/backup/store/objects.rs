@@ -19,7 +19,7 @@ use object_store::{ObjectStore, ObjectStoreExt as _, PutMode, RetryConfig};
 use tokio::io::AsyncWriteExt as _;
 use tokio::runtime::Runtime;
 
-/// How long a failed request to a bucket is repeated.
+/// How long a failed request to a bucket is retried.
 const RETRY_FOR: Duration = Duration::from_secs(10);
 
 /// One of these variables must be set. Otherwise the library would silently query the machine's
@@ -32,7 +32,6 @@ const CREDENTIALS: [&str; 5] = [
     "AWS_METADATA_ENDPOINT",
 ];
 
-/// Where a backup is.
 #[derive(Clone, Debug)]
 pub(crate) enum Location {
     Folder(PathBuf),
@@ -80,7 +79,6 @@ impl fmt::Display for Location {
     }
 }
 
-/// The objects at a location.
 pub(super) struct Objects {
     pub(super) location: Location,
     store: Arc<dyn ObjectStore>,
@@ -117,7 +115,6 @@ impl Objects {
         Ok(Self { location: location.clone(), store, runtime })
     }
 
-    /// A failure that names the object.
     pub(super) fn failed(&self, name: &str, why: impl fmt::Display) -> Failure {
         Failure::new(IO, format!("{}/{name}: {why}", self.location))
     }
@@ -148,7 +145,7 @@ impl Objects {
         Ok(all)
     }
 
-    /// Opens an object and gives its length; `None` if it is missing.
+    /// Opens an object and returns it with its length, or `None` if it is missing.
     pub(super) fn read(&self, name: &str) -> Result<Option<(Download, u64)>, Failure> {
         match self.runtime.block_on(self.store.get(&name.into())) {
             Ok(object) => {
@@ -231,7 +228,6 @@ fn write_file(
     dir.ancestors().take(new_dirs.saturating_add(1)).try_for_each(|dir| File::open(dir)?.sync_all())
 }
 
-/// An object that is being read.
 pub(super) struct Download {
     pieces: BoxStream<'static, object_store::Result<Bytes>>,
     piece: Bytes,

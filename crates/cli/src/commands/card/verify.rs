@@ -23,7 +23,7 @@ pub(super) fn confirm(args: &One, context: &CliContext<'_>) -> Result<(), Failur
         if let Some(pending) = cards.verification.filter(|pending| pending.label == args.card) {
             return Ok(pending.card);
         }
-        // A retry finds the card bound.
+        // On a retry, the card is already bound.
         let hint = "its verification may have ended; start another with `paycore card verify`";
         find(&client, account, &args.card).await.map_err(|failure| failure.with_hint(hint))
     })?;

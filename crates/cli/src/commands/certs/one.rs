@@ -88,7 +88,8 @@ pub(in crate::commands) fn run(args: &Args, invocation: &Invocation) -> Result<(
     Ok(())
 }
 
-/// The certificate in `ca.pem` that belongs to `ca.key`, and both as an issuer. The file has several while a CA is replaced.
+/// Returns the certificate in `ca.pem` that matches `ca.key`, and an issuer built from the two. The
+/// file holds several certificates during a CA rotation.
 fn read_authority(dir: &Path) -> Result<(String, Issuer<'static, KeyPair>), Failure> {
     const END: &str = "-----END CERTIFICATE-----";
     let (pem_path, key_path) = (dir.join("ca.pem"), dir.join("ca.key"));

@@ -48,9 +48,7 @@ pub(super) type BackupClient = ClusterClient<Channel>;
 pub(super) enum Ask {
     /// Add a non-voting replica, given the node's id and address.
     AddLearner(u64, String),
-    /// Change the set of voters.
     Voters { add: Option<u64>, remove: Option<u64> },
-    /// Remove a non-voting replica.
     RemoveLearner(u64),
     /// Transfer leadership to a node.
     Lead(u64),
@@ -117,7 +115,7 @@ impl AdminClient {
         endpoint.connect().await.map_err(|why| unreachable(&root_cause(&why)))
     }
 
-    /// A connection for a continuous backup. Its calls have no time-out of their own.
+    /// A connection for a continuous backup. Its calls have no timeout of their own.
     pub(super) async fn for_backup(&self, address: &str) -> Result<BackupClient, Failure> {
         Ok(ClusterClient::new(self.channel(address, None).await?)
             .max_decoding_message_size(BACKUP_MESSAGE_BYTES_MAX))
@@ -176,7 +174,6 @@ impl AdminClient {
         said(client.transfer_leader(request).await)
     }
 
-    /// Begins a split or a merge.
     pub(super) async fn regroup(
         &self,
         leader: &str,
@@ -318,7 +315,6 @@ fn said(answered: Result<tonic::Response<ChangeReply>, tonic::Status>) -> Result
     answered.map(|reply| reply.into_inner().is_new).map_err(|status| failure(&status))
 }
 
-/// Converts a node's error status.
 pub(super) fn failure(status: &tonic::Status) -> Failure {
     match Said::read(status) {
         Said::Coded { entry, message, .. } => Failure::coded(entry.code, message),

@@ -24,11 +24,10 @@ use crate::backup::{self, Manifest, group_folder};
 use app::exit::Failure;
 use app::output::{Paint, Show};
 
-/// The maximum number of attempts.
 const ATTEMPTS_MAX: u32 = 5;
 
-/// This many attempts that find no leader do not count. They are cheap, and a busy cluster can need
-/// several elections.
+/// How many attempts may find no leader without counting towards `ATTEMPTS_MAX`. They are cheap,
+/// and a busy cluster can need several elections.
 const LEADER_WAITS_MAX: u32 = 15;
 
 /// The pause between attempts, long enough for an election.
@@ -37,7 +36,6 @@ const PAUSE: Duration = Duration::from_secs(2);
 /// The bound on pieces queued for the disk, of 512 KiB each.
 const PIECES_WAITING_MAX: usize = 4;
 
-/// A completed backup.
 #[derive(Debug, Serialize)]
 struct Made {
     folder: PathBuf,
@@ -197,7 +195,6 @@ fn off_the_wire(piece: state_piece::Piece) -> Piece {
     }
 }
 
-/// Whether the failure is transient.
 fn is_transient(failure: &Failure) -> bool {
     matches!(
         failure.code(),

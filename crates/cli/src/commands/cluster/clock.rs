@@ -24,7 +24,6 @@ struct Accepted {
     jump: Option<Jump>,
     /// The nodes that were waiting for the jump to be accepted.
     nodes: Vec<u64>,
-    /// The nodes that did not answer.
     down: Vec<u64>,
 }
 
@@ -119,7 +118,8 @@ impl Operator {
         self.screen.show(&accepted)
     }
 
-    /// Warns of the clock alarms that are left. Fails if the only nodes with a jump are too old to accept it.
+    /// Warns about any remaining clock alarms. Fails if the only nodes that see a jump run a
+    /// release too old to accept it.
     async fn report_alarms(&mut self, has_accepted: bool) -> Result<(), Failure> {
         for status in started(&self.look_around().await?) {
             let (node, alarm) = (status.node_id, &status.clock_alarm);

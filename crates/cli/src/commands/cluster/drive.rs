@@ -43,7 +43,6 @@ pub(super) struct Operator {
     until: Instant,
 }
 
-/// The steps that a command completed.
 #[derive(Debug, Serialize)]
 struct Done {
     steps: Vec<String>,
@@ -213,7 +212,6 @@ impl Operator {
         self.finish(&done)
     }
 
-    /// Drains or undrains a node.
     pub(super) async fn set_drained(
         &mut self,
         node: u64,
@@ -467,7 +465,6 @@ fn group_of(view: &View, shard: u16) -> Result<&ShardView, Failure> {
     })
 }
 
-/// Fails if no node answered.
 fn require_answer(view: View) -> Result<View, Failure> {
     if view.shards.is_empty() {
         return Err(view.no_node_answers());

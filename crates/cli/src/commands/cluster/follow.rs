@@ -36,7 +36,7 @@ const IDLE_SEGMENT_MS: u64 = 30_000;
 /// transfers.
 const LOG_BYTES_PER_BASE: u64 = 8 << 30;
 
-/// A base that has failed is tried again after this time, unless there is no other.
+/// A failed base is retried after this time, unless the store has no other base.
 const BASE_RETRY_AFTER: Duration = Duration::from_secs(60);
 
 /// A persistent failure is reported this often.
@@ -50,7 +50,7 @@ pub(super) struct Plan {
     pub(super) timeout: Option<Duration>,
 }
 
-/// A store that has caught up.
+/// The result once the store has caught up.
 #[derive(Debug, Serialize)]
 struct CaughtUp {
     store: String,
@@ -92,7 +92,7 @@ struct Writer {
     last: Segment,
     upload: Option<Upload>,
     no_base_before: Instant,
-    /// The store could restore everything before this.
+    /// The time up to which the store can restore everything.
     safe_ms: u64,
 }
 

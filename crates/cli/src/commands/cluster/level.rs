@@ -1,4 +1,4 @@
-//! Raises the cluster's feature level, and rolls a release out.
+//! Rolls out a release, and raises the cluster's feature level.
 
 use ledger::directory::{Name, Record};
 use ledger::{AccountId, Command, Request, TenantId};

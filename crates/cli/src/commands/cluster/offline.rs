@@ -99,7 +99,6 @@ impl Show for Checked {
     }
 }
 
-/// Verifies a backup's checksums, records and balances.
 pub(super) fn check(dir: &Path, point: &Point, invocation: &Invocation) -> Result<(), Failure> {
     app::private_files::restrict_new();
     let Source { manifest, times, .. } = Source::open(dir, point, &std::env::temp_dir())?;
@@ -115,7 +114,6 @@ pub(super) fn check(dir: &Path, point: &Point, invocation: &Invocation) -> Resul
 
 #[derive(Clone, Debug)]
 pub(super) struct RestoreRequest<'a> {
-    /// The backup's location.
     pub(super) dir: &'a Path,
     /// The node's id in the new cluster.
     pub(super) node: u64,
@@ -167,7 +165,6 @@ impl Show for Ready {
     }
 }
 
-/// Restores one node's data directory from a backup.
 pub(super) fn restore(
     order: &RestoreRequest<'_>,
     topology: &Topology,

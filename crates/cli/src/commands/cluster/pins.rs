@@ -34,7 +34,7 @@ impl Operator {
         Ok(view.unpin_steps())
     }
 
-    /// Pins the lead of a shard's group to a node, or to none.
+    /// Pins the leadership of a shard's group to a node. `None` clears the pin.
     pub(super) async fn set_pin(&self, shard: u16, node: Option<u64>) -> Result<(), Failure> {
         let what =
             format!("group {shard}: {} the leader", if node.is_some() { "pin" } else { "unpin" });

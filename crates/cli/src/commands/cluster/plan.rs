@@ -11,7 +11,6 @@ use super::zones::{Zones, usable_nodes};
 /// The largest lag, in entries, at which a learner is promoted. A leader closes that gap quickly.
 const LAG_MAX: u64 = 256;
 
-/// One step of a plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Step {
     /// Add a replica.
@@ -113,7 +112,6 @@ fn towards(view: &View, shard: &ShardView, add: Option<u64>, remove: Option<u64>
 /// The voters of each group.
 type Voters = BTreeMap<u16, BTreeSet<u64>>;
 
-/// The voters once these steps are taken.
 pub(super) fn voters_after(view: &View, steps: &[Step]) -> Voters {
     let mut voters: Voters =
         view.shards.iter().map(|(shard, at)| (*shard, at.voters.clone())).collect();
@@ -133,7 +131,8 @@ fn apply(voters: &mut Voters, step: Step) {
     }
 }
 
-/// Gives each group as many replicas as it should have, spread over the zones, and then as evenly as possible over these nodes.
+/// Plans moves that give each group its full number of replicas, spread first over the zones and
+/// then evenly over `nodes`.
 pub(super) fn spread(view: &View, nodes: &BTreeSet<u64>) -> Vec<Step> {
     let (zones, mut voters) = (Zones::of(view), voters_after(view, &[]));
     let mut steps = Vec::new();
@@ -156,7 +155,7 @@ fn load(voters: &Voters, node: u64) -> usize {
     voters.values().filter(|voters| voters.contains(&node)).count()
 }
 
-/// A learner that an earlier command left behind has most of the data already.
+/// A learner left behind by an earlier command already has most of the data.
 fn is_learner(view: &View, shard: u16, node: u64) -> bool {
     view.shards.get(&shard).is_some_and(|at| at.learners.contains(&node))
 }

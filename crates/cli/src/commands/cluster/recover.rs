@@ -31,7 +31,7 @@ struct ShardLine {
     /// Entries that are included although no disk records them as committed.
     unconfirmed_entries: u64,
     left_out: u64,
-    /// The shard whose log lacks a message that these requests come after.
+    /// The shard whose log lacks a message that precedes the omitted requests.
     left_out_because_of: Option<u16>,
     /// The first 10,000 requests that were left out.
     left_out_requests: Vec<RequestLine>,
@@ -42,7 +42,7 @@ struct RequestLine {
     time: String,
     tenant: u32,
     operation: String,
-    /// The idempotency key as the ledger has it: a UUID, or the hash of a text.
+    /// The idempotency key as the ledger stores it: a UUID, or the hash of a text key.
     key: String,
     subject: String,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -85,7 +85,6 @@ impl Show for Recovered {
     }
 }
 
-/// Makes a backup in `dir` from these data directories.
 pub(super) fn run(
     dir: &Path,
     disks: &[PathBuf],

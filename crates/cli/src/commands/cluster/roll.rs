@@ -18,7 +18,6 @@ use super::turn::{self, Turn};
 use super::view::View;
 use app::exit::Failure;
 
-/// Which nodes to restart, and how.
 #[derive(Clone, Debug)]
 pub(super) struct Roll {
     /// Empty for all nodes.
@@ -214,7 +213,6 @@ impl Operator {
     }
 }
 
-/// Adds a hint on how to resume.
 fn resumable(failure: Failure, due: Due) -> Failure {
     match due {
         Due::Since(since) => {

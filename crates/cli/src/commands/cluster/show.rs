@@ -18,7 +18,7 @@ pub(super) struct Status {
     shards: Vec<ShardLine>,
     /// The groups without a leader, or with too few replicas.
     group_warnings: Vec<String>,
-    /// The groups of which one zone holds a majority.
+    /// The groups in which one zone holds a majority.
     zone_warnings: Vec<String>,
     /// What to do about a jump of the clocks.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -39,7 +39,6 @@ struct NodeLine {
     /// Why the node does not answer this command.
     #[serde(skip_serializing_if = "Option::is_none")]
     down_because: Option<String>,
-    /// The node has left the cluster permanently.
     retired: bool,
     drained: bool,
     restarting: bool,
@@ -54,7 +53,7 @@ struct NodeLine {
     disk: Option<String>,
     free_bytes: Option<u64>,
     total_bytes: Option<u64>,
-    /// When the first of its certificates expires, in RFC 3339.
+    /// The earliest expiry time among the node's certificates, in RFC 3339.
     certificate_expires: Option<String>,
 }
 
@@ -70,7 +69,7 @@ struct GroupLine {
     /// An operator chose the leader.
     pinned: bool,
     voters: Vec<u64>,
-    /// A split or a merge is not complete on all its replicas.
+    /// A split or a merge has not completed on every replica.
     regrouping: bool,
 }
 

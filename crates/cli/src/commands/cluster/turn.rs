@@ -11,7 +11,6 @@ use super::view::View;
 /// round trips.
 const LAG_MAX: u64 = 1_000;
 
-/// The next action in a node's restart.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Turn {
     /// Move leadership off the node.

@@ -38,7 +38,6 @@ pub(super) struct Seen {
 /// A group as its leader reports it, or else as the replica with the highest term does.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct ShardView {
-    /// Its shards and its epoch.
     pub(super) id: GroupId,
     /// The group has ended in a split or a merge, and no node runs its successor yet.
     pub(super) is_sealed: bool,
@@ -87,7 +86,6 @@ impl View {
         Self { silent, ..Self::of(nodes) }
     }
 
-    /// The failure of a command when no node answers.
     pub(super) fn no_node_answers(&self) -> Failure {
         let first = self.silent.values().next().map(|why| format!(" ({why})")).unwrap_or_default();
         Failure::coded("NODE_UNREACHABLE", format!("no node of the topology answers{first}")).with_hint(
@@ -122,7 +120,6 @@ impl View {
         self.status(node).is_some_and(|status| status.is_started)
     }
 
-    /// A node's status, or `None` if it does not answer.
     pub(super) fn status(&self, node: u64) -> Option<&NodeStatus> {
         self.nodes.get(&node)?.status.as_ref()
     }
@@ -163,7 +160,6 @@ impl View {
         self.fixed_settings().difference(&its)
     }
 
-    /// The group that carries a shard.
     pub(super) fn group_of(&self, shard: u16) -> Option<&ShardView> {
         self.shards.values().find(|group| group.id.has(shard))
     }
@@ -204,7 +200,6 @@ impl View {
         (self.group_of(shard)?.id == group_id(state)).then_some(state)
     }
 
-    /// Whether a node may be asked to lead.
     pub(super) fn may_lead(&self, node: u64) -> bool {
         self.status(node).is_some_and(|status| status.is_started && !status.is_drained)
     }
@@ -219,7 +214,6 @@ impl View {
         self.shards.values().filter(|shard| shard.voters.contains(&node)).count()
     }
 
-    /// How many groups a node leads.
     pub(super) fn leads(&self, node: u64) -> usize {
         self.shards.values().filter(|shard| shard.leader == Some(node)).count()
     }
@@ -254,7 +248,7 @@ impl ShardView {
     }
 }
 
-/// Older releases report no group: each of their shards is one.
+/// Older releases report no group id, because each of their shards is its own group.
 fn group_id(replica: &ReplicaState) -> GroupId {
     GroupId::from_bits(replica.group_id.unwrap_or(replica.shard))
 }

@@ -48,7 +48,7 @@ impl<'a> Zones<'a> {
         self.majority(voters).map_or(0, |(_, held)| held.saturating_sub(voters.len() / 2))
     }
 
-    /// Refuses voters of which one zone holds a majority.
+    /// Refuses a voter set in which one zone holds a majority.
     fn check(&self, group: u16, voters: &BTreeSet<u64>) -> Result<(), Failure> {
         let Some((zone, held)) = self.majority(voters) else { return Ok(()) };
         let what = format!(
@@ -60,7 +60,8 @@ impl<'a> Zones<'a> {
     }
 }
 
-/// Refuses a plan that gives a zone a majority, or a larger one. A cluster that got its zones late can still be repaired step by step.
+/// Refuses a plan that gives a zone a majority, or enlarges one. An existing majority is allowed,
+/// so that a cluster whose zones were added later can be repaired step by step.
 pub(super) fn check_no_worse(view: &View, steps: &[Step]) -> Result<(), Failure> {
     let zones = Zones::of(view);
     for ((group, after), before) in plan::voters_after(view, steps).iter().zip(view.shards.values())

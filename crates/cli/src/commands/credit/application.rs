@@ -1,4 +1,4 @@
-//! The commands about applications, and the amendment of a mark.
+//! The commands for credit applications, and for amending a mark in the credit record.
 
 use app::exit::Failure;
 use app::options::KeyArg;
@@ -177,7 +177,7 @@ fn amount(
     read_money(text, code).map(Some)
 }
 
-/// The name of the application with an id, or else of the line's newest one in a state.
+/// The resource name of the given application, or else of the line's newest application in `state`.
 fn find(
     given: Option<&String>,
     line: &Line,

@@ -10,7 +10,7 @@ use wire::spreadsheet::text_cell;
 use crate::commands::api_view::field;
 use crate::commands::context::CliContext;
 
-/// One row for each mark, after the state of its line today.
+/// The CSV has one row per mark, and each row starts with its line's current state.
 const HEADER: &str = "line,as_of,state,currency,limit_minor,owed_minor,past_due_minor,days_past_due,\
     mark_date,mark,mark_amount_minor,mark_bill,mark_days_past_due,decision_id";
 
@@ -35,7 +35,7 @@ pub(super) async fn run(context: &CliContext<'_>) -> Result<(), Failure> {
     }
 }
 
-/// Reads a record that is too long for its report.
+/// Fetches the rest of a credit record that did not fit in its report.
 async fn complete(client: &Client, report: &mut CreditReport) -> Result<(), Failure> {
     let name = report.line.as_ref().map_or("", |line| &line.name);
     let line =

@@ -202,7 +202,6 @@ async fn import(
     Ok(())
 }
 
-/// Fails if there are bad rows.
 fn report(args: &Args, bad: &BadRows, effect: &str) -> Result<(), Failure> {
     let BadRows { first, count } = bad;
     if *count == 0 {

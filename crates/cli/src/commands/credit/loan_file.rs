@@ -20,7 +20,7 @@ use crate::commands::context::{CliContext, read_currency};
 const ROWS_MAX: usize = 200_000;
 const FILE_BYTES_MAX: u64 = 256 << 20;
 
-/// Bad rows that are described. The others are only counted.
+/// How many bad rows are described. The rest are only counted.
 const BAD_ROWS_SHOWN: usize = 100;
 
 const REQUIRED: [&str; 7] =
@@ -78,7 +78,7 @@ pub(super) fn read(
         screen.warn(format_args!("{warning}"));
     }
     let [id, account, principal, ..] = columns.required.clone();
-    // A total has no start date, so it cannot pass for a loan.
+    // A totals row has no start date, so it cannot be mistaken for a loan.
     let wanted = PaymentColumns {
         amount: principal,
         names: vec![id, account.clone()],

@@ -98,7 +98,7 @@ fn model(args: &Args) -> Result<Model, Failure> {
     })
 }
 
-/// The sign is required: 0.5 could mean a half or half a percent.
+/// The percent sign is required: 0.5 could mean a half or half a percent.
 pub(super) fn percent(text: &str) -> Result<Rate, &'static str> {
     let number = text.strip_suffix('%').and_then(|it| Decimal::from_str_exact(it.trim()).ok());
     let rate = number.and_then(|it| Rate::from_decimal(it.checked_div(Decimal::ONE_HUNDRED)?).ok());

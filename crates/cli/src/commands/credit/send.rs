@@ -45,7 +45,7 @@ pub(super) fn run(command: &Command, context: &CliContext<'_>) -> Result<(), Fai
             client.credit(&request.with_key(key)).await.map_err(|why| in_currency(why, currency))
         };
         let sent = context.send_new(currency, &flags.key, send).await?;
-        // The change is made, so a failed read is no error.
+        // The change has succeeded, so a failed read is not an error.
         let client = sent.client.clone().with_timeout(READ_BACK_MAX);
         let activity = client.credit_activity(line, sent.posted.transfer).await.ok();
         let after = client.credit_line(line).await.ok();

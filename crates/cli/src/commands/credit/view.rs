@@ -1,4 +1,4 @@
-//! What the credit commands print. Their JSON is that of the HTTP API.
+//! The output of the credit commands. Its JSON matches the HTTP API.
 
 use app::output::{Paint, Show};
 use client::credit::{

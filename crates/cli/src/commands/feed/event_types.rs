@@ -73,7 +73,7 @@ pub(super) fn warn_of_unknown(patterns: &[String], screen: &Screen) {
     }
 }
 
-/// A malformed pattern gives `None`, because the gateway refuses it.
+/// Returns `None` for a malformed pattern, which the gateway rejects anyway.
 fn nearest_if_unknown(pattern: &str) -> Option<String> {
     let filter = Types::parse(&[pattern.to_owned()]).ok()?;
     let mut known = Vec::new();

@@ -7,7 +7,8 @@ use super::folder::{CALLBACKS_SECRET, CERTS, PASSWORDS_SECRET};
 use super::{Args, LOCAL};
 use app::exit::Failure;
 
-/// The nodes of a local cluster, and the most gateways that share the nodes' hosts by default.
+/// The number of nodes in a local cluster, and the default maximum number of gateways on the nodes'
+/// hosts.
 const DEFAULT_COUNT: usize = 3;
 
 /// How far the HTTP port and the admin port are above a process's gRPC port.
@@ -80,7 +81,6 @@ pub(super) struct Host {
     pub(super) gateway: Option<usize>,
 }
 
-/// A new cluster.
 pub(super) struct Plan {
     pub(super) name: String,
     pub(super) is_local: bool,
@@ -117,7 +117,8 @@ impl Plan {
         Ok(Self { name, is_local, shards, replicas, nodes, gateways })
     }
 
-    /// The hosts that get a folder. A local cluster runs from the operator's own.
+    /// The hosts that get a folder. A local cluster has none, because it runs from the operator's
+    /// folder.
     pub(super) fn hosts(&self) -> BTreeMap<&str, Host> {
         let mut hosts: BTreeMap<&str, Host> = BTreeMap::new();
         if self.is_local {

@@ -65,7 +65,7 @@ fn deploy(folder: &str, name: &str, host: &Host) -> [String; 2] {
     let node = host.node.map(|id| format!(" paycore-node@{id}"));
     let gateway = host.gateway.map(|_| " paycore-gateway".to_owned());
     let units: String = node.into_iter().chain(gateway).collect();
-    // To scp, a colon before the first slash would name a host.
+    // scp treats a colon before the first slash as the end of a host name.
     let here = if folder.contains(':') && !folder.contains('/') { "./" } else { "" };
     [
         format!("scp -rp {here}{folder}/{HOSTS}/{name} {}:paycore-host", bracketed(name)),

@@ -32,7 +32,6 @@ pub struct ListFlags {
 }
 
 impl ListFlags {
-    /// The query that the flags describe.
     pub fn query(&self) -> ListQuery {
         ListQuery::from(v1::ListQuery {
             page_size: self.limit,

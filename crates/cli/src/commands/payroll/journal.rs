@@ -15,7 +15,6 @@ const ROWS_PER_MEMO: usize = 25;
 /// Runs that may add rows to one batch. Each run reads all earlier ones.
 const RUNS_MAX: usize = 1_000;
 
-/// One transfer of a batch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Row {
     pub(super) id: String,

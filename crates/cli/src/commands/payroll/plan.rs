@@ -13,7 +13,7 @@ use crate::commands::views::units;
 /// What a run does with one row of its file.
 pub(super) struct Step<'a> {
     pub(super) row: &'a Row,
-    /// The id in its key: that of the earlier row that it matches, or else its own.
+    /// The id used in the idempotency key: the matching earlier row's, or else the row's own.
     pub(super) id: &'a str,
     /// The outcome of that key so far.
     pub(super) outcome: Outcome,

@@ -126,7 +126,7 @@ impl Show for Report {
     }
 }
 
-/// Fails unless every row is paid. An error that needs another run comes before a final one.
+/// Fails unless every row is paid. An error that needs another run takes priority over a final one.
 pub(super) fn verdict(results: &[Result<Posted, Error>]) -> Result<(), Failure> {
     let errors = || results.iter().filter_map(|result| result.as_ref().err());
     // Only a rejection is final: a row that did not reach the ledger may have been paid by an earlier run.

@@ -1,4 +1,5 @@
-//! Catches a batch name or an id in a second spelling, which would give a paid row a new key.
+//! Detects a batch name or row id that is spelled differently than before, which would give a paid
+//! row a new key.
 
 use std::collections::BTreeMap;
 
@@ -11,10 +12,11 @@ use wire::convert::payroll_key;
 use super::Batch;
 use super::plan::Plan;
 
-/// Unsent ids whose other spellings are looked up. A spreadsheet changes a whole column, so the shortest few show it.
+/// How many unsent ids are looked up in other spellings. A spreadsheet changes a whole column, so
+/// checking the shortest few is enough.
 const PROBED_IDS: usize = 32;
 
-/// The greatest width to which an id is padded with zeros for that.
+/// The maximum width to which an id is zero-padded for those lookups.
 const PROBED_DIGITS: usize = 20;
 
 impl Batch<'_> {

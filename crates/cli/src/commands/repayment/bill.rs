@@ -25,7 +25,6 @@ pub(super) struct Billed {
     fetch_time: String,
 }
 
-/// The output of `repayment send`.
 #[derive(Debug, Serialize)]
 pub(super) struct Repaid<'a> {
     /// Absent if nothing is due.

@@ -1,4 +1,4 @@
-//! What `paycore score` prints. Its JSON is that of the HTTP API.
+//! The output of `paycore score`. Its JSON matches the HTTP API.
 
 use app::exit::Failure;
 use app::output::{Paint, Screen, one_line, time};

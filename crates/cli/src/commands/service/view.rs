@@ -1,4 +1,4 @@
-//! What `paycore service` prints. Its JSON is that of the HTTP API.
+//! The output of `paycore service`. Its JSON matches the HTTP API.
 
 use app::exit::Failure;
 use app::output::one_line;

@@ -1,4 +1,4 @@
-//! A customer's authorizations of services, and funding order.
+//! The commands for a customer's service authorizations and funding order.
 
 use app::block_on;
 use app::exit::Failure;

@@ -83,7 +83,7 @@ pub(super) fn check_numbers(table: &Value, built_in: &Value) -> Result<(), Strin
     Ok(())
 }
 
-/// Writes out the zeros that apply where a fee of the `cards` table leaves a value out.
+/// Fills in the zeros that apply where a fee in the `cards` table omits a value.
 pub(super) fn complete_fees(cards: &mut Value) {
     for fee in
         cards.as_object_mut().into_iter().flat_map(Map::values_mut).filter_map(Value::as_object_mut)

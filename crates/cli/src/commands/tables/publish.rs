@@ -103,7 +103,7 @@ impl Args {
         SystemTime::from(self.effective).into()
     }
 
-    /// Every value that applies at the effective time so far. Null for a new table.
+    /// The values that would apply at the effective time without this table. Null for a new table.
     async fn applied_before(&self, client: &Client) -> Result<Value, Failure> {
         let name = &self.name;
         let found = client
@@ -153,7 +153,7 @@ impl Args {
             )));
         }
         let at = wire::convert::read_time(&self.time()).unwrap_or_default();
-        // A published `charges` has both its values, so their defaults do not matter.
+        // A published `charges` table always has both values, so their defaults do not matter.
         let applied = |content| {
             serde_json::from_str::<Value>(&tables::applied(
                 &self.name,

@@ -1,4 +1,4 @@
-//! How transactions are shown. Their JSON is that of the HTTP API.
+//! Output views of transactions. Their JSON matches the HTTP API.
 
 use client::{AccountId, Transaction, TransactionLegDetails, TransferId};
 use serde_json::json;

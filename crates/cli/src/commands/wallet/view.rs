@@ -1,4 +1,4 @@
-//! What `paycore wallet` prints. Its JSON is that of the HTTP API.
+//! The output of `paycore wallet`. Its JSON matches the HTTP API.
 
 mod security;
 

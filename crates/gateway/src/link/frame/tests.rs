@@ -23,7 +23,6 @@ fn call(requests: usize, deadline: Instant) -> (Arc<Call>, oneshot::Receiver<Fin
     (call, finished)
 }
 
-/// A frame with this many requests of one call.
 fn frame(requests: usize, deadline: Instant) -> (Frame, oneshot::Receiver<Finished>) {
     let (call, finished) = call(requests, deadline);
     let mut draft = Draft::default();

@@ -89,7 +89,8 @@ impl TransferReader<'_> {
                 .await?;
         }
         if let Source::Metadata(..) = filter.source() {
-            // The index would be empty at level 1. This question fails there instead.
+            // At level 1 the index would just be empty. Ask a question that fails at that level
+            // instead.
             self.ask(shards.start, TransferQuestion::Records(Vec::new())).await?;
         }
         let identity = ("transfers", self.tenant, filter.account, filter.state, filter.pair);
@@ -126,7 +127,8 @@ impl TransferReader<'_> {
         Ok(Slice { rows, scanned_to })
     }
 
-    /// A transaction is paid on each shard that has one of its payers, and only the first payer's stands for it.
+    /// A transaction appears on every shard that has one of its payers, but only the first payer's
+    /// shard lists it.
     fn is_later_payer(self, filter: Filter<'_>, view: &TransferView, shard: u16) -> bool {
         matches!(filter.source(), Source::Shard(TransferIndex::Paid))
             && view
@@ -136,8 +138,9 @@ impl TransferReader<'_> {
                 .is_some_and(|leg| self.shard_of(leg.debit.account) != shard)
     }
 
-    /// Legs from another shard reach an account one by one, and only the first stands for its transfer.
-    /// A channel keeps their order, so the previous arrival from that shard tells which this is.
+    /// Legs from another shard reach an account one by one, and only the first is listed for its
+    /// transfer. A channel preserves their order, so the previous arrival from that shard shows
+    /// whether this leg is the first.
     async fn is_later_leg(
         self,
         filter: Filter<'_>,

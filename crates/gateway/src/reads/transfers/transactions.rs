@@ -1,4 +1,5 @@
-//! Transactions by name and in lists, and what has been reversed of them and of transfers. All of it is in child records.
+//! Reads transactions by name and in lists, and the reversals of transactions and transfers. All of
+//! these are child records.
 
 use std::collections::BTreeMap;
 
@@ -67,7 +68,8 @@ impl TransferReader<'_> {
         Ok(found.into_iter().map(|(id, children)| (id, read(&children))).collect())
     }
 
-    /// For each pair of a name and a shard, the newest children of the name's parent there.
+    /// For each pair of a name and a shard, the newest child records stored for that name on that
+    /// shard.
     async fn newest_children(
         self,
         places: &[(TransferId, u16)],
@@ -87,7 +89,8 @@ impl TransferReader<'_> {
         Ok(try_join_all(asks).await?.into_iter().flatten().collect())
     }
 
-    /// A transaction or transfer that the tenant may ask to reverse. `None` if it sees none of this name.
+    /// A transaction or transfer that the tenant may ask to reverse. `None` if the tenant can see
+    /// nothing with this name.
     pub(crate) async fn reversible(self, id: TransferId) -> Result<Option<TransferView>, Status> {
         let not_reversible = || Err(status::rejection(&Rejection::NotReversible, false));
         let Some(view) = self.views(&[id]).await?.pop() else {

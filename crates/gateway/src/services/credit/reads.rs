@@ -30,7 +30,7 @@ const BILL_RECORDS_MAX: u16 = 2_400;
 /// With these two bounds, a page of reports stays below the 4 MiB of a gRPC message.
 const REPORTS_MAX: i32 = 100;
 const REPORT_MARKS_MAX: u16 = 200;
-/// Amendments that a read applies to a line's marks, the newest ones.
+/// How many of the newest amendments a read applies to a line's marks.
 const AMENDMENTS_MAX: u16 = 1_000;
 /// Lines that one call reads at a time.
 const READS_AT_ONCE: usize = 16;
@@ -47,7 +47,7 @@ impl<'a> Reader<'a> {
         api.authorize_read(call).map(|(grant, caller)| Self { api, grant, caller })
     }
 
-    /// For a call that is authorized already.
+    /// For a call that has already been authorized.
     pub(in crate::services) const fn of(api: &'a Api, grant: Grant, caller: Caller) -> Self {
         Self { api, grant, caller }
     }

@@ -131,7 +131,7 @@ pub(super) fn header(name: &str, description: &str) -> ParameterBuilder {
         .description(Some(description))
 }
 
-/// A bare token, or a quoted string: what `key.rs` reads, as far as ASCII goes.
+/// A bare token or a quoted string. For ASCII, this matches what `key.rs` accepts.
 const KEY_PATTERN: &str = r#"^([A-Za-z0-9!#$%&'*+./:=@^_`|~-]+|"([ !#-\[\]-~]|\\["\\])+")$"#;
 
 fn idempotency_key() -> Parameter {

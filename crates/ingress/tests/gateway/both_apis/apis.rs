@@ -20,7 +20,6 @@ type Offers = OffersClient<tonic::transport::Channel>;
 type Repayments = RepaymentsClient<tonic::transport::Channel>;
 type Charges = ChargesClient<tonic::transport::Channel>;
 
-/// A call.
 #[derive(Clone, Debug)]
 pub(crate) enum Ask {
     /// A single write.
@@ -47,7 +46,6 @@ pub(crate) enum Ask {
     Charged(v1::GetChargeRequest),
 }
 
-/// The gRPC clients.
 pub(crate) struct Clients {
     pub(crate) client: Client,
     pub(crate) envelopes: Envelopes,
@@ -56,7 +54,6 @@ pub(crate) struct Clients {
     pub(crate) charges: Charges,
 }
 
-/// A connection to one of the two APIs.
 pub(crate) enum Api {
     Grpc(Box<Clients>),
     Http(Http),
@@ -424,7 +421,7 @@ async fn send(http: &mut Http, Single { target, key, body }: Single) -> Result<V
     // Only HTTP returns the created object.
     posted.as_object_mut().unwrap().retain(|_, field| field.get("name").is_none());
     let made = posted.get("resource").and_then(Value::as_str);
-    // A refund was released with 200. Paying and settling name a charge that exists.
+    // For compatibility, a refund returns 200. Paying and settling name an existing charge.
     let is_ok = [":refund", ":pay", ":settle"].iter().any(|verb| target.ends_with(verb));
     assert_eq!(answer.status, if made.is_some() && !is_ok { 201 } else { 200 });
     let location = made.map(|made| format!("/v1/{made}"));
@@ -489,7 +486,6 @@ struct Single {
     body: Value,
 }
 
-/// The id in a name.
 fn id(name: &str) -> &str {
     name.rsplit_once('/').map_or(name, |(_, id)| id)
 }

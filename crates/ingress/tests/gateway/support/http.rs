@@ -6,7 +6,6 @@ use serde_json::Value;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
 
-/// One connection.
 pub(crate) struct Http {
     address: String,
     stream: BufReader<TcpStream>,
@@ -31,7 +30,6 @@ impl Http {
         self.send("GET", target, headers, None).await
     }
 
-    /// Posts JSON with an idempotency key.
     pub(crate) async fn post(&mut self, target: &str, key: &str, body: &Value) -> Answer {
         let headers = [("Idempotency-Key", key), ("Content-Type", "application/json")];
         self.send("POST", target, &headers, Some(body.to_string().as_bytes())).await
@@ -85,7 +83,6 @@ impl Http {
         Answer { status, headers, body }
     }
 
-    /// Whether the other side has closed the connection.
     pub(crate) async fn is_closed(&mut self) -> bool {
         self.stream.read_u8().await.is_err()
     }

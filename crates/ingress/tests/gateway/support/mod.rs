@@ -60,24 +60,19 @@ pub(crate) enum Fault {
 /// The leader hint that a follower gives.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Hints {
-    /// The real leader.
     True,
-    /// No hint.
     None,
     /// This node, which is not the leader.
     Wrong(u64),
 }
 
-/// What the nodes share.
 pub(crate) struct Shared {
     pub(crate) ledger: Mutex<Ledger>,
-    /// The meta group's ledger.
     pub(crate) meta: Mutex<Ledger>,
     /// The leader's id, or 0 for none.
     leader: AtomicU64,
     /// A group that has no leader even while a node leads the others.
     pub(crate) leaderless: Mutex<Option<u32>>,
-    /// The leader hint that followers give.
     pub(crate) hints: Mutex<Hints>,
     addresses: Mutex<BTreeMap<u64, String>>,
     faults: Mutex<VecDeque<Fault>>,
@@ -186,7 +181,6 @@ pub(crate) struct Cluster {
     pub(crate) shared: Arc<Shared>,
     nodes: BTreeMap<u64, node::Node>,
     pub(crate) address: String,
-    /// The HTTP address.
     pub(crate) http: String,
     pub(crate) client: PaymentsClient<Channel>,
     pub(crate) envelopes: EnvelopesClient<Channel>,
@@ -212,7 +206,6 @@ impl Cluster {
         cluster
     }
 
-    /// Like [`Self::start`], with API keys.
     pub(crate) async fn start_with_keys(keys: watch::Receiver<Arc<Keyring>>) -> Self {
         let cluster = Self::begin(|_| (), Options { keys: Some(keys), ..Options::default() });
         cluster.elect(1);
@@ -220,7 +213,6 @@ impl Cluster {
         cluster
     }
 
-    /// Like [`Self::start`], with a risk engine.
     pub(crate) async fn start_with_risk(engine: Arc<dyn RiskEngine>) -> Self {
         let cluster = Self::begin(|_| (), Options { risk: Some(engine), ..Options::default() });
         cluster.elect(1);
@@ -238,7 +230,6 @@ impl Cluster {
         Self::begin_on(1, configure, options)
     }
 
-    /// Like [`Self::begin`], with this many worker threads.
     pub(crate) fn begin_on(
         threads: usize,
         configure: impl FnOnce(&mut GatewayConfig),
@@ -322,7 +313,7 @@ impl Cluster {
         tokio::time::timeout(Duration::from_secs(20), reported).await.expect("in time");
     }
 
-    /// Opens a wallet and gives its name.
+    /// Opens a wallet and returns its name.
     pub(crate) async fn wallet(&mut self, key: &str, opening: i64) -> String {
         let request = v1::OpenAccountRequest {
             idempotency_key: key.to_owned(),
@@ -346,7 +337,6 @@ impl Cluster {
         tokio::task::spawn_blocking(move || gateway.join().unwrap()).await.unwrap();
     }
 
-    /// Tells the gateway to stop.
     pub(crate) fn tell_to_stop(&mut self) {
         drop(self.stop.take());
     }
@@ -414,14 +404,12 @@ pub(crate) fn said(outcome: &v1::Outcome) -> &str {
     }
 }
 
-/// The code of a status.
 pub(crate) fn code(status: &tonic::Status) -> &'static str {
     let said = wire::status::Said::read(status);
     let wire::status::Said::Coded { entry, .. } = said else { panic!("{said:?}") };
     entry.code
 }
 
-/// A request with a deadline.
 pub(crate) fn within<T>(timeout: Duration, message: T) -> tonic::Request<T> {
     let mut request = tonic::Request::new(message);
     request.set_timeout(timeout);

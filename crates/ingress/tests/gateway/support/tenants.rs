@@ -17,7 +17,6 @@ pub(crate) async fn start(configure: impl FnOnce(&mut GatewayConfig)) -> (Cluste
     start_on(1, configure).await
 }
 
-/// Like [`start`], with this many worker threads.
 pub(crate) async fn start_on(
     threads: usize,
     configure: impl FnOnce(&mut GatewayConfig),
@@ -46,7 +45,6 @@ pub(crate) async fn start_on(
     (cluster, bearers)
 }
 
-/// A gRPC request with an `Authorization` value.
 pub(crate) fn authorized<T>(bearer: &str, message: T) -> tonic::Request<T> {
     let mut request = tonic::Request::new(message);
     request.metadata_mut().insert("authorization", bearer.parse().unwrap());

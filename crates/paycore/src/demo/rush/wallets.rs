@@ -1,4 +1,5 @@
-//! The wallets of a rush, and what the acknowledged outcomes say that each must hold.
+//! The wallets of a rush, and the balances that they must have according to the acknowledged
+//! outcomes.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -23,7 +24,8 @@ const AMOUNTS: [u32; 7] = [66, 88, 168, 520, 666, 888, 1_314];
 /// The pause before a retry, after the SDK has given up.
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// How often the balances are read before a difference counts. A share is acknowledged while it may still be between shards.
+/// How many times the balances are read before a difference counts. A share may be acknowledged
+/// while it is still in transit between shards.
 const READS_MAX: usize = 100;
 
 #[derive(Debug)]
@@ -135,7 +137,8 @@ async fn persist<T>(call: impl AsyncFn() -> Result<T, Error>) -> Result<T, Error
     }
 }
 
-/// Sends a batch, and all of it again under the same keys, until each request has a final outcome.
+/// Sends a batch, and resends all of it under the same keys until every request has a final
+/// outcome.
 async fn settle(client: &Client, requests: &[Request]) -> Vec<Result<Posted, Error>> {
     loop {
         let outcomes = Box::pin(client.send_batch(requests)).await;

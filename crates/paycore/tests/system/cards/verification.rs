@@ -6,7 +6,7 @@ use super::*;
 
 const HOLDER: &str = "HolderOfTheCard";
 
-/// Unlike six digits, it is in no file by chance.
+/// Unlike a six-digit code, this cannot appear in a file by chance.
 const WRONG_CODE: &str = "WrongCode0";
 
 fn code_of(result: Result<Posted, Error>) -> String {

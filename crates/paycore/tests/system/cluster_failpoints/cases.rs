@@ -4,12 +4,10 @@ use std::fmt;
 
 use consensus::failpoint::Operation as Step;
 
-/// A cluster operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Operation {
     /// Moves a shard's replica to the one node that has none.
     Move,
-    /// Adds a new node.
     Add,
     /// Starts a new node, and then adds it.
     Start,
@@ -17,9 +15,7 @@ pub(crate) enum Operation {
     Remove,
     /// Transfers a shard's leadership.
     Lead,
-    /// Drains a node.
     Drain,
-    /// Undrains a node.
     Undrain,
     /// Restarts the node that leads a shard.
     Restart,
@@ -31,7 +27,6 @@ pub(crate) enum Operation {
     Split,
 }
 
-/// Which process dies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Victim {
     /// The shard's leader, for a step that followers reach too.

@@ -1,11 +1,11 @@
-//! The ids that answers and statements give out can be read, with the right kind.
+//! Every id that appears in a response or a statement can be read back, and has the right kind.
 
 use serde_json::{Value, json};
 
 use super::scene::{BORROWER, SHOP, Scene};
 use crate::support::{ask, until};
 
-/// Beside the borrower: an account of the same tenant, and one of tenant 1.
+/// Two accounts on the borrower's shard: one in the same tenant, and one in tenant 1.
 const NEIGHBOUR: &str = "acc_01920000000070008000000000001001";
 const GUEST: &str = "acc_01920000000070008000000000002001";
 
@@ -34,7 +34,8 @@ impl Scene {
         answer
     }
 
-    /// Moves money in ways that leave no account of the tenant, or no order, in a leg. Gives each answer and its kind.
+    /// Moves money in ways that leave a leg without an account of the tenant, or without an order.
+    /// Returns each response and its kind.
     fn move_money(&self) -> Vec<(Value, &'static str)> {
         let mut answers = Vec::new();
         let line = format!("accounts/{BORROWER}/credit-lines/pay-later");

@@ -60,7 +60,8 @@ fn a_file_of_loans_is_checked_whole_and_imported_once() {
     assert_eq!(json!([line["days_past_due"], line["limit"]["amount"]]), json!([37, 0]));
     assert_eq!(scene.json("account show me")["balance"]["amount"], 50_000, "nothing is paid out");
 
-    // As a spreadsheet saves it a month later, and then with a loan moved to another shard.
+    // Import the file as a spreadsheet would save it a month later, and then again with a loan
+    // moved to another shard.
     let saved = format!("Loans\n{}\n", HEADER.replace(',', ";"));
     scene.write_loans(&format!("{saved}7;me;1.200,00;12;Flat fee;0 %;01.07.2026;5;;\n"));
     let again = scene.import("--date-order dmy");

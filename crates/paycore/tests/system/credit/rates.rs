@@ -1,4 +1,4 @@
-//! What a line shows of its prices.
+//! Tests the rates and prices that a credit line shows.
 
 use serde_json::json;
 

@@ -1,4 +1,4 @@
-//! What it takes to build paycore elsewhere: in the image, and on other systems than Linux.
+//! Checks that paycore can be built elsewhere: in the image, and on systems other than Linux.
 //!
 //! These checks compile nothing. `make dist` does the real build.
 

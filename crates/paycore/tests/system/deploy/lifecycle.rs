@@ -12,7 +12,7 @@ use super::site::{Site, json};
 use super::{deploy, run};
 use crate::support::{PATIENCE, until};
 
-/// The node that the docs lose.
+/// The node that is lost in the docs' replacement example.
 const LOST: u64 = 2;
 
 #[test]

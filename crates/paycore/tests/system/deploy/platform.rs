@@ -50,7 +50,7 @@ pub(super) struct Host {
     pub(super) volumes: Vec<String>,
     /// Ports that clients can reach.
     pub(super) ports: Vec<u64>,
-    /// What the docs type to run `paycore` there.
+    /// The command prefix that the docs use to run `paycore` on this host.
     pub(super) launcher: String,
 }
 

@@ -9,7 +9,7 @@ pub(super) fn blocks(page: &str) -> Vec<String> {
     blocks.map(|block| block.split_once("```").unwrap().0.to_owned()).collect()
 }
 
-/// The words after `prefix`, of each command that starts with it when `$N` is `node`.
+/// For each command that starts with `prefix`, the words after it. `$N` is replaced by `node`.
 pub(super) fn commands(script: &str, prefix: &str, node: u64) -> Vec<Vec<String>> {
     let script = script.replace("$NAME", "nightly").replace("$N", &node.to_string());
     let found = script.lines().filter_map(|line| line.trim().strip_prefix(prefix));

@@ -35,12 +35,12 @@ impl Site {
         self.home.path().join(name)
     }
 
-    /// Where an absolute path of a host really is.
+    /// The real location of an absolute path on a host.
     pub(super) fn path(&self, host: &Host, path: &str) -> PathBuf {
         self.file(&format!("hosts/{}{path}", host.name))
     }
 
-    /// Where a port of a host really is.
+    /// The real address of a host's port.
     pub(super) fn address(&self, host: &str, port: u64) -> String {
         self.addresses.borrow_mut().entry(format!("{host}:{port}")).or_insert_with(free).clone()
     }
@@ -56,7 +56,8 @@ impl Site {
         let Some((name, port)) = word.split_once(':') else { return word.to_owned() };
         let name = if name == "0.0.0.0" { &host.name } else { name };
         let address = self.address(name, port.parse().unwrap());
-        // paycore takes this spelling of loopback for a host name, and so insists on --plaintext as it would there.
+        // paycore treats this spelling of loopback as a host name, and so requires --plaintext as
+        // it would in a real deployment.
         if self.has_tls { address } else { address.replace("127.0.0.1", "127.1") }
     }
 

@@ -58,7 +58,6 @@ impl Bank {
         self.ask(request).unwrap()
     }
 
-    /// Opens an account with an opening balance.
     pub(crate) fn opened(&mut self, shard: u16, opening: u64) -> AccountId {
         let account = self.fresh(shard);
         let open = Request::open_account(Currency::CNY).with_account(account);
@@ -67,7 +66,6 @@ impl Bank {
         account
     }
 
-    /// An account, if there is one.
     pub(crate) fn account(&self, id: AccountId) -> Option<Account> {
         match self
             .until_final(|client| async move { client.account(id, Freshness::Linearizable).await })

@@ -8,7 +8,6 @@ use ledger::Refusal;
 
 use crate::failpoints::bank::Bank;
 
-/// A payer's opening balance.
 const OPENING: u64 = 1_000;
 
 /// How long a hold lasts: longer than the test.
@@ -32,11 +31,8 @@ pub(crate) enum Operation {
 /// Why a payee cannot be paid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Refused {
-    /// The account is frozen.
     Frozen,
-    /// The account is closed.
     Closed,
-    /// The account does not exist.
     Unknown,
 }
 
@@ -59,7 +55,6 @@ impl Operation {
     }
 }
 
-/// A request, and its expected result.
 pub(crate) struct Plan {
     pub(crate) request: Request,
     pub(crate) expected: Result<(), Rejection>,
@@ -74,7 +69,6 @@ pub(crate) struct Book {
     pub(crate) lines: Vec<Line>,
 }
 
-/// A line of a statement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Line {
     pub(crate) kind: JournalKind,
@@ -94,7 +88,6 @@ pub(crate) struct Stage<'a> {
 }
 
 impl Stage<'_> {
-    /// Prepares what an operation needs.
     pub(crate) fn plan(&mut self, operation: Operation) -> Plan {
         match operation {
             Operation::Posted => self.posted(),

@@ -62,7 +62,8 @@ fn every_shard_delivers_the_wanted_types_under_one_secret() {
     assert_eq!(shards.len(), usize::from(SHARDS));
     receives(&cluster, &receiver, &credited);
 
-    // A stopped endpoint gets what it missed, behind more filtered events than one round reads.
+    // A stopped endpoint gets the events that it missed, even behind more filtered-out events than
+    // one round reads.
     cluster.json("feed webhook stop");
     let shown = cluster.json("feed webhook show");
     assert_eq!((&shown["state"], &shown["is_incomplete"]), (&"off".into(), &false.into()));

@@ -1,4 +1,4 @@
-//! Each filter over HTTP, against what was written.
+//! Tests each filter over HTTP against the data that was written.
 
 use client::MetadataUpdate;
 use serde_json::Value;

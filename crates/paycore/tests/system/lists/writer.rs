@@ -55,8 +55,8 @@ pub(super) fn start(nodes: u64, rounds: u16) -> (Cluster, Writer) {
 }
 
 impl Writer {
-    /// Adds a row to each list, with the metadata `third` = the round modulo 3. It also takes the hold,
-    /// the charge and the envelope of an older round to their final states: in round 2n, those of round n.
+    /// Adds a row to each list, with the metadata `third` set to the round modulo 3. Round 2n also
+    /// takes the hold, the charge and the envelope of round n to their final states.
     pub(super) fn round(&mut self) {
         self.rounds += 1;
         let (own, shop) = (account(self.rounds), account(0));

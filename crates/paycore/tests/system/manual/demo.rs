@@ -1,4 +1,5 @@
-//! A demo, and a shell such as its user has: `paycore` on the path, and the checkout's example files.
+//! A demo, and a shell like its user's, with `paycore` on the path and the checkout's example
+//! files.
 
 use std::ffi::OsStr;
 use std::fs::File;
@@ -8,7 +9,7 @@ use std::process::{Child, Command, Stdio};
 use super::page::root;
 use crate::support::{BINARY, Cluster, until};
 
-/// A running demo. Dropped, it is killed.
+/// A running demo, which is killed on drop.
 pub(super) struct Demo(pub(super) Cluster);
 
 struct Process(Child);
@@ -39,7 +40,7 @@ impl Demo {
         let mut shell = command("bash", self.0.home.path(), "shell.log");
         shell.env("PATH", format!("{programs}:{}", std::env::var("PATH").unwrap()));
         shell.env("PAYCORE__CLIENT__ENDPOINT", format!("http://{}", self.0.endpoint));
-        // The longest deadline, for a machine that has other work.
+        // Use the longest deadline, in case the machine is busy.
         shell.env("PAYCORE__CLIENT__TIMEOUT_MS", "60000");
         let mut shell = Process(shell.args(["-euxo", "pipefail", "-c", &script]).spawn().unwrap());
         let status = until(&script, || shell.0.try_wait().unwrap());

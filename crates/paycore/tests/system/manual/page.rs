@@ -13,14 +13,12 @@ pub(super) struct Page {
     pub(super) text: String,
 }
 
-/// A fenced code block.
 pub(super) struct Block<'a> {
     /// What follows the opening fence, such as `sh`.
     pub(super) info: &'a str,
     pub(super) lines: Vec<&'a str>,
 }
 
-/// The repository's root.
 pub(super) fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").canonicalize().unwrap()
 }

@@ -1,4 +1,4 @@
-//! Types `docs/tutorial.md` in an empty folder. Only the ports differ.
+//! Runs `docs/tutorial.md` as written, in an empty folder. Only the ports differ.
 
 use std::fs;
 use std::net::TcpListener;
@@ -35,7 +35,8 @@ fn lines(is_wanted: impl Fn(&str) -> bool) -> Vec<String> {
     lines
 }
 
-/// A base port whose cluster finds all its ports free. `first` keeps tests apart, below the ports of [`free`].
+/// A base port at which all of a cluster's ports are free. `first` keeps tests apart, and lies
+/// below the ports that [`free`] returns.
 fn base_port(first: u16) -> u16 {
     let is_free = |base: &u16| {
         let mut ports = (0..4).chain([100]).chain(300..304).map(|above| base + above);

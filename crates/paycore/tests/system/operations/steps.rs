@@ -74,7 +74,6 @@ fn random_steps_of_operating_a_cluster_while_the_bench_runs_lose_nothing() {
     judge(load, &cluster);
 }
 
-/// A cluster that changes at random.
 struct Walk {
     cluster: Cluster,
     rng: u64,

@@ -18,7 +18,6 @@ const RATE: u64 = 500;
 const NEWEST: u64 = ledger::LEVEL_MAX as u64;
 pub(crate) const NEXT: u64 = NEWEST + 1;
 
-/// The next release's binary, if there is one.
 pub(crate) fn next_release() -> Option<PathBuf> {
     let next = std::env::var_os("PAYCORE_NEXT_LEVEL")?;
     Some(std::fs::canonicalize(next).unwrap())
@@ -147,7 +146,6 @@ impl Till {
         Ok(placed["hold"].as_str().unwrap().to_owned())
     }
 
-    /// When a hold expires.
     fn deadline(&self, cluster: &Cluster, hold: &str) -> String {
         until("the hold is shown", || {
             let (code, out, _) = cluster.run(&format!("hold show {hold} -o json"));

@@ -24,7 +24,8 @@ use crate::support::{Cluster, free, sample, until};
 
 const FAULTS: &str = "--drop 5 --slow 5 --later 10 --decline 10 --contradict 5 --call-back 30";
 
-/// A bank that drops four inquiries in a row is asked for the fifth time after three minutes, and for the sixth after ten more.
+/// If the bank drops four inquiries in a row, the fifth comes after three minutes, and the sixth
+/// after ten more.
 const BANK_TAKES: Duration = Duration::from_secs(1_200);
 
 /// An account, the card that it repays, and the card that funds repayments.

@@ -1,4 +1,4 @@
-//! Runs `access.txt`, whose header says what is tried.
+//! Runs the table in `access.txt`, whose header explains the cases.
 
 use std::collections::BTreeSet;
 
@@ -129,7 +129,8 @@ fn is_refusal(error: &Value, codes: &[&str]) -> bool {
     codes.iter().any(|code| error["code"] == *code) && error.to_string().contains(reason)
 }
 
-/// Calls a route with the headers of a request, and nothing that is valid. The credential is checked first.
+/// Calls a route with a request's headers but an invalid path and body. That works because the
+/// credential is checked first.
 fn send(script: &Script, route: &str, request: &Request) -> Answer {
     let (verb, path) = first_word(route);
     let mut request = Request { path: path.replace(['{', '}'], ""), ..request.clone() };

@@ -75,7 +75,8 @@ fn an_account_has_16_of_each_kind(mut script: Script) {
 }
 
 fn a_session_is_rate_limited(mut script: Script) {
-    // The call is closed, so the gateway does little for it, but it counts.
+    // This method is closed to sessions, so the call is cheap for the gateway but still counts
+    // against the rate limit.
     let request = script.request(&Step::parse("as $session accounts"));
     let (http, began) = (script.http.as_str(), Instant::now());
     let is_limited = AtomicBool::new(false);
@@ -91,7 +92,7 @@ fn a_session_is_rate_limited(mut script: Script) {
         }
         served
     };
-    // Many at once, to outrun the 20 a second on a busy machine.
+    // Send many at once, to exceed the limit of 20 a second even on a busy machine.
     let served: u128 = std::thread::scope(|scope| {
         [(); 16].map(|()| scope.spawn(burst)).into_iter().map(|it| it.join().unwrap()).sum()
     });

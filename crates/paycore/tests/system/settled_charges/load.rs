@@ -71,7 +71,8 @@ impl Till {
     }
 }
 
-/// `None` if a request has no outcome yet. A busy node may miss a ping and close the stream; a gateway sends again then, too.
+/// `None` if a request has no outcome yet. A busy node may miss a ping and close the stream, in
+/// which case a gateway would resend too.
 async fn send(node: &mut ShardClient<Channel>, frame: Frame) -> Option<()> {
     let count = usize::try_from(frame.count).unwrap();
     let session = node.session(stream::iter([frame]).chain(stream::pending())).await.ok()?;

@@ -31,7 +31,6 @@ pub(crate) enum Which {
     Shard,
 }
 
-/// The kind of damage.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Damage {
     Flip,
@@ -41,7 +40,6 @@ pub(crate) enum Damage {
     Old,
 }
 
-/// What was damaged.
 pub(crate) struct Struck {
     pub(crate) file: PathBuf,
     pub(crate) at: u64,
@@ -184,7 +182,6 @@ pub(crate) fn entries(dir: &Path, prefix: &str) -> Vec<PathBuf> {
     found
 }
 
-/// Changes one bit.
 pub(crate) fn flip(file: &Path, at: u64) {
     let file = std::fs::File::options().read(true).write(true).open(file).unwrap();
     let mut byte = [0];

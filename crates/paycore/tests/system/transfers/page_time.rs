@@ -1,4 +1,5 @@
-//! The time of a page as history grows. `docs/testing.md` has the command for a large run.
+//! Measures how long a page takes as history grows. `docs/testing.md` has the command for a large
+//! run.
 
 #![allow(clippy::print_stdout, reason = "the table is the result")]
 
@@ -81,7 +82,7 @@ fn medians(
         ("metadata", large, all().metadata("rare", "yes"), newest()),
         ("small tenant", small, all(), newest()),
     ];
-    // In turns, so that a short stall of the machine does not move one page's median.
+    // Interleave the pages, so that a short stall of the machine does not skew one page's median.
     let mut times: Vec<Vec<Duration>> = vec![Vec::new(); pages.len()];
     for _ in 0..samples {
         for ((name, tenant, filter, query), times) in pages.iter().zip(&mut times) {

@@ -71,7 +71,7 @@ fn racing_payments_keep_to_their_limits_and_authorizations() {
     assert_eq!(audit.discrepancies, [""; 0]);
 }
 
-/// The limit of one wallet in four covers twice what it authorizes. That of the others covers half.
+/// One wallet in four has a limit of twice what it authorizes. The others have a limit of half.
 async fn prepare(client: &Client, number: usize) -> Wallet {
     let wallet = open(client, true).await;
     let (payee, stranger) = (open(client, false).await, open(client, false).await);

@@ -1,4 +1,5 @@
-//! Every operation that debits a wallet directly, under each protection. `consent` has all other writes.
+//! Tests every operation that debits a wallet directly, under each kind of protection. `consent`
+//! covers all other writes.
 
 use client::{
     AuthorizedPayment, Client, CustomerRequest, NewAuthorization, NewCard,
@@ -12,7 +13,7 @@ use crate::support::bank::Bank;
 use crate::support::sim::BankSim;
 use crate::support::{Cluster, free};
 
-/// An RPC, and after a space its variant.
+/// An RPC name, optionally followed by a space and a variant.
 pub(super) const DEBITS: &[&str] = &[
     "ReturnShare",
     "RefundCharge",

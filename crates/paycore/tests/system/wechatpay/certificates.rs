@@ -30,7 +30,7 @@ fn the_certificate_verifies_responses_and_notifications_across_a_restart() {
     assert_eq!(site.call(SHOP, "/v3/certificates?algorithm_type=SM2", &Value::Null).0, 400);
     let (service, payer) = (site.open_service(), json!({ "openid": "acc_payer" }));
 
-    // Each notification goes to a path that names the serial which it must have.
+    // Each notification goes to a path that names its expected serial number.
     let trade = |site: &Site, number: &str, sent: &str, expected: &str| {
         let url = format!("http://{}/{expected}", receiver.address);
         let rental = service_order(&format!("S{number}"), &service, &url);

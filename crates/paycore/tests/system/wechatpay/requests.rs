@@ -46,7 +46,7 @@ fn wrong_signatures(site: &Site, order: &Value) {
         (authorization(SHOP, NATIVE, &body, 400), "timestamp"),
         (authorization(SHOP, NATIVE, &body, -400), "timestamp"),
         (authorization(SHOP, &format!("{NATIVE}?a=1"), &body, 0), "signature"),
-        // The same JSON in other bytes.
+        // The same JSON, serialized differently.
         (authorization(SHOP, NATIVE, &format!("{order:#}"), 0), "signature"),
     ] {
         assert_eq!(

@@ -101,7 +101,7 @@ impl Site {
         }
     }
 
-    /// Starts the listener, after killing one that runs.
+    /// Starts the listener, killing any running one first.
     pub(super) fn start_listener(&mut self) {
         self.listener = None;
         let log = fs::File::create(self.cluster.home.path().join("wechatpay.log")).unwrap();

@@ -9,7 +9,8 @@ use super::connection::{Connection, Headers};
 use super::table::{Row, Table};
 use crate::support::{PATIENCE, until};
 
-/// These two tell the four rules apart. Each has the rule that only it triggers.
+/// These two freezes distinguish the four rules. Each is paired with the rule that only it
+/// triggers.
 const FREEZES: [(&str, &str); 2] = [
     ("judicial", "authority: AUTHORITY_JUDICIAL scope: FREEZE_SCOPE_DEBIT"),
     ("all", "authority: AUTHORITY_RISK scope: FREEZE_SCOPE_ALL"),
@@ -186,7 +187,8 @@ impl<'a> Case<'a> {
     }
 }
 
-/// A number that ends in the tenant's, and passes the Luhn check. The bank keeps codes by the last four digits.
+/// A card number that ends in the tenant's number and passes the Luhn check. The bank stores codes
+/// by the last four digits.
 fn card_number(tenant: usize) -> String {
     let doubled = |digit: usize| digit * 2 % 10 + digit / 5;
     let [a, b, c, d] = [1_000, 100, 10, 1].map(|unit: usize| tenant / unit % 10);

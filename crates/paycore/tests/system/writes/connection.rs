@@ -123,7 +123,7 @@ impl Connection {
         })
     }
 
-    /// Makes one attempt. Of a stream it gives the first message.
+    /// Makes one attempt. For a stream, returns the first message.
     pub(crate) fn send(
         &self,
         method: &MethodDescriptor,

@@ -1,4 +1,5 @@
-//! Uploads a base on a thread of its own: each group's checkpoint in turn, without the volumes that the store has.
+//! Uploads a base on its own thread, one group's checkpoint at a time. Volumes that the store
+//! already has are skipped.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -52,13 +53,12 @@ enum Report {
     Group(BaseGroup),
 }
 
-/// The state of the upload thread.
 struct Uploader {
     store: Arc<Store>,
     number: u64,
     admin: AdminClient,
     runtime: Runtime,
-    /// By shard: the volumes that the store has, and their names by their digests.
+    /// The volumes already in the store, by shard. `names` maps their digests to object names.
     volumes: Vec<Vec<VolumeFacts>>,
     names: BTreeMap<u128, String>,
     reports: Sender<Report>,
@@ -108,7 +108,6 @@ impl Upload {
         Ok(Self { groups, number, log_bytes: last.log_bytes, stored: Vec::new(), reports })
     }
 
-    /// The next event, if there is one.
     pub(super) fn progress(&mut self) -> Option<Progress> {
         loop {
             match self.reports.try_recv() {

@@ -1,4 +1,4 @@
-//! The cluster as a continuous backup reads it. All calls block.
+//! Reads the cluster's status and logs for a continuous backup. All calls block.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -40,7 +40,8 @@ pub(super) struct Round {
     pub(super) pages: Vec<LogPage>,
     /// No entry has a later time.
     pub(super) at_ms: u64,
-    /// If every group was read to its end: all that was acknowledged before this time has been read.
+    /// Everything acknowledged before this time has been read. Set only if every group was read to
+    /// its end.
     pub(super) complete_ms: Option<u64>,
     /// A group has more than the round had room for.
     pub(super) is_behind: bool,

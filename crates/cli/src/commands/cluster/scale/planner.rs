@@ -13,7 +13,7 @@ use crate::commands::cluster::view::{ShardView, View};
 use crate::commands::cluster::zones::Zones;
 use app::exit::Failure;
 
-/// The groups that a cluster is to have, and the nodes that are to share them.
+/// The desired groups, and the nodes to spread them over.
 #[derive(Debug)]
 pub(super) struct Target {
     runs: Vec<Run>,
@@ -47,13 +47,14 @@ impl Target {
         Ok(Self { runs, nodes })
     }
 
-    /// Every step but the spreading of leaders.
+    /// Plans every step except the spreading of leaders.
     pub(super) fn plan(&self, view: &View) -> Vec<ScaleStep> {
         let mut draft = Draft { view: view.clone(), steps: Vec::new() };
         for (group, _) in view.shards.iter().filter(|(_, at)| at.is_changing && !at.is_sealed) {
             draft.push(ScaleStep::CompleteChange { group: *group });
         }
-        // A group that has yielded can only join the one below it, whatever the target is.
+        // A group that has already yielded can only merge into the one below it, whatever the
+        // target.
         while let Some(run) = draft.begun_merge() {
             draft.merge(&run, &self.nodes);
         }
@@ -115,7 +116,7 @@ impl Draft {
         self.steps.push(step);
     }
 
-    /// The shards of the first sealed groups in a row, and of the group below them.
+    /// The shards of an unfinished merge: the first run of sealed groups, and the group below it.
     fn begun_merge(&self) -> Option<Run> {
         let mut groups = self.view.shards.values().peekable();
         while let Some(below) = groups.next() {
@@ -160,9 +161,10 @@ impl Draft {
     }
 }
 
-/// The voters that these groups reach with the fewest moves: the nodes that have most of them, as far as zones allow.
+/// The voter set that these groups can reach in the fewest moves: the nodes that host most of the
+/// groups, as far as zones allow.
 fn common_voters(view: &View, sources: &[ShardView], nodes: &BTreeSet<u64>) -> BTreeSet<u64> {
-    // A group that lacks replicas gets them, so that the others give none up.
+    // Add replicas to a group that has too few, rather than remove any from the others.
     let sizes = sources.iter().map(|source| source.voters.len());
     let wanted = view.replication.clamp(sizes.clone().min().unwrap_or(0), sizes.max().unwrap_or(0));
     let mut ranked: Vec<u64> = nodes.iter().copied().collect();

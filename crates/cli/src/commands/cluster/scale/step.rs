@@ -18,11 +18,9 @@ pub(super) type Run = RangeInclusive<u16>;
 pub(super) enum ScaleStep {
     /// Completes a change of voters that a failed leader left half done.
     CompleteChange { group: u16 },
-    /// One group becomes several.
     Split { shards: Run, into: Vec<Run> },
     /// The groups of these shards, which have the same voters, become one.
     Merge { shards: Run },
-    /// Adds, moves or removes a replica.
     Replica(Step),
 }
 
@@ -37,7 +35,7 @@ pub(super) enum Action {
 }
 
 impl ScaleStep {
-    /// The first shard that it concerns.
+    /// The first shard that the step affects.
     pub(super) fn group(&self) -> u16 {
         match self {
             Self::CompleteChange { group } => *group,
@@ -54,7 +52,8 @@ impl ScaleStep {
             _ if group.is_sealed => Action::Replan,
             _ if !is_ready(view, group) => Action::Advance(Next::Wait),
             Self::Replica(step) => Action::Advance(plan::next(view, *step)),
-            // A leader completes it before any other change, even the removal of a node that it does not have.
+            // A leader completes the pending change before any other, so removing a nonexistent
+            // learner triggers it.
             Self::CompleteChange { .. } if group.is_changing => {
                 Action::Advance(Next::Ask(Ask::RemoveLearner(u64::MAX)))
             }

@@ -1,6 +1,7 @@
-//! The feed's cursor at a sequence of the stream, kept in a key-value bucket.
+//! A checkpoint pairs a stream sequence number with the feed's cursor at that point. It is kept in
+//! a key-value bucket.
 //!
-//! The bucket outlives a deleted stream, so a checkpoint also has its stream's creation time.
+//! The bucket outlives a deleted stream, so a checkpoint also records its stream's creation time.
 
 use async_nats::jetstream::Context;
 use async_nats::jetstream::message::PublishMessage;
@@ -22,7 +23,7 @@ impl Checkpoint {
     /// Creates the bucket if it is missing.
     pub(super) async fn open(jetstream: Context, stream: &Info) -> Result<Self, Interruption> {
         let name = format!("KV_{BUCKET}");
-        // `create_key_value` would make the same, but fails on NATS 2.9.
+        // `create_key_value` would create the same bucket, but fails on NATS 2.9.
         let config = Config {
             name: name.clone(),
             subjects: vec![format!("$KV.{BUCKET}.>")],
@@ -52,7 +53,7 @@ impl Checkpoint {
         saved.await.map(drop).map_err(|why| Interruption::of_publish(bucket, &why))
     }
 
-    /// The sequence and the cursor, unless they are those of an earlier stream with the same name.
+    /// The saved sequence and cursor, unless they belong to an earlier stream with the same name.
     pub(super) async fn load(&self) -> Result<Option<(u64, String)>, Interruption> {
         let saved = match self.bucket.get_last_raw_message_by_subject(&self.subject).await {
             Ok(saved) => saved,

@@ -31,7 +31,7 @@ pub(super) struct Servers {
 
 pub(super) struct Connection {
     client: async_nats::Client,
-    /// NATS reports a missing permission apart from the request, which only times out.
+    /// NATS reports a missing permission out of band. The request itself just times out.
     denied: Arc<OnceLock<String>>,
 }
 
@@ -95,7 +95,7 @@ impl Servers {
     }
 }
 
-/// Ends the text with a newline, which the parser of credentials needs and secret stores often remove.
+/// Appends a newline, which the credentials parser needs and secret stores often strip.
 fn read(flag: &str, path: &Path) -> Result<String, Failure> {
     let bytes = std::fs::read(path)
         .map_err(|why| Failure::io(format_args!("cannot read {flag} {}", path.display()), &why))?;
@@ -147,7 +147,7 @@ fn not_connected(addresses: &[String], why: &ConnectError) -> Interruption {
         why.kind(),
         ConnectErrorKind::Authentication | ConnectErrorKind::AuthorizationViolation
     );
-    // A refused certificate is an IO error to the client.
+    // The client reports a refused certificate as an IO error.
     let hint = if why.to_string().to_lowercase().contains("certificate") {
         "check --nats-ca, --nats-cert and --nats-key"
     } else if is_login {

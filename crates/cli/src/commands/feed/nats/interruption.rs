@@ -10,7 +10,6 @@ use async_nats::jetstream::context::{
 use async_nats::jetstream::stream::{Config, RetentionPolicy};
 use async_nats::jetstream::{self, ErrorCode};
 
-/// Why publishing stopped.
 pub(super) enum Interruption {
     /// Starting again from the stream's last message may help.
     Temporary(String),

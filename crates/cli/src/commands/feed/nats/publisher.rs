@@ -23,7 +23,7 @@ use super::interruption::Interruption;
 /// Messages that await their acknowledgement.
 const IN_FLIGHT_MAX: usize = 500;
 
-/// A feed without new events notices this soon that its stream has changed.
+/// How often an idle feed checks whether its stream has changed.
 const CHECK_EVERY: Duration = Duration::from_secs(2);
 
 const CURSOR_HEADER: &str = "Paycore-Cursor";
@@ -124,7 +124,8 @@ impl<'a> Publisher<'a> {
         let mut duplicate: Option<&str> = None;
         for (ack, cursor) in acks {
             let ack = ack.await;
-            // A duplicate takes no sequence, so NATS refuses the next new message. No message has the cursor past it.
+            // A duplicate gets no sequence number, so NATS refuses the next new message. No stored
+            // message has a cursor past the duplicate, so save that cursor in the checkpoint.
             if let (Err(_), Some(cursor)) = (&ack, duplicate) {
                 self.checkpoint.save(self.last, cursor).await?;
             }
@@ -133,14 +134,16 @@ impl<'a> Publisher<'a> {
             self.last = self.last.max(ack.sequence);
             self.has_worked = true;
         }
-        // A stream without any message keeps its start, so that correcting --type skips nothing.
+        // While the stream is empty, keep the starting cursor, so that correcting `--type` skips
+        // nothing.
         match batch.last() {
             Some(item) if self.last > 0 => self.checkpoint.save(self.last, &item.cursor).await,
             _ => Ok(()),
         }
     }
 
-    /// The subject of an event type. To NATS, one that no stream takes looks like a stream that is briefly down.
+    /// The subject for an event type. Checks that the stream accepts it, because NATS reports an
+    /// unmatched subject as if the stream were briefly down.
     async fn subject(&self, event_type: &str) -> Result<String, Interruption> {
         let kind = event_type.trim_start_matches("paycore.").trim_end_matches(".v1");
         let subject = format!("{}.{kind}", self.args.subject);

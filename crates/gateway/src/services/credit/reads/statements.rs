@@ -14,7 +14,8 @@ use super::{BILL_RECORDS_MAX, Reader};
 use crate::api::refused;
 use crate::reads::read;
 
-/// Activities on a bill, and in one scan of a summary. They fit a gRPC message many times over.
+/// The most activities on a bill, or in one scan of a summary. This many fit easily in a gRPC
+/// message.
 const ACTIVITIES_MAX: u16 = 1_000;
 
 /// The number and the date of the bill that a record issues.

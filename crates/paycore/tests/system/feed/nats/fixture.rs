@@ -28,7 +28,7 @@ impl Fixture {
         fixture
     }
 
-    /// Starts a server without any data in place of the running one.
+    /// Replaces the running server with one that has no data.
     pub(super) fn replace_server(&mut self, config: &str) {
         self.server = None;
         let (home, store) = (self.tenant.home.path(), rand::random::<u32>());

@@ -43,7 +43,7 @@ fn a_running_feed_refills_what_nats_has_lost() {
     nats.replace_server("");
     nats.wait_for("PAYCORE", 2);
 
-    // With nothing to resume from, it passes the duplicates and reaches the new event.
+    // With nothing to resume from, the feed skips the duplicates and reaches the new event.
     drop(feed);
     nats.call("PURGE.PAYCORE", &Null);
     nats.call("DELETE.KV_paycore_feed", &Null);
