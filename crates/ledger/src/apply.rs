@@ -30,7 +30,7 @@ use crate::orders::execution::NewOrder;
 use crate::orders::mailbox::Round;
 use crate::orders::product::Input;
 use crate::plant::Plant;
-use crate::protocol::batch::{Batch, Command, Request};
+use crate::protocol::batch::{Batch, Command, Leg, Request};
 use crate::protocol::message::Message;
 use crate::protocol::outcome::{Answer, Decided, Posted, Said};
 use crate::protocol::rejection::Rejection;
@@ -431,8 +431,7 @@ impl Ledger {
             Command::PayIncome { payout, .. } => return self.pay_income(position, *tenant, payout),
             Command::SetMetadata { .. } => self.set_metadata(position, request, fetched)?,
             Command::Transfer { debit, credit, amount, currency } => {
-                let leg =
-                    crate::protocol::batch::Leg { debit: *debit, credit: *credit, amount: *amount };
+                let leg = Leg { debit: *debit, credit: *credit, amount: *amount };
                 return self.transfer(position, *tenant, None, Approval::Needed, *currency, leg);
             }
             Command::MultiTransfer { initiator, currency, legs } => {

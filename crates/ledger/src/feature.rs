@@ -27,7 +27,7 @@ pub const LEVEL_NEXT: u32 = LEVEL_NEWEST + 1;
 pub const LEVEL_MAX: u32 = if cfg!(next_level) { LEVEL_NEWEST + 1 } else { LEVEL_NEWEST };
 
 /// The lowest level at which every feature is in force. The list is in the order of levels.
-const LEVEL_WITH_ALL: u32 = Feature::ALL[Feature::ALL.len() - 1].level();
+const LEVEL_WITH_ALL: u32 = Feature::ALL.last().expect("there are features").level();
 
 macro_rules! features {
     ($($level:ident { $($(#[doc = $doc:literal])+ $(#[cfg($build:meta)])? $name:ident,)+ })+) => {

@@ -62,6 +62,7 @@ pub(crate) fn transfer(leg: Leg) -> Command {
     Command::Transfer { debit, credit, amount, currency: Currency::CNY }
 }
 
+/// A transfer with several legs, whose payers all share the first leg's slot.
 pub(crate) fn multi(legs: Vec<Leg>) -> Command {
     let initiator = legs.first().map_or(AccountId::from_u128(0), |leg| leg.debit);
     Command::MultiTransfer { initiator, currency: Currency::CNY, legs }

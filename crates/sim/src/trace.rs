@@ -45,6 +45,7 @@ impl Trace {
         state.events = state.events.saturating_add(1);
     }
 
+    /// The hash of all events, and how many there were.
     pub(crate) fn sum(&self) -> (u128, u64) {
         let state = self.lock();
         (state.hash.digest128(), state.events)

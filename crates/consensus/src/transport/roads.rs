@@ -22,7 +22,8 @@ pub(crate) trait Network: Send + Sync {
     /// after a pause.
     fn keep_up(
         &self,
-        lane: (Arc<Link>, Lane),
+        link: Arc<Link>,
+        lane: Lane,
         roster: Arc<Roster>,
         stop: watch::Receiver<bool>,
     ) -> BoxFuture<'static, ()>;

@@ -211,7 +211,8 @@ impl Network for SimNetwork {
 
     fn keep_up(
         &self,
-        (link, lane): (Arc<Link>, Lane),
+        link: Arc<Link>,
+        lane: Lane,
         roster: Arc<Roster>,
         mut stop: watch::Receiver<bool>,
     ) -> BoxFuture<'static, ()> {

@@ -57,7 +57,7 @@ fn no_module_imports_from_a_higher_layer() {
                 Some(other) if other <= own => {}
                 Some(_) => problems.push(format!("{path} imports {name}, which lies above it")),
                 None => {
-                    problems.push(format!("{path} takes {name} from the root: name its module"))
+                    problems.push(format!("{path} takes {name} from the root: name its module"));
                 }
             }
         }

@@ -115,7 +115,7 @@ impl Run {
     }
 
     fn all(&self, account: AccountId) -> Vec<(EventPlace, Event)> {
-        self.world.events_of(account, EventPlace::default(), (EventFilter::All, usize::MAX))
+        self.world.events_of(account, EventPlace::default(), EventFilter::All, usize::MAX)
     }
 
     fn body(&self) -> Body {
@@ -133,7 +133,7 @@ impl Run {
         let all = self.all(account);
         let is_late = |place: &EventPlace| late.iter().any(|event| event.place == *place);
         let again = all.iter().filter(|(place, _)| is_late(place));
-        let new = self.world.events_of(account, after, (filter, new_max));
+        let new = self.world.events_of(account, after, filter, new_max);
         let answers = answers.iter().copied().cycle();
         let sent = again.chain(&new).zip(answers);
         sent.map(|((place, event), status)| {

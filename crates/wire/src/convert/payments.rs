@@ -126,7 +126,7 @@ pub fn collected_charge<'a>(
     // The payment's key is derived from the code, so a code pays only once, whichever merchant
     // scans it.
     let code = derived(b"paycore/code", &[payer.to_u128(), until.0.into()]);
-    let pay = Intent { made: make.made, ..pays((code, tenant), payer, payment) };
+    let pay = Intent { made: make.made, ..pays(code, tenant, payer, payment) };
     Ok(NewPayment { payer, payment, order: NewOrder { make: Some(make), pay } })
 }
 

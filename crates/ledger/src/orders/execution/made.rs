@@ -73,6 +73,6 @@ impl Ledger {
     pub(super) fn write_made(&mut self, position: u16, Made { order, step, paid }: Made) {
         let Some((debit, amount)) = paid else { return self.write_order(order, &step) };
         let remote = Remote { account: order.id.payee(), transfer: None };
-        self.write_paid(position, order, step, debit, amount, remote);
+        self.write_paid(position, order, &step, debit, amount, remote);
     }
 }

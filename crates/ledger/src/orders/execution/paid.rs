@@ -60,7 +60,7 @@ impl Ledger {
 
         self.keep_payer(payer.id, id);
         let remote = Remote { account: id.payee(), transfer: None };
-        self.write_paid(position, order, step, debit, amount, remote);
+        self.write_paid(position, order, &step, debit, amount, remote);
         Ok(())
     }
 
@@ -80,7 +80,7 @@ impl Ledger {
         let debit = due.moved(Side::Debit, amount)?;
 
         let remote = Remote { account: payer, transfer: Some(transfer) };
-        self.write_paid(position, order, step, debit, amount, remote);
+        self.write_paid(position, order, &step, debit, amount, remote);
         Ok(())
     }
 
@@ -126,7 +126,7 @@ impl Ledger {
         &mut self,
         position: u16,
         order: Order,
-        step: Step,
+        step: &Step,
         debit: Account,
         amount: Amount,
         remote: Remote,
@@ -135,6 +135,6 @@ impl Ledger {
         let credit = control.moved(Side::Credit, amount).expect("a control account has no bound");
         let legs = [PostedLeg { debit, credit, amount, remote: Some(remote) }];
         self.write(position, &Journal::new(JournalKind::Order, &legs));
-        self.write_order(order, &step);
+        self.write_order(order, step);
     }
 }

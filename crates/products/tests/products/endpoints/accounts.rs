@@ -160,7 +160,7 @@ proptest! {
             all.sort_by_key(|(place, _)| *place);
             let mut after = EventPlace::default();
             for expected in all.chunks(limit).chain([&[][..]]) {
-                let page = run.world.events_of(account, after, (EventFilter::All, limit));
+                let page = run.world.events_of(account, after, EventFilter::All, limit);
                 prop_assert_eq!(&page[..], expected);
                 after = page.last().map_or(after, |(place, _)| *place);
             }

@@ -37,7 +37,7 @@ impl Leader {
                 return Some(Action::Load(queue.load(&body, &pages, world.at).unwrap()));
             }
         };
-        let new = world.events_of(SHOP, wanted.after, (wanted.filter, wanted.new_max));
+        let new = world.events_of(SHOP, wanted.after, wanted.filter, wanted.new_max);
         let new = new.into_iter().map(|(place, event)| EventId { shard: 0, place, at: event.at });
         let mut results = Vec::new();
         for event in wanted.late.into_iter().chain(new) {

@@ -162,7 +162,7 @@ fn a_failure_fails_all_current_and_later_requests() {
     let log = started(&disk);
     let (tell, told) = mpsc::channel();
     log.on_failure(Box::new(move |error| {
-        tell.send(error.to_string()).expect("the receiver is alive")
+        tell.send(error.to_string()).expect("the receiver is alive");
     }));
     let ask = |index| {
         let (done, told) = answer();
@@ -190,7 +190,7 @@ fn a_failure_of_the_helper_is_reported() {
     let log = started(&disk);
     let (tell, told) = mpsc::channel();
     log.on_failure(Box::new(move |error| {
-        tell.send(error.to_string()).expect("the receiver is alive")
+        tell.send(error.to_string()).expect("the receiver is alive");
     }));
     disk.fail_next(Operation::Remove);
     for index in 0..12 {
