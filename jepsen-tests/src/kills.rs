@@ -8,6 +8,7 @@ use std::time::Duration;
 use anyhow::Context;
 use client::Client;
 use futures::future::{select_all, try_join_all};
+use launcher::Process;
 use serde::Serialize;
 use tokio::task::LocalSet;
 use tokio::time::Instant;
@@ -16,7 +17,6 @@ use crate::caller::{self, Book};
 use crate::history::{Call, End};
 use crate::hosts::Role;
 use crate::hosts::cluster::Cluster;
-use crate::hosts::process::Process;
 use crate::run::Wanted;
 use crate::workload::{OPENING, wallets};
 

@@ -262,8 +262,7 @@ pub(crate) async fn run(wanted: &Wanted) -> anyhow::Result<Vec<Event>> {
         rate: wanted.rate.max(1),
     });
     LocalSet::new().run_until(shared.clone().go(wanted, &faults, &cluster)).await?;
-    cluster.stop().await?;
-    for how in cluster.deaths() {
+    for how in cluster.stop().await? {
         shared.recorder.phase(&format!("{DIED}{how}"))?;
     }
     shared.recorder.events()

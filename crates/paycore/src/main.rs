@@ -17,7 +17,7 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 fn main() -> std::process::ExitCode {
     consensus::failpoint::arm();
     // The bench's children end with it, however it ends.
-    if let Err(gone) = loadtest::bench::follow_parent() {
+    if let Err(gone) = launcher::follow_parent() {
         let failure = app::exit::Failure::from(gone);
         return std::process::ExitCode::from(failure.exit());
     }

@@ -70,8 +70,7 @@ pub(super) fn introduced(dir: &Path, address: &str) -> anyhow::Result<String> {
 /// The arguments of its process.
 pub(super) fn arguments(dir: &Path, address: &str, seed: u64) -> Vec<String> {
     let (secret, data) = (text(&dir.join(SECRET)), text(&dir.join(DATA)));
-    let mut words =
-        ["bank-sim", "--files-at-once", DROPS, "--listen", address].map(str::to_owned).to_vec();
+    let mut words = ["--files-at-once", "--listen", address].map(str::to_owned).to_vec();
     words.extend(["--secret".to_owned(), secret, "--data".to_owned(), data]);
     let manners = MANNERS.iter().map(|(flag, percent)| (*flag, u64::from(*percent)));
     for (flag, value) in manners.chain([("--seed", seed)]) {

@@ -4,17 +4,17 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::net::{SocketAddr, TcpListener};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
 use client::{Client, Tls};
-use rustix::process::Signal;
+use launcher::{Gateway, Process, Topology};
 use serde::Deserialize;
 
 use super::disks::{Disks, FREE_BYTES_MIN};
 use super::net::{Net, ip};
-use super::process::Process;
 use super::proxy::Proxies;
 use super::shell::{run, text};
 use super::wires::Wires;
@@ -118,7 +118,7 @@ pub(crate) struct Cluster {
     behind: BTreeMap<Role, SocketAddr>,
     /// The nodes that belong to it now.
     members: RefCell<BTreeSet<u64>>,
-    processes: RefCell<BTreeMap<Role, Process>>,
+    processes: launcher::Cluster,
     /// Dropped after the processes that use them.
     disks: Option<Disks>,
 }
@@ -142,7 +142,7 @@ impl Cluster {
     /// # Errors
     /// When files or namespaces cannot be made.
     pub(crate) fn lay_out(plan: Plan, spare: u64) -> anyhow::Result<Self> {
-        std::fs::create_dir_all(plan.dir.join("logs"))?;
+        let mut processes = launcher::Cluster::with_folders(&plan.dir)?;
         std::fs::create_dir_all(plan.dir.join("data"))?;
         let last = plan.nodes.saturating_add(spare);
         let nodes = (1..=last).map(Role::Node);
@@ -161,14 +161,18 @@ impl Cluster {
         };
         let disks = plan.has_disks.then(|| Disks::create(plan.dir.join("disks"))).transpose()?;
         let members = RefCell::new((1..=plan.nodes).collect());
-        let processes = RefCell::default();
+        if let Some(disks) = &disks {
+            (1..=last).for_each(|id| processes.set_data(id, disks.data(id)));
+        }
         let cluster = Self { plan, wires, addresses, behind, members, processes, disks };
         if cluster.plan.net.is_some() {
             cluster.make_certificates(last)?;
         }
         cluster.write_topology(cluster.nodes())?;
         for role in roles {
-            cluster.add(role);
+            let mut command = cluster.server(role);
+            command.args((role == Role::Bank).then_some(bank::DROPS));
+            cluster.processes.define(role, command);
         }
         if let Some(disks) = &cluster.disks {
             cluster.nodes().into_iter().try_for_each(|node| disks.give(node))?;
@@ -187,7 +191,7 @@ impl Cluster {
             let last = nodes.min(next.saturating_add(TOPOLOGY_NODES_MAX).saturating_sub(1));
             self.write_topology(next..=last)?;
             let made = self.plan.dir.join(format!("certs-{next}"));
-            let (topology, binary) = (text(&self.topology()), text(&self.plan.binary));
+            let (topology, binary) = (text(self.topology()), text(&self.plan.binary));
             run(&[&binary, "config", "certs", "--out", &text(&made), "--topology", &topology])?;
             authorities.push_str(&std::fs::read_to_string(made.join("ca.pem"))?);
             for file in std::fs::read_dir(&made)? {
@@ -234,17 +238,18 @@ impl Cluster {
 
     /// Names these nodes, and all gateways.
     fn write_topology(&self, nodes: impl IntoIterator<Item = u64>) -> anyhow::Result<()> {
-        let addresses = &self.addresses;
-        let mut text = format!("name = \"jepsen\"\nshards = {}\n", self.plan.shards);
-        text.extend(self.plan.groups.map(|groups| format!("groups = {groups}\n")));
-        for id in nodes {
-            let address = addresses.get(&Role::Node(id)).context("a node has an address")?;
-            let _ = write!(text, "\n[[nodes]]\nid = {id}\ngrpc = \"{address}\"\n");
-        }
-        for number in 1..=self.plan.gateways {
-            let address = addresses.get(&Role::Gateway(number)).context("so has a gateway")?;
-            let _ = write!(text, "\n[[gateways]]\ngrpc = \"{address}\"\n");
-        }
+        let address = |role| self.address(role).with_context(|| format!("{role} has no address"));
+        let nodes = nodes.into_iter().map(|id| Ok((id, address(Role::Node(id))?)));
+        let gateways = (1..=self.plan.gateways)
+            .map(|number| Ok(Gateway { grpc: address(Role::Gateway(number))?, http: None }));
+        let topology = Topology {
+            name: "jepsen",
+            shards: self.plan.shards,
+            groups: self.plan.groups,
+            nodes: nodes.collect::<anyhow::Result<_>>()?,
+            gateways: gateways.collect::<anyhow::Result<_>>()?,
+        };
+        let mut text = topology.to_string();
         let _ = write!(text, "\n[store]\ncheckpoint_log_bytes = {CHECKPOINT_BYTES}\n");
         if self.disks.is_some() {
             let _ = writeln!(text, "log_segment_bytes = {SEGMENT_BYTES}");
@@ -260,45 +265,35 @@ impl Cluster {
         text.push_str(tls);
         std::fs::write(self.plan.dir.join("passwords.secret"), "5e".repeat(32))?;
         text.push_str("\n[passwords]\nsecret = \"passwords.secret\"\n");
-        if let Some(address) = addresses.get(&Role::Bank) {
+        if let Some(address) = self.addresses.get(&Role::Bank) {
             text.push_str(&bank::introduced(&self.plan.dir, address)?);
         }
         std::fs::write(self.topology(), text).context("writing the topology")
     }
 
-    fn add(&self, role: Role) {
-        let mut words = Vec::new();
+    /// A role's command, in its namespace if there are any.
+    fn server(&self, role: Role) -> Command {
+        let mut paycore = Command::new(&self.plan.binary);
         if let Some(net) = &self.plan.net {
-            words.extend(["ip", "netns", "exec"].map(str::to_owned));
-            words.push(net.of(role));
+            paycore = Command::new("ip");
+            paycore.args(["netns", "exec", &net.of(role)]).arg(&self.plan.binary);
         }
-        words.push(text(&self.plan.binary));
-        let topology = text(&self.topology());
+        let paycore = launcher::child_of_this_thread(paycore);
+        let mut command = self.processes.server(paycore, role, self.topology());
+        command.env("PAYCORE_CLOCK_FILE", self.clock_file(role));
         match role {
-            Role::Node(id) => {
-                words.extend(["node".to_owned(), "--topology".to_owned(), topology]);
-                words.extend(["--id".to_owned(), id.to_string()]);
-                words.extend(self.threads_flag("node"));
-                words.extend(["--data".to_owned(), text(&self.data(id))]);
-                words.extend((id > self.plan.nodes).then(|| "--join".to_owned()));
-                if let Some(behind) = self.behind.get(&role) {
-                    words.extend(["--listen".to_owned(), behind.to_string()]);
-                }
-            }
-            Role::Gateway(number) => {
-                words.extend(["gateway".to_owned(), "--topology".to_owned(), topology]);
-                words.extend(["--number".to_owned(), number.to_string(), "--open".to_owned()]);
-                words.extend(self.threads_flag("gateway"));
-            }
+            Role::Node(id) => command
+                .args(self.threads_flag("node"))
+                .args((id > self.plan.nodes).then_some("--join"))
+                .args(self.behind.get(&role).map(|behind| format!("--listen={behind}"))),
+            Role::Gateway(_) => command.arg("--open").args(self.threads_flag("gateway")),
             Role::Bank => {
                 let address = self.address(role).unwrap_or_default();
                 let seed = self.plan.bank.unwrap_or_default();
-                words.extend(bank::arguments(&self.plan.dir, &address, seed));
+                command.args(bank::arguments(&self.plan.dir, &address, seed))
             }
-        }
-        let log = self.plan.dir.join("logs").join(format!("{role}.log"));
-        let clock = ("PAYCORE_CLOCK_FILE".to_owned(), text(&self.clock_file(role)));
-        self.processes.borrow_mut().insert(role, Process::new(words, vec![clock], log));
+        };
+        command
     }
 
     /// Earlier releases have one thread, and no such flag.
@@ -315,31 +310,18 @@ impl Cluster {
         for role in self.roles().into_iter().chain(self.plan.bank.map(|_| Role::Bank)) {
             self.process(role, Process::start)??;
         }
-        let began = Instant::now();
-        loop {
-            match self.is_ready().await {
-                Ok(true) => return Ok(()),
-                Ok(false) | Err(_) if began.elapsed() < READY_MAX => {}
-                Ok(false) => anyhow::bail!("no leader of every shard after {READY_MAX:?}"),
-                Err(why) => return Err(why.context(format!("not ready after {READY_MAX:?}"))),
-            }
-            tokio::time::sleep(READY_LOOK).await;
-        }
+        self.processes.until_ready(READY_MAX, READY_LOOK, async || self.check_ready().await).await
     }
 
-    async fn is_ready(&self) -> anyhow::Result<bool> {
+    async fn check_ready(&self) -> anyhow::Result<()> {
         let status = self.status().await?;
         let led = status.shards.iter().filter(|shard| shard.leader.is_some()).count();
-        if led < usize::from(self.plan.shards).saturating_add(1) {
-            return Ok(false);
-        }
+        anyhow::ensure!(led > usize::from(self.plan.shards), "a shard has no leader");
         for number in 1..=self.plan.gateways {
             let client = self.client(number)?.with_timeout(Duration::from_secs(2));
-            if client.audit().await.is_err() {
-                return Ok(false);
-            }
+            client.audit().await.with_context(|| format!("gateway {number}"))?;
         }
-        Ok(true)
+        Ok(())
     }
 
     /// The processes that belong to the cluster.
@@ -369,10 +351,8 @@ impl Cluster {
         role: Role,
         change: impl FnOnce(&mut Process) -> T,
     ) -> anyhow::Result<T> {
-        let mut processes = self.processes.borrow_mut();
-        let process = processes.get_mut(&role).with_context(|| format!("there is no {role}"))?;
-        let changed = change(process);
-        if let (Wires::Proxies(proxies), Some(pid)) = (&self.wires, process.pid()) {
+        let changed = self.processes.with(role, change)?;
+        if let (Wires::Proxies(proxies), Some(pid)) = (&self.wires, self.processes.pid(role)) {
             proxies.know(role, pid);
         }
         Ok(changed)
@@ -381,7 +361,9 @@ impl Cluster {
     /// Makes the bank answer every request. A payment is asked about only six times in five minutes, and a bank that went on
     /// dropping requests could miss them all.
     pub(crate) fn heal_bank(&self) -> anyhow::Result<()> {
-        self.process(Role::Bank, |process| process.restart_without(bank::DROPS))?.map(drop)
+        self.processes.kill(Role::Bank)?;
+        self.processes.define(Role::Bank, self.server(Role::Bank));
+        self.process(Role::Bank, Process::start)?.map(drop)
     }
 
     /// The nodes' own disks.
@@ -446,15 +428,11 @@ impl Cluster {
     /// # Errors
     /// With what it said.
     pub(crate) async fn command(&self, words: &[&str]) -> anyhow::Result<String> {
-        let (topology, binary) = (text(&self.topology()), &self.plan.binary);
-        let output = tokio::process::Command::new(binary)
-            .arg("cluster")
-            .args(words)
-            .args(["--topology", &topology, "--timeout", COMMAND_MAX])
+        let output = tokio::process::Command::from(self.operator(words))
             .kill_on_drop(true)
             .output()
             .await
-            .with_context(|| format!("running {}", binary.display()))?;
+            .with_context(|| format!("running {}", self.plan.binary.display()))?;
         let said = String::from_utf8_lossy(&output.stderr);
         anyhow::ensure!(output.status.success(), "cluster {}: {}", words.join(" "), said.trim());
         Ok(String::from_utf8_lossy(&output.stdout).into_owned())
@@ -462,51 +440,42 @@ impl Cluster {
 
     /// `paycore cluster …` as a process that can be watched and killed. It is not started yet.
     pub(crate) fn background_command(&self, words: &[&str]) -> Process {
-        let (topology, binary) = (text(&self.topology()), text(&self.plan.binary));
-        let mut line = vec![binary.as_str(), "cluster"];
-        line.extend_from_slice(words);
-        line.extend(["--topology", topology.as_str(), "--timeout", COMMAND_MAX]);
-        let log = self.plan.dir.join("logs").join("operator.log");
-        Process::new(line.into_iter().map(str::to_owned).collect(), Vec::new(), log)
+        let command = launcher::child_of_this_thread(self.operator(words));
+        Process::new(command, self.processes.log("operator"))
     }
 
-    /// Stops everything, the gateways first.
-    pub(crate) async fn stop(&self) -> anyhow::Result<()> {
-        // Taken out, because waiting must not hold them: nobody else touches them any more.
-        let mut processes = std::mem::take(&mut *self.processes.borrow_mut());
-        for process in processes.values_mut().rev() {
-            // One that is paused hears nothing; one that does not run needs not.
-            let _ = process.signal(Signal::CONT);
-            process.stop().await?;
+    fn operator(&self, words: &[&str]) -> Command {
+        let mut command = Command::new(&self.plan.binary);
+        command.arg("cluster").args(words).arg("--topology").arg(self.topology());
+        command.args(["--timeout", COMMAND_MAX]);
+        command
+    }
+
+    /// Stops everything, the nodes last. Describes each process that died during the run, or did not stop.
+    pub(crate) async fn stop(&self) -> anyhow::Result<Vec<String>> {
+        let mut hung = Vec::new();
+        for role in self.processes.roles().into_iter().rev() {
+            hung.extend(self.processes.stop(&[role]).await?);
         }
-        *self.processes.borrow_mut() = processes;
-        self.disks.as_ref().map_or(Ok(()), |disks| disks.keep(&self.plan.dir.join("data")))
-    }
-
-    /// Every process that ended by itself, and how.
-    pub(crate) fn deaths(&self) -> Vec<String> {
-        let mut processes = self.processes.borrow_mut();
-        let died = processes.iter_mut().flat_map(|(role, process)| {
-            let log = process.log().display().to_string();
-            let deaths = process.deaths().iter();
-            deaths
-                .map(|how| format!("{role} ended by itself: {how}; see {log}"))
-                .collect::<Vec<_>>()
-        });
-        died.collect()
+        if let Some(disks) = &self.disks {
+            disks.keep(&self.plan.dir.join("data"))?;
+        }
+        let died = self.processes.deaths().into_iter().map(|(role, how)| (role, how.to_string()));
+        let hung = hung.into_iter().map(|role| (role, "did not stop when it was asked to".into()));
+        let describe = |(role, how): (Role, String)| {
+            format!("{role} ended by itself: {how}; see {}", self.processes.log(role).display())
+        };
+        Ok(died.chain(hung).map(describe).collect())
     }
 
     /// The topology's file.
-    pub(crate) fn topology(&self) -> PathBuf {
-        self.plan.dir.join("cluster.toml")
+    pub(crate) fn topology(&self) -> &Path {
+        self.processes.topology()
     }
 
     /// Where a node keeps what it knows.
     pub(crate) fn data(&self, id: u64) -> PathBuf {
-        if let Some(disks) = &self.disks {
-            return disks.data(id);
-        }
-        self.plan.dir.join("data").join(format!("n{id}"))
+        self.processes.data(id)
     }
 
     /// The file that says how wrong a process's clock is; only a planted build reads it.
@@ -523,10 +492,8 @@ type Places = (Wires, BTreeMap<Role, String>, BTreeMap<Role, SocketAddr>);
 fn on_loopback(roles: &[Role]) -> anyhow::Result<Places> {
     let proxies = Proxies::new();
     let (mut addresses, mut behind) = (BTreeMap::new(), BTreeMap::new());
-    let mut sockets = Vec::new();
     for role in roles {
-        let socket = TcpListener::bind("127.0.0.1:0")?;
-        let address = socket.local_addr()?;
+        let address = launcher::free_address()?;
         match role {
             Role::Node(_) => {
                 let listener = TcpListener::bind("127.0.0.1:0")?;
@@ -538,7 +505,6 @@ fn on_loopback(roles: &[Role]) -> anyhow::Result<Places> {
                 addresses.insert(*role, address.to_string());
             }
         }
-        sockets.push(socket);
     }
     Ok((Wires::Proxies(proxies), addresses, behind))
 }

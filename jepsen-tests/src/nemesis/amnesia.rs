@@ -8,12 +8,12 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context;
+use launcher::Process;
 use tokio::time::Instant;
 
 use super::members::said;
 use super::{Bite, Nemesis};
 use crate::hosts::disks::copy_dir;
-use crate::hosts::process::Process;
 use crate::hosts::{BedFailed, Role};
 
 /// How long a node that forgot has to notice: it asks its peers first.

@@ -9,10 +9,10 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context;
+use launcher::Process;
 
 use super::{Bite, Nemesis};
 use crate::hosts::Role;
-use crate::hosts::process::Process;
 use crate::hosts::shell::{run, works};
 
 /// Writes a second that a slow disk carries out.

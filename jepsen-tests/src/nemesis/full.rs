@@ -4,13 +4,13 @@
 
 use std::time::Duration;
 
+use launcher::Process;
 use tokio::time::Instant;
 
 use super::power::NOTICE_MAX;
 use super::{Bite, LOOK, Nemesis};
 use crate::hosts::Role;
 use crate::hosts::disks::FREE_BYTES_MIN;
-use crate::hosts::process::Process;
 
 /// What callers are told.
 const REFUSED: &str = "disk_full";

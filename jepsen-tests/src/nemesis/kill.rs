@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
+use launcher::Process;
 use rand::RngExt as _;
 
 use super::{Bite, Nemesis};
 use crate::hosts::Role;
-use crate::hosts::process::Process;
 
 /// What was killed stays dead for a part of the fault's time, so that it has to catch up under load.
 const DEAD_PART: u32 = 2;

@@ -16,6 +16,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use anyhow::Context;
+use launcher::Process;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use rustix::process::Signal;
@@ -23,7 +24,6 @@ use tokio::time::Instant;
 
 use crate::history::{Event, FaultWindow};
 use crate::hosts::cluster::Cluster;
-use crate::hosts::process::Process;
 use crate::hosts::{BedFailed, Role};
 use crate::recorder::Recorder;
 
@@ -449,7 +449,9 @@ impl<'a> Nemesis<'a> {
         loop {
             let how = self.cluster.process(role, Process::forgive)?;
             if !how.is_empty() {
-                return Ok(Some(how.join("; ")));
+                return Ok(Some(
+                    how.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "),
+                ));
             }
             if began.elapsed() >= within {
                 return Ok(None);

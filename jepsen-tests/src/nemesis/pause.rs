@@ -7,7 +7,6 @@ use rustix::process::Signal;
 
 use super::{Bite, Nemesis};
 use crate::hosts::Role;
-use crate::hosts::process::Process;
 
 /// How long a leader is stopped at the least: the others wait two seconds for it, and then elect.
 const PAUSE_MIN: Duration = Duration::from_millis(4_000);
@@ -19,7 +18,7 @@ impl Nemesis<'_> {
         let role = Role::Node(old);
         self.cluster.process(role, |process| process.signal(Signal::STOP))??;
         tokio::time::sleep(stays.max(PAUSE_MIN)).await;
-        let state = self.cluster.process(role, |process| Process::state(process));
+        let state = self.cluster.process(role, |process| process.pid().and_then(state));
         // Whatever was seen, nobody is left stopped.
         self.cluster.process(role, |process| process.signal(Signal::CONT))??;
         let (state, new) = (state?, self.cluster.leader(shard).await?);
@@ -30,4 +29,10 @@ impl Nemesis<'_> {
         let bit = state == Some('T') && new != old;
         Ok(Bite { targets: vec![role.to_string()], bit, evidence })
     }
+}
+
+/// The kernel's letter for a process: `T` if it is stopped. It follows the name in parentheses, which may contain anything.
+fn state(pid: u32) -> Option<char> {
+    let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
+    stat.rsplit_once(')')?.1.trim_start().chars().next()
 }

@@ -5,11 +5,11 @@
 use std::time::Duration;
 
 use anyhow::Context;
+use launcher::Process;
 
 use super::{Ailment, Bite, Nemesis};
 use crate::checkers::DIED;
 use crate::hosts::disks::{Disks, NEARLY_FULL_BYTES};
-use crate::hosts::process::Process;
 use crate::hosts::{BedFailed, Role};
 
 /// What was cut off is without power for a part of the fault's time, so that it has to catch up under load.
@@ -123,7 +123,7 @@ impl Nemesis<'_> {
     ) -> anyhow::Result<Option<Bite>> {
         let role = Role::Node(node);
         let Some(how) = self.until_stopped(role, NOTICE_MAX).await? else { return Ok(None) };
-        let said = self.cluster.process(role, |process| process.said_since(said))?;
+        let said = self.cluster.process(role, |process| process.log_since(said))?;
         let is_named = |line: &&str| errors.iter().any(|error| line.contains(error));
         let reason = said.lines().rfind(|line| line.contains(LAST_WORDS) && is_named(line));
         let words = reason.unwrap_or("no reason").trim();

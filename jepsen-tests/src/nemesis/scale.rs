@@ -79,7 +79,7 @@ impl Nemesis<'_> {
             Disturbance::CutNode => self.trouble_the_net(Trouble::CutNode, stays).await?,
         };
         command.kill()?;
-        bite.evidence.push(format!("the command {state}: {}", command.said_since(logged).trim()));
+        bite.evidence.push(format!("the command {state}: {}", command.log_since(logged).trim()));
         Ok(bite)
     }
 }

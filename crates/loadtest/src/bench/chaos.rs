@@ -6,13 +6,14 @@ use std::num::NonZeroU16;
 use std::str::FromStr;
 use std::time::Duration;
 
+use launcher::Role;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use rand::{Rng, SeedableRng};
 use serde::{Serialize, Serializer};
 use tokio::sync::Notify;
 
-use super::cluster::{Cluster, Role};
+use super::cluster::Cluster;
 use super::load::{Clock, SharedLoad};
 use super::plan::Plan;
 use super::replicas;
@@ -262,8 +263,8 @@ async fn victims(fault: Fault, cluster: &Cluster, rng: &mut impl Rng) -> Vec<Rol
             leader.or_else(|| nodes.choose(rng).copied()).into_iter().collect()
         }
         Fault::NodeKill => nodes.choose(rng).copied().into_iter().collect(),
-        Fault::GatewayKill => vec![Role::Gateway],
-        Fault::AllKill => nodes.into_iter().chain([Role::Gateway]).collect(),
+        Fault::GatewayKill => vec![Role::GATEWAY],
+        Fault::AllKill => nodes.into_iter().chain([Role::GATEWAY]).collect(),
         Fault::BankKill => vec![Role::Bank],
         Fault::Scale(_) => Vec::new(),
     }

@@ -2,22 +2,20 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
-use std::fmt;
-use std::net::TcpListener;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::process::{Command, ExitStatus};
+use std::time::Duration;
 
-use anyhow::{Context, bail};
-use rand::seq::SliceRandom;
-use serde::Serialize;
+use anyhow::{Context, ensure};
+use launcher::{Gateway, Process, Role, Topology};
 use tokio::net::TcpStream;
 
 use super::args::Store;
 use super::flow;
-use super::process::{Env, Process, Usage};
 use super::status;
 use super::threads::Threads;
+use super::usage::Usage;
 
 /// How long a cluster may take to be ready: an election, and no data to read.
 const READY_MAX: Duration = Duration::from_secs(60);
@@ -35,35 +33,8 @@ const BANK_ERRORS: [&str; 6] =
 /// What its gateway seals payment codes with.
 const CODE_SECRET: &str = "passwords.secret";
 
-/// Where a run's processes listen.
-const PORTS: std::ops::Range<u16> = 2_048..7_040;
-
-/// A run has one or more whole blocks of them. While any of its processes lives no other run takes the port of one that was killed.
-const PORTS_A_BLOCK: usize = 32;
-
 /// How often it is asked.
 const READY_LOOK: Duration = Duration::from_millis(50);
-
-/// Which process.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Role {
-    /// A node, by its id.
-    Node(u64),
-    /// The gateway.
-    Gateway,
-    /// The bank whose cards are repaid, if the run has one.
-    Bank,
-}
-
-impl fmt::Display for Role {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Node(id) => write!(f, "n{id}"),
-            Self::Gateway => f.write_str("gateway"),
-            Self::Bank => f.write_str("bank"),
-        }
-    }
-}
 
 /// What a cluster is made of.
 #[derive(Clone, Copy, Debug)]
@@ -99,276 +70,157 @@ pub(crate) struct Cluster {
     nodes: BTreeMap<u64, String>,
     /// Where nodes and gateway show their metrics.
     admins: BTreeMap<Role, String>,
-    processes: RefCell<BTreeMap<Role, Process>>,
-}
-
-/// As `cluster-config/*.toml`.
-#[derive(Serialize)]
-struct Topology<'a> {
-    name: &'a str,
-    shards: u16,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    groups: Option<u16>,
-    nodes: Vec<Node>,
-    gateways: Vec<Gateway>,
-    store: StoreKind,
-    tls: Tls,
-    charges: Charges,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    banks: Option<[Bank<'a>; 1]>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    passwords: Option<Passwords>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    test_clock: Option<TestClock>,
-}
-
-#[derive(Serialize)]
-struct TestClock {
-    start: &'static str,
-}
-
-#[derive(Serialize)]
-struct Node {
-    id: u64,
-    grpc: String,
-}
-
-#[derive(Serialize)]
-struct Gateway {
-    grpc: String,
-    http: String,
-}
-
-#[derive(Serialize)]
-struct Tls {
-    plaintext: bool,
-}
-
-#[derive(Serialize)]
-struct Passwords {
-    secret: &'static str,
-}
-
-/// Without a fee a merchant has all that his customer pays: so a checkout moves money as a transfer does.
-#[derive(Serialize)]
-struct Charges {
-    fee_ppm: u32,
-}
-
-#[derive(Serialize)]
-struct Bank<'a> {
-    name: &'a str,
-    number: u16,
-    address: &'a str,
-    secret: &'a str,
-    window_s: u32,
-    notify: String,
-    plaintext: bool,
-}
-
-#[derive(Serialize)]
-struct StoreKind {
-    kind: Store,
+    processes: launcher::Cluster,
+    /// What killed processes had used. The kernel forgets it with them.
+    past_usage: RefCell<BTreeMap<Role, Usage>>,
 }
 
 impl Cluster {
     /// Writes down a cluster on free ports; nothing runs yet. `program` is `paycore` itself.
-    pub(super) fn lay_out(
-        program: &Path,
-        dir: &Path,
-        Layout { nodes, shards, groups, threads, store, bank_errors, is_retail, clock_start }: Layout,
-    ) -> anyhow::Result<Self> {
-        std::fs::create_dir_all(dir.join("logs"))?;
+    pub(super) fn lay_out(program: &Path, dir: &Path, layout: Layout) -> anyhow::Result<Self> {
+        let Layout { shards, groups, threads, .. } = layout;
         // Two for each node, three for the gateway, one for the bank.
-        let mut ports =
-            free_ports(usize::from(nodes).saturating_mul(2).saturating_add(4))?.into_iter();
-        let mut address =
-            || ports.next().map(|port| format!("127.0.0.1:{port}")).context("a free port");
-        let mut listed = Vec::new();
-        let mut admins = BTreeMap::from([(Role::Gateway, address()?)]);
-        for id in 1..=u64::from(nodes) {
-            listed.push(Node { id, grpc: address()? });
+        let count = usize::from(layout.nodes).saturating_mul(2).saturating_add(4);
+        let mut free = launcher::free_block(count)?.into_iter();
+        let mut address = || free.next().map(|it| it.to_string()).context("a free port");
+        let mut nodes = BTreeMap::new();
+        let mut admins = BTreeMap::from([(Role::GATEWAY, address()?)]);
+        for id in 1..=u64::from(layout.nodes) {
+            nodes.insert(id, address()?);
             admins.insert(Role::Node(id), address()?);
         }
-        let gateway = Gateway { grpc: address()?, http: address()? };
-        let bank = bank_errors.map(|errors| Ok::<_, anyhow::Error>((address()?, errors)));
-        let mut cluster = Self {
-            program: program.to_owned(),
-            dir: dir.to_owned(),
-            shards,
-            threads,
-            bank: bank.transpose()?,
-            gateway: gateway.grpc.clone(),
-            http: gateway.http.clone(),
-            nodes: listed.iter().map(|node| (node.id, node.grpc.clone())).collect(),
-            admins,
-            processes: RefCell::default(),
-        };
-        let banks = cluster.bank.as_ref().map(|(address, errors)| {
-            let window_s = if *errors == 0 { PATIENT_WINDOW_S } else { BANK_WINDOW_S };
-            let (name, number) = flow::BANK;
-            [Bank {
-                name,
-                number,
-                address,
-                secret: BANK_SECRET,
-                window_s,
-                notify: format!("http://{}", cluster.http),
-                plaintext: true,
-            }]
-        });
-        if banks.is_some() {
-            std::fs::write(dir.join(BANK_SECRET), format!("{:032x}", rand::random::<u128>()))?;
-        }
-        if is_retail {
-            let [high, low]: [u128; 2] = rand::random();
-            std::fs::write(dir.join(CODE_SECRET), format!("{high:032x}{low:032x}"))?;
-        }
+        let (gateway, http, bank) = (address()?, address()?, address()?);
         let topology = Topology {
             name: "bench",
             shards,
             groups: (groups < shards).then_some(groups),
-            nodes: listed,
-            gateways: vec![gateway],
-            store: StoreKind { kind: store },
-            tls: Tls { plaintext: true },
-            charges: Charges {
-                fee_ppm: if is_retail { flow::wallet::MERCHANT_FEE_PPM } else { 0 },
-            },
-            banks,
-            passwords: is_retail.then_some(Passwords { secret: CODE_SECRET }),
-            test_clock: clock_start.map(|start| TestClock { start }),
+            nodes: nodes.clone(),
+            gateways: vec![Gateway { grpc: gateway.clone(), http: Some(http.clone()) }],
         };
-        std::fs::write(cluster.topology(), toml::to_string(&topology)?)?;
-        cluster.add_processes()?;
+        let cluster = Self {
+            program: program.to_owned(),
+            dir: dir.to_owned(),
+            shards,
+            threads,
+            bank: layout.bank_errors.map(|errors| (bank, errors)),
+            gateway,
+            http,
+            nodes,
+            admins,
+            processes: launcher::Cluster::with_folders(dir)?,
+            past_usage: RefCell::default(),
+        };
+        std::fs::write(cluster.topology(), format!("{topology}{}", cluster.sections(layout)?))?;
+        for role in cluster.admins.keys() {
+            cluster.processes.define(*role, cluster.server(*role, cluster.topology()));
+        }
+        if let Some((_, errors)) = cluster.bank {
+            cluster.define_bank(errors)?;
+        }
         Ok(cluster)
     }
 
-    fn add_processes(&mut self) -> anyhow::Result<()> {
-        let bank = self.bank.iter().map(|_| Role::Bank);
-        let roles: Vec<Role> =
-            self.nodes().map(Role::Node).chain([Role::Gateway]).chain(bank).collect();
-        for role in roles {
-            let log = self.dir.join("logs").join(format!("{role}.log"));
-            let process =
-                Process::new(self.program.clone(), self.command_line(role, &self.topology())?, log);
-            self.processes.get_mut().insert(role, process);
+    /// The topology's other sections. Writes the secrets that they name.
+    fn sections(&self, layout: Layout) -> anyhow::Result<String> {
+        // Without a fee, a checkout moves money as a transfer does.
+        let fee_ppm = if layout.is_retail { flow::wallet::MERCHANT_FEE_PPM } else { 0 };
+        let store = toml::Value::try_from(layout.store)?;
+        let mut text = format!(
+            "\n[store]\nkind = {store}\n\n[tls]\nplaintext = true\n\n[charges]\nfee_ppm = {fee_ppm}\n"
+        );
+        if let Some((address, errors)) = &self.bank {
+            std::fs::write(self.dir.join(BANK_SECRET), format!("{:032x}", rand::random::<u128>()))?;
+            let window_s = if *errors == 0 { PATIENT_WINDOW_S } else { BANK_WINDOW_S };
+            let ((name, number), http) = (flow::BANK, &self.http);
+            text.push_str(&format!(
+                "\n[[banks]]\nname = \"{name}\"\nnumber = {number}\naddress = \"{address}\"\n\
+                 secret = \"{BANK_SECRET}\"\nwindow_s = {window_s}\nnotify = \"http://{http}\"\nplaintext = true\n"
+            ));
         }
+        if layout.is_retail {
+            let [high, low]: [u128; 2] = rand::random();
+            std::fs::write(self.dir.join(CODE_SECRET), format!("{high:032x}{low:032x}"))?;
+            text.push_str(&format!("\n[passwords]\nsecret = \"{CODE_SECRET}\"\n"));
+        }
+        text.extend(layout.clock_start.map(|at| format!("\n[test_clock]\nstart = \"{at}\"\n")));
+        Ok(text)
+    }
+
+    fn paycore(&self) -> Command {
+        launcher::child_of_this_thread(Command::new(&self.program))
+    }
+
+    /// The command of a node or the gateway.
+    fn server(&self, role: Role, topology: &Path) -> Command {
+        let threads = if role == Role::GATEWAY { self.threads.gateway } else { self.threads.node };
+        let mut command = self.processes.server(self.paycore(), role, topology);
+        command.arg(format!("--threads={threads}"));
+        command.args(self.admin(role).into_iter().flat_map(|admin| ["--admin", admin]));
+        command
+    }
+
+    /// `errors` is the percentage of each kind of fault.
+    fn define_bank(&self, errors: u8) -> anyhow::Result<()> {
+        let (address, _) = self.bank.as_ref().context("there is no bank")?;
+        let mut command = self.processes.server(self.paycore(), Role::Bank, self.topology());
+        command.args(["--files-at-once", "--listen", address]);
+        command.arg("--secret").arg(self.dir.join(BANK_SECRET));
+        command.arg("--data").arg(self.dir.join(BANK_DATA));
+        command.args(BANK_ERRORS.map(|flag| format!("{flag}={errors}")));
+        self.processes.define(Role::Bank, command);
         Ok(())
     }
 
-    fn command_line(&self, role: Role, topology: &Path) -> anyhow::Result<Vec<String>> {
-        let topology = text(topology)?;
-        let mut words = match role {
-            Role::Node(id) => {
-                let data = text(&self.data(id))?;
-                vec![
-                    "node".into(),
-                    "--topology".into(),
-                    topology,
-                    "--id".into(),
-                    id.to_string(),
-                    "--data".into(),
-                    data,
-                ]
-            }
-            Role::Gateway => vec!["gateway".into(), "--topology".into(), topology],
-            Role::Bank => self.bank_command_line(None)?,
-        };
-        let threads = match role {
-            Role::Node(_) => Some(self.threads.node),
-            Role::Gateway => Some(self.threads.gateway),
-            Role::Bank => None,
-        };
-        words.extend(threads.map(|threads| format!("--threads={threads}")));
-        if let Some(admin) = self.admins.get(&role) {
-            words.extend(["--admin".to_owned(), admin.clone()]);
-        }
-        Ok(words)
-    }
-
-    /// The bank errs in each way as often as is said here, or as it was told to, and shows its files at once.
-    fn bank_command_line(&self, errors: Option<u8>) -> anyhow::Result<Vec<String>> {
-        let (address, usual) = self.bank.as_ref().context("there is no bank")?;
-        let errors = errors.unwrap_or(*usual);
-        let (secret, data) = (self.dir.join(BANK_SECRET), self.dir.join(BANK_DATA));
-        let mut words = vec!["bank-sim".into(), "--files-at-once".into()];
-        for (flag, value) in [("--listen", address.clone()), ("--secret", text(&secret)?)]
-            .into_iter()
-            .chain([("--data", text(&data)?)])
-            .chain(BANK_ERRORS.map(|flag| (flag, errors.to_string())))
-        {
-            words.extend([flag.to_owned(), value]);
-        }
-        Ok(words)
-    }
-
     /// `paycore cluster scale` for this cluster, not started yet.
-    pub(super) fn scale_command(&self, groups: u16) -> anyhow::Result<Process> {
-        let (groups, topology) = (groups.to_string(), text(&self.topology())?);
-        let words = ["cluster", "scale", "--groups", &groups, "--topology", &topology, "--yes"];
-        let log = self.dir.join("logs").join("scale.log");
-        Ok(Process::new(self.program.clone(), words.map(str::to_owned).to_vec(), log))
+    pub(super) fn scale_command(&self, groups: u16) -> Process {
+        let mut command = self.paycore();
+        command.args(["cluster", "scale", "--groups", &groups.to_string(), "--yes"]);
+        command.arg("--topology").arg(self.topology());
+        Process::new(command, self.processes.log("scale"))
     }
 
     /// Starts everything.
     pub(super) fn start_all(&self) -> anyhow::Result<()> {
-        for process in self.processes.borrow_mut().values_mut() {
-            process.start()?;
-        }
-        Ok(())
+        self.processes.roles().into_iter().try_for_each(|role| self.start(role).map(drop))
     }
 
     /// Waits until every shard has a leader, and the gateway finds it.
     pub(super) async fn ready(&self) -> anyhow::Result<()> {
-        let began = Instant::now();
-        loop {
-            let Some(not_yet) = self.not_ready().await else { return Ok(()) };
-            if let Some((role, how)) = self.died().into_iter().next() {
-                let log = self.log(role);
-                let said = std::fs::read_to_string(&log).unwrap_or_default();
-                let last = said.lines().last().unwrap_or("nothing");
-                bail!("{role} ended: {how}; see {}, which ends with {last}", log.display());
-            }
-            if began.elapsed() > READY_MAX {
-                bail!("the cluster is not ready after {} s: {not_yet}", READY_MAX.as_secs());
-            }
-            tokio::time::sleep(READY_LOOK).await;
-        }
+        self.processes.until_ready(READY_MAX, READY_LOOK, async || self.check_ready().await).await
     }
 
-    async fn not_ready(&self) -> Option<String> {
+    async fn check_ready(&self) -> anyhow::Result<()> {
         let mut led = 0;
         for shard in 0..self.shards {
             led = u16::saturating_add(led, u16::from(self.leader_of(shard).await.is_some()));
         }
-        if led < self.shards {
-            return Some(format!("{led} of {} shards have a leader", self.shards));
+        ensure!(led >= self.shards, "{led} of {} shards have a leader", self.shards);
+        if let Some((bank, _)) = &self.bank {
+            TcpStream::connect(bank).await.context("the bank")?;
         }
-        if let Some((bank, _)) = &self.bank
-            && let Err(why) = TcpStream::connect(bank).await
-        {
-            return Some(format!("the bank: {why}"));
-        }
-        status::gateway_answers(&self.gateway)
-            .await
-            .err()
-            .map(|why| format!("the gateway: {why:#}"))
+        status::gateway_answers(&self.gateway).await.context("the gateway")
     }
 
     /// Starts the bank anew, which errs no more.
     pub(super) fn calm_bank(&self) -> anyhow::Result<()> {
-        let args = self.bank_command_line(Some(0))?;
-        self.process(Role::Bank, |bank| bank.start_anew(args))?.map(drop)
+        self.define_bank(0)?;
+        self.kill(Role::Bank)?;
+        self.start(Role::Bank).map(drop)
     }
 
     /// Kills a node, and starts it with a topology and environment variables.
-    pub(super) fn restart_node(&self, id: u64, topology: &Path, env: Env) -> anyhow::Result<()> {
-        let args = self.command_line(Role::Node(id), topology)?;
-        self.process(Role::Node(id), |node| {
-            node.env = env;
-            node.start_anew(args).map(drop)
-        })?
+    pub(super) fn restart_node(
+        &self,
+        id: u64,
+        topology: &Path,
+        env: &[(&str, &str)],
+    ) -> anyhow::Result<()> {
+        let role = Role::Node(id);
+        let mut command = self.server(role, topology);
+        command.envs(env.iter().copied());
+        self.processes.define(role, command);
+        self.kill(role)?;
+        self.start(role).map(drop)
     }
 
     /// How many shards it has.
@@ -398,57 +250,45 @@ impl Cluster {
 
     /// Kills a process. Gives the id that it had; `None` when it did not run.
     pub(super) fn kill(&self, role: Role) -> anyhow::Result<Option<u32>> {
-        self.process(role, Process::kill)?
+        let used = self.usage_of(role);
+        self.past_usage.borrow_mut().insert(role, used);
+        self.processes.kill(role)
     }
 
     /// Starts a process that does not run. Gives its id.
     pub(super) fn start(&self, role: Role) -> anyhow::Result<u32> {
-        self.process(role, Process::start)?
-    }
-
-    fn process<T>(&self, role: Role, change: impl FnOnce(&mut Process) -> T) -> anyhow::Result<T> {
-        let mut processes = self.processes.borrow_mut();
-        Ok(change(processes.get_mut(&role).with_context(|| format!("there is no {role}"))?))
+        self.processes.start(role)
     }
 
     /// Processes that ended without being told to, and how.
-    pub(super) fn died(&self) -> Vec<(Role, String)> {
-        let mut processes = self.processes.borrow_mut();
-        let died = processes.iter_mut().flat_map(|(role, process)| {
-            process.died().into_iter().map(|how| (*role, how.to_string()))
-        });
-        died.collect()
+    pub(super) fn died(&self) -> Vec<(Role, ExitStatus)> {
+        self.processes.deaths()
     }
 
     /// Stops everything: the gateway first, so that nothing new comes in.
     pub(super) async fn stop_all(&self) -> anyhow::Result<()> {
-        // Taken out, because waiting must not hold them: nobody else touches them any more.
-        let mut processes = std::mem::take(&mut *self.processes.borrow_mut());
-        for roles in [vec![Role::Gateway], self.nodes().map(Role::Node).collect(), vec![Role::Bank]]
-        {
-            for role in &roles {
-                if let Some(process) = processes.get(role) {
-                    process.ask_to_stop();
-                }
-            }
-            for role in &roles {
-                if let Some(process) = processes.get_mut(role) {
-                    process.stopped().await?;
-                }
-            }
+        let bank = self.bank.iter().map(|_| Role::Bank).collect();
+        for roles in [vec![Role::GATEWAY], self.nodes().map(Role::Node).collect(), bank] {
+            self.processes.stop(&roles).await?;
         }
         Ok(())
     }
 
     /// What each process used.
     pub(super) fn usage(&self) -> BTreeMap<String, Usage> {
-        let processes = self.processes.borrow();
-        processes.iter().map(|(role, process)| (role.to_string(), process.usage())).collect()
+        let roles = self.processes.roles().into_iter();
+        roles.map(|role| (role.to_string(), self.usage_of(role))).collect()
+    }
+
+    fn usage_of(&self, role: Role) -> Usage {
+        let past = self.past_usage.borrow().get(&role).copied().unwrap_or_default();
+        past.and(self.processes.pid(role).map(Usage::of).unwrap_or_default())
     }
 
     /// Bytes on disk that each node takes.
     pub(super) fn disk_bytes(&self) -> BTreeMap<String, u64> {
-        self.nodes().map(|id| (Role::Node(id).to_string(), bytes_below(&self.data(id)))).collect()
+        let bytes = |id| (Role::Node(id).to_string(), bytes_below(&self.processes.data(id)));
+        self.nodes().map(bytes).collect()
     }
 
     /// Removes what the nodes kept. They have stopped.
@@ -475,12 +315,8 @@ impl Cluster {
 
     /// The process id and the admin port of each node and gateway that runs.
     pub(super) fn admin_ports(&self) -> Vec<(u32, &str)> {
-        let processes = self.processes.borrow();
-        let running = self.admins.iter().filter_map(|(role, address)| {
-            let pid = processes.get(role)?.pid()?;
-            Some((pid, address.as_str()))
-        });
-        running.collect()
+        let admins = self.admins.iter();
+        admins.filter_map(|(role, admin)| Some((self.processes.pid(*role)?, &**admin))).collect()
     }
 
     /// The gateway's gRPC address.
@@ -494,32 +330,9 @@ impl Cluster {
     }
 
     /// Its topology file.
-    pub(super) fn topology(&self) -> PathBuf {
-        self.dir.join("cluster.toml")
+    pub(super) fn topology(&self) -> &Path {
+        self.processes.topology()
     }
-
-    fn data(&self, id: u64) -> PathBuf {
-        self.dir.join("data").join(Role::Node(id).to_string())
-    }
-
-    fn log(&self, role: Role) -> PathBuf {
-        self.dir.join("logs").join(format!("{role}.log"))
-    }
-}
-
-fn text(path: &Path) -> anyhow::Result<String> {
-    path.to_str().map(str::to_owned).with_context(|| format!("{} is no UTF-8", path.display()))
-}
-
-/// Ports that nobody has, below those that systems give to whoever connects: on a busy machine one of these is taken before its process
-/// listens, or while that is dead. Another server may still take one before we do; then the process that was to have it says so.
-pub fn free_ports(count: usize) -> anyhow::Result<Vec<u16>> {
-    let is_free = |port: &u16| TcpListener::bind(("127.0.0.1", *port)).is_ok();
-    let mut blocks: Vec<u16> = PORTS.step_by(PORTS_A_BLOCK).collect();
-    blocks.retain(|first| (*first..PORTS.end).len() >= count);
-    blocks.shuffle(&mut rand::rng());
-    let mut blocks = blocks.into_iter().map(|first| (first..).take(count).collect::<Vec<u16>>());
-    blocks.find(|ports| ports.iter().all(is_free)).context("no ports are free")
 }
 
 /// What a directory takes on disk. Files may come and go meanwhile; what cannot be read counts nothing.
@@ -551,12 +364,12 @@ mod tests {
             clock_start: None,
         };
         let cluster = Cluster::lay_out(Path::new("paycore"), dir.path(), layout).unwrap();
-        let read = app::config::Topology::load(&cluster.topology()).unwrap();
+        let read = app::config::Topology::load(cluster.topology()).unwrap();
         assert_eq!((&read.peers(), read.shards().count()), (cluster.addresses(), 16));
         assert_eq!((read.gateways.len(), read.banks.len()), (1, 1));
-        for (role, flag) in [(Role::Node(1), "--threads=4"), (Role::Gateway, "--threads=2")] {
-            let words = cluster.command_line(role, &cluster.topology()).unwrap();
-            assert!(words.iter().any(|word| word == flag), "{words:?}");
+        for (role, flag) in [(Role::Node(1), "--threads=4"), (Role::GATEWAY, "--threads=2")] {
+            let command = cluster.server(role, cluster.topology());
+            assert!(command.get_args().any(|word| word == flag), "{command:?}");
         }
     }
 }

@@ -48,10 +48,8 @@ mod marketplace;
 mod mass;
 mod midnight;
 mod page;
-mod parent;
 mod pauses;
 mod plan;
-mod process;
 mod record;
 mod replays;
 mod replicas;
@@ -74,14 +72,13 @@ mod threads;
 mod trace;
 mod trial;
 mod unary;
+mod usage;
 mod watch;
 
 pub use args::{Args, Workload};
-pub use cluster::free_ports;
 pub use command::run;
 pub(crate) use files::Files;
 pub(crate) use intents::Intents;
-pub use parent::{PARENT, follow_parent};
 pub(crate) use record::RunRecord;
 pub(crate) use rush::Claim;
 #[cfg(test)]

@@ -18,10 +18,10 @@ const REPORT_MAX: Duration = Duration::from_secs(30);
 pub(super) async fn scale(cluster: &Cluster, groups: u16) -> anyhow::Result<()> {
     // The command refuses a cluster that has not recovered from an earlier fault.
     cluster.ready().await?;
-    let mut command = cluster.scale_command(groups)?;
+    let mut command = cluster.scale_command(groups);
     command.start()?;
     let ended = loop {
-        if let Some(ended) = command.died().pop() {
+        if let Some(ended) = command.take_exit() {
             break ended;
         }
         tokio::time::sleep(LOOK_EVERY).await;

@@ -8,11 +8,12 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::future::join_all;
+use launcher::Role;
 use serde::Serialize;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use super::cluster::{Cluster, Role};
+use super::cluster::Cluster;
 use super::watch::Seen;
 
 /// How long a process may take to answer: longer than it waits itself for a serving thread that is busy.

@@ -4,7 +4,7 @@ use std::process::Command;
 
 use super::{ASK_EVERY, Args};
 use app::exit::{Failure, INTERNAL};
-use loadtest::bench::{PARENT, Workload};
+use loadtest::bench::Workload;
 
 /// Runs a bench that starts its own cluster. The demo's would only take processor and disk from it, and is not started.
 pub(super) fn alone(args: &Args, workload: Workload) -> Result<(), Failure> {
@@ -35,7 +35,7 @@ pub(super) async fn run(
     let program = std::env::current_exe()
         .map_err(|why| Failure::io("cannot locate the paycore binary", &why))?;
     let failed = |why: std::io::Error| Failure::io("cannot run the bench", &why);
-    let mut command = Command::new(program);
+    let mut command = launcher::child_of_this_thread(Command::new(program));
     command.arg("bench").arg(workload.name());
     if let Some(gateway) = gateway {
         command.arg("--cluster").arg(format!("http://{gateway}"));
@@ -43,7 +43,7 @@ pub(super) async fn run(
     if args.open {
         command.arg("--open");
     }
-    command.args(&args.bench_flags).env(PARENT, std::process::id().to_string());
+    command.args(&args.bench_flags);
     let mut running = command.spawn().map_err(failed)?;
     let mut asked = std::pin::pin!(app::signals::asked_to_stop());
     let ended = loop {

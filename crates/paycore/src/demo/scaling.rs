@@ -3,7 +3,6 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use loadtest::bench::PARENT;
 use tokio::sync::watch;
 use wire::proto::v1;
 
@@ -49,11 +48,11 @@ impl Scaling {
 
 fn run(topology: &Path, groups: u32) -> Result<(), String> {
     let cannot_run = |why: std::io::Error| format!("cannot run `paycore cluster scale`: {why}");
-    let output = Command::new(std::env::current_exe().map_err(cannot_run)?)
+    let paycore = Command::new(std::env::current_exe().map_err(cannot_run)?);
+    let output = launcher::child_of_this_thread(paycore)
         .args(["cluster", "scale", "--groups", &groups.to_string(), "--timeout", TIME_MAX])
         .args(["--yes", "--quiet", "--no-color", "--output", "table", "--topology"])
         .arg(topology)
-        .env(PARENT, std::process::id().to_string())
         .output()
         .map_err(cannot_run)?;
     if output.status.success() {

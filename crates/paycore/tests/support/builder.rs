@@ -137,21 +137,20 @@ impl Builder {
     pub(crate) fn build(self) -> Cluster {
         let (text, mut addresses) = self.topology();
         let home = tempfile::tempdir().unwrap();
-        let topology = home.path().join("cluster.toml");
-        std::fs::write(&topology, text).unwrap();
+        let processes = launcher::Cluster::new(home.path());
+        std::fs::write(processes.topology(), text).unwrap();
         for (name, contents) in &self.files {
             std::fs::write(home.path().join(name), contents).unwrap();
         }
         let mut cluster = Cluster {
             program: self.program,
+            processes,
+            demo: None,
             home,
-            topology,
             endpoint: addresses.remove(&7_100).unwrap(),
             http: addresses.remove(&7_200).unwrap(),
             addresses: (1..).zip(addresses.into_values()).collect(),
-            nodes: BTreeMap::new(),
             joining: BTreeSet::new(),
-            gateway: None,
             host: None,
             tls: None,
             flags: self.gateway_flags,

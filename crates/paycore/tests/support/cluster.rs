@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read as _;
 use std::net::{Shutdown, TcpStream};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, ExitStatus, Stdio};
+use std::process::{Command, ExitStatus};
 use std::sync::Arc;
 use std::time::Instant;
 
-use rustix::process::{Pid, Signal, kill_process};
+use launcher::{Process, Role, Signal};
 use tonic::transport::ClientTlsConfig;
 
 use super::wait::POLL_MIN;
@@ -23,13 +23,13 @@ const LAST_LINES: usize = 30;
 /// A cluster. Dropped, it is killed.
 pub(crate) struct Cluster {
     pub(super) program: PathBuf,
+    /// Declared before `home`, so that they end before it is removed.
+    pub(super) processes: launcher::Cluster,
+    pub(super) demo: Option<Process>,
     pub(crate) home: tempfile::TempDir,
-    pub(super) topology: PathBuf,
     pub(super) addresses: BTreeMap<u64, String>,
-    pub(super) nodes: BTreeMap<u64, Child>,
     /// Nodes that are started with `--join`.
     pub(super) joining: BTreeSet<u64>,
-    pub(super) gateway: Option<Child>,
     pub(crate) endpoint: String,
     /// How a gateway of a cluster with TLS speaks to its nodes.
     pub(super) tls: Option<ClientTlsConfig>,
@@ -57,7 +57,7 @@ impl Cluster {
 
     /// Where a node keeps what it knows.
     pub(crate) fn data(&self, id: u64) -> PathBuf {
-        self.home.path().join(format!("n{id}"))
+        self.processes.data(id)
     }
 
     /// Where files say at which failpoint a process is to die.
@@ -67,24 +67,20 @@ impl Cluster {
 
     /// What a process has said about itself.
     pub(crate) fn log_of(&self, name: &str) -> String {
-        std::fs::read_to_string(self.home.path().join(format!("{name}.log"))).unwrap()
+        std::fs::read_to_string(self.processes.log(name)).unwrap()
     }
 
     /// Starts a node, for the first time or again.
     pub(crate) fn start_node(&mut self, id: u64) {
-        self.start_node_with(id, &self.topology.clone());
+        let topology = self.topology().to_owned();
+        self.start_node_with(id, &topology);
     }
 
     /// The same, with a topology file of its own.
     pub(crate) fn start_node_with(&mut self, id: u64, topology: &Path) {
-        let (topology, data) = (topology.to_str().unwrap().to_owned(), self.data(id));
-        let (number, data) = (id.to_string(), data.to_str().unwrap().to_owned());
-        let mut args = vec!["node", "--topology", &topology, "--id", &number, "--data", &data];
-        args.extend(self.joining.contains(&id).then_some("--join"));
-        let child = self.spawn(&format!("n{id}"), &args);
-        let pid = self.home.path().join(format!("n{id}.pid"));
-        std::fs::write(pid, child.id().to_string()).unwrap();
-        assert!(self.nodes.insert(id, child).is_none(), "node {id} runs already");
+        let flags = self.joining.contains(&id).then(|| "--join".to_owned());
+        let pid = self.spawn(Role::Node(id), topology, flags.as_slice());
+        std::fs::write(self.home.path().join(format!("n{id}.pid")), pid.to_string()).unwrap();
     }
 
     /// Starts a node that is to join: the topology names it from now on. Gives its address.
@@ -103,17 +99,14 @@ impl Cluster {
 
     /// Starts the gateway, for the first time or again.
     pub(crate) fn start_gateway(&mut self) {
-        self.start_gateway_with(&self.topology.clone());
+        let topology = self.topology().to_owned();
+        self.start_gateway_with(&topology);
     }
 
     /// The same, with a topology file of its own.
     pub(crate) fn start_gateway_with(&mut self, topology: &Path) {
-        let topology = topology.to_str().unwrap().to_owned();
         let flags = self.flags.clone();
-        let mut words = vec!["gateway", "--topology", &topology];
-        words.extend(flags.iter().map(String::as_str));
-        let gateway = self.spawn("gateway", &words);
-        assert!(self.gateway.replace(gateway).is_none(), "the gateway runs already");
+        self.spawn(Role::GATEWAY, topology, &flags);
         let mut probe = until("the gateway listens", || TcpStream::connect(&self.endpoint).ok());
         // It listens before it has built its services, which can outlast a client's keep-alive on a busy machine. It closes
         // this connection once it serves.
@@ -124,46 +117,48 @@ impl Cluster {
 
     /// Asks the gateway to stop, and waits until it has.
     pub(crate) fn stop_gateway(&mut self) -> ExitStatus {
-        stop(self.gateway.take().unwrap())
+        self.stop(Role::GATEWAY)
     }
 
     pub(crate) fn kill_gateway(&mut self) {
-        let mut child = self.gateway.take().unwrap();
-        child.kill().unwrap();
-        child.wait().unwrap();
+        self.with_started(Role::GATEWAY, Process::kill).unwrap();
     }
 
     /// Kills a node as a power cut would.
     pub(crate) fn kill_node(&mut self, id: u64) {
-        let mut child = self.nodes.remove(&id).unwrap();
-        child.kill().unwrap();
-        child.wait().unwrap();
+        self.with_started(Role::Node(id), Process::kill).unwrap();
     }
 
     /// Keeps a node's process from running for a while.
     pub(crate) fn suspend_node(&self, id: u64, time: std::time::Duration) {
-        let pid = Pid::from_child(&self.nodes[&id]);
-        kill_process(pid, Signal::STOP).unwrap();
+        let send = |signal| self.with_started(Role::Node(id), |node| node.signal(signal)).unwrap();
+        send(Signal::STOP);
         std::thread::sleep(time);
-        kill_process(pid, Signal::CONT).unwrap();
+        send(Signal::CONT);
     }
 
     /// Asks a node to stop, and waits until it has.
     pub(crate) fn stop_node(&mut self, id: u64) -> ExitStatus {
-        stop(self.nodes.remove(&id).unwrap())
+        self.stop(Role::Node(id))
     }
 
     /// Waits until a node ends by itself.
     pub(crate) fn end_of(&mut self, id: u64) -> ExitStatus {
-        let mut child = self.nodes.remove(&id).unwrap();
-        until("the node ends by itself", || child.try_wait().unwrap())
+        until("the node ends by itself", || self.with_started(Role::Node(id), Process::take_exit))
     }
 
     /// A node that has ended by itself, if one has.
     pub(crate) fn ended(&mut self) -> Option<(u64, ExitStatus)> {
-        let mut nodes = self.nodes.iter_mut();
-        let ended = nodes.find_map(|(id, child)| Some((*id, child.try_wait().unwrap()?)));
-        ended.inspect(|(id, _)| drop(self.nodes.remove(id)))
+        let exit = |id| Some((id, self.with_started(Role::Node(id), Process::take_exit)?));
+        self.started_nodes().find_map(exit)
+    }
+
+    /// The nodes that were started and that the test has not seen end.
+    pub(super) fn started_nodes(&self) -> impl Iterator<Item = u64> {
+        self.processes.roles().into_iter().filter_map(|role| match role {
+            Role::Node(id) => self.processes.pid(role).and(Some(id)),
+            Role::Gateway(_) | Role::Bank => None,
+        })
     }
 
     /// Starts processes of another build from now on.
@@ -192,12 +187,13 @@ impl Cluster {
     }
 
     /// Prints how each node does, and its last words: on another machine that is all that stays of a failure.
-    fn print_nodes(&mut self) {
+    fn print_nodes(&self) {
         for id in self.ids() {
-            let ended = self.nodes.get_mut(&id).map(Child::try_wait);
+            let ended =
+                self.processes.with(Role::Node(id), |node| (node.take_exit(), node.pid())).ok();
             let ready = self.admin.get(&format!("n{id}")).and_then(|admin| get(admin, "/readyz"));
-            eprintln!("node {id}: ended {ended:?}, ready {ready:?}");
-            let said = std::fs::read_to_string(self.home.path().join(format!("n{id}.log")));
+            eprintln!("node {id}: exit and pid {ended:?}, ready {ready:?}");
+            let said = std::fs::read_to_string(self.processes.log(Role::Node(id)));
             let lines: Vec<&str> = said.iter().flat_map(|said| said.lines()).collect();
             for line in &lines[lines.len().saturating_sub(LAST_LINES)..] {
                 eprintln!("    {line}");
@@ -205,25 +201,40 @@ impl Cluster {
         }
     }
 
-    fn spawn(&mut self, name: &str, args: &[&str]) -> Child {
-        let admin = self.admin.entry(name.to_owned()).or_insert_with(free).clone();
-        let path = self.home.path().join(format!("{name}.log"));
-        let log = std::fs::File::options().create(true).append(true).open(path).unwrap();
-        let mut command = self.process();
-        command.env("PAYCORE_FAIL_DIR", self.failpoints()).env("PAYCORE_FAIL_AS", name);
-        command
-            .args(args)
-            .args(["--admin", &admin])
-            .stdin(Stdio::null())
-            .stdout(log.try_clone().unwrap())
-            .stderr(log);
-        command.spawn().unwrap()
+    /// Returns the process id. The process is not tied to this thread, because a shared cluster outlives the test that started it.
+    fn spawn(&mut self, role: Role, topology: &Path, flags: &[String]) -> u32 {
+        assert_eq!(self.processes.pid(role), None, "{role} runs already");
+        let mut command = self.processes.server(self.process(), role, topology);
+        command.env("PAYCORE_FAIL_DIR", self.failpoints()).env("PAYCORE_FAIL_AS", role.to_string());
+        let admin = self.admin.entry(role.to_string()).or_insert_with(free);
+        command.args(flags).arg("--admin").arg(admin);
+        self.processes.define(role, command);
+        self.processes.start(role).unwrap()
+    }
+
+    /// Starts a process beside the cluster, which is killed on drop. Its output is the log `name`.
+    pub(crate) fn start_beside(&self, name: &str, command: Command) -> Process {
+        let mut process = Process::new(command, self.processes.log(name));
+        process.start().unwrap();
+        process
+    }
+
+    fn with_started<T>(&self, role: Role, action: impl FnOnce(&mut Process) -> T) -> T {
+        assert!(self.processes.pid(role).is_some(), "{role} does not run");
+        self.processes.with(role, action).unwrap()
+    }
+
+    /// Asks a process to stop, and waits until it has.
+    fn stop(&self, role: Role) -> ExitStatus {
+        self.with_started(role, |process| process.signal(Signal::TERM)).unwrap();
+        until("a process that is asked to stop ends", || {
+            self.with_started(role, Process::take_exit)
+        })
     }
 
     pub(crate) fn process(&self) -> Command {
-        let mut command = Command::new(&self.program);
-        let home = self.home.path();
-        command.env_clear().env("HOME", home).env("TMPDIR", home).current_dir(home);
+        let mut command = launcher::isolated_command(&self.program, self.home.path());
+        command.env("TMPDIR", self.home.path());
         command.envs(self.environment.iter().cloned());
         command
     }
@@ -233,22 +244,9 @@ impl Drop for Cluster {
     fn drop(&mut self) {
         if std::thread::panicking() {
             self.print_nodes();
-        }
-        for mut child in std::mem::take(&mut self.nodes).into_values().chain(self.gateway.take()) {
-            drop(child.kill());
-            drop(child.wait());
-        }
-        if std::thread::panicking() {
             // Its logs say why.
             self.home.disable_cleanup(true);
             eprintln!("the cluster's files are left in {}", self.home.path().display());
         }
     }
-}
-
-/// Asks a process to stop, and waits until it has.
-fn stop(mut child: Child) -> ExitStatus {
-    let pid = Pid::from_raw(i32::try_from(child.id()).unwrap()).unwrap();
-    kill_process(pid, Signal::TERM).unwrap();
-    until("a process that is asked to stop ends", || child.try_wait().unwrap())
 }

@@ -1,7 +1,5 @@
 //! `paycore demo` as a cluster: one process with three replicas, a gateway and a bank.
 
-use std::process::Stdio;
-
 use super::{Builder, Cluster, until};
 
 impl Builder {
@@ -18,15 +16,13 @@ impl Builder {
 impl Cluster {
     /// Kills the gateway or the demo that runs, and starts a demo in the same directory, on new ports.
     pub(crate) fn restart_demo(&mut self, flags: &str) {
-        if let Some(mut old) = self.gateway.take() {
-            old.kill().unwrap();
-            old.wait().unwrap();
-        }
-        let log = std::fs::File::create(self.home.path().join("demo.log")).unwrap();
+        self.demo = None;
+        drop(self.processes.kill(launcher::Role::GATEWAY));
+        // The log must not show the addresses of an earlier demo.
+        std::fs::write(self.processes.log("demo"), "").unwrap();
         let mut demo = self.process();
         demo.args(["demo", "--random-ports"]).args(flags.split_whitespace());
-        demo.stdin(Stdio::null()).stdout(log.try_clone().unwrap()).stderr(log);
-        self.gateway = Some(demo.spawn().unwrap());
+        self.demo = Some(self.start_beside("demo", demo));
         until("the demo starts", || {
             self.assert_demo_runs();
             self.log_of("demo").find("Ctrl-C")
@@ -43,7 +39,7 @@ impl Cluster {
     }
 
     pub(crate) fn assert_demo_runs(&mut self) {
-        let ended = self.gateway.as_mut().unwrap().try_wait().unwrap();
+        let ended = self.demo.as_mut().unwrap().deaths().first().copied();
         assert_eq!(ended, None, "the demo ended: {}", self.log_of("demo"));
     }
 }

@@ -1,7 +1,6 @@
 //! A bank whose cards a cluster repays: a process of its own, which misbehaves as it is told to.
 
 use std::net::TcpStream;
-use std::process::{Child, Stdio};
 
 use serde_json::Value;
 
@@ -10,7 +9,7 @@ use super::{Builder, Cluster, get, until};
 /// A bank in a process of its own. Dropped, it is killed.
 pub(crate) struct BankSim {
     address: String,
-    process: Child,
+    process: launcher::Process,
 }
 
 impl BankSim {
@@ -18,14 +17,9 @@ impl BankSim {
         let words = format!(
             "bank-sim --listen {address} --secret bank.secret --data bank.jsonl --files-at-once {faults}"
         );
-        let log = cluster.home.path().join("bank.log");
-        let log = std::fs::File::options().create(true).append(true).open(log).unwrap();
         let mut command = cluster.process();
-        command
-            .args(words.split_whitespace())
-            .stdin(Stdio::null())
-            .stdout(log.try_clone().unwrap());
-        let process = command.stderr(log).spawn().unwrap();
+        command.args(words.split_whitespace());
+        let process = cluster.start_beside("bank", command);
         until("the bank opens", || TcpStream::connect(address).ok());
         Self { address: address.to_owned(), process }
     }
@@ -36,13 +30,6 @@ impl BankSim {
         assert_eq!(status, 200, "{body}");
         let card: Value = serde_json::from_str(&body).unwrap();
         (card["repaid_minor"].as_u64().unwrap(), card["payments"].as_u64().unwrap())
-    }
-}
-
-impl Drop for BankSim {
-    fn drop(&mut self) {
-        drop(self.process.kill());
-        drop(self.process.wait());
     }
 }
 

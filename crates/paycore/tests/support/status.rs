@@ -69,7 +69,7 @@ impl Cluster {
     /// Who leads a shard, once somebody does.
     pub(crate) fn leader_of(&self, shard: u32) -> u64 {
         let leads = |id: &u64| self.status_of(*id, shard).is_some_and(|at| at.leads);
-        until("somebody leads", || self.nodes.keys().copied().find(leads))
+        until("somebody leads", || self.started_nodes().find(leads))
     }
 
     /// Waits until all nodes that run have applied the same entries, and gives their one digest.
@@ -81,7 +81,7 @@ impl Cluster {
     pub(crate) fn settled_of(&self, shard: u32) -> Vec<u8> {
         let began = Instant::now();
         until("replicas at the same index have the same digest", || {
-            let all: Vec<_> = self.nodes.keys().map(|id| self.status_of(*id, shard)).collect();
+            let all: Vec<_> = self.started_nodes().map(|id| self.status_of(id, shard)).collect();
             assert!(began.elapsed() < PATIENCE, "replicas do not come to one index: {all:?}");
             let all = all.into_iter().collect::<Option<Vec<_>>>()?;
             let (index, digest) = (all[0].applied_index, all[0].digest.clone());

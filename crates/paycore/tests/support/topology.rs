@@ -1,8 +1,6 @@
 //! A cluster's topology file, its addresses and its certificates.
 
-use std::net::TcpListener;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU32, Ordering};
 
 use tonic::transport::{Certificate, ClientTlsConfig, Identity};
 
@@ -11,18 +9,18 @@ use super::Cluster;
 impl Cluster {
     /// The topology's file.
     pub(crate) fn topology(&self) -> &Path {
-        &self.topology
+        self.processes.topology()
     }
 
     /// Adds TOML to the end of the topology. Processes read it when they next start.
     pub(crate) fn append_config(&self, sections: &str) {
-        let text = std::fs::read_to_string(&self.topology).unwrap();
-        std::fs::write(&self.topology, format!("{text}\n{sections}")).unwrap();
+        let text = std::fs::read_to_string(self.topology()).unwrap();
+        std::fs::write(self.topology(), format!("{text}\n{sections}")).unwrap();
     }
 
     /// Writes a copy of the topology, with each text replaced, into the cluster's directory.
     pub(crate) fn edit_topology(&self, name: &str, edits: &[(&str, &str)]) -> PathBuf {
-        let mut text = std::fs::read_to_string(&self.topology).unwrap();
+        let mut text = std::fs::read_to_string(self.topology()).unwrap();
         for (old, new) in edits {
             assert!(text.contains(old), "the topology has no {old:?}");
             text = text.replace(old, new);
@@ -50,8 +48,8 @@ impl Cluster {
     /// Has the topology name a node that is to join, whenever it is started. Gives its address.
     pub(crate) fn name_node(&mut self, id: u64) -> String {
         let free = free();
-        let text = std::fs::read_to_string(&self.topology).unwrap();
-        std::fs::write(&self.topology, text + &named(id, &free)).unwrap();
+        let text = std::fs::read_to_string(self.topology()).unwrap();
+        std::fs::write(self.topology(), text + &launcher::node_section(id, &free)).unwrap();
         self.addresses.insert(id, free.clone());
         self.joining.insert(id);
         free
@@ -60,14 +58,14 @@ impl Cluster {
     /// Has the topology name a node no more that has left or is dead.
     pub(crate) fn forget_node(&mut self, id: u64) {
         let address = self.addresses.remove(&id).unwrap();
-        let text = std::fs::read_to_string(&self.topology).unwrap();
+        let text = std::fs::read_to_string(self.topology()).unwrap();
         let is_its = |table: &&str| {
             table.starts_with("nodes]]") && table.contains(&format!("grpc = \"{address}\""))
         };
         let others = text.split("[[").filter(|table| !is_its(table));
         let others: Vec<&str> = others.collect();
         assert_eq!(others.len() + 1, text.split("[[").count(), "one node is named no more");
-        std::fs::write(&self.topology, others.join("[[")).unwrap();
+        std::fs::write(self.topology(), others.join("[[")).unwrap();
     }
 
     /// Makes an authority and certificates for everybody, in a directory of the cluster's.
@@ -89,21 +87,7 @@ impl Cluster {
     }
 }
 
-/// A node in a topology.
-fn named(id: u64, address: &str) -> String {
-    format!("\n[[nodes]]\nid = {id}\ngrpc = \"{address}\"\n")
-}
-
-/// An address where nobody listens, below the ports that the system gives to whoever connects: of those, one could be taken
-/// before the process that is to listen there has begun.
+/// An address where nobody listens.
 pub(crate) fn free() -> String {
-    static NEXT: AtomicU32 = AtomicU32::new(0);
-    // Test binaries that run side by side begin far apart.
-    let first = std::process::id().wrapping_mul(997);
-    let mut addresses = std::iter::repeat_with(|| {
-        let port = 10_000 + (first.wrapping_add(NEXT.fetch_add(1, Ordering::Relaxed))) % 22_000;
-        format!("127.0.0.1:{port}")
-    });
-    let is_free = |address: &String| TcpListener::bind(address).is_ok();
-    addresses.by_ref().take(22_000).find(is_free).unwrap()
+    launcher::free_address().unwrap().to_string()
 }

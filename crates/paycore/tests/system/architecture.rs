@@ -35,18 +35,19 @@ const ALLOWED: &[(&str, &str)] = &[
     ("server", "access app bank consensus gateway ingress ledger products shard transcode wire"),
     ("import", "app client ledger spreadsheet wire"),
     ("wechatpay", "app client products wire"),
-    ("sandbox", "access app client loadtest wire"),
+    ("launcher", ""),
+    ("sandbox", "access app client launcher wire"),
     (
         "cli",
         "access app bank books client consensus import ledger products spreadsheet storage transcode wire",
     ),
-    ("loadtest", "app bank client ledger products wire"),
+    ("loadtest", "app bank client launcher ledger products wire"),
     (
         "paycore",
-        "access app bank cli client consensus gateway ledger loadtest runtime sandbox server wechatpay wire",
+        "access app bank cli client consensus gateway launcher ledger loadtest runtime sandbox server wechatpay wire",
     ),
     ("sim", "access client consensus gateway ledger products runtime shard storage wire"),
-    ("jepsen-tests", "client"),
+    ("jepsen-tests", "client launcher"),
     ("micro", "ledger products storage wire"),
 ];
 

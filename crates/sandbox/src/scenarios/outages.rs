@@ -76,7 +76,7 @@ pub(super) async fn leader_change(session: &mut Session) -> Result<()> {
 pub(super) async fn shard_unreachable(session: &mut Session) -> Result<()> {
     let checkout = Checkout::unpaid(session, FUNDS).await?;
     session.deliver().await?;
-    session.cluster.kill_majority();
+    session.cluster.kill_majority()?;
     let attempt = session.api.attempt(&checkout.payment).header("grpc-timeout", "300m");
     let reply = Reply::read(attempt.send().await?).await?;
     ensure!(reply.body.is_true("/retryable"), "a shard without a quorum answered {}", reply.body);

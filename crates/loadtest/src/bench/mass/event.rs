@@ -6,13 +6,14 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, ensure};
 use app::output::Screen;
 use client::Client;
+use launcher::Role;
 use ledger::Time;
 
 use super::customers::Customers;
 use super::report::MassReport;
 use super::{lines, memory, scores};
 use crate::bench::chaos::InjectedFault;
-use crate::bench::cluster::{Cluster, Role};
+use crate::bench::cluster::Cluster;
 use crate::bench::load::SharedLoad;
 use crate::bench::stages;
 use crate::verify::{Check, Verdict};

@@ -6,9 +6,10 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, ensure};
+use launcher::Role;
 use wire::proto::cluster::ReplicaStatus;
 
-use crate::bench::cluster::{Cluster, Role};
+use crate::bench::cluster::Cluster;
 use crate::bench::{stages, status};
 
 /// The node that is measured. Each has a replica of every shard.
@@ -32,19 +33,19 @@ pub(super) async fn resident_bytes(cluster: &Cluster) -> anyhow::Result<u64> {
     let eager = usual.with_file_name("cluster-checkpoint.toml");
     std::fs::write(
         &eager,
-        std::fs::read_to_string(&usual)?.replace("[store]\n", EAGER_CHECKPOINTS),
+        std::fs::read_to_string(usual)?.replace("[store]\n", EAGER_CHECKPOINTS),
     )?;
     cluster.restart_node(NODE, &eager, &[])?;
     node.wait_for(&before, |status| status.checkpoint_index).await?;
     std::fs::remove_file(eager)?;
 
-    cluster.restart_node(NODE, &usual, NO_FREED_PAGES)?;
+    cluster.restart_node(NODE, usual, NO_FREED_PAGES)?;
     node.wait_for(&before, |status| status.applied_index).await?;
     let resident =
         stages::gauge(cluster, Role::Node(NODE), ("paycore_process_resident_memory_bytes", ""));
     let resident = resident.await.context("the node does not report its memory")?;
 
-    cluster.restart_node(NODE, &usual, &[])?;
+    cluster.restart_node(NODE, usual, &[])?;
     node.wait_for(&before, |status| status.applied_index).await?;
     cluster.ready().await?;
     Ok(resident)

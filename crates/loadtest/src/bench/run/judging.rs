@@ -46,7 +46,7 @@ impl Stage<'_> {
             cluster.calm_bank()?;
         }
         let (topology, lane) = (cluster.topology(), Lane::to(scene.gate));
-        let cluster = (topology.as_path(), cluster.gateway());
+        let cluster = (topology, cluster.gateway());
         let (reader, files) = (&scene.reader, self.files);
         let mut judged = if let Some(flow) = flow {
             let maker = Customer::at(&lane, (flow, load.intents))?;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::net::TcpStream;
-use std::process::{Child, Stdio};
 
+use launcher::Process;
 use serde_json::Value;
 
 use super::api::{Api, eventually};
@@ -39,6 +39,8 @@ pub(crate) fn create_operator_key(cluster: &Cluster) {
 
 /// The processes of one test. They are killed when it is dropped.
 pub(crate) struct Deployment {
+    /// Declared before the cluster, so that they end before its directory is removed.
+    banks: BTreeMap<String, Process>,
     pub(crate) cluster: Cluster,
     pub(crate) shards: u16,
     /// The feature level that the cluster was created at.
@@ -47,7 +49,6 @@ pub(crate) struct Deployment {
     pub(crate) receiver: Receiver,
     operator_key: String,
     bank_addresses: BTreeMap<String, String>,
-    banks: BTreeMap<String, Child>,
 }
 
 impl Deployment {
@@ -89,19 +90,16 @@ impl Deployment {
     pub(crate) fn start_bank(&mut self, name: &str) {
         let address = &self.bank_addresses[name];
         let decline = if name == DECLINING_BANK { 100 } else { 0 };
-        let mut command = self.cluster.command(&format!(
+        let command = self.cluster.command(&format!(
             "bank-sim --listen {address} --secret bank.secret --files-at-once --decline {decline}"
         ));
-        let log = std::fs::File::create(self.cluster.home.path().join(format!("{name}.log")));
-        let bank = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(log.unwrap());
-        assert!(self.banks.insert(name.to_owned(), bank.spawn().unwrap()).is_none());
+        let bank = self.cluster.start_beside(name, command);
+        assert!(self.banks.insert(name.to_owned(), bank).is_none());
         until("the bank listens", || TcpStream::connect(address).ok());
     }
 
     pub(crate) fn stop_bank(&mut self, name: &str) {
-        let mut bank = self.banks.remove(name).unwrap();
-        bank.kill().unwrap();
-        bank.wait().unwrap();
+        self.banks.remove(name).unwrap().kill().unwrap();
     }
 
     /// Stops the nodes and the gateway, calls `meanwhile`, and starts them again.
@@ -183,15 +181,6 @@ impl Deployment {
     /// Runs the audit, which fails unless the books balance, and returns its totals.
     pub(crate) fn audit(&self) -> Value {
         self.cli("audit")["sums"].take()
-    }
-}
-
-impl Drop for Deployment {
-    fn drop(&mut self) {
-        for bank in self.banks.values_mut() {
-            drop(bank.kill());
-            drop(bank.wait());
-        }
     }
 }
 

@@ -2,13 +2,21 @@
 
 use std::io;
 use std::os::unix::process::parent_id;
+use std::process::Command;
 
 use anyhow::Context;
 
 /// The environment variable that holds the process id of the parent to end with.
-pub const PARENT: &str = "PAYCORE_PARENT";
+const PARENT: &str = "PAYCORE_PARENT";
 
-/// Ends this process with its parent, if the parent set [`PARENT`]. Call it first in `main`.
+/// Makes a `paycore` command end with this process. Linux kills the child as soon as the *thread* that spawned it ends,
+/// so that thread must outlive it.
+pub fn child_of_this_thread(mut command: Command) -> Command {
+    command.env(PARENT, std::process::id().to_string());
+    command
+}
+
+/// Ends this process with its parent, if the parent used [`child_of_this_thread`]. Call it first in `main`.
 ///
 /// # Errors
 /// When the parent is gone already.
