@@ -3,6 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::{env, fs, io};
 
+use tonic_prost_build::FileDescriptorSet;
+
 #[path = "build/catalogue.rs"]
 mod catalogue;
 
@@ -40,6 +42,22 @@ fn erase_unary_calls(generated: &Path) -> io::Result<()> {
     fs::write(generated, code)
 }
 
+/// Implements `Unary` for the request of each unary method. Two methods with one request type would not compile.
+fn unary_methods(descriptors: &FileDescriptorSet) -> String {
+    let rust_name = |name: &str| name.replace(".paycore.v1.", "v1::");
+    let mut code = String::new();
+    for service in descriptors.file.iter().flat_map(|file| &file.service) {
+        let unary =
+            service.method.iter().filter(|it| !it.client_streaming() && !it.server_streaming());
+        code.extend(unary.map(|method| {
+            let (request, response) = (rust_name(method.input_type()), rust_name(method.output_type()));
+            let path = format!("/paycore.v1.{}/{}", service.name(), method.name());
+            format!("impl Unary for {request} {{ type Response = {response}; const PATH: &str = {path:?}; }}\n")
+        }));
+    }
+    code
+}
+
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     println!("cargo::rerun-if-changed=proto");
     println!("cargo::rerun-if-changed=build");
@@ -51,6 +69,9 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         let mut compiler = protox::Compiler::new(["proto"])?;
         compiler.include_imports(true).include_source_info(true).open_files(roots)?;
         fs::write(out.join(descriptors), compiler.encode_file_descriptor_set())?;
+        if descriptors == "public.bin" {
+            fs::write(out.join("unary.rs"), unary_methods(&compiler.file_descriptor_set()))?;
+        }
         let mut config = tonic_prost_build::Config::new();
         // A type's name leads to its descriptor.
         config.enable_type_names();

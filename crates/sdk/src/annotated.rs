@@ -6,9 +6,9 @@ use std::ops::Deref;
 use ledger::{AccountId, ValueDate};
 use wire::convert::{Metadata, account_name};
 use wire::proto::v1;
-use wire::proto::v1::annotations_client::AnnotationsClient;
 
-use crate::client::{Client, timed};
+use crate::call::Call;
+use crate::client::Client;
 use crate::error::Error;
 use crate::posted::Posted;
 use crate::refunds::RefundSummary;
@@ -95,12 +95,7 @@ impl Client {
     /// # Errors
     /// A rejection, refusal or failure. After [`Error::Unknown`], send the same update again.
     pub async fn set_account_metadata(&self, update: &MetadataUpdate) -> Result<Posted, Error> {
-        self.insist(|left| {
-            let (mut api, message) =
-                (AnnotationsClient::new(self.transport()), update.message.clone());
-            async move { api.set_account_metadata(timed(message, left)).await }
-        })
-        .await
+        self.write(Call::of(&update.message)).await
     }
 }
 

@@ -66,8 +66,7 @@ impl Client {
     /// # Errors
     /// As [`Self::audit`].
     pub async fn audit_books(&self) -> Result<v1::AuditResponse, Error> {
-        let ask = |client: Self, request| async move { client.admin().audit(request).await };
-        self.read(v1::AuditRequest {}, ask).await
+        self.read(v1::AuditRequest {}).await
     }
 }
 

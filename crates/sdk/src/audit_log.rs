@@ -2,7 +2,6 @@
 
 use ledger::TenantId;
 use wire::proto::v1;
-use wire::proto::v1::audit_log_client::AuditLogClient;
 
 use crate::client::Client;
 use crate::error::Error;
@@ -53,11 +52,8 @@ impl BooksExport {
     /// When the range is not valid, or the cluster does not answer. The call can be repeated.
     pub async fn next_lines(&mut self) -> Result<Option<Vec<String>>, Error> {
         let Some(request) = self.next.clone() else { return Ok(None) };
-        let ask = |client: Client, call| async move {
-            AuditLogClient::new(client.transport()).export_books(call).await
-        };
         let v1::ExportBooksResponse { lines, next_page_token: page_token } =
-            self.client.read(request.clone(), ask).await?;
+            self.client.read(request.clone()).await?;
         self.next =
             (!page_token.is_empty()).then_some(v1::ExportBooksRequest { page_token, ..request });
         Ok(Some(lines))
@@ -75,11 +71,7 @@ impl Client {
         query: &ListQuery,
     ) -> Result<ListPage<v1::AuditRecord>, Error> {
         let query = Some(query.to_proto());
-        let ask = |client: Self, call| async move {
-            AuditLogClient::new(client.transport()).list_audit_records(call).await
-        };
-        let page =
-            self.read(v1::ListAuditRecordsRequest { query, ..filter.0.clone() }, ask).await?;
+        let page = self.read(v1::ListAuditRecordsRequest { query, ..filter.0.clone() }).await?;
         Ok(ListPage::new(page.records, page.next_page_token))
     }
 
@@ -88,10 +80,7 @@ impl Client {
     /// # Errors
     /// As [`Client::list_audit_records`].
     pub async fn list_seals(&self, query: &ListQuery) -> Result<ListPage<v1::DaySeal>, Error> {
-        let ask = |client: Self, call| async move {
-            AuditLogClient::new(client.transport()).list_seals(call).await
-        };
-        let page = self.read(v1::ListSealsRequest { query: Some(query.to_proto()) }, ask).await?;
+        let page = self.read(v1::ListSealsRequest { query: Some(query.to_proto()) }).await?;
         Ok(ListPage::new(page.seals, page.next_page_token))
     }
 

@@ -5,6 +5,7 @@ use ledger::{AccountId, Currency, Side, Time};
 use wire::convert::{account_name, timestamp};
 use wire::proto::v1;
 
+use crate::call::timed;
 use crate::client::Client;
 use crate::error::Error;
 use crate::posted::time;
@@ -85,11 +86,7 @@ impl Client {
     ) -> Result<(i64, Currency, Option<Time>), Error> {
         let (account, at_time) = (account_name(account), Some(timestamp(at)));
         let request = v1::GetBalanceRequest { account, at_time };
-        let found = self
-            .read(request, |client, request| async move {
-                client.bills_api().get_balance(request).await
-            })
-            .await?;
+        let found = self.read(request).await?;
         let balance = money(found.balance.as_ref());
         let (minor, currency) = balance.ok_or(Error::Unreadable("balance"))?;
         Ok((minor, currency, time(found.post_time.as_ref())))
@@ -121,11 +118,7 @@ impl Client {
             since_time: Some(timestamp(since)),
             until_time: Some(timestamp(until)),
         };
-        let found = self
-            .read(request, |client, request| async move {
-                client.bills_api().get_summary(request).await
-            })
-            .await?;
+        let found = self.read(request).await?;
         Ok((Summary::read(&found).ok_or(Error::Unreadable("summary"))?, found.credit))
     }
 
@@ -145,8 +138,9 @@ impl Client {
         };
         let (account, date) = (account_name(account), date.to_owned());
         let request = v1::DownloadBillRequest { account, date, kind: kind.into() };
-        let request = crate::client::timed(request, self.timeout());
-        let parts = self.bills_api().download_bill(request).await;
+        let request = timed(request, self.timeout());
+        let parts =
+            v1::bills_client::BillsClient::new(self.transport()).download_bill(request).await;
         let parts = parts.map_err(|status| Error::of_status(&status))?.into_inner();
         let read = |part: v1::BillPart| {
             let v1::BillPart { csv, rows, sha256 } = part;

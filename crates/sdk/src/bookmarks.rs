@@ -1,9 +1,11 @@
 //! Bookmarks: short texts that a tenant writes once under a name.
 
+use futures::TryFutureExt;
 use tonic::{Code, Status};
 use wire::proto::v1;
 use wire::{Failure, status};
 
+use crate::call::Call;
 use crate::client::Client;
 use crate::error::Error;
 use crate::posted::Posted;
@@ -16,10 +18,8 @@ impl Client {
     pub async fn create_bookmark(&self, name: &str, content: &str) -> Result<Posted, Error> {
         let request =
             v1::CreateBookmarkRequest { name: name.to_owned(), content: content.to_owned() };
-        let ask = |client: Self, request| async move {
-            client.bookmarks_api().create_bookmark(request).await.map_err(explain)
-        };
-        Posted::read(&self.read(request, ask).await?)
+        let attempt = |request| self.unary(request).map_err(explain);
+        Posted::read(&self.read_with(Call::of(&request), attempt).await?)
     }
 
     /// Reads a bookmark. The answer has no content if there is no bookmark of that name.
@@ -27,10 +27,8 @@ impl Client {
     /// # Errors
     /// When the cluster does not answer, and `LEVEL_TOO_LOW` if the gateway's release has no bookmarks.
     pub async fn bookmark(&self, name: &str) -> Result<v1::GetBookmarkResponse, Error> {
-        let ask = |client: Self, request| async move {
-            client.bookmarks_api().get_bookmark(request).await.map_err(explain)
-        };
-        self.read(v1::GetBookmarkRequest { name: name.to_owned() }, ask).await
+        let attempt = |request| self.unary(request).map_err(explain);
+        self.read_with(Call::of(&v1::GetBookmarkRequest { name: name.to_owned() }), attempt).await
     }
 }
 

@@ -62,10 +62,7 @@ impl Client {
         freshness: Freshness,
     ) -> Result<PendingBalance, Error> {
         let (account, stale_ok) = (account_name(merchant), freshness.stale_ok());
-        let ask = |client: Self, request| async move {
-            client.charges_api().get_pending_balance(request).await
-        };
-        let answer = self.read(v1::GetPendingBalanceRequest { account, stale_ok }, ask).await?;
+        let answer = self.read(v1::GetPendingBalanceRequest { account, stale_ok }).await?;
         PendingBalance::read(&answer).ok_or(Error::Unreadable("pending balance"))
     }
 }

@@ -46,9 +46,6 @@ impl Client {
             kind: kind.into(),
             amount_minor: amount.map_or(0, units),
         };
-        let ask = |client: Self, request| async move {
-            client.repayments_api().get_card_fee(request).await
-        };
-        self.read(request, ask).await
+        self.read(request).await
     }
 }

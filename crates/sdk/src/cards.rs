@@ -5,9 +5,9 @@ use std::fmt;
 use ledger::{AccountId, TenantId, Time};
 use wire::convert::{CardId, account_id, account_name, card_name, named_card, timestamp};
 use wire::proto::v1;
-use wire::proto::v1::cards_client::CardsClient;
 
-use crate::client::{Client, timed};
+use crate::call::Call;
+use crate::client::Client;
 use crate::customers::{Card, NewCard};
 use crate::error::Error;
 use crate::money::Money;
@@ -266,25 +266,16 @@ impl Client {
     /// # Errors
     /// A rejection, refusal or failure. After [`Error::Unknown`], send the same request again.
     pub async fn change_card(&self, request: &CardRequest) -> Result<Posted, Error> {
-        self.insist(|left| {
-            let (mut cards, message) = (CardsClient::new(self.transport()), request.0.clone());
-            async move {
-                match message {
-                    Message::Verify(message) => cards.verify_card(timed(message, left)).await,
-                    Message::Confirm(message) => cards.confirm_card(timed(message, left)).await,
-                    Message::Plan(mut message) => {
-                        message.password = self.password.reveal();
-                        cards.set_repayment_plan(timed(message, left)).await
-                    }
-                    Message::Cancel(message) => {
-                        cards.cancel_repayment_plan(timed(message, left)).await
-                    }
-                    Message::Share(message) => {
-                        cards.share_card_reminder(timed(message, left)).await
-                    }
-                }
-            }
-        })
-        .await
+        let call = match &request.0 {
+            Message::Verify(message) => Call::of(message),
+            Message::Confirm(message) => Call::of(message),
+            Message::Plan(message) => Call::of(&v1::SetRepaymentPlanRequest {
+                password: self.password.reveal(),
+                ..message.clone()
+            }),
+            Message::Cancel(message) => Call::of(message),
+            Message::Share(message) => Call::of(message),
+        };
+        self.write(call).await
     }
 }

@@ -9,7 +9,8 @@ use wire::convert::{
 };
 use wire::proto::v1;
 
-use crate::client::{Client, timed};
+use crate::call::Call;
+use crate::client::Client;
 use crate::error::Error;
 use crate::money::{Money, units};
 use crate::posted::{Posted, time};
@@ -354,22 +355,17 @@ impl Client {
     /// # Errors
     /// A rejection, refusal or failure. After [`Error::Unknown`], send the same request again.
     pub async fn send_charge(&self, request: &ChargeRequest) -> Result<Posted, Error> {
-        self.insist(|left| {
-            let (mut api, wanted) = (self.charges_api(), request.wanted.clone());
-            async move {
-                match wanted {
-                    Wanted::Create(message) => api.create_charge(timed(message, left)).await,
-                    Wanted::Pay(message) => api.pay_charge(timed(message, left)).await,
-                    Wanted::Close(message) => api.close_charge(timed(message, left)).await,
-                    Wanted::Refund(message) => api.refund_charge(timed(message, left)).await,
-                    Wanted::Share(message) => api.share_charge(timed(message, left)).await,
-                    Wanted::ReturnShare(message) => api.return_share(timed(message, left)).await,
-                    Wanted::Settle(message) => api.settle_charge(timed(message, left)).await,
-                    Wanted::Collect(message) => api.collect_charge(timed(message, left)).await,
-                }
-            }
-        })
-        .await
+        let call = match &request.wanted {
+            Wanted::Create(message) => Call::of(message),
+            Wanted::Pay(message) => Call::of(message),
+            Wanted::Close(message) => Call::of(message),
+            Wanted::Refund(message) => Call::of(message),
+            Wanted::Share(message) => Call::of(message),
+            Wanted::ReturnShare(message) => Call::of(message),
+            Wanted::Settle(message) => Call::of(message),
+            Wanted::Collect(message) => Call::of(message),
+        };
+        self.write(call).await
     }
 
     /// Reads a charge.
@@ -391,11 +387,7 @@ impl Client {
     ) -> Result<ChargeDetails, Error> {
         let request =
             v1::GetChargeRequest { name: charge_name(id), stale_ok: freshness.stale_ok() };
-        let answer = self
-            .read(request, |client, request| async move {
-                client.charges_api().get_charge(request).await
-            })
-            .await?;
+        let answer = self.read(request).await?;
         ChargeDetails::read(&answer).ok_or(Error::Unreadable("charge"))
     }
 
@@ -414,11 +406,7 @@ impl Client {
             out_trade_no: out_trade_no.to_owned(),
             stale_ok: freshness.stale_ok(),
         };
-        let answer = self
-            .read(request, |client, request| async move {
-                client.charges_api().find_charge(request).await
-            })
-            .await?;
+        let answer = self.read(request).await?;
         ChargeDetails::read(&answer).ok_or(Error::Unreadable("charge"))
     }
 }

@@ -3,11 +3,11 @@
 use std::fmt::Display;
 
 use wire::convert::{ChargeId, charge_name};
-use wire::proto::v1::checkouts_client::CheckoutsClient;
 pub use wire::proto::v1::{Checkout, Payee, SetPayeeRequest};
 use wire::proto::v1::{GetCheckoutRequest, GetPayeeRequest};
 
-use crate::client::{Client, timed};
+use crate::call::Call;
+use crate::client::Client;
 use crate::error::Error;
 use crate::posted::Posted;
 
@@ -17,10 +17,7 @@ impl Client {
     /// # Errors
     /// As [`Client::send`].
     pub async fn set_payee(&self, request: &SetPayeeRequest) -> Result<Posted, Error> {
-        self.insist(|left| async move {
-            CheckoutsClient::new(self.transport()).set_payee(timed(request.clone(), left)).await
-        })
-        .await
+        self.write(Call::of(request)).await
     }
 
     /// Reads what payers see of an account, given by its id or an alias.
@@ -28,10 +25,7 @@ impl Client {
     /// # Errors
     /// `ACCOUNT_NOT_FOUND`, or another [`Error`] if the call fails.
     pub async fn payee(&self, account: impl Display) -> Result<Payee, Error> {
-        let ask = |client: Self, request| async move {
-            CheckoutsClient::new(client.transport()).get_payee(request).await
-        };
-        self.read(GetPayeeRequest { account: account.to_string() }, ask).await
+        self.read(GetPayeeRequest { account: account.to_string() }).await
     }
 
     /// Reads what payers see of a charge.
@@ -39,9 +33,6 @@ impl Client {
     /// # Errors
     /// `ORDER_NOT_FOUND`, or another [`Error`] if the call fails.
     pub async fn checkout(&self, charge: ChargeId) -> Result<Checkout, Error> {
-        let ask = |client: Self, request| async move {
-            CheckoutsClient::new(client.transport()).get_checkout(request).await
-        };
-        self.read(GetCheckoutRequest { charge: charge_name(charge) }, ask).await
+        self.read(GetCheckoutRequest { charge: charge_name(charge) }).await
     }
 }

@@ -6,30 +6,18 @@ use ledger::TenantId;
 use prost::Message;
 use tonic::service::interceptor::InterceptedService;
 use tonic::transport::{Channel, Endpoint};
-use tonic::{Response, Status};
 use wire::convert::Refusal;
 use wire::limits::{BATCH_REQUESTS_MAX, DEADLINE_DEFAULT, MESSAGE_BYTES_MAX};
 use wire::proto::v1;
-use wire::proto::v1::admin_client::AdminClient;
-use wire::proto::v1::bills_client::BillsClient;
-use wire::proto::v1::bookmarks_client::BookmarksClient;
-use wire::proto::v1::charges_client::ChargesClient;
-use wire::proto::v1::clock_client::ClockClient;
-use wire::proto::v1::customers_client::CustomersClient;
-use wire::proto::v1::directory_client::DirectoryClient;
-use wire::proto::v1::envelopes_client::EnvelopesClient;
-use wire::proto::v1::events_client::EventsClient;
-use wire::proto::v1::offers_client::OffersClient;
-use wire::proto::v1::repayments_client::RepaymentsClient;
 use wire::proto::v1::request::Command;
 use wire::status;
 
-use crate::credentials::{Credentials, PaymentsApi, Transport};
+use crate::call::Call;
+use crate::credentials::{Credentials, Transport};
 use crate::error::Error;
 use crate::passwords::PaymentPassword;
 use crate::posted::Posted;
 use crate::request::Request;
-use crate::retry::Attempts;
 use crate::session::Session;
 use crate::tls::Tls;
 
@@ -49,7 +37,6 @@ const WINDOW_BYTES: u32 = 8 << 20;
 pub struct Client {
     channel: Channel,
     credentials: Credentials,
-    inner: PaymentsApi,
     timeout: Duration,
     pub(crate) password: PaymentPassword,
 }
@@ -97,12 +84,9 @@ impl Client {
     /// Creates a client on an existing channel.
     #[must_use]
     pub fn over(channel: Channel) -> Self {
-        let credentials = Credentials::default();
-        let inner = credentials.over(channel.clone());
         Self {
             channel,
-            credentials,
-            inner,
+            credentials: Credentials::default(),
             timeout: DEADLINE_DEFAULT,
             password: PaymentPassword::default(),
         }
@@ -119,7 +103,6 @@ impl Client {
     /// [`Error::Refused`] if the key is malformed.
     pub fn with_api_key(mut self, key: &str) -> Result<Self, Error> {
         self.credentials.set_key(key)?;
-        self.inner = self.credentials.over(self.channel.clone());
         Ok(self)
     }
 
@@ -127,7 +110,6 @@ impl Client {
     #[must_use]
     pub fn for_tenant(mut self, tenant: TenantId) -> Self {
         self.credentials.set_tenant(tenant);
-        self.inner = self.credentials.over(self.channel.clone());
         self
     }
 
@@ -138,7 +120,6 @@ impl Client {
     /// [`Error::Refused`] if the proof is not a valid header value.
     pub fn with_proof(mut self, proof: &str) -> Result<Self, Error> {
         self.credentials.set_proof(proof)?;
-        self.inner = self.credentials.over(self.channel.clone());
         Ok(self)
     }
 
@@ -150,7 +131,6 @@ impl Client {
         let header = wire::audit_log::reason_header(reason);
         self.credentials.reason =
             Some(header.map_err(|why| Error::of_status(&status::refusal(&why)))?);
-        self.inner = self.credentials.over(self.channel.clone());
         Ok(self)
     }
 
@@ -167,42 +147,22 @@ impl Client {
     /// # Errors
     /// A rejection, refusal or failure. After [`Error::Unknown`], send the same request again.
     pub async fn send(&self, request: &Request) -> Result<Posted, Error> {
-        self.insist(|left| self.attempt(request, left)).await
-    }
-
-    /// Attempts something that has a key, until its outcome is known or time is up.
-    pub(crate) async fn insist<F>(&self, attempt: impl Fn(Duration) -> F) -> Result<Posted, Error>
-    where
-        F: Future<Output = Result<Response<v1::Posted>, Status>>,
-    {
-        self.insist_and_read(attempt, |posted| Posted::read(&posted)).await
-    }
-
-    /// [`Self::insist`] for a call with another response.
-    pub(crate) async fn insist_and_read<F, M, T>(
-        &self,
-        attempt: impl Fn(Duration) -> F,
-        read: impl Fn(M) -> Result<T, Error>,
-    ) -> Result<T, Error>
-    where
-        F: Future<Output = Result<Response<M>, Status>>,
-    {
-        let mut attempts = Attempts::new(self.timeout);
-        let mut unknown_before = false;
-        loop {
-            let error = match attempt(attempts.left()).await {
-                Ok(answer) => match read(answer.into_inner()) {
-                    Ok(posted) => return Ok(posted),
-                    Err(error) => error,
-                },
-                Err(status) => Error::of_status(&status),
-            };
-            let error = if unknown_before { error.after_unknown() } else { error };
-            unknown_before = error.is_unknown();
-            if !attempts.again(&error).await {
-                return Err(error);
-            }
-        }
+        self.write(match request.command() {
+            Command::Transfer(message) => Call::of(message),
+            Command::MultiTransfer(message) => Call::of(message),
+            Command::ReverseTransfer(message) => Call::of(message),
+            Command::PlaceHold(message) => Call::of(message),
+            Command::PostHold(message) => Call::of(message),
+            Command::VoidHold(message) => Call::of(message),
+            Command::OpenAccount(message) => Call::of(message),
+            Command::FreezeAccount(message) => Call::of(message),
+            Command::UnfreezeAccount(message) => Call::of(message),
+            Command::CloseAccount(message) => Call::of(message),
+            Command::ClaimEnvelope(message) => Call::of(message),
+            Command::AcceptOffer(message) => Call::of(message),
+            Command::ReturnOffer(message) => Call::of(message),
+        })
+        .await
     }
 
     /// Sends 1 to 8,192 independent requests; the batch is not atomic. Returns one result per request, in order.
@@ -212,54 +172,16 @@ impl Client {
         if let Err(refused) = check_size(requests.len(), message.encoded_len()) {
             return vec![Err(refused); requests.len()];
         }
-        let attempt = |places: &[usize], left: Duration| {
-            let message = batch(places.iter().filter_map(|place| requests.get(*place)));
-            let mut inner = self.inner.clone();
-            async move {
-                let count = message.requests.len();
-                let answer = inner.submit_batch(timed(message, left)).await;
-                each_of(count, answer.map(|answer| answer.into_inner().outcomes))
-            }
+        let part = |places: &[usize]| {
+            Call::of(&batch(places.iter().filter_map(|place| requests.get(*place))))
         };
-        self.insist_on_each(requests.len(), attempt).await
-    }
-
-    /// Attempts so many things that have keys, and again those at the places whose outcome is not known, until time is up.
-    pub(crate) async fn insist_on_each<F>(
-        &self,
-        count: usize,
-        attempt: impl Fn(&[usize], Duration) -> F,
-    ) -> Vec<Result<Posted, Error>>
-    where
-        F: Future<Output = Vec<Result<Posted, Error>>>,
-    {
-        let mut attempts = Attempts::new(self.timeout);
-        let mut results: Vec<Option<Result<Posted, Error>>> = vec![None; count];
-        loop {
-            let open: Vec<usize> = places_to_send(&results);
-            let answers = attempt(&open, attempts.left()).await;
-            for (place, answer) in open.iter().zip(answers) {
-                if let Some(result) = results.get_mut(*place) {
-                    *result = Some(after(result.as_ref(), answer));
-                }
-            }
-            let error = first_retryable(&results);
-            let goes_on = match &error {
-                Some(error) => attempts.again(error).await,
-                None => false,
-            };
-            if !goes_on {
-                let unanswered = || Error::Unknown { message: "no answer came".to_owned() };
-                let results = results.into_iter();
-                return results.map(|result| result.unwrap_or_else(|| Err(unanswered()))).collect();
-            }
-        }
+        self.write_each(requests.len(), part, |answer| answer.outcomes).await
     }
 
     /// Opens a session: a stream that can have many frames of requests in flight.
     #[must_use]
     pub fn session(&self) -> Session {
-        Session::over(self.inner.clone(), self.timeout)
+        Session::over(self.credentials.over(self.channel.clone()), self.timeout)
     }
 
     /// The connection with this client's credentials, for any generated service client.
@@ -267,102 +189,8 @@ impl Client {
         InterceptedService::new(self.channel.clone(), self.credentials.clone())
     }
 
-    pub(crate) fn admin(&self) -> AdminClient<Transport> {
-        AdminClient::new(self.transport()).max_decoding_message_size(MESSAGE_BYTES_MAX)
-    }
-
-    pub(crate) fn envelopes_api(&self) -> EnvelopesClient<Transport> {
-        EnvelopesClient::new(self.transport())
-    }
-
-    pub(crate) fn offers_api(&self) -> OffersClient<Transport> {
-        OffersClient::new(self.transport())
-    }
-
-    pub(crate) fn repayments_api(&self) -> RepaymentsClient<Transport> {
-        RepaymentsClient::new(self.transport())
-    }
-
-    pub(crate) fn charges_api(&self) -> ChargesClient<Transport> {
-        ChargesClient::new(self.transport())
-    }
-
-    pub(crate) fn customers_api(&self) -> CustomersClient<Transport> {
-        CustomersClient::new(self.transport())
-    }
-
-    pub(crate) fn bills_api(&self) -> BillsClient<Transport> {
-        BillsClient::new(self.transport())
-    }
-
-    pub(crate) fn events_api(&self) -> EventsClient<Transport> {
-        EventsClient::new(self.transport())
-    }
-
-    pub(crate) fn directory_api(&self) -> DirectoryClient<Transport> {
-        DirectoryClient::new(self.transport()).max_decoding_message_size(MESSAGE_BYTES_MAX)
-    }
-
-    pub(crate) fn clock_api(&self) -> ClockClient<Transport> {
-        ClockClient::new(self.transport())
-    }
-
-    pub(crate) fn bookmarks_api(&self) -> BookmarksClient<Transport> {
-        BookmarksClient::new(self.transport())
-    }
-
-    pub(crate) fn inner(&self) -> PaymentsApi {
-        self.inner.clone()
-    }
-
     pub(crate) const fn timeout(&self) -> Duration {
         self.timeout
-    }
-
-    async fn attempt(
-        &self,
-        request: &Request,
-        left: Duration,
-    ) -> Result<Response<v1::Posted>, Status> {
-        let mut inner = self.inner.clone();
-        match request.command() {
-            Command::Transfer(message) => inner.transfer(timed(message, left)).await,
-            Command::MultiTransfer(message) => inner.multi_transfer(timed(message, left)).await,
-            Command::ReverseTransfer(message) => inner.reverse_transfer(timed(message, left)).await,
-            Command::PlaceHold(message) => inner.place_hold(timed(message, left)).await,
-            Command::PostHold(message) => inner.post_hold(timed(message, left)).await,
-            Command::VoidHold(message) => inner.void_hold(timed(message, left)).await,
-            Command::OpenAccount(message) => inner.open_account(timed(message, left)).await,
-            Command::FreezeAccount(message) => inner.freeze_account(timed(message, left)).await,
-            Command::UnfreezeAccount(message) => inner.unfreeze_account(timed(message, left)).await,
-            Command::CloseAccount(message) => inner.close_account(timed(message, left)).await,
-            Command::ClaimEnvelope(message) => {
-                self.envelopes_api().claim_envelope(timed(message, left)).await
-            }
-            Command::AcceptOffer(message) => {
-                self.offers_api().accept_offer(timed(message, left)).await
-            }
-            Command::ReturnOffer(message) => {
-                self.offers_api().return_offer(timed(message, left)).await
-            }
-        }
-    }
-}
-
-/// One result for each of so many requests, whatever has come back.
-pub(crate) fn each_of(
-    count: usize,
-    answer: Result<Vec<v1::Outcome>, Status>,
-) -> Vec<Result<Posted, Error>> {
-    match answer {
-        Ok(outcomes) if outcomes.len() == count => {
-            outcomes.iter().map(Posted::of_outcome).collect()
-        }
-        Ok(_) => {
-            let message = "the answer has another number of outcomes".to_owned();
-            vec![Err(Error::Unknown { message }); count]
-        }
-        Err(status) => vec![Err(Error::of_status(&status)); count],
     }
 }
 
@@ -381,41 +209,6 @@ pub(crate) fn check_size(requests: usize, bytes: usize) -> Result<(), Error> {
         return Ok(());
     }
     Err(Error::of_status(&status::refusal(&Refusal::BatchTooLarge(requests))))
-}
-
-/// A request that says how long its caller waits.
-pub(crate) fn timed<T>(message: T, left: Duration) -> tonic::Request<T> {
-    let mut request = tonic::Request::new(message);
-    request.set_timeout(left);
-    request
-}
-
-/// What a result means after the one before it.
-fn after(
-    before: Option<&Result<Posted, Error>>,
-    now: Result<Posted, Error>,
-) -> Result<Posted, Error> {
-    match before {
-        Some(Err(Error::Unknown { .. })) => now.map_err(Error::after_unknown),
-        Some(_) | None => now,
-    }
-}
-
-/// The places whose request has not been sent yet, or is to be sent again.
-fn places_to_send(results: &[Option<Result<Posted, Error>>]) -> Vec<usize> {
-    let open = |result: &Option<Result<Posted, Error>>| match result {
-        None => true,
-        Some(Ok(_)) => false,
-        Some(Err(error)) => error.is_retryable(),
-    };
-    let places = results.iter().enumerate().filter(|(_, result)| open(result));
-    places.map(|(place, _)| place).collect()
-}
-
-/// The failure, among those worth another attempt, that asks for the shortest pause.
-fn first_retryable(results: &[Option<Result<Posted, Error>>]) -> Option<Error> {
-    let errors = results.iter().filter_map(|result| result.as_ref()?.as_ref().err());
-    errors.filter(|error| error.is_retryable()).min_by_key(|error| error.retry_after()).cloned()
 }
 
 fn to(endpoint: String) -> Result<Endpoint, Error> {

@@ -34,9 +34,7 @@ impl Client {
     /// # Errors
     /// When the cluster does not answer.
     pub async fn clock(&self) -> Result<ClockReading, Error> {
-        let ask =
-            |client: Self, request| async move { client.clock_api().get_clock(request).await };
-        ClockReading::read(self.read(v1::GetClockRequest {}, ask).await?)
+        ClockReading::read(self.read(v1::GetClockRequest {}).await?)
     }
 
     /// Advances a test clock by `duration`. Retries within the call advance it only once, but a second call advances it again:
@@ -56,8 +54,6 @@ impl Client {
     /// `TEST_CLOCK_ABSENT` when the cluster was not created with a test clock. After [`Error::Unknown`], repeat the call.
     pub async fn advance_clock_to(&self, time: Time) -> Result<ClockReading, Error> {
         let request = v1::AdvanceClockRequest { target: Some(Target::ToTime(timestamp(time))) };
-        let ask =
-            |client: Self, request| async move { client.clock_api().advance_clock(request).await };
-        ClockReading::read(self.read(request, ask).await?)
+        ClockReading::read(self.read(request).await?)
     }
 }

@@ -3,10 +3,10 @@
 use ledger::AccountId;
 use wire::convert::account_name;
 use wire::proto::v1;
-use wire::proto::v1::closures_client::ClosuresClient;
 pub use wire::proto::v1::{Closure, ClosureCause, ClosureNotice, ClosureState};
 
-use crate::client::{Client, timed};
+use crate::call::Call;
+use crate::client::Client;
 use crate::error::Error;
 use crate::posted::Posted;
 use crate::{CardId, Money};
@@ -44,57 +44,46 @@ impl Client {
         request: &ClosureRequest,
         key: &str,
     ) -> Result<Posted, Error> {
-        self.insist(|left| async move {
-            let mut service = ClosuresClient::new(self.transport());
-            let (idempotency_key, account) = (key.to_owned(), account_name(wallet));
-            let (card, amount) = if let ClosureRequest::SweepToCard(card, money)
-            | ClosureRequest::Claim(card, money) = request
-            {
-                (card.to_string(), Some((*money).into()))
-            } else {
-                (String::new(), None)
-            };
-            match request.clone() {
-                ClosureRequest::SweepToCard(..) | ClosureRequest::SweepToUnclaimed => {
-                    let password = self.password.reveal();
-                    let message =
-                        v1::SweepWalletRequest { idempotency_key, account, card, amount, password };
-                    service.sweep_wallet(timed(message, left)).await
-                }
-                ClosureRequest::Claim(..) => {
-                    let message =
-                        v1::ClaimBalanceRequest { idempotency_key, account, card, amount };
-                    service.claim_balance(timed(message, left)).await
-                }
-                ClosureRequest::SetDormancy(idle_days) => {
-                    let message = v1::SetDormancyRequest {
-                        idempotency_key,
-                        account,
-                        idle_days,
-                        is_off: idle_days.is_none(),
-                    };
-                    service.set_dormancy(timed(message, left)).await
-                }
-                ClosureRequest::Force => {
-                    let message = v1::ForceCloseRequest { idempotency_key, account };
-                    service.force_close(timed(message, left)).await
-                }
-                ClosureRequest::Object(statement) => {
-                    let message =
-                        v1::ObjectToClosureRequest { idempotency_key, account, statement };
-                    service.object_to_closure(timed(message, left)).await
-                }
-                ClosureRequest::Cancel => {
-                    let message = v1::CancelClosureRequest { idempotency_key, account };
-                    service.cancel_closure(timed(message, left)).await
-                }
-                ClosureRequest::Dismiss => {
-                    let message = v1::DismissObjectionRequest { idempotency_key, account };
-                    service.dismiss_objection(timed(message, left)).await
-                }
+        let (idempotency_key, account) = (key.to_owned(), account_name(wallet));
+        let (card, amount) = if let ClosureRequest::SweepToCard(card, money)
+        | ClosureRequest::Claim(card, money) = request
+        {
+            (card.to_string(), Some((*money).into()))
+        } else {
+            (String::new(), None)
+        };
+        let call = match request.clone() {
+            ClosureRequest::SweepToCard(..) | ClosureRequest::SweepToUnclaimed => {
+                let password = self.password.reveal();
+                Call::of(&v1::SweepWalletRequest {
+                    idempotency_key,
+                    account,
+                    card,
+                    amount,
+                    password,
+                })
             }
-        })
-        .await
+            ClosureRequest::Claim(..) => {
+                Call::of(&v1::ClaimBalanceRequest { idempotency_key, account, card, amount })
+            }
+            ClosureRequest::SetDormancy(idle_days) => Call::of(&v1::SetDormancyRequest {
+                idempotency_key,
+                account,
+                idle_days,
+                is_off: idle_days.is_none(),
+            }),
+            ClosureRequest::Force => Call::of(&v1::ForceCloseRequest { idempotency_key, account }),
+            ClosureRequest::Object(statement) => {
+                Call::of(&v1::ObjectToClosureRequest { idempotency_key, account, statement })
+            }
+            ClosureRequest::Cancel => {
+                Call::of(&v1::CancelClosureRequest { idempotency_key, account })
+            }
+            ClosureRequest::Dismiss => {
+                Call::of(&v1::DismissObjectionRequest { idempotency_key, account })
+            }
+        };
+        self.write(call).await
     }
 
     /// Reads how far the closing of a wallet has come, and its unclaimed money.
@@ -102,9 +91,6 @@ impl Client {
     /// # Errors
     /// `ACCOUNT_NOT_FOUND`, or another [`Error`] if the call fails.
     pub async fn closure(&self, wallet: AccountId) -> Result<Closure, Error> {
-        let ask = |client: Self, request| async move {
-            ClosuresClient::new(client.transport()).get_closure(request).await
-        };
-        self.read(v1::GetClosureRequest { account: account_name(wallet) }, ask).await
+        self.read(v1::GetClosureRequest { account: account_name(wallet) }).await
     }
 }

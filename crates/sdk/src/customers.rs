@@ -6,8 +6,9 @@ use ledger::{AccountId, Amount, Currency, Time};
 use wire::convert::{CardId, account_id, account_name, card_name, named_card};
 use wire::proto::v1;
 
+use crate::call::Call;
 use crate::cards::Cards;
-use crate::client::{Client, timed};
+use crate::client::Client;
 use crate::error::Error;
 use crate::money::{Money, units};
 use crate::posted::{Posted, time};
@@ -436,11 +437,7 @@ impl Client {
     /// # Errors
     /// A rejection, refusal or failure. After [`Error::Unknown`], send the same card again.
     pub async fn bind_card(&self, new: &NewCard) -> Result<Posted, Error> {
-        self.insist(|left| {
-            let (mut api, message) = (self.customers_api(), new.message.clone());
-            async move { api.bind_card(timed(message, left)).await }
-        })
-        .await
+        self.write(Call::of(&new.message)).await
     }
 
     /// Sends a customer or card operation. Retries like [`Client::send`].
@@ -448,32 +445,22 @@ impl Client {
     /// # Errors
     /// As [`Self::bind_card`].
     pub async fn change_customer(&self, request: &CustomerRequest) -> Result<Posted, Error> {
-        self.insist(|left| {
-            let (mut api, wanted) = (self.customers_api(), request.wanted.clone());
-            let mut repayments = self.repayments_api();
-            async move {
-                match wanted {
-                    Wanted::TopUp(message) => repayments.create_top_up(timed(message, left)).await,
-                    Wanted::Withdraw(message) => {
-                        repayments.create_withdrawal(timed(message, left)).await
-                    }
-                    Wanted::Label(message) => api.label_card(timed(message, left)).await,
-                    Wanted::Unbind(message) => api.unbind_card(timed(message, left)).await,
-                    Wanted::Autopay(mut message) => {
-                        message.password = self.password.reveal();
-                        api.set_autopay(timed(message, left)).await
-                    }
-                    Wanted::Remind(message) => api.set_card_reminder(timed(message, left)).await,
-                    Wanted::Stop(message) => api.stop_autopay(timed(message, left)).await,
-                    Wanted::Level(message) => api.set_customer_level(timed(message, left)).await,
-                    Wanted::Limit(message) => api.set_customer_limit(timed(message, left)).await,
-                    Wanted::Identity(message) => {
-                        api.set_customer_identity(timed(message, left)).await
-                    }
-                }
-            }
-        })
-        .await
+        let call = match &request.wanted {
+            Wanted::TopUp(message) => Call::of(message),
+            Wanted::Withdraw(message) => Call::of(message),
+            Wanted::Label(message) => Call::of(message),
+            Wanted::Unbind(message) => Call::of(message),
+            Wanted::Autopay(message) => Call::of(&v1::SetAutopayRequest {
+                password: self.password.reveal(),
+                ..message.clone()
+            }),
+            Wanted::Remind(message) => Call::of(message),
+            Wanted::Stop(message) => Call::of(message),
+            Wanted::Level(message) => Call::of(message),
+            Wanted::Limit(message) => Call::of(message),
+            Wanted::Identity(message) => Call::of(message),
+        };
+        self.write(call).await
     }
 
     /// Reads a customer.
@@ -500,11 +487,7 @@ impl Client {
     ) -> Result<(Customer, Cards), Error> {
         let (account, stale_ok) = (account_name(account), freshness.stale_ok());
         let request = v1::GetCustomerRequest { account, stale_ok };
-        let answer = self
-            .read(request, |client, request| async move {
-                client.customers_api().get_customer(request).await
-            })
-            .await?;
+        let answer = self.read(request).await?;
         let cards = Cards::read(&answer.cards, answer.card_verification.as_ref());
         Customer::read(&answer).zip(cards).ok_or(Error::Unreadable("customer"))
     }
@@ -516,11 +499,7 @@ impl Client {
     /// fails.
     pub async fn card_bill(&self, (account, card): (AccountId, CardId)) -> Result<CardBill, Error> {
         let request = v1::GetCardBillRequest { name: card_name(account, card) };
-        let answer = self
-            .read(request, |client, request| async move {
-                client.customers_api().get_card_bill(request).await
-            })
-            .await?;
+        let answer = self.read(request).await?;
         CardBill::read(&answer).ok_or(Error::Unreadable("bill"))
     }
 }

@@ -8,7 +8,8 @@ use tonic::Response;
 use wire::proto::v1;
 use wire::status::ALIAS_DELETED;
 
-use crate::client::{Client, timed};
+use crate::call::{Call, timed};
+use crate::client::Client;
 use crate::error::Error;
 use crate::posted::Posted;
 
@@ -23,58 +24,83 @@ pub enum AliasState {
     Unknown,
 }
 
-/// Asks for a change of the directory, again while that makes sense.
-macro_rules! change {
-    ($(#[$doc:meta])* $name:ident($request:ty)) => {
-        $(#[$doc])*
-        ///
-        /// # Errors
-        /// A rejection, refusal or failure. After [`Error::Unknown`], send the same request again.
-        pub async fn $name(&self, request: $request) -> Result<Posted, Error> {
-            let ask = |client: Self, request| async move {
-                client.directory_api().$name(request).await
-            };
-            Posted::read(&self.read(request, ask).await?)
-        }
-    };
-}
-
 impl Client {
-    change! {
-        /// Creates or updates a tenant's label and rate limit. Operators only.
-        put_tenant(v1::PutTenantRequest)
+    /// Creates or updates a tenant's label and rate limit. Operators only.
+    ///
+    /// # Errors
+    /// A rejection, refusal or failure. After [`Error::Unknown`], send the same request again.
+    pub async fn put_tenant(&self, request: v1::PutTenantRequest) -> Result<Posted, Error> {
+        Posted::read(&self.read(request).await?)
     }
-    change! {
-        /// Isolates tenants from each other, or lets them all pay each other. Needs an admin key.
-        set_tenant_isolation(v1::SetTenantIsolationRequest)
+
+    /// Isolates tenants from each other, or lets them all pay each other. Needs an admin key.
+    ///
+    /// # Errors
+    /// A rejection, refusal or failure. After [`Error::Unknown`], send the same request again.
+    pub async fn set_tenant_isolation(
+        &self,
+        request: v1::SetTenantIsolationRequest,
+    ) -> Result<Posted, Error> {
+        Posted::read(&self.read(request).await?)
     }
-    change! {
-        /// Allows or disallows payments between two tenants. Needs an admin key.
-        set_tenant_pair(v1::SetTenantPairRequest)
+
+    /// Allows or disallows payments between two tenants. Needs an admin key.
+    ///
+    /// # Errors
+    /// A rejection, refusal or failure. After [`Error::Unknown`], send the same request again.
+    pub async fn set_tenant_pair(
+        &self,
+        request: v1::SetTenantPairRequest,
+    ) -> Result<Posted, Error> {
+        Posted::read(&self.read(request).await?)
     }
-    change! {
-        /// Revokes an API key. Operators only.
-        revoke_api_key(v1::RevokeApiKeyRequest)
+
+    /// Revokes an API key. Operators only.
+    ///
+    /// # Errors
+    /// A rejection, refusal or failure. After [`Error::Unknown`], send the same request again.
+    pub async fn revoke_api_key(&self, request: v1::RevokeApiKeyRequest) -> Result<Posted, Error> {
+        Posted::read(&self.read(request).await?)
     }
-    change! {
-        /// Creates an alias that the tenant can use in place of an account id.
-        put_alias(v1::PutAliasRequest)
+
+    /// Creates an alias that the tenant can use in place of an account id.
+    ///
+    /// # Errors
+    /// A rejection, refusal or failure. After [`Error::Unknown`], send the same request again.
+    pub async fn put_alias(&self, request: v1::PutAliasRequest) -> Result<Posted, Error> {
+        Posted::read(&self.read(request).await?)
     }
-    change! {
-        /// Deletes an alias.
-        delete_alias(v1::DeleteAliasRequest)
+
+    /// Deletes an alias.
+    ///
+    /// # Errors
+    /// A rejection, refusal or failure. After [`Error::Unknown`], send the same request again.
+    pub async fn delete_alias(&self, request: v1::DeleteAliasRequest) -> Result<Posted, Error> {
+        Posted::read(&self.read(request).await?)
     }
-    change! {
-        /// Publishes a table. Operators only.
-        publish_table(v1::PublishTableRequest)
+
+    /// Publishes a table. Operators only.
+    ///
+    /// # Errors
+    /// A rejection, refusal or failure. After [`Error::Unknown`], send the same request again.
+    pub async fn publish_table(&self, request: v1::PublishTableRequest) -> Result<Posted, Error> {
+        Posted::read(&self.read(request).await?)
     }
-    change! {
-        /// Withdraws a table. Operators only.
-        withdraw_table(v1::WithdrawTableRequest)
+
+    /// Withdraws a table. Operators only.
+    ///
+    /// # Errors
+    /// A rejection, refusal or failure. After [`Error::Unknown`], send the same request again.
+    pub async fn withdraw_table(&self, request: v1::WithdrawTableRequest) -> Result<Posted, Error> {
+        Posted::read(&self.read(request).await?)
     }
-    change! {
-        /// Raises the feature level. Operators only.
-        raise_level(v1::RaiseLevelRequest)
+
+    /// Raises the feature level. Operators only.
+    ///
+    /// # Errors
+    /// A rejection, refusal or failure. After [`Error::Unknown`], send the same request again.
+    pub async fn raise_level(&self, request: v1::RaiseLevelRequest) -> Result<Posted, Error> {
+        Posted::read(&self.read(request).await?)
     }
 
     /// Creates an API key and returns its secret. Operators only.
@@ -84,7 +110,7 @@ impl Client {
     /// create another.
     pub async fn create_api_key(&self, wanted: v1::ApiKey) -> Result<String, Error> {
         let request = v1::CreateApiKeyRequest { api_key: Some(wanted) };
-        let answer = self.directory_api().create_api_key(timed(request, self.timeout())).await;
+        let answer = self.unary(timed(Call::of(&request), self.timeout())).await;
         let answer = answer.map_err(|status| Error::of_status(&status))?;
         Ok(answer.into_inner().secret)
     }
@@ -95,9 +121,7 @@ impl Client {
     /// [`Error::Refused`] with `ALIAS_NOT_FOUND`, or another [`Error`] if the call fails.
     pub async fn alias(&self, alias: &str) -> Result<AccountId, Error> {
         let request = v1::GetAliasRequest { alias: alias.to_owned() };
-        let ask =
-            |client: Self, request| async move { client.directory_api().get_alias(request).await };
-        let answer = self.read(request, ask).await?;
+        let answer = self.read(request).await?;
         let account = wire::convert::account_id("account", &answer.account);
         account.map_err(|_| Error::Unreadable("alias"))
     }
@@ -108,8 +132,8 @@ impl Client {
     /// An [`Error`] if the call is refused or fails.
     pub async fn alias_state(&self, alias: &str) -> Result<AliasState, Error> {
         let request = v1::GetAliasRequest { alias: alias.to_owned() };
-        let ask = |client: Self, request: tonic::Request<v1::GetAliasRequest>| async move {
-            match client.directory_api().get_alias(request).await {
+        let attempt = |request| async move {
+            match self.unary::<v1::Alias>(request).await {
                 Ok(found) => Ok(Response::new(Some(found.into_inner().account))),
                 Err(status) if status.metadata().contains_key(ALIAS_DELETED) => {
                     Ok(Response::new(None))
@@ -117,7 +141,8 @@ impl Client {
                 Err(status) => Err(status),
             }
         };
-        let answer: Result<Option<String>, Error> = self.read(request, ask).await;
+        let answer: Result<Option<String>, Error> =
+            self.read_with(Call::of(&request), attempt).await;
         match answer {
             Ok(Some(account)) => wire::convert::account_id("account", &account)
                 .map(AliasState::Account)
@@ -134,9 +159,7 @@ impl Client {
     /// # Errors
     /// [`Error::Refused`] with `TABLE_NOT_FOUND`, or another [`Error`] if the call fails.
     pub async fn table(&self, request: v1::GetTableRequest) -> Result<v1::Table, Error> {
-        let ask =
-            |client: Self, request| async move { client.directory_api().get_table(request).await };
-        self.read(request, ask).await
+        self.read(request).await
     }
 
     /// Reads the cluster directory, excluding aliases. Operators only.
@@ -144,9 +167,6 @@ impl Client {
     /// # Errors
     /// An [`Error`] if the call is refused or fails.
     pub async fn directory(&self) -> Result<v1::GetDirectoryResponse, Error> {
-        let ask = |client: Self, request| async move {
-            client.directory_api().get_directory(request).await
-        };
-        self.read(v1::GetDirectoryRequest {}, ask).await
+        self.read(v1::GetDirectoryRequest {}).await
     }
 }

@@ -7,7 +7,8 @@ use wire::convert::{CardId, EnvelopeId, account_id, account_name, envelope_id, e
 use wire::proto::v1;
 
 use crate::annotated::Annotated;
-use crate::client::{Client, timed};
+use crate::call::Call;
+use crate::client::Client;
 use crate::error::Error;
 use crate::money::Money;
 use crate::posted::{Posted, time};
@@ -197,11 +198,7 @@ impl Client {
     /// # Errors
     /// A rejection, refusal or failure. After [`Error::Unknown`], send the same envelope again.
     pub async fn send_envelope(&self, new: &NewEnvelope) -> Result<Posted, Error> {
-        self.insist(|left| {
-            let (mut api, message) = (self.envelopes_api(), new.message.clone());
-            async move { api.create_envelope(timed(message, left)).await }
-        })
-        .await
+        self.write(Call::of(&new.message)).await
     }
 
     /// Reads an envelope.
@@ -223,11 +220,7 @@ impl Client {
     ) -> Result<Annotated<Envelope>, Error> {
         let name = envelope_name(id);
         let request = v1::GetEnvelopeRequest { name, stale_ok: freshness.stale_ok() };
-        let answer = self
-            .read(request, |client, request| async move {
-                client.envelopes_api().get_envelope(request).await
-            })
-            .await?;
+        let answer = self.read(request).await?;
         let envelope = Envelope::read(&answer).ok_or(Error::Unreadable("envelope"))?;
         Ok(Annotated::new(envelope, answer.greeting, answer.metadata))
     }

@@ -7,7 +7,8 @@ use wire::convert::{account_id, account_name};
 use wire::proto::v1;
 
 use crate::annotated::Annotated;
-use crate::client::{Client, timed};
+use crate::call::Call;
+use crate::client::Client;
 use crate::endpoint_details::EndpointDetails;
 use crate::error::Error;
 use crate::posted::{Posted, time};
@@ -324,20 +325,13 @@ impl Client {
     /// # Errors
     /// A rejection or a failure. After [`Error::Unknown`], send the same request again.
     pub async fn change_endpoint(&self, request: &EndpointRequest) -> Result<Posted, Error> {
-        self.insist(|left| {
-            let (mut api, wanted) = (self.events_api(), request.wanted.clone());
-            async move {
-                match wanted {
-                    Wanted::Set(message) => api.set_endpoint(timed(message, left)).await,
-                    Wanted::Stop(message) => api.stop_endpoint(timed(message, left)).await,
-                    Wanted::Rotate(message) => {
-                        api.rotate_endpoint_secret(timed(message, left)).await
-                    }
-                    Wanted::Replay(message) => api.replay_events(timed(message, left)).await,
-                }
-            }
-        })
-        .await
+        let call = match &request.wanted {
+            Wanted::Set(message) => Call::of(message),
+            Wanted::Stop(message) => Call::of(message),
+            Wanted::Rotate(message) => Call::of(message),
+            Wanted::Replay(message) => Call::of(message),
+        };
+        self.write(call).await
     }
 
     /// Lists up to `limit` (1 to 1,000) of an account's events, oldest first, starting after `after` or from the
@@ -383,11 +377,7 @@ impl Client {
         let (parent, after) = (account_name(account), named(after));
         let request =
             v1::ListEventsRequest { parent, after, page_size, stale_ok: false, without_postings };
-        let page = self
-            .read(request, |client, request| async move {
-                client.events_api().list_events(request).await
-            })
-            .await?;
+        let page = self.read(request).await?;
         page.events.into_iter().map(Event::read_annotated).collect()
     }
 
@@ -415,7 +405,8 @@ impl Client {
     ) -> Result<impl Stream<Item = Result<Annotated<Event>, Error>> + Send + use<>, Error> {
         let (parent, after) = (account_name(account), named(after));
         let request = v1::WatchEventsRequest { parent, after, without_postings: false };
-        let told = self.events_api().watch_events(request).await;
+        let told =
+            v1::events_client::EventsClient::new(self.transport()).watch_events(request).await;
         let told = told.map_err(|status| Error::of_status(&status))?.into_inner();
         let failed = |status: Status| Error::of_status(&status);
         Ok(told.map_err(failed).and_then(|event| std::future::ready(Event::read_annotated(event))))
@@ -444,11 +435,7 @@ impl Client {
     ) -> Result<EndpointDetails, Error> {
         let (account, stale_ok) = (account_name(account), freshness.stale_ok());
         let request = v1::GetEndpointRequest { account, stale_ok };
-        let answer = self
-            .read(request, |client, request| async move {
-                client.events_api().get_endpoint(request).await
-            })
-            .await?;
+        let answer = self.read(request).await?;
         EndpointDetails::read(&answer).ok_or(Error::Unreadable("endpoint"))
     }
 
@@ -458,11 +445,7 @@ impl Client {
     /// As [`Self::endpoint`].
     pub async fn endpoint_secret(&self, account: AccountId) -> Result<EndpointSecret, Error> {
         let request = v1::GetEndpointSecretRequest { account: account_name(account) };
-        let answer = self
-            .read(request, |client, request| async move {
-                client.events_api().get_endpoint_secret(request).await
-            })
-            .await?;
+        let answer = self.read(request).await?;
         let v1::EndpointSecret { signing_secrets: signing, sealing_keys: sealing } = answer;
         Ok(EndpointSecret { signing, sealing })
     }

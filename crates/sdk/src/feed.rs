@@ -52,10 +52,7 @@ impl Client {
         &self,
         request: SetTenantEndpointRequest,
     ) -> Result<Posted, Error> {
-        let ask = |client: Self, request| async move {
-            FeedClient::new(client.transport()).set_tenant_endpoint(request).await
-        };
-        Posted::read(&self.read(request, ask).await?)
+        Posted::read(&self.read(request).await?)
     }
 
     /// Stops deliveries to the tenant's endpoint.
@@ -64,10 +61,7 @@ impl Client {
     /// As [`Self::set_tenant_endpoint`], and `ORDER_NOT_FOUND` if the tenant has no endpoint.
     pub async fn stop_tenant_endpoint(&self, key: &str) -> Result<Posted, Error> {
         let request = v1::StopTenantEndpointRequest { idempotency_key: key.to_owned() };
-        let ask = |client: Self, request| async move {
-            FeedClient::new(client.transport()).stop_tenant_endpoint(request).await
-        };
-        Posted::read(&self.read(request, ask).await?)
+        Posted::read(&self.read(request).await?)
     }
 
     /// Rotates the keys of the tenant's endpoint. The previous keys stay in use for 24 hours.
@@ -76,10 +70,7 @@ impl Client {
     /// As [`Self::stop_tenant_endpoint`].
     pub async fn rotate_tenant_endpoint_secret(&self, key: &str) -> Result<Posted, Error> {
         let request = v1::RotateTenantEndpointSecretRequest { idempotency_key: key.to_owned() };
-        let ask = |client: Self, request| async move {
-            FeedClient::new(client.transport()).rotate_tenant_endpoint_secret(request).await
-        };
-        Posted::read(&self.read(request, ask).await?)
+        Posted::read(&self.read(request).await?)
     }
 
     /// Redelivers the tenant's events from a time on.
@@ -90,10 +81,7 @@ impl Client {
         &self,
         request: ReplayTenantEventsRequest,
     ) -> Result<Posted, Error> {
-        let ask = |client: Self, request| async move {
-            FeedClient::new(client.transport()).replay_tenant_events(request).await
-        };
-        Posted::read(&self.read(request, ask).await?)
+        Posted::read(&self.read(request).await?)
     }
 
     /// Returns the tenant's endpoint and its latest deliveries.
@@ -101,10 +89,7 @@ impl Client {
     /// # Errors
     /// `ORDER_NOT_FOUND` if the tenant has no endpoint, or the failure of the call.
     pub async fn tenant_endpoint(&self) -> Result<TenantEndpoint, Error> {
-        let ask = |client: Self, request| async move {
-            FeedClient::new(client.transport()).get_tenant_endpoint(request).await
-        };
-        self.read(v1::GetTenantEndpointRequest {}, ask).await
+        self.read(v1::GetTenantEndpointRequest {}).await
     }
 
     /// Returns the keys that verify and decrypt the tenant's webhooks.
@@ -112,10 +97,7 @@ impl Client {
     /// # Errors
     /// As [`Self::tenant_endpoint`].
     pub async fn tenant_endpoint_secret(&self) -> Result<EndpointSecret, Error> {
-        let ask = |client: Self, request| async move {
-            FeedClient::new(client.transport()).get_tenant_endpoint_secret(request).await
-        };
-        let secret = self.read(v1::GetTenantEndpointSecretRequest {}, ask).await?;
+        let secret = self.read(v1::GetTenantEndpointSecretRequest {}).await?;
         Ok(EndpointSecret { signing: secret.signing_secrets, sealing: secret.sealing_keys })
     }
 }
@@ -138,10 +120,11 @@ impl Follower {
                 // If the cause is permanent, such as a revoked key, opening the stream again reports it.
                 runtime::sleep(REOPEN_AFTER).await;
             }
-            let ask = |client: Client, request| async move {
+            let client = &self.client;
+            let open = |request| async move {
                 FeedClient::new(client.transport()).watch_feed(request).await
             };
-            self.open = Some(self.client.read(self.request.clone(), ask).await?);
+            self.open = Some(client.read_with(self.request.clone(), open).await?);
         }
     }
 }

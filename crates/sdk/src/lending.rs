@@ -4,7 +4,6 @@ pub use wire::convert::lending::figures;
 use wire::convert::lending::sum_by_product;
 use wire::limits::PAGE_SIZE_MAX;
 use wire::proto::v1;
-use wire::proto::v1::lending_client::LendingClient;
 pub use wire::proto::v1::{
     ImportLoanRequest, ImportedLoan, LendingWorkItem, LendingWorkKind, PortfolioRow,
 };
@@ -32,11 +31,7 @@ impl Client {
     /// # Errors
     /// When the cluster does not answer, or the query is invalid.
     pub async fn portfolio_page(&self, query: &ListQuery) -> Result<ListPage<PortfolioRow>, Error> {
-        let ask = |client: Self, request| async move {
-            LendingClient::new(client.transport()).get_portfolio(request).await
-        };
-        let page =
-            self.read(v1::GetPortfolioRequest { query: Some(query.to_proto()) }, ask).await?;
+        let page = self.read(v1::GetPortfolioRequest { query: Some(query.to_proto()) }).await?;
         Ok(ListPage::new(page.rows, page.next_page_token))
     }
 
@@ -52,10 +47,7 @@ impl Client {
     ) -> Result<ListPage<LendingWorkItem>, Error> {
         let query = Some(query.to_proto());
         let request = v1::ListLendingWorkRequest { query, kind: kind.into(), min_days_past_due };
-        let ask = |client: Self, request| async move {
-            LendingClient::new(client.transport()).list_lending_work(request).await
-        };
-        let page = self.read(request, ask).await?;
+        let page = self.read(request).await?;
         Ok(ListPage::new(page.items, page.next_page_token))
     }
 
@@ -64,9 +56,6 @@ impl Client {
     /// # Errors
     /// `INVALID_FIELD` if the loan's figures contradict each other or its line, and the rejections of a new plan.
     pub async fn import_loan(&self, loan: ImportLoanRequest) -> Result<ImportedLoan, Error> {
-        let ask = |client: Self, request| async move {
-            LendingClient::new(client.transport()).import_loan(request).await
-        };
-        self.read(loan, ask).await
+        self.read(loan).await
     }
 }

@@ -33,6 +33,7 @@ mod audit_log;
 mod bills;
 mod bookmarks;
 mod buckets;
+mod call;
 mod card_fees;
 mod cards;
 mod charges;

@@ -5,7 +5,6 @@ use std::marker::PhantomData;
 use ledger::{AccountId, HoldState};
 use wire::convert::{ChargeId, Metadata, account_id, account_name, charge_name};
 use wire::proto::v1;
-use wire::proto::v1::lists_client::ListsClient;
 
 use crate::{
     Account, Annotated, Charge, ChargeDetails, ChargeState, Client, Envelope, EnvelopeState, Error,
@@ -166,10 +165,7 @@ impl Client {
     ) -> Result<ListPage<Annotated<Account>>, Error> {
         let ListFilter { metadata, state, .. } = filter.clone();
         let request = v1::ListAccountsRequest { query: Some(query.to_proto()), metadata, state };
-        let ask = |client: Self, request| async move {
-            ListsClient::new(client.transport()).list_accounts(request).await
-        };
-        let answer = self.read(request, ask).await?;
+        let answer = self.read(request).await?;
         page(answer.accounts, answer.next_page_token, Account::read_annotated)
     }
 
@@ -185,10 +181,7 @@ impl Client {
         let ListFilter { account, metadata, state, .. } = filter.clone();
         let request =
             v1::ListHoldsRequest { query: Some(query.to_proto()), account, metadata, state };
-        let ask = |client: Self, request| async move {
-            ListsClient::new(client.transport()).list_holds(request).await
-        };
-        let answer = self.read(request, ask).await?;
+        let answer = self.read(request).await?;
         page(answer.holds, answer.next_page_token, |row| {
             Some(Annotated::new(Hold::read(&row)?, row.memo, row.metadata))
         })
@@ -206,10 +199,7 @@ impl Client {
         let ListFilter { account, metadata, state, .. } = filter.clone();
         let request =
             v1::ListChargesRequest { query: Some(query.to_proto()), account, metadata, state };
-        let ask = |client: Self, request| async move {
-            ListsClient::new(client.transport()).list_charges(request).await
-        };
-        let answer = self.read(request, ask).await?;
+        let answer = self.read(request).await?;
         page(answer.charges, answer.next_page_token, |row| ChargeDetails::read(&row))
     }
 
@@ -225,10 +215,7 @@ impl Client {
         let ListFilter { account, metadata, charge, .. } = filter.clone();
         let request =
             v1::ListRefundsRequest { query: Some(query.to_proto()), account, metadata, charge };
-        let ask = |client: Self, request| async move {
-            ListsClient::new(client.transport()).list_refunds(request).await
-        };
-        let answer = self.read(request, ask).await?;
+        let answer = self.read(request).await?;
         page(answer.refunds, answer.next_page_token, |row| Refund::read(&row))
     }
 
@@ -244,10 +231,7 @@ impl Client {
         let ListFilter { account, metadata, state, .. } = filter.clone();
         let request =
             v1::ListEnvelopesRequest { query: Some(query.to_proto()), account, metadata, state };
-        let ask = |client: Self, request| async move {
-            ListsClient::new(client.transport()).list_envelopes(request).await
-        };
-        let answer = self.read(request, ask).await?;
+        let answer = self.read(request).await?;
         page(answer.envelopes, answer.next_page_token, |row| {
             Some(Annotated::new(Envelope::read(&row)?, row.greeting, row.metadata))
         })
@@ -268,10 +252,7 @@ impl Client {
             account,
             without_postings,
         };
-        let ask = |client: Self, request| async move {
-            ListsClient::new(client.transport()).list_tenant_events(request).await
-        };
-        let answer = self.read(request, ask).await?;
+        let answer = self.read(request).await?;
         let page = page(answer.events, answer.next_page_token, |row| {
             let account = account_id("account", &row.account).ok()?;
             Some((account, Event::read_annotated(row).ok()?))

@@ -4,7 +4,8 @@ use ledger::{AccountId, Currency, Time};
 use wire::convert::{OfferId, account_id, account_name, offer_id, offer_name};
 use wire::proto::v1;
 
-use crate::client::{Client, timed};
+use crate::call::Call;
+use crate::client::Client;
 use crate::error::Error;
 use crate::money::Money;
 use crate::posted::{Posted, time};
@@ -110,11 +111,7 @@ impl Client {
     /// # Errors
     /// A rejection, refusal or failure. After [`Error::Unknown`], send the same offer again.
     pub async fn send_offer(&self, new: &NewOffer) -> Result<Posted, Error> {
-        self.insist(|left| {
-            let (mut api, message) = (self.offers_api(), new.message.clone());
-            async move { api.create_offer(timed(message, left)).await }
-        })
-        .await
+        self.write(Call::of(&new.message)).await
     }
 
     /// Reads an offer.
@@ -123,11 +120,7 @@ impl Client {
     /// [`Error::Rejected`] with `ORDER_NOT_FOUND` if it does not exist, or another [`Error`] if the call fails.
     pub async fn offer(&self, id: OfferId, freshness: Freshness) -> Result<Offer, Error> {
         let request = v1::GetOfferRequest { name: offer_name(id), stale_ok: freshness.stale_ok() };
-        let answer =
-            self.read(request, |client, request| async move {
-                client.offers_api().get_offer(request).await
-            })
-            .await?;
+        let answer = self.read(request).await?;
         Offer::read(&answer).ok_or(Error::Unreadable("offer"))
     }
 }

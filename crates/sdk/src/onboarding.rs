@@ -6,13 +6,13 @@ use ledger::AccountId;
 pub use wire::convert::ServiceId;
 use wire::convert::{account_name, named_service};
 use wire::proto::v1;
-use wire::proto::v1::onboarding_client::OnboardingClient;
 pub use wire::proto::v1::{
     AbnormalOrder, Anomaly, BreakerSettings, BreakerState, Service, ServiceMode, ServiceStage,
 };
 
 pub use self::change::{ServiceChange, ServiceSettings};
-use crate::client::{Client, timed};
+use crate::call::Call;
+use crate::client::Client;
 use crate::{Error, ListPage, ListQuery, Money};
 
 /// An application for a service. It holds its idempotency key, so resending it is safe.
@@ -65,10 +65,7 @@ impl Client {
     /// # Errors
     /// As [`Client::send`], and `SERVICE_EXISTS`.
     pub async fn create_service(&self, new: &NewService) -> Result<ServiceId, Error> {
-        let send = |left| async move {
-            OnboardingClient::new(self.transport()).create_service(timed(new.0.clone(), left)).await
-        };
-        self.insist_and_read(send, |posted| service_id(&posted.resource)).await
+        self.write_and_read(Call::of(&new.0), |posted| service_id(&posted.resource)).await
     }
 
     /// Reads a service.
@@ -76,10 +73,7 @@ impl Client {
     /// # Errors
     /// `SERVICE_NOT_FOUND`, or another [`Error`] if the call fails.
     pub async fn service(&self, id: ServiceId) -> Result<Service, Error> {
-        let ask = |client: Self, call| async move {
-            OnboardingClient::new(client.transport()).get_service(call).await
-        };
-        self.read(v1::GetServiceRequest { name: id.to_string() }, ask).await
+        self.read(v1::GetServiceRequest { name: id.to_string() }).await
     }
 
     /// Finds a merchant's service by its code.
@@ -87,14 +81,11 @@ impl Client {
     /// # Errors
     /// As [`Client::service`].
     pub async fn find_service(&self, merchant: AccountId, code: &str) -> Result<ServiceId, Error> {
-        let ask = |client: Self, call| async move {
-            OnboardingClient::new(client.transport()).find_service(call).await
-        };
         let request = v1::FindServiceRequest {
             merchant_account: account_name(merchant),
             code: code.to_owned(),
         };
-        service_id(&self.read(request, ask).await?.name)
+        service_id(&self.read(request).await?.name)
     }
 
     /// Lists the tenant's services, optionally those of one merchant or in one stage.
@@ -112,10 +103,7 @@ impl Client {
             account: merchant.map(account_name).unwrap_or_default(),
             stage: stage.unwrap_or_default().into(),
         };
-        let ask = |client: Self, call| async move {
-            OnboardingClient::new(client.transport()).list_services(call).await
-        };
-        let page = self.read(request, ask).await?;
+        let page = self.read(request).await?;
         Ok(ListPage::new(page.services, page.next_page_token))
     }
 
@@ -132,10 +120,7 @@ impl Client {
             query: Some(query.to_proto()),
             service: service.to_string(),
         };
-        let ask = |client: Self, call| async move {
-            OnboardingClient::new(client.transport()).list_abnormal_orders(call).await
-        };
-        let page = self.read(request, ask).await?;
+        let page = self.read(request).await?;
         Ok(ListPage::new(page.abnormal_orders, page.next_page_token))
     }
 }

@@ -6,7 +6,8 @@ use ledger::AccountId;
 use wire::convert::account_name;
 use wire::proto::v1;
 
-use crate::client::{Client, timed};
+use crate::call::Call;
+use crate::client::Client;
 use crate::error::Error;
 use crate::posted::Posted;
 
@@ -106,15 +107,10 @@ impl Client {
     /// [`Error::Rejected`] with `PASSWORD_WRONG`, `PASSWORD_LOCKED` or `PASSWORD_NOT_SET`, or another [`Error`] if the
     /// call fails.
     pub async fn ask_password(&self, request: &PasswordRequest) -> Result<Posted, Error> {
-        self.insist(|left| {
-            let (mut api, wanted) = (self.customers_api(), request.wanted.clone());
-            async move {
-                match wanted {
-                    Wanted::Set(message) => api.set_password(timed(message, left)).await,
-                    Wanted::Check(message) => api.check_password(timed(message, left)).await,
-                }
-            }
-        })
-        .await
+        let call = match &request.wanted {
+            Wanted::Set(message) => Call::of(message),
+            Wanted::Check(message) => Call::of(message),
+        };
+        self.write(call).await
     }
 }

@@ -4,7 +4,8 @@ use ledger::{AccountId, Time};
 use wire::convert::{CardId, account_name};
 use wire::proto::v1;
 
-use crate::client::{Client, timed};
+use crate::call::Call;
+use crate::client::Client;
 use crate::error::Error;
 use crate::money::Money;
 use crate::posted::{Posted, time};
@@ -69,11 +70,7 @@ impl Client {
     /// A rejection such as `LIMIT_EXCEEDED`, a refusal or a failure. After [`Error::Unknown`], send the same payment
     /// again.
     pub async fn pay(&self, new: &NewPayment) -> Result<Posted, Error> {
-        self.insist(|left| {
-            let (mut api, message) = (self.customers_api(), new.message.clone());
-            async move { api.pay(timed(message, left)).await }
-        })
-        .await
+        self.write(Call::of(&new.message)).await
     }
 
     /// Creates a payment code, valid for one payment and one minute.
@@ -97,11 +94,7 @@ impl Client {
             account: account_name(payer),
             credit_product: product.to_owned(),
         };
-        let made = self
-            .read(request, |client, request| async move {
-                client.customers_api().create_payment_code(request).await
-            })
-            .await?;
+        let made = self.read(request).await?;
         let expires_at = time(made.expire_time.as_ref()).ok_or(Error::Unreadable("code"))?;
         Ok(PaymentCode { code: made.code, expires_at })
     }

@@ -1,13 +1,12 @@
 //! Payroll 商家转账到零钱: a named batch of transfers from one account to many wallets.
 
-use std::time::Duration;
-
 use ledger::{AccountId, Amount};
 use prost::Message;
 use wire::convert::account_name;
 use wire::proto::v1;
 
-use crate::client::{Client, check_size, each_of, timed};
+use crate::call::Call;
+use crate::client::{Client, check_size};
 use crate::error::Error;
 use crate::money::{Money, units};
 use crate::posted::Posted;
@@ -65,15 +64,8 @@ impl Client {
         if let Err(refused) = check_size(count, payroll.message.encoded_len()) {
             return vec![Err(refused); count.max(1)];
         }
-        let attempt = |places: &[usize], left: Duration| {
-            let (mut api, message) = (self.charges_api(), payroll.part(places));
-            async move {
-                let count = message.rows.len();
-                let answer = api.submit_payroll(timed(message, left)).await;
-                each_of(count, answer.map(|answer| answer.into_inner().outcomes))
-            }
-        };
-        self.insist_on_each(count, attempt).await
+        let part = |places: &[usize]| Call::of(&payroll.part(places));
+        self.write_each(count, part, |answer| answer.outcomes).await
     }
 }
 

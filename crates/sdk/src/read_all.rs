@@ -74,8 +74,10 @@ impl Client {
     ) -> Result<impl Stream<Item = Result<Piece, Error>> + Send + use<>, Error> {
         let currency_code =
             currency.map_or_else(String::new, |currency| currency.code().to_owned());
-        let ask = |client: Self, request| async move { client.admin().read_all(request).await };
-        let pieces = self.read(v1::ReadAllRequest { currency_code }, ask).await?;
+        let open = |request| async move {
+            v1::admin_client::AdminClient::new(self.transport()).read_all(request).await
+        };
+        let pieces = self.read_with(v1::ReadAllRequest { currency_code }, open).await?;
         Ok(stream::unfold(Some(pieces), next))
     }
 }

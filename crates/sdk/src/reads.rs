@@ -2,18 +2,15 @@
 
 use futures::{Stream, TryStreamExt, stream};
 use ledger::{AccountId, HoldId, ReleasedOperation as Operation};
-use tonic::metadata::MetadataValue;
-use tonic::{Response, Status};
 use wire::convert::{
     ChargeId, EnvelopeId, OfferId, account_name, charge_name, envelope_name, hold_name, offer_name,
 };
 use wire::proto::v1;
 
 use crate::annotated::Annotated;
-use crate::client::{Client, timed};
+use crate::client::Client;
 use crate::error::Error;
 use crate::posted::Posted;
-use crate::retry::Attempts;
 use crate::views::{Account, Hold, Posting};
 
 /// The consistency of a read.
@@ -74,11 +71,7 @@ impl Client {
     ) -> Result<Annotated<Account>, Error> {
         let name = account_name(id);
         let request = v1::GetAccountRequest { name, stale_ok: freshness.stale_ok() };
-        let answer =
-            self.read(request, |client, request| async move {
-                client.inner().get_account(request).await
-            })
-            .await?;
+        let answer = self.read(request).await?;
         Account::read_annotated(answer).ok_or(Error::Unreadable("account"))
     }
 
@@ -101,9 +94,7 @@ impl Client {
     ) -> Result<Annotated<Hold>, Error> {
         let name = hold_name(id);
         let request = v1::GetHoldRequest { name, stale_ok: freshness.stale_ok() };
-        let answer = self
-            .read(request, |client, request| async move { client.inner().get_hold(request).await })
-            .await?;
+        let answer = self.read(request).await?;
         let hold = Hold::read(&answer).ok_or(Error::Unreadable("hold"))?;
         Ok(Annotated::new(hold, answer.memo, answer.metadata))
     }
@@ -188,11 +179,7 @@ impl Client {
             operation: operation.into(),
             idempotency_key: key.to_owned(),
         };
-        let answer =
-            self.read(request, |client, request| async move {
-                client.inner().lookup_outcome(request).await
-            })
-            .await?;
+        let answer = self.read(request).await?;
         Posted::of_outcome(&answer)
     }
 
@@ -204,11 +191,7 @@ impl Client {
         &self,
         request: v1::ListPostingsRequest,
     ) -> Result<v1::ListPostingsResponse, Error> {
-        self.read(
-            request,
-            |client, request| async move { client.inner().list_postings(request).await },
-        )
-        .await
+        self.read(request).await
     }
 
     /// Reads the newest statement page of up to 1,000 accounts. At the tenant's rate limit, the answer covers only the first ones.
@@ -219,33 +202,7 @@ impl Client {
         &self,
         request: v1::BatchListPostingsRequest,
     ) -> Result<v1::BatchListPostingsResponse, Error> {
-        let ask = |client: Self, request| async move {
-            client.inner().batch_list_postings(request).await
-        };
-        self.read(request, ask).await
-    }
-
-    /// Asks until there is an answer or time is up: a read may always be repeated.
-    pub(crate) async fn read<Q: Clone, A, F>(
-        &self,
-        question: Q,
-        ask: impl Fn(Self, tonic::Request<Q>) -> F,
-    ) -> Result<A, Error>
-    where
-        F: Future<Output = Result<Response<A>, Status>>,
-    {
-        let mut attempts = Attempts::new(self.timeout());
-        loop {
-            let mut request = timed(question.clone(), attempts.left());
-            request.metadata_mut().insert(wire::assets::HEADER, MetadataValue::from_static("1"));
-            let error = match ask(self.clone(), request).await {
-                Ok(answer) => return Ok(answer.into_inner()),
-                Err(status) => Error::of_status(&status),
-            };
-            if !attempts.again(&error).await {
-                return Err(error);
-            }
-        }
+        self.read(request).await
     }
 }
 

@@ -113,11 +113,7 @@ impl Client {
     /// [`Error::Rejected`] with `REFUND_NOT_FOUND` if it does not exist, or another [`Error`] if the call fails.
     pub async fn refund(&self, id: RefundId) -> Result<Refund, Error> {
         let request = v1::GetRefundRequest { name: refund_name(id) };
-        let answer = self
-            .read(request, |client, request| async move {
-                client.charges_api().get_refund(request).await
-            })
-            .await?;
+        let answer = self.read(request).await?;
         Refund::read(&answer).ok_or(Error::Unreadable("refund"))
     }
 
@@ -134,11 +130,7 @@ impl Client {
             merchant_account: account_name(merchant),
             out_refund_no: out_refund_no.to_owned(),
         };
-        let answer = self
-            .read(request, |client, request| async move {
-                client.charges_api().find_refund(request).await
-            })
-            .await?;
+        let answer = self.read(request).await?;
         Refund::read(&answer).ok_or(Error::Unreadable("refund"))
     }
 }

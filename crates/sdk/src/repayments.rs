@@ -7,7 +7,8 @@ use wire::convert::{
 };
 use wire::proto::v1;
 
-use crate::client::{Client, timed};
+use crate::call::Call;
+use crate::client::Client;
 use crate::error::Error;
 use crate::money::Money;
 use crate::posted::{Posted, time};
@@ -234,11 +235,7 @@ impl Client {
     /// # Errors
     /// A rejection, refusal or failure. After [`Error::Unknown`], send the same repayment again.
     pub async fn send_repayment(&self, new: &NewRepayment) -> Result<Posted, Error> {
-        self.insist(|left| {
-            let (mut api, message) = (self.repayments_api(), new.message.clone());
-            async move { api.create_repayment(timed(message, left)).await }
-        })
-        .await
+        self.write(Call::of(&new.message)).await
     }
 
     /// Records a bank's definite result for a repayment: it paid, or it did not and will not. `is_funding` selects the
@@ -260,11 +257,7 @@ impl Client {
             verdict: verdict.into(),
             is_funding,
         };
-        self.insist(|left| {
-            let (mut api, message) = (self.repayments_api(), message.clone());
-            async move { api.resolve_repayment(timed(message, left)).await }
-        })
-        .await
+        self.write(Call::of(&message)).await
     }
 
     /// Books an unsolicited bank payment to suspense, once per bank reference. A payout is a receivable; a collection
@@ -285,11 +278,7 @@ impl Client {
             amount: Some(amount.into()),
             is_funding,
         };
-        self.insist(|left| {
-            let (mut api, message) = (self.repayments_api(), message.clone());
-            async move { api.write_down_payment(timed(message, left)).await }
-        })
-        .await
+        self.write(Call::of(&message)).await
     }
 
     /// Books a bank's settlement of its collections (`is_funding`) or payouts for a business day, such as `2026-12-31`.
@@ -311,11 +300,7 @@ impl Client {
             amount: Some(amount.into()),
             is_funding,
         };
-        self.insist(|left| {
-            let (mut api, message) = (self.repayments_api(), message.clone());
-            async move { api.settle_bank_day(timed(message, left)).await }
-        })
-        .await
+        self.write(Call::of(&message)).await
     }
 
     /// Books to suspense the difference between a completed payment and the bank's settlement files. `listed_minor` is
@@ -337,11 +322,7 @@ impl Client {
             is_funding,
             listed_minor,
         };
-        self.insist(|left| {
-            let (mut api, message) = (self.repayments_api(), message.clone());
-            async move { api.correct_repayment(timed(message, left)).await }
-        })
-        .await
+        self.write(Call::of(&message)).await
     }
 
     /// Clears a suspense item, once. A bank collection is credited to the account; a bank payout (`is_collected`) is
@@ -363,11 +344,7 @@ impl Client {
             account: account_name(account),
             is_collected,
         };
-        self.insist(|left| {
-            let (mut api, message) = (self.repayments_api(), message.clone());
-            async move { api.clear_suspense(timed(message, left)).await }
-        })
-        .await
+        self.write(Call::of(&message)).await
     }
 
     /// Reads a page of the repayments, top-ups, withdrawals, card payments and card refunds of an account or of one of
@@ -387,11 +364,7 @@ impl Client {
             after: after.map(|after| after.to_string()).unwrap_or_default(),
             page_size: 0,
         };
-        let page = self
-            .read(request, |client, request| async move {
-                client.repayments_api().list_repayments(request).await
-            })
-            .await?;
+        let page = self.read(request).await?;
         let repayments = page.repayments.iter().map(Repayment::read).collect::<Option<_>>();
         let next = page.has_more.then(|| page.next_after.parse()).transpose();
         let read =
@@ -410,11 +383,7 @@ impl Client {
     ) -> Result<Repayment, Error> {
         let (name, stale_ok) = (repayment_name(id), freshness.stale_ok());
         let request = v1::GetRepaymentRequest { name, stale_ok };
-        let answer = self
-            .read(request, |client, request| async move {
-                client.repayments_api().get_repayment(request).await
-            })
-            .await?;
+        let answer = self.read(request).await?;
         Repayment::read(&answer).ok_or(Error::Unreadable("repayment"))
     }
 }

@@ -357,8 +357,8 @@ impl Request {
     }
 
     /// What is sent by itself.
-    pub(crate) fn command(&self) -> Command {
-        self.command.clone()
+    pub(crate) const fn command(&self) -> &Command {
+        &self.command
     }
 
     /// What is sent among others.

@@ -5,13 +5,13 @@
 use ledger::AccountId;
 use wire::convert::account_name;
 use wire::proto::v1::ListCredentialsRequest;
-use wire::proto::v1::credentials_client::CredentialsClient;
 pub use wire::proto::v1::{
     CreateCustomerSessionRequest, CreateMerchantKeyRequest, Credential, CredentialKind,
     IssuedCredential, RevokeCredentialRequest,
 };
 
-use crate::client::{Client, timed};
+use crate::call::Call;
+use crate::client::Client;
 use crate::error::Error;
 use crate::posted::Posted;
 
@@ -24,11 +24,7 @@ impl Client {
         &self,
         request: &CreateCustomerSessionRequest,
     ) -> Result<IssuedCredential, Error> {
-        let send = |left| async move {
-            let mut api = CredentialsClient::new(self.transport());
-            api.create_customer_session(timed(request.clone(), left)).await
-        };
-        self.insist_and_read(send, Ok).await
+        self.write_and_read(Call::of(request), Ok).await
     }
 
     /// Creates a key for one merchant. A retry with the same key gets the same secret. Do not log the result.
@@ -39,11 +35,7 @@ impl Client {
         &self,
         request: &CreateMerchantKeyRequest,
     ) -> Result<IssuedCredential, Error> {
-        let send = |left| async move {
-            let mut api = CredentialsClient::new(self.transport());
-            api.create_merchant_key(timed(request.clone(), left)).await
-        };
-        self.insist_and_read(send, Ok).await
+        self.write_and_read(Call::of(request), Ok).await
     }
 
     /// Ends a session or a merchant key, on every gateway at once.
@@ -54,11 +46,7 @@ impl Client {
         &self,
         request: &RevokeCredentialRequest,
     ) -> Result<Posted, Error> {
-        self.insist(|left| async move {
-            let mut api = CredentialsClient::new(self.transport());
-            api.revoke_credential(timed(request.clone(), left)).await
-        })
-        .await
+        self.write(Call::of(request)).await
     }
 
     /// Lists an account's valid sessions and merchant keys, the oldest first.
@@ -66,10 +54,7 @@ impl Client {
     /// # Errors
     /// `ACCOUNT_NOT_FOUND`, or another [`Error`] if the call fails.
     pub async fn list_credentials(&self, account: AccountId) -> Result<Vec<Credential>, Error> {
-        let ask = |client: Self, request| async move {
-            CredentialsClient::new(client.transport()).list_credentials(request).await
-        };
         let request = ListCredentialsRequest { account: account_name(account) };
-        Ok(self.read(request, ask).await?.credentials)
+        Ok(self.read(request).await?.credentials)
     }
 }

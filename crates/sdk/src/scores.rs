@@ -13,27 +13,16 @@ use ledger::AccountId;
 use wire::convert::account_name;
 use wire::convert::scores::incident_name;
 use wire::proto::v1;
-use wire::proto::v1::scores_client::ScoresClient;
 pub use wire::proto::v1::{
     Appeal, AppealState, IncidentKind, Score, ScoreChange, ScoreChangeReason, ScoreEvidence,
     ScoreIncident, ScoreInputs, ScoreParts, ScoreZone,
 };
 
-use crate::client::{Client, each_of, timed};
+use crate::call::Call;
+use crate::client::Client;
 use crate::error::Error;
 use crate::posted::Posted;
 use crate::{ListPage, new_key};
-
-/// Sends a change until its outcome is known.
-macro_rules! change {
-    ($client:ident.$method:ident($message:expr)) => {{
-        let message = &$message;
-        let send = |left| async move {
-            ScoresClient::new($client.transport()).$method(timed(message.clone(), left)).await
-        };
-        $client.insist(send).await
-    }};
-}
 
 /// A request to open a score, with its idempotency key.
 #[derive(Clone, Debug, PartialEq)]
@@ -91,21 +80,16 @@ impl Client {
     /// # Errors
     /// As [`Client::send`], `SCORE_EXISTS`, and the code of a precondition that is not met.
     pub async fn open_score(&self, new: &NewScore) -> Result<Posted, Error> {
-        change!(self.open_score(new.0))
+        self.write(Call::of(&new.0)).await
     }
 
     /// Opens 1 to 1,000 scores. Returns one result for each, in order.
     pub async fn open_scores(&self, all: &[NewScore]) -> Vec<Result<Posted, Error>> {
-        let attempt = |places: &[usize], left| {
+        let part = |places: &[usize]| {
             let requests = places.iter().filter_map(|place| Some(all.get(*place)?.0.clone()));
-            let message = v1::BatchOpenScoresRequest { requests: requests.collect() };
-            let (count, mut api) = (places.len(), ScoresClient::new(self.transport()));
-            async move {
-                let answer = api.batch_open_scores(timed(message, left)).await;
-                each_of(count, answer.map(|answer| answer.into_inner().outcomes))
-            }
+            Call::of(&v1::BatchOpenScoresRequest { requests: requests.collect() })
         };
-        self.insist_on_each(all.len(), attempt).await
+        self.write_each(all.len(), part, |answer| answer.outcomes).await
     }
 
     /// Reads the customer's report. Do not pass it on to a merchant.
@@ -113,10 +97,7 @@ impl Client {
     /// # Errors
     /// `SCORE_NOT_OPENED`, or when the cluster does not answer.
     pub async fn score(&self, account: AccountId) -> Result<Score, Error> {
-        let ask = |client: Self, request| async move {
-            ScoresClient::new(client.transport()).get_score(request).await
-        };
-        self.read(v1::GetScoreRequest { account: account_name(account) }, ask).await
+        self.read(v1::GetScoreRequest { account: account_name(account) }).await
     }
 
     /// Reads up to `limit` rows of the history, newest first.
@@ -134,10 +115,7 @@ impl Client {
             page_size: limit.into(),
             page_token: cursor.unwrap_or_default().to_owned(),
         };
-        let ask = |client: Self, request| async move {
-            ScoresClient::new(client.transport()).list_score_changes(request).await
-        };
-        let page = self.read(request, ask).await?;
+        let page = self.read(request).await?;
         Ok(ListPage::new(page.changes, page.next_page_token))
     }
 
@@ -156,7 +134,7 @@ impl Client {
             account: account_name(account),
             inputs: Some(inputs),
         };
-        change!(self.set_score_inputs(request))
+        self.write(Call::of(&request)).await
     }
 
     /// Records a substantiated complaint against a customer.
@@ -174,7 +152,7 @@ impl Client {
             account: account_name(account),
             case_id: case_id.to_owned(),
         };
-        change!(self.record_complaint(request))
+        self.write(Call::of(&request)).await
     }
 
     /// Puts a customer on the blacklist, by a person's decision.
@@ -192,7 +170,7 @@ impl Client {
             account: account_name(account),
             decision_id: decision_id.to_owned(),
         };
-        change!(self.blacklist_customer(request))
+        self.write(Call::of(&request)).await
     }
 
     /// Appeals against an incident.
@@ -210,7 +188,7 @@ impl Client {
             name: incident_name(incident.account, incident.number),
             statement: statement.to_owned(),
         };
-        change!(self.submit_appeal(request))
+        self.write(Call::of(&request)).await
     }
 
     /// Notes that a reviewer has taken up an appeal.
@@ -222,7 +200,7 @@ impl Client {
             idempotency_key: key.to_owned(),
             name: incident_name(incident.account, incident.number),
         };
-        change!(self.review_appeal(request))
+        self.write(Call::of(&request)).await
     }
 
     /// Upholds or rejects an appeal.
@@ -242,6 +220,6 @@ impl Client {
             is_upheld: Some(matches!(verdict, Verdict::Upheld(_))),
             decision_id: decision_id.to_owned(),
         };
-        change!(self.decide_appeal(request))
+        self.write(Call::of(&request)).await
     }
 }

@@ -3,7 +3,6 @@
 use ledger::AccountId;
 use wire::convert::account_name;
 use wire::proto::v1::GetSecurityStatusRequest;
-use wire::proto::v1::security_client::SecurityClient;
 pub use wire::proto::v1::{CreditAutopayStatus, PasswordStatus, RiskDecision, SecurityStatus};
 
 use crate::client::Client;
@@ -15,9 +14,6 @@ impl Client {
     /// # Errors
     /// `ACCOUNT_NOT_FOUND`, `LEVEL_TOO_LOW` below feature level 2, or another [`Error`] if the call fails.
     pub async fn security_status(&self, account: AccountId) -> Result<SecurityStatus, Error> {
-        let ask = |client: Self, request| async move {
-            SecurityClient::new(client.transport()).get_security_status(request).await
-        };
-        self.read(GetSecurityStatusRequest { account: account_name(account) }, ask).await
+        self.read(GetSecurityStatusRequest { account: account_name(account) }).await
     }
 }

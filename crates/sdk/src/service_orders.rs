@@ -23,13 +23,12 @@ use ledger::AccountId;
 use tonic::{Response, Status};
 use wire::convert::{ServiceOrderId, account_name, service_order_id, service_order_name};
 use wire::proto::v1;
-use wire::proto::v1::service_orders_client::ServiceOrdersClient;
 pub use wire::proto::v1::{
     FundingOrder, RiskFundKind, ServiceAuthorization, ServiceCollection, ServiceItem, ServiceOrder,
     ServiceOrderEvent, ServiceOrderState,
 };
 
-use crate::client::timed;
+use crate::call::{Call, timed};
 use crate::{Client, Error, ListPage, ListQuery, Posted};
 
 /// A request that [`Client::service_order_call`] can send.
@@ -43,8 +42,9 @@ pub trait ServiceOrderCall: Sync {
     ) -> impl Future<Output = Result<Response<v1::Posted>, Status>> + Send;
 }
 
-macro_rules! calls {
-    ($($request:ident $method:ident;)*) => {$(
+/// Exports the requests, and lets [`Client::service_order_call`] send them.
+macro_rules! service_order_requests {
+    ($($request:ident,)*) => {$(
         pub use wire::proto::v1::$request;
 
         impl ServiceOrderCall for $request {
@@ -53,25 +53,25 @@ macro_rules! calls {
                 client: &Client,
                 left: Duration,
             ) -> Result<Response<v1::Posted>, Status> {
-                ServiceOrdersClient::new(client.transport()).$method(timed(self.clone(), left)).await
+                client.unary(timed(Call::of(self), left)).await
             }
         }
     )*};
 }
 
-calls! {
-    CreateServiceOrderRequest create_service_order;
-    ConfirmServiceOrderRequest confirm_service_order;
-    CancelServiceOrderRequest cancel_service_order;
-    CompleteServiceOrderRequest complete_service_order;
-    ModifyServiceOrderRequest modify_service_order;
-    ReturnServiceOrderRequest return_service_order;
-    SyncServiceOrderRequest sync_service_order;
-    CollectServiceOrderRequest collect_service_order;
-    PayServiceOrderRequest pay_service_order;
-    AuthorizeServiceRequest authorize_service;
-    WithdrawServiceAuthorizationRequest withdraw_service_authorization;
-    SetFundingOrderRequest set_funding_order;
+service_order_requests! {
+    CreateServiceOrderRequest,
+    ConfirmServiceOrderRequest,
+    CancelServiceOrderRequest,
+    CompleteServiceOrderRequest,
+    ModifyServiceOrderRequest,
+    ReturnServiceOrderRequest,
+    SyncServiceOrderRequest,
+    CollectServiceOrderRequest,
+    PayServiceOrderRequest,
+    AuthorizeServiceRequest,
+    WithdrawServiceAuthorizationRequest,
+    SetFundingOrderRequest,
 }
 
 impl Client {
@@ -87,7 +87,7 @@ impl Client {
             service_order_id("resource", &posted.resource)
                 .map_err(|why| Error::Unknown { message: why.to_string() })
         };
-        self.insist_and_read(|left| request.attempt(self, left), read).await
+        self.write_and_read(Call::of(request), read).await
     }
 
     /// Changes a service order, an authorization or a funding order. Retries use the request's key.
@@ -98,7 +98,7 @@ impl Client {
         &self,
         request: &impl ServiceOrderCall,
     ) -> Result<Posted, Error> {
-        self.insist(|left| request.attempt(self, left)).await
+        self.write_with(|left| request.attempt(self, left), |posted| Posted::read(&posted)).await
     }
 
     /// Reads a service order.
@@ -106,10 +106,7 @@ impl Client {
     /// # Errors
     /// `ORDER_NOT_FOUND`, or a failure of the call.
     pub async fn service_order(&self, id: ServiceOrderId) -> Result<ServiceOrder, Error> {
-        let ask = |client: Self, request| async move {
-            ServiceOrdersClient::new(client.transport()).get_service_order(request).await
-        };
-        self.read(v1::GetServiceOrderRequest { name: service_order_name(id) }, ask).await
+        self.read(v1::GetServiceOrderRequest { name: service_order_name(id) }).await
     }
 
     /// Finds a service order by its merchant's number.
@@ -122,10 +119,7 @@ impl Client {
         out_order_no: &str,
     ) -> Result<ServiceOrder, Error> {
         let (merchant_account, out_order_no) = (account_name(merchant), out_order_no.to_owned());
-        let ask = |client: Self, request| async move {
-            ServiceOrdersClient::new(client.transport()).find_service_order(request).await
-        };
-        self.read(v1::FindServiceOrderRequest { merchant_account, out_order_no }, ask).await
+        self.read(v1::FindServiceOrderRequest { merchant_account, out_order_no }).await
     }
 
     /// Reads a page of the tenant's service orders, optionally of one merchant or customer and in one state.
@@ -143,10 +137,7 @@ impl Client {
             account: account.map(account_name).unwrap_or_default(),
             state: state.unwrap_or_default().into(),
         };
-        let ask = |client: Self, request| async move {
-            ServiceOrdersClient::new(client.transport()).list_service_orders(request).await
-        };
-        let page = self.read(request, ask).await?;
+        let page = self.read(request).await?;
         Ok(ListPage::new(page.service_orders, page.next_page_token))
     }
 
@@ -160,10 +151,7 @@ impl Client {
         service: &str,
     ) -> Result<ServiceAuthorization, Error> {
         let (account, service) = (account_name(customer), service.to_owned());
-        let ask = |client: Self, request| async move {
-            ServiceOrdersClient::new(client.transport()).get_service_authorization(request).await
-        };
-        self.read(v1::GetServiceAuthorizationRequest { account, service }, ask).await
+        self.read(v1::GetServiceAuthorizationRequest { account, service }).await
     }
 
     /// Reads a page of the tenant's authorizations, optionally of one customer or merchant.
@@ -179,10 +167,7 @@ impl Client {
             query: Some(query.to_proto()),
             account: account.map(account_name).unwrap_or_default(),
         };
-        let ask = |client: Self, request| async move {
-            ServiceOrdersClient::new(client.transport()).list_service_authorizations(request).await
-        };
-        let page = self.read(request, ask).await?;
+        let page = self.read(request).await?;
         Ok(ListPage::new(page.service_authorizations, page.next_page_token))
     }
 
@@ -191,9 +176,6 @@ impl Client {
     /// # Errors
     /// `ACCOUNT_NOT_FOUND`, or a failure of the call.
     pub async fn funding_order(&self, customer: AccountId) -> Result<FundingOrder, Error> {
-        let ask = |client: Self, request| async move {
-            ServiceOrdersClient::new(client.transport()).get_funding_order(request).await
-        };
-        self.read(v1::GetFundingOrderRequest { account: account_name(customer) }, ask).await
+        self.read(v1::GetFundingOrderRequest { account: account_name(customer) }).await
     }
 }

@@ -46,10 +46,7 @@ impl Client {
         loop {
             let currency_code = currency.code().to_owned();
             let request = v1::ListSuspenseRequest { currency_code, page_size: 0, page_token };
-            let ask = |client: Self, request| async move {
-                client.repayments_api().list_suspense(request).await
-            };
-            let page = self.read(request, ask).await?;
+            let page = self.read(request).await?;
             for case in page.cases {
                 all.push(SuspenseCase::read(case).ok_or(Error::Unreadable("suspense"))?);
             }

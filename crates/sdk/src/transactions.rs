@@ -5,10 +5,10 @@ use std::time::Duration;
 use ledger::{AccountId, Currency, TransferId, ValueDate};
 use wire::convert::{account_name, transaction_name, transfer_name};
 use wire::proto::v1;
-use wire::proto::v1::transactions_client::TransactionsClient;
 pub use wire::proto::v1::{Transaction, TransactionLegDetails, TransactionState};
 
-use crate::client::{Client, timed};
+use crate::call::Call;
+use crate::client::Client;
 use crate::error::Error;
 use crate::list_query::{ListPage, ListQuery};
 use crate::money::Money;
@@ -179,12 +179,9 @@ impl Client {
         new: &NewTransaction,
         key: &str,
     ) -> Result<Posted, Error> {
-        self.insist(|left| async move {
-            let message =
-                v1::CreateTransactionRequest { idempotency_key: key.to_owned(), ..new.0.clone() };
-            TransactionsClient::new(self.transport()).create_transaction(timed(message, left)).await
-        })
-        .await
+        let message =
+            v1::CreateTransactionRequest { idempotency_key: key.to_owned(), ..new.0.clone() };
+        self.write(Call::of(&message)).await
     }
 
     /// A dry run: the legs that a transaction would post now.
@@ -195,13 +192,9 @@ impl Client {
         &self,
         new: &NewTransaction,
     ) -> Result<Vec<TransactionLegDetails>, Error> {
-        let attempt = |left| async move {
-            let v1::CreateTransactionRequest { legs, split, exchange, value_date, .. } =
-                new.0.clone();
-            let message = v1::CheckTransactionRequest { legs, split, exchange, value_date };
-            TransactionsClient::new(self.transport()).check_transaction(timed(message, left)).await
-        };
-        self.insist_and_read(attempt, |response| Ok(response.legs)).await
+        let v1::CreateTransactionRequest { legs, split, exchange, value_date, .. } = new.0.clone();
+        let message = v1::CheckTransactionRequest { legs, split, exchange, value_date };
+        self.write_and_read(Call::of(&message), |response| Ok(response.legs)).await
     }
 
     /// Posts a held transaction.
@@ -209,14 +202,11 @@ impl Client {
     /// # Errors
     /// As [`Client::send`].
     pub async fn post_transaction(&self, id: TransferId, key: &str) -> Result<Posted, Error> {
-        self.insist(|left| async move {
-            let message = v1::PostTransactionRequest {
-                idempotency_key: key.to_owned(),
-                name: transaction_name(id),
-            };
-            TransactionsClient::new(self.transport()).post_transaction(timed(message, left)).await
-        })
-        .await
+        let message = v1::PostTransactionRequest {
+            idempotency_key: key.to_owned(),
+            name: transaction_name(id),
+        };
+        self.write(Call::of(&message)).await
     }
 
     /// Releases a held transaction.
@@ -224,14 +214,11 @@ impl Client {
     /// # Errors
     /// As [`Client::send`].
     pub async fn void_transaction(&self, id: TransferId, key: &str) -> Result<Posted, Error> {
-        self.insist(|left| async move {
-            let message = v1::VoidTransactionRequest {
-                idempotency_key: key.to_owned(),
-                name: transaction_name(id),
-            };
-            TransactionsClient::new(self.transport()).void_transaction(timed(message, left)).await
-        })
-        .await
+        let message = v1::VoidTransactionRequest {
+            idempotency_key: key.to_owned(),
+            name: transaction_name(id),
+        };
+        self.write(Call::of(&message)).await
     }
 
     /// Reverses a transaction, whole or in part. The reversal is a transaction of its own.
@@ -244,13 +231,8 @@ impl Client {
         what: &NewReversal,
         key: &str,
     ) -> Result<Posted, Error> {
-        self.insist(|left| async move {
-            let message = what.request(transaction_name(id), key);
-            TransactionsClient::new(self.transport())
-                .reverse_transaction(timed(message, left))
-                .await
-        })
-        .await
+        let message = what.request(transaction_name(id), key);
+        self.write(Call::of(&message)).await
     }
 
     /// [`Self::reverse_transaction`] for a transfer, a multi-leg transfer or a posted hold.
@@ -263,32 +245,27 @@ impl Client {
         what: &NewReversal,
         key: &str,
     ) -> Result<Posted, Error> {
-        self.insist(|left| async move {
-            let v1::ReverseTransactionRequest {
-                idempotency_key,
-                name,
-                amount,
-                legs,
-                rest,
-                memo,
-                metadata,
-                value_date,
-            } = what.request(transfer_name(id), key);
-            let message = v1::CreateTransferReversalRequest {
-                idempotency_key,
-                name,
-                amount,
-                legs,
-                rest,
-                memo,
-                metadata,
-                value_date,
-            };
-            TransactionsClient::new(self.transport())
-                .create_transfer_reversal(timed(message, left))
-                .await
-        })
-        .await
+        let v1::ReverseTransactionRequest {
+            idempotency_key,
+            name,
+            amount,
+            legs,
+            rest,
+            memo,
+            metadata,
+            value_date,
+        } = what.request(transfer_name(id), key);
+        let message = v1::CreateTransferReversalRequest {
+            idempotency_key,
+            name,
+            amount,
+            legs,
+            rest,
+            memo,
+            metadata,
+            value_date,
+        };
+        self.write(Call::of(&message)).await
     }
 
     /// Reads a transaction.
@@ -296,10 +273,7 @@ impl Client {
     /// # Errors
     /// `TRANSACTION_NOT_FOUND`, or another [`Error`] if the call fails.
     pub async fn transaction(&self, id: TransferId) -> Result<Transaction, Error> {
-        let ask = |client: Self, request| async move {
-            TransactionsClient::new(client.transport()).get_transaction(request).await
-        };
-        self.read(v1::GetTransactionRequest { name: transaction_name(id) }, ask).await
+        self.read(v1::GetTransactionRequest { name: transaction_name(id) }).await
     }
 
     /// Reads a page of the tenant's transactions across all shards.
@@ -313,14 +287,7 @@ impl Client {
     ) -> Result<ListPage<Transaction>, Error> {
         let request =
             v1::ListTransactionsRequest { query: Some(query.to_proto()), ..filter.0.clone() };
-        let ask = |client: Self, request| async move {
-            let service = TransactionsClient::new(client.transport());
-            service
-                .max_decoding_message_size(wire::limits::MESSAGE_BYTES_MAX)
-                .list_transactions(request)
-                .await
-        };
-        let page = self.read(request, ask).await?;
+        let page = self.read(request).await?;
         Ok(ListPage::new(page.transactions, page.next_page_token))
     }
 }

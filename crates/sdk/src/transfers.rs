@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use ledger::{AccountId, Time, TransferId, ValueDate};
 use wire::convert::{account_name, read_counter, transaction_id, transfer_name};
 use wire::proto::v1;
-use wire::proto::v1::transfers_client::TransfersClient;
 
 use crate::client::Client;
 use crate::error::Error;
@@ -107,10 +106,7 @@ impl Client {
     /// # Errors
     /// `TRANSFER_NOT_FOUND` unless an account or an order of the tenant has a part in it, and `LEVEL_TOO_LOW` below feature level 2.
     pub async fn get_transfer(&self, id: TransferId) -> Result<Transfer, Error> {
-        let ask = |client: Self, request| async move {
-            TransfersClient::new(client.transport()).get_transfer(request).await
-        };
-        let answer = self.read(v1::GetTransferRequest { name: transfer_name(id) }, ask).await?;
+        let answer = self.read(v1::GetTransferRequest { name: transfer_name(id) }).await?;
         Transfer::read(&answer).ok_or(Error::Unreadable("transfer"))
     }
 
@@ -125,10 +121,7 @@ impl Client {
     ) -> Result<ListPage<Transfer>, Error> {
         let request =
             v1::ListTransfersRequest { query: Some(query.to_proto()), ..filter.0.clone() };
-        let ask = |client: Self, request| async move {
-            TransfersClient::new(client.transport()).list_transfers(request).await
-        };
-        let page = self.read(request, ask).await?;
+        let page = self.read(request).await?;
         let items: Option<_> = page.transfers.iter().map(Transfer::read).collect();
         Ok(ListPage::new(items.ok_or(Error::Unreadable("transfer"))?, page.next_page_token))
     }

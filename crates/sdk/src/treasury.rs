@@ -3,10 +3,8 @@
 use ledger::{AccountId, Currency, TenantId};
 use wire::convert::account_name;
 use wire::proto::v1;
-use wire::proto::v1::treasury_client::TreasuryClient;
 
-use crate::client::timed;
-use crate::credentials::Transport;
+use crate::call::Call;
 use crate::views::money;
 use crate::{Account, Annotated, Client, Error, Money, Posted};
 
@@ -74,15 +72,12 @@ impl Client {
         limit: i64,
         key: &str,
     ) -> Result<Posted, Error> {
-        let message = &v1::SetOverdraftLimitRequest {
+        let message = v1::SetOverdraftLimitRequest {
             account: account_name(account),
             limit_minor: Some(limit),
             idempotency_key: key.to_owned(),
         };
-        self.insist(|left| async move {
-            self.treasury_api().set_overdraft_limit(timed(message.clone(), left)).await
-        })
-        .await
+        self.write(Call::of(&message)).await
     }
 
     /// Sets a tenant's overdraft cap, in minor units. Operators only.
@@ -96,16 +91,13 @@ impl Client {
         cap: i64,
         key: &str,
     ) -> Result<Posted, Error> {
-        let message = &v1::SetOverdraftCapRequest {
+        let message = v1::SetOverdraftCapRequest {
             tenant: Some(tenant.0),
             currency_code: currency.code().to_owned(),
             cap_minor: Some(cap),
             idempotency_key: key.to_owned(),
         };
-        self.insist(|left| async move {
-            self.treasury_api().set_overdraft_cap(timed(message.clone(), left)).await
-        })
-        .await
+        self.write(Call::of(&message)).await
     }
 
     /// Creates an asset with three letters and a scale. Its currency is then such as `Currency::from_code("PTS/0")`.
@@ -113,15 +105,12 @@ impl Client {
     /// # Errors
     /// `NAME_TAKEN`, `TOO_MANY_ASSETS`, or as [`Client::send`].
     pub async fn create_asset(&self, code: &str, scale: u32, key: &str) -> Result<Posted, Error> {
-        let message = &v1::CreateAssetRequest {
+        let message = v1::CreateAssetRequest {
             code: code.to_owned(),
             scale,
             idempotency_key: key.to_owned(),
         };
-        self.insist(|left| async move {
-            self.treasury_api().create_asset(timed(message.clone(), left)).await
-        })
-        .await
+        self.write(Call::of(&message)).await
     }
 
     /// Pays income from fees and interest into an account. [`Self::audit_books`] shows how much there is. Operators only.
@@ -134,15 +123,12 @@ impl Client {
         money: Money,
         key: &str,
     ) -> Result<Posted, Error> {
-        let message = &v1::PayOutIncomeRequest {
+        let message = v1::PayOutIncomeRequest {
             credit_account: account_name(payee),
             amount: Some(money.into()),
             idempotency_key: key.to_owned(),
         };
-        self.insist(|left| async move {
-            self.treasury_api().pay_out_income(timed(message.clone(), left)).await
-        })
-        .await
+        self.write(Call::of(&message)).await
     }
 
     /// Sets a merchant's own fee rate in parts per million, or removes it. Operators only.
@@ -155,16 +141,13 @@ impl Client {
         fee_ppm: Option<u32>,
         key: &str,
     ) -> Result<Posted, Error> {
-        let message = &v1::SetMerchantFeeRequest {
+        let message = v1::SetMerchantFeeRequest {
             account: account_name(merchant),
             fee_ppm,
             remove: fee_ppm.is_none(),
             idempotency_key: key.to_owned(),
         };
-        self.insist(|left| async move {
-            self.treasury_api().set_merchant_fee(timed(message.clone(), left)).await
-        })
-        .await
+        self.write(Call::of(&message)).await
     }
 
     /// Reads the tenant's overdraft caps.
@@ -172,10 +155,7 @@ impl Client {
     /// # Errors
     /// When the cluster does not answer.
     pub async fn overdraft_caps(&self) -> Result<Vec<OverdraftCap>, Error> {
-        let ask = |client: Self, request| async move {
-            client.treasury_api().list_overdraft_caps(request).await
-        };
-        let caps = self.read(v1::ListOverdraftCapsRequest {}, ask).await?.caps;
+        let caps = self.read(v1::ListOverdraftCapsRequest {}).await?.caps;
         let read = |sent: &v1::OverdraftCap| {
             let ((cap, currency), (used, _)) =
                 money(sent.cap.as_ref()).zip(money(sent.used.as_ref()))?;
@@ -189,9 +169,7 @@ impl Client {
     /// # Errors
     /// When the cluster does not answer.
     pub async fn assets(&self) -> Result<Vec<Currency>, Error> {
-        let ask =
-            |client: Self, request| async move { client.treasury_api().list_assets(request).await };
-        let assets = self.read(v1::ListAssetsRequest {}, ask).await?.assets;
+        let assets = self.read(v1::ListAssetsRequest {}).await?.assets;
         let read = assets.iter().map(|asset| Currency::from_code(&asset.currency_code).ok());
         read.collect::<Option<_>>().ok_or(Error::Unreadable("asset"))
     }
@@ -201,14 +179,7 @@ impl Client {
     /// # Errors
     /// When the account does not exist, or the cluster does not answer.
     pub async fn merchant_fee(&self, merchant: AccountId) -> Result<Option<u32>, Error> {
-        let ask = |client: Self, request| async move {
-            client.treasury_api().get_merchant_fee(request).await
-        };
         let request = v1::GetMerchantFeeRequest { account: account_name(merchant) };
-        Ok(self.read(request, ask).await?.fee_ppm)
-    }
-
-    fn treasury_api(&self) -> TreasuryClient<Transport> {
-        TreasuryClient::new(self.transport())
+        Ok(self.read(request).await?.fee_ppm)
     }
 }

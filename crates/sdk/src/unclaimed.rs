@@ -4,7 +4,8 @@ use ledger::{AccountId, Currency, Time};
 use wire::convert::{UnclaimedId, account_id, account_name, unclaimed_id};
 use wire::proto::v1;
 
-use crate::client::{Client, timed};
+use crate::call::Call;
+use crate::client::Client;
 use crate::error::Error;
 use crate::posted::{Posted, time};
 use crate::views::money;
@@ -46,10 +47,7 @@ impl Client {
     pub async fn unclaimed(&self) -> Result<Vec<Unclaimed>, Error> {
         let (mut all, mut page_token) = (Vec::new(), String::new());
         loop {
-            let ask =
-                |client: Self, request| async move { client.admin().list_unclaimed(request).await };
-            let page =
-                self.read(v1::ListUnclaimedRequest { page_size: 0, page_token }, ask).await?;
+            let page = self.read(v1::ListUnclaimedRequest { page_size: 0, page_token }).await?;
             for found in &page.unclaimed {
                 all.push(Unclaimed::read(found).ok_or(Error::Unreadable("unclaimed money"))?);
             }
@@ -77,10 +75,6 @@ impl Client {
             name: id.to_string(),
             credit_account: account_name(credit),
         };
-        self.insist(|left| {
-            let (mut api, message) = (self.admin(), message.clone());
-            async move { api.release_unclaimed(timed(message, left)).await }
-        })
-        .await
+        self.write(Call::of(&message)).await
     }
 }

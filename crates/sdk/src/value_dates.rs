@@ -4,10 +4,10 @@ use futures::{Stream, TryStreamExt, stream};
 use ledger::{AccountId, Currency, ValueDate};
 use wire::convert::{account_name, value_date_text};
 use wire::proto::v1;
-use wire::proto::v1::value_dates_client::ValueDatesClient;
 
 use crate::annotated::Annotated;
-use crate::client::{Client, timed};
+use crate::call::Call;
+use crate::client::Client;
 use crate::error::Error;
 use crate::posted::Posted;
 use crate::views::{Posting, money};
@@ -69,10 +69,7 @@ impl Client {
     ) -> Result<DayBalances, Error> {
         let request =
             v1::GetDayBalancesRequest { account: account_name(account), date: date.to_string() };
-        let ask = |client: Self, request| async move {
-            ValueDatesClient::new(client.transport()).get_day_balances(request).await
-        };
-        let answer = self.read(request, ask).await?;
+        let answer = self.read(request).await?;
         let both = money(answer.value_balance.as_ref()).zip(money(answer.booked_balance.as_ref()));
         let ((value, currency), (booked, _)) = both.ok_or(Error::Unreadable("balance"))?;
         Ok(DayBalances { value, booked, currency })
@@ -117,10 +114,7 @@ impl Client {
         &self,
         request: v1::ListValuePostingsRequest,
     ) -> Result<v1::ListPostingsResponse, Error> {
-        let ask = |client: Self, request| async move {
-            ValueDatesClient::new(client.transport()).list_value_postings(request).await
-        };
-        self.read(request, ask).await
+        self.read(request).await
     }
 
     /// Closes the tenant's books to back-dating through a past day. An earlier day than before reopens the days after it.
@@ -128,14 +122,11 @@ impl Client {
     /// # Errors
     /// As [`Client::send`].
     pub async fn close_period(&self, through: ValueDate, key: &str) -> Result<Posted, Error> {
-        let message = &v1::ClosePeriodRequest {
+        let message = v1::ClosePeriodRequest {
             idempotency_key: key.to_owned(),
             closed_through: through.to_string(),
         };
-        self.insist(|left| async move {
-            ValueDatesClient::new(self.transport()).close_period(timed(message.clone(), left)).await
-        })
-        .await
+        self.write(Call::of(&message)).await
     }
 
     /// The last day that the tenant has closed, if any.
@@ -143,9 +134,6 @@ impl Client {
     /// # Errors
     /// When the cluster does not answer.
     pub async fn closed_through(&self) -> Result<Option<ValueDate>, Error> {
-        let ask = |client: Self, request| async move {
-            ValueDatesClient::new(client.transport()).get_closed_period(request).await
-        };
-        Ok(self.read(v1::GetClosedPeriodRequest {}, ask).await?.closed_through.parse().ok())
+        Ok(self.read(v1::GetClosedPeriodRequest {}).await?.closed_through.parse().ok())
     }
 }

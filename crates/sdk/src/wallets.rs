@@ -5,13 +5,13 @@ mod requests;
 use ledger::AccountId;
 use wire::convert::account_name;
 use wire::proto::v1;
-use wire::proto::v1::wallets_client::WalletsClient;
 pub use wire::proto::v1::{Authorization, Protection, StandingAuthorization};
 
 pub use self::requests::{
     AuthorizedPayment, NewAuthorization, NewStandingAuthorization, Verification,
 };
-use crate::client::{Client, timed};
+use crate::call::Call;
+use crate::client::Client;
 use crate::error::Error;
 use crate::posted::Posted;
 
@@ -21,14 +21,11 @@ impl Client {
     /// # Errors
     /// As [`Client::send`].
     pub async fn protect_wallet(&self, account: AccountId, key: &str) -> Result<Posted, Error> {
-        let message = &v1::ProtectWalletRequest {
+        let message = v1::ProtectWalletRequest {
             idempotency_key: key.to_owned(),
             account: account_name(account),
         };
-        self.insist(|left| async move {
-            WalletsClient::new(self.transport()).protect_wallet(timed(message.clone(), left)).await
-        })
-        .await
+        self.write(Call::of(&message)).await
     }
 
     /// Switches a wallet's protection off.
@@ -41,17 +38,12 @@ impl Client {
         password: &str,
         key: &str,
     ) -> Result<Posted, Error> {
-        let message = &v1::UnprotectWalletRequest {
+        let message = v1::UnprotectWalletRequest {
             idempotency_key: key.to_owned(),
             account: account_name(account),
             password: password.to_owned(),
         };
-        self.insist(|left| async move {
-            WalletsClient::new(self.transport())
-                .unprotect_wallet(timed(message.clone(), left))
-                .await
-        })
-        .await
+        self.write(Call::of(&message)).await
     }
 
     /// Verifies the payer and authorizes payments. Then make them with the usual calls.
@@ -69,12 +61,7 @@ impl Client {
     /// # Errors
     /// As [`Client::ask_password`], and `TOO_MANY_AUTHORIZATIONS`.
     pub async fn authorize(&self, new: &NewAuthorization) -> Result<Authorization, Error> {
-        let send = |left| async move {
-            WalletsClient::new(self.transport())
-                .create_authorization(timed(new.message.clone(), left))
-                .await
-        };
-        self.insist_and_read(send, Ok).await
+        self.write_and_read(Call::of(&new.message), Ok).await
     }
 
     /// Allows small payments without the password.
@@ -85,12 +72,7 @@ impl Client {
         &self,
         new: &NewStandingAuthorization,
     ) -> Result<StandingAuthorization, Error> {
-        let send = |left| async move {
-            WalletsClient::new(self.transport())
-                .create_standing_authorization(timed(new.message.clone(), left))
-                .await
-        };
-        self.insist_and_read(send, Ok).await
+        self.write_and_read(Call::of(&new.message), Ok).await
     }
 
     /// Ends the bound or standing authorization with this name.
@@ -98,16 +80,11 @@ impl Client {
     /// # Errors
     /// As [`Client::send`], and `AUTHORIZATION_NOT_FOUND`.
     pub async fn revoke_authorization(&self, name: &str, key: &str) -> Result<Posted, Error> {
-        let message = &v1::RevokeAuthorizationRequest {
+        let message = v1::RevokeAuthorizationRequest {
             idempotency_key: key.to_owned(),
             name: name.to_owned(),
         };
-        self.insist(|left| async move {
-            WalletsClient::new(self.transport())
-                .revoke_authorization(timed(message.clone(), left))
-                .await
-        })
-        .await
+        self.write(Call::of(&message)).await
     }
 
     /// Reads whether an account is protected, its authorizations and its limits.
@@ -115,10 +92,7 @@ impl Client {
     /// # Errors
     /// When the account does not exist, or the cluster does not answer.
     pub async fn protection(&self, account: AccountId) -> Result<Protection, Error> {
-        let ask = |client: Self, request| async move {
-            WalletsClient::new(client.transport()).get_protection(request).await
-        };
-        self.read(v1::GetProtectionRequest { account: account_name(account) }, ask).await
+        self.read(v1::GetProtectionRequest { account: account_name(account) }).await
     }
 
     /// Sets whether the tenant's new accounts are protected wallets.
@@ -126,16 +100,11 @@ impl Client {
     /// # Errors
     /// As [`Client::send`].
     pub async fn protect_by_default(&self, is_on: bool, key: &str) -> Result<Posted, Error> {
-        let message = &v1::SetWalletDefaultsRequest {
+        let message = v1::SetWalletDefaultsRequest {
             idempotency_key: key.to_owned(),
             is_protected: Some(is_on),
         };
-        self.insist(|left| async move {
-            WalletsClient::new(self.transport())
-                .set_wallet_defaults(timed(message.clone(), left))
-                .await
-        })
-        .await
+        self.write(Call::of(&message)).await
     }
 
     /// Whether the tenant's new accounts are protected wallets.
@@ -143,9 +112,6 @@ impl Client {
     /// # Errors
     /// When the cluster does not answer.
     pub async fn is_protected_by_default(&self) -> Result<bool, Error> {
-        let ask = |client: Self, request| async move {
-            WalletsClient::new(client.transport()).get_wallet_defaults(request).await
-        };
-        Ok(self.read(v1::GetWalletDefaultsRequest {}, ask).await?.is_protected)
+        Ok(self.read(v1::GetWalletDefaultsRequest {}).await?.is_protected)
     }
 }

@@ -11,17 +11,28 @@ use prost::{DecodeError, Message};
 use tonic::server::UnaryService;
 use tonic::{Request, Response, Status};
 
+use crate::proto::v1;
+
+/// The request of a public unary method, which names that method. The build script implements it from the protos.
+pub trait Unary: Message {
+    type Response: Message + Default + Clone;
+    /// The method's gRPC path.
+    const PATH: &str;
+}
+
+include!(concat!(env!("OUT_DIR"), "/unary.rs"));
+
 /// Any message, encoded.
-#[derive(Debug, Default)]
-pub(crate) struct Encoded(Bytes);
+#[derive(Clone, Debug, Default)]
+pub struct Encoded(Bytes);
 
 impl Encoded {
-    fn of(message: &impl Message) -> Self {
+    pub fn of(message: &impl Message) -> Self {
         Self(message.encode_to_vec().into())
     }
 
     /// Fails as tonic's own decoder does.
-    fn read<T: Message + Default>(&self) -> Result<T, Status> {
+    pub fn read<T: Message + Default>(&self) -> Result<T, Status> {
         T::decode(&*self.0).map_err(|why| Status::internal(why.to_string()))
     }
 }

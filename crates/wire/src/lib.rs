@@ -30,6 +30,7 @@ pub mod spreadsheet;
 pub mod status;
 pub mod transfers;
 
+pub use erased::{Encoded, Unary};
 pub use failure::Failure;
 pub use fixed_settings::{ChangedSetting, FixedSettings};
 pub use obstacle::Obstacle;

@@ -5,11 +5,9 @@ use std::borrow::Borrow;
 use ledger::AccountId;
 use wire::convert::account_name;
 use wire::proto::v1;
-use wire::proto::v1::credit_applications_client::CreditApplicationsClient as Applications;
-use wire::proto::v1::credit_client::CreditClient;
 
 use super::LineId;
-use crate::client::timed;
+use crate::call::Call;
 use crate::{Client, Error, ListPage, ListQuery, Money, Posted, new_key};
 
 /// An application for a credit line. It holds its idempotency key, so resending it is safe.
@@ -54,10 +52,7 @@ impl Client {
         &self,
         NewApplication(asked): &NewApplication,
     ) -> Result<v1::CreditApplication, Error> {
-        let send = |left| async move {
-            Applications::new(self.transport()).apply_for_credit(timed(asked.clone(), left)).await
-        };
-        let name = self.insist_and_read(send, |posted| Ok(posted.resource)).await?;
+        let name = self.write_and_read(Call::of(asked), |posted| Ok(posted.resource)).await?;
         self.credit_application(&name).await
     }
 
@@ -72,27 +67,20 @@ impl Client {
         limit: Option<Money>,
         decision_id: &str,
     ) -> Result<Posted, Error> {
-        let message = &v1::DecideCreditApplicationRequest {
+        let message = v1::DecideCreditApplicationRequest {
             idempotency_key: key.to_owned(),
             name: name.to_owned(),
             is_granted: Some(limit.is_some()),
             limit: limit.map(Into::into),
             decision_id: decision_id.to_owned(),
         };
-        self.insist(|left| async move {
-            let mut api = Applications::new(self.transport());
-            api.decide_credit_application(timed(message.clone(), left)).await
-        })
-        .await
+        self.write(Call::of(&message)).await
     }
 
     /// Reads an application by its name.
     pub async fn credit_application(&self, name: &str) -> Result<v1::CreditApplication, Error> {
         let request = v1::GetCreditApplicationRequest { name: name.to_owned() };
-        self.read(request, |client: Client, request| async move {
-            Applications::new(client.transport()).get_credit_application(request).await
-        })
-        .await
+        self.read(request).await
     }
 
     /// Reads a page of the tenant's applications, optionally of one wallet or in one state.
@@ -107,9 +95,7 @@ impl Client {
             account: account.map(account_name).unwrap_or_default(),
             state: state.map_or(0, Into::into),
         };
-        let page = self.read(request, |client: Client, request| async move {
-            Applications::new(client.transport()).list_credit_applications(request).await
-        });
+        let page = self.read(request);
         let page = page.await?;
         Ok(ListPage::new(page.applications, page.next_page_token))
     }
@@ -125,17 +111,12 @@ impl Client {
         amount: Option<Money>,
         reason: &str,
     ) -> Result<Posted, Error> {
-        let message = &v1::AmendCreditMarkRequest {
+        let message = v1::AmendCreditMarkRequest {
             idempotency_key: key.to_owned(),
             name: name.to_owned(),
             reason: reason.to_owned(),
             amount: amount.map(Into::into),
         };
-        self.insist(|left| async move {
-            CreditClient::new(self.transport())
-                .amend_credit_mark(timed(message.clone(), left))
-                .await
-        })
-        .await
+        self.write(Call::of(&message)).await
     }
 }

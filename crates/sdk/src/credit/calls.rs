@@ -7,22 +7,12 @@ use ledger::AccountId;
 use prost::Message;
 use wire::convert::account_name;
 use wire::proto::v1;
-use wire::proto::v1::credit_client::CreditClient;
 use wire::proto::v1::credit_operation::Request;
-use wire::proto::v1::credit_servicing_client::CreditServicingClient;
 
 use super::{CreditRequest, LineId};
-use crate::client::{check_size, each_of, timed};
+use crate::call::Call;
+use crate::client::check_size;
 use crate::{Annotated, Client, Error, Event, ListPage, ListQuery, Posted};
-
-/// Makes a read of the service, with retries.
-macro_rules! read {
-    ($client:ident.$method:ident($request:expr)) => {
-        $client.read($request, |client: Client, request| async move {
-            CreditClient::new(client.transport()).$method(request).await
-        })
-    };
-}
 
 impl Client {
     /// Changes a credit line. Retries like [`Client::send`].
@@ -30,46 +20,32 @@ impl Client {
     /// # Errors
     /// As [`Client::send`].
     pub async fn credit(&self, request: &CreditRequest) -> Result<Posted, Error> {
-        self.insist(|left| {
-            Box::pin(async move {
-                let mut api = CreditClient::new(self.transport());
-                let servicing = || CreditServicingClient::new(self.transport());
-                match request.message_with(self.password.reveal()) {
-                    Request::Open(it) => api.open_credit_line(timed(it, left)).await,
-                    Request::SetLimit(it) => api.set_credit_limit(timed(it, left)).await,
-                    Request::SetFrozen(it) => api.set_credit_frozen(timed(it, left)).await,
-                    Request::SetAutopay(it) => api.set_credit_autopay(timed(it, left)).await,
-                    Request::Close(it) => api.close_credit_line(timed(it, left)).await,
-                    Request::Pay(it) => api.pay_with_credit(timed(it, left)).await,
-                    Request::Draw(it) => api.draw_credit(timed(it, left)).await,
-                    Request::CancelDraw(it) => api.cancel_credit_draw(timed(it, left)).await,
-                    Request::Repay(it) => api.repay_credit(timed(it, left)).await,
-                    Request::Bounce(it) => api.bounce_credit_repayment(timed(it, left)).await,
-                    Request::Convert(it) => api.convert_credit(timed(it, left)).await,
-                    Request::Settle(it) => api.settle_credit_plan(timed(it, left)).await,
-                    Request::Prepay(it) => api.prepay_credit_plan(timed(it, left)).await,
-                    Request::Restructure(it) => api.restructure_credit(timed(it, left)).await,
-                    Request::Accelerate(it) => api.accelerate_credit(timed(it, left)).await,
-                    Request::WriteOff(it) => api.write_off_credit(timed(it, left)).await,
-                    Request::PayOff(it) => servicing().pay_off_credit(timed(it, left)).await,
-                    Request::Dispute(it) => {
-                        servicing().dispute_credit_purchase(timed(it, left)).await
-                    }
-                    Request::DecideDispute(it) => {
-                        servicing().decide_credit_dispute(timed(it, left)).await
-                    }
-                    Request::RequestRestructuring(it) => {
-                        servicing().request_credit_restructuring(timed(it, left)).await
-                    }
-                    Request::RefuseRestructuring(it) => {
-                        servicing().refuse_credit_restructuring(timed(it, left)).await
-                    }
-                    Request::Correct(it) => servicing().correct_credit(timed(it, left)).await,
-                    Request::SetTerms(it) => servicing().set_credit_terms(timed(it, left)).await,
-                }
-            })
-        })
-        .await
+        let call = match request.message_with(self.password.reveal()) {
+            Request::Open(it) => Call::of(&it),
+            Request::SetLimit(it) => Call::of(&it),
+            Request::SetFrozen(it) => Call::of(&it),
+            Request::SetAutopay(it) => Call::of(&it),
+            Request::Close(it) => Call::of(&it),
+            Request::Pay(it) => Call::of(&it),
+            Request::Draw(it) => Call::of(&it),
+            Request::CancelDraw(it) => Call::of(&it),
+            Request::Repay(it) => Call::of(&it),
+            Request::Bounce(it) => Call::of(&it),
+            Request::Convert(it) => Call::of(&it),
+            Request::Settle(it) => Call::of(&it),
+            Request::Prepay(it) => Call::of(&it),
+            Request::Restructure(it) => Call::of(&it),
+            Request::Accelerate(it) => Call::of(&it),
+            Request::WriteOff(it) => Call::of(&it),
+            Request::PayOff(it) => Call::of(&it),
+            Request::Dispute(it) => Call::of(&it),
+            Request::DecideDispute(it) => Call::of(&it),
+            Request::RequestRestructuring(it) => Call::of(&it),
+            Request::RefuseRestructuring(it) => Call::of(&it),
+            Request::Correct(it) => Call::of(&it),
+            Request::SetTerms(it) => Call::of(&it),
+        };
+        self.write(call).await
     }
 
     /// Sends 1 to 8,192 independent requests, like [`Client::send_batch`]. None may pay a scanned code.
@@ -77,15 +53,10 @@ impl Client {
         if let Err(refused) = check_size(requests.len(), batch(requests.iter()).encoded_len()) {
             return vec![Err(refused); requests.len()];
         }
-        let attempt = |places: &[usize], left| {
-            let message = batch(places.iter().filter_map(|place| requests.get(*place)));
-            let (mut api, count) = (CreditClient::new(self.transport()), places.len());
-            async move {
-                let answer = api.submit_credit_batch(timed(message, left)).await;
-                each_of(count, answer.map(|answer| answer.into_inner().outcomes))
-            }
+        let part = |places: &[usize]| {
+            Call::of(&batch(places.iter().filter_map(|place| requests.get(*place))))
         };
-        self.insist_on_each(requests.len(), attempt).await
+        self.write_each(requests.len(), part, |answer| answer.outcomes).await
     }
 
     /// Quotes a purchase, draw, repayment, conversion, settlement, prepayment, restructuring or pay-off.
@@ -93,7 +64,7 @@ impl Client {
     /// # Errors
     /// The rejection that the line's rules would give. Other requests are refused.
     pub async fn credit_quote(&self, request: &CreditRequest) -> Result<v1::CreditQuote, Error> {
-        read!(self.get_credit_quote(request.quote())).await
+        self.read(request.quote()).await
     }
 
     /// Calculates a schedule from its terms, without a line.
@@ -101,19 +72,19 @@ impl Client {
         &self,
         terms: v1::GetInstalmentQuoteRequest,
     ) -> Result<v1::InstalmentSchedule, Error> {
-        read!(self.get_instalment_quote(terms)).await
+        self.read(terms).await
     }
 
     /// Reads a line as of today.
     pub async fn credit_line(&self, line: impl Borrow<LineId>) -> Result<v1::CreditLine, Error> {
         let name = line.borrow().to_string();
-        read!(self.get_credit_line(v1::GetCreditLineRequest { name })).await
+        self.read(v1::GetCreditLineRequest { name }).await
     }
 
     /// Quotes everything that a wallet owes, dearest first.
     pub async fn credit_debts(&self, account: AccountId) -> Result<v1::CreditDebts, Error> {
         let account = account_name(account);
-        read!(self.get_credit_debts(v1::GetCreditDebtsRequest { account })).await
+        self.read(v1::GetCreditDebtsRequest { account }).await
     }
 
     /// Reads a plan and its schedule.
@@ -123,7 +94,7 @@ impl Client {
         number: u32,
     ) -> Result<v1::CreditPlan, Error> {
         let name = line.borrow().plan_name(number);
-        read!(self.get_credit_plan(v1::GetCreditPlanRequest { name })).await
+        self.read(v1::GetCreditPlanRequest { name }).await
     }
 
     /// Reads an activity. Its id is the [`Posted::transfer`] of its request, or `autopay-BILL`.
@@ -133,7 +104,7 @@ impl Client {
         id: impl Display,
     ) -> Result<v1::CreditActivity, Error> {
         let name = line.borrow().activity_name(id);
-        read!(self.get_credit_activity(v1::GetCreditActivityRequest { name })).await
+        self.read(v1::GetCreditActivityRequest { name }).await
     }
 
     /// Reads a page of the tenant's lines, optionally of one wallet or in one state.
@@ -148,7 +119,7 @@ impl Client {
             account: account.map(account_name).unwrap_or_default(),
             state: state.map_or(0, Into::into),
         };
-        let page = read!(self.list_credit_lines(request)).await?;
+        let page = self.read(request).await?;
         Ok(ListPage::new(page.lines, page.next_page_token))
     }
 
@@ -159,8 +130,7 @@ impl Client {
         query: &ListQuery,
     ) -> Result<ListPage<v1::CreditBill>, Error> {
         let (name, query) = (line.borrow().to_string(), Some(query.to_proto()));
-        let page =
-            read!(self.list_credit_bills(v1::ListCreditBillsRequest { name, query })).await?;
+        let page = self.read(v1::ListCreditBillsRequest { name, query }).await?;
         Ok(ListPage::new(page.bills, page.next_page_token))
     }
 
@@ -171,9 +141,7 @@ impl Client {
         query: &ListQuery,
     ) -> Result<ListPage<v1::CreditActivity>, Error> {
         let (name, query) = (line.borrow().to_string(), Some(query.to_proto()));
-        let page =
-            read!(self.list_credit_activities(v1::ListCreditActivitiesRequest { name, query }))
-                .await?;
+        let page = self.read(v1::ListCreditActivitiesRequest { name, query }).await?;
         Ok(ListPage::new(page.activities, page.next_page_token))
     }
 
@@ -184,8 +152,7 @@ impl Client {
         query: &ListQuery,
     ) -> Result<ListPage<v1::CreditMark>, Error> {
         let (name, query) = (line.borrow().to_string(), Some(query.to_proto()));
-        let page =
-            read!(self.list_credit_marks(v1::ListCreditMarksRequest { name, query })).await?;
+        let page = self.read(v1::ListCreditMarksRequest { name, query }).await?;
         Ok(ListPage::new(page.marks, page.next_page_token))
     }
 
@@ -195,7 +162,7 @@ impl Client {
         query: &ListQuery,
     ) -> Result<ListPage<v1::CreditReport>, Error> {
         let request = v1::ExportCreditReportsRequest { query: Some(query.to_proto()) };
-        let page = read!(self.export_credit_reports(request)).await?;
+        let page = self.read(request).await?;
         Ok(ListPage::new(page.reports, page.next_page_token))
     }
 }

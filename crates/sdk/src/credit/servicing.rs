@@ -6,12 +6,11 @@ use std::fmt::Display;
 use ledger::TransferId;
 use wire::convert::{CardId, transfer_name};
 use wire::proto::v1::credit_operation::Request;
-use wire::proto::v1::credit_servicing_client::CreditServicingClient;
 use wire::proto::v1::{self, CreditCorrection};
 
 use super::request::card_id;
 use super::{CreditRequest, LineId};
-use crate::client::timed;
+use crate::call::Call;
 use crate::{Client, Error, ListPage, ListQuery, Money, Posted, new_key};
 
 impl CreditRequest {
@@ -155,12 +154,7 @@ impl Client {
     /// # Errors
     /// As [`Client::send`].
     pub async fn refund_credit_purchase(&self, refund: &PurchaseRefund) -> Result<Posted, Error> {
-        self.insist(|left| {
-            let (mut api, message) =
-                (CreditServicingClient::new(self.transport()), refund.0.clone());
-            async move { api.refund_credit_purchase(timed(message, left)).await }
-        })
-        .await
+        self.write(Call::of(&refund.0)).await
     }
 
     /// Reads a bill with its items.
@@ -170,10 +164,7 @@ impl Client {
         number: u32,
     ) -> Result<v1::ItemizedCreditBill, Error> {
         let request = v1::GetCreditBillRequest { name: line.borrow().bill_name(number) };
-        self.read(request, |client, request| async move {
-            CreditServicingClient::new(client.transport()).get_credit_bill(request).await
-        })
-        .await
+        self.read(request).await
     }
 
     /// Reads a page of a line's disputes, requests and corrections.
@@ -183,11 +174,7 @@ impl Client {
         query: &ListQuery,
     ) -> Result<ListPage<v1::CreditCase>, Error> {
         let (name, query) = (line.borrow().to_string(), Some(query.to_proto()));
-        let page = self
-            .read(v1::ListCreditCasesRequest { name, query }, |client, request| async move {
-                CreditServicingClient::new(client.transport()).list_credit_cases(request).await
-            })
-            .await?;
+        let page = self.read(v1::ListCreditCasesRequest { name, query }).await?;
         Ok(ListPage::new(page.cases, page.next_page_token))
     }
 }

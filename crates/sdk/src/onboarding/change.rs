@@ -1,14 +1,11 @@
 //! The steps that take a service through its stages.
 
-use std::time::Duration;
-
 use ledger::{AccountId, Amount};
-use tonic::{Response, Status};
 use wire::convert::{ServiceId, account_name};
-use wire::proto::v1::onboarding_client::OnboardingClient;
 use wire::proto::v1::{self, BreakerSettings, ServiceReviewStep, ServiceStage};
 
-use crate::client::{Client, timed};
+use crate::call::Call;
+use crate::client::Client;
 use crate::{Error, Posted};
 
 /// A change to a service. A tenant may sign, record a sandbox run and offboard; the rest is for operators.
@@ -77,62 +74,62 @@ impl Client {
         change: &ServiceChange,
         key: &str,
     ) -> Result<Posted, Error> {
-        self.insist(|left| change.clone().send(self, service, key, left)).await
+        self.write(change.clone().call(service, key)).await
     }
 }
 
 impl ServiceChange {
-    async fn send(
-        self,
-        client: &Client,
-        service: ServiceId,
-        key: &str,
-        left: Duration,
-    ) -> Result<Response<v1::Posted>, Status> {
-        let mut api = OnboardingClient::new(client.transport());
+    fn call(self, service: ServiceId, key: &str) -> Call {
         let (idempotency_key, name) = (key.to_owned(), service.to_string());
-        macro_rules! call {
-            ($method:ident, $request:ident { $($fields:tt)* }) => {
-                api.$method(timed(v1::$request { idempotency_key, name, $($fields)* }, left)).await
-            };
-        }
         match self {
             Self::StartReview => {
                 let (step, note) = (ServiceReviewStep::Start.into(), String::new());
-                call!(review_service, ReviewServiceRequest { step, note })
+                Call::of(&v1::ReviewServiceRequest { idempotency_key, name, step, note })
             }
             Self::Approve => {
                 let (step, note) = (ServiceReviewStep::Approve.into(), String::new());
-                call!(review_service, ReviewServiceRequest { step, note })
+                Call::of(&v1::ReviewServiceRequest { idempotency_key, name, step, note })
             }
             Self::Reject(note) => {
                 let step = ServiceReviewStep::Reject.into();
-                call!(review_service, ReviewServiceRequest { step, note })
+                Call::of(&v1::ReviewServiceRequest { idempotency_key, name, step, note })
             }
             Self::Sign { contract, testers } => {
                 let tester_accounts = testers.into_iter().map(account_name).collect();
-                call!(sign_service, SignServiceRequest { contract, tester_accounts })
+                Call::of(&v1::SignServiceRequest {
+                    idempotency_key,
+                    name,
+                    contract,
+                    tester_accounts,
+                })
             }
             Self::RecordSandboxRun { passed, calls, failures } => {
-                call!(record_sandbox_run, RecordSandboxRunRequest { passed, calls, failures })
+                Call::of(&v1::RecordSandboxRunRequest {
+                    idempotency_key,
+                    name,
+                    passed,
+                    calls,
+                    failures,
+                })
             }
-            Self::Configure(settings) => call!(
-                configure_service,
-                ConfigureServiceRequest {
-                    threshold: settings.threshold,
-                    risk_cap_minor: settings.risk_cap.map(|cap| cap.minor().cast_signed()),
-                    gray_one_in: settings.gray_one_in,
-                    gray_users: settings.gray_users,
-                    breaker: settings.breaker,
-                }
-            ),
-            Self::Promote => call!(promote_service, PromoteServiceRequest {}),
+            Self::Configure(settings) => Call::of(&v1::ConfigureServiceRequest {
+                idempotency_key,
+                name,
+                threshold: settings.threshold,
+                risk_cap_minor: settings.risk_cap.map(|cap| cap.minor().cast_signed()),
+                gray_one_in: settings.gray_one_in,
+                gray_users: settings.gray_users,
+                breaker: settings.breaker,
+            }),
+            Self::Promote => Call::of(&v1::PromoteServiceRequest { idempotency_key, name }),
             Self::Waive(to) => {
-                call!(waive_service_gates, WaiveServiceGatesRequest { to: to.into() })
+                Call::of(&v1::WaiveServiceGatesRequest { idempotency_key, name, to: to.into() })
             }
-            Self::Suspend(note) => call!(suspend_service, SuspendServiceRequest { note }),
-            Self::Resume => call!(resume_service, ResumeServiceRequest {}),
-            Self::Offboard => call!(offboard_service, OffboardServiceRequest {}),
+            Self::Suspend(note) => {
+                Call::of(&v1::SuspendServiceRequest { idempotency_key, name, note })
+            }
+            Self::Resume => Call::of(&v1::ResumeServiceRequest { idempotency_key, name }),
+            Self::Offboard => Call::of(&v1::OffboardServiceRequest { idempotency_key, name }),
         }
     }
 }

@@ -1,0 +1,217 @@
+//! The path of every unary call.
+//!
+//! A request's type names its method ([`Unary`]), so a method of [`Client`] only builds a message and picks a retry rule:
+//!
+//! - [`Client::write`] retries under the message's idempotency key, and remembers an attempt whose outcome is unknown.
+//! - [`Client::read`] repeats a call that is always safe to repeat.
+//! - [`Client::write_each`] retries only the unresolved part of a batch.
+//!
+//! A message is encoded once, before its first attempt. tonic sees only bytes, so it is compiled once for all methods.
+
+use std::marker::PhantomData;
+use std::time::Duration;
+
+use prost::Message;
+use tonic::client::Grpc;
+use tonic::codegen::http::uri::PathAndQuery;
+use tonic::metadata::MetadataValue;
+use tonic::{Request, Response, Status};
+use tonic_prost::ProstCodec;
+use wire::limits::MESSAGE_BYTES_MAX;
+use wire::proto::v1;
+use wire::{Encoded, Unary};
+
+use crate::client::Client;
+use crate::error::Error;
+use crate::posted::Posted;
+use crate::retry::Attempts;
+
+/// An encoded request to a method that answers with `R`.
+#[derive(Clone)]
+pub(crate) struct Call<R = v1::Posted> {
+    path: &'static str,
+    message: Encoded,
+    response: PhantomData<R>,
+}
+
+impl<R> Call<R> {
+    pub(crate) fn of<Q: Unary<Response = R>>(request: &Q) -> Self {
+        Self { path: Q::PATH, message: Encoded::of(request), response: PhantomData }
+    }
+}
+
+impl Client {
+    /// Sends a change until its outcome is known or the timeout passes.
+    pub(crate) async fn write(&self, call: Call) -> Result<Posted, Error> {
+        self.write_and_read(call, |posted| Posted::read(&posted)).await
+    }
+
+    /// [`Self::write`] for a call with another result.
+    pub(crate) async fn write_and_read<R: Message + Default + Clone, T>(
+        &self,
+        call: Call<R>,
+        read: impl Fn(R) -> Result<T, Error>,
+    ) -> Result<T, Error> {
+        self.write_with(|left| self.unary(timed(call.clone(), left)), read).await
+    }
+
+    /// [`Self::write_and_read`] for a caller that makes each attempt itself.
+    pub(crate) async fn write_with<F, R, T>(
+        &self,
+        attempt: impl Fn(Duration) -> F,
+        read: impl Fn(R) -> Result<T, Error>,
+    ) -> Result<T, Error>
+    where
+        F: Future<Output = Result<Response<R>, Status>>,
+    {
+        let mut attempts = Attempts::new(self.timeout());
+        let mut unknown_before = false;
+        loop {
+            let error = match attempt(attempts.left()).await {
+                Ok(answer) => match read(answer.into_inner()) {
+                    Ok(posted) => return Ok(posted),
+                    Err(error) => error,
+                },
+                Err(status) => Error::of_status(&status),
+            };
+            let error = if unknown_before { error.after_unknown() } else { error };
+            unknown_before = error.is_unknown();
+            if !attempts.again(&error).await {
+                return Err(error);
+            }
+        }
+    }
+
+    /// Sends a batch of `count` requests, and resends those that may be retried. `part` builds the batch for some indexes.
+    pub(crate) async fn write_each<R: Message + Default>(
+        &self,
+        count: usize,
+        part: impl Fn(&[usize]) -> Call<R>,
+        outcomes: impl Fn(R) -> Vec<v1::Outcome>,
+    ) -> Vec<Result<Posted, Error>> {
+        let mut attempts = Attempts::new(self.timeout());
+        let mut results: Vec<Option<Result<Posted, Error>>> = vec![None; count];
+        loop {
+            let open: Vec<usize> = places_to_send(&results);
+            let answer = self.unary(timed(part(&open), attempts.left())).await;
+            let answers = each_of(open.len(), answer.map(|answer| outcomes(answer.into_inner())));
+            for (place, answer) in open.iter().zip(answers) {
+                if let Some(result) = results.get_mut(*place) {
+                    *result = Some(after(result.as_ref(), answer));
+                }
+            }
+            let error = first_retryable(&results);
+            let goes_on = match &error {
+                Some(error) => attempts.again(error).await,
+                None => false,
+            };
+            if !goes_on {
+                let unanswered = || Error::Unknown { message: "no answer came".to_owned() };
+                let results = results.into_iter();
+                return results.map(|result| result.unwrap_or_else(|| Err(unanswered()))).collect();
+            }
+        }
+    }
+
+    /// Repeats a call until it is answered or the timeout passes.
+    pub(crate) async fn read<Q: Unary>(&self, request: Q) -> Result<Q::Response, Error> {
+        self.read_with(Call::of(&request), |request| self.unary(request)).await
+    }
+
+    /// [`Self::read`] for a caller that opens a stream, or inspects the status.
+    pub(crate) async fn read_with<Q: Clone, R, F>(
+        &self,
+        message: Q,
+        attempt: impl Fn(Request<Q>) -> F,
+    ) -> Result<R, Error>
+    where
+        F: Future<Output = Result<Response<R>, Status>>,
+    {
+        let mut attempts = Attempts::new(self.timeout());
+        loop {
+            let mut request = timed(message.clone(), attempts.left());
+            request.metadata_mut().insert(wire::assets::HEADER, MetadataValue::from_static("1"));
+            let error = match attempt(request).await {
+                Ok(answer) => return Ok(answer.into_inner()),
+                Err(status) => Error::of_status(&status),
+            };
+            if !attempts.again(&error).await {
+                return Err(error);
+            }
+        }
+    }
+
+    /// Makes one attempt.
+    pub(crate) async fn unary<R: Message + Default>(
+        &self,
+        request: Request<Call<R>>,
+    ) -> Result<Response<R>, Status> {
+        let path = request.get_ref().path;
+        let reply = self.exchange(path, request.map(|call| call.message)).await?;
+        Ok(Response::new(reply.get_ref().read()?))
+    }
+
+    async fn exchange(
+        &self,
+        path: &'static str,
+        request: Request<Encoded>,
+    ) -> Result<Response<Encoded>, Status> {
+        let mut grpc = Grpc::new(self.transport()).max_decoding_message_size(MESSAGE_BYTES_MAX);
+        // As in a session. The other services leave it to the gateway to refuse a request that is too large.
+        if path.starts_with("/paycore.v1.Payments/") {
+            grpc = grpc.max_encoding_message_size(MESSAGE_BYTES_MAX);
+        }
+        let ready = grpc.ready().await;
+        ready.map_err(|why| Status::unknown(format!("Service was not ready: {why}")))?;
+        grpc.unary(request, PathAndQuery::from_static(path), ProstCodec::default()).await
+    }
+}
+
+/// One result for each of so many requests, whatever has come back.
+fn each_of(count: usize, answer: Result<Vec<v1::Outcome>, Status>) -> Vec<Result<Posted, Error>> {
+    match answer {
+        Ok(outcomes) if outcomes.len() == count => {
+            outcomes.iter().map(Posted::of_outcome).collect()
+        }
+        Ok(_) => {
+            let message = "the answer has another number of outcomes".to_owned();
+            vec![Err(Error::Unknown { message }); count]
+        }
+        Err(status) => vec![Err(Error::of_status(&status)); count],
+    }
+}
+
+/// A request that says how long its caller waits.
+pub(crate) fn timed<T>(message: T, left: Duration) -> tonic::Request<T> {
+    let mut request = tonic::Request::new(message);
+    request.set_timeout(left);
+    request
+}
+
+/// What a result means after the one before it.
+fn after(
+    before: Option<&Result<Posted, Error>>,
+    now: Result<Posted, Error>,
+) -> Result<Posted, Error> {
+    match before {
+        Some(Err(Error::Unknown { .. })) => now.map_err(Error::after_unknown),
+        Some(_) | None => now,
+    }
+}
+
+/// The places whose request has not been sent yet, or is to be sent again.
+fn places_to_send(results: &[Option<Result<Posted, Error>>]) -> Vec<usize> {
+    let open = |result: &Option<Result<Posted, Error>>| match result {
+        None => true,
+        Some(Ok(_)) => false,
+        Some(Err(error)) => error.is_retryable(),
+    };
+    let places = results.iter().enumerate().filter(|(_, result)| open(result));
+    places.map(|(place, _)| place).collect()
+}
+
+/// The failure, among those worth another attempt, that asks for the shortest pause.
+fn first_retryable(results: &[Option<Result<Posted, Error>>]) -> Option<Error> {
+    let errors = results.iter().filter_map(|result| result.as_ref()?.as_ref().err());
+    errors.filter(|error| error.is_retryable()).min_by_key(|error| error.retry_after()).cloned()
+}
