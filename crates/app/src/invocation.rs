@@ -7,7 +7,7 @@ use std::pin::pin;
 use crate::config::{Flag, Layers, Problem, Settings};
 use crate::context::{self, Aliases, Contexts};
 use crate::exit::Failure;
-use crate::options::Global;
+use crate::options::{Connection, Global};
 use crate::output::{Color, Format, Screen, Streams};
 
 /// What surrounds one invocation.
@@ -19,18 +19,24 @@ pub struct Invocation {
     pub settings: Settings,
     /// Where they came from.
     pub layers: Layers,
+    /// The connection flags as typed, for a command that takes `--tenant` or `--reason` as an argument.
+    pub connection: Connection,
     /// The value of `--context`.
     context: Option<String>,
 }
 
 impl Invocation {
-    /// Gathers settings: files, environment, and flags above all. `reach` are the flags of a command that speaks for a
+    /// Gathers settings: files, environment, and flags above all. `flags` are the flags of a command that speaks for a
     /// person; for those, and only those, the context file counts too.
     ///
     /// # Errors
     /// When any of them is wrong.
-    pub fn gather(global: &Global, reach: Option<Vec<Flag>>) -> Result<Self, Failure> {
-        let layers = layers(global, reach)?;
+    pub fn gather(
+        global: &Global,
+        connection: Connection,
+        flags: Option<Vec<Flag>>,
+    ) -> Result<Self, Failure> {
+        let layers = layers(global, flags)?;
         let settings = layers.settings().map_err(|wrong| Failure::of_problems(&wrong))?;
         let screen = Screen::new(
             settings.output.format,
@@ -38,7 +44,7 @@ impl Invocation {
             global.quiet,
             Streams::of_process(),
         );
-        Ok(Self { screen, settings, layers, context: global.context.clone() })
+        Ok(Self { screen, settings, layers, connection, context: global.context.clone() })
     }
 
     /// The names that this person gave to accounts.
@@ -93,15 +99,15 @@ fn named_context(flag: Option<&str>) -> Result<Option<PathBuf>, Failure> {
     Contexts::selected(flag)?.map(|name| Contexts::of_user()?.find(&name)).transpose()
 }
 
-fn layers(global: &Global, reach: Option<Vec<Flag>>) -> Result<Layers, Failure> {
+fn layers(global: &Global, flags: Option<Vec<Flag>>) -> Result<Layers, Failure> {
     // Without a home there is no context, which only those miss who name aliases.
-    let path = match reach {
+    let path = match flags {
         Some(_) => named_context(global.context.as_deref())?.or_else(|| context::path().ok()),
         None => None,
     };
     let context = path.map(Aliases::open).transpose()?;
     let named = context.as_ref().map(|context| (context.path(), context.settings()));
-    let flags = global.flags().into_iter().chain(reach.unwrap_or_default()).collect();
+    let flags = global.flags().into_iter().chain(flags.unwrap_or_default()).collect();
     Layers::gather(global.config.as_deref(), named, flags)
         .map_err(|wrong: Problem| Failure::of_problems(&[wrong]))
 }

@@ -1,5 +1,6 @@
 //! The command tree and its dispatch.
 
+mod connection;
 pub(crate) mod groups;
 
 use std::process::ExitCode;
@@ -10,7 +11,7 @@ use clap::{ColorChoice, CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use app::config::Flag;
 use app::exit::{Failure, USAGE};
-use app::options::Global;
+use app::options::{Connection, Global};
 use app::{Invocation, bare_screen};
 use cli::commands::{
     account, alias, asset, audit, balance, bill, card, charge, clock, closure, cluster, code,
@@ -29,12 +30,15 @@ static VERSION: LazyLock<String> = LazyLock::new(|| {
 #[derive(Debug, Parser)]
 #[command(name = "paycore", version = VERSION.as_str())]
 #[command(subcommand_required = true, arg_required_else_help = true)]
+#[command(mut_subcommands(connection::add_flags))]
 #[command(after_help = "Example:\n  paycore transfer acc_lin acc_wang 8.88 --currency CNY")]
 pub(crate) struct Cli {
     #[command(flatten)]
     global: Global,
     #[command(subcommand)]
     command: Command,
+    #[arg(skip)]
+    connections: Vec<Connection>,
 }
 
 /// What can be asked for.
@@ -111,74 +115,14 @@ pub(crate) enum Command {
 impl Command {
     /// The command's own flags that are settings too; `None` for a command that has nothing to do with a person's
     /// context: a node must start whatever its operator called his accounts.
-    fn flags(&self) -> Option<Vec<Flag>> {
+    fn flags(&self, connections: &[Connection]) -> Option<Vec<Flag>> {
         match self {
-            Self::Account(args) => Some(args.reach().flags()),
-            Self::Alias(args) => Some(args.reach().flags()),
-            Self::Asset(args) => Some(args.reach().flags()),
-            Self::Audit(args) => Some(args.flags()),
-            Self::Balance(args) => Some(args.reach.flags()),
-            Self::Bill(args) => Some(args.reach().flags()),
-            Self::Card(args) => Some(args.reach().flags()),
-            Self::Refund(args) => Some(args.reach().flags()),
-            Self::Charge(args) => Some(args.reach().flags()),
-            Self::Clock(args) => Some(args.reach().flags()),
-            Self::Code(args) => Some(args.reach().flags()),
-            Self::Config(_) => Some(Vec::new()),
-            Self::Credit(args) => args.reach().map(|reach| reach.flags()),
-            Self::Customer(args) => Some(args.reach().flags()),
-            Self::Directory(args) => Some(args.reach().flags()),
-            Self::Envelope(args) => Some(args.reach().flags()),
-            Self::Event(args) => Some(args.reach().flags()),
-            Self::Feed(args) => Some(args.reach().flags()),
-            Self::Hold(args) => Some(args.reach().flags()),
             Self::Bench(args) => args.flags(),
+            Self::Config(_) => Some(Vec::new()),
             Self::Import(args) => Some(args.flags()),
-            Self::Keys(args) => Some(args.reach().flags()),
-            Self::List(args) => Some(args.reach().flags()),
-            Self::Lookup(args) => Some(args.reach.flags()),
-            Self::MultiTransfer(args) => Some(args.reach.flags()),
-            Self::Offer(args) => Some(args.reach().flags()),
-            Self::Password(args) => Some(args.reach().flags()),
-            Self::Pay(args) => Some(args.reach.flags()),
-            Self::Payroll(args) => Some(args.reach.flags()),
-            Self::ReadAll(args) => Some(args.reach.flags()),
-            Self::Repayment(args) => Some(args.reach().flags()),
-            Self::GetTransfer(args) => Some(args.reach.flags()),
-            Self::Reverse(args) => Some(args.reach.flags()),
-            Self::ServiceOrder(args) => Some(args.reach().flags()),
-            Self::Service(args) => Some(args.reach().flags()),
-            Self::Period(args) => Some(args.reach.flags()),
-            Self::Statement(args) => Some(args.reach.flags()),
-            Self::Tables(args) => Some(args.reach().flags()),
-            Self::Tenants(args) => Some(args.reach().flags()),
-            Self::Transfer(args) => Some(args.reach.flags()),
-            Self::Treasury(args) => Some(args.reach().flags()),
-            Self::Unclaimed(args) => Some(args.reach().flags()),
-            Self::Transaction(args) => Some(args.reach().flags()),
-            Self::Closure(args) => Some(args.reach().flags()),
-            Self::Score(args) => Some(args.reach().flags()),
-            Self::Credential(args) => Some(args.reach().flags()),
-            Self::MerchantKey(args) => Some(args.reach().flags()),
-            Self::Payee(args) => Some(args.reach().flags()),
-            Self::Session(args) => Some(args.reach().flags()),
-            Self::Wallet(args) => Some(args.reach().flags()),
-            Self::Webhook(args) => Some(args.reach().flags()),
-            Self::Wechatpay(args) => Some(args.connection.flags()),
-            Self::BankSim(args) => args.flags(),
-            Self::Cluster(_)
-            | Self::Completions(_)
-            | Self::Context(_)
-            | Self::Init(_)
-            | Self::Local(_)
-            | Self::Man(_)
-            | Self::Reference(_)
-            | Self::Log(_)
-            | Self::Demo(_)
-            | Self::Gateway(_)
-            | Self::Node(_)
-            | Self::Sandbox(_)
-            | Self::Verify(_) => None,
+            Self::BankSim(args) if !args.connects() => None,
+            _ if connections.is_empty() => None,
+            _ => Some(connections.iter().flat_map(Connection::flags).collect()),
         }
     }
 }
@@ -189,7 +133,9 @@ pub(crate) fn main() -> ExitCode {
         Ok(cli) => cli,
         Err(error) => return shown(&error),
     };
-    let around = match Invocation::gather(&cli.global, cli.command.flags()) {
+    let flags = cli.command.flags(&cli.connections);
+    let connection = cli.connections.last().cloned().unwrap_or_default();
+    let around = match Invocation::gather(&cli.global, connection, flags) {
         Ok(around) => around,
         Err(failure) => {
             bare_screen(&cli.global).fail(&failure);
@@ -286,9 +232,10 @@ fn parse(args: impl IntoIterator<Item = std::ffi::OsString>) -> Result<Cli, clap
     } else {
         ColorChoice::Auto
     };
-    let matches =
-        groups::with_grouped_help(Cli::command()).color(color).try_get_matches_from(args)?;
-    Cli::from_arg_matches(&matches)
+    let mut root = groups::with_grouped_help(Cli::command()).color(color);
+    let matches = root.try_get_matches_from_mut(args)?;
+    let connections = connection::read_flags(&root, &matches)?;
+    Ok(Cli { connections, ..Cli::from_arg_matches(&matches)? })
 }
 
 /// Help and version are what was asked for; anything else is bad usage.

@@ -5,7 +5,6 @@ use std::path::PathBuf;
 
 use app::Invocation;
 use app::exit::Failure;
-use app::options::Connection;
 
 use crate::config::Config;
 
@@ -17,9 +16,6 @@ use crate::config::Config;
 pub struct Args {
     /// File with the listener's address, keys and merchants
     file: PathBuf,
-    /// The gateway.
-    #[command(flatten)]
-    pub connection: Connection,
 }
 
 /// Serves until the process is asked to stop.

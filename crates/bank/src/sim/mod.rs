@@ -25,9 +25,7 @@ use self::tls::TlsArgs;
 use super::signature::Secret;
 use crate::clock::Clock;
 use app::Invocation;
-use app::config::Flag;
 use app::exit::Failure;
-use app::options::Connection;
 
 /// Run a simulated bank with configurable faults
 #[derive(Debug, clap::Args)]
@@ -65,15 +63,13 @@ pub struct Args {
     /// Use the test clock of the cluster at --endpoint instead of this machine's clock
     #[arg(long)]
     test_clock: bool,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 impl Args {
-    /// The flags that are settings too; none when the bank does not call a cluster.
+    /// Whether the bank calls a cluster.
     #[must_use]
-    pub fn flags(&self) -> Option<Vec<Flag>> {
-        self.test_clock.then(|| self.reach.flags())
+    pub const fn connects(&self) -> bool {
+        self.test_clock
     }
 }
 

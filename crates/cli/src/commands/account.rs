@@ -13,7 +13,7 @@ use super::context::{CliContext, Sent, read_bound, read_currency, read_money};
 use super::views::{AccountView, Done};
 use app::Invocation;
 use app::exit::Failure;
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 
 /// Open, show, freeze, unfreeze and close accounts
 #[derive(Debug, clap::Args)]
@@ -85,8 +85,6 @@ struct Open {
     annotation: AnnotationArgs,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 /// Show an account
@@ -99,8 +97,6 @@ struct Show {
     /// Allow a stale read; the result includes its log position
     #[arg(long)]
     stale_ok: bool,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 /// Replace all of an account's metadata
@@ -118,8 +114,6 @@ struct SetMetadata {
     clear: bool,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 /// Set how far an overdraft or external account may go below zero
@@ -134,8 +128,6 @@ struct Limit {
     amount: String,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 /// Freeze an account
@@ -153,8 +145,6 @@ struct Freeze {
     authority: By,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 /// Lift one authority's freeze
@@ -169,8 +159,6 @@ struct Unfreeze {
     authority: By,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 /// Close an account permanently, or list what prevents it
@@ -182,8 +170,6 @@ struct Close {
     account: String,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -210,21 +196,6 @@ enum By {
     Risk,
     /// A court; also blocks posting existing holds
     Judicial,
-}
-
-impl Args {
-    /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        match &self.command {
-            Command::Open(args) => &args.reach,
-            Command::Show(args) => &args.reach,
-            Command::SetMetadata(args) => &args.reach,
-            Command::Limit(args) => &args.reach,
-            Command::Freeze(args) => &args.reach,
-            Command::Unfreeze(args) => &args.reach,
-            Command::Close(args) => &args.reach,
-        }
-    }
 }
 
 /// Runs the command.

@@ -10,7 +10,7 @@ use super::context::{Asked, CliContext, Sent};
 use super::views::AliasScope;
 use app::Invocation;
 use app::exit::Failure;
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 use app::output::{Paint, Show};
 
 /// Manage account aliases
@@ -36,8 +36,6 @@ enum Command {
         account: String,
         #[command(flatten)]
         key: KeyArg,
-        #[command(flatten)]
-        reach: Connection,
     },
     /// Delete an alias
     #[command(after_help = "Example:\n  paycore alias drop acc_till")]
@@ -47,8 +45,6 @@ enum Command {
         alias: String,
         #[command(flatten)]
         key: KeyArg,
-        #[command(flatten)]
-        reach: Connection,
     },
     /// Print the account id of an alias
     #[command(after_help = "Example:\n  paycore alias show acc_lin")]
@@ -56,20 +52,7 @@ enum Command {
         /// Alias to look up
         #[arg(value_name = "NAME")]
         alias: String,
-        #[command(flatten)]
-        reach: Connection,
     },
-}
-
-impl Args {
-    /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        match &self.command {
-            Command::Put { reach, .. }
-            | Command::Drop { reach, .. }
-            | Command::Show { reach, .. } => reach,
-        }
-    }
 }
 
 /// Runs the command.

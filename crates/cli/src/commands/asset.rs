@@ -2,7 +2,7 @@
 
 use app::Invocation;
 use app::exit::Failure;
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 use clap::Subcommand;
 use client::{Client, Currency};
 use serde_json::json;
@@ -27,23 +27,10 @@ enum Command {
         asset: (String, u32),
         #[command(flatten)]
         key: KeyArg,
-        #[command(flatten)]
-        reach: Connection,
     },
     /// List the tenant's assets
     #[command(after_help = "Example:\n  paycore asset list")]
-    List {
-        #[command(flatten)]
-        reach: Connection,
-    },
-}
-
-impl Args {
-    /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        let (Command::Create { reach, .. } | Command::List { reach }) = &self.command;
-        reach
-    }
+    List,
 }
 
 /// Runs the command.
@@ -54,7 +41,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
             .change(key, |client: Client, key| async move {
                 client.create_asset(code, *scale, &key).await
             }),
-        Command::List { .. } => app::block_on(async {
+        Command::List => app::block_on(async {
             let assets = context.connect().await?.assets().await?;
             let row = |it: &Currency| json!({ "currency_code": it.code(), "code": it.letters(), "scale": it.exponent() });
             let json = json!({ "assets": assets.iter().map(row).collect::<Vec<_>>() });

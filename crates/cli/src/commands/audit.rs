@@ -14,9 +14,7 @@ use self::credit::CreditBooks;
 use super::context::CliContext;
 use super::views::Amount;
 use app::Invocation;
-use app::config::Flag;
 use app::exit::{Failure, Verdict};
-use app::options::Connection;
 use app::output::{Paint, Show, duration};
 
 /// The shortest time between two audits.
@@ -39,9 +37,6 @@ pub struct Args {
     /// Keep repeating for this long
     #[arg(long = "for", value_name = "TIME", value_parser = duration, requires = "every", id = "length")]
     length: Option<Duration>,
-    /// How to connect to the cluster.
-    #[command(flatten)]
-    pub reach: Connection,
 }
 
 #[derive(Debug, clap::Subcommand)]
@@ -50,19 +45,6 @@ enum Command {
     Seals(log::Seals),
     Export(export::Export),
     Verify(verify::Verify),
-}
-
-impl Args {
-    /// The flags that are settings, before and after a subcommand.
-    pub fn flags(&self) -> Vec<Flag> {
-        let own = match &self.command {
-            Some(Command::Log(log)) => log.reach.flags(),
-            Some(Command::Seals(seals)) => seals.reach.flags(),
-            Some(Command::Export(export)) => export.reach.flags(),
-            Some(Command::Verify(_)) | None => Vec::new(),
-        };
-        self.reach.flags().into_iter().chain(own).collect()
-    }
 }
 
 /// Runs the command.

@@ -8,7 +8,6 @@ use super::context::CliContext;
 use super::views::Amount;
 use app::Invocation;
 use app::exit::Failure;
-use app::options::Connection;
 use app::output::{Paint, Show, time};
 
 /// Show an account's posted, held and available balance
@@ -27,9 +26,6 @@ pub struct Args {
     /// Allow a stale read; the result includes its log position
     #[arg(long)]
     stale_ok: bool,
-    /// How to connect to the cluster.
-    #[command(flatten)]
-    pub reach: Connection,
 }
 
 /// Runs the command.

@@ -18,7 +18,6 @@ use super::statement::reason;
 use super::views::Amount;
 use app::Invocation;
 use app::exit::Failure;
-use app::options::Connection;
 use app::output::{Paint, Screen, Show};
 
 /// Show monthly totals and download daily bills
@@ -44,8 +43,6 @@ struct Month {
     /// Month, in China Standard Time (UTC+8)
     #[arg(value_name = "YYYY-MM", value_parser = read_month)]
     month: (Time, Time),
-    #[command(flatten)]
-    reach: Connection,
 }
 
 /// Download the bill of a past day as CSV
@@ -68,8 +65,6 @@ struct Download {
     /// Output file [default: standard output]
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -78,16 +73,6 @@ enum Kind {
     Trade,
     /// Postings on the account, newest first
     Funds,
-}
-
-impl Args {
-    /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        match &self.command {
-            Command::Month(args) => &args.reach,
-            Command::Download(args) => &args.reach,
-        }
-    }
 }
 
 /// Runs the command.

@@ -20,7 +20,7 @@ use super::password::Password;
 use super::views::Done;
 use app::Invocation;
 use app::exit::Failure;
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 
 /// Manage bank cards, top-ups, withdrawals and autopay
 #[derive(Debug, clap::Args)]
@@ -96,8 +96,6 @@ struct Bind {
     others: bool,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 /// List an account's cards and today's remaining repayment limit
@@ -110,8 +108,6 @@ struct List {
     /// Allow a stale read; the result includes its log position
     #[arg(long)]
     stale_ok: bool,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 #[derive(Debug, clap::Args)]
@@ -127,8 +123,6 @@ struct Label {
     label: String,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 #[derive(Debug, clap::Args)]
@@ -141,8 +135,6 @@ struct One {
     card: String,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 #[derive(Debug, clap::Args)]
@@ -158,8 +150,6 @@ struct Money {
     amount: String,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 /// Set up monthly autopay for a card
@@ -196,8 +186,6 @@ struct Autopay {
     password: Password,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 /// Set or remove a customer's own daily limit on payments and repayments
@@ -212,8 +200,6 @@ struct Limit {
     amount: Option<String>,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 /// Set a customer's level, which limits repayments and withdrawals
@@ -230,8 +216,6 @@ struct Level {
     level: u32,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 /// Set a customer's identity class, which limits payments from the balance
@@ -258,8 +242,6 @@ struct Identify {
     owner: Option<String>,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 /// Set a reminder before a card's bill is due
@@ -273,31 +255,6 @@ struct Remind {
     days: u32,
     #[command(flatten)]
     one: One,
-}
-
-impl Args {
-    /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        match &self.command {
-            Command::Bind(args) | Command::Verify(args) => &args.reach,
-            Command::Plan(args) => &args.one.reach,
-            Command::ShareReminder(args) => &args.one.reach,
-            Command::List(args) => &args.reach,
-            Command::Label(args) => &args.reach,
-            Command::Unbind(args)
-            | Command::Confirm(args)
-            | Command::CancelPlan(args)
-            | Command::Bill(args)
-            | Command::StopAutopay(args) => &args.reach,
-            Command::TopUp(args) | Command::Withdraw(args) => &args.reach,
-            Command::Fee(args) => &args.reach,
-            Command::Autopay(args) => &args.reach,
-            Command::Remind(args) => &args.one.reach,
-            Command::Limit(args) => &args.reach,
-            Command::Level(args) => &args.reach,
-            Command::Identity(args) => &args.reach,
-        }
-    }
 }
 
 /// Runs the command.

@@ -15,7 +15,7 @@ use super::context::{CliContext, READ_BACK_MAX, Sent, read_money};
 use super::views::{Amount, Done, units};
 use app::Invocation;
 use app::exit::Failure;
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 use app::output::{Format, Paint, Show, duration, time};
 
 /// Create, pay, refund, share and settle merchant charges
@@ -74,8 +74,6 @@ struct Create {
     annotation: AnnotationArgs,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 /// Charge a customer's payment code
@@ -109,8 +107,6 @@ struct Collect {
     annotation: AnnotationArgs,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 /// Pay a charge
@@ -133,8 +129,6 @@ struct Pay {
     currency: String,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 #[derive(Debug, clap::Args)]
@@ -144,8 +138,6 @@ struct One {
     charge: ChargeId,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 /// Refund all or part of a charge
@@ -173,8 +165,6 @@ struct Refund {
     annotation: AnnotationArgs,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 /// Share part of a paid charge with other accounts
@@ -194,8 +184,6 @@ struct Share {
     currency: String,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 /// Return all or part of a share to the merchant
@@ -220,8 +208,6 @@ struct ReturnShare {
     currency: String,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 /// Show a charge
@@ -234,8 +220,6 @@ struct ShowOne {
     /// Allow a stale read; the result includes its log position
     #[arg(long)]
     stale_ok: bool,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 /// Find a charge by the merchant's order number
@@ -251,26 +235,6 @@ struct Find {
     /// Allow a stale read; the result includes its log position
     #[arg(long)]
     stale_ok: bool,
-    #[command(flatten)]
-    reach: Connection,
-}
-
-impl Args {
-    /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        match &self.command {
-            Command::Create(args) => &args.reach,
-            Command::Collect(args) => &args.reach,
-            Command::Pay(args) => &args.reach,
-            Command::Close(args) | Command::Settle(args) => &args.reach,
-            Command::Refund(args) => &args.reach,
-            Command::Share(args) => &args.reach,
-            Command::ReturnShare(args) => &args.reach,
-            Command::Show(args) => &args.reach,
-            Command::Find(args) => &args.reach,
-            Command::Pending(args) => &args.reach,
-        }
-    }
 }
 
 /// Runs the command.
@@ -365,7 +329,7 @@ fn refund(args: &Refund, context: &CliContext<'_>) -> Result<(), Failure> {
     let money = read_money(&args.amount, &args.currency)?;
     let request = annotated(ChargeRequest::refund(args.charge, money.amount), &args.annotation)?
         .with_out_refund_no(args.out_refund_no.as_deref().unwrap_or_default())
-        .with_reason(args.reach.credentials.reason.as_deref().unwrap_or_default());
+        .with_reason(context.credentials().reason.as_deref().unwrap_or_default());
     app::block_on(async {
         let send =
             async |client: &Client, key: &str| client.send_charge(&request.with_key(key)).await;

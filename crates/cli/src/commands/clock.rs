@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use app::config::test_time;
 use app::exit::Failure;
-use app::options::Connection;
 use app::output::{Paint, Show, duration, time};
 use app::{Invocation, block_on};
 use clap::Subcommand;
@@ -22,10 +21,7 @@ pub struct Args {
 enum Command {
     /// Show the cluster's time, and whether it comes from a test clock
     #[command(after_help = "Example:\n  paycore clock show")]
-    Show {
-        #[command(flatten)]
-        reach: Connection,
-    },
+    Show,
     /// Advance a test clock and wait for all timers that come due
     ///
     /// Operators only. The cluster must have been created with a test clock. An advance cannot be undone.
@@ -37,18 +33,7 @@ enum Command {
         /// Advance to this time instead: a date (midnight UTC) or an RFC 3339 time. Safe to repeat
         #[arg(long, value_name = "TIME", value_parser = test_time, conflicts_with = "by")]
         to: Option<Time>,
-        #[command(flatten)]
-        reach: Connection,
     },
-}
-
-impl Args {
-    /// How the command reaches the cluster.
-    #[must_use]
-    pub const fn reach(&self) -> &Connection {
-        let (Command::Show { reach } | Command::Advance { reach, .. }) = &self.command;
-        reach
-    }
 }
 
 #[derive(Debug, Serialize)]

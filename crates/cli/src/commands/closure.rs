@@ -2,7 +2,7 @@
 
 use app::Invocation;
 use app::exit::Failure;
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 use app::output::{Paint, Show};
 use clap::Subcommand;
 use client::{AccountId, CardId, Client, Closure, ClosureRequest, ClosureState, Currency};
@@ -78,8 +78,6 @@ struct Target {
     /// Account alias or id
     #[arg(value_name = "ACCOUNT")]
     account: String,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 #[derive(Debug, clap::Args)]
@@ -122,11 +120,6 @@ impl Payout {
 }
 
 impl Args {
-    /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        &self.target().reach
-    }
-
     const fn target(&self) -> &Target {
         match &self.command {
             Command::Sweep { payout: Payout { change, .. }, .. }

@@ -11,7 +11,6 @@ use super::charge::read_charge;
 use super::context::CliContext;
 use app::Invocation;
 use app::exit::Failure;
-use app::options::Connection;
 use app::output::{Paint, Show, time};
 
 /// Show payment QR codes
@@ -47,8 +46,6 @@ struct One {
     /// Account alias or id
     #[arg(value_name = "ACCOUNT")]
     account: String,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 #[derive(Debug, clap::Args)]
@@ -56,18 +53,6 @@ struct OfCharge {
     /// Charge id
     #[arg(value_name = "CHARGE", value_parser = read_charge)]
     charge: ChargeId,
-    #[command(flatten)]
-    reach: Connection,
-}
-
-impl Args {
-    /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        match &self.command {
-            Command::Merchant(args) | Command::Payer { args, .. } => &args.reach,
-            Command::Charge(args) => &args.reach,
-        }
-    }
 }
 
 /// Runs the command.

@@ -12,7 +12,7 @@ use super::resolver::Resolver;
 use app::Invocation;
 use app::context::Aliases;
 use app::exit::Failure;
-use app::options::KeyArg;
+use app::options::{Credentials, KeyArg};
 use app::output::{Screen, money, time};
 
 /// How long the balances may take that are shown with what was done. Whoever waits for a yes should not wait for them.
@@ -62,6 +62,11 @@ impl<'a> CliContext<'a> {
 
     pub(super) const fn screen(&self) -> &Screen {
         &self.around.screen
+    }
+
+    /// The credential flags as typed. Settings do not fill them in.
+    pub(super) const fn credentials(&self) -> &Credentials {
+        &self.around.connection.credentials
     }
 
     pub(super) const fn aliases(&self) -> &Aliases {

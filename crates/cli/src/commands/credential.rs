@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use app::exit::Failure;
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 use app::output::duration;
 use app::{Invocation, block_on};
 use clap::Subcommand;
@@ -65,8 +65,6 @@ enum Command {
     List {
         /// Account alias or id
         account: String,
-        #[command(flatten)]
-        reach: Connection,
     },
     /// End a session or a merchant key on every gateway at once
     #[command(
@@ -77,8 +75,6 @@ enum Command {
         name: String,
         #[command(flatten)]
         key: KeyArg,
-        #[command(flatten)]
-        reach: Connection,
     },
 }
 
@@ -94,32 +90,6 @@ struct Create {
     label: Option<String>,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
-}
-
-impl SessionArgs {
-    /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        let SessionCommand::Create(args) = &self.command;
-        &args.reach
-    }
-}
-
-impl MerchantKeyArgs {
-    /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        let MerchantKeyCommand::Create(args) = &self.command;
-        &args.reach
-    }
-}
-
-impl Args {
-    /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        let (Command::List { reach, .. } | Command::Revoke { reach, .. }) = &self.command;
-        reach
-    }
 }
 
 /// Runs `paycore session`.

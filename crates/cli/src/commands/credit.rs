@@ -17,7 +17,6 @@ mod view;
 
 use app::Invocation;
 use app::exit::Failure;
-use app::options::Connection;
 
 use super::context::CliContext;
 
@@ -40,20 +39,6 @@ enum Command {
     Quote(Box<quote::Args>),
     #[command(flatten)]
     Lending(Box<lending::Command>),
-}
-
-impl Args {
-    /// The flags that say how to connect to the cluster, if the command needs one.
-    pub fn reach(&self) -> Option<&Connection> {
-        match &self.command {
-            Command::Change(command) => Some(&command.flags().0.line.reach),
-            Command::Read(command) => Some(command.reach()),
-            Command::Application(command) => Some(command.reach()),
-            Command::Refund(args) => Some(&args.reach),
-            Command::Quote(_) => None,
-            Command::Lending(command) => Some(command.reach()),
-        }
-    }
 }
 
 /// Runs the command.

@@ -9,7 +9,7 @@ use super::context::CliContext;
 use super::tables::when;
 use app::Invocation;
 use app::exit::Failure;
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 use app::output::{Paint, Show};
 
 /// Show cluster metadata and raise the feature level
@@ -25,10 +25,7 @@ pub struct Args {
 enum Command {
     /// Show nodes, shards, tenants, keys and tables
     #[command(after_help = "Example:\n  paycore directory show")]
-    Show {
-        #[command(flatten)]
-        reach: Connection,
-    },
+    Show,
     /// Raise the feature level by one, permanently
     ///
     /// Every node must run a release that supports the level.
@@ -39,25 +36,14 @@ enum Command {
         level: u32,
         #[command(flatten)]
         key: KeyArg,
-        #[command(flatten)]
-        reach: Connection,
     },
-}
-
-impl Args {
-    /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        match &self.command {
-            Command::Show { reach } | Command::RaiseLevel { reach, .. } => reach,
-        }
-    }
 }
 
 /// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     match &args.command {
-        Command::Show { .. } => app::block_on(async {
+        Command::Show => app::block_on(async {
             let known = context.connect().await?.directory().await?;
             context.screen().show(&Known::new(&known))
         }),

@@ -16,7 +16,7 @@ use super::context::{CliContext, read_money};
 use super::views::{Amount, Done, units};
 use app::Invocation;
 use app::exit::Failure;
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 use app::output::{Paint, Show, duration, one_line, time};
 
 /// Send and claim red envelopes
@@ -72,8 +72,6 @@ struct Send {
     metadata: MetadataArgs,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 /// Claim a share of an envelope
@@ -92,8 +90,6 @@ struct Claim {
     receiver: String,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 /// Show an envelope and its claims
@@ -106,19 +102,6 @@ struct ShowOne {
     /// Allow a stale read; the result includes its log position
     #[arg(long)]
     stale_ok: bool,
-    #[command(flatten)]
-    reach: Connection,
-}
-
-impl Args {
-    /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        match &self.command {
-            Command::Send(args) => &args.reach,
-            Command::Claim(args) => &args.reach,
-            Command::Show(args) => &args.reach,
-        }
-    }
 }
 
 /// Runs the command.

@@ -15,7 +15,6 @@ use super::views::Amount;
 use super::webhook;
 use app::Invocation;
 use app::exit::Failure;
-use app::options::Connection;
 use app::output::{Paint, Show, time};
 
 /// The wait before a broken stream is reopened.
@@ -70,8 +69,6 @@ struct List {
     /// Omit postings
     #[arg(long)]
     without_postings: bool,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 /// Stream an account's events until interrupted
@@ -87,22 +84,6 @@ struct Watch {
     /// Exit after this many events
     #[arg(long, value_name = "N")]
     count: Option<u32>,
-    #[command(flatten)]
-    reach: Connection,
-}
-
-impl Args {
-    /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        match &self.command {
-            Command::List(args) => &args.reach,
-            Command::Watch(args) => &args.reach,
-            Command::Send(args) => &args.reach,
-            Command::Stop(args) | Command::Rotate(args) => &args.reach,
-            Command::Endpoint(args) | Command::Secret(args) => &args.reach,
-            Command::Replay(args) => &args.reach,
-        }
-    }
 }
 
 /// Runs the command.

@@ -16,7 +16,6 @@ use super::api_view::{View, field, id, money};
 use super::context::{CliContext, interrupted};
 use app::Invocation;
 use app::exit::Failure;
-use app::options::Connection;
 
 /// Follow all events of a tenant, or send them to NATS or a webhook
 #[derive(Debug, clap::Args)]
@@ -44,8 +43,6 @@ struct Watch {
     /// Exit after this many events
     #[arg(long, value_name = "N")]
     count: Option<u64>,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 #[derive(Debug, clap::Args)]
@@ -64,17 +61,6 @@ impl Selection {
             cursor: cursor.unwrap_or_default(),
             since_time: self.since.map(|time| SystemTime::from(time).into()),
             types: self.types.clone(),
-        }
-    }
-}
-
-impl Args {
-    /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        match &self.command {
-            Command::Watch(args) => &args.reach,
-            Command::Nats(args) => &args.reach,
-            Command::Webhook(args) => args.reach(),
         }
     }
 }

@@ -2,7 +2,6 @@
 
 use app::Invocation;
 use app::exit::Failure;
-use app::options::Connection;
 use app::output::{Paint, Show, time};
 use client::{AccountId, Transfer, TransferId, TransferLeg};
 use serde::Serialize;
@@ -20,9 +19,6 @@ pub struct Args {
     /// Transfer id
     #[arg(value_name = "TRANSFER", value_parser = read_transfer)]
     transfer: TransferId,
-    /// How to connect to the cluster.
-    #[command(flatten)]
-    pub reach: Connection,
 }
 
 /// Runs the command.

@@ -12,7 +12,7 @@ use super::context::{CliContext, read_money};
 use super::views::{Done, HoldView, units};
 use app::Invocation;
 use app::exit::Failure;
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 use app::output::duration;
 
 /// Reserve funds, then post or release them
@@ -58,8 +58,6 @@ struct Place {
     annotation: AnnotationArgs,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 /// Pay all or part of a hold to its payee
@@ -79,8 +77,6 @@ struct Post {
     release_rest: bool,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 /// Release a hold's remaining funds
@@ -92,8 +88,6 @@ struct Void {
     hold: HoldId,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 /// Show a hold
@@ -106,20 +100,6 @@ struct Show {
     /// Allow a stale read; the result includes its log position
     #[arg(long)]
     stale_ok: bool,
-    #[command(flatten)]
-    reach: Connection,
-}
-
-impl Args {
-    /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        match &self.command {
-            Command::Place(args) => &args.reach,
-            Command::Post(args) => &args.reach,
-            Command::Void(args) => &args.reach,
-            Command::Show(args) => &args.reach,
-        }
-    }
 }
 
 /// Runs the command.

@@ -15,7 +15,7 @@ use super::context::CliContext;
 use app::Invocation;
 use app::exit::Failure;
 use app::key_file::{NewKey, add};
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 use app::output::{Paint, Show};
 
 /// Create, list and revoke API keys
@@ -47,8 +47,6 @@ enum Command {
         name: String,
         #[command(flatten)]
         key: KeyArg,
-        #[command(flatten)]
-        reach: Connection,
     },
 }
 
@@ -73,19 +71,6 @@ struct New {
     /// Maximum burst of requests [default: the value of --requests-per-second]
     #[arg(long, value_name = "N", requires = "requests_per_second", value_parser = clap::value_parser!(u32).range(1..))]
     burst: Option<u32>,
-    #[command(flatten)]
-    reach: Connection,
-}
-
-impl Args {
-    /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        match &self.command {
-            Command::New(args) => &args.reach,
-            Command::List(args) => &args.reach,
-            Command::Revoke { reach, .. } => reach,
-        }
-    }
 }
 
 /// Runs the command.
@@ -106,7 +91,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
 fn new(args: &New, around: &Invocation) -> Result<(), Failure> {
     let whose =
         || Failure::usage("--tenant is missing; pass the key's tenant, or 0 for the operator");
-    let tenant = args.reach.credentials.tenant.ok_or_else(whose)?;
+    let tenant = around.connection.credentials.tenant.ok_or_else(whose)?;
     let scope = args.scope.parse::<Scope>().map_err(|wrong| Failure::usage(wrong.to_string()))?;
     let key = match &args.file {
         Some(file) => {

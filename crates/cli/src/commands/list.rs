@@ -7,7 +7,6 @@ mod transfers;
 
 use app::Invocation;
 use app::exit::Failure;
-use app::options::Connection;
 
 use super::context::CliContext;
 
@@ -29,22 +28,6 @@ enum List {
     Refunds(objects::Refunds),
     Envelopes(objects::Envelopes),
     Events(objects::Events),
-}
-
-impl Args {
-    /// How to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        match &self.list {
-            List::Accounts(args) => &args.reach,
-            List::Transfers(args) => &args.reach,
-            List::Transactions(args) => &args.reach,
-            List::Holds(args) => &args.reach,
-            List::Charges(args) => &args.reach,
-            List::Refunds(args) => &args.reach,
-            List::Envelopes(args) => &args.reach,
-            List::Events(args) => &args.reach,
-        }
-    }
 }
 
 /// Prints one page of a list.

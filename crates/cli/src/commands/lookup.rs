@@ -11,7 +11,6 @@ use super::hold::read_hold;
 use super::offer::read_offer;
 use app::Invocation;
 use app::exit::Failure;
-use app::options::Connection;
 use app::output::{Paint, Show, time};
 
 /// Look up a request's outcome by its idempotency key
@@ -32,9 +31,6 @@ pub struct Args {
     /// Idempotency key of the request
     #[arg(value_name = "KEY")]
     key: String,
-    /// How to connect to the cluster.
-    #[command(flatten)]
-    pub reach: Connection,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]

@@ -13,7 +13,7 @@ use super::period::ValueDateArg;
 use super::views::{Done, Line, units};
 use app::Invocation;
 use app::exit::Failure;
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 use spreadsheet::Options;
 
 /// Make several transfers in one request, with atomic debits
@@ -47,9 +47,6 @@ pub struct Args {
     key: KeyArg,
     #[command(flatten)]
     format: Options,
-    /// How to connect to the cluster.
-    #[command(flatten)]
-    pub reach: Connection,
 }
 
 /// A leg as it is written.

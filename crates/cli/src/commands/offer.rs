@@ -10,7 +10,7 @@ use super::context::{CliContext, read_money};
 use super::views::{Amount, Done, units};
 use app::Invocation;
 use app::exit::Failure;
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 use app::output::{Paint, Show, time};
 
 /// Send transfers that the receiver must accept
@@ -51,8 +51,6 @@ struct Send {
     within_limits: bool,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 /// Accept an offer
@@ -69,8 +67,6 @@ struct Accept {
     receiver: String,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 /// Return an offer's money to its sender
@@ -82,8 +78,6 @@ struct Return {
     offer: OfferId,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 /// Show an offer
@@ -96,20 +90,6 @@ struct ShowOne {
     /// Allow a stale read; the result includes its log position
     #[arg(long)]
     stale_ok: bool,
-    #[command(flatten)]
-    reach: Connection,
-}
-
-impl Args {
-    /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        match &self.command {
-            Command::Send(args) => &args.reach,
-            Command::Accept(args) => &args.reach,
-            Command::Return(args) => &args.reach,
-            Command::Show(args) => &args.reach,
-        }
-    }
 }
 
 /// Runs the command.

@@ -7,7 +7,7 @@ use super::context::CliContext;
 use super::views::Done;
 use app::Invocation;
 use app::exit::Failure;
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 
 /// Set and check payment passwords
 ///
@@ -40,8 +40,6 @@ struct Set {
     change: bool,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 #[derive(Debug, clap::Args)]
@@ -51,15 +49,13 @@ struct One {
     account: String,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 // The flag by which a command carries the customer's consent.
 #[derive(Debug, clap::Args)]
 pub(super) struct Password {
     /// Read the customer's payment password from standard input
-    #[arg(long = "password", help_heading = None)]
+    #[arg(long = "password")]
     is_given: bool,
 }
 
@@ -67,16 +63,6 @@ impl Password {
     /// Empty without the flag.
     pub(super) fn read(&self, context: &CliContext<'_>) -> Result<String, Failure> {
         if self.is_given { context.read_secret("the password") } else { Ok(String::new()) }
-    }
-}
-
-impl Args {
-    /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        match &self.command {
-            Command::Set(args) => &args.reach,
-            Command::Check(args) => &args.reach,
-        }
     }
 }
 

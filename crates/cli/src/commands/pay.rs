@@ -6,7 +6,7 @@ use super::context::{CliContext, read_money};
 use super::views::{Done, units};
 use app::Invocation;
 use app::exit::Failure;
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 
 /// Pay an account, charge or QR code within the payer's limits
 ///
@@ -40,9 +40,6 @@ pub struct Args {
     confirmed: bool,
     #[command(flatten)]
     key: KeyArg,
-    /// How to connect to the cluster.
-    #[command(flatten)]
-    pub reach: Connection,
 }
 
 /// Runs the command.

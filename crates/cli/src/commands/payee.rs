@@ -1,7 +1,7 @@
 //! `paycore payee`: what payers see of an account.
 
 use app::exit::Failure;
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 use app::{Invocation, block_on};
 use clap::Subcommand;
 use client::{Payee, SetPayeeRequest};
@@ -36,25 +36,13 @@ enum Command {
         return_url: Option<String>,
         #[command(flatten)]
         key: KeyArg,
-        #[command(flatten)]
-        reach: Connection,
     },
     /// Show what payers see of an account
     #[command(after_help = "Example:\n  paycore payee show acc_shop")]
     Show {
         /// Account alias or id
         account: String,
-        #[command(flatten)]
-        reach: Connection,
     },
-}
-
-impl Args {
-    /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        let (Command::Set { reach, .. } | Command::Show { reach, .. }) = &self.command;
-        reach
-    }
 }
 
 /// Runs the command.

@@ -25,7 +25,6 @@ use super::payment_file::{Expected, FileRow, PaymentFile};
 use super::views::{Amount, units};
 use app::Invocation;
 use app::exit::{self, Failure};
-use app::options::Connection;
 use app::output::Screen;
 use spreadsheet::{HiddenRows, Options, plain, shown};
 
@@ -59,9 +58,6 @@ pub struct Args {
     dry_run: bool,
     #[command(flatten)]
     format: Options,
-    /// How to connect to the cluster.
-    #[command(flatten)]
-    pub reach: Connection,
 }
 
 /// Runs the command.

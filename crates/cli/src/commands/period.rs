@@ -2,7 +2,7 @@
 
 use app::Invocation;
 use app::exit::Failure;
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 use app::output::{Paint, Show};
 use client::{Client, Request, ValueDate};
 use serde::Serialize;
@@ -19,9 +19,6 @@ pub struct Args {
     close_through: Option<ValueDate>,
     #[command(flatten)]
     key: KeyArg,
-    /// How to connect to the cluster.
-    #[command(flatten)]
-    pub reach: Connection,
 }
 
 /// Runs the command.

@@ -15,7 +15,6 @@ use super::context::{CliContext, read_currency};
 use super::views::{AccountView, Amount, HoldView};
 use app::Invocation;
 use app::exit::{Failure, Verdict};
-use app::options::Connection;
 use app::output::{Format, Show};
 
 /// Export a consistent snapshot of all accounts and holds
@@ -29,9 +28,6 @@ pub struct Args {
     /// Export only this currency
     #[arg(long, value_name = "CODE")]
     currency: Option<String>,
-    /// How to connect to the cluster.
-    #[command(flatten)]
-    pub reach: Connection,
 }
 
 /// Runs the command.

@@ -2,7 +2,6 @@
 
 use app::Invocation;
 use app::exit::Failure;
-use app::options::Connection;
 use app::output::{Paint, Show, one_line, time};
 use clap::Subcommand;
 use client::{Refund, RefundId};
@@ -31,8 +30,6 @@ enum Command {
         /// Refund id
         #[arg(value_name = "REFUND")]
         refund: RefundId,
-        #[command(flatten)]
-        reach: Connection,
     },
     /// Find a refund by the merchant's refund number
     #[command(after_help = "Example:\n  paycore refund find acc_shop R-1001")]
@@ -43,17 +40,7 @@ enum Command {
         /// The refund's --out-refund-no
         #[arg(value_name = "NUMBER")]
         out_refund_no: String,
-        #[command(flatten)]
-        reach: Connection,
     },
-}
-
-impl Args {
-    /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        let (Command::Show { reach, .. } | Command::Find { reach, .. }) = &self.command;
-        reach
-    }
 }
 
 /// Runs the command.

@@ -22,7 +22,7 @@ use super::context::{CliContext, Sent, read_money, told};
 use super::views::{Amount, Done, units};
 use app::Invocation;
 use app::exit::Failure;
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 use app::output::{Paint, Show, time};
 
 /// How often a repayment is looked at whose end is waited for.
@@ -89,8 +89,6 @@ struct Send {
     from: Option<String>,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 impl Send {
@@ -121,8 +119,6 @@ struct ShowOne {
     /// Allow a stale read; the result includes its log position
     #[arg(long)]
     stale_ok: bool,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 /// Record a bank's result manually
@@ -134,7 +130,7 @@ struct ShowOne {
 #[command(
     after_help = "Example:\n  paycore repayment resolve rep_0192000000008400800000000deadb12 --not-paid"
 )]
-#[group(id = "verdict", required = true, args = ["paid", "not_paid"])]
+#[command(group = clap::ArgGroup::new("verdict").required(true).multiple(true).args(["paid", "not_paid"]))]
 struct Resolve {
     /// Repayment id
     #[arg(value_name = "REPAYMENT", value_parser = read_repayment)]
@@ -148,8 +144,6 @@ struct Resolve {
     /// The bank did not make the payment and never will
     #[arg(long)]
     not_paid: bool,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 /// Assign a payment in suspense to an account
@@ -174,23 +168,6 @@ struct Clear {
     collect: bool,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
-}
-
-impl Args {
-    /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        match &self.command {
-            Command::Send(args) => &args.reach,
-            Command::Show(args) => &args.reach,
-            Command::List(args) => &args.reach,
-            Command::Resolve(args) => &args.reach,
-            Command::Reconcile(args) => &args.reach,
-            Command::Suspense(args) => &args.reach,
-            Command::Clear(args) => &args.reach,
-        }
-    }
 }
 
 /// Runs the command.

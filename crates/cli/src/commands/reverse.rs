@@ -9,7 +9,7 @@ use super::transaction::view;
 use super::views::Done;
 use app::Invocation;
 use app::exit::Failure;
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 
 /// Reverse a transfer, whole or in part
 ///
@@ -30,9 +30,6 @@ pub struct Args {
     part: Part,
     #[command(flatten)]
     key: KeyArg,
-    /// How to connect to the cluster.
-    #[command(flatten)]
-    pub reach: Connection,
 }
 
 // A doc comment here would replace the description of each command that includes these flags.

@@ -18,7 +18,6 @@ use super::repayment::word_of_kind;
 use super::views::Amount;
 use app::Invocation;
 use app::exit::{Failure, UNKNOWN};
-use app::options::Connection;
 use app::output::{Format, Paint, Show, time};
 
 /// List an account's postings, newest first
@@ -58,9 +57,6 @@ pub struct Args {
     /// Allow a stale read
     #[arg(long)]
     stale_ok: bool,
-    /// How to connect to the cluster.
-    #[command(flatten)]
-    pub reach: Connection,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]

@@ -14,7 +14,7 @@ use wire::proto::v1;
 use super::context::CliContext;
 use app::Invocation;
 use app::exit::Failure;
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 use app::output::{Paint, Show};
 
 /// Publish and show fees and limits
@@ -56,8 +56,6 @@ enum Command {
         effective: Timestamp,
         #[command(flatten)]
         key: KeyArg,
-        #[command(flatten)]
-        reach: Connection,
     },
     /// Show the table in force now, or at another time
     ///
@@ -70,20 +68,7 @@ enum Command {
         /// Time to show, with a time zone [default: now]
         #[arg(long, value_name = "TIME")]
         at: Option<Timestamp>,
-        #[command(flatten)]
-        reach: Connection,
     },
-}
-
-impl Args {
-    /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        match &self.command {
-            Command::Publish(publish::Args { reach, .. })
-            | Command::Withdraw { reach, .. }
-            | Command::Show { reach, .. } => reach,
-        }
-    }
 }
 
 /// Runs the command.

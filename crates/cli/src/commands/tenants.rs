@@ -8,7 +8,7 @@ use wire::proto::v1;
 use super::context::CliContext;
 use app::Invocation;
 use app::exit::Failure;
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 use app::output::{Paint, Show};
 
 /// Manage tenant names, rate limits and isolation
@@ -45,10 +45,7 @@ enum Command {
     Open(Change),
     /// Show whether tenants are isolated, and the allowed pairs
     #[command(after_help = "Example:\n  paycore tenants show")]
-    Show {
-        #[command(flatten)]
-        reach: Connection,
-    },
+    Show,
 }
 
 #[derive(Debug, clap::Args)]
@@ -85,20 +82,6 @@ struct Pair {
 struct Change {
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
-}
-
-impl Args {
-    /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        match &self.command {
-            Command::Put(put) => &put.change.reach,
-            Command::Allow(pair) | Command::Disallow(pair) => &pair.change.reach,
-            Command::Isolate(change) | Command::Open(change) => &change.reach,
-            Command::Show { reach } => reach,
-        }
-    }
 }
 
 /// Runs the command.
@@ -130,7 +113,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
                 client.set_tenant_isolation(request).await
             })
         }
-        Command::Show { .. } => app::block_on(async {
+        Command::Show => app::block_on(async {
             let known = context.connect().await?.directory().await?;
             let pairs = known.tenant_pairs.iter().map(|pair| [pair.tenant, pair.other_tenant]);
             let isolated = known.are_tenants_isolated;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use app::Invocation;
 use app::exit::Failure;
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 use clap::Subcommand;
 use client::{Client, Exchange, NewTransaction, TransferId};
 
@@ -130,8 +130,6 @@ struct Options {
     date: ValueDateArg,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 #[derive(Debug, clap::Args)]
@@ -139,8 +137,6 @@ struct Target {
     /// Transaction id
     #[arg(value_name = "TRANSACTION", value_parser = read_transfer)]
     id: TransferId,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 #[derive(Debug, clap::Args)]
@@ -149,21 +145,6 @@ struct Change {
     key: KeyArg,
     #[command(flatten)]
     target: Target,
-}
-
-impl Args {
-    /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        match &self.command {
-            Command::Create { options, .. }
-            | Command::Split { options, .. }
-            | Command::Exchange { options, .. } => &options.reach,
-            Command::Post(change) | Command::Void(change) | Command::Reverse { change, .. } => {
-                &change.target.reach
-            }
-            Command::Show(target) => &target.reach,
-        }
-    }
 }
 
 /// Runs the command.

@@ -8,7 +8,7 @@ use super::period::ValueDateArg;
 use super::views::{Done, Line, units};
 use app::Invocation;
 use app::exit::Failure;
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 
 /// Move money from one account to another
 #[derive(Debug, clap::Args)]
@@ -32,9 +32,6 @@ pub struct Args {
     date: ValueDateArg,
     #[command(flatten)]
     key: KeyArg,
-    /// How to connect to the cluster.
-    #[command(flatten)]
-    pub reach: Connection,
 }
 
 /// Runs the command.

@@ -2,7 +2,7 @@
 
 use app::Invocation;
 use app::exit::Failure;
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 use clap::Subcommand;
 use client::{Client, OverdraftCap, TenantId};
 use serde_json::json;
@@ -25,10 +25,7 @@ enum Command {
     Cap(Cap),
     /// List the tenant's overdraft caps, and how much of each is in use
     #[command(after_help = "Example:\n  paycore treasury caps")]
-    Caps {
-        #[command(flatten)]
-        reach: Connection,
-    },
+    Caps,
     Fee(Fee),
     Payout(Payout),
 }
@@ -48,8 +45,6 @@ struct Cap {
     currency: String,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 /// Show, set or remove a merchant's own fee rate
@@ -67,8 +62,6 @@ struct Fee {
     remove: bool,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 /// Pay collected fees and interest into an account
@@ -86,19 +79,6 @@ struct Payout {
     currency: String,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
-}
-
-impl Args {
-    /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        let (Command::Cap(Cap { reach, .. })
-        | Command::Caps { reach }
-        | Command::Fee(Fee { reach, .. })
-        | Command::Payout(Payout { reach, .. })) = &self.command;
-        reach
-    }
 }
 
 /// Runs the command.
@@ -112,7 +92,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
                 client.set_overdraft_cap(TenantId(*number), currency, cap, &key).await
             })
         }
-        Command::Caps { .. } => app::block_on(async {
+        Command::Caps => app::block_on(async {
             context.screen().show(&caps(&context.connect().await?.overdraft_caps().await?))
         }),
         Command::Fee(args) => fee(args, &context),

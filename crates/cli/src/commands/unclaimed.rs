@@ -9,7 +9,7 @@ use super::context::CliContext;
 use super::views::{Amount, Done};
 use app::Invocation;
 use app::exit::Failure;
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 use app::output::{Paint, Show, time};
 
 /// List and release funds that could not be credited
@@ -30,10 +30,7 @@ enum Command {
 /// An example is an envelope share claimed for a closed account. Operators only.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore unclaimed list")]
-struct List {
-    #[command(flatten)]
-    reach: Connection,
-}
+struct List {}
 
 /// Pay unclaimed funds to another account
 ///
@@ -52,18 +49,6 @@ struct Release {
     account: String,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
-}
-
-impl Args {
-    /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        match &self.command {
-            Command::List(args) => &args.reach,
-            Command::Release(args) => &args.reach,
-        }
-    }
 }
 
 /// Runs the command.

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use app::Invocation;
 use app::exit::Failure;
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 use app::output::duration;
 use clap::{Subcommand, ValueEnum};
 use client::{Client, NewStandingAuthorization, Posted};
@@ -51,8 +51,6 @@ struct Switch {
     account: String,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 /// Allow small payments without the password: a standing authorization
@@ -87,8 +85,6 @@ struct Allow {
     lasts: Duration,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 /// End a bound or standing authorization
@@ -103,8 +99,6 @@ struct Revoke {
     authorization: String,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 /// List a wallet's authorizations and limits
@@ -114,8 +108,6 @@ struct Show {
     /// Account alias or id
     #[arg(value_name = "ACCOUNT")]
     account: String,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 /// Show or set whether the tenant's new accounts are protected
@@ -127,8 +119,6 @@ struct Defaults {
     setting: Option<Setting>,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -137,20 +127,6 @@ enum Setting {
     Protected,
     /// Unless opened with --protected
     Unprotected,
-}
-
-impl Args {
-    /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        match &self.command {
-            Command::Protect(args) | Command::Unprotect(args) => &args.reach,
-            Command::Authorize(args) => &args.reach,
-            Command::Allow(args) => &args.reach,
-            Command::Revoke(args) => &args.reach,
-            Command::Show(args) | Command::Security(args) => &args.reach,
-            Command::Default(args) => &args.reach,
-        }
-    }
 }
 
 /// Runs the command.

@@ -14,7 +14,7 @@ use super::context::CliContext;
 use super::views::Done;
 use app::Invocation;
 use app::exit::Failure;
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 
 /// How much of a header file is read. The gateway refuses a header long before this.
 const HEADER_FILE_BYTES_MAX: u64 = 32 << 10;
@@ -72,8 +72,6 @@ pub(super) struct Set {
     header: HeaderFlags,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    pub(super) reach: Connection,
 }
 
 #[derive(Debug, clap::Args)]
@@ -107,8 +105,6 @@ pub(super) struct Change {
     account: String,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    pub(super) reach: Connection,
 }
 
 #[derive(Debug, clap::Args)]
@@ -116,8 +112,6 @@ pub(super) struct Read {
     /// Account id or alias
     #[arg(value_name = "ACCOUNT")]
     account: String,
-    #[command(flatten)]
-    pub(super) reach: Connection,
 }
 
 #[derive(Debug, clap::Args)]
@@ -130,20 +124,6 @@ pub(super) struct Replay {
     after: Option<EventId>,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    pub(super) reach: Connection,
-}
-
-impl Args {
-    /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        match &self.command {
-            Command::Set(args) => &args.reach,
-            Command::Show(args) | Command::Secret(args) => &args.reach,
-            Command::Rotate(args) | Command::Stop(args) => &args.reach,
-            Command::Replay(args) => &args.reach,
-        }
-    }
 }
 
 /// Runs the command.

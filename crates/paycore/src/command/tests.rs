@@ -40,3 +40,19 @@ fn every_flag_has_help() {
         }
     });
 }
+
+#[test]
+fn connection_flags_become_settings_only_where_a_command_takes_them() {
+    let keys = |line: &str| {
+        let cli = parse(format!("paycore {line}").split(' ').map(Into::into)).ok()?;
+        let flags = cli.command.flags(&cli.connections);
+        Some(flags.map(|flags| flags.iter().map(|flag| flag.key).collect::<Vec<_>>().join(" ")))
+    };
+    let settings = |keys: &str| Some(Some(keys.to_owned()));
+    assert_eq!(keys("clock show -e host:1"), settings("client.endpoint"));
+    assert_eq!(keys("audit -e host:1 log --tenant 7"), settings("client.endpoint client.tenant"));
+    assert_eq!(keys("cluster status --timeout 1s"), Some(None));
+    for refused in ["-e host:1 clock show", "clock -e host:1 show", "context list -e host:1"] {
+        assert_eq!(keys(refused), None, "{refused}");
+    }
+}

@@ -1,7 +1,6 @@
 //! `paycore audit export`.
 
 use app::exit::Failure;
-use app::options::Connection;
 use app::{Invocation, block_on};
 
 /// Export the sealed books of a range of days
@@ -17,8 +16,6 @@ pub(super) struct Export {
     /// Last date [default: yesterday]
     #[arg(long, value_name = "DATE")]
     to: Option<String>,
-    #[command(flatten)]
-    pub(super) reach: Connection,
 }
 
 impl Export {

@@ -1,7 +1,6 @@
 //! `paycore audit log` and `paycore audit seals`.
 
 use app::exit::Failure;
-use app::options::Connection;
 use app::output::time;
 use app::{Invocation, block_on};
 use clap::builder::PossibleValuesParser;
@@ -30,8 +29,6 @@ pub(super) struct Log {
     actor: Option<String>,
     #[command(flatten)]
     page: ListFlags,
-    #[command(flatten)]
-    pub(super) reach: Connection,
 }
 
 impl Log {
@@ -59,7 +56,7 @@ impl Log {
             account if account.starts_with("acc_") => {
                 // The log spans all tenants, so the name may be one that the operator gave for another.
                 let found = match context.aliases().given(account).as_slice() {
-                    [only] if self.reach.credentials.tenant.is_none() => {
+                    [only] if context.credentials().tenant.is_none() => {
                         context.find_account(account)?.unwrap_or(*only)
                     }
                     _ => context.account(account)?,
@@ -70,7 +67,7 @@ impl Log {
         };
         let filter = AuditFilter::default().action(action.unwrap_or_default()).subject(subject);
         let filter = filter.actor(self.actor.clone().unwrap_or_default());
-        Ok(match self.reach.credentials.tenant {
+        Ok(match context.credentials().tenant {
             Some(tenant) => filter.tenant(TenantId(tenant)),
             None => filter,
         })
@@ -86,8 +83,6 @@ impl Log {
 pub(super) struct Seals {
     #[command(flatten)]
     page: ListFlags,
-    #[command(flatten)]
-    pub(super) reach: Connection,
 }
 
 impl Seals {

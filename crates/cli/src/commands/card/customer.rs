@@ -6,7 +6,6 @@ use super::{Identify, Level, Limit, List};
 use crate::commands::context::CliContext;
 use app::Invocation;
 use app::exit::Failure;
-use app::options::Connection;
 
 /// Manage a customer's identity class, level and limits
 #[derive(Debug, clap::Args)]
@@ -28,18 +27,6 @@ enum Command {
     Level(Level),
     #[command(after_help = "Example:\n  paycore customer limit acc_lin 5000.00")]
     Limit(Limit),
-}
-
-impl Args {
-    /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        match &self.command {
-            Command::Show(args) => &args.reach,
-            Command::Identity(args) => &args.reach,
-            Command::Level(args) => &args.reach,
-            Command::Limit(args) => &args.reach,
-        }
-    }
 }
 
 /// Runs the command.

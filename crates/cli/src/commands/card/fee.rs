@@ -1,7 +1,6 @@
 //! `paycore card fee`: what a repayment or a withdrawal would cost.
 
 use app::exit::Failure;
-use app::options::Connection;
 
 use crate::commands::api_view::{View, money};
 use crate::commands::context::{CliContext, read_money};
@@ -19,8 +18,6 @@ pub(super) struct Fee {
     /// Quote a withdrawal instead of a repayment
     #[arg(long, requires = "amount")]
     withdrawal: bool,
-    #[command(flatten)]
-    pub(super) reach: Connection,
 }
 
 pub(super) fn run(args: &Fee, context: &CliContext<'_>) -> Result<(), Failure> {

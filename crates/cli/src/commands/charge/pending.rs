@@ -7,7 +7,6 @@ use crate::commands::balance::freshness;
 use crate::commands::context::CliContext;
 use crate::commands::views::Amount;
 use app::exit::Failure;
-use app::options::Connection;
 use app::output::{Paint, Show};
 
 /// Show a merchant's unsettled funds by bucket
@@ -20,8 +19,6 @@ pub(super) struct Pending {
     /// Allow a stale read
     #[arg(long)]
     stale_ok: bool,
-    #[command(flatten)]
-    pub(super) reach: Connection,
 }
 
 pub(super) fn run(args: &Pending, context: &CliContext<'_>) -> Result<(), Failure> {

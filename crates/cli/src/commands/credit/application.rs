@@ -1,7 +1,7 @@
 //! The commands about applications, and the amendment of a mark.
 
 use app::exit::Failure;
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 use client::credit::{CreditApplication, CreditApplicationState, NewApplication};
 use client::{AccountId, Client, Freshness, Money};
 use serde_json::Value;
@@ -55,8 +55,6 @@ pub(super) enum Command {
         state: Option<CreditApplicationState>,
         #[command(flatten)]
         page: ListFlags,
-        #[command(flatten)]
-        reach: Connection,
     },
     /// Grant or refuse a referred application (lender only)
     #[command(
@@ -101,16 +99,6 @@ fn state(text: &str) -> Result<CreditApplicationState, &'static str> {
 }
 
 impl Command {
-    pub(super) const fn reach(&self) -> &Connection {
-        match self {
-            Self::Apply { on, .. } | Self::Decide { on, .. } | Self::Amend { on, .. } => {
-                &on.line.reach
-            }
-            Self::Application { line, .. } => &line.reach,
-            Self::Applications { reach, .. } => reach,
-        }
-    }
-
     pub(super) fn run(&self, context: &CliContext<'_>) -> Result<(), Failure> {
         let screen = context.screen();
         match self {
@@ -146,7 +134,7 @@ impl Command {
                 })
             }
             Self::Amend { mark, amount: corrected, on } => {
-                let reason = on.line.reach.credentials.reason.as_ref();
+                let reason = context.credentials().reason.as_ref();
                 let reason = reason.ok_or_else(|| {
                     Failure::usage("add --reason, which says why the mark is wrong")
                 })?;

@@ -1,7 +1,7 @@
 //! The flags that several credit commands share.
 
 use app::exit::Failure;
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 use client::credit::{self, Instalments, LineId};
 use products::Rate;
 use products::credit::DayCount;
@@ -18,8 +18,6 @@ pub(super) struct Line {
     /// The line's product: pay-later, cash-loan, or a published one
     #[arg(long, value_name = "NAME", default_value = PAY_LATER)]
     product: String,
-    #[command(flatten)]
-    pub(super) reach: Connection,
 }
 
 impl Line {

@@ -7,7 +7,6 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use app::exit::Failure;
-use app::options::Connection;
 use client::credit::minor;
 use client::lending::{ImportLoanRequest, ImportedLoan};
 use client::{Client, Currency};
@@ -49,8 +48,6 @@ pub(super) struct Args {
     /// Check the file and show its totals, but import nothing
     #[arg(long)]
     dry_run: bool,
-    #[command(flatten)]
-    pub(super) reach: Connection,
     #[command(flatten)]
     pub(super) format: Options,
 }

@@ -1,7 +1,6 @@
 //! The lender's commands over all lines: the portfolio report, the work lists and the import.
 
 use app::exit::Failure;
-use app::options::Connection;
 use app::output::one_line;
 use client::lending::{LendingWorkItem, LendingWorkKind, PortfolioRow, figures};
 use client::{Client, Currency, Error, ListQuery};
@@ -25,8 +24,6 @@ pub(super) enum Command {
         /// Print CSV, with a row for each product and currency
         #[arg(long)]
         csv: bool,
-        #[command(flatten)]
-        reach: Connection,
     },
     /// List what waits for the lender, the earliest deadline first
     #[command(after_help = "Example:\n  paycore credit work overdue --min-days 30")]
@@ -40,8 +37,6 @@ pub(super) enum Command {
         /// Maximum number of results
         #[arg(long, value_name = "N", default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..=100_000))]
         limit: u32,
-        #[command(flatten)]
-        reach: Connection,
     },
     Import(import::Args),
 }
@@ -73,13 +68,6 @@ impl WorkList {
 }
 
 impl Command {
-    pub(super) const fn reach(&self) -> &Connection {
-        match self {
-            Self::Portfolio { reach, .. } | Self::Work { reach, .. } => reach,
-            Self::Import(args) => &args.reach,
-        }
-    }
-
     pub(super) fn run(&self, context: &CliContext<'_>) -> Result<(), Failure> {
         let screen = context.screen();
         match self {

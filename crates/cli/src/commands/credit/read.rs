@@ -1,7 +1,6 @@
 //! The commands that read lines.
 
 use app::exit::Failure;
-use app::options::Connection;
 use client::credit::CreditLineState;
 use client::{Client, Error};
 
@@ -24,8 +23,6 @@ pub(super) enum Command {
         /// Borrower's account alias or id
         #[arg(value_name = "ACCOUNT")]
         account: String,
-        #[command(flatten)]
-        reach: Connection,
     },
     /// List a line's bills
     #[command(after_help = "Example:\n  paycore credit bills acc_lin")]
@@ -88,15 +85,10 @@ pub(super) enum Command {
         state: Option<CreditLineState>,
         #[command(flatten)]
         page: ListFlags,
-        #[command(flatten)]
-        reach: Connection,
     },
     /// Export every line and its credit record for a bureau, as CSV or JSON lines
     #[command(after_help = "Example:\n  paycore credit export -o jsonl")]
-    Export {
-        #[command(flatten)]
-        reach: Connection,
-    },
+    Export,
 }
 
 fn state(text: &str) -> Result<CreditLineState, &'static str> {
@@ -106,19 +98,6 @@ fn state(text: &str) -> Result<CreditLineState, &'static str> {
 }
 
 impl Command {
-    pub(super) const fn reach(&self) -> &Connection {
-        match self {
-            Self::Show { line }
-            | Self::Bills { line, .. }
-            | Self::Bill { line, .. }
-            | Self::Cases { line, .. }
-            | Self::Plan { line, .. }
-            | Self::Statement { line, .. }
-            | Self::Record { line, .. } => &line.reach,
-            Self::Owed { reach, .. } | Self::List { reach, .. } | Self::Export { reach } => reach,
-        }
-    }
-
     pub(super) fn run(&self, context: &CliContext<'_>) -> Result<(), Failure> {
         let screen = context.screen();
         match self {
@@ -167,7 +146,7 @@ impl Command {
                     ask(context, async |it| it.credit_lines(account, *state, &page.query()).await)?;
                 ListFlags::show(screen, &page, view::LINES, view::line_row)
             }
-            Self::Export { .. } => app::block_on(export::run(context)),
+            Self::Export => app::block_on(export::run(context)),
         }
     }
 }

@@ -1,7 +1,7 @@
 //! `paycore credit refund`: a merchant undoes a purchase that has no charge.
 
 use app::exit::Failure;
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 use client::credit::PurchaseRefund;
 use client::{Client, TransferId};
 
@@ -19,8 +19,6 @@ pub(super) struct Args {
     amount: Option<String>,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    pub(super) reach: Connection,
 }
 
 pub(super) fn run(args: &Args, context: &CliContext<'_>) -> Result<(), Failure> {

@@ -154,7 +154,7 @@ impl Command {
     ) -> Result<CreditRequest, Failure> {
         let money = |text: &String| read_money(text, currency);
         let optional = |text: &Option<String>| text.as_ref().map(money).transpose();
-        let reason = self.flags().0.line.reach.credentials.reason.as_deref();
+        let reason = context.credentials().reason.as_deref();
         let reason =
             reason.ok_or_else(|| Failure::usage("add --reason, and say why in a few words"));
         Ok(match self {

@@ -39,8 +39,6 @@ pub(super) struct Args {
     subject: String,
     #[command(flatten)]
     selection: Selection,
-    #[command(flatten)]
-    pub(super) reach: app::options::Connection,
 }
 
 fn name(text: &str) -> Result<String, &'static str> {

@@ -14,7 +14,7 @@ use crate::commands::context::CliContext;
 use crate::commands::webhook::HeaderFlags;
 use crate::commands::webhook::views::SecretView;
 use app::exit::Failure;
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 
 /// Deliver the tenant's events as webhooks
 #[derive(Debug, clap::Args)]
@@ -35,10 +35,10 @@ enum Command {
     Set(Set),
     /// Show the endpoint, its latest deliveries and why any failed
     #[command(after_help = "Example:\n  paycore feed webhook show")]
-    Show(Connection),
+    Show,
     /// Show the signing secret and the encryption key
     #[command(after_help = "Example:\n  paycore feed webhook secret")]
-    Secret(Connection),
+    Secret,
     /// Create new keys; the previous ones stay in use for 24 hours
     #[command(after_help = "Example:\n  paycore feed webhook rotate")]
     Rotate(Change),
@@ -56,8 +56,6 @@ enum Command {
 struct Change {
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 #[derive(Debug, clap::Args)]
@@ -83,18 +81,6 @@ struct Replay {
     change: Change,
 }
 
-impl Args {
-    pub(super) const fn reach(&self) -> &Connection {
-        match &self.command {
-            Command::Show(reach) | Command::Secret(reach) => reach,
-            Command::Set(Set { change, .. })
-            | Command::Replay(Replay { change, .. })
-            | Command::Rotate(change)
-            | Command::Stop(change) => &change.reach,
-        }
-    }
-}
-
 pub(super) fn run(args: &Args, context: &CliContext<'_>) -> Result<(), Failure> {
     let result = match &args.command {
         Command::Set(Set { url, types, header, change }) => {
@@ -106,10 +92,10 @@ pub(super) fn run(args: &Args, context: &CliContext<'_>) -> Result<(), Failure> 
                 client.set_tenant_endpoint(request).await
             })
         }
-        Command::Show(_) => app::block_on(async {
+        Command::Show => app::block_on(async {
             context.screen().show(&view(&context.connect().await?.tenant_endpoint().await?))
         }),
-        Command::Secret(_) => app::block_on(async {
+        Command::Secret => app::block_on(async {
             let secret = context.connect().await?.tenant_endpoint_secret().await?;
             let (signing_secrets, sealing_keys) = (secret.signing, secret.sealing);
             context.screen().show(&SecretView { signing_secrets, sealing_keys })

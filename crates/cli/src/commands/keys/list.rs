@@ -9,7 +9,6 @@ use serde::Serialize;
 use crate::commands::context::CliContext;
 use crate::commands::directory::scope;
 use app::exit::Failure;
-use app::options::Connection;
 use app::output::{Paint, Show};
 use app::{Invocation, key_file};
 
@@ -23,8 +22,6 @@ pub(super) struct Args {
     /// List the keys in this key file instead
     #[arg(long, value_name = "FILE")]
     file: Option<PathBuf>,
-    #[command(flatten)]
-    pub(super) reach: Connection,
 }
 
 #[derive(Serialize)]
@@ -46,7 +43,9 @@ pub(super) fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
         Some(file) => in_file(file)?,
         None => in_cluster(invocation)?,
     };
-    keys.retain(|key| args.reach.credentials.tenant.is_none_or(|tenant| tenant == key.tenant));
+    keys.retain(|key| {
+        invocation.connection.credentials.tenant.is_none_or(|tenant| tenant == key.tenant)
+    });
     keys.sort_by(|one, other| one.name.cmp(&other.name));
     invocation.screen.show(&KeyList { keys })?;
     if args.file.is_none() {

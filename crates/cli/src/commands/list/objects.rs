@@ -3,7 +3,6 @@
 use std::fmt::Debug;
 
 use app::exit::Failure;
-use app::options::Connection;
 use app::output::{money, time};
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use client::{AccountId, Annotated, ChargeId, ChargeState, EnvelopeState, HoldState, ListFilter};
@@ -55,8 +54,6 @@ pub(super) struct Accounts {
     metadata: Option<(String, String)>,
     #[command(flatten)]
     flags: ListFlags,
-    #[command(flatten)]
-    pub(super) reach: Connection,
 }
 
 impl Accounts {
@@ -101,8 +98,6 @@ pub(super) struct Holds {
     metadata: Option<(String, String)>,
     #[command(flatten)]
     flags: ListFlags,
-    #[command(flatten)]
-    pub(super) reach: Connection,
 }
 
 impl Holds {
@@ -146,8 +141,6 @@ pub(super) struct Charges {
     metadata: Option<(String, String)>,
     #[command(flatten)]
     flags: ListFlags,
-    #[command(flatten)]
-    pub(super) reach: Connection,
 }
 
 impl Charges {
@@ -191,8 +184,6 @@ pub(super) struct Refunds {
     metadata: Option<(String, String)>,
     #[command(flatten)]
     flags: ListFlags,
-    #[command(flatten)]
-    pub(super) reach: Connection,
 }
 
 impl Refunds {
@@ -235,8 +226,6 @@ pub(super) struct Envelopes {
     metadata: Option<(String, String)>,
     #[command(flatten)]
     flags: ListFlags,
-    #[command(flatten)]
-    pub(super) reach: Connection,
 }
 
 impl Envelopes {
@@ -277,8 +266,6 @@ pub(super) struct Events {
     account: Option<String>,
     #[command(flatten)]
     flags: ListFlags,
-    #[command(flatten)]
-    pub(super) reach: Connection,
 }
 
 impl Events {

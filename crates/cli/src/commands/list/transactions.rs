@@ -1,7 +1,6 @@
 //! `paycore list transactions`.
 
 use app::exit::Failure;
-use app::options::Connection;
 use client::{TransactionFilter, TransactionState};
 
 use super::flags::{ListFlags, metadata_pair};
@@ -20,8 +19,6 @@ pub(super) struct Transactions {
     metadata: Option<(String, String)>,
     #[command(flatten)]
     flags: ListFlags,
-    #[command(flatten)]
-    pub(super) reach: Connection,
 }
 
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]

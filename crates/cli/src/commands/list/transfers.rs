@@ -1,7 +1,6 @@
 //! `paycore list transfers`.
 
 use app::exit::Failure;
-use app::options::Connection;
 use client::{TransferFilter, TransferState};
 
 use super::flags::{ListFlags, metadata_pair};
@@ -23,8 +22,6 @@ pub(super) struct Transfers {
     metadata: Option<(String, String)>,
     #[command(flatten)]
     flags: ListFlags,
-    #[command(flatten)]
-    pub(super) reach: Connection,
 }
 
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]

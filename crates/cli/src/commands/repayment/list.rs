@@ -6,7 +6,6 @@ use serde::Serialize;
 use super::super::context::CliContext;
 use super::RepaymentView;
 use app::exit::Failure;
-use app::options::Connection;
 use app::output::{Paint, Show};
 
 /// List an account's repayments, top-ups, withdrawals and card payments
@@ -28,8 +27,6 @@ pub(super) struct Args {
     /// Stop after N results; the last page is printed in full, so there may be more than N
     #[arg(long, value_name = "N", default_value_t = 100, value_parser = clap::value_parser!(u16).range(1..))]
     limit: u16,
-    #[command(flatten)]
-    pub(super) reach: Connection,
 }
 
 #[derive(Debug, Serialize)]

@@ -10,7 +10,6 @@ use super::super::context::CliContext;
 use app::Invocation;
 use app::config::Topology;
 use app::exit::{Failure, Verdict};
-use app::options::Connection;
 use app::output::{Paint, Show, money};
 use bank::{Reconciled, Reconciler};
 
@@ -36,8 +35,6 @@ pub(super) struct Args {
     /// Topology file with the bank's address
     #[arg(long, value_name = "FILE")]
     topology: Option<PathBuf>,
-    #[command(flatten)]
-    pub(super) reach: Connection,
 }
 
 pub(super) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {

@@ -7,7 +7,6 @@ use super::super::context::CliContext;
 use super::super::views::Amount;
 use app::Invocation;
 use app::exit::Failure;
-use app::options::Connection;
 use app::output::{Paint, Show, time};
 
 /// List bank payments in suspense
@@ -16,10 +15,7 @@ use app::output::{Paint, Show, time};
 /// for the operator's own payments and those of --tenant. Operators only.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore repayment suspense")]
-pub(super) struct Args {
-    #[command(flatten)]
-    pub(super) reach: Connection,
-}
+pub(super) struct Args {}
 
 #[derive(Debug, Serialize)]
 struct Listed {

@@ -1,7 +1,7 @@
 //! The arguments of `paycore score`.
 
 use app::exit::Failure;
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 use clap::Subcommand;
 use client::scores::ScoreInputs;
 
@@ -108,15 +108,7 @@ pub(super) struct Customer {
     /// Account alias or id
     #[arg(value_name = "ACCOUNT")]
     pub(super) account: String,
-    #[command(flatten)]
-    reach: Connection,
-    #[command(flatten, next_help_heading = None)]
-    _own_flags: OwnFlags,
 }
-
-// Ends the help heading of the connection flags, which would otherwise take in all that follow.
-#[derive(Debug, clap::Args)]
-struct OwnFlags {}
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Change {
@@ -177,11 +169,6 @@ impl Inputs {
 }
 
 impl Args {
-    /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        &self.customer().reach
-    }
-
     pub(super) const fn customer(&self) -> &Customer {
         match &self.command {
             Command::Show(customer) | Command::History { customer, .. } => customer,

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use client::{ServiceMode, ServiceStage};
 use ledger::ServiceStage as Stage;
@@ -91,8 +91,6 @@ pub(super) enum Command {
         /// Service id, or MERCHANT/CODE
         #[arg(value_name = "SERVICE")]
         service: String,
-        #[command(flatten)]
-        reach: Connection,
     },
     /// List services
     #[command(after_help = "Example:\n  paycore service list --stage applied")]
@@ -105,8 +103,6 @@ pub(super) enum Command {
         stage: Option<ServiceStage>,
         #[command(flatten)]
         page: ListFlags,
-        #[command(flatten)]
-        reach: Connection,
     },
     /// List a service's abnormal orders
     #[command(after_help = "Example:\n  paycore service monitor acc_wang/umbrella")]
@@ -116,8 +112,6 @@ pub(super) enum Command {
         service: String,
         #[command(flatten)]
         page: ListFlags,
-        #[command(flatten)]
-        reach: Connection,
     },
 }
 
@@ -128,8 +122,6 @@ pub(super) struct Target {
     pub(super) service: String,
     #[command(flatten)]
     pub(super) key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 #[derive(Debug, clap::Args)]
@@ -175,8 +167,6 @@ pub(super) struct Apply {
     pub(super) licence: Option<String>,
     #[command(flatten)]
     pub(super) key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
@@ -237,27 +227,4 @@ fn stages(allowed: &'static [Stage]) -> impl TypedValueParser<Value = ServiceSta
         ServiceStage::from_str_name(&format!("SERVICE_STAGE_{}", name.to_uppercase()))
             .unwrap_or_default()
     })
-}
-
-impl Args {
-    /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        match &self.command {
-            Command::Apply(Apply { reach, .. })
-            | Command::Show { reach, .. }
-            | Command::List { reach, .. }
-            | Command::Monitor { reach, .. } => reach,
-            Command::Review(target)
-            | Command::Approve(target)
-            | Command::Reject(WithNote { target, .. })
-            | Command::Sign { target, .. }
-            | Command::RecordSandbox { target, .. }
-            | Command::Configure(Configure { target, .. })
-            | Command::Promote(target)
-            | Command::Waive { target, .. }
-            | Command::Suspend(WithNote { target, .. })
-            | Command::Resume(target)
-            | Command::Offboard(target) => &target.reach,
-        }
-    }
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 use app::output::duration;
 use clap::{Subcommand, ValueEnum};
 
@@ -28,7 +28,6 @@ pub(super) enum Command {
         #[command(flatten)]
         target: Target,
         /// Alias or id of the customer's account
-        #[arg(help_heading = None)]
         customer: String,
         #[command(flatten)]
         password: Password,
@@ -52,7 +51,6 @@ pub(super) enum Command {
         #[command(flatten)]
         target: Target,
         /// Value of the goods [default: the whole total]
-        #[arg(help_heading = None)]
         amount: Option<String>,
     },
     /// Mark an unpaid order as paid elsewhere
@@ -67,7 +65,7 @@ pub(super) enum Command {
         #[command(flatten)]
         target: Target,
         /// `wallet`, `credit`, or a card by its id or label
-        #[arg(long, value_name = "SOURCE", default_value = "wallet", help_heading = None)]
+        #[arg(long, value_name = "SOURCE", default_value = "wallet")]
         from: String,
         #[command(flatten)]
         password: Password,
@@ -77,8 +75,6 @@ pub(super) enum Command {
     Show {
         /// Order id, or MERCHANT/NUMBER
         order: String,
-        #[command(flatten)]
-        reach: Connection,
     },
     /// List orders, newest first
     #[command(
@@ -133,8 +129,6 @@ pub(super) struct Create {
     pub(super) lines: Lines,
     #[command(flatten)]
     pub(super) key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -153,8 +147,6 @@ pub(super) struct Target {
     pub(super) order: String,
     #[command(flatten)]
     pub(super) key: KeyArg,
-    #[command(flatten)]
-    pub(super) reach: Connection,
 }
 
 #[derive(Debug, clap::Args)]
@@ -186,8 +178,6 @@ pub(super) struct List {
     pub(super) account: Option<String>,
     #[command(flatten)]
     pub(super) flags: ListFlags,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 #[derive(Debug, clap::Args)]
@@ -215,8 +205,6 @@ pub(super) struct Parties {
     pub(super) service: String,
     #[command(flatten)]
     pub(super) key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 /// Show or set the order in which a customer's sources are tried
@@ -231,29 +219,4 @@ pub(super) struct Funding {
     pub(super) password: Password,
     #[command(flatten)]
     pub(super) key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
-}
-
-impl Args {
-    /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        match &self.command {
-            Command::Confirm { target, .. }
-            | Command::Cancel(target)
-            | Command::Complete(Priced { target, .. })
-            | Command::Modify(Priced { target, .. })
-            | Command::Return { target, .. }
-            | Command::Sync(target)
-            | Command::Collect(target)
-            | Command::Pay { target, .. } => &target.reach,
-            Command::List { list, .. } | Command::Authorizations(list) => &list.reach,
-            Command::Authorize(Authorize { parties, .. }) | Command::Withdraw(parties) => {
-                &parties.reach
-            }
-            Command::Create(Create { reach, .. })
-            | Command::Funding(Funding { reach, .. })
-            | Command::Show { reach, .. } => reach,
-        }
-    }
 }

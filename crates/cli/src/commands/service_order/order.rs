@@ -25,7 +25,7 @@ const POLL: Duration = Duration::from_millis(25);
 /// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = &CliContext::new(around)?;
-    let reason = args.reach().credentials.reason.clone().unwrap_or_default();
+    let reason = context.credentials().reason.clone().unwrap_or_default();
     let change = |target| Change::read(context, target);
     match &args.command {
         Command::Create(args) => create(args, context),

@@ -16,7 +16,7 @@ use super::changes::{self, Change};
 use crate::commands::context::{Asked, CliContext};
 use app::exit::Failure;
 use app::input;
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 use app::output::{Paint, Show};
 
 #[derive(Debug, clap::Args)]
@@ -41,8 +41,6 @@ pub(super) struct Args {
     custom: bool,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    pub(super) reach: Connection,
 }
 
 fn assignment(text: &str) -> Result<(String, Value), &'static str> {

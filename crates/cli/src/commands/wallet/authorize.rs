@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use app::exit::Failure;
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 use app::output::duration;
 use clap::ValueEnum;
 use client::credit::LineId;
@@ -46,8 +46,6 @@ pub(super) struct Args {
     lasts: Duration,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    pub(super) reach: Connection,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
