@@ -127,11 +127,11 @@ fn test_clock_start(text: &str) -> Result<Time, String> {
 }
 
 /// Runs the demo until it is asked to stop.
-pub(crate) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+pub(crate) fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     if let Some(workload) = args.bench.filter(|workload| workload.wants_own_cluster()) {
         return bench::alone(args, workload);
     }
-    let mut log = around.settings.log.clone();
+    let mut log = invocation.settings.log.clone();
     if log.level == "info" {
         // The screen belongs to the demo; what goes wrong is still said, but for what is usual in a first second: a
         // node that knocks before the other has opened.
@@ -163,17 +163,19 @@ pub(crate) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         }
         // A bench has no use for them, and their loans would be in its audit.
         let customers = match args.bench {
-            None => Box::pin(Customers::open(gateway_address(&topology), &around.screen)).await?,
+            None => {
+                Box::pin(Customers::open(gateway_address(&topology), &invocation.screen)).await?
+            }
             Some(_) => None,
         };
-        show_pages(&around.screen, &topology, customers.as_ref())?;
-        show(args, around, &topology, &statuses, &groups, has_wallet)?;
+        show_pages(&invocation.screen, &topology, customers.as_ref())?;
+        show(args, invocation, &topology, &statuses, &groups, has_wallet)?;
         let mut listener = None;
         if let Some(socket) = wechat_socket {
             let start = wechat::Listener::start(&data, gateway_address(&topology), socket);
-            listener.insert(Box::pin(start).await?).show(&around.screen)?;
+            listener.insert(Box::pin(start).await?).show(&invocation.screen)?;
         }
-        around.screen.line("\nCtrl-C ends it.")?;
+        invocation.screen.line("\nCtrl-C ends it.")?;
         if let Some(workload) = args.bench {
             return bench::run(args, workload, Some(gateway_address(&topology))).await;
         }
@@ -515,13 +517,13 @@ fn show_pages(
 
 fn show(
     args: &Args,
-    around: &Invocation,
+    invocation: &Invocation,
     topology: &Topology,
     statuses: &[ReplicaStatus],
     groups: &[GroupId],
     has_wallet: bool,
 ) -> Result<(), Failure> {
-    let screen = &around.screen;
+    let screen = &invocation.screen;
     let http = http_address(topology);
     screen.line("")?;
     for spec in &topology.nodes {

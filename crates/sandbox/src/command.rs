@@ -72,8 +72,8 @@ fn header(text: &str) -> Result<Value, &'static str> {
 ///
 /// # Errors
 /// When the receiver fails a scenario, or the sandbox cannot play one.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let screen = &around.screen;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let screen = &invocation.screen;
     match &args.command {
         Command::Keys(file) => screen.show(&Keys::read_or_create(&file.secret)?),
         Command::Run(run) => app::block_on(async {

@@ -118,8 +118,8 @@ pub enum Authentication {
 }
 
 /// Runs the gateway until it is asked to stop.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let settings = &around.settings;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let settings = &invocation.settings;
     app::logging::begin(&settings.log)?;
     let topology = args.topology.as_ref().unwrap_or(&settings.cluster.topology);
     let topology = Topology::load(topology).map_err(|wrong| Failure::of_problems(&wrong))?;

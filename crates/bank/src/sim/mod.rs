@@ -74,8 +74,8 @@ impl Args {
 }
 
 /// Runs the bank until it is asked to stop.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    app::logging::begin(&around.settings.log)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    app::logging::begin(&invocation.settings.log)?;
     app::private_files::restrict_new();
     let secret = Secret::read(&args.secret)?.accepting(&args.also_accept)?;
     let tls = args.tls.acceptor().map_err(|why| Failure::config(format!("{why:#}")))?;
@@ -91,7 +91,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         let bank = bank.with_notifier(notifier.unwrap_or_else(Notifier::new));
         let bank = bank.with_holders(holders::Holders::new(args.holder.clone()));
         let bank = if args.test_clock {
-            bank.with_clock(Clock::Cluster(Box::new(around.settings.client.connect_lazy()?)))
+            bank.with_clock(Clock::Cluster(Box::new(invocation.settings.client.connect_lazy()?)))
         } else {
             bank
         };

@@ -199,8 +199,8 @@ enum By {
 }
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     match &args.command {
         Command::Open(args) => open(args, &context),
         Command::Show(args) => show(args, &context),

@@ -48,21 +48,21 @@ enum Command {
 }
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     match &args.command {
-        None => check(args, around),
+        None => check(args, invocation),
         Some(_) if args.every.is_some() => {
             Err(Failure::usage("--every repeats plain `paycore audit`; omit it with a subcommand"))
         }
-        Some(Command::Log(log)) => log.run(around),
-        Some(Command::Seals(seals)) => seals.run(around),
-        Some(Command::Export(export)) => export.run(around),
-        Some(Command::Verify(verify)) => verify.run(around),
+        Some(Command::Log(log)) => log.run(invocation),
+        Some(Command::Seals(seals)) => seals.run(invocation),
+        Some(Command::Export(export)) => export.run(invocation),
+        Some(Command::Verify(verify)) => verify.run(invocation),
     }
 }
 
-fn check(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+fn check(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     app::block_on(async {
         let client = context.connect().await?;
         let (Some(every), Some(length)) = (args.every, args.length) else {

@@ -76,8 +76,8 @@ enum Kind {
 }
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     match &args.command {
         Command::Month(args) => {
             let account = context.account(&args.account)?;

@@ -258,8 +258,8 @@ struct Remind {
 }
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     match &args.command {
         Command::Bind(args) => bind(args, &context),
         Command::Verify(args) => verify::start(args, &context),

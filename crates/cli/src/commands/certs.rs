@@ -49,12 +49,12 @@ pub(super) struct Args {
     topology: PathBuf,
 }
 
-pub(super) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+pub(super) fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let topology = Topology::load(&args.topology).map_err(|wrong| Failure::of_problems(&wrong))?;
     std::fs::create_dir_all(&args.out).map_err(|why| Failure::io(args.out.display(), &why))?;
     let files = make(&topology, &args.out, Purpose::Development)?;
-    around.screen.show(&Made { directory: args.out.display().to_string(), files })?;
-    around.screen.say(format_args!("for development: keep ca.key away from a real cluster"));
+    invocation.screen.show(&Made { directory: args.out.display().to_string(), files })?;
+    invocation.screen.say(format_args!("for development: keep ca.key away from a real cluster"));
     Ok(())
 }
 

@@ -54,9 +54,9 @@ impl Show for Shown {
 ///
 /// # Errors
 /// When the cluster refuses or does not answer.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let reading = block_on(async {
-        let client = around.settings.client.connect().await?;
+        let client = invocation.settings.client.connect().await?;
         let before = client.clock().await?;
         let Command::Advance { by, to, .. } = &args.command else { return Ok(before) };
         let by_ms = by.map_or(0, |by| u64::try_from(by.as_millis()).unwrap_or(u64::MAX));
@@ -64,14 +64,14 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         let after = advance(&client, target).await?;
         if target <= before.time {
             let target = time(target);
-            around
+            invocation
                 .screen
                 .warn(format_args!("the clock is past {target} already, and cannot go back"));
         }
         Ok(after)
     })?;
     let (time_ms, is_test_clock) = (reading.time.0, reading.is_test_clock);
-    around.screen.show(&Shown { time: time(reading.time), time_ms, is_test_clock })
+    invocation.screen.show(&Shown { time: time(reading.time), time_ms, is_test_clock })
 }
 
 async fn advance(client: &Client, target: Time) -> Result<ClockReading, Failure> {

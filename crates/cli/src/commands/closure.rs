@@ -135,8 +135,8 @@ impl Args {
 }
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     let wallet = context.account(&args.target().account)?;
     let mut currency = None;
     let (done, change, request) = match &args.command {

@@ -56,8 +56,8 @@ struct OfCharge {
 }
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     let (code, expire_time) = match &args.command {
         Command::Merchant(One { account, .. }) => {
             (format!("{CODE}{}", account_name(context.account(account)?)), None)

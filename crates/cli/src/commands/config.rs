@@ -41,12 +41,12 @@ enum Command {
 }
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     match &args.command {
-        Command::Certs(args) => certs::run(args, around),
-        Command::Cert(args) => certs::one::run(args, around),
-        Command::Validate { files } => validate(files, around),
-        Command::Show { origin } => show(*origin, around),
+        Command::Certs(args) => certs::run(args, invocation),
+        Command::Cert(args) => certs::one::run(args, invocation),
+        Command::Validate { files } => validate(files, invocation),
+        Command::Show { origin } => show(*origin, invocation),
     }
 }
 
@@ -70,12 +70,12 @@ impl Show for Checked {
     }
 }
 
-fn validate(files: &[PathBuf], around: &Invocation) -> Result<(), Failure> {
+fn validate(files: &[PathBuf], invocation: &Invocation) -> Result<(), Failure> {
     let mut wrong = 0_usize;
     for file in files {
         let checked = check(file);
         wrong = wrong.saturating_add(usize::from(!checked.ok));
-        around.screen.show(&checked)?;
+        invocation.screen.show(&checked)?;
     }
     if wrong > 0 {
         return Err(Failure::config(format!("{wrong} of {} files cannot be used", files.len())));
@@ -152,8 +152,8 @@ impl Show for AllSettings {
     }
 }
 
-fn show(with_origin: bool, around: &Invocation) -> Result<(), Failure> {
-    let settings = around
+fn show(with_origin: bool, invocation: &Invocation) -> Result<(), Failure> {
+    let settings = invocation
         .layers
         .origins()
         .into_iter()
@@ -163,5 +163,5 @@ fn show(with_origin: bool, around: &Invocation) -> Result<(), Failure> {
             origin: with_origin.then(|| origin.to_string()),
         })
         .collect();
-    around.screen.show(&AllSettings { settings })
+    invocation.screen.show(&AllSettings { settings })
 }

@@ -20,7 +20,7 @@ pub(super) const READ_BACK_MAX: Duration = Duration::from_secs(2);
 
 /// Takes requests to the cluster, and knows what people call their accounts.
 pub(super) struct CliContext<'a> {
-    around: &'a Invocation,
+    invocation: &'a Invocation,
     resolver: Resolver,
 }
 
@@ -46,27 +46,27 @@ impl<'a> CliContext<'a> {
     ///
     /// # Errors
     /// When the context file is spoilt.
-    pub(super) fn new(around: &'a Invocation) -> Result<Self, Failure> {
-        let (aliases, client) = (around.aliases()?, &around.settings.client);
+    pub(super) fn new(invocation: &'a Invocation) -> Result<Self, Failure> {
+        let (aliases, client) = (invocation.aliases()?, &invocation.settings.client);
         if let Some(own) = client.api_key.as_ref().and_then(|key| aliases.endpoint_of(key))
             && own.trim_end_matches('/') != client.endpoint.trim_end_matches('/')
         {
-            around.screen.warn(format_args!(
+            invocation.screen.warn(format_args!(
                 "the API key that {} keeps for {own} is sent to {}; pass --context or set PAYCORE_CONTEXT for another cluster",
                 aliases.path().display(),
                 client.endpoint
             ));
         }
-        Ok(Self { around, resolver: Resolver::new(client.clone(), aliases) })
+        Ok(Self { invocation, resolver: Resolver::new(client.clone(), aliases) })
     }
 
     pub(super) const fn screen(&self) -> &Screen {
-        &self.around.screen
+        &self.invocation.screen
     }
 
     /// The credential flags as typed. Settings do not fill them in.
     pub(super) const fn credentials(&self) -> &Credentials {
-        &self.around.connection.credentials
+        &self.invocation.connection.credentials
     }
 
     pub(super) const fn aliases(&self) -> &Aliases {
@@ -157,7 +157,7 @@ impl<'a> CliContext<'a> {
     /// # Errors
     /// When nobody answers at the endpoint, or the API key cannot be one.
     pub(super) async fn connect(&self) -> Result<Client, Failure> {
-        self.around.settings.client.connect().await
+        self.invocation.settings.client.connect().await
     }
 
     /// Sends a request under the key that was given, or one of its own. A refusal names amounts in `currency`.

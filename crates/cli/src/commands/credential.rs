@@ -93,15 +93,15 @@ struct Create {
 }
 
 /// Runs `paycore session`.
-pub fn run_session(args: &SessionArgs, around: &Invocation) -> Result<(), Failure> {
+pub fn run_session(args: &SessionArgs, invocation: &Invocation) -> Result<(), Failure> {
     let SessionCommand::Create(args) = &args.command;
-    create(args, around, async |client, request| client.create_customer_session(&request).await)
+    create(args, invocation, async |client, request| client.create_customer_session(&request).await)
 }
 
 /// Runs `paycore merchant-key`.
-pub fn run_merchant_key(args: &MerchantKeyArgs, around: &Invocation) -> Result<(), Failure> {
+pub fn run_merchant_key(args: &MerchantKeyArgs, invocation: &Invocation) -> Result<(), Failure> {
     let MerchantKeyCommand::Create(args) = &args.command;
-    create(args, around, async |client, request| {
+    create(args, invocation, async |client, request| {
         let v1::CreateCustomerSessionRequest { idempotency_key, account, ttl, label } = request;
         let request = v1::CreateMerchantKeyRequest { idempotency_key, account, ttl, label };
         client.create_merchant_key(&request).await
@@ -109,8 +109,8 @@ pub fn run_merchant_key(args: &MerchantKeyArgs, around: &Invocation) -> Result<(
 }
 
 /// Runs `paycore credential`.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     match &args.command {
         Command::List { account, .. } => {
             let account = context.account(account)?;
@@ -134,13 +134,13 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
 /// Prints the secret alone, so that `KEY=$(paycore … create …)` works. Both kinds of request have the same fields.
 fn create(
     args: &Create,
-    around: &Invocation,
+    invocation: &Invocation,
     send: impl AsyncFnOnce(
         Client,
         v1::CreateCustomerSessionRequest,
     ) -> Result<IssuedCredential, client::Error>,
 ) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+    let context = CliContext::new(invocation)?;
     let key = args.key.idempotency_key.clone().unwrap_or_else(client::new_key);
     let ttl = args.ttl.map(TryInto::try_into).transpose();
     let request = v1::CreateCustomerSessionRequest {

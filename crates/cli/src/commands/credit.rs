@@ -45,13 +45,13 @@ enum Command {
 ///
 /// # Errors
 /// When a flag is invalid, or the call fails.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     match &args.command {
-        Command::Change(command) => send::run(command, &CliContext::new(around)?),
-        Command::Read(command) => command.run(&CliContext::new(around)?),
-        Command::Application(command) => command.run(&CliContext::new(around)?),
-        Command::Refund(args) => refund::run(args, &CliContext::new(around)?),
-        Command::Quote(args) => quote::run(args, around),
-        Command::Lending(command) => command.run(&CliContext::new(around)?),
+        Command::Change(command) => send::run(command, &CliContext::new(invocation)?),
+        Command::Read(command) => command.run(&CliContext::new(invocation)?),
+        Command::Application(command) => command.run(&CliContext::new(invocation)?),
+        Command::Refund(args) => refund::run(args, &CliContext::new(invocation)?),
+        Command::Quote(args) => quote::run(args, invocation),
+        Command::Lending(command) => command.run(&CliContext::new(invocation)?),
     }
 }

@@ -66,8 +66,8 @@ impl Selection {
 }
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     match &args.command {
         Command::Watch(args) => until_interrupted(watch(args, &context)),
         Command::Nats(args) => until_interrupted(nats::run(args, &context)),

@@ -22,8 +22,8 @@ pub struct Args {
 }
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     app::block_on(async {
         let transfer = context.connect().await?.get_transfer(args.transfer).await?;
         context.screen().show(&TransferView::new(&transfer, &context))

@@ -103,8 +103,8 @@ struct Show {
 }
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     match &args.command {
         Command::Place(args) => place(args, &context),
         Command::Post(args) => post(args, &context),

@@ -103,7 +103,7 @@ impl Args {
 }
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let job = Job {
         file: args.file.clone(),
         map: args.map.clone(),
@@ -118,14 +118,14 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         report: args.report.clone(),
         format: args.format.clone(),
         total: args.total,
-        aliases: if args.dry_run { None } else { Some(around.aliases()?) },
+        aliases: if args.dry_run { None } else { Some(invocation.aliases()?) },
     };
-    let import = job.prepare(around.screen)?;
+    let import = job.prepare(invocation.screen)?;
     let summary = if args.dry_run {
         import.rehearse()?
     } else {
         app::block_on(async {
-            let client = match CliContext::new(around)?.connect().await {
+            let client = match CliContext::new(invocation)?.connect().await {
                 Ok(client) => client,
                 // A fault in the file is reported first.
                 Err(failure) => return import.rehearse().and(Err(failure)),
@@ -133,6 +133,6 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
             import.pay(&client, args.batch(), args.timeout, Box::pin(interrupted())).await
         })?
     };
-    around.screen.show(&summary)?;
+    invocation.screen.show(&summary)?;
     summary.verdict()
 }

@@ -56,7 +56,7 @@ pub struct Args {
 }
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let plan = Plan::new(args)?;
     let text = plan.topology();
     let topology = Topology::read(Path::new("the new topology"), &text)
@@ -64,7 +64,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let out = args.out.clone().unwrap_or_else(|| PathBuf::from(&plan.name));
     let (parent, destination) = locate(&out)?;
     let contexts = Contexts::of_user()?;
-    let may_switch = is_unconfigured(&contexts, &plan.name, around)?;
+    let may_switch = is_unconfigured(&contexts, &plan.name, invocation)?;
 
     app::private_files::restrict_new();
     let failed = |why| Failure::io(out.display(), &why);
@@ -83,12 +83,12 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
 
     // If the choice cannot be stored, the report lists it among the next commands.
     let is_current = may_switch && contexts.switch_to(&plan.name).is_ok();
-    around.screen.show(&Report::new(&plan, &topology, &out, is_current))?;
+    invocation.screen.show(&Report::new(&plan, &topology, &out, is_current))?;
     if topology.spare_nodes() == 0 {
-        around.screen.warn(format_args!("with fewer than 3 replicas, no node may fail"));
+        invocation.screen.warn(format_args!("with fewer than 3 replicas, no node may fail"));
     }
     if std::env::var_os("PAYCORE_API_KEY").is_some_and(|key| !key.is_empty()) {
-        around.screen.warn(format_args!("PAYCORE_API_KEY overrides the new key; unset it"));
+        invocation.screen.warn(format_args!("PAYCORE_API_KEY overrides the new key; unset it"));
     }
     Ok(())
 }
@@ -110,11 +110,15 @@ fn locate(out: &Path) -> Result<(PathBuf, PathBuf), Failure> {
 }
 
 /// Whether the CLI points at no other cluster. If it does, switching would redirect the user's scripts.
-fn is_unconfigured(contexts: &Contexts, name: &str, around: &Invocation) -> Result<bool, Failure> {
+fn is_unconfigured(
+    contexts: &Contexts,
+    name: &str,
+    invocation: &Invocation,
+) -> Result<bool, Failure> {
     if let Some(current) = contexts.current()? {
         return Ok(current == name);
     }
-    let client = &around.settings.client;
+    let client = &invocation.settings.client;
     Ok(client.endpoint == settings::Client::default().endpoint
         && client.api_key.is_none()
         && Aliases::open(context::path()?).is_ok_and(|file| file.settings().is_empty()))

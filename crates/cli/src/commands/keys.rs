@@ -74,24 +74,24 @@ struct New {
 }
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     match &args.command {
-        Command::New(args) => new(args, around),
-        Command::List(args) => list::run(args, around),
+        Command::New(args) => new(args, invocation),
+        Command::List(args) => list::run(args, invocation),
         Command::Revoke { name, key, .. } => {
             let name = name.clone();
             let ask = |client: Client, idempotency_key| async move {
                 client.revoke_api_key(v1::RevokeApiKeyRequest { idempotency_key, name }).await
             };
-            CliContext::new(around)?.change(key, ask)
+            CliContext::new(invocation)?.change(key, ask)
         }
     }
 }
 
-fn new(args: &New, around: &Invocation) -> Result<(), Failure> {
+fn new(args: &New, invocation: &Invocation) -> Result<(), Failure> {
     let whose =
         || Failure::usage("--tenant is missing; pass the key's tenant, or 0 for the operator");
-    let tenant = around.connection.credentials.tenant.ok_or_else(whose)?;
+    let tenant = invocation.connection.credentials.tenant.ok_or_else(whose)?;
     let scope = args.scope.parse::<Scope>().map_err(|wrong| Failure::usage(wrong.to_string()))?;
     let key = match &args.file {
         Some(file) => {
@@ -99,9 +99,9 @@ fn new(args: &New, around: &Invocation) -> Result<(), Failure> {
             let (name, expires) = (args.name.clone(), args.expires);
             add(file, NewKey { name, tenant, scope, expires, rate })?.reveal()
         }
-        None => ask_cluster(args, (tenant, scope), around)?,
+        None => ask_cluster(args, (tenant, scope), invocation)?,
     };
-    around.screen.show(&Made {
+    invocation.screen.show(&Made {
         name: &args.name,
         tenant,
         scope: scope.name(),
@@ -109,16 +109,18 @@ fn new(args: &New, around: &Invocation) -> Result<(), Failure> {
         key,
     })?;
     if let Some(at) = args.expires.filter(|at| *at <= Timestamp::now()) {
-        around.screen.warn(format_args!("--expires {at} has passed, so this key will not work"));
+        invocation
+            .screen
+            .warn(format_args!("--expires {at} has passed, so this key will not work"));
     }
-    around.screen.say(format_args!("save this key now: it cannot be shown again"));
+    invocation.screen.say(format_args!("save this key now: it cannot be shown again"));
     Ok(())
 }
 
 fn ask_cluster(
     args: &New,
     (tenant, scope): (u32, Scope),
-    around: &Invocation,
+    invocation: &Invocation,
 ) -> Result<String, Failure> {
     let scope = match scope {
         Scope::Read => v1::ApiKeyScope::Read,
@@ -133,7 +135,7 @@ fn ask_cluster(
         prost_types::Timestamp { seconds: at.as_second(), nanos: whole }
     });
     let wanted = v1::ApiKey { name: args.name.clone(), tenant, scope: scope.into(), expire_time };
-    let context = CliContext::new(around)?;
+    let context = CliContext::new(invocation)?;
     app::block_on(async { Ok(context.connect().await?.create_api_key(wanted).await?) })
 }
 

@@ -34,8 +34,8 @@ enum List {
 ///
 /// # Errors
 /// When a filter is invalid, or the call fails.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     match &args.list {
         List::Accounts(args) => args.run(&context),
         List::Transfers(args) => args.run(&context),

@@ -52,7 +52,7 @@ struct Folder {
 }
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let (Command::Start(Folder { dir }) | Command::Stop(Folder { dir })) = &args.command;
     let hint = "name the folder that `paycore init --local` created";
     let topology = Topology::load(&dir.join(TOPOLOGY))
@@ -70,7 +70,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         Command::Stop(_) => stop(&processes).map(|()| "stopped")?,
     };
     let processes = processes.into_iter().map(|process| process.name).collect();
-    around.screen.show(&Done { state, processes })
+    invocation.screen.show(&Done { state, processes })
 }
 
 #[derive(Serialize)]

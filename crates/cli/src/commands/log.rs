@@ -33,9 +33,9 @@ enum Command {
 }
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let Command::Inspect { directory, brief } = &args.command;
-    walk(directory, *brief, &around.screen)
+    walk(directory, *brief, &invocation.screen)
 }
 
 /// One thing that was found.

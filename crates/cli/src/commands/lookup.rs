@@ -66,8 +66,8 @@ enum Asked {
 }
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     let unread =
         |why: String| Failure::coded("INVALID_FIELD", format!("`{}`: {why}", args.subject));
     let subject = match args.operation {

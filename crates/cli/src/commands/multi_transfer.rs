@@ -58,8 +58,8 @@ struct Written {
 }
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     let currency = read_currency(&args.currency)?;
     let leg = |flag: &String| {
         let Written { debit, credit, amount } = from_flag(flag)?;

@@ -70,7 +70,7 @@ struct Add {
 }
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let contexts = Contexts::of_user()?;
     match &args.command {
         Command::List => {}
@@ -78,9 +78,9 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         Command::Add(add) => contexts.add(&add.name, &add.target()?)?,
         Command::Remove { name } => contexts.remove(name)?,
     }
-    around.screen.show(&Listing::read(&contexts)?)?;
+    invocation.screen.show(&Listing::read(&contexts)?)?;
     if let Some(file) = app::context::path_in_environment() {
-        around.screen.warn(format_args!(
+        invocation.screen.warn(format_args!(
             "PAYCORE_CONTEXT is set, so commands use {} and not the current context",
             file.display()
         ));

@@ -67,8 +67,8 @@ impl Password {
 }
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     match &args.command {
         Command::Set(args) => {
             let account = context.account(&args.account)?;

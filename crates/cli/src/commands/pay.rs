@@ -43,8 +43,8 @@ pub struct Args {
 }
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     let payer = context.account(&args.payer)?;
     let money = read_money(&args.amount, &args.currency)?;
     let payee = context.payee(&args.payee)?;

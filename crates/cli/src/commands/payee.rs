@@ -46,8 +46,8 @@ enum Command {
 }
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     let (Command::Set { account, .. } | Command::Show { account, .. }) = &args.command;
     let account = context.account(account)?;
     match &args.command {

@@ -61,8 +61,8 @@ pub struct Args {
 }
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     let total = read_money(&args.total, &args.currency)?;
     let file = read(args, total, context.screen())?;
     let payer = context.account(&args.payer)?;

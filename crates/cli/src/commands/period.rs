@@ -22,8 +22,8 @@ pub struct Args {
 }
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     app::block_on(async {
         if let Some(date) = args.close_through {
             let send = async |client: &Client, key: &str| client.close_period(date, key).await;

@@ -31,8 +31,8 @@ pub struct Args {
 }
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     let currency = args.currency.as_deref().map(read_currency).transpose()?;
     app::block_on(async {
         let client = context.connect().await?;

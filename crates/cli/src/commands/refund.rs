@@ -44,8 +44,8 @@ enum Command {
 }
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     let show = |refund: Refund| context.screen().show(&RefundView::new(&refund));
     match &args.command {
         Command::Show { refund, .. } => {

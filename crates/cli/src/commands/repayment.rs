@@ -171,8 +171,8 @@ struct Clear {
 }
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     match &args.command {
         Command::Send(args) => send(args, &context),
         Command::Show(args) => app::block_on(async {
@@ -188,8 +188,8 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
             context.screen().show(&RepaymentView::new(&repayment, &context))
         }),
         Command::List(args) => list::run(args, &context),
-        Command::Reconcile(args) => reconcile::run(args, around),
-        Command::Suspense(_) => suspense::run(around),
+        Command::Reconcile(args) => reconcile::run(args, invocation),
+        Command::Suspense(_) => suspense::run(invocation),
         Command::Clear(args) => {
             let whose = (context.account(&args.account)?, args.collect);
             app::block_on(async {

@@ -48,8 +48,8 @@ pub(super) struct Part {
 }
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     let Part { annotation, .. } = &args.part;
     if args.rest
         || args.part.has_amounts()

@@ -13,8 +13,8 @@ use self::args::{Change, Command, Decide};
 use super::context::CliContext;
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = &CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = &CliContext::new(invocation)?;
     let account = context.account(&args.customer().account)?;
     let id = |number: &u32| IncidentId { account, number: *number };
     let target = Target { context, account };

@@ -15,8 +15,8 @@ use self::args::{Apply, Command, Configure, Target};
 use super::context::{CliContext, read_money, told};
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = &CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = &CliContext::new(invocation)?;
     let (target, change) = match &args.command {
         Command::Apply(args) => return apply(args, context),
         Command::Show { service, .. } => return view::service(&read(context, service)?, context),

@@ -119,8 +119,8 @@ impl Args {
 }
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     let account = context.account(&args.account)?;
     let page = app::block_on(page(args, account, &context))?;
     let screen = context.screen();

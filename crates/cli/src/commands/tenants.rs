@@ -85,8 +85,8 @@ struct Change {
 }
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     match &args.command {
         Command::Put(Put { number, label, requests_per_second, burst, change }) => {
             let rate = requests_per_second.map(|requests_per_second| v1::RequestRate {

@@ -148,8 +148,8 @@ struct Change {
 }
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     let new = NewTransaction::default();
     match &args.command {
         Command::Create { legs, currency, options } => {

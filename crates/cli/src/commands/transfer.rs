@@ -35,8 +35,8 @@ pub struct Args {
 }
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     let (debit, credit) = (context.account(&args.debit)?, context.account(&args.credit)?);
     let Money { amount, currency } = read_money(&args.amount, &args.currency)?;
     app::block_on(async {

@@ -82,8 +82,8 @@ struct Payout {
 }
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     match &args.command {
         Command::Cap(Cap { number, amount, currency, key, .. }) => {
             let currency = read_currency(currency)?;

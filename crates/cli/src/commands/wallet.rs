@@ -130,8 +130,8 @@ enum Setting {
 }
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = &CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = &CliContext::new(invocation)?;
     match &args.command {
         Command::Protect(args) => {
             let account = context.account(&args.account)?;

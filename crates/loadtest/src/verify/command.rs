@@ -36,12 +36,12 @@ pub struct Args {
 ///
 /// # Errors
 /// When the run breaks a claim, or nothing can be said about it.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), exit::Failure> {
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), exit::Failure> {
     let files = Files::open(&args.dir)?;
     let crashed =
         |why: anyhow::Error| exit::Failure::verdict(exit::Verdict::Crashed, format!("{why:#}"));
     let verdict = check(&files).map_err(crashed)?;
-    around.screen.show(&Report { run: files.dir(), verdict: &verdict })?;
+    invocation.screen.show(&Report { run: files.dir(), verdict: &verdict })?;
     conclude(&verdict)
 }
 

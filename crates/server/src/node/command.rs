@@ -45,8 +45,8 @@ pub struct Args {
 }
 
 /// Runs the node until it is asked to stop, or must.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let settings = &around.settings;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let settings = &invocation.settings;
     crate::memory::keep_what_is_freed();
     app::logging::begin(&settings.log)?;
     let topology = args.topology.as_ref().unwrap_or(&settings.cluster.topology);

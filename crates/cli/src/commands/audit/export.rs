@@ -19,19 +19,19 @@ pub(super) struct Export {
 }
 
 impl Export {
-    pub(super) fn run(&self, around: &Invocation) -> Result<(), Failure> {
+    pub(super) fn run(&self, invocation: &Invocation) -> Result<(), Failure> {
         block_on(async {
-            let client = around.settings.client.connect().await?;
+            let client = invocation.settings.client.connect().await?;
             let mut export = client.export_books(self.from.as_deref(), self.to.as_deref());
             let mut count = 0_usize;
             while let Some(lines) = export.next_lines().await? {
                 let text: String = lines.iter().flat_map(|line| [line.as_str(), "\n"]).collect();
-                around.screen.write(text.as_bytes())?;
+                invocation.screen.write(text.as_bytes())?;
                 count = count.saturating_add(lines.len());
             }
             // Only the header and the end record.
             if count <= 2 {
-                around.screen.warn(format_args!("no day in this range is sealed"));
+                invocation.screen.warn(format_args!("no day in this range is sealed"));
             }
             Ok(())
         })

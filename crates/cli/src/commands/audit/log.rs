@@ -32,8 +32,8 @@ pub(super) struct Log {
 }
 
 impl Log {
-    pub(super) fn run(&self, around: &Invocation) -> Result<(), Failure> {
-        let context = CliContext::new(around)?;
+    pub(super) fn run(&self, invocation: &Invocation) -> Result<(), Failure> {
+        let context = CliContext::new(invocation)?;
         let (filter, query) = (self.filter(&context)?, self.page.query());
         let page = block_on(async {
             Ok(context.connect().await?.list_audit_records(&filter, &query).await?)
@@ -86,10 +86,10 @@ pub(super) struct Seals {
 }
 
 impl Seals {
-    pub(super) fn run(&self, around: &Invocation) -> Result<(), Failure> {
-        let (settings, query) = (&around.settings.client, self.page.query());
+    pub(super) fn run(&self, invocation: &Invocation) -> Result<(), Failure> {
+        let (settings, query) = (&invocation.settings.client, self.page.query());
         let page = block_on(async { Ok(settings.connect().await?.list_seals(&query).await?) })?;
-        ListFlags::show(&around.screen, &page, ["date", "shard", "hash"], |seal| {
+        ListFlags::show(&invocation.screen, &page, ["date", "shard", "hash"], |seal| {
             let v1::DaySeal { shard, date, hash } = seal.clone();
             (transcode::to_json(seal), [date, shard.to_string(), hash])
         })

@@ -30,7 +30,7 @@ pub(super) struct Verify {
 }
 
 impl Verify {
-    pub(super) fn run(&self, around: &Invocation) -> Result<(), Failure> {
+    pub(super) fn run(&self, invocation: &Invocation) -> Result<(), Failure> {
         let name = self.file.display();
         let unreadable = |why| Failure::io(&name, &why);
         let invalid = |fault: Fault| {
@@ -58,7 +58,7 @@ impl Verify {
             }
             gaps.push(problem);
         }
-        around
+        invocation
             .screen
             .show(&Report { shards: shards.iter().enumerate().map(Shard::new).collect(), gaps })
     }

@@ -30,8 +30,8 @@ enum Command {
 }
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     match &args.command {
         Command::Show(args) => super::list(args, &context),
         Command::Identity(args) => super::set_identity(args, &context),

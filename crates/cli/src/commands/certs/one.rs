@@ -52,7 +52,7 @@ impl Show for Issued {
     }
 }
 
-pub(in crate::commands) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+pub(in crate::commands) fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let Args { name, dir, days, .. } = args;
     let topology = Topology::load(&args.topology).map_err(|wrong| Failure::of_problems(&wrong))?;
     let holders = holders(&topology);
@@ -76,14 +76,14 @@ pub(in crate::commands) fn run(args: &Args, around: &Invocation) -> Result<(), F
     }
 
     let (expires, authority_expires) = (expiry(&pem), expiry(&authority));
-    around.screen.show(&Issued {
+    invocation.screen.show(&Issued {
         certificate: pem_path.display().to_string(),
         key: key_path.display().to_string(),
         is_key_new,
         expires: expires.to_string(),
     })?;
     if authority_expires < expires {
-        around.screen.warn(format_args!("the CA expires earlier, at {authority_expires}"));
+        invocation.screen.warn(format_args!("the CA expires earlier, at {authority_expires}"));
     }
     Ok(())
 }

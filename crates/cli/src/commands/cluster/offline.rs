@@ -99,7 +99,7 @@ impl Show for Checked {
 }
 
 /// Checks a backup: every byte, every record, the books.
-pub(super) fn check(dir: &Path, point: &Point, around: &Invocation) -> Result<(), Failure> {
+pub(super) fn check(dir: &Path, point: &Point, invocation: &Invocation) -> Result<(), Failure> {
     app::private_files::restrict_new();
     let Source { manifest, times, .. } = Source::open(dir, point, &std::env::temp_dir())?;
     let backup::Proof { problems } =
@@ -108,7 +108,7 @@ pub(super) fn check(dir: &Path, point: &Point, around: &Invocation) -> Result<()
     let problems: Vec<Line> = problems.into_iter().map(line).collect();
     let first = problems.first().map(|line| format!("{}: {}", line.file, line.what));
     let (folder, sound) = (dir.to_path_buf(), problems.is_empty());
-    around.screen.show(&Checked { folder, sound, problems, manifest })?;
+    invocation.screen.show(&Checked { folder, sound, problems, manifest })?;
     first.map_or(Ok(()), |first| Err(Failure::coded("BACKUP_DAMAGED", first)))
 }
 
@@ -172,7 +172,7 @@ impl Show for Ready {
 pub(super) fn restore(
     order: &RestoreRequest<'_>,
     topology: &Topology,
-    around: &Invocation,
+    invocation: &Invocation,
 ) -> Result<(), Failure> {
     let config = config(order, topology)?;
     // Before a replay, which may take long.
@@ -181,7 +181,7 @@ pub(super) fn restore(
     {
         return Err(not_restored(&RestoreError::NotEmpty(order.data.to_owned())));
     }
-    check_restore_id(order, &config, around)?;
+    check_restore_id(order, &config, invocation)?;
     if order.birth.is_some() && order.point.until.is_none() && Location::of(order.dir)?.is_store() {
         return Err(Failure::usage("--until is missing, so this node could get another state")
             .with_hint("pass both flags that the first node's restore printed"));
@@ -211,7 +211,7 @@ pub(super) fn restore(
         index: restored.index,
         digest: backup::hex(&restored.digest.to_be_bytes()),
     });
-    around.screen.show(&Ready {
+    invocation.screen.show(&Ready {
         node: order.node,
         data: order.data.to_path_buf(),
         birth: backup::hex(&birth.0),
@@ -253,7 +253,7 @@ fn new_restore_id(order: &RestoreRequest<'_>, config: &NodeConfig) -> RestoreId 
 fn check_restore_id(
     order: &RestoreRequest<'_>,
     config: &NodeConfig,
-    around: &Invocation,
+    invocation: &Invocation,
 ) -> Result<(), Failure> {
     let Some(id) = order.birth else { return Ok(()) };
     let first = id.first_node(config.peers.keys().copied());
@@ -268,7 +268,7 @@ fn check_restore_id(
         "--drill: the first node of this restore was restored without it".to_owned()
     } else {
         if first.is_none() {
-            around.screen.warn(format_args!(
+            invocation.screen.warn(format_args!(
                 "this release did not print this restore id. Use it for one cluster only: a second one would give out the same transfer names"
             ));
         }

@@ -90,7 +90,7 @@ pub(super) fn run(
     dir: &Path,
     disks: &[PathBuf],
     topology: Option<&Topology>,
-    around: &Invocation,
+    invocation: &Invocation,
 ) -> Result<(), Failure> {
     app::private_files::restrict_new();
     let absolute =
@@ -137,7 +137,7 @@ pub(super) fn run(
     let manifest =
         backup::complete(dir, shards, cluster, newest_ms.saturating_mul(1_000), settings)?;
     let shards = recovered.into_iter().map(|recovery| ShardLine::of(recovery, shards)).collect();
-    around.screen.show(&Recovered { folder: dir.to_owned(), shards, manifest })
+    invocation.screen.show(&Recovered { folder: dir.to_owned(), shards, manifest })
 }
 
 impl ShardLine {

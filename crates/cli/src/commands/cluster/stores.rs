@@ -54,7 +54,7 @@ impl Show for Listed {
     }
 }
 
-pub(super) fn list(path: &Path, around: &Invocation) -> Result<(), Failure> {
+pub(super) fn list(path: &Path, invocation: &Invocation) -> Result<(), Failure> {
     let store = Store::open(&Location::of(path)?)?;
     let numbers = store.base_numbers()?;
     let (mut bases, mut end) = (Vec::new(), store.newest()?.1.unwrap_or_default());
@@ -76,7 +76,7 @@ pub(super) fn list(path: &Path, around: &Invocation) -> Result<(), Failure> {
     }
     bases.reverse();
     let (cluster, encrypted_to) = (store.about.cluster.clone(), store.about.recipients.clone());
-    around.screen.show(&Listed {
+    invocation.screen.show(&Listed {
         store: store.location().to_string(),
         cluster,
         encrypted_to,
@@ -103,11 +103,11 @@ pub(super) fn prune(
     path: &Path,
     keep: Duration,
     dry_run: bool,
-    around: &Invocation,
+    invocation: &Invocation,
 ) -> Result<(), Failure> {
     let store = Store::open(&Location::of(path)?)?;
     // Counted from the store's end and not from now, so that a backup that has stopped is not pruned away.
     let end = Duration::from_millis(store.newest()?.1.map_or(0, |last| last.at_ms));
     let keep_from_ms = u64::try_from(end.saturating_sub(keep).as_millis()).unwrap_or(0);
-    around.screen.show(&Deleted { dry_run, pruned: store.prune(keep_from_ms, dry_run)? })
+    invocation.screen.show(&Deleted { dry_run, pruned: store.prune(keep_from_ms, dry_run)? })
 }

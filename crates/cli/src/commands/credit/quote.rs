@@ -70,7 +70,7 @@ enum ModelName {
     EqualPrincipal,
 }
 
-pub(super) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+pub(super) fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let Args { periods, first_due, rounding, parts, remainder, .. } = *args;
     let lent = read_money(&args.principal, &args.currency)?;
     let unit = args.unit.as_ref().map(|unit| read_money(unit, &args.currency)).transpose()?;
@@ -85,7 +85,7 @@ pub(super) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         division: Division { rounding, parts, remainder, unit },
     };
     let schedule = terms.schedule().map_err(|why| Failure::usage(format!("--{why}")))?;
-    around.screen.show(&ScheduleView::new(&schedule, lent.currency))
+    invocation.screen.show(&ScheduleView::new(&schedule, lent.currency))
 }
 
 fn model(args: &Args) -> Result<Model, Failure> {

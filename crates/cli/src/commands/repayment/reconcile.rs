@@ -37,9 +37,9 @@ pub(super) struct Args {
     topology: Option<PathBuf>,
 }
 
-pub(super) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
-    let topology = args.topology.as_ref().unwrap_or(&around.settings.cluster.topology);
+pub(super) fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
+    let topology = args.topology.as_ref().unwrap_or(&invocation.settings.cluster.topology);
     let topology = Topology::load(topology).map_err(|wrong| Failure::of_problems(&wrong))?;
     let bank = topology.banks.iter().find(|bank| bank.name == args.bank);
     let bank = bank.ok_or_else(|| {

@@ -45,8 +45,8 @@ impl From<SuspenseCase> for Case {
     }
 }
 
-pub(super) fn run(around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+pub(super) fn run(invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     app::block_on(async {
         let (client, mut cases) = (context.connect().await?, Vec::<SuspenseCase>::new());
         // The audit says which currencies there are.

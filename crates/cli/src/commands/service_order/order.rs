@@ -23,8 +23,8 @@ const WAIT: Duration = Duration::from_secs(3);
 const POLL: Duration = Duration::from_millis(25);
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = &CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = &CliContext::new(invocation)?;
     let reason = context.credentials().reason.clone().unwrap_or_default();
     let change = |target| Change::read(context, target);
     match &args.command {
