@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// The settings that every topology has. It displays as TOML, to which callers append their own
-/// sections.
+/// What every topology has. It is displayed as TOML, and a user appends its own sections.
 #[derive(Debug)]
 pub struct Topology {
     pub name: &'static str,
@@ -16,6 +15,7 @@ pub struct Topology {
     pub gateways: Vec<Gateway>,
 }
 
+/// A gateway's addresses.
 #[derive(Debug)]
 pub struct Gateway {
     pub grpc: String,

@@ -356,7 +356,7 @@ impl Request {
         Self { command }.with_key(crate::new_key())
     }
 
-    /// The message for a single call.
+    /// What is sent by itself.
     pub(crate) const fn command(&self) -> &Command {
         &self.command
     }

@@ -28,6 +28,7 @@ pub struct Args {
     stale_ok: bool,
 }
 
+/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(invocation)?;
     let account = context.account(&args.account)?;

@@ -257,6 +257,7 @@ struct Remind {
     one: One,
 }
 
+/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(invocation)?;
     match &args.command {

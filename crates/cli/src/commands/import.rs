@@ -103,6 +103,7 @@ impl Args {
     }
 }
 
+/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let job = Job {
         file: args.file.clone(),

@@ -55,6 +55,7 @@ pub struct Args {
     base_port: u16,
 }
 
+/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let plan = Plan::new(args)?;
     let text = plan.topology();

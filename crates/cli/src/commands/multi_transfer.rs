@@ -57,6 +57,7 @@ struct Written {
     amount: String,
 }
 
+/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(invocation)?;
     let currency = read_currency(&args.currency)?;

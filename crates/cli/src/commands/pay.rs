@@ -42,6 +42,7 @@ pub struct Args {
     key: KeyArg,
 }
 
+/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(invocation)?;
     let payer = context.account(&args.payer)?;

@@ -21,6 +21,7 @@ pub struct Args {
     key: KeyArg,
 }
 
+/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(invocation)?;
     app::block_on(async {

@@ -170,6 +170,7 @@ struct Clear {
     key: KeyArg,
 }
 
+/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(invocation)?;
     match &args.command {

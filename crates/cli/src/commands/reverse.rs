@@ -47,6 +47,7 @@ pub(super) struct Part {
     date: ValueDateArg,
 }
 
+/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(invocation)?;
     let Part { annotation, .. } = &args.part;
