@@ -41,11 +41,7 @@ pub enum StopReason {
     /// The ledger panicked, because of a bug or a wrong log. Report it: the other replicas will
     /// stop at the same entry.
     #[error("shard {shard}, entry {index}: the ledger panicked: {why}")]
-    Ledger {
-        shard: u16,
-        index: u64,
-        why: Arc<str>,
-    },
+    Ledger { shard: u16, index: u64, why: Arc<str> },
     /// This replica differs from a majority. Keep the data directory for analysis, and rejoin under
     /// a new id.
     #[error("shard {shard}: the ledger differs from a majority's at entry {index} (DIVERGED)")]

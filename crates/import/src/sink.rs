@@ -39,7 +39,9 @@ pub enum TaskKind {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verdict {
     /// Posted, now or by an earlier request. Final.
-    Posted { replayed: bool },
+    Posted {
+        replayed: bool,
+    },
     /// Rejected by the ledger. Final.
     Rejected {
         /// A code from the error catalogue.

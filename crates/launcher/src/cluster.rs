@@ -260,7 +260,7 @@ mod tests {
 
         cluster.define(NODE, shell("exec sleep 1000"));
         cluster.start(NODE).unwrap();
-        assert_eq!(cluster.with(NODE, Process::forgive).unwrap()[0].code(), Some(3));
+        assert_eq!(cluster.with(NODE, Process::take_exits).unwrap()[0].code(), Some(3));
         let error = cluster.until_ready(Duration::ZERO, STOP_POLL, never).await.unwrap_err();
         assert!(error.to_string().ends_with("no leader"), "{error}");
     }

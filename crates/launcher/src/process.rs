@@ -69,7 +69,7 @@ impl Process {
     }
 
     /// Returns the deaths and forgets them, for a caller whose fault caused them.
-    pub fn forgive(&mut self) -> Vec<ExitStatus> {
+    pub fn take_exits(&mut self) -> Vec<ExitStatus> {
         self.record_death();
         std::mem::take(&mut self.deaths)
     }

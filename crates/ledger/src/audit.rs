@@ -22,12 +22,7 @@ pub enum Violation {
         by: i128,
     },
     #[error("the running total of {kind:?} in {currency} is {total}, its accounts have {sum}")]
-    Total {
-        currency: Currency,
-        kind: AccountKind,
-        total: i128,
-        sum: i128,
-    },
+    Total { currency: Currency, kind: AccountKind, total: i128, sum: i128 },
     /// I4: an account's balance is out of bounds, or a closed account is not empty.
     #[error("I4: {account} has {posted}, {held} of it held")]
     Bound { account: AccountId, posted: i128, held: u64 },

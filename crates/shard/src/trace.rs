@@ -5,7 +5,6 @@
 //! frame without traced calls costs nothing. If a frame spans several entries, the stages are those
 //! of the last one.
 
-use std::collections::HashMap as ShardTransport;
 use std::time::{Instant, SystemTime};
 
 use hashbrown::HashMap;
@@ -42,9 +41,10 @@ impl Traces {
     /// Registers a frame with the `traceparent` headers of its calls.
     pub(crate) fn begin(&mut self, id: FrameId, requests: u32, callers: Vec<String>) {
         let callers = callers.into_iter().take(PER_FRAME_MAX).map(|traceparent| {
-            let transport = ShardTransport::from([("traceparent".to_owned(), traceparent)]);
+            let carrier =
+                std::collections::HashMap::from([("traceparent".to_owned(), traceparent)]);
             global::get_text_map_propagator(|known| {
-                known.extract_with_context(&Context::new(), &transport)
+                known.extract_with_context(&Context::new(), &carrier)
             })
         });
         let sampled = |caller: &Context| caller.span().span_context().is_sampled();

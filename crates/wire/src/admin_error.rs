@@ -15,10 +15,7 @@ pub enum AdminError {
     ChangeUnderWay { shard: u32 },
     /// Retry when the replica has caught up.
     #[error("node {node} lacks {lag} entries of the shard")]
-    ReplicaBehind {
-        node: u64,
-        lag: u64,
-    },
+    ReplicaBehind { node: u64, lag: u64 },
     /// Start the node, or correct its address.
     #[error("node {node} cannot be reached")]
     NodeUnreachable { node: u64 },

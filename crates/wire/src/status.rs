@@ -161,9 +161,7 @@ pub enum Said {
         retry_after: Option<Duration>,
     },
     /// The connection was never made, so the request was not sent.
-    NotConnected {
-        message: String,
-    },
+    NotConnected { message: String },
     /// A status without a known paycore code. The request's outcome is unknown.
     Foreign {
         /// The gRPC code's description, and the status's message.

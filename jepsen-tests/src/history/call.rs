@@ -9,8 +9,19 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "f", content = "value", rename_all = "kebab-case")]
 pub(crate) enum Call {
-    Transfer { id: String, from: String, to: String, amount: i64 },
-    Hold { id: String, from: String, to: String, amount: i64, ttl_ms: u64 },
+    Transfer {
+        id: String,
+        from: String,
+        to: String,
+        amount: i64,
+    },
+    Hold {
+        id: String,
+        from: String,
+        to: String,
+        amount: i64,
+        ttl_ms: u64,
+    },
     /// Post all or part of a hold.
     Post {
         id: String,
@@ -19,9 +30,18 @@ pub(crate) enum Call {
         /// Whether the remainder is released.
         release: bool,
     },
-    Void { id: String, hold: String },
-    Freeze { id: String, account: String },
-    Unfreeze { id: String, account: String },
+    Void {
+        id: String,
+        hold: String,
+    },
+    Freeze {
+        id: String,
+        account: String,
+    },
+    Unfreeze {
+        id: String,
+        account: String,
+    },
     /// Send a red envelope with random shares.
     Envelope {
         id: String,
@@ -33,8 +53,16 @@ pub(crate) enum Call {
         ttl_ms: Option<u64>,
     },
     /// Claim a share of an envelope.
-    Grab { id: String, env: String, user: String },
-    Charge { id: String, merchant: String, amount: i64 },
+    Grab {
+        id: String,
+        env: String,
+        user: String,
+    },
+    Charge {
+        id: String,
+        merchant: String,
+        amount: i64,
+    },
     Pay {
         id: String,
         charge: String,
@@ -43,15 +71,35 @@ pub(crate) enum Call {
         amount: i64,
     },
     /// Close an unpaid charge.
-    Close { id: String, charge: String },
+    Close {
+        id: String,
+        charge: String,
+    },
     /// Refund part of a charge.
-    Refund { id: String, charge: String, amount: i64 },
+    Refund {
+        id: String,
+        charge: String,
+        amount: i64,
+    },
     /// Share part of a charge with a partner.
-    Share { id: String, charge: String, partner: String, amount: i64 },
+    Share {
+        id: String,
+        charge: String,
+        partner: String,
+        amount: i64,
+    },
     /// Return all or part of a partner's share.
-    ReturnShare { id: String, charge: String, partner: String, amount: i64 },
+    ReturnShare {
+        id: String,
+        charge: String,
+        partner: String,
+        amount: i64,
+    },
     /// Settle a charge to its merchant.
-    Settle { id: String, charge: String },
+    Settle {
+        id: String,
+        charge: String,
+    },
     Repay {
         id: String,
         payer: String,
@@ -60,9 +108,21 @@ pub(crate) enum Call {
         amount: i64,
     },
     /// Offer money that its receiver accepts or returns.
-    Offer { id: String, from: String, to: String, amount: i64 },
-    Accept { id: String, offer: String, user: String },
-    ReturnOffer { id: String, offer: String },
+    Offer {
+        id: String,
+        from: String,
+        to: String,
+        amount: i64,
+    },
+    Accept {
+        id: String,
+        offer: String,
+        user: String,
+    },
+    ReturnOffer {
+        id: String,
+        offer: String,
+    },
     /// Pay a shop, within the payer's limits.
     Spend {
         id: String,
@@ -99,7 +159,10 @@ pub(crate) enum Call {
         amount: i64,
     },
     /// Check a payment password. It is never retried, and has a new key each time.
-    Guess { account: String, is_right: bool },
+    Guess {
+        account: String,
+        is_right: bool,
+    },
     /// Post all legs or none, or hold them.
     Transaction {
         id: String,
@@ -128,31 +191,56 @@ pub(crate) enum Call {
         /// The amount to reverse of each leg, in order.
         legs: Vec<Leg>,
     },
-    CloseAccount { id: String, account: String },
+    CloseAccount {
+        id: String,
+        account: String,
+    },
     /// Look up the outcome of a key whose calls all failed without effect.
-    Lookup { id: String },
+    Lookup {
+        id: String,
+    },
     /// A linearizable read of an account.
-    Read { account: String },
+    Read {
+        account: String,
+    },
     /// A read of an account that may be stale.
-    ReadStale { account: String },
+    ReadStale {
+        account: String,
+    },
     /// A linearizable read of a hold.
-    ReadHold { hold: String },
+    ReadHold {
+        hold: String,
+    },
     /// A linearizable read of an envelope.
-    ReadEnvelope { env: String },
+    ReadEnvelope {
+        env: String,
+    },
     /// A linearizable read of a charge.
-    ReadCharge { charge: String },
+    ReadCharge {
+        charge: String,
+    },
     /// A linearizable read of a repayment.
-    ReadRepayment { repayment: String },
+    ReadRepayment {
+        repayment: String,
+    },
     /// A linearizable read of an offer.
-    ReadOffer { offer: String },
+    ReadOffer {
+        offer: String,
+    },
     /// A linearizable read of a customer.
-    ReadCustomer { account: String },
+    ReadCustomer {
+        account: String,
+    },
     /// A linearizable read of a credit line.
-    ReadLine { borrower: String },
+    ReadLine {
+        borrower: String,
+    },
     /// Read the bank's own list of payments.
     ReadBank,
     /// Read a whole statement.
-    Statement { account: String },
+    Statement {
+        account: String,
+    },
     /// Read everything as one consistent cut.
     ReadAll,
 }

@@ -48,10 +48,7 @@ pub struct Stages {
 pub enum ProposeError {
     /// The batch was not applied, and never will be. Proposing it again, here or elsewhere, is safe.
     #[error("not proposed: {why}")]
-    NotProposed {
-        leader: Option<u64>,
-        why: Refused,
-    },
+    NotProposed { leader: Option<u64>, why: Refused },
     /// The batch may be in a log. It may have been applied, or may be applied later.
     #[error("the outcome is not known")]
     Unknown,

@@ -25,9 +25,7 @@ const WAITING_MAX: usize = 65_536;
 pub enum ReadError {
     /// Retry on the leader.
     #[error("not the leader of this shard")]
-    NotLeader {
-        leader: Option<u64>,
-    },
+    NotLeader { leader: Option<u64> },
     /// Retry. A majority did not confirm in time that this node is still the leader.
     #[error("no majority confirmed the leader")]
     NoQuorum,

@@ -56,11 +56,17 @@ pub enum Change {
         add: Option<u64>,
         remove: Option<u64>,
     },
-    Remove { node: u64 },
+    Remove {
+        node: u64,
+    },
     /// Transfers leadership to a voter. Leader balancing may move it again.
-    LeadUnpinned { node: u64 },
+    LeadUnpinned {
+        node: u64,
+    },
     /// Transfers leadership to a voter, and pins it there until the next election.
-    Lead { node: u64 },
+    Lead {
+        node: u64,
+    },
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -77,9 +83,7 @@ const WAS_SO: Changed = Changed { is_new: false };
 pub enum ChangeError {
     /// Retry on the leader.
     #[error("this node does not lead the shard")]
-    NotLeader {
-        leader: Option<u64>,
-    },
+    NotLeader { leader: Option<u64> },
     /// Retry when the other change has finished.
     #[error("another change of the shard's replicas is under way")]
     UnderWay,

@@ -37,9 +37,7 @@ pub enum Regroup {
 pub enum RegroupError {
     /// Retry on the leader. The group may also have ended.
     #[error("this node does not lead the group")]
-    NotLeader {
-        leader: Option<u64>,
-    },
+    NotLeader { leader: Option<u64> },
     /// List the groups again.
     #[error("the shards do not fit the present groups")]
     WrongShards,

@@ -8,7 +8,6 @@ use std::collections::BTreeMap;
 use crate::reads::ReadOptions;
 use ledger::{AccountId, AccountKind, Order, OrderId, OrderKind, SubKind, TenantId};
 use products::service_order::is_service_order;
-use runtime::Instant;
 use tonic::{Code, Status};
 use wire::convert::credit::LineId;
 use wire::convert::{account_name, counter_name, read_counter};

@@ -157,7 +157,7 @@ impl Api {
         let said = in_time(asked, caller.deadline).await;
         let CardBill { bill, currency } = known_card(said, "name")?;
         let now = self.now(caller.deadline).await?;
-        Ok(convert::bill(named, bill, currency, &*self.reads.known(grant.context())?, now))
+        Ok(convert::bill(account, id, bill, currency, &*self.reads.known(grant.context())?, now))
     }
 }
 

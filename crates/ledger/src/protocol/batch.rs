@@ -209,11 +209,7 @@ pub enum Command {
     },
     /// Stores the risk engine's denial as a request's outcome. If the key already has an outcome,
     /// that one is replayed instead.
-    Deny {
-        subject: u128,
-        operation: Operation,
-        fingerprint: u128,
-    },
+    Deny { subject: u128, operation: Operation, fingerprint: u128 },
     /// Runs a command that the risk engine allowed, and reports the verdict in the same entry.
     Allow(Box<Allowed>),
     /// Reports to a payer that the risk engine has deferred a payment. Moves no money.

@@ -33,21 +33,11 @@ pub struct Standing {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Disagreement {
     #[error("group {to} has applied {applied} messages of group {from}, which has sent {sent}")]
-    NotSent {
-        from: u16,
-        to: u16,
-        applied: u64,
-        sent: u64,
-    },
+    NotSent { from: u16, to: u16, applied: u64, sent: u64 },
     #[error(
         "group {from} counts {acked} messages as applied by group {to}, which has applied {applied}"
     )]
-    NotApplied {
-        from: u16,
-        to: u16,
-        acked: u64,
-        applied: u64,
-    },
+    NotApplied { from: u16, to: u16, acked: u64, applied: u64 },
     #[error("payment {number} from group {from} to group {to} was applied, and has no answer")]
     NoAnswer {
         from: u16,

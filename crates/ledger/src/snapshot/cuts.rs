@@ -113,22 +113,11 @@ pub enum Discrepancy {
     #[error(
         "the accounts of kind {kind:?} on shard {shard} have {accounts} minor units of {currency}, and the running total is {total}"
     )]
-    Total {
-        shard: u16,
-        currency: Currency,
-        kind: AccountKind,
-        accounts: i128,
-        total: i128,
-    },
+    Total { shard: u16, currency: Currency, kind: AccountKind, accounts: i128, total: i128 },
     #[error(
         "the accounts of shard {shard} hold {accounts} minor units of {currency}, but their holds sum to {holds}"
     )]
-    Held {
-        shard: u16,
-        currency: Currency,
-        accounts: i128,
-        holds: i128,
-    },
+    Held { shard: u16, currency: Currency, accounts: i128, holds: i128 },
 }
 
 /// Checks a cut. `parts` must have every shard's finished part.

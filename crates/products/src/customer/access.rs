@@ -113,7 +113,10 @@ pub enum AccessAction {
     },
     Revoke(CredentialId),
     /// Sets the given fields of the [`Profile`].
-    SetProfile { display_name: Option<String>, return_url: Option<String> },
+    SetProfile {
+        display_name: Option<String>,
+        return_url: Option<String>,
+    },
 }
 
 impl AccessAction {

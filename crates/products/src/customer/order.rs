@@ -30,7 +30,10 @@ pub struct Terms {
 pub enum Action {
     /// Binds a card. A card that is already bound keeps its autopay.
     Bind(Card),
-    Label { card: CardId, label: String },
+    Label {
+        card: CardId,
+        label: String,
+    },
     /// Unbinds a card. Payments in progress continue.
     Unbind(CardId),
     /// Sets the trust level, 1 to 5.

@@ -46,14 +46,9 @@ pub enum Action {
         decision: String,
     },
     /// Appeals against an incident.
-    Appeal {
-        incident: u32,
-        statement: String,
-    },
+    Appeal { incident: u32, statement: String },
     /// Records that a reviewer has taken up an appeal.
-    Review {
-        incident: u32,
-    },
+    Review { incident: u32 },
     /// Ends a review.
     Decide {
         incident: u32,

@@ -19,9 +19,7 @@ pub enum Message {
     /// Requests a [`Decision`], which is sent back.
     Gate(Gate),
     /// An order or a bill was paid on time.
-    OnTime {
-        at: Time,
-    },
+    OnTime { at: Time },
     /// An order or a bill is in default. The sender reports each default once.
     Defaulted {
         at: Time,

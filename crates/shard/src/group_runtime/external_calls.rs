@@ -358,7 +358,7 @@ impl<A: AccountActor> GroupRuntime<A> {
             match put_record(&request, &mut records) {
                 Ok(()) => count = count.saturating_add(1),
                 Err(why) => {
-                    tracing::error!(%order, %why, "cannot encode the result of an external call")
+                    tracing::error!(%order, %why, "cannot encode the result of an external call");
                 }
             }
         }

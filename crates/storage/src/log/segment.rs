@@ -18,11 +18,19 @@ pub(crate) struct Walk<'a> {
 }
 
 pub(crate) enum Step<'a> {
-    Frame { at: usize, sequence: u64, payload: &'a [u8] },
+    Frame {
+        at: usize,
+        sequence: u64,
+        payload: &'a [u8],
+    },
     /// Only zeros follow.
-    End { at: usize },
+    End {
+        at: usize,
+    },
     /// Non-zero bytes that are not an intact frame.
-    Bad { at: usize },
+    Bad {
+        at: usize,
+    },
 }
 
 impl<'a> Walk<'a> {

@@ -39,15 +39,10 @@ pub enum StoreError {
     Newer { level: u32, level_max: u32 },
     /// The backend failed. Handle it like [`StoreError::Io`].
     #[error("the state store failed at {path}: {source}")]
-    Backend {
-        path: PathBuf,
-        source: Box<dyn std::error::Error + Send + Sync>,
-    },
+    Backend { path: PathBuf, source: Box<dyn std::error::Error + Send + Sync> },
     /// A generation is open elsewhere. Two processes must not share a data directory.
     #[error("{path} is still open elsewhere")]
-    StillOpen {
-        path: PathBuf,
-    },
+    StillOpen { path: PathBuf },
     /// A key, value, batch or chunk exceeds its limit, which is a bug of the caller.
     #[error("{what} of {len} bytes, at most {len_max} are allowed")]
     TooLong { what: &'static str, len: usize, len_max: usize },

@@ -500,7 +500,8 @@ pub fn new_customer(account: v1::Account) -> v1::Customer {
 /// The API's view of a card's bill, fetched at `now`.
 #[must_use]
 pub fn bill(
-    (account, card): (AccountId, CardId),
+    account: AccountId,
+    card: CardId,
     bill: Bill,
     currency: Currency,
     directory: &Directory,

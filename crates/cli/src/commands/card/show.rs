@@ -204,7 +204,7 @@ impl Show for CardsView {
         for card in &self.cards {
             let CardView { card: id, bank, brand, last_four, label, .. } = card;
             let verified = if card.is_verified { ", holder verified" } else { "" };
-            let whose = if card.is_others { ", somebody else's" } else { "" };
+            let whose = if card.is_others { ", another person's" } else { "" };
             lines.push(format!(
                 "{id}  {brand} ·{last_four} of {bank}{whose}{verified}  {}",
                 paint.bold(&app::output::one_line(label))

@@ -48,7 +48,10 @@ pub(super) type BackupClient = ClusterClient<Channel>;
 pub(super) enum Ask {
     /// Add a non-voting replica, given the node's id and address.
     AddLearner(u64, String),
-    Voters { add: Option<u64>, remove: Option<u64> },
+    Voters {
+        add: Option<u64>,
+        remove: Option<u64>,
+    },
     RemoveLearner(u64),
     /// Transfer leadership to a node.
     Lead(u64),

@@ -11,7 +11,6 @@ use ledger::{Child, ChildScan, Currency, Direction, OrderId, Rejection, Sequence
 use products::credit::line::Record;
 use products::credit::order::{Dated, History, line_ids};
 use prost::Message;
-use runtime::Instant;
 use tonic::{Code, Request, Status};
 use wire::convert::credit::{self, LineId, LineView};
 use wire::convert::{TenantContext, named_account};

@@ -17,10 +17,17 @@ pub(super) type Run = RangeInclusive<u16>;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum ScaleStep {
     /// Completes a change of voters that a failed leader left half done.
-    CompleteChange { group: u16 },
-    Split { shards: Run, into: Vec<Run> },
+    CompleteChange {
+        group: u16,
+    },
+    Split {
+        shards: Run,
+        into: Vec<Run>,
+    },
     /// The groups of these shards, which have the same voters, become one.
-    Merge { shards: Run },
+    Merge {
+        shards: Run,
+    },
     Replica(Step),
 }
 
