@@ -13,6 +13,7 @@ mod currencies;
 mod denials;
 mod directory;
 mod encoding;
+mod group_log;
 mod images;
 mod initial_tables;
 mod journal;

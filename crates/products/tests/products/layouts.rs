@@ -5,6 +5,9 @@
 //! first encoding shows a changed width, the second a changed sign, and the text two fields or
 //! variants that trade places. After renaming a field or a variant, edit the text only.
 //!
+//! A field that a level appends brings no new variant, and so no new sample. `level-3-bytes.txt`
+//! therefore has each longer record as release 0.3.0 wrote it. Its text is empty, so it names no field.
+//!
 //! The samples are generated and only have to decode. `replay` covers real values and private types.
 #![allow(
     clippy::unwrap_used,

@@ -1,6 +1,7 @@
-//! Logs of feature level 2 replay to the same digests, image pages and history records.
+//! Logs of feature levels 2 and 3 replay to the same digests, image pages and history records.
 //!
-//! Each file in `golden/logs` is the transcript of one group, written by release 0.2.0:
+//! Each file in `golden/logs` is the transcript of one group, written by release 0.2.0. Those in
+//! `golden/logs-level-3` were written by release 0.3.0.
 //!
 //! | Line | Content |
 //! | --- | --- |
@@ -10,9 +11,17 @@
 //! | `record` | A record of the volumes: the first few of each kind |
 //!
 //! The ledger restarts from its image after each entry, so the pinned bytes are also read.
+//!
+//! | Level-3 scene | Content |
+//! | --- | --- |
+//! | `credit` | A line that is raised from level 2: disputes in every state, corrections, a refund, an application, an import, arrears and autopay |
+//! | `services` | The service orders, loan and closure of the level-2 tour |
+//! | `transactions` | Every outcome and kind of reversal. The logs end with a transaction in each phase |
+//! | `treasury` | Overdrafts, an asset, a payout, value dates, a closed period, sessions, a merchant key and the operator's writes |
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a test that panics has failed")]
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 
 use ledger::{AccountKind, Books, ColdName, Family, OrderId, OrderKind, Shards, SubKind};
 use products::Business;
@@ -22,14 +31,15 @@ use crate::service_orders::tour;
 use crate::world::World;
 
 const GOLDEN: &str = "tests/golden/logs";
+const LEVEL_3_GOLDEN: &str = "tests/golden/logs-level-3";
 
 /// Enough to show what has changed. The digests cover the other records.
 const RECORDS_OF_A_KIND: usize = 5;
 
-fn transcripts() -> impl Iterator<Item = String> {
-    std::fs::read_dir(GOLDEN)
-        .unwrap()
-        .map(|file| std::fs::read_to_string(file.unwrap().path()).unwrap())
+/// The path and the text of each file in a folder.
+fn transcripts(folder: &str) -> impl Iterator<Item = (PathBuf, String)> {
+    let paths = std::fs::read_dir(folder).unwrap().map(|file| file.unwrap().path());
+    paths.map(|path| (path.clone(), std::fs::read_to_string(path).unwrap()))
 }
 
 /// The two columns of each line of one kind.
@@ -78,12 +88,21 @@ fn child_kind(key: &[u8]) -> Option<(u8, Option<OrderKind>)> {
 
 #[test]
 fn released_logs_replay_to_the_same_bytes() {
-    for golden in transcripts() {
+    assert_replays(GOLDEN);
+}
+
+#[test]
+fn released_logs_of_level_3_replay_to_the_same_bytes() {
+    assert_replays(LEVEL_3_GOLDEN);
+}
+
+fn assert_replays(folder: &str) {
+    for (path, golden) in transcripts(folder) {
         let (shard, level) = lines(&golden, "group").next().unwrap();
         let entries: Vec<_> = lines(&golden, "entry").map(|(entry, _)| hex::read(entry)).collect();
         let replayed = replay(shard.parse().unwrap(), level.parse().unwrap(), &entries);
         for (number, (now, was)) in (1..).zip(replayed.iter().zip(golden.lines())) {
-            assert_eq!(now, was, "line {number} of from-level-{level}-group-{shard}.txt");
+            assert_eq!(now, was, "line {number} of {}", path.display());
         }
         assert_eq!(replayed.len(), golden.lines().count());
     }
@@ -91,7 +110,7 @@ fn released_logs_replay_to_the_same_bytes() {
 
 #[test]
 fn the_logs_write_every_page_record_and_dormant_order_of_level_2() {
-    let golden: String = transcripts().collect();
+    let golden: String = transcripts(GOLDEN).map(|(_, text)| text).collect();
     let keys = |kind: &'static str| lines(&golden, kind).map(|(key, _)| hex::read(key));
     let letters =
         |kind| String::from_iter(BTreeSet::from_iter(keys(kind).map(|key| char::from(key[0]))));
@@ -115,6 +134,19 @@ fn the_logs_write_every_page_record_and_dormant_order_of_level_2() {
     for kind in main.into_iter().chain(sub.map(OrderKind::Sub)) {
         assert!(dormant.contains(&Some(kind)), "no dormant {kind:?}");
     }
+}
+
+#[test]
+fn the_logs_write_the_pages_and_records_that_level_3_added() {
+    let golden: String = transcripts(LEVEL_3_GOLDEN).map(|(_, text)| text).collect();
+    let keys = |kind: &'static str| lines(&golden, kind).map(|(key, _)| hex::read(key));
+    let pages: BTreeSet<_> = keys("page").map(|name| char::from(name[0])).collect();
+    assert!(pages.is_superset(&['t', 'v'].into()), "{pages:?}");
+    let families: BTreeSet<_> =
+        keys("record").filter_map(|key| Some(child_kind(&key)?.0)).collect();
+    let added = [78..=79, 83..=83, 118..=122, 180..=183, 190..=194].into_iter().flatten();
+    let missing: Vec<u8> = added.filter(|family| !families.contains(family)).collect();
+    assert_eq!(missing, [0; 0]);
 }
 
 /// With `UPDATE_GOLDENFILES=1`, writes the transcripts that do not exist.
