@@ -23,11 +23,8 @@ pub struct Invocation {
 }
 
 impl Invocation {
-    /// Gathers settings: files, environment, and flags above all. `flags` are the flags of a command that speaks for a
-    /// person; for those, and only those, the context file counts too.
-    ///
-    /// # Errors
-    /// When any of them is wrong.
+    /// Merges the settings of files, the environment and flags, of which flags win. Only a client
+    /// command has `flags`, and only it reads the context file.
     pub fn gather(
         global: &Global,
         connection: Connection,
@@ -96,7 +93,8 @@ fn named_context(flag: Option<&str>) -> Result<Option<PathBuf>, Failure> {
 }
 
 fn layers(global: &Global, flags: Option<Vec<Flag>>) -> Result<Layers, Failure> {
-    // Without a home there is no context, which only those miss who name aliases.
+    // Without a home directory there is no context file. That is an error only when aliases are
+    // used.
     let path = match flags {
         Some(_) => named_context(global.context.as_deref())?.or_else(|| context::path().ok()),
         None => None,

@@ -23,7 +23,6 @@ pub enum Role {
     Node(u64),
     /// One of several gateways, counted from 1, or [`Role::GATEWAY`].
     Gateway(u64),
-    /// The simulated bank.
     Bank,
 }
 
@@ -80,12 +79,10 @@ impl Cluster {
         Ok(Self { logs: dir.join("logs"), data: dir.join("data"), ..Self::new(dir) })
     }
 
-    /// The topology file.
     pub fn topology(&self) -> &Path {
         &self.topology
     }
 
-    /// A node's data directory.
     pub fn data(&self, id: u64) -> PathBuf {
         let usual = || self.data.join(Role::Node(id).to_string());
         self.disks.get(&id).cloned().unwrap_or_else(usual)
@@ -131,17 +128,14 @@ impl Cluster {
         self.processes().get_mut(&role).map(action).with_context(|| format!("there is no {role}"))
     }
 
-    /// [`Process::start`] for a role.
     pub fn start(&self, role: Role) -> anyhow::Result<u32> {
         self.with(role, Process::start)?
     }
 
-    /// [`Process::kill`] for a role.
     pub fn kill(&self, role: Role) -> anyhow::Result<Option<u32>> {
         self.with(role, Process::kill)?
     }
 
-    /// [`Process::pid`] for a role.
     pub fn pid(&self, role: Role) -> Option<u32> {
         self.processes().get(&role)?.pid()
     }
@@ -151,7 +145,7 @@ impl Cluster {
         self.processes().keys().copied().collect()
     }
 
-    /// Every exit that nobody asked for.
+    /// Every unexpected exit.
     pub fn deaths(&self) -> Vec<(Role, ExitStatus)> {
         let mut deaths = Vec::new();
         for (role, process) in &mut *self.processes() {
@@ -160,7 +154,7 @@ impl Cluster {
         deaths
     }
 
-    /// Fails if a process has died, with the last line of its log.
+    /// Fails if a process has died. The error includes the last line of its log.
     pub fn check_alive(&self) -> anyhow::Result<()> {
         let Some((role, status)) = self.deaths().into_iter().next() else { return Ok(()) };
         let log = self.with(role, |process| process.log_since(0))?;
@@ -210,7 +204,7 @@ impl Cluster {
         Ok(killed)
     }
 
-    /// A failed test must still be able to print and kill its processes, so a poisoned lock is used as it is.
+    /// Ignores poisoning, because a failed test must still be able to print and kill its processes.
     fn processes(&self) -> MutexGuard<'_, BTreeMap<Role, Process>> {
         self.processes.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -18,8 +18,9 @@ const BLOCK_STEP: usize = 32;
 const SINGLE_FIRST: u32 = 10_000;
 const SINGLE_COUNT: u32 = 22_000;
 
-/// Consecutive free addresses, for a cluster whose size is known. A block is taken only if all of it is free, so while one
-/// process of a cluster runs, no other cluster of that size takes the port of one that was killed.
+/// Consecutive free addresses, for a cluster of a known size. A block is taken only if all of it is
+/// free. So as long as one of a cluster's processes runs, no other cluster of that size can take
+/// the port of a killed process.
 ///
 /// # Errors
 /// When no block is free.

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// What every topology has. It is displayed as TOML, and a user appends its own sections.
+/// The settings that every topology has. It displays as TOML, to which callers append their own
+/// sections.
 #[derive(Debug)]
 pub struct Topology {
     pub name: &'static str,
@@ -15,7 +16,6 @@ pub struct Topology {
     pub gateways: Vec<Gateway>,
 }
 
-/// A gateway's addresses.
 #[derive(Debug)]
 pub struct Gateway {
     pub grpc: String,

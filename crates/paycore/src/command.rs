@@ -113,8 +113,8 @@ pub(crate) enum Command {
 }
 
 impl Command {
-    /// The command's own flags that are settings too; `None` for a command that has nothing to do with a person's
-    /// context: a node must start whatever its operator called his accounts.
+    /// The command's flags that override settings. `None` for a command that ignores the user's
+    /// context file, such as `node`, which must start even if that file is broken.
     fn flags(&self, connections: &[Connection]) -> Option<Vec<Flag>> {
         match self {
             Self::Bench(args) => args.flags(),

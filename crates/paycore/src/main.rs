@@ -17,7 +17,7 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> std::process::ExitCode {
     consensus::failpoint::arm();
-    // The bench's children end with it, however it ends.
+    // A process that a bench started exits when that bench does, even if it was killed.
     if let Err(gone) = launcher::follow_parent() {
         let failure = app::exit::Failure::from(gone);
         return std::process::ExitCode::from(failure.exit());

@@ -21,7 +21,7 @@ use crate::wait::{POLL, WAIT_MAX, until};
 const NODES: [u64; 3] = [1, 2, 3];
 
 pub(crate) struct Cluster {
-    /// Declared before the directory, so that they end before it is removed.
+    /// Declared before the directory, so that the processes end before it is removed.
     processes: launcher::Cluster,
     directory: TempDir,
     grpc: SocketAddr,
@@ -86,7 +86,7 @@ impl Cluster {
         killed.map(drop).context("the leader is not running")
     }
 
-    /// Kills all nodes but one, which leaves no shard a quorum.
+    /// Kills all nodes but one, so that no shard has a quorum.
     pub(crate) fn kill_majority(&self) -> Result<()> {
         NODES.into_iter().skip(1).try_for_each(|id| self.processes.kill(Role::Node(id)).map(drop))
     }
@@ -98,7 +98,7 @@ impl Cluster {
         self.cli(&format!("keys new --tenant {} --scope tenant --name merchant", TENANT.0)).await
     }
 
-    /// Checks that no process has ended by itself.
+    /// Checks that no process has exited unexpectedly.
     pub(crate) fn check_alive(&self) -> Result<()> {
         self.processes.check_alive()
     }

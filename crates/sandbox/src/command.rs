@@ -68,10 +68,6 @@ fn header(text: &str) -> Result<Value, &'static str> {
     Ok(json!({"name": name.trim(), "value": value.trim()}))
 }
 
-/// Runs the command.
-///
-/// # Errors
-/// When the receiver fails a scenario, or the sandbox cannot play one.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let screen = &invocation.screen;
     match &args.command {

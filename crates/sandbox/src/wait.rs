@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 
-/// Several elections on a busy machine.
+/// Enough for several elections on a busy machine.
 pub(crate) const WAIT_MAX: Duration = Duration::from_secs(60);
 pub(crate) const POLL: Duration = Duration::from_millis(20);
 

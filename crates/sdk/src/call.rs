@@ -157,7 +157,8 @@ impl Client {
         request: Request<Encoded>,
     ) -> Result<Response<Encoded>, Status> {
         let mut grpc = Grpc::new(self.transport()).max_decoding_message_size(MESSAGE_BYTES_MAX);
-        // As in a session. The other services leave it to the gateway to refuse a request that is too large.
+        // The same limit as in a session. For other services, the gateway refuses an oversized
+        // request.
         if path.starts_with("/paycore.v1.Payments/") {
             grpc = grpc.max_encoding_message_size(MESSAGE_BYTES_MAX);
         }
@@ -167,28 +168,29 @@ impl Client {
     }
 }
 
-/// One result for each of so many requests, whatever has come back.
+/// One result for each of `count` requests, even if the call failed or the response is malformed.
 fn each_of(count: usize, answer: Result<Vec<v1::Outcome>, Status>) -> Vec<Result<Posted, Error>> {
     match answer {
         Ok(outcomes) if outcomes.len() == count => {
             outcomes.iter().map(Posted::of_outcome).collect()
         }
         Ok(_) => {
-            let message = "the answer has another number of outcomes".to_owned();
+            let message = "the response has the wrong number of outcomes".to_owned();
             vec![Err(Error::Unknown { message }); count]
         }
         Err(status) => vec![Err(Error::of_status(&status)); count],
     }
 }
 
-/// A request that says how long its caller waits.
+/// A request with a gRPC deadline.
 pub(crate) fn timed<T>(message: T, left: Duration) -> tonic::Request<T> {
     let mut request = tonic::Request::new(message);
     request.set_timeout(left);
     request
 }
 
-/// What a result means after the one before it.
+/// Combines a retry's result with the previous one. An unknown outcome stays unknown until the
+/// ledger answers.
 fn after(
     before: Option<&Result<Posted, Error>>,
     now: Result<Posted, Error>,
@@ -199,7 +201,7 @@ fn after(
     }
 }
 
-/// The places whose request has not been sent yet, or is to be sent again.
+/// The indexes of the requests that are unsent, or that need a retry.
 fn places_to_send(results: &[Option<Result<Posted, Error>>]) -> Vec<usize> {
     let open = |result: &Option<Result<Posted, Error>>| match result {
         None => true,
@@ -210,7 +212,7 @@ fn places_to_send(results: &[Option<Result<Posted, Error>>]) -> Vec<usize> {
     places.map(|(place, _)| place).collect()
 }
 
-/// The failure, among those worth another attempt, that asks for the shortest pause.
+/// The retryable error with the shortest requested delay.
 fn first_retryable(results: &[Option<Result<Posted, Error>>]) -> Option<Error> {
     let errors = results.iter().filter_map(|result| result.as_ref()?.as_ref().err());
     errors.filter(|error| error.is_retryable()).min_by_key(|error| error.retry_after()).cloned()

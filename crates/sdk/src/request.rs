@@ -356,7 +356,7 @@ impl Request {
         Self { command }.with_key(crate::new_key())
     }
 
-    /// What is sent by itself.
+    /// The message for a single call.
     pub(crate) const fn command(&self) -> &Command {
         &self.command
     }

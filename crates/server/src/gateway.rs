@@ -112,7 +112,6 @@ pub enum Authentication {
     Everybody,
 }
 
-/// Runs the gateway until it is asked to stop.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let settings = &invocation.settings;
     app::logging::begin(&settings.log)?;

@@ -13,7 +13,8 @@ use tonic::{Request, Response, Status};
 
 use crate::proto::v1;
 
-/// The request of a public unary method, which names that method. The build script implements it from the protos.
+/// The request type of a public unary method, which identifies that method. The build script
+/// implements this trait from the protos.
 pub trait Unary: Message {
     type Response: Message + Default + Clone;
     /// The method's gRPC path.
@@ -31,7 +32,7 @@ impl Encoded {
         Self(message.encode_to_vec().into())
     }
 
-    /// Fails as tonic's own decoder does.
+    /// Decodes the message, with the same error as tonic's own decoder.
     pub fn read<T: Message + Default>(&self) -> Result<T, Status> {
         T::decode(&*self.0).map_err(|why| Status::internal(why.to_string()))
     }

@@ -32,6 +32,7 @@ pub mod spreadsheet;
 pub mod status;
 pub mod transfers;
 
+pub use admin_error::AdminError;
 pub use erased::{Encoded, Unary};
 pub use failure::Failure;
 pub use fixed_settings::{ChangedSetting, FixedSettings};

@@ -419,19 +419,9 @@ impl Cluster {
         let died = self.processes.deaths().into_iter().map(|(role, how)| (role, how.to_string()));
         let hung = hung.into_iter().map(|role| (role, "did not stop when it was asked to".into()));
         let describe = |(role, how): (Role, String)| {
-            format!("{role} ended by itself: {how}; see {}", self.processes.log(role).display())
+            format!("{role} exited unexpectedly: {how}; see {}", self.processes.log(role).display())
         };
         Ok(died.chain(hung).map(describe).collect())
-    }
-
-    /// The topology's file.
-    pub(crate) fn topology(&self) -> &Path {
-        self.processes.topology()
-    }
-
-    /// Where a node keeps what it knows.
-    pub(crate) fn data(&self, id: u64) -> PathBuf {
-        self.processes.data(id)
     }
 
     pub(crate) fn topology(&self) -> &Path {

@@ -15,7 +15,7 @@ use tokio::time::Instant;
 use super::members::said;
 use super::{FaultEffect, Nemesis};
 use crate::hosts::disks::copy_dir;
-use crate::hosts::{BedFailed, Role};
+use crate::hosts::{Role, TestBedFailed};
 
 /// The time allowed for the node to detect the loss. It has to contact its peers first.
 const NOTICE_MAX: Duration = Duration::from_secs(20);

@@ -25,7 +25,7 @@ use tokio::time::Instant;
 
 use crate::history::{Event, FaultWindow};
 use crate::hosts::cluster::Cluster;
-use crate::hosts::{BedFailed, Role};
+use crate::hosts::{Role, TestBedFailed};
 use crate::recorder::Recorder;
 
 /// The duration of a fault, and of the quiet period after it. The quiet period is at least a third

@@ -19,7 +19,7 @@ impl Nemesis<'_> {
         self.cluster.process(role, |process| process.signal(Signal::STOP))??;
         tokio::time::sleep(stays.max(PAUSE_MIN)).await;
         let state = self.cluster.process(role, |process| process.pid().and_then(state));
-        // Whatever was seen, nobody is left stopped.
+        // Resume the process even if its state could not be read.
         self.cluster.process(role, |process| process.signal(Signal::CONT))??;
         let (state, new) = (state?, self.cluster.leader(shard).await?);
         let evidence = vec![
@@ -31,7 +31,8 @@ impl Nemesis<'_> {
     }
 }
 
-/// The kernel's letter for a process: `T` if it is stopped. It follows the name in parentheses, which may contain anything.
+/// The kernel's state letter for a process: `T` if it is stopped. It follows the name in
+/// parentheses, which may contain anything.
 fn state(pid: u32) -> Option<char> {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
     stat.rsplit_once(')')?.1.trim_start().chars().next()

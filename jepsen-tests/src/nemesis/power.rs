@@ -11,7 +11,7 @@ use launcher::Process;
 use super::{DiskFault, FaultEffect, Nemesis};
 use crate::checkers::DIED;
 use crate::hosts::disks::{Disks, NEARLY_FULL_BYTES};
-use crate::hosts::{BedFailed, Role};
+use crate::hosts::{Role, TestBedFailed};
 
 /// A node stays down for the fault's duration divided by this, so that it has to catch up under
 /// load.

@@ -73,7 +73,7 @@ impl Args {
     }
 }
 
-/// Runs the bank until it is asked to stop.
+/// Runs the bank until it receives a shutdown signal.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     app::logging::begin(&invocation.settings.log)?;
     app::private_files::restrict_new();

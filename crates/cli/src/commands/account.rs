@@ -198,7 +198,6 @@ enum By {
     Judicial,
 }
 
-/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(invocation)?;
     match &args.command {

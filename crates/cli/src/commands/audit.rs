@@ -47,7 +47,6 @@ enum Command {
     Verify(verify::Verify),
 }
 
-/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     match &args.command {
         None => check(args, invocation),

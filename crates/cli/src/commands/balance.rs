@@ -28,7 +28,6 @@ pub struct Args {
     stale_ok: bool,
 }
 
-/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(invocation)?;
     let account = context.account(&args.account)?;

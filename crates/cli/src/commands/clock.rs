@@ -50,10 +50,6 @@ impl Show for Shown {
     }
 }
 
-/// Runs the command.
-///
-/// # Errors
-/// When the cluster refuses or does not answer.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let reading = block_on(async {
         let client = invocation.settings.client.connect().await?;

@@ -134,7 +134,6 @@ impl Args {
     }
 }
 
-/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(invocation)?;
     let wallet = context.account(&args.target().account)?;

@@ -287,7 +287,7 @@ enum Command {
     ///
     /// Restarts, one at a time, each node whose running release does not support the level. Until the level is raised,
     /// you can roll back by installing the old release and running `paycore cluster restart`.
-    #[command(after_help = "Example:\n  paycore cluster upgrade 3 --stay --yes")]
+    #[command(after_help = "Example:\n  paycore cluster upgrade 4 --stay --yes")]
     Upgrade {
         /// Target feature level; the new release must support it
         #[arg(value_name = "LEVEL", value_parser = clap::value_parser!(u32).range(1..))]
@@ -301,7 +301,7 @@ enum Command {
     /// Raise the feature level permanently
     ///
     /// Every node must run a release that supports the level.
-    #[command(after_help = "Example:\n  paycore cluster raise-level 3 --yes")]
+    #[command(after_help = "Example:\n  paycore cluster raise-level 4 --yes")]
     RaiseLevel {
         /// Target feature level
         #[arg(value_name = "LEVEL", value_parser = clap::value_parser!(u32).range(1..))]

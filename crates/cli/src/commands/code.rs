@@ -55,7 +55,6 @@ struct OfCharge {
     charge: ChargeId,
 }
 
-/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(invocation)?;
     let (code, expire_time) = match &args.command {

@@ -41,7 +41,6 @@ enum Command {
     },
 }
 
-/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     match &args.command {
         Command::Certs(args) => certs::run(args, invocation),

@@ -42,10 +42,7 @@ pub(super) struct Sent {
 }
 
 impl<'a> CliContext<'a> {
-    /// Opens the counter: reads the context, and connects to nothing yet.
-    ///
-    /// # Errors
-    /// When the context file is spoilt.
+    /// Reads the context file, without connecting yet.
     pub(super) fn new(invocation: &'a Invocation) -> Result<Self, Failure> {
         let (aliases, client) = (invocation.aliases()?, &invocation.settings.client);
         if let Some(own) = client.api_key.as_ref().and_then(|key| aliases.endpoint_of(key))

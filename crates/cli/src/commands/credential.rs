@@ -92,13 +92,11 @@ struct Create {
     key: KeyArg,
 }
 
-/// Runs `paycore session`.
 pub fn run_session(args: &SessionArgs, invocation: &Invocation) -> Result<(), Failure> {
     let SessionCommand::Create(args) = &args.command;
     create(args, invocation, async |client, request| client.create_customer_session(&request).await)
 }
 
-/// Runs `paycore merchant-key`.
 pub fn run_merchant_key(args: &MerchantKeyArgs, invocation: &Invocation) -> Result<(), Failure> {
     let MerchantKeyCommand::Create(args) = &args.command;
     create(args, invocation, async |client, request| {
@@ -108,7 +106,6 @@ pub fn run_merchant_key(args: &MerchantKeyArgs, invocation: &Invocation) -> Resu
     })
 }
 
-/// Runs `paycore credential`.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(invocation)?;
     match &args.command {

@@ -41,10 +41,6 @@ enum Command {
     Lending(Box<lending::Command>),
 }
 
-/// Runs the command.
-///
-/// # Errors
-/// When a flag is invalid, or the call fails.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     match &args.command {
         Command::Change(command) => send::run(command, &CliContext::new(invocation)?),

@@ -29,7 +29,7 @@ enum Command {
     /// Raise the feature level by one, permanently
     ///
     /// Every node must run a release that supports the level.
-    #[command(after_help = "Example:\n  paycore directory raise-level 3")]
+    #[command(after_help = "Example:\n  paycore directory raise-level 4")]
     RaiseLevel {
         /// Target feature level
         #[arg(value_name = "LEVEL")]
@@ -39,7 +39,6 @@ enum Command {
     },
 }
 
-/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(invocation)?;
     match &args.command {

@@ -103,7 +103,6 @@ impl Args {
     }
 }
 
-/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let job = Job {
         file: args.file.clone(),

@@ -55,7 +55,6 @@ pub struct Args {
     base_port: u16,
 }
 
-/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let plan = Plan::new(args)?;
     let text = plan.topology();

@@ -73,7 +73,6 @@ struct New {
     burst: Option<u32>,
 }
 
-/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     match &args.command {
         Command::New(args) => new(args, invocation),
@@ -99,7 +98,7 @@ fn new(args: &New, invocation: &Invocation) -> Result<(), Failure> {
             let (name, expires) = (args.name.clone(), args.expires);
             add(file, NewKey { name, tenant, scope, expires, rate })?.reveal()
         }
-        None => ask_cluster(args, (tenant, scope), invocation)?,
+        None => ask_cluster(args, tenant, scope, invocation)?,
     };
     invocation.screen.show(&Made {
         name: &args.name,
@@ -119,7 +118,8 @@ fn new(args: &New, invocation: &Invocation) -> Result<(), Failure> {
 
 fn ask_cluster(
     args: &New,
-    (tenant, scope): (u32, Scope),
+    tenant: u32,
+    scope: Scope,
     invocation: &Invocation,
 ) -> Result<String, Failure> {
     let scope = match scope {

@@ -30,10 +30,6 @@ enum List {
     Events(objects::Events),
 }
 
-/// Prints one page of a list.
-///
-/// # Errors
-/// When a filter is invalid, or the call fails.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(invocation)?;
     match &args.list {

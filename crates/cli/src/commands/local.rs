@@ -51,7 +51,6 @@ struct Folder {
     dir: PathBuf,
 }
 
-/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let (Command::Start(Folder { dir }) | Command::Stop(Folder { dir })) = &args.command;
     let hint = "name the folder that `paycore init --local` created";

@@ -32,7 +32,6 @@ enum Command {
     },
 }
 
-/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let Command::Inspect { directory, brief } = &args.command;
     walk(directory, *brief, &invocation.screen)

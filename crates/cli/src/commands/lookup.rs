@@ -65,7 +65,6 @@ enum Asked {
     Endpoint,
 }
 
-/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(invocation)?;
     let unread =

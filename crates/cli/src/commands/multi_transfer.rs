@@ -57,7 +57,6 @@ struct Written {
     amount: String,
 }
 
-/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(invocation)?;
     let currency = read_currency(&args.currency)?;

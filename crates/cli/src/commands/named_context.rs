@@ -69,7 +69,6 @@ struct Add {
     topology: Option<PathBuf>,
 }
 
-/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let contexts = Contexts::of_user()?;
     match &args.command {

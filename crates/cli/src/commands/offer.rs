@@ -92,7 +92,6 @@ struct ShowOne {
     stale_ok: bool,
 }
 
-/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(invocation)?;
     match &args.command {

@@ -66,7 +66,6 @@ impl Password {
     }
 }
 
-/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(invocation)?;
     match &args.command {

@@ -42,7 +42,6 @@ pub struct Args {
     key: KeyArg,
 }
 
-/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(invocation)?;
     let payer = context.account(&args.payer)?;

@@ -45,7 +45,6 @@ enum Command {
     },
 }
 
-/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(invocation)?;
     let (Command::Set { account, .. } | Command::Show { account, .. }) = &args.command;

@@ -60,7 +60,6 @@ pub struct Args {
     format: Options,
 }
 
-/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(invocation)?;
     let total = read_money(&args.total, &args.currency)?;

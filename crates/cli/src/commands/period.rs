@@ -21,7 +21,6 @@ pub struct Args {
     key: KeyArg,
 }
 
-/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(invocation)?;
     app::block_on(async {

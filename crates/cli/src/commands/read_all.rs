@@ -30,7 +30,6 @@ pub struct Args {
     currency: Option<String>,
 }
 
-/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(invocation)?;
     let currency = args.currency.as_deref().map(read_currency).transpose()?;

@@ -43,7 +43,6 @@ enum Command {
     },
 }
 
-/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(invocation)?;
     let show = |refund: Refund| context.screen().show(&RefundView::new(&refund));

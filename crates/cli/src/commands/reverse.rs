@@ -47,7 +47,6 @@ pub(super) struct Part {
     date: ValueDateArg,
 }
 
-/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(invocation)?;
     let Part { annotation, .. } = &args.part;

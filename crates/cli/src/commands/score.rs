@@ -12,7 +12,6 @@ pub use self::args::Args;
 use self::args::{Change, Command, Decide};
 use super::context::CliContext;
 
-/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = &CliContext::new(invocation)?;
     let account = context.account(&args.customer().account)?;

@@ -14,7 +14,6 @@ pub use self::args::Args;
 use self::args::{Apply, Command, Configure, Target};
 use super::context::{CliContext, read_money, told};
 
-/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = &CliContext::new(invocation)?;
     let (target, change) = match &args.command {

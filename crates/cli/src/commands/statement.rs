@@ -118,7 +118,6 @@ impl Args {
     }
 }
 
-/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(invocation)?;
     let account = context.account(&args.account)?;

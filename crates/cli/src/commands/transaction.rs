@@ -147,7 +147,6 @@ struct Change {
     target: Target,
 }
 
-/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(invocation)?;
     let new = NewTransaction::default();

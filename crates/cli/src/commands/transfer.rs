@@ -34,7 +34,6 @@ pub struct Args {
     key: KeyArg,
 }
 
-/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(invocation)?;
     let (debit, credit) = (context.account(&args.debit)?, context.account(&args.credit)?);

@@ -129,7 +129,6 @@ enum Setting {
     Unprotected,
 }
 
-/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = &CliContext::new(invocation)?;
     match &args.command {

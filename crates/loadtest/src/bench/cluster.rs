@@ -35,10 +35,9 @@ const BANK_ERRORS: [&str; 6] =
 /// The file with the secret that encrypts payment codes.
 const CODE_SECRET: &str = "passwords.secret";
 
-/// How often it is asked.
+/// The polling interval for readiness.
 const READY_LOOK: Duration = Duration::from_millis(50);
 
-/// What a cluster is made of.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Layout {
     pub(super) nodes: u8,
@@ -67,15 +66,16 @@ pub(crate) struct Cluster {
     /// The admin addresses of the nodes and the gateway.
     admins: BTreeMap<Role, String>,
     processes: launcher::Cluster,
-    /// What killed processes had used. The kernel forgets it with them.
+    /// The resource usage of killed processes, which the kernel discards when they exit.
     past_usage: RefCell<BTreeMap<Role, Usage>>,
 }
 
 impl Cluster {
-    /// Writes down a cluster on free ports; nothing runs yet. `program` is `paycore` itself.
+    /// Writes the topology of a cluster on free ports, without starting it. `program` is the
+    /// `paycore` binary.
     pub(super) fn lay_out(program: &Path, dir: &Path, layout: Layout) -> anyhow::Result<Self> {
         let Layout { shards, groups, threads, .. } = layout;
-        // Two for each node, three for the gateway, one for the bank.
+        // Two ports for each node, three for the gateway and one for the bank.
         let count = usize::from(layout.nodes).saturating_mul(2).saturating_add(4);
         let mut free = launcher::free_block(count)?.into_iter();
         let mut address = || free.next().map(|it| it.to_string()).context("a free port");
@@ -118,7 +118,7 @@ impl Cluster {
 
     /// The topology's other sections. Writes the secrets that they name.
     fn sections(&self, layout: Layout) -> anyhow::Result<String> {
-        // Without a fee, a checkout moves money as a transfer does.
+        // Without a fee, a checkout moves money just like a transfer.
         let fee_ppm = if layout.is_retail { flow::wallet::MERCHANT_FEE_PPM } else { 0 };
         let store = toml::Value::try_from(layout.store)?;
         let mut text = format!(
@@ -203,7 +203,7 @@ impl Cluster {
         self.start(Role::Bank).map(drop)
     }
 
-    /// Kills a node, and starts it with a topology and environment variables.
+    /// Kills a node, and restarts it with the given topology and environment variables.
     pub(super) fn restart_node(
         &self,
         id: u64,
@@ -253,12 +253,12 @@ impl Cluster {
         self.processes.start(role)
     }
 
-    /// Processes that ended without being told to, and how.
+    /// Processes that exited unexpectedly, with their exit status.
     pub(super) fn died(&self) -> Vec<(Role, ExitStatus)> {
         self.processes.deaths()
     }
 
-    /// Stops everything: the gateway first, so that nothing new comes in.
+    /// Stops all processes. The gateway goes first, so that no new requests arrive.
     pub(super) async fn stop_all(&self) -> anyhow::Result<()> {
         let bank = self.bank.iter().map(|_| Role::Bank).collect();
         for roles in [vec![Role::GATEWAY], self.nodes().map(Role::Node).collect(), bank] {
@@ -319,13 +319,12 @@ impl Cluster {
         &self.http
     }
 
-    /// Its topology file.
     pub(super) fn topology(&self) -> &Path {
         self.processes.topology()
     }
 }
 
-/// What a directory takes on disk. Files may come and go meanwhile; what cannot be read counts nothing.
+/// A directory's disk usage. Files may change meanwhile, and unreadable ones count as 0.
 fn bytes_below(dir: &Path) -> u64 {
     let Ok(entries) = std::fs::read_dir(dir) else { return 0 };
     let bytes = entries.flatten().map(|entry| match entry.metadata() {

@@ -18,17 +18,13 @@ use app::{Invocation, block_on};
 /// The shell's conventional exit code for SIGINT.
 const INTERRUPTED: u8 = 130;
 
-/// Runs the bench.
-///
-/// # Errors
-/// When the run could not be made, broke a claim, could not be judged, or missed an objective.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), exit::Failure> {
     app::logging::silence();
     let mut plan = Plan::of(args, &invocation.settings.client)?;
     // Read before this run becomes the `last` one.
     let baseline = args.baseline.as_deref().map(Baseline::read).transpose()?;
     let files = Files::create(args.out.as_deref(), &flag(&plan.workload))?;
-    let program = std::env::current_exe().context("where this program is")?;
+    let program = std::env::current_exe().context("cannot locate the paycore binary")?;
     let (screen, baseline) =
         (invocation.screen.with_transcript(files.console()?), baseline.as_ref());
     let record = |failure: &exit::Failure| screen.record(format_args!("error: {failure}"));

@@ -1,14 +1,13 @@
 //! The CPU time and memory that a process has used.
 
-/// Parts of a second in which the kernel counts CPU time towards programs, on every Linux of today.
+/// The unit of CPU times in `/proc`: `USER_HZ` is 100 on all current Linux systems.
 const TICK_MS: u64 = 10;
 
-/// What a process used.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Usage {
-    /// CPU, of all threads, in milliseconds.
+    /// CPU time of all threads.
     pub(super) cpu_ms: u64,
-    /// The most memory it had at a time, in bytes.
+    /// Peak resident memory, in bytes.
     pub(super) rss_max: u64,
 }
 
@@ -20,12 +19,11 @@ impl Usage {
         Self { cpu_ms: cpu_ms(&read("stat")), rss_max: rss_max(&read("status")) }
     }
 
-    /// What this process has used so far.
     pub(super) fn of_self() -> Self {
         Self::of(std::process::id())
     }
 
-    /// Two lives of one process.
+    /// Combines the usage of two incarnations of a process.
     pub(super) fn and(self, other: Self) -> Self {
         Self {
             cpu_ms: self.cpu_ms.saturating_add(other.cpu_ms),
@@ -34,8 +32,8 @@ impl Usage {
     }
 }
 
-/// User and system time, the 14th and 15th field. The second is a name that may contain anything but ends with the
-/// last parenthesis.
+/// User plus system time, from fields 14 and 15. Field 2 is the name, which may contain anything,
+/// but ends at the last parenthesis.
 fn cpu_ms(stat: &str) -> u64 {
     let after_name = stat.rsplit_once(')').map_or("", |(_, rest)| rest);
     let ticks = after_name
@@ -57,7 +55,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_the_kernel_says_is_read() {
+    fn proc_files_are_parsed() {
         let stat = "42 (a) b (c) S 1 42 42 0 -1 4194304 100 0 0 0 250 31 0 0 20 0 1 0 5000 1 1";
         assert_eq!(cpu_ms(stat), 2_810);
         assert_eq!(rss_max("Name:\tx\nVmHWM:\t   2048 kB\nVmRSS:\t 1 kB\n"), 2 << 20);

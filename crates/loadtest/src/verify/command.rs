@@ -32,10 +32,6 @@ pub struct Args {
     dir: PathBuf,
 }
 
-/// Checks a run.
-///
-/// # Errors
-/// When the run breaks a claim, or nothing can be said about it.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), exit::Failure> {
     let files = Files::open(&args.dir)?;
     let crashed =

@@ -1,7 +1,8 @@
-//! The connection flags, which every command gets here unless it is listed as an exception.
+//! The connection flags, which are added to every command that is not listed as an exception.
 //!
-//! They are not clap globals. A global would also be accepted before the command's name and by commands that never
-//! connect, and would clash with the `--timeout` and `--endpoint` that some commands define for themselves.
+//! They are not clap globals. A global would also be accepted before the command's name and by
+//! commands that never connect, and would clash with the `--timeout` and `--endpoint` that some
+//! commands define for themselves.
 
 use app::options::Connection;
 use clap::{ArgMatches, Args as _, Command, FromArgMatches as _};
@@ -31,7 +32,8 @@ const EXCEPTIONS: &[&str] = &[
 /// Adds the flags to a top-level command and its subcommands, wherever one can be run.
 pub(super) fn add_flags(command: Command) -> Command {
     let path = command.get_name().to_owned();
-    // Copied from a command of their own, because `augment_args` also overwrites the description.
+    // Build the flags on a scratch command and copy them, because `augment_args` also overwrites
+    // the description.
     add_at(command, &path, &Connection::augment_args(Command::new("connection")))
 }
 
@@ -48,7 +50,8 @@ fn add_at(mut command: Command, path: &str, flags: &Command) -> Command {
     })
 }
 
-/// The flags of each command on the line that takes them, outermost first. Both `audit` and `audit log` do, for example.
+/// The connection flags of each command and subcommand that takes them, outermost first. For
+/// example, both `audit` and `audit log` do.
 pub(super) fn read_flags(
     mut command: &Command,
     mut matches: &ArgMatches,

@@ -179,7 +179,7 @@ impl Cluster {
         }
     }
 
-    /// Prints how each node does, and its last words: on another machine that is all that stays of a failure.
+    /// Prints each node's state and last log lines. In CI, that is all that remains of a failure.
     fn print_nodes(&self) {
         for id in self.ids() {
             let ended =
@@ -217,7 +217,6 @@ impl Cluster {
         self.processes.with(role, action).unwrap()
     }
 
-    /// Asks a process to stop, and waits until it has.
     fn stop(&self, role: Role) -> ExitStatus {
         self.with_started(role, |process| process.signal(Signal::TERM)).unwrap();
         until("a process that is asked to stop ends", || {
@@ -237,7 +236,7 @@ impl Drop for Cluster {
     fn drop(&mut self) {
         if std::thread::panicking() {
             self.print_nodes();
-            // Its logs say why.
+            // Keep the logs for diagnosis.
             self.home.disable_cleanup(true);
             eprintln!("the cluster's files are left in {}", self.home.path().display());
         }

@@ -68,7 +68,7 @@ impl Cluster {
     /// Waits for a leader of a shard.
     pub(crate) fn leader_of(&self, shard: u32) -> u64 {
         let leads = |id: &u64| self.status_of(*id, shard).is_some_and(|at| at.leads);
-        until("somebody leads", || self.started_nodes().find(leads))
+        until("a leader is elected", || self.started_nodes().find(leads))
     }
 
     /// Waits until all running nodes have applied the same entries of shard 0, and returns their
@@ -82,7 +82,7 @@ impl Cluster {
         let began = Instant::now();
         until("replicas at the same index have the same digest", || {
             let all: Vec<_> = self.started_nodes().map(|id| self.status_of(id, shard)).collect();
-            assert!(began.elapsed() < PATIENCE, "replicas do not come to one index: {all:?}");
+            assert!(began.elapsed() < PATIENCE, "replicas do not converge: {all:?}");
             let all = all.into_iter().collect::<Option<Vec<_>>>()?;
             let (index, digest) = (all[0].applied_index, all[0].digest.clone());
             let same_index = all.iter().all(|at| at.applied_index == index);

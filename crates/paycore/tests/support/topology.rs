@@ -60,7 +60,7 @@ impl Cluster {
         };
         let others = text.split("[[").filter(|table| !is_its(table));
         let others: Vec<&str> = others.collect();
-        assert_eq!(others.len() + 1, text.split("[[").count(), "one node is named no more");
+        assert_eq!(others.len() + 1, text.split("[[").count(), "exactly one node is removed");
         std::fs::write(self.topology(), others.join("[[")).unwrap();
     }
 
@@ -83,7 +83,7 @@ impl Cluster {
     }
 }
 
-/// An address where nobody listens.
+/// An address that nothing listens on.
 pub(crate) fn free() -> String {
     launcher::free_address().unwrap().to_string()
 }

@@ -44,10 +44,9 @@ pub struct Args {
     threads: Option<usize>,
 }
 
-/// Runs the node until it is asked to stop, or must.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let settings = &invocation.settings;
-    crate::memory::keep_what_is_freed();
+    crate::memory::keep_freed_memory();
     app::logging::begin(&settings.log)?;
     let topology = args.topology.as_ref().unwrap_or(&settings.cluster.topology);
     let topology = Topology::load(topology).map_err(|wrong| Failure::of_problems(&wrong))?;

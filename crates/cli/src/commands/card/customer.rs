@@ -29,7 +29,6 @@ enum Command {
     Limit(Limit),
 }
 
-/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(invocation)?;
     match &args.command {

@@ -99,7 +99,6 @@ impl Show for Checked {
     }
 }
 
-/// Checks a backup: every byte, every record, the books.
 pub(super) fn check(dir: &Path, point: &Point, invocation: &Invocation) -> Result<(), Failure> {
     app::private_files::restrict_new();
     let Source { manifest, times, .. } = Source::open(dir, point, &std::env::temp_dir())?;

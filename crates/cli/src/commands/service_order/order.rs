@@ -23,7 +23,6 @@ use crate::commands::service;
 const WAIT: Duration = Duration::from_secs(3);
 const POLL: Duration = Duration::from_millis(25);
 
-/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = &CliContext::new(invocation)?;
     let reason = context.credentials().reason.clone().unwrap_or_default();
