@@ -61,9 +61,12 @@ SAFETY = {
     "submit_payroll": "batch",
 }
 
+# Path parameters that were released under a misspelt name, by their right one. Python still accepts the old keyword.
+OLD_NAMES = {"activity": "activitie"}
+
 # The path parameters of resources whose names include their parents' ids, as `accounts/acc_…/cards/card_…` does.
 NESTED_IDS = {
-    "activitie",
+    "activity",
     "authorization",
     "bill",
     "card",

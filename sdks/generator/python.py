@@ -8,6 +8,7 @@ import textwrap
 
 from .api import NOTICE, Api, Method
 from .catalogue import Catalogue
+from .overrides import OLD_NAMES
 
 MODELS = (
     "--input-file-type openapi --output-model-type typing.TypedDict --target-python-version 3.11"
@@ -18,10 +19,11 @@ MODELS = (
 OPERATIONS = '''# {notice}
 # mypy: disable-error-code="no-any-return"
 from collections.abc import {prefix}Generator, {prefix}Iterator
-from typing import Any, Unpack
+from typing import Any, Unpack, overload
 
 from . import models as m
 from ._call import Options, StreamOptions, WriteOptions
+from ._renamed import renamed
 from ._request import Request
 from ._sse import Message
 from .{transport} import {prefix}Transport
@@ -113,11 +115,22 @@ def _method(method: Method, is_async: bool) -> str:
     }[method.kind]
     define, wait = ("async def", "await ") if is_async and method.kind in ("json", "download") else ("def", "")
     parameters.append(f"**options: Unpack[{options}]")
+    signature = f"{define} {_identifier(method.name)}({', '.join(parameters)}) -> {returned}:"
     return (
-        f"\n    {define} {_identifier(method.name)}({', '.join(parameters)}) -> {returned}:\n"
+        f"\n{_old_names(signature, ids)}    {signature}\n"
         f"        {_docstring(method.summary + '.')}\n"
         f"        return {wait}self._transport.{method.kind}(Request({', '.join(request)}), options{resumes})\n"
     )
+
+
+def _old_names(signature: str, ids: list[str]) -> str:
+    """What precedes a method with a renamed id: an overload for each spelling, and the decorator that accepts both."""
+    renames = [(OLD_NAMES[name], name) for name in ids if name in OLD_NAMES]
+    if not renames:
+        return ""
+    spellings = [signature, *(signature.replace(f" {new}: ", f" {old}: ") for old, new in renames)]
+    overloads = "".join(f"    @overload\n    {spelling} ...\n" for spelling in spellings)
+    return overloads + "".join(f'    @renamed("{old}", "{new}")\n' for old, new in renames)
 
 
 def _docstring(text: str) -> str:

@@ -14,6 +14,9 @@ from typing import TypedDict
 
 Pins = dict[str, set[str]]
 
+# TypeScript passes arguments by position alone, so no caller notices that these were renamed.
+RENAMED_ARGUMENTS = {"typescript": {"activitie": "activity"}}
+
 
 class Member(TypedDict):
     name: str
@@ -74,7 +77,10 @@ def breaks(released: Pins, current: Pins) -> list[str]:
 
 
 def read(file: Path) -> Pins:
-    lines = (line.partition(": ") for line in file.read_text().splitlines())
+    text = file.read_text()
+    for old, new in RENAMED_ARGUMENTS.get(file.stem, {}).items():
+        text = re.sub(rf"(?<=\d:){old}\b", new, text)
+    lines = (line.partition(": ") for line in text.splitlines())
     return {name: set(facts.split("; ")) - {""} for name, _, facts in lines}
 
 

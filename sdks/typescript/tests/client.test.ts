@@ -283,6 +283,13 @@ test("a nested name supplies all its ids", async () => {
   }
 });
 
+test("an activity is the third argument, and an error names it", async () => {
+  const { client, requests } = await script([reply(200, {})]);
+  await client.getCreditActivity("acc_a", "pay-later", "7");
+  assert.equal(requests[0]?.path, "/v1/accounts/acc_a/credit-lines/pay-later/activities/7");
+  await assert.rejects(client.getCreditActivity("acc_a", "pay-later"), /activity: .* is not an id/);
+});
+
 test("an untrusted certificate or a port without TLS is tried once", async () => {
   const pem = execSync("openssl req -x509 -newkey ed25519 -nodes -subj /CN=gateway -keyout -", { stdio: "pipe" });
   let connections = 0;

@@ -58,8 +58,8 @@ export class Operations {
   }
 
   /** Records that the bank took a card repayment back. */
-  bounceCreditRepayment(id: string, creditLine = "", activitie = "", body: Input<Schemas["BounceCreditRepayment"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
-    return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/credit-lines/{credit_line}/activities/{activitie}:bounce", safety: "keyed", ids: [id, creditLine, activitie], body }, options);
+  bounceCreditRepayment(id: string, creditLine = "", activity = "", body: Input<Schemas["BounceCreditRepayment"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/credit-lines/{credit_line}/activities/{activity}:bounce", safety: "keyed", ids: [id, creditLine, activity], body }, options);
   }
 
   /** Withdraws a notice and lifts its freeze. */
@@ -263,8 +263,8 @@ export class Operations {
   }
 
   /** Upholds or rejects a dispute. */
-  decideCreditDispute(id: string, creditLine: string, activitie: string, body: Input<Schemas["DecideCreditDispute"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
-    return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/credit-lines/{credit_line}/activities/{activitie}:decide-dispute", safety: "keyed", ids: [id, creditLine, activitie], body }, options);
+  decideCreditDispute(id: string, creditLine: string, activity: string, body: Input<Schemas["DecideCreditDispute"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/credit-lines/{credit_line}/activities/{activity}:decide-dispute", safety: "keyed", ids: [id, creditLine, activity], body }, options);
   }
 
   /** Deletes an alias. */
@@ -283,8 +283,8 @@ export class Operations {
   }
 
   /** Disputes a purchase. */
-  disputeCreditPurchase(id: string, creditLine: string, activitie: string, body: Input<Schemas["DisputeCreditPurchase"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
-    return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/credit-lines/{credit_line}/activities/{activitie}:dispute", safety: "keyed", ids: [id, creditLine, activitie], body }, options);
+  disputeCreditPurchase(id: string, creditLine: string, activity: string, body: Input<Schemas["DisputeCreditPurchase"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/credit-lines/{credit_line}/activities/{activity}:dispute", safety: "keyed", ids: [id, creditLine, activity], body }, options);
   }
 
   /** Download a daily bill. */
@@ -408,8 +408,8 @@ export class Operations {
   }
 
   /** Reads a purchase, draw, refund or repayment. */
-  getCreditActivity(id: string, creditLine = "", activitie = "", options?: Options): Promise<Schemas["CreditActivity"]> {
-    return this.#transport.json({ method: "GET", route: "/v1/accounts/{id}/credit-lines/{credit_line}/activities/{activitie}", safety: "read", ids: [id, creditLine, activitie] }, options);
+  getCreditActivity(id: string, creditLine = "", activity = "", options?: Options): Promise<Schemas["CreditActivity"]> {
+    return this.#transport.json({ method: "GET", route: "/v1/accounts/{id}/credit-lines/{credit_line}/activities/{activity}", safety: "read", ids: [id, creditLine, activity] }, options);
   }
 
   /** Reads an application. */
