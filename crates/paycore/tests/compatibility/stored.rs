@@ -3,7 +3,8 @@
 //! Each fixture is a data directory and a backup of one cluster, with open and ended orders of every
 //! product. The scenario ran twice in it. The first round lies in checkpoints and volumes, so it
 //! tests their formats. The second lies only in the log, so it tests that apply still gives the
-//! same results at the release's feature level.
+//! same results at the release's feature level. At level 3 the second round has only the products
+//! that this level added, and the groups are merged and split before it.
 
 pub(crate) mod api;
 mod backfill;
@@ -13,6 +14,7 @@ mod early_gateway;
 mod evidence;
 mod files;
 mod fixture;
+mod prepared;
 pub(crate) mod products;
 mod record;
 pub(crate) mod recording;
@@ -25,11 +27,11 @@ use std::path::{Path, PathBuf};
 use jiff::{SignedDuration, Timestamp};
 
 use self::deployment::{Deployment, offline_bank};
-use self::fixture::{BACKUP, DATA, Fixture, GroupLog, Source};
+use self::fixture::{BACKUP, DATA, Fixture, GroupLog, LIVE_BACKUP, Source};
 use self::recording::{assert_replayed, assert_same_answers, compare};
 use self::release::Release;
 use self::round::time;
-use crate::support::{Cluster, until};
+use crate::support::{Cluster, sample, until};
 
 const DAY: SignedDuration = SignedDuration::from_hours(24);
 
@@ -115,6 +117,38 @@ fn the_level_2_data_directory_opens_in_five_years() {
 }
 
 #[test]
+fn the_level_3_data_directory_opens_on_its_own_day() {
+    continue_on_the_same_day(Release::V0_3, Source::DataDirectory);
+}
+
+#[test]
+fn the_level_3_backup_restores_on_its_own_day() {
+    continue_on_the_same_day(Release::V0_3, Source::Backup);
+}
+
+#[test]
+fn the_level_3_continuous_backup_restores_on_its_own_day() {
+    continue_on_the_same_day(Release::V0_3, Source::ContinuousBackup);
+}
+
+/// Only in a full run: the older fixtures already test the jump of the clock.
+#[test]
+fn the_level_3_data_directory_opens_in_five_years() {
+    if sample::is_full() {
+        resume_at(Release::V0_3, Source::DataDirectory, Timestamp::now() + DAY * 5 * 365);
+    }
+}
+
+#[test]
+fn the_level_3_backup_of_the_running_cluster_is_sound() {
+    let fixture = Fixture::unpack(Release::V0_3);
+    let backup = fixture.directory.path().join(LIVE_BACKUP);
+    let checked =
+        Cluster::builder().build().json(&format!("cluster check-backup {}", backup.display()));
+    assert_eq!(checked["sound"], true);
+}
+
+#[test]
 fn the_data_directory_refuses_another_shard_count_and_the_memory_store() {
     let mut fixture = Fixture::unpack(Release::V0_1);
     let data = fixture.directory.path().join(DATA);
@@ -159,6 +193,10 @@ fn continue_on_the_same_day(release: Release, source: Source) {
     if source == Source::DataDirectory {
         assert_checkpoints_loaded(&deployment, &fixture);
     }
+    if let Some(prepared) = &fixture.manifest.prepared {
+        prepared.assert_completes(&deployment);
+        prepared.assert_replays(&deployment);
+    }
     assert_unchanged(&deployment, &fixture);
     let is_scaled = release.level == 2 && source == Source::DataDirectory;
     if is_scaled {
@@ -167,7 +205,9 @@ fn continue_on_the_same_day(release: Release, source: Source) {
         assert!(err.contains("the cluster is at level 2"), "{err}");
     }
     deployment.raise_to_newest_level();
-    products::expect_level_3(&mut fixture.manifest.recording);
+    if release.level < 3 {
+        products::expect_level_3(&mut fixture.manifest.recording);
+    }
     assert_unchanged(&deployment, &fixture);
     if is_scaled {
         for groups in [1, 2] {
@@ -195,10 +235,12 @@ fn resume_at(release: Release, source: Source, now: Timestamp) {
     start_offline_banks(&mut deployment, &fixture);
     if source == Source::DataDirectory {
         // The cluster's clock stays on the fixture's day until the operator accepts the jump.
-        // Credit and wallet protection are left out: the gateway shows them as of its own clock.
+        // Credit, wallet protection and credentials are left out: the gateway shows them as of its own clock.
         let mut reads = recording.reads.clone();
         reads.retain(|read| {
-            !["/credit-", "/protection"].iter().any(|it| read.request.path.contains(it))
+            !["/credit-", "/protection", "/credentials"]
+                .iter()
+                .any(|it| read.request.path.contains(it))
         });
         assert_same_answers("reads have changed", &deployment.api, &reads);
         until("the status names the command", || {
@@ -207,6 +249,9 @@ fn resume_at(release: Release, source: Source, now: Timestamp) {
         deployment.operate("accept-clock --yes");
     }
     products::expire(&deployment, recording);
+    if let Some(prepared) = &fixture.manifest.prepared {
+        prepared.assert_completes(&deployment);
+    }
 
     let names = &recording.rounds[0].names;
     let (payer, payee) = (&names["transfer payer"], &names["remote payee"]);

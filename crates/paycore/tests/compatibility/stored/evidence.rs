@@ -1,4 +1,4 @@
-//! What a level-2 fixture records besides its rounds: cursors, dormant orders and sealed books.
+//! What a fixture records besides its rounds, from level 2 on: cursors, dormant orders and sealed books.
 
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -57,6 +57,15 @@ impl Evidence {
             ("score", "history"),
         ];
         let own = own.map(|(label, list)| format!("{}/{list}", names[label]));
+        let level_3 = recording.level_3.iter().take(1).flat_map(|round| {
+            [
+                "transactions".to_owned(),
+                "credit-applications".to_owned(),
+                format!("{}/value-postings", round.names["till"]),
+                format!("{}/cases", round.names["disputed line"]),
+            ]
+        });
+        let own: Vec<_> = own.into_iter().chain(level_3).collect();
         let lists = LISTS.into_iter().chain(own.iter().map(String::as_str));
         let pages = lists.map(|list| second_page(deployment, list)).collect();
         Self { pages, dormant: dormant_orders(deployment), export: export(deployment), hashes }

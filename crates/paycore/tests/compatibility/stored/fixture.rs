@@ -6,6 +6,15 @@
 //! | `backup/` | a backup of the same state |
 //! | `keys.toml`, `operator.key` | the gateway's key file and the operator's API key |
 //! | `recorded.json` | the [`Manifest`]: every request with its key and answer, and the reads |
+//!
+//! From level 3 on, the node dies in the middle of a [`Prepared`] transaction. A running cluster
+//! would complete it, so `backup/` is made from the data directory. The archive also has:
+//!
+//! | in the archive | what it is |
+//! | --- | --- |
+//! | `continuous/` | an encrypted continuous backup, which goes on after the node's restart |
+//! | `continuous.key` | its private key |
+//! | `live-backup/` | a backup of the running cluster, from before that transaction |
 
 use std::path::PathBuf;
 use std::process::Command;
@@ -17,12 +26,16 @@ use tempfile::TempDir;
 
 use super::deployment::{Deployment, KEY_FILES};
 use super::evidence::Evidence;
+use super::prepared::Prepared;
 use super::recording::Recording;
 use super::release::Release;
 use crate::support::Cluster;
 
 pub(super) const DATA: &str = "n1";
 pub(super) const BACKUP: &str = "backup";
+pub(super) const LIVE_BACKUP: &str = "live-backup";
+pub(super) const CONTINUOUS: &str = "continuous";
+pub(super) const CONTINUOUS_KEY: &str = "continuous.key";
 pub(super) const MANIFEST: &str = "recorded.json";
 
 /// What the recorder saw.
@@ -37,6 +50,8 @@ pub(super) struct Manifest {
     pub(super) recording: Recording,
     /// Absent at level 1.
     pub(super) evidence: Option<Evidence>,
+    /// Absent below level 3.
+    pub(super) prepared: Option<Prepared>,
 }
 
 /// Log indexes of one Raft group.
@@ -67,6 +82,8 @@ impl GroupLog {
 pub(super) enum Source {
     DataDirectory,
     Backup,
+    /// Restored to the time at which the node was dead.
+    ContinuousBackup,
 }
 
 /// The unpacked archive, and the wall clock of the cluster that starts from it.
@@ -116,18 +133,37 @@ impl Fixture {
         let environment = [("PAYCORE_CLOCK_FILE", clock.to_str().unwrap())];
         Deployment::start(Cluster::builder().env(&environment), self.release, |cluster| {
             let home = cluster.home.path();
-            let stored = if source == Source::Backup { BACKUP } else { DATA };
+            let stored = match source {
+                Source::DataDirectory => DATA,
+                Source::Backup => BACKUP,
+                Source::ContinuousBackup => CONTINUOUS,
+            };
             for name in KEY_FILES.into_iter().chain([stored]) {
                 std::fs::rename(files.join(name), home.join(name)).unwrap();
             }
-            if source == Source::Backup {
-                let restore =
-                    format!("restore {BACKUP} --topology cluster.toml --node 1 --data {DATA}");
-                for words in [format!("check-backup {BACKUP}"), restore] {
-                    let (code, out, err) = cluster.run(&format!("cluster {words}"));
-                    assert_eq!(code, 0, "{words}: {err}{out}");
+            match source {
+                Source::DataDirectory => {}
+                Source::Backup => self.restore(cluster, BACKUP),
+                Source::ContinuousBackup => {
+                    std::fs::rename(files.join(CONTINUOUS_KEY), home.join(CONTINUOUS_KEY)).unwrap();
+                    self.restore(cluster, &continuous_until(self.ended_at()));
                 }
             }
         })
     }
+
+    fn restore(&self, cluster: &Cluster, backup: &str) {
+        let checked = cluster.json(&format!("cluster check-backup {backup}"));
+        if self.manifest.prepared.is_some() {
+            Prepared::assert_in_backup(&checked);
+        }
+        cluster.json(&format!(
+            "cluster restore {backup} --topology cluster.toml --node 1 --data {DATA}"
+        ));
+    }
+}
+
+/// The arguments that name the continuous backup as it was at a time.
+pub(super) fn continuous_until(time: Timestamp) -> String {
+    format!("{CONTINUOUS} --identity {CONTINUOUS_KEY} --until {time}")
 }

@@ -12,6 +12,7 @@ mod closures;
 mod credit;
 mod customers;
 mod directory;
+mod disputes;
 mod endpoints;
 mod envelopes;
 mod holds;
@@ -19,10 +20,14 @@ mod offers;
 mod refunds;
 mod scores;
 mod services;
+mod sessions;
 mod suspense;
 mod tenant_endpoints;
+mod transactions;
 mod transfers;
+mod treasury;
 mod unclaimed;
+mod value_dates;
 mod wallets;
 
 use super::deployment::Deployment;
@@ -54,6 +59,15 @@ pub(crate) fn fill(round: &mut RoundWriter<'_>) {
         refunds::fill(round);
         tenant_endpoints::fill(round);
     }
+}
+
+/// What level 3 added. It pays out income, so it must follow a [`fill`].
+pub(super) fn fill_level_3(round: &mut RoundWriter<'_>) {
+    transactions::fill(round);
+    treasury::fill(round);
+    value_dates::fill(round);
+    sessions::fill(round);
+    disputes::fill(round);
 }
 
 /// Leaves a credit line that will have a bill by the time of the other rounds.
@@ -93,6 +107,7 @@ pub(crate) fn finish(deployment: &Deployment, recording: &Recording) {
         }
     }
     finish_level_2(deployment, recording);
+    finish_level_3(deployment, recording, [transactions::finish, sessions::finish]);
 }
 
 /// Waits until the overdue orders have ended. The offline banks must be back.
@@ -116,6 +131,7 @@ pub(crate) fn expire(deployment: &Deployment, recording: &Recording) {
         }
     }
     finish_level_2(deployment, recording);
+    finish_level_3(deployment, recording, [transactions::expire, sessions::expire]);
 }
 
 /// Finishes the level-2 orders that never end by themselves.
@@ -128,6 +144,23 @@ fn finish_level_2(deployment: &Deployment, recording: &Recording) {
         scores::finish(&round);
         bookmarks::finish(&round);
         tenant_endpoints::finish(&round);
+    }
+}
+
+/// Runs the steps for what has a deadline, and finishes what has none.
+fn finish_level_3(
+    deployment: &Deployment,
+    recording: &Recording,
+    steps: [fn(&StoredRound<'_>); 2],
+) {
+    for round in &recording.level_3 {
+        let round = StoredRound { deployment, recording, round };
+        for step in steps {
+            step(&round);
+        }
+        treasury::finish(&round);
+        value_dates::finish(&round);
+        disputes::finish(&round);
     }
 }
 

@@ -7,16 +7,23 @@
 //!
 //! This replaces that release's archive. Do it only to add something to the scenario: a test
 //! that fails on the existing archive has found data that no longer opens.
+//!
+//! From level 3 on, the binary must have failpoints, as the one that `cargo test` builds does.
 
 use std::path::Path;
 use std::process::Command;
 
-use jiff::Timestamp;
+use age::secrecy::ExposeSecret as _;
+use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
 
 use super::deployment::{DECLINING_BANK, Deployment, KEY_FILES, PAYING_BANK, create_operator_key};
 use super::evidence::Evidence;
-use super::fixture::{BACKUP, DATA, GroupLog, MANIFEST, Manifest};
+use super::fixture::{
+    BACKUP, CONTINUOUS, CONTINUOUS_KEY, DATA, GroupLog, LIVE_BACKUP, MANIFEST, Manifest,
+    continuous_until,
+};
+use super::prepared::Prepared;
 use super::recording::Recording;
 use super::release::{Release, released_binary};
 use super::round::{account_name, cny, time, transfer};
@@ -25,7 +32,7 @@ use crate::support::{Cluster, until};
 /// A Monday morning in China, so that no business day ends during a recording or a test.
 const RECORDED_AT: &str = "2026-11-16T10:00:00+08:00";
 
-/// The day before the bill day of the credit lines. A level-2 recording starts here.
+/// The day before the bill day of the credit lines. From level 2 on, a recording starts here.
 const EARLIER: &str = "2026-11-14T10:00:00+08:00";
 
 /// Checkpoints come after a few requests. The meta group's come when it falls behind in the log.
@@ -36,7 +43,7 @@ const REDB_OFTEN: &str = "checkpoint_log_bytes = 16384\nkind = \"redb\"\n";
 #[ignore = "needs PAYCORE_RELEASED and faketime; replaces the fixture; run by hand"]
 fn record_the_fixture() {
     let release = Release::from_environment();
-    let is_level_2 = release.level >= 2;
+    let (is_level_2, is_level_3) = (release.level >= 2, release.level >= 3);
     let clock = tempfile::NamedTempFile::new().unwrap();
     set_clock(clock.path(), if is_level_2 { EARLIER } else { RECORDED_AT });
     let builder = Cluster::builder().program(&released_binary()).env(&[
@@ -66,29 +73,84 @@ fn record_the_fixture() {
 
     // The first round ends up in checkpoints and volumes, the second stays in the log.
     recording.add_round(&mut deployment);
+    if is_level_3 {
+        deployment.scale(1);
+        deployment.scale(2);
+    }
     push_into_checkpoints(&deployment, &Vec::from_iter(0..=release.shards));
     deployment.restart(|cluster| set_store(cluster, REDB_OFTEN));
     push_into_checkpoints(&deployment, &[release.shards - 1]);
     deployment.restart(|cluster| set_store(cluster, ""));
+    let prepared = is_level_3.then(|| {
+        begin_continuous_backup(&deployment);
+        Prepared::open_accounts(&deployment)
+    });
     let before = GroupLog::of_all(&deployment);
-    recording.add_round(&mut deployment);
+    if is_level_3 {
+        recording.add_level_3_round(&mut deployment);
+    } else {
+        recording.add_round(&mut deployment);
+    }
 
     let evidence = is_level_2.then(|| Evidence::record(&deployment, &recording));
     let sums = deployment.audit();
-    deployment.operate(&format!("backup {BACKUP}"));
+    deployment.operate(&format!("backup {}", if is_level_3 { LIVE_BACKUP } else { BACKUP }));
     let groups = GroupLog::of_all(&deployment);
     for (before, after) in before.iter().zip(&groups) {
         assert_eq!(before.checkpoint, after.checkpoint, "the second round is in no checkpoint");
     }
-    let ended_at =
-        time(&deployment.api.get(&recording.reads[0].request.path)["position"]["log_time"]);
-    deployment.cluster.kill_node(1);
+    let ended_at = if let Some(prepared) = &prepared {
+        end_between_phases(&mut deployment, prepared, clock.path())
+    } else {
+        let read = deployment.api.get(&recording.reads[0].request.path);
+        deployment.cluster.kill_node(1);
+        time(&read["position"]["log_time"])
+    };
 
-    let manifest =
-        Manifest { ended_at_ms: ended_at.as_millisecond(), groups, sums, recording, evidence };
+    let ended_at_ms = ended_at.as_millisecond();
+    let manifest = Manifest { ended_at_ms, groups, sums, recording, evidence, prepared };
     let home = deployment.cluster.home.path();
     std::fs::write(home.join(MANIFEST), serde_json::to_vec(&manifest).unwrap()).unwrap();
     pack(home, release);
+}
+
+/// Stores the base. What follows is restored from the backup's log.
+fn begin_continuous_backup(deployment: &Deployment) {
+    #[allow(
+        deprecated,
+        reason = "a classic key is what older `age-keygen` prints, and its headers are small"
+    )]
+    let identity = age::x25519::Identity::generate();
+    let file = deployment.cluster.home.path().join(CONTINUOUS_KEY);
+    std::fs::write(file, identity.to_string().expose_secret()).unwrap();
+    let key = identity.to_public();
+    deployment.operate(&format!("backup {CONTINUOUS} --incremental --encrypt-to {key}"));
+}
+
+/// Leaves the transaction unfinished in the data directory and in both backups. Returns a time at
+/// which the node was dead.
+fn end_between_phases(deployment: &mut Deployment, prepared: &Prepared, clock: &Path) -> Timestamp {
+    prepared.interrupt(deployment);
+    let offset = std::fs::read_to_string(clock).unwrap().parse().unwrap();
+    let ended_at = Timestamp::now() + SignedDuration::from_secs(offset);
+    let cluster = &mut deployment.cluster;
+    cluster.json(&format!("cluster backup {BACKUP} --data {DATA}"));
+    let (data, copy) = (cluster.data(1), cluster.home.path().join("killed"));
+    assert!(Command::new("cp").arg("-a").args([&data, &copy]).status().unwrap().success());
+
+    // Only a running node can give its log to the continuous backup.
+    cluster.start_all();
+    prepared.assert_completes(deployment);
+    deployment.operate(&format!("backup {CONTINUOUS} --incremental"));
+    deployment.cluster.kill_node(1);
+    std::fs::remove_dir_all(&data).unwrap();
+    std::fs::rename(copy, data).unwrap();
+    for backup in [BACKUP, &continuous_until(ended_at)] {
+        Prepared::assert_in_backup(
+            &deployment.cluster.json(&format!("cluster check-backup {backup}")),
+        );
+    }
+    ended_at
 }
 
 /// Sets the time that `faketime` shows to new processes.
@@ -140,5 +202,8 @@ fn pack(home: &Path, release: Release) {
     tar.args(["--sort=name", "--owner=0", "--group=0", "--numeric-owner", "-czf"])
         .arg(release.archive());
     tar.arg("-C").arg(home).args([MANIFEST, DATA, BACKUP]).args(KEY_FILES);
+    if release.level >= 3 {
+        tar.args([LIVE_BACKUP, CONTINUOUS, CONTINUOUS_KEY]);
+    }
     assert!(tar.status().unwrap().success());
 }

@@ -14,6 +14,9 @@ use super::round::RoundWriter;
 /// that a bank was asked about an open payment.
 const VOLATILE: [&str; 2] = ["position", "inquiries"];
 
+/// Above the number of any other round but the earlier one.
+const LEVEL_3_ROUND_FIRST: u16 = 0x300;
+
 /// One pass through every product, on accounts of its own.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Round {
@@ -28,9 +31,12 @@ pub(crate) struct Round {
 
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Recording {
-    /// A short round from before a bill day, at level 2 only.
+    /// A short round from before a bill day, from level 2 on.
     pub(crate) earlier: Option<Round>,
     pub(crate) rounds: Vec<Round>,
+    /// Rounds through only what level 3 added.
+    #[serde(default)]
+    pub(crate) level_3: Vec<Round>,
     /// The answers to all rounds' reads after the last round.
     pub(crate) reads: Vec<Exchange>,
 }
@@ -48,11 +54,28 @@ impl Recording {
         let mut writer = RoundWriter::new(deployment, number);
         products::fill(&mut writer);
         self.rounds.push(writer.into_round());
-        let read_all = || {
-            deployment
-                .api
-                .send_all(self.earlier.iter().chain(&self.rounds).flat_map(|round| &round.reads))
-        };
+        if deployment.first_level >= 3 {
+            self.add_level_3_round(deployment);
+        } else {
+            self.record_reads(deployment);
+        }
+    }
+
+    /// The same for only the products of level 3.
+    pub(super) fn add_level_3_round(&mut self, deployment: &mut Deployment) {
+        let number = LEVEL_3_ROUND_FIRST + u16::try_from(self.level_3.len()).unwrap();
+        let mut writer = RoundWriter::new(deployment, number);
+        products::fill_level_3(&mut writer);
+        self.level_3.push(writer.into_round());
+        self.record_reads(deployment);
+    }
+
+    fn all_rounds(&self) -> impl Iterator<Item = &Round> {
+        self.earlier.iter().chain(&self.rounds).chain(&self.level_3)
+    }
+
+    fn record_reads(&mut self, deployment: &Deployment) {
+        let read_all = || deployment.api.send_all(self.all_rounds().flat_map(|round| &round.reads));
         // Events for other shards may still be on their way.
         self.reads = eventually("two passes read the same", || {
             let (first, second) = (read_all(), read_all());
@@ -71,7 +94,7 @@ impl Recording {
     }
 
     pub(crate) fn writes(&self) -> impl Iterator<Item = &Exchange> {
-        self.earlier.iter().chain(&self.rounds).flat_map(|round| &round.writes)
+        self.all_rounds().flat_map(|round| &round.writes)
     }
 
     /// Waits until the gateway knows the recorded API keys and aliases. It serves before it has

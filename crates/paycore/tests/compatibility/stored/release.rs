@@ -16,13 +16,20 @@ impl Release {
     pub(crate) const V0_1: Self = Self { level: 1, shards: 3, archive: "cluster.tar.gz" };
     /// Commit 05af7ef7.
     pub(crate) const V0_2: Self = Self { level: 2, shards: 4, archive: "cluster-level-2.tar.gz" };
-    pub(crate) const ALL: [Self; 2] = [Self::V0_1, Self::V0_2];
+    /// Commit 38957c62.
+    pub(crate) const V0_3: Self = Self { level: 3, shards: 4, archive: "cluster-level-3.tar.gz" };
+    pub(crate) const ALL: [Self; 3] = [Self::V0_1, Self::V0_2, Self::V0_3];
 
-    /// The release of [`released_binary`]. Both print the version 0.1.0, but only the second has
-    /// the command `credit`.
+    /// The release of [`released_binary`]. The first two both print the version 0.1.0, so they are
+    /// told apart by their commands.
     pub(crate) fn from_environment() -> Self {
-        let help = std::process::Command::new(released_binary()).args(["help", "credit"]).output();
-        if help.unwrap().status.success() { Self::V0_2 } else { Self::V0_1 }
+        let has = |command: &str| {
+            let help =
+                std::process::Command::new(released_binary()).args(["help", command]).output();
+            help.unwrap().status.success()
+        };
+        let newest_first = [("transaction", Self::V0_3), ("credit", Self::V0_2)];
+        newest_first.into_iter().find(|(command, _)| has(command)).map_or(Self::V0_1, |it| it.1)
     }
 
     pub(super) fn archive(self) -> PathBuf {
@@ -35,6 +42,7 @@ impl Release {
 /// The binary that `PAYCORE_RELEASED` names.
 pub(crate) fn released_binary() -> PathBuf {
     let path = std::env::var_os("PAYCORE_RELEASED");
-    let path = path.expect("set PAYCORE_RELEASED to a paycore built from 314703a or 05af7ef7");
+    let path = path
+        .expect("set PAYCORE_RELEASED to a paycore built from a commit in the Makefile's RELEASED");
     std::fs::canonicalize(path).expect("PAYCORE_RELEASED names a file")
 }

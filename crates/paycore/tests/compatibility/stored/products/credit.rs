@@ -13,7 +13,12 @@ const DRAW: i64 = 4_000;
 const REPAYMENT: i64 = 2_000_000;
 
 /// Opens a line whose bills come on the 15th.
-fn open(round: &mut RoundWriter<'_>, label: &str, account: &str, product: &str) -> String {
+pub(super) fn open(
+    round: &mut RoundWriter<'_>,
+    label: &str,
+    account: &str,
+    product: &str,
+) -> String {
     let terms =
         json!({ "product": product, "limit": cny(100_000), "bill_day": 15, "decision_id": "D-1" });
     round.post(&format!("{account}/credit-lines"), terms);
