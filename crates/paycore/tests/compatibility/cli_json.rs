@@ -1,6 +1,6 @@
 //! The shape of every command's JSON output: each field's path and type.
 //!
-//! Three tests run all commands against real clusters. A command's shape is the union over its runs, so a test runs a command
+//! Four tests run all commands against real clusters. A command's shape is the union over its runs, so a test runs a command
 //! again, or waits for a state, to bring out optional fields.
 
 mod operations;
@@ -8,6 +8,7 @@ mod payments;
 mod products;
 mod recorder;
 mod script;
+mod setup;
 
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
@@ -44,7 +45,7 @@ fn released_commands() -> impl Iterator<Item = &'static str> {
 /// A script that stops running a pinned command fails its own check, so it is enough that the pins name every command.
 #[test]
 fn every_released_command_has_its_json_pinned() {
-    let files = ["json-payments.txt", "json-operations.txt", "json-products.txt"]
+    let files = ["json-payments.txt", "json-operations.txt", "json-products.txt", "json-setup.txt"]
         .map(|file| pins::read(pins::newest(), file));
     let pinned =
         files.iter().flat_map(|file| file.lines()).filter_map(|line| line.split_once(" ."));

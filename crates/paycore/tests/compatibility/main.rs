@@ -17,6 +17,7 @@ mod protos;
 mod sdk;
 mod stored;
 mod upgrade;
+mod wechatpay_routes;
 
 #[path = "../support/mod.rs"]
 mod support;

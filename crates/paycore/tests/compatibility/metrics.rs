@@ -9,7 +9,8 @@ use crate::support::{Cluster, until};
 const FREQUENT_CHECKPOINTS: &str = "\n[store]\ncheckpoint_log_bytes = 1\n";
 
 /// Labels whose values depend on the deployment or on what has happened so far.
-const OPEN_LABELS: [&str; 7] = ["cluster", "currency", "le", "node", "peer", "shard", "version"];
+const OPEN_LABELS: [&str; 9] =
+    ["cluster", "currency", "group", "le", "node", "peer", "shard", "thread", "version"];
 
 /// Requests that the cluster makes on its own schedule, so that a short run may not see them.
 const BACKGROUND_KINDS: [&str; 5] = ["cut", "deliver", "direct", "forget_keys", "report"];

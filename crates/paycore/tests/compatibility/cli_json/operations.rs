@@ -73,6 +73,11 @@ fn backups(cli: &mut Recorder) {
     cli.run("cluster backup backup");
     cli.run("cluster check-backup backup");
     cli.run("cluster restore backup --node 1 --data restored");
+    cli.run("cluster backup continuous --incremental");
+    cli.run("cluster list-backups continuous");
+    cli.run("cluster check-backup continuous");
+    cli.run("cluster restore continuous --node 1 --data drill --drill");
+    cli.run("cluster prune-backups continuous --keep 1h");
 }
 
 fn membership(cli: &mut Recorder) {
@@ -100,6 +105,8 @@ fn membership(cli: &mut Recorder) {
     let idle = cli.cluster.ids().into_iter().find(is_idle).unwrap();
     cli.run(&format!("cluster move-replica 0 {} {idle} --yes", replicas[0]["node"]));
     cli.run("cluster rebalance --yes");
+    cli.run("cluster scale --groups 1 --dry-run");
+    cli.run("cluster scale --groups 1 --yes");
     cli.run("cluster remove-node 5 --yes");
 }
 

@@ -19,6 +19,10 @@ payer = { account = "payer:{number}", owner = "{number}", existing = false, open
 payee = { account = "payee:{number}", owner = "{number}", existing = false }
 "#;
 
+const LOANS: &str = "loan_id,account,principal,periods,model,rate,start_date,paid_periods
+L-1,acc_he,1200.00,12,annuity,7.2%,2027-03-01,5
+";
+
 #[test]
 fn product_commands_keep_their_json() {
     let address = free();
@@ -28,6 +32,7 @@ fn product_commands_keep_their_json() {
         .file("run.json", r#"{"summary": {"passed": 30, "calls": 200, "failures": 0}}"#)
         .file("map.toml", IMPORT_MAP)
         .file("orders.csv", "Number,Amount\n1,3.00\n")
+        .file("loans.csv", LOANS)
         .start_with_bank(&address, 86_400);
     cluster.introduced();
     let _bank =
@@ -36,9 +41,10 @@ fn product_commands_keep_their_json() {
     let cli = &mut Recorder::new(cluster);
     script::run(cli, "accounts", &[("receiver", &failing.url)]);
     verify_card(cli, &address);
-    for name in ["customers", "services", "credit", "administration"] {
+    for name in ["customers", "services", "transactions", "credit", "lending", "administration"] {
         script::run(cli, name, &[("receiver", &accepting.url)]);
     }
+    amend_mark(cli);
     export_books(cli);
     cli.surface.check("json-products.txt");
 }
@@ -48,6 +54,14 @@ fn verify_card(cli: &mut Recorder, bank: &str) {
     cli.run("card list acc_lin");
     let (_, code) = get(bank, "/codes/4444").unwrap();
     cli.run_with_input("card confirm acc_lin travel", &code);
+}
+
+fn amend_mark(cli: &mut Recorder) {
+    let record = cli.run("credit record acc_lin --limit 100");
+    let overdue = record["data"].as_array().unwrap().iter().find(|mark| mark["kind"] == "overdue");
+    let (_, mark) = overdue.unwrap()["name"].as_str().unwrap().rsplit_once('/').unwrap();
+    cli.run(&format!("credit amend acc_lin {mark} --amount 1 --reason late"));
+    cli.run("credit record acc_lin --limit 100");
 }
 
 fn export_books(cli: &mut Recorder) {

@@ -9,7 +9,7 @@ use crate::pins::Surface;
 use crate::support::{Cluster, until};
 
 /// Fields whose content depends on timing or on the machine. Only the field itself is pinned.
-const VOLATILE: [&str; 10] = [
+const VOLATILE: [&str; 11] = [
     "bench .cpu_s",
     "bench .disk_bytes",
     "bench .failed",
@@ -18,6 +18,7 @@ const VOLATILE: [&str; 10] = [
     "bench .rss_bytes_max",
     "cluster rebalance .steps",
     "cluster remove-node .steps",
+    "cluster scale .steps",
     "cluster transfer-leader .steps",
     "credit repay .credit_line.pending",
 ];

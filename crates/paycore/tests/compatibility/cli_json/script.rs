@@ -4,7 +4,7 @@
 //! | --- | --- |
 //! | `< TEXT` | A line for its standard input |
 //! | `? /a/0 /b=text` | Repeat it until each JSON pointer has a value, or has this text |
-//! | `> FIELD` | Later lines can use this field of its output as `$FIELD`. It comes last |
+//! | `> FIELD` | Later lines can use this field of its output as `$FIELD`. A nested one is `a/b`. It comes last |
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -27,7 +27,8 @@ pub(super) fn run(cli: &mut Recorder, name: &str, variables: &[(&str, &str)]) {
         });
         let printed = run_command(cli, &words.collect::<Vec<_>>().join(" "));
         if !field.is_empty() {
-            variables.insert(field, printed[field].as_str().expect(line).to_owned());
+            let value = printed.pointer(&format!("/{field}")).and_then(Value::as_str);
+            variables.insert(field, value.expect(line).to_owned());
         }
     }
 }

@@ -1,0 +1,44 @@
+//! The commands that create a cluster, run it on this machine, and switch between clusters.
+
+use std::net::TcpListener;
+
+use super::recorder::Recorder;
+use crate::support::Cluster;
+
+/// Below the ports of `free`, and apart from those of the tutorial's tests.
+const BASE_PORTS: std::ops::Range<u16> = 9_000..9_100;
+
+/// Stops the local cluster, whose processes would outlive a test that fails.
+struct Local(Recorder);
+
+impl Drop for Local {
+    fn drop(&mut self) {
+        drop(self.0.cluster.command("local stop").output());
+    }
+}
+
+#[test]
+fn setup_commands_keep_their_json() {
+    let mut local = Local(Recorder::new(Cluster::builder().build()));
+    let cli = &mut local.0;
+    cli.run(&format!("init --local --shards 1 --base-port {}", base_port()));
+    cli.run("local start");
+    cli.run("local stop");
+    cli.run("config cert node-1 --dir local/certs --topology local/cluster.toml");
+    cli.run("context add staging --endpoint https://127.0.0.1:1 --ca local/certs/ca.pem --topology local/cluster.toml");
+    cli.run("context use staging");
+    cli.run("context list");
+    cli.run("context use local");
+    cli.run("context remove staging");
+    cli.surface.check("json-setup.txt");
+}
+
+/// A port above which the cluster finds its gRPC, HTTP and admin ports free.
+fn base_port() -> u16 {
+    let is_free = |base: &u16| {
+        let mut ports = (0..4).chain([100]).chain(300..304).map(|above| base + above);
+        ports.all(|port| TcpListener::bind(("127.0.0.1", port)).is_ok())
+    };
+    let skipped = usize::try_from(std::process::id() % 25).unwrap();
+    BASE_PORTS.step_by(4).cycle().skip(skipped).take(25).find(is_free).unwrap()
+}
