@@ -66,7 +66,7 @@ fn rules_do_not_compare_levels() {
 #[test]
 fn only_codecs_know_layouts() {
     let mut lines = code(&crates());
-    let is_layout = |word| matches!(word, "Appended" | "Version2" | "Level2" | "Level3");
+    let is_layout = |word: &str| matches!(word, "Appended" | "Version2" | "Level2" | "Level3");
     lines.retain(|(_, line)| words(line).any(is_layout));
     let (codecs, others): (Vec<_>, Vec<_>) =
         lines.into_iter().partition(|(file, _)| file.ends_with("/stored.rs"));
