@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use ledger::{AccountKind, Command, OrderId, Rejection, codec, unclaimed};
-use products::envelope::{NewEnvelope, Split, Terms};
+use products::envelope::{NewEnvelope, Split};
 
 use super::{Effects, NOWHERE};
 use crate::accounts::{UNCLAIMED, is_spare};
