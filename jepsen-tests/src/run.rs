@@ -464,7 +464,7 @@ mod tests {
     #[test]
     fn unavailable_faults_are_listed() {
         let why = wanted(&["n2", "loss"]).faults().unwrap_err().to_string();
-        assert!(why.contains("none of loss") && why.contains("no network namespaces"), "{why}");
+        assert!(why.contains("no fault of loss") && why.contains("no network namespaces"), "{why}");
         let (can, refused) = wanted(&["n6"]).faults().unwrap();
         assert_eq!((can.len(), refused.len()), (1, 2), "{refused:?}");
         let clocks = Wanted { workloads: vec![Workload::Repayments], ..wanted(&["n7"]) };

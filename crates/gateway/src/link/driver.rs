@@ -117,7 +117,7 @@ impl Driver {
                 continue;
             };
             let (node, began) = (stream.node, Instant::now());
-            tracing::info!(shard, shards = %group, node, "the group's leader is found");
+            tracing::info!(shard, shards = %group, node, "found the group's leader");
             self.group = group;
             self.routes.publish(group, Some(node));
             match self.run_stream(stream).await {

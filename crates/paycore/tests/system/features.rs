@@ -8,7 +8,8 @@ use std::path::{Path, PathBuf};
 use ledger::Feature;
 
 /// The files that may compare levels: at most one in a crate.
-const COMPARING: [&str; 2] = ["ledger/src/feature.rs", "cli/src/commands/cluster/level.rs"];
+const COMPARING: [&str; 3] =
+    ["ledger/src/feature.rs", "products/src/feature.rs", "cli/src/commands/cluster/level.rs"];
 
 /// The heading of the upgrade page under which a level's features are described.
 const HEADINGS: [(u32, &str); 3] = [(2, "At level 1"), (3, "Below level 3"), (4, "Below level 4")];
@@ -56,7 +57,9 @@ fn compares_levels(line: &str) -> bool {
 #[test]
 fn rules_do_not_compare_levels() {
     let mut lines = code(&crates());
-    lines.retain(|(_, line)| compares_levels(line) && !line.starts_with("pub use"));
+    // A customer's trust level is not a feature level.
+    let is_exempt = |line: &str| line.starts_with("pub use") || line.contains("Action::Trust");
+    lines.retain(|(_, line)| compares_levels(line) && !is_exempt(line));
     let (allowed, others): (Vec<_>, Vec<_>) =
         lines.into_iter().partition(|(file, _)| COMPARING.contains(&file.as_str()));
     assert!(others.is_empty(), "ask for a `Feature` instead: {others:#?}");
@@ -66,8 +69,8 @@ fn rules_do_not_compare_levels() {
 #[test]
 fn only_codecs_know_layouts() {
     let mut lines = code(&crates());
-    let is_layout = |word: &str| matches!(word, "Appended" | "Version2" | "Level2" | "Level3");
-    lines.retain(|(_, line)| words(line).any(is_layout));
+    let is_layout = |word: &str| matches!(word, "Appended" | "Level2" | "Level3");
+    lines.retain(|(_, line)| line.starts_with("layout!") || words(line).any(is_layout));
     let (codecs, others): (Vec<_>, Vec<_>) =
         lines.into_iter().partition(|(file, _)| file.ends_with("/stored.rs"));
     assert!(others.is_empty(), "move these to a stored.rs: {others:#?}");

@@ -119,7 +119,8 @@ fn encode(content: &impl Encode) -> Vec<u8> {
 }
 
 impl Body {
-    /// Stores the body and sets the timer. An endpoint that is on also starts its next rounds.
+    /// Stores the body and sets the timer. If the endpoint is enabled, the step also starts the
+    /// next round of deliveries.
     fn step(&self, present: Present<'_>) -> Step {
         let is_on = self.state == State::On;
         let step = Step::new(encode(self), is_on.then(|| self.deadline(present)));

@@ -141,7 +141,7 @@ impl Store {
         let missing = || {
             Failure::coded(
                 "BACKUP_UNFINISHED",
-                format!("{location}/{ABOUT_NAME} is missing, so this is no continuous backup"),
+                format!("{location}/{ABOUT_NAME} is missing, so this is not a continuous backup"),
             )
             .with_hint("check the location")
         };
@@ -162,7 +162,7 @@ impl Store {
         let objects = Objects::open(location)?;
         if objects.read(ABOUT_NAME)?.is_none() {
             if objects.list("", "")?.iter().any(|(name, _)| !name.starts_with(".tmp")) {
-                let what = format!("{location} is not empty, and is no continuous backup");
+                let what = format!("{location} is not empty, and is not a continuous backup");
                 return Err(Failure::coded("DIRECTORY_NOT_EMPTY", what));
             }
             let id = format!("{:032x}", rand::random::<u128>());

@@ -99,7 +99,11 @@ impl Operator {
         let streams = join_all(asked).await;
         for (group, stream) in shards.groups().zip(streams) {
             let folder = dir.join(group_folder(group, shards.count()));
-            self.screen.say(format_args!("shard {group} of {}", shards.meta()));
+            if group == shards.meta() {
+                self.screen.say(format_args!("receiving the directory"));
+            } else {
+                self.screen.say(format_args!("receiving shard {group}"));
+            }
             receive(stream?, folder).await?;
         }
         let (dir, cluster) = (dir.to_path_buf(), cluster.to_owned());

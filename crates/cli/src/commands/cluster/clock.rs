@@ -54,7 +54,7 @@ impl Jump {
 impl Show for Accepted {
     fn text(&self, paint: Paint) -> String {
         let Some(jump) = &self.jump else {
-            return paint.good("nothing to accept: no node is waiting with a jump of the clock");
+            return paint.good("nothing to accept: no node has detected a clock jump");
         };
         format!("{} the cluster's clock moved {}", paint.good("accepted:"), jump.describe())
     }

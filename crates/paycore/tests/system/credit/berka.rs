@@ -1,7 +1,7 @@
 //! The loans of the Berka data set (a Czech bank, PKDD'99), from the first grant to the last payment.
 //!
 //! Each is drawn on its real date as a plan without a fee, or imported at the middle of its term.
-//! Both ways, autopay repays it.
+//! Either way, autopay repays it.
 
 use std::path::Path;
 

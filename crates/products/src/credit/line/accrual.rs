@@ -1,6 +1,6 @@
 //! Daily interest and penalties, exact to a millionth of a minor unit.
 //!
-//! Each day charges the principal outstanding at its start; charges never bear interest. Whole
+//! Each day accrues interest on the principal outstanding at its start; charges never bear interest. Whole
 //! units are posted on the billing day and before a payment, and the fraction is carried:
 //! `posted × 10^6 + carry + dropped = Σ principal × ppm` over all days.
 //!

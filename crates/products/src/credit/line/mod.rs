@@ -97,7 +97,8 @@ pub struct Line {
     /// The cost since the line was last free of debt.
     cost: accrual::Cost,
     written_off: u64,
-    /// Whether [`Self::upgrade`] has run. Until then the fields below are not stored. Rules ask [`Self::has`].
+    /// Whether [`Self::upgrade`] has run. Until then the fields below are not stored.
+    /// A rule calls [`Self::has`] instead of reading this flag.
     pub(crate) is_upgraded: bool,
     /// Whether the line has had debt or holds without a break since level 2.
     has_earlier_debt: bool,

@@ -59,7 +59,7 @@ impl Guard for WalletGuard {
     }
 
     /// A card payment passes the bank's money through the wallet, and its refunds go back the same
-    /// way. A credit line checks the record within its own step.
+    /// way. A credit line has already checked the wallet's authorization, in its own step.
     fn has_approved(&self, order: &Order, wallet: AccountId) -> bool {
         if crate::closure::is_closure(order.id) {
             return true;

@@ -1,6 +1,7 @@
 //! Reads a running loan, tries it, and builds the commands that import it.
 
-use ledger::directory::{LEVEL_3, is_name};
+use ledger::Feature;
+use ledger::directory::is_name;
 use ledger::{Command, Currency, Directory, Order, OrderId, Rejection, TenantId, Time};
 use products::BusinessDate;
 use products::credit::line::{ImportError, ImportedLoan, Pricing, RunningLoan};
@@ -113,7 +114,7 @@ impl LoanImport {
         now: Time,
     ) -> Result<ImportedLoan, Status> {
         let line = match order {
-            Some(order) => Body::as_of(order, now, spendable, LEVEL_3)
+            Some(order) => Body::as_of(order, now, spendable, Feature::Lending.level())
                 .map(|it| it.line)
                 .ok_or(Rejection::InvalidCommand),
             None => self.terms().new_line(directory, now),
