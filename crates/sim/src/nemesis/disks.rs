@@ -171,7 +171,7 @@ impl Nemesis {
                 return;
             }
             fate @ (Fate::Refused(_) | Fate::Stopped(_) | Fate::Hangs) => {
-                self.report_unexpected(id, &fate)
+                self.report_unexpected(id, &fate);
             }
         }
         self.bites.bit(Fault::Flip);
@@ -208,7 +208,7 @@ impl Nemesis {
                 simulated::sleep(long).await;
             }
             fate @ (Fate::Refused(_) | Fate::Stopped(_) | Fate::Hangs) => {
-                self.report_unexpected(id, &fate)
+                self.report_unexpected(id, &fate);
             }
         }
         self.bites.bit(Fault::RottenCheckpoint);
