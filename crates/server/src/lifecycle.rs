@@ -202,7 +202,7 @@ fn read_replica(
         of(series::DISPUTED, flag(replica.group().is_disputed())),
     ]);
     // Report every peer, with 0 unless this node leads, so that no value from an earlier term
-    // lingers.
+    // remains.
     let last = status.last_log.unwrap_or(0);
     for peer in &status.voters {
         let matched = status.matched.iter().find(|(node, _)| node == peer).map(|(_, at)| *at);
