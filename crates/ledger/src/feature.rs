@@ -16,8 +16,11 @@ pub const LEVEL_2: u32 = 2;
 /// The level of release 0.3.0. For codecs and tests: a rule names a [`Feature`].
 pub const LEVEL_3: u32 = 3;
 
+/// The open level. For codecs and tests: a rule names a [`Feature`].
+pub const LEVEL_4: u32 = 4;
+
 /// The newest level of an ordinary build.
-const LEVEL_NEWEST: u32 = 4;
+const LEVEL_NEWEST: u32 = LEVEL_4;
 
 /// The level of the `next_level` test build, which stands in for a future release.
 #[cfg(next_level)]
@@ -183,6 +186,13 @@ features! {
         UnlimitedRepayments,
         /// An endpoint has one lane, and new events wait behind at most 128 retries.
         WebhookBacklog,
+    }
+
+    LEVEL_4 {
+        // The ledger.
+
+        // Products.
+
     }
 
     LEVEL_NEXT {

@@ -28,13 +28,15 @@ use bincode::{Decode, Encode};
 /// | `then { a, b }` | The fields |
 /// | `then Version2 { a, b }` | The version byte, and the fields |
 /// | `then Version2(flag) { a, b }` | The same, even with default values if the field `flag` is true. Reading the section sets it |
+/// | `numbered { 1: a, 2: b }` | For each field that differs from its default, its number and the field |
 ///
-/// A released section never changes. A new field goes into a new last section, and rules leave it
-/// at its default below its feature's level.
+/// The `then` sections are released, and never change. A new field takes the next number, and rules
+/// leave it at its default below its feature's level.
 macro_rules! layout {
     (
         $record:ident $($front:ident)? { $($always:ident),* $(,)? }
-        $(then $($version:ident $(($flag:ident))?)? { $($field:ident),+ $(,)? })+
+        $(then $($version:ident $(($flag:ident))?)? { $($field:ident),+ $(,)? })*
+        $(numbered { $($number:literal: $numbered:ident),+ $(,)? })?
     ) => {
         impl bincode::Encode for $record {
             fn encode<E: bincode::enc::Encoder>(
@@ -43,9 +45,10 @@ macro_rules! layout {
             ) -> Result<(), bincode::error::EncodeError> {
                 $(bincode::Encode::encode(&$front, encoder)?;)?
                 $(bincode::Encode::encode(&self.$always, encoder)?;)*
-                let mut is_filled = [$(
-                    $($(self.$flag ||)?)? $(!$crate::stored::is_default(&self.$field))||+
-                ),+]
+                let mut is_filled = [
+                    $($($(self.$flag ||)?)? $(!$crate::stored::is_default(&self.$field))||+,)*
+                    $($(!$crate::stored::is_default(&self.$numbered))||+)?
+                ]
                 .into_iter();
                 $(
                     if !is_filled.as_slice().contains(&true) {
@@ -54,7 +57,10 @@ macro_rules! layout {
                     is_filled.next();
                     $(bincode::Encode::encode(&$version, encoder)?;)?
                     $(bincode::Encode::encode(&self.$field, encoder)?;)+
-                )+
+                )*
+                $(if is_filled.next() == Some(true) {
+                    $($crate::stored::encode_numbered($number, &self.$numbered, encoder)?;)+
+                })?
                 Ok(())
             }
         }
@@ -65,16 +71,16 @@ macro_rules! layout {
             ) -> Result<Self, bincode::error::DecodeError> {
                 $(let $front = bincode::Decode::decode(decoder)?;)?
                 $(let $always = bincode::Decode::decode(decoder)?;)*
-                let is_there = true;
                 $(
-                    let is_there = is_there && $crate::stored::has_more(decoder);
+                    let is_there = $crate::stored::has_more(decoder);
                     $(
                         let $version = $crate::stored::decode_if(is_there, decoder)?;
                         $(let $flag = is_there;)?
                     )?
                     $(let $field = $crate::stored::decode_if(is_there, decoder)?;)+
-                )+
-                Ok(Self { $($always,)* $($($($flag,)?)? $($field,)+)+ })
+                )*
+                $($(let $numbered = $crate::stored::decode_numbered($number, decoder)?;)+)?
+                Ok(Self { $($always,)* $($($($flag,)?)? $($field,)+)* $($($numbered,)+)? })
             }
         }
 
@@ -101,6 +107,25 @@ pub(crate) fn decode_if<D: Decoder, T: Decode<D::Context> + Default>(
     decoder: &mut D,
 ) -> Result<T, DecodeError> {
     if is_there { T::decode(decoder) } else { Ok(T::default()) }
+}
+
+pub(crate) fn encode_numbered<T: Encode + Default + PartialEq>(
+    number: u8,
+    field: &T,
+    encoder: &mut impl Encoder,
+) -> Result<(), EncodeError> {
+    if is_default(field) { Ok(()) } else { (number, field).encode(encoder) }
+}
+
+/// Reads a numbered field if it comes next, or gives its default.
+pub(crate) fn decode_numbered<D: Decoder, T: Decode<D::Context> + Default>(
+    number: u8,
+    decoder: &mut D,
+) -> Result<T, DecodeError> {
+    if decoder.reader().peek_read(1) != Some(&[number]) {
+        return Ok(T::default());
+    }
+    <(u8, T)>::decode(decoder).map(|(_, field)| field)
 }
 
 const VERSION_2: u8 = 2;
@@ -139,6 +164,8 @@ mod tests {
         has_third: bool,
         third: u8,
         fourth: u8,
+        fifth: u8,
+        sixth: u8,
     }
 
     layout! {
@@ -146,6 +173,7 @@ mod tests {
         then { second }
         then Version2(has_third) { third }
         then { fourth }
+        numbered { 1: fifth, 2: sixth }
     }
 
     #[test]
@@ -156,6 +184,11 @@ mod tests {
             (Record { second: 2, ..oldest }, &[7, 2]),
             (Record { has_third: true, ..oldest }, &[7, 0, 2, 0]),
             (Record { has_third: true, fourth: 9, ..oldest }, &[7, 0, 2, 0, 9]),
+            (Record { has_third: true, sixth: 6, ..oldest }, &[7, 0, 2, 0, 0, 2, 6]),
+            (
+                Record { has_third: true, fifth: 5, sixth: 6, ..oldest },
+                &[7, 0, 2, 0, 0, 1, 5, 2, 6],
+            ),
         ] {
             let mut bytes = Vec::new();
             codec::put_hot(&record, &mut bytes);
@@ -168,5 +201,6 @@ mod tests {
     fn an_unknown_version_or_half_a_section_is_not_read() {
         assert!(codec::get_hot::<Record>(&[7, 0, 3, 0]).is_err());
         assert!(codec::get_hot::<Record>(&[7, 0, 2]).is_err());
+        assert!(codec::get_hot::<Record>(&[7, 0, 2, 0, 0, 3, 1]).is_err(), "an unknown number");
     }
 }
