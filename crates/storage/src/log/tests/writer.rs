@@ -156,17 +156,19 @@ fn the_commit_point_is_written_with_the_next_request() {
     assert_eq!(log.group(1).committed(), Some(Bytes::from_static(b"last")), "closing writes it");
 }
 
+/// Without threads, because the helper's sync of the next segment could take the planned failure.
 #[test]
 fn a_failure_fails_all_current_and_later_requests() {
     let disk = SimDisk::new(1);
-    let log = started(&disk);
+    let (log, mut writer) = LogWriter::inline(wal(&disk), WriterOptions::default());
     let (tell, told) = mpsc::channel();
     log.on_failure(Box::new(move |error| {
         tell.send(error.to_string()).expect("the receiver is alive");
     }));
-    let ask = |index| {
+    let mut ask = |index| {
         let (done, told) = answer();
         log.group(1).append(entry(index, "body"), done);
+        writer.drain();
         wait(&told)
     };
     ask(0).expect("the disk works");
