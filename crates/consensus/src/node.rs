@@ -22,6 +22,7 @@ mod overview;
 mod rebuild;
 mod regroup;
 mod scrub;
+mod seal_delivery;
 pub(crate) mod shard_count;
 mod spread;
 mod start;

@@ -90,6 +90,8 @@ pub enum Plant {
     ForgetChannels,
     /// A sealed group's log is dropped before its successors have a checkpoint.
     RetireEarly,
+    /// Only the leader of a sealed group delivers its seal, even if it cannot reach a replica.
+    LeaveSealToLeader,
     /// A shard prepares a transaction's debit, and does not hold the funds.
     PrepareWithoutHold,
     /// An account can be closed while a prepared leg credits it.
@@ -99,7 +101,7 @@ pub enum Plant {
 }
 
 impl Plant {
-    pub const ALL: [Self; 42] = [
+    pub const ALL: [Self; 43] = [
         Self::SkipSync,
         Self::AcknowledgeUnwritten,
         Self::VoteUnwritten,
@@ -139,6 +141,7 @@ impl Plant {
         Self::MixCheckpoints,
         Self::ForgetChannels,
         Self::RetireEarly,
+        Self::LeaveSealToLeader,
         Self::PrepareWithoutHold,
         Self::CloseWhilePrepared,
         Self::AbortAlone,
@@ -187,6 +190,7 @@ impl Plant {
             Self::MixCheckpoints => "mix-checkpoints",
             Self::ForgetChannels => "forget-channels",
             Self::RetireEarly => "retire-early",
+            Self::LeaveSealToLeader => "leave-seal-to-leader",
             Self::PrepareWithoutHold => "prepare-without-hold",
             Self::CloseWhilePrepared => "close-while-prepared",
             Self::AbortAlone => "abort-alone",

@@ -55,7 +55,8 @@ pub struct Draw {
     /// The relative weight of each workload.
     pub work: BTreeMap<Work, u64>,
     pub faults: BTreeSet<Fault>,
-    /// A fault that stays in force. It replaces the others, and the work is payments between shards.
+    /// A fault that stays in force. It replaces the others except [`Fault::Regroup`], and the
+    /// work is payments between shards.
     pub lasting: Option<Lasting>,
 }
 

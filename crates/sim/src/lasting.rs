@@ -6,6 +6,8 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use crate::draw::Draw;
+use crate::faults::Fault;
+use crate::rng::Rng;
 
 /// How long a payment may take, from its first attempt.
 pub(crate) const PAYMENT_MAX: Duration = Duration::from_secs(10);
@@ -43,6 +45,18 @@ impl Lasting {
             "nodes={nodes} shards={shards} replicas={nodes} clients=4 gateways=1 sessions=4 lasting={self} harm=24000 work= faults="
         );
         line.parse().expect("the line is well formed")
+    }
+
+    /// A draw in which the seed's fault begins during a split or a merge, and lasts through more.
+    #[must_use]
+    pub fn while_regrouping(seed: u64) -> Draw {
+        let mut rng = Rng::of(seed, "lasting");
+        let cuts = rng.pick(&Vec::from_iter(Self::all_cuts())).filter(|_| rng.happens(600));
+        let mut draw = cuts.unwrap_or(Self::Minority).draw();
+        draw.shards = 4;
+        draw.groups = rng.pick(&[Some(1), Some(2), Some(3), None, None]).flatten();
+        draw.faults.insert(Fault::Regroup);
+        draw
     }
 }
 

@@ -30,6 +30,9 @@ struct Flags {
     /// Keep a fault in force and require progress: `minority`, `drained`, or six bits for cuts among three nodes
     #[arg(long, conflicts_with = "draw")]
     lasting: Option<Lasting>,
+    /// Keep a fault in force through splits and merges, and require progress
+    #[arg(long, conflicts_with_all = ["draw", "lasting", "transactions"])]
+    regrouping: bool,
     /// Add transactions to the work that each seed chooses
     #[arg(long, conflicts_with_all = ["draw", "lasting"])]
     transactions: bool,
@@ -55,6 +58,9 @@ struct Flags {
 
 impl Flags {
     fn draw_of(&self, seed: u64) -> Draw {
+        if self.regrouping {
+            return Lasting::while_regrouping(seed);
+        }
         let draw = self.lasting.map_or_else(|| Draw::of(seed), Lasting::draw);
         if self.transactions { draw.with_transactions() } else { draw }
     }

@@ -47,7 +47,9 @@ impl Report {
     #[must_use]
     pub fn counts(&self) -> bool {
         if self.draw.lasting.is_some() {
-            return self.longest_payment > Duration::ZERO;
+            let has_regrouped = self.splits > 0 || self.merges > 0;
+            return self.longest_payment > Duration::ZERO
+                && has_regrouped == self.draw.faults.contains(&Fault::Regroup);
         }
         self.acknowledged >= ACKNOWLEDGED_MIN
             && self.bites.len() >= KINDS_MIN

@@ -131,7 +131,7 @@ async fn live(seed: u64, draw: Draw, prints: bool) -> Report {
 /// Injects the run's faults.
 async fn harm(nemesis: Nemesis, draw: &Draw, until: Duration) {
     match draw.lasting {
-        Some(lasting) => nemesis.persist(lasting, until).await,
+        Some(lasting) => Box::pin(nemesis.persist(lasting, draw, until)).await,
         None => nemesis.inject_faults(draw, until).await,
     }
 }

@@ -14,7 +14,7 @@ use ledger::Plant;
 
 /// Each bug, and a seed that catches it. If that seed no longer does, the test tries others and
 /// prints the first that does.
-const CAUGHT: [(Plant, u64); 42] = [
+const CAUGHT: [(Plant, u64); 43] = [
     (Plant::SkipSync, 2),
     (Plant::AcknowledgeUnwritten, 2),
     (Plant::VoteUnwritten, 2),
@@ -54,6 +54,7 @@ const CAUGHT: [(Plant, u64); 42] = [
     (Plant::MixCheckpoints, 1),
     (Plant::ForgetChannels, 3),
     (Plant::RetireEarly, 1),
+    (Plant::LeaveSealToLeader, 1),
     (Plant::PrepareWithoutHold, 1),
     (Plant::CloseWhilePrepared, 1),
     (Plant::AbortAlone, 1),
@@ -87,6 +88,10 @@ const GROUPS: &str = "nodes=3 shards=4 replicas=3 clients=3 groups=2 harm=12000 
 /// payment wakes the channel.
 const LAST_MERGE: &str =
     "nodes=3 shards=8 replicas=3 clients=40 harm=300 work=transfer:1 faults=regroup";
+
+/// The draw for [`Plant::LeaveSealToLeader`]: two nodes lose their link as a merge begins.
+const CUT_MERGE: &str = "nodes=3 shards=3 replicas=3 clients=4 gateways=1 sessions=4 lasting=110000 \
+                         harm=16000 work= faults=regroup";
 
 /// The draw for the bugs in transactions, which no seed chooses by itself.
 const TRANSACTIONS: &str =
@@ -139,6 +144,7 @@ fn special_draw(plant: Plant) -> Option<&'static str> {
         Plant::LeaveChargeOpen => Some(CODES),
         Plant::ServeSealed | Plant::MixCheckpoints | Plant::RetireEarly => Some(GROUPS),
         Plant::ForgetChannels => Some(LAST_MERGE),
+        Plant::LeaveSealToLeader => Some(CUT_MERGE),
         Plant::PrepareWithoutHold | Plant::CloseWhilePrepared | Plant::AbortAlone => {
             Some(TRANSACTIONS)
         }

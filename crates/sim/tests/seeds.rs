@@ -145,8 +145,9 @@ fn payments_go_on_while_a_fault_lasts() {
     let cuts: Vec<_> = Lasting::all_cuts().collect();
     assert_eq!(cuts.len(), 36);
     let all = cuts.into_iter().chain([Lasting::Drained; 2]).chain([Lasting::Minority; 10]);
-    let runs: Vec<_> = (1..).zip(all.map(Lasting::draw)).collect();
-    for report in run_all(&sample::choose(6, runs)) {
+    let mut runs = sample::choose(4, (1..).zip(all.map(Lasting::draw)));
+    runs.extend(sample::choose(3, (1..=SEEDS).map(|seed| (seed, Lasting::while_regrouping(seed)))));
+    for report in run_all(&runs) {
         assert!(report.broken.is_empty() && report.counts(), "{report}");
     }
 }

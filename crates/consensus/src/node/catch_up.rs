@@ -34,9 +34,8 @@ impl Site {
         let (own, mut theirs) = (group.state.applied_index(), 0);
         let catching_up = async {
             loop {
-                let question = Message::question(group.id(), Kind::AppliedIndex, Bytes::new());
-                match self.peers.link(node).call(Lane::Control, question, BEHIND_MAX).await {
-                    Ok(answer) => theirs = codec::decode(&answer).unwrap_or(theirs),
+                match self.applied_by(group, node).await {
+                    Ok(applied) => theirs = applied,
                     // Releases before 0.3.0 do not support this request.
                     Err(CallError::Refused(Refusal::Unreadable)) => return,
                     Err(_) => {}
@@ -49,5 +48,12 @@ impl Site {
         };
         let is_behind = runtime::timeout(BEHIND_MAX, catching_up).await.is_err();
         is_behind.then(|| own.saturating_sub(theirs))
+    }
+
+    /// Asks a node for the last entry of a group that it has applied.
+    pub(super) async fn applied_by(&self, group: &Group, node: u64) -> Result<u64, CallError> {
+        let question = Message::question(group.id(), Kind::AppliedIndex, Bytes::new());
+        let answer = self.peers.link(node).call(Lane::Control, question, BEHIND_MAX).await?;
+        codec::decode(&answer).map_err(|_| CallError::Unreadable)
     }
 }

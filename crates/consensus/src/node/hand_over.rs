@@ -3,7 +3,7 @@
 //!
 //! 1. **Start.** Once all predecessors are sealed here, the successors take over the same ledgers
 //!    in memory, and elect leaders. Nothing is copied, so the pause does not depend on the size of
-//!    the shards. The sealed groups keep replicating, for replicas that lag.
+//!    the shards. The sealed groups keep [replicating](super::seal_delivery), for replicas that lag.
 //! 2. **Settle.** Once a successor has had a leader, each successor writes a checkpoint in the
 //!    background. A restart before that replays the predecessors up to their seals, and starts the
 //!    successors again.
@@ -18,7 +18,7 @@
 //! - **Invariant:** a group is retired only after a successor has had a leader, whose voters had
 //!   applied the seals.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -62,10 +62,17 @@ type Lagging = BTreeMap<GroupId, (u64, runtime::Instant)>;
 pub(super) async fn run(site: Arc<Site>) -> Result<(), StopReason> {
     let mut going_down = site.going_down.subscribe();
     let (mut donors_until, mut claim_at, mut lagging) = (None, None, Lagging::new());
+    let mut delivering = BTreeSet::new();
     site.purge_retired().await?;
     while !*going_down.borrow() {
         for group in site.groups() {
             site.start_successors(&group).await?;
+        }
+        delivering.retain(|group| site.responder.host(*group).is_some());
+        for group in site.responder.hosts() {
+            if group.state.is_sealed() && delivering.insert(group.id()) {
+                site.deliver_seal(&group);
+            }
         }
         if site.groups().iter().any(|group| group.state.is_sealed()) {
             let until = donors_until.get_or_insert_with(|| runtime::instant_in(DONORS_WAIT));

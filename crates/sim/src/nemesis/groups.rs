@@ -43,6 +43,14 @@ impl Nemesis {
         }
     }
 
+    /// Requests a split or a merge, and does not wait for the answer.
+    pub(super) fn begin_regrouping(&mut self) {
+        if let Some(request) = self.draw_request() {
+            let nemesis = self.clone();
+            simulated::spawn(async move { _ = nemesis.ask(request).await });
+        }
+    }
+
     /// A random split of one group, or a merge of a random range of groups.
     fn draw_request(&mut self) -> Option<Request> {
         let mut groups = self.cluster.owners.current();

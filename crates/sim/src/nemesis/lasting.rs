@@ -4,11 +4,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use consensus::simulated::FaultProfile;
+use futures::future::join;
 use runtime::simulated;
 
 use super::Nemesis;
 use super::clocks::JUMP_MS;
+use crate::draw::Draw;
+use crate::faults::Fault;
 use crate::lasting::{LINKS, Lasting};
+use crate::rng::Rng;
 
 /// How long connections over a cut link look alive, until their probes fail.
 const PROBES_FAIL_AFTER: Duration = Duration::from_millis(600);
@@ -16,10 +20,30 @@ const PROBES_FAIL_AFTER: Duration = Duration::from_millis(600);
 /// The probability of each kind of fault on a node outside the majority, per thousand.
 const EACH_FAULT: u64 = 200;
 
+/// The most time from an operator's request to the fault. These reach the first seal, the later
+/// ones, the successors' elections, and the end of the predecessors.
+const REGROUPING_MS: [u64; 5] = [5, 15, 40, 150, 1_500];
+
 impl Nemesis {
     /// Keeps a fault in force until `until`, and then heals it.
-    pub(crate) async fn persist(mut self, lasting: Lasting, until: Duration) {
+    pub(crate) async fn persist(mut self, lasting: Lasting, draw: &Draw, until: Duration) {
         simulated::sleep(self.rng.time(1_000, 3_000)).await;
+        if draw.faults.contains(&Fault::Regroup) {
+            let mut operator = self.clone();
+            operator.rng = Rng::of(self.rng.draw(), "regroup");
+            operator.begin_regrouping();
+            let most_ms = self.rng.pick(&REGROUPING_MS).unwrap_or_default();
+            let harm = async {
+                simulated::sleep(self.rng.time(0, most_ms)).await;
+                self.keep_fault(lasting, until).await;
+            };
+            join(harm, operator.regroup(draw, until)).await;
+        } else {
+            self.keep_fault(lasting, until).await;
+        }
+    }
+
+    async fn keep_fault(&mut self, lasting: Lasting, until: Duration) {
         match lasting {
             Lasting::Cuts(cuts) => {
                 let links = (0..).zip(LINKS).filter(|(bit, _)| cuts >> bit & 1 == 1);
