@@ -191,6 +191,8 @@ features! {
     LEVEL_4 {
         // The ledger.
 
+        /// Each shard counts its side of a payment on its own day, and closing a period waits for no payment.
+        PaymentDates,
         // Products.
 
     }

@@ -150,7 +150,8 @@ impl Ledger {
         }];
         let mut journal = Journal::new(kind, &legs);
         journal.reverses = reverses;
-        self.write_dated(position, &journal, payment.dated());
+        let dates = self.dates_of(payment);
+        self.write_dated(position, &journal, dates);
         if payment.is_whole && kind.is_reversible() {
             let at = self.now;
             self.recent.keep_incoming(transfer, Incoming { debit, credit, amount, kind, at });
@@ -225,8 +226,8 @@ impl Ledger {
             let remote = Some(Remote { account: credit, transfer: Some(transfer) });
             legs.push(PostedLeg { debit: due, credit: payee, amount, remote });
         }
-        // A returned payment counts on its own value date, so that it leaves no trace in any day's balance.
-        let dates = returned.iter().map(|(payment, _)| payment.dated()).collect();
+        // A returned payment counts on its own date, so that it leaves no trace in any day's balance.
+        let dates = returned.iter().map(|(payment, _)| self.dates_of(payment)).collect();
         let journal = Journal::new(JournalKind::Return, &legs);
         self.write_with(position, &journal, BlockMode::DatedLegs(dates));
         for (Payment { debit, credit, kind, transfer, leg, amount, .. }, _) in returned {

@@ -64,7 +64,7 @@ impl Ledger {
         else {
             return false;
         };
-        let payment = dispatch.payment(self.transfer_at(position), away);
+        let payment = dispatch.payment(self.transfer_at(position), self.sending_day(), away);
         // The request's annotation may have been sent first.
         to.has_read_all(self) && to.take_payment(position, self.books.shard, &payment).is_ok()
     }

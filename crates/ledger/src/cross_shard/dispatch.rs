@@ -35,7 +35,12 @@ pub(crate) struct Dispatch {
 
 impl Dispatch {
     #[inline]
-    pub(super) const fn payment(&self, transfer: TransferId, away: &RemoteLeg) -> Payment {
+    pub(super) const fn payment(
+        &self,
+        transfer: TransferId,
+        sent_on: Option<ValueDate>,
+        away: &RemoteLeg,
+    ) -> Payment {
         let Self { currency, kind, legs, reverses, origin, financing, value_date, .. } = *self;
         let RemoteLeg { leg, debit, credit, amount } = *away;
         Payment {
@@ -51,6 +56,7 @@ impl Dispatch {
             origin,
             financing,
             value_date,
+            sent_on,
         }
     }
 
@@ -118,11 +124,12 @@ impl Ledger {
         fingerprint: u128,
         dispatch: Dispatch,
     ) {
-        let transfer = self.transfer_at(position);
+        let (transfer, sent_on) = (self.transfer_at(position), self.sending_day());
         let mut open = 0_u64;
         for away in &dispatch.away {
             open |= 1_u64.checked_shl(u32::from(away.leg)).unwrap_or(0);
-            self.channels.pay(self.shard_of(&away.credit), dispatch.payment(transfer, away));
+            self.channels
+                .pay(self.shard_of(&away.credit), dispatch.payment(transfer, sent_on, away));
         }
         let Dispatch { reverses, spent_by, kind, .. } = dispatch;
         let returned = if kind == JournalKind::Transaction { Pending::TRANSACTION } else { 0 };

@@ -2,7 +2,7 @@
 //! that lack it.
 //!
 //! The struct's last released field must be an `Option`. The second bit of its tag byte marks that
-//! the added field follows. The next bits mark two more fields, or three with `codec`.
+//! the added field follows. The next bits mark up to three more fields.
 
 /// Implements `Encode`, `Decode` and `Hash` for `Name { released fields; last option + added option }`.
 /// With `codec` in front it leaves out `Hash`, and one more released field may follow.
@@ -59,8 +59,8 @@ macro_rules! extended {
 
         bincode::impl_borrow_decode!($name);
     };
-    ($name:ident { $($field:ident),+; $last:ident + $added:ident $(+ $more:ident $(+ $fourth:ident)?)? }) => {
-        $crate::model::extended::extended!(codec $name { $($field),+; $last + $added $(+ $more $(+ $fourth)?)? });
+    ($name:ident { $($field:ident),+; $last:ident + $added:ident $(+ $more:ident $(+ $fourth:ident $(+ $fifth:ident)?)?)? }) => {
+        $crate::model::extended::extended!(codec $name { $($field),+; $last + $added $(+ $more $(+ $fourth $(+ $fifth)?)?)? });
 
         impl std::hash::Hash for $name {
             #[inline]
@@ -75,7 +75,10 @@ macro_rules! extended {
                 }
                 $(if let Some(fourth) = &self.$fourth {
                     std::hash::Hash::hash(fourth, state);
-                })?)?
+                }
+                $(if let Some(fifth) = &self.$fifth {
+                    std::hash::Hash::hash(fifth, state);
+                })?)?)?
             }
         }
     };

@@ -229,10 +229,16 @@ impl Ledger {
 
     fn commit(&mut self, position: u16, id: TransferId, it: &mut Coordinated) {
         it.phase = Phase::Finishing;
-        self.post_part(position, id);
+        self.post_part(position, id, None);
         self.record_state(id, it, TransactionState::Posted);
         self.record_reversal(id, it);
-        self.ask_peers(id, it, |ledger, whole, peer| Kind::Commit(ledger.gain_of(whole, peer)));
+        self.ask_peers(id, it, |ledger, whole, peer| {
+            let gain = ledger.gain_of(whole, peer);
+            match ledger.sending_day() {
+                Some(day) => Kind::CommitOn(gain, day),
+                None => Kind::Commit(gain),
+            }
+        });
     }
 
     fn abort(&mut self, id: TransferId, it: &mut Coordinated) {

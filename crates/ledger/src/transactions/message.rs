@@ -58,7 +58,11 @@ impl Ledger {
             Kind::Prepare(part) => Kind::Vote(self.prepare_part(id, part).err()),
             Kind::Confirm => Kind::Vote(self.confirm_part(id).err()),
             Kind::Commit(_) => {
-                self.post_part(position, id);
+                self.post_part(position, id, None);
+                Kind::Done
+            }
+            Kind::CommitOn(_, sent_on) => {
+                self.post_part(position, id, Some(sent_on));
                 Kind::Done
             }
             Kind::Abort => {

@@ -107,6 +107,12 @@ impl Transactions {
         self.coordinated.get(id)
     }
 
+    /// The coordinated transactions that wait for other shards, each with the time of its request.
+    pub(crate) fn in_progress(&self) -> impl Iterator<Item = (&Part, Time)> {
+        let moving = self.coordinated.values().filter(|it| it.phase != Phase::Held);
+        moving.map(|it| (&it.whole, it.created_at))
+    }
+
     pub(super) fn put_coordinated(&mut self, id: TransferId, it: Coordinated) {
         self.deadlines.extend(it.deadline().map(|at| (at, id)));
         let undecided = it.whole.reverses.filter(|_| it.phase == Phase::Preparing);

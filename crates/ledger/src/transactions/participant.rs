@@ -12,6 +12,7 @@ use crate::model::amount::{Amount, Currency};
 use crate::model::freeze::Authority;
 use crate::model::id::{AccountId, HoldId, TransferId};
 use crate::model::posting::JournalKind;
+use crate::model::value_date::ValueDate;
 use crate::plant::Plant;
 use crate::protocol::message::two_phase::{Part, Veto};
 use crate::protocol::rejection::Rejection;
@@ -23,7 +24,7 @@ use crate::value_dates::booking::Dated;
 const PLANTED_PATIENCE_MS: u64 = 200;
 
 impl Part {
-    pub(super) fn dated(&self) -> Option<Dated> {
+    pub(crate) fn dated(&self) -> Option<Dated> {
         self.value_date.map(|date| Dated { tenant: self.tenant, date })
     }
 
@@ -161,8 +162,8 @@ impl Ledger {
         stopped.map_or(Ok(()), |(number, _)| Err(Veto::debit(*number, Rejection::AccountFrozen)))
     }
 
-    /// Posts a prepared part. Nothing can stop it.
-    pub(super) fn post_part(&mut self, position: u16, id: TransferId) {
+    /// Posts a prepared part. Nothing can stop it. `sent_on` is the day of another shard's decision.
+    pub(super) fn post_part(&mut self, position: u16, id: TransferId, sent_on: Option<ValueDate>) {
         let Some(part) = self.end_part(id, false) else { return };
         let mut draft = Draft { ledger: self, accounts: Vec::new() };
         let mut posted = Vec::with_capacity(part.legs.len());
@@ -178,7 +179,8 @@ impl Ledger {
         }
         if !posted.is_empty() {
             let (kind, reverses) = (part.kind(), part.reverses);
-            self.write_dated(position, &Journal { kind, legs: &posted, reverses }, part.dated());
+            let dates = self.leg_dates(part.dated(), sent_on);
+            self.write_dated(position, &Journal { kind, legs: &posted, reverses }, dates);
         }
     }
 

@@ -13,6 +13,7 @@ use crate::history::fetched::Fetched;
 use crate::history::journal::{BlockMode, BookedJournal, Journal, Posting};
 use crate::ledger::Ledger;
 use crate::model::account_kind::Side;
+use crate::model::event::EventPlace;
 use crate::model::id::{AccountId, OrderId, TenantId, Time, TransferId};
 use crate::model::posting::JournalKind;
 use crate::model::value_date::ValueDate;
@@ -44,6 +45,31 @@ impl Dated {
     }
 }
 
+/// What may move a leg's postings from the day of their booking to another.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct LegDates {
+    /// The value date of its request.
+    given: Option<Dated>,
+    /// The day on which another shard booked it, unless that is today.
+    sent_on: Option<ValueDate>,
+}
+
+impl LegDates {
+    pub(crate) const NONE: Self = Self { given: None, sent_on: None };
+
+    /// The date of a posting on a tenant's account, if it has one.
+    pub(crate) fn of(self, tenant: TenantId) -> Option<Dated> {
+        let own = self.given.filter(|given| given.tenant == tenant);
+        own.or(self.sent_on.map(|date| Dated { tenant, date }))
+    }
+}
+
+impl From<Dated> for LegDates {
+    fn from(given: Dated) -> Self {
+        Self { given: Some(given), sent_on: None }
+    }
+}
+
 impl Payment {
     pub(crate) fn dated(&self) -> Option<Dated> {
         Some(Dated { date: self.value_date?, tenant: self.origin?.tenant })
@@ -62,14 +88,29 @@ impl PostingDates {
     /// The scan that finds them for a page of a statement, which is newest first. `None` if the page is empty.
     #[must_use]
     pub fn scan(page: &[Posting]) -> Option<ChildScan> {
-        let (newest, oldest) = (page.first()?.sequence(), page.last()?.sequence());
-        let parent = Self::parent(page.first()?.key.account);
-        let limit = u16::try_from(page.len()).unwrap_or(u16::MAX);
-        Some(ChildScan {
+        let (newest, oldest) = (page.first()?, page.last()?);
+        Some(Self::scan_run(newest.key.account, oldest.sequence(), newest.sequence(), page.len()))
+    }
+
+    /// The scan that finds them for `count` consecutive postings of an account.
+    #[must_use]
+    pub fn scan_run(
+        account: AccountId,
+        oldest: Sequence,
+        newest: Sequence,
+        count: usize,
+    ) -> ChildScan {
+        let limit = u16::try_from(count).unwrap_or(u16::MAX);
+        ChildScan {
             after: Sequence { number: oldest.number.saturating_sub(1), ..oldest },
             before: Sequence { number: newest.number.saturating_add(1), ..newest },
-            ..ChildScan::new(parent, Direction::OldestFirst, limit)
-        })
+            ..ChildScan::new(Self::parent(account), Direction::OldestFirst, limit)
+        }
+    }
+
+    /// Each date, with the place of its posting's event.
+    pub fn by_event(&self) -> impl Iterator<Item = (EventPlace, ValueDate)> {
+        self.0.iter().filter_map(|it| Some((it.sequence.into(), codec::get_cold(&it.value).ok()?)))
     }
 
     /// The date that a posting of the page was given, if any.
@@ -180,17 +221,32 @@ impl Ledger {
         Ok(dispatch)
     }
 
-    /// Writes a journal whose legs may all have one value date.
+    /// The day that money takes along when it leaves this shard now.
     #[inline]
-    pub(crate) fn write_dated(
-        &mut self,
-        position: u16,
-        journal: &Journal<'_>,
-        dated: Option<Dated>,
-    ) {
-        match dated {
-            None => self.write(position, journal),
-            Some(dated) => self.write_with(position, journal, BlockMode::Dated(dated)),
+    pub(crate) fn sending_day(&self) -> Option<ValueDate> {
+        self.has(Feature::PaymentDates).then(|| ValueDate::at(self.now))
+    }
+
+    /// The dates of money that arrives or returns now. It is stored undated unless it has crossed
+    /// midnight: forwards, or backwards if this shard's log time lags behind the sender's.
+    #[inline]
+    pub(crate) fn leg_dates(&self, given: Option<Dated>, sent_on: Option<ValueDate>) -> LegDates {
+        LegDates { given, sent_on: sent_on.filter(|day| *day != ValueDate::at(self.now)) }
+    }
+
+    #[inline]
+    pub(crate) fn dates_of(&self, payment: &Payment) -> LegDates {
+        self.leg_dates(payment.dated(), payment.sent_on)
+    }
+
+    /// Writes a journal whose legs all have the same dates.
+    #[inline]
+    pub(crate) fn write_dated(&mut self, position: u16, journal: &Journal<'_>, dates: LegDates) {
+        if dates == LegDates::NONE {
+            self.write(position, journal);
+        } else {
+            let all = BlockMode::DatedLegs(vec![dates; journal.legs.len()]);
+            self.write_with(position, journal, all);
         }
     }
 
@@ -214,13 +270,13 @@ impl Ledger {
         &mut self,
         journal: &Journal<'_>,
         booked: &BookedJournal,
-        dates: &[Option<Dated>],
+        dates: &[LegDates],
     ) {
         let legs = journal.legs.iter().zip(dates);
-        let sides = legs.flat_map(|(leg, dated)| [(&leg.debit, *dated), (&leg.credit, *dated)]);
+        let sides = legs.flat_map(|(leg, own)| [(&leg.debit, *own), (&leg.credit, *own)]);
         let mut first = None;
-        for ((posting, owner, _), (account, dated)) in booked.postings().zip(sides) {
-            if let Some(dated) = dated.filter(|dated| owner == Some(dated.tenant)) {
+        for ((posting, owner, _), (account, own)) in booked.postings().zip(sides) {
+            if let Some(dated) = owner.and_then(|tenant| own.of(tenant)) {
                 self.record_posting(&posting, account, dated.date);
                 first.get_or_insert((posting.transfer(self.books.shard), dated));
             }

@@ -174,6 +174,7 @@ fn pay() -> Message {
         is_whole: true,
         financing: None,
         value_date: None,
+        sent_on: None,
         origin: None,
         reverses: Some(transfer_id()),
     })

@@ -20,7 +20,7 @@ use crate::ledger::Ledger;
 use crate::model::id::{TenantId, Time, TransferId};
 use crate::model::posting::JournalKind;
 use crate::protocol::child::{Family, Parent, Sequence};
-use crate::value_dates::booking::Dated;
+use crate::value_dates::booking::{Dated, LegDates};
 
 /// A block is closed at this size, about 64 legs. Four then fit into a block of a volume.
 const BLOCK_BYTES: usize = 3_900;
@@ -132,18 +132,18 @@ pub(crate) enum BlockMode {
     Off,
     /// With one value date on all legs.
     Dated(Dated),
-    /// With a value date or none for each leg.
-    DatedLegs(Vec<Option<Dated>>),
+    /// With each leg's own dates.
+    DatedLegs(Vec<LegDates>),
 }
 
 impl BlockMode {
     /// The value date of each leg. Legs that an order posts during a dated request have none.
-    fn dates(&self, journal: &Journal<'_>) -> Vec<Option<Dated>> {
+    fn dates(&self, journal: &Journal<'_>) -> Vec<LegDates> {
         let is_of_order = matches!(journal.kind, JournalKind::Order | JournalKind::Refund);
         match self {
             Self::DatedLegs(dates) => dates.clone(),
-            Self::Dated(dated) if !is_of_order => vec![Some(*dated); journal.legs.len()],
-            Self::Dated(_) | Self::Plain | Self::Off => vec![None; journal.legs.len()],
+            Self::Dated(dated) if !is_of_order => vec![LegDates::from(*dated); journal.legs.len()],
+            Self::Dated(_) | Self::Plain | Self::Off => vec![LegDates::NONE; journal.legs.len()],
         }
     }
 }
@@ -217,9 +217,9 @@ impl Ledger {
         let (Journal { kind, reverses, .. }, dates) = (*journal, writer.mode.dates(journal));
         let mut legs: Vec<BookedLeg> = journal.legs.iter().map(BookedLeg::of).collect();
         writer.open_block(position, self.now);
-        for (leg, dated) in legs.iter_mut().zip(&dates) {
+        for (leg, own) in legs.iter_mut().zip(&dates) {
             let owners = [leg.debit.owner(), leg.credit.owner()];
-            leg.value_date = dated.filter(|it| owners.contains(&Some(it.tenant))).map(|it| it.date);
+            leg.value_date = owners.into_iter().find_map(|it| own.of(it?)).map(|it| it.date);
             writer.mention(leg.debit.owner(), true);
             writer.mention(leg.credit.owner(), false);
         }

@@ -129,6 +129,7 @@ impl Ledger {
                 reverses: None,
                 financing: None,
                 value_date: None,
+                sent_on: self.sending_day(),
                 origin: self.payout_origin(order, movement),
             };
             self.channels.pay(self.shard_of(&receiver), payment);

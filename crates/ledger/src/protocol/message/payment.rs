@@ -30,9 +30,11 @@ pub struct Payment {
     pub financing: Option<Financing>,
     /// Its value date, which applies to the accounts of the origin's tenant. Never set below level 3.
     pub value_date: Option<ValueDate>,
+    /// The day on which the payer's shard booked it. Never set below level 4.
+    pub sent_on: Option<ValueDate>,
 }
 
-extended!(Payment { transfer, debit, credit, amount, currency, kind, leg, is_whole; reverses + origin + financing + value_date });
+extended!(Payment { transfer, debit, credit, amount, currency, kind, leg, is_whole; reverses + origin + financing + value_date + sent_on });
 
 impl Payment {
     /// Whether this is an order's payout. No key waits for a payout's result.

@@ -67,11 +67,13 @@ pub(crate) enum Kind {
     Abort,
     /// The answer to `Commit` and `Abort`.
     Done,
+    /// `Commit` from feature level 4, with the day on which the coordinator posted its part.
+    CommitOn(Vec<(Currency, i64)>, ValueDate),
 }
 
 impl TransactionMessage {
     /// The money in flight in this message, which the sender has booked as due to the receiver.
     pub(crate) fn money(&self) -> &[(Currency, i64)] {
-        if let Kind::Commit(money) = &self.kind { money } else { &[] }
+        if let Kind::Commit(money) | Kind::CommitOn(money, _) = &self.kind { money } else { &[] }
     }
 }
