@@ -416,9 +416,11 @@ impl Reads {
         match reply.answer {
             Some(Answer::Events(page)) => {
                 let EventPage { events, shard, currency } = read(EventPage::read(&page))?;
+                let mut days = page.value_dates.iter().copied();
                 let show = |(place, event): &(EventPlace, Event)| {
                     let id = EventId { shard, place: *place, at: event.at };
-                    annotations.event((id, event), (account, currency))
+                    let date = days.next().and_then(convert::get_day);
+                    annotations.event((id, event), (account, currency), date)
                 };
                 let events: Vec<_> = events.iter().map(show).collect();
                 let limit = usize::try_from(limit).unwrap_or(usize::MAX);

@@ -435,6 +435,7 @@ async fn status(address: &str, group: u16) -> Option<ReplicaStatus> {
         | Answer::Bucket(_)
         | Answer::Transfers(_)
         | Answer::Clock(_)
+        | Answer::IsSettled(_)
         | Answer::Children(_)
         | Answer::List(_)
         | Answer::Statements(_) => None,

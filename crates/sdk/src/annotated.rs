@@ -23,7 +23,7 @@ pub struct Annotated<T> {
     pub memo: String,
     /// Its metadata. Empty if another tenant wrote it.
     pub metadata: BTreeMap<String, String>,
-    /// Set only for postings.
+    /// Set only for postings and events.
     pub(crate) value_date: Option<ValueDate>,
     /// Set only for events.
     pub(crate) refund: Option<Box<RefundSummary>>,

@@ -1,7 +1,7 @@
 //! Account events, and the webhook endpoints that receive them.
 
 use futures::{Stream, TryStreamExt};
-use ledger::{AccountId, Currency, EventFilter, EventId, Time};
+use ledger::{AccountId, Currency, EventFilter, EventId, Time, ValueDate};
 use tonic::Status;
 use wire::convert::{account_id, account_name};
 use wire::proto::v1;
@@ -52,6 +52,12 @@ pub struct Event {
 }
 
 impl Annotated<Event> {
+    /// The value date of a posting or a transaction. A posting without one counts on the day of its booking.
+    #[must_use]
+    pub const fn value_date(&self) -> Option<ValueDate> {
+        self.value_date
+    }
+
     /// The details of a `service_order` or `service_authorization` event.
     pub fn service_order(&self) -> Option<&v1::ServiceOrderEvent> {
         self.service_order.as_deref()
@@ -73,6 +79,7 @@ impl Event {
         let event = Self::read(&sent).ok_or(Error::Unreadable("event"))?;
         let refund = RefundSummary::read(&sent).map(Box::new);
         Ok(Annotated {
+            value_date: sent.value_date.parse().ok(),
             refund,
             credit: sent.credit.map(Box::new),
             service_order: sent.service_order.map(Box::new),

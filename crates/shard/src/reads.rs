@@ -2,6 +2,7 @@
 //! caller allows stale data.
 mod transfers;
 
+mod event_dates;
 mod lists;
 mod value_dates;
 
@@ -26,6 +27,7 @@ use wire::proto::cluster::{
 };
 use wire::{Failure, Reply};
 
+pub(crate) use self::event_dates::event_dates;
 pub(crate) use self::lists::tenant_events;
 
 /// Answers a read from this node's replica. `leader` is the leader that the node knows of.
@@ -53,6 +55,7 @@ pub async fn answer(
         Question::Dated(question) => {
             value_dates::answer(replica, &question, &mut mentioned).await?
         }
+        Question::Period(question) => Some(value_dates::period(replica, question)?),
         Question::Status(asked) => {
             replica.group().report_unreachable(asked.unreachable_leader);
             Some(replica.group().between_entries(|| status(node_id, leader, replica)).await)
@@ -343,8 +346,11 @@ async fn events(
     let events = events.map_err(failure)?;
     let objects = events.iter().flat_map(|(_, event)| Annotations::of_event(id, event));
     *mentioned = Mentioned(account.tenant, objects.collect());
+    let placed: Vec<_> = events.iter().map(|(place, event)| (id, *place, event)).collect();
+    let dates = event_dates(replica, &placed).await.map_err(failure)?;
+    let value_dates = events.iter().map(|(place, _)| put_day(dates.get(place).copied())).collect();
     let page = EventPage { events, shard: replica.shard(), currency: account.currency };
-    Ok(Some(ReplyAnswer::Events(EventsPage::from(&page))))
+    Ok(Some(ReplyAnswer::Events(EventsPage { value_dates, ..EventsPage::from(&page) })))
 }
 
 /// Runs on a blocking thread, because sorting the image and encoding a page would stall apply.

@@ -197,6 +197,8 @@ pub(super) struct EventView {
     #[serde(skip_serializing_if = "Option::is_none")]
     balance: Option<Amount>,
     #[serde(skip_serializing_if = "Option::is_none")]
+    value_date: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     credit: Option<serde_json::Value>,
     #[serde(skip_serializing_if = "Option::is_none")]
     service_order: Option<serde_json::Value>,
@@ -236,6 +238,7 @@ impl EventView {
             net: sum(refund.map(|refund| refund.net)),
             counter_account: event.counter.clone(),
             balance: sum(event.balance),
+            value_date: event.value_date().map(|date| date.to_string()),
             credit: event.credit().map(transcode::to_json),
             service_order: event.service_order().map(transcode::to_json),
             pay_score: event.pay_score().map(transcode::to_json),
@@ -257,6 +260,8 @@ impl Show for EventView {
         let Self { time, subject, id, .. } = self;
         let owed = owed.unwrap_or_default();
         let balance = self.balance.as_ref().map(|it| format!(", balance {it}")).unwrap_or_default();
+        let date =
+            self.value_date.as_ref().map(|it| format!(", value date {it}")).unwrap_or_default();
         let refund = self.out_refund_no.as_ref().or(self.refund.as_ref());
         let refund = refund.map(|it| format!(", refund {it}")).unwrap_or_default();
         let day = self.credit.as_ref().and_then(|credit| credit.get("days_past_due"));
@@ -264,7 +269,7 @@ impl Show for EventView {
         let day = day.map(|day| format!(" · day {day}")).unwrap_or_default();
         let memo = self.annotation.brief().map(|it| format!(" · {it}")).unwrap_or_default();
         format!(
-            "{time} {} {subject}{day}{amount}{balance}{owed}{payer}{refund}{memo} · {id}",
+            "{time} {} {subject}{day}{amount}{balance}{date}{owed}{payer}{refund}{memo} · {id}",
             paint.bold(word)
         )
     }

@@ -1,18 +1,24 @@
-//! Balances and statements by value date.
+//! Balances and statements by value date, and the wait until those of a closed period are final.
+
+use std::time::Duration;
 
 use crate::reads::ReadOptions;
+use futures::future::try_join_all;
 use ledger::Feature;
-use ledger::{AccountId, Rejection, Time};
-use runtime::Instant;
+use ledger::{AccountId, Rejection, TenantId, Time, ValueDate};
+use runtime::{Instant, sleep};
 use tonic::Status;
 use wire::convert::{self, Annotations, Page, PageToken, TenantContext};
 use wire::proto::cluster::read_reply::Answer;
 use wire::proto::cluster::read_request::Question;
-use wire::proto::cluster::{DatedQuestion, StatementPage};
+use wire::proto::cluster::{DatedQuestion, PeriodQuestion, StatementPage};
 use wire::proto::v1;
 use wire::status;
 
 use super::{Ask, Reads, annotations, read, refused, show};
+
+/// How often a shard is asked whether it has settled a period. A payment between groups takes a few milliseconds.
+const SETTLED_POLL: Duration = Duration::from_millis(20);
 
 impl Reads {
     pub(crate) async fn day_balances(
@@ -46,6 +52,41 @@ impl Reads {
         self.fill_repayment_kinds(context, &asked.parent, &mut shown.postings, options).await?;
         self.name_counterparties(context.tenant, account, &mut shown.postings, options).await?;
         Ok(shown)
+    }
+
+    /// Waits until no money that counts in a closed period is in transit. Every shard must already
+    /// reject its dates. The deadline ends the wait: a read that begins after it fails.
+    pub(crate) async fn await_settled(
+        &self,
+        tenant: TenantId,
+        last_day: ValueDate,
+        deadline: Instant,
+    ) -> Result<(), Status> {
+        if self.has(Feature::PaymentDates, &[], deadline).await? {
+            let last_day = convert::put_day(Some(last_day));
+            let period = PeriodQuestion { tenant: tenant.0, last_day };
+            let shards = 0..self.router.shards().count();
+            try_join_all(shards.map(|shard| self.await_settled_on(shard, period, deadline)))
+                .await?;
+        }
+        Ok(())
+    }
+
+    async fn await_settled_on(
+        &self,
+        shard: u16,
+        period: PeriodQuestion,
+        deadline: Instant,
+    ) -> Result<(), Status> {
+        loop {
+            let (link, question) = (self.group_link(shard), Question::Period(period));
+            let reply = self.ask(Ask { link, stale_ok: false, question, deadline }).await?;
+            match reply.answer {
+                Some(Answer::IsSettled(true)) => return Ok(()),
+                Some(Answer::IsSettled(false)) => sleep(SETTLED_POLL).await,
+                Some(_) | None => return read(None),
+            }
+        }
     }
 
     async fn ask_dated(

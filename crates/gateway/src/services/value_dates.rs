@@ -5,6 +5,7 @@ use tonic::{Request, Response, Status};
 use wire::convert::value_date_text;
 use wire::proto::v1;
 use wire::proto::v1::value_dates_server::ValueDates;
+use wire::{Failure, status};
 
 use crate::api::Api;
 
@@ -33,9 +34,14 @@ impl ValueDates for Api {
         call: Request<v1::ClosePeriodRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, caller) = self.authorize_write(&call)?;
-        let deadline = caller.deadline;
+        let (tenant, deadline) = (grant.context().tenant, caller.deadline);
         let posted = self.change_directory(grant.read(call.get_ref()), caller).await?;
-        self.await_shards(&Name::ClosedThrough(grant.context().tenant), deadline).await?;
+        self.await_shards(&Name::ClosedThrough(tenant), deadline).await?;
+        let last_day = self.follower.known().closed_through(tenant);
+        if let Some(last_day) = last_day {
+            let settled = self.reads.await_settled(tenant, last_day, deadline).await;
+            settled.map_err(|_| status::failure(Failure::OutcomeUnknown, None))?;
+        }
         Ok(Response::new(posted))
     }
 

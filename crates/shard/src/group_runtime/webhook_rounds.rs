@@ -1,5 +1,7 @@
 //! Reads what one round of a webhook endpoint needs from memory and the volumes.
 
+use std::collections::BTreeMap;
+
 use consensus::Replica;
 use ledger::{EventFilter, EventId, Order, Time};
 use products::endpoint::{Action, Body, DeliveryFailure, DeliveryResult, Lane, Task, Wanted};
@@ -7,6 +9,7 @@ use wire::convert::Annotations;
 use wire::proto::v1::Event;
 
 use super::tenant_webhooks;
+use crate::reads::event_dates;
 
 /// The work of one round.
 pub(super) enum Found {
@@ -54,19 +57,22 @@ async fn account_events(
     wanted: &Wanted,
 ) -> Option<Vec<(EventId, Event)>> {
     let &Wanted { account, after, filter, new_max, .. } = wanted;
-    let mut found = Vec::new();
-    for late in &wanted.late {
-        let before = late.place.before();
-        found.extend(replica.events(account, before, (EventFilter::All, 1)).await.ok()?);
-    }
-    if new_max > 0 {
-        found.extend(replica.events(account, after, (filter, new_max)).await.ok()?);
+    let mut pages: Vec<_> =
+        wanted.late.iter().map(|late| (late.place.before(), (EventFilter::All, 1))).collect();
+    pages.extend((new_max > 0).then_some((after, (filter, new_max))));
+    let (mut found, mut dates) = (Vec::new(), BTreeMap::new());
+    for (after, which) in pages {
+        let page = replica.events(account, after, which).await.ok()?;
+        let placed: Vec<_> = page.iter().map(|(place, event)| (account, *place, event)).collect();
+        dates.extend(event_dates(replica, &placed).await.ok()?);
+        found.extend(page);
     }
     let objects = found.iter().flat_map(|(_, it)| Annotations::of_event(account, it)).collect();
     let annotations = Annotations(replica.annotations(endpoint.tenant, objects).await.ok()?);
     let events = found.into_iter().map(|(place, event)| {
         let id = EventId { shard: replica.shard(), place, at: event.at };
-        (id, annotations.event((id, &event), (account, endpoint.currency)))
+        let date = dates.get(&place).copied();
+        (id, annotations.event((id, &event), (account, endpoint.currency), date))
     });
     Some(events.collect())
 }

@@ -1,4 +1,4 @@
-//! Answers a question about an account by value date.
+//! Answers a question about an account by value date, or about a closed period.
 
 use bytes::Bytes;
 use consensus::Replica;
@@ -7,12 +7,18 @@ use ledger::{AccountId, TenantId, codec};
 use wire::Failure;
 use wire::convert::{Annotations, get_day, put_day};
 use wire::proto::cluster::read_reply::Answer;
-use wire::proto::cluster::{DatedQuestion, Posting, StatementPage};
+use wire::proto::cluster::{DatedQuestion, PeriodQuestion, Posting, StatementPage};
 
 use super::{Mentioned, failure, find_account, read_u128};
 
 fn balance_bytes(balance: i128) -> Bytes {
     balance.to_be_bytes().to_vec().into()
+}
+
+pub(super) fn period(replica: &Replica, question: PeriodQuestion) -> Result<Answer, Failure> {
+    let last_day = get_day(question.last_day).ok_or(Failure::InvalidRecord)?;
+    let tenant = TenantId(question.tenant);
+    Ok(Answer::IsSettled(replica.with_ledger(|it| it.has_settled_through(tenant, last_day))))
 }
 
 pub(super) async fn answer(

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use ledger::{
     AccountId, Annotated, Annotation, Currency, Event, EventId, JournalKind, OrderId, Posting,
-    TransferId, codec,
+    TransferId, ValueDate, codec,
 };
 use products::EventKind;
 
@@ -84,14 +84,16 @@ impl Annotations {
         Ok(shown)
     }
 
-    /// [`super::event`], with its memo and metadata.
+    /// [`super::event`], with its memo, metadata and value date.
     #[must_use]
     pub fn event(
         &self,
         (id, event): (EventId, &Event),
         (account, currency): (AccountId, Currency),
+        value_date: Option<ValueDate>,
     ) -> v1::Event {
         let mut shown = super::event((id, event), (account, currency));
+        shown.value_date = super::value_date_text(value_date);
         if !self.0.is_empty() {
             (shown.memo, shown.metadata) = self.fields(Self::of_event(account, event));
         }

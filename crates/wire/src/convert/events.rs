@@ -37,6 +37,7 @@ impl From<&EventPage> for cluster::EventsPage {
             events: page.events.iter().map(write).collect(),
             shard: page.shard.into(),
             currency: page.currency.number().into(),
+            value_dates: Vec::new(),
         }
     }
 }

@@ -195,6 +195,7 @@ impl FakeNode {
             }
             Question::Statement(asked) => statement(&ledger, &asked).map(Told::Statement),
             Question::Dated(_) | Question::Group(_) => None,
+            Question::Period(_) => Some(Told::IsSettled(true)),
             Question::Statements(asked) => Some(Told::Statements(statements(&ledger, &asked))),
             Question::Clock(_) => Some(Told::Clock(wire::proto::cluster::ClockAnswer {
                 now_ms: ledger.now().0,

@@ -2,10 +2,12 @@
 
 use consensus::{ReadError, Replica};
 use ledger::lists::{Slice, Window};
-use ledger::{AccountId, Event, EventId, Ledger, Posting, Sequence};
+use ledger::{AccountId, Event, EventId, EventPlace, Ledger, Posting, Sequence};
 use wire::convert::Annotations;
 use wire::lists::EventList;
 use wire::proto::v1;
+
+use crate::reads::event_dates;
 
 pub(super) async fn rows(
     replica: &Replica,
@@ -36,9 +38,13 @@ pub(super) async fn rows(
     let objects =
         events.rows.iter().flat_map(|(_, (to, event))| Annotations::of_event(*to, event)).collect();
     let annotations = Annotations(replica.annotations(list.tenant, objects).await?);
+    let placed: Vec<_> =
+        events.rows.iter().map(|(at, (to, event))| (*to, EventPlace::from(*at), event)).collect();
+    let dates = event_dates(replica, &placed).await?;
     Ok(events.filter_map(|position, (account, event)| {
         let id = EventId { shard: replica.shard(), place: position.into(), at: event.at };
-        Some(annotations.event((id, &event), (account, owned(account)?.currency)))
+        let date = dates.get(&id.place).copied();
+        Some(annotations.event((id, &event), (account, owned(account)?.currency), date))
     }))
 }
 

@@ -1,0 +1,44 @@
+//! The value dates of events. They are stored with the postings and transactions that the events report.
+
+use std::collections::BTreeMap;
+
+use consensus::{ReadError, Replica};
+use ledger::value_dates::PostingDates;
+use ledger::{
+    AccountId, ChildScan, Event, EventPlace, Parent, Sequence, TransactionRecord, ValueDate,
+};
+use products::EventKind;
+
+/// The value dates of those events that have one. An account's postings among the events must be
+/// consecutive, because one scan covers them all.
+pub(crate) async fn event_dates(
+    replica: &Replica,
+    events: &[(AccountId, EventPlace, &Event)],
+) -> Result<BTreeMap<EventPlace, ValueDate>, ReadError> {
+    let mut runs = BTreeMap::<AccountId, (Sequence, Sequence, usize)>::new();
+    let (mut transactions, mut scans) = (Vec::new(), Vec::new());
+    for &(account, place, event) in events {
+        let kind = EventKind::read(&event.what);
+        if let Some(EventKind::Posted { .. }) = kind {
+            let own = Sequence { at: event.at, index: place.index, number: place.number };
+            let (oldest, newest, count) = runs.entry(account).or_insert((own, own, 0));
+            (*oldest, *newest) = (own.min(*oldest), own.max(*newest));
+            *count = count.saturating_add(1);
+        } else if let Some(EventKind::Transaction { id, .. }) = kind {
+            transactions.push(place);
+            scans.push(ChildScan::newest(Parent::transaction(id)));
+        }
+    }
+    for (account, (oldest, newest, count)) in runs {
+        scans.push(PostingDates::scan_run(account, oldest, newest, count));
+    }
+
+    let mut found = replica.children(&scans).await?.into_iter();
+    let mut dates = BTreeMap::new();
+    for (place, versions) in transactions.into_iter().zip(&mut found) {
+        let record = versions.first().and_then(|newest| TransactionRecord::read(&newest.value));
+        dates.extend(record.and_then(|it| it.value_date).map(|date| (place, date)));
+    }
+    dates.extend(PostingDates(found.flatten().collect()).by_event());
+    Ok(dates)
+}
