@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 
 use crate::accounts::account::Account;
 use crate::accounts::funding::Funding;
-use crate::accounts::hold::{HoldChange, HoldState};
+use crate::accounts::hold::{Hold, HoldState};
 use crate::accounts::protection::Approval;
 use crate::collections::index::Place;
 use crate::cross_shard::dispatch::Dispatch;
@@ -523,8 +523,8 @@ impl Ledger {
     }
 
     fn touch_hold(&mut self, id: HoldId) {
-        let is_due = self.holds.get(&id).is_some_and(|hold| hold.expires_at <= self.now);
-        if is_due && !Plant::DeadlineByTimer.is_on() {
+        let is_due = |hold: &Hold| hold.is_reserving() && hold.expires_at <= self.now;
+        if self.holds.get(&id).is_some_and(is_due) && !Plant::DeadlineByTimer.is_on() {
             self.expire(id);
         }
     }
@@ -544,7 +544,6 @@ impl Ledger {
         let account = self.accounts.get(&hold.debit).expect("a hold's account exists").account;
 
         self.write_account(account.after_release(hold.remaining, true), None);
-        self.end_hold(&hold, hold.ended(HoldState::Expired, self.now));
-        self.report_hold(&hold, HoldChange::Expired, hold.remaining);
+        self.release_hold(&hold, &hold, HoldState::Expired);
     }
 }

@@ -125,14 +125,16 @@ impl Ledger {
         }
         let mut of: BTreeMap<AccountId, (u64, u32)> = BTreeMap::new();
         for hold in self.holds.values() {
-            let used = hold.posted.saturating_add(hold.remaining);
-            if used != hold.amount.minor() || hold.state != HoldState::Active || hold.remaining == 0
-            {
+            let open = hold.remaining.saturating_add(hold.transit.map_or(0, |it| it.minor));
+            let (used, amount) = (hold.posted.saturating_add(open), hold.amount.minor());
+            // Only a hold with a payee on another shard releases money before it ends.
+            let adds_up = used == amount || used < amount && !self.is_here(&hold.credit);
+            if !adds_up || hold.state != HoldState::Active || open == 0 {
                 return Err(Violation::Hold { account: hold.debit });
             }
             let (held, holds) = of.entry(hold.debit).or_default();
             *held = held.saturating_add(hold.remaining);
-            *holds = holds.saturating_add(1);
+            *holds = holds.saturating_add(hold.is_reserving().into());
         }
         for (account, prepared) in self.transactions.held() {
             let (held, _) = of.entry(account).or_default();

@@ -191,6 +191,8 @@ features! {
     LEVEL_4 {
         // The ledger.
 
+        /// A post of a hold counts as posted when it is sent, even if another shard returns it.
+        ConfirmedPosts,
         /// Each shard counts its side of a payment on its own day, and closing a period waits for no payment.
         PaymentDates,
         // Products.

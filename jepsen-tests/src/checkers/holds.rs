@@ -116,8 +116,12 @@ fn lives(hold: &str, story: &Story<'_>, quiet: u64, verdict: &mut Verdict) {
     let all = story.posts.values().map(|(amount, ..)| *amount).fold(0, i64::saturating_add);
     for (op, seen) in &story.seen {
         let index = op.index;
+        // A post in transit is in neither sum, and delays the hold's end.
+        let counted = seen.posted.saturating_add(seen.remaining);
+        let is_in_transit =
+            op.began < quiet && seen.stage == HoldStage::Active && counted < seen.amount;
         let fits = match seen.stage {
-            HoldStage::Active => seen.posted.saturating_add(seen.remaining) == seen.amount,
+            HoldStage::Active => counted == seen.amount || is_in_transit,
             HoldStage::Posted | HoldStage::Voided | HoldStage::Expired => {
                 seen.remaining == 0 && seen.posted <= seen.amount
             }
@@ -130,7 +134,8 @@ fn lives(hold: &str, story: &Story<'_>, quiet: u64, verdict: &mut Verdict) {
             format!("line {index}: {hold} shows {posted} posted where {before} was acknowledged")
         });
         let voided = story.void.is_some_and(|void| void.ended < op.began);
-        verdict.expect(!voided || seen.stage == HoldStage::Voided, || {
+        let is_released = seen.stage == HoldStage::Voided || (is_in_transit && seen.remaining == 0);
+        verdict.expect(!voided || is_released, || {
             format!("line {index}: {hold} was voided, but is {:?}", seen.stage)
         });
         let ended = seen.stage != HoldStage::Active;

@@ -16,7 +16,7 @@ impl Record for Hold {
     }
 }
 
-/// Both indexes are derived from the table.
+/// Both indexes are derived from the table. They omit holds with nothing left to expire.
 #[derive(Debug)]
 pub(crate) struct Holds {
     active: Table<Hold>,
@@ -51,21 +51,23 @@ impl Holds {
     /// If it is not active. Ended holds belong in history.
     pub(crate) fn put(&mut self, hold: Hold) {
         assert!(hold.state == HoldState::Active, "{} has ended", hold.id);
-        self.by_account.insert((hold.debit, hold.expires_at, hold.id));
-        self.by_deadline.insert((hold.expires_at, hold.id));
+        if hold.is_reserving() {
+            self.by_account.insert((hold.debit, hold.expires_at, hold.id));
+            self.by_deadline.insert((hold.expires_at, hold.id));
+        } else {
+            self.unindex(&hold);
+        }
         self.active.put(hold);
     }
 
-    /// Removes a hold from both indexes, before it is written with another deadline.
-    #[cfg(next_level)]
+    /// Removes a hold from both indexes.
     pub(crate) fn unindex(&mut self, hold: &Hold) {
         self.by_account.remove(&(hold.debit, hold.expires_at, hold.id));
         self.by_deadline.remove(&(hold.expires_at, hold.id));
     }
 
     pub(crate) fn remove(&mut self, hold: &Hold) {
-        self.by_account.remove(&(hold.debit, hold.expires_at, hold.id));
-        self.by_deadline.remove(&(hold.expires_at, hold.id));
+        self.unindex(hold);
         self.active.remove(&hold.id);
     }
 
@@ -88,10 +90,10 @@ impl Holds {
         self.active.get(id)
     }
 
-    /// Whether both indexes have as many entries as the table.
+    /// Whether both indexes have an entry for each hold that reserves money.
     pub(crate) fn is_in_order(&self) -> bool {
-        let lens = [self.by_account.len(), self.by_deadline.len()];
-        lens.iter().all(|len| *len == self.active.len())
+        let reserving = self.values().filter(|hold| hold.is_reserving()).count();
+        [self.by_account.len(), self.by_deadline.len()] == [reserving; 2]
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Time> {

@@ -3,14 +3,17 @@
 //! A hold is *active* until it ends, and it ends once. Any command that names the account or the
 //! hold first expires it if it is overdue in log time, so a late timer never changes a decision.
 //!
-//! Invariant: `posted + released + remaining = amount` (I4), and only an active hold has anything
-//! remaining.
+//! A post to another shard is *in transit* until that shard answers. Only then does it count as
+//! posted or, if it came back, as released. The hold ends after the last answer.
+//!
+//! Invariant: `posted + in transit + released + remaining = amount` (I4), and only an active hold
+//! has anything remaining or in transit.
 
 use bincode::{Decode, Encode};
 
 use crate::model::amount::{Amount, Currency};
 use crate::model::extended::extended;
-use crate::model::id::{AccountId, HoldId, TenantId, Time};
+use crate::model::id::{AccountId, HoldId, TenantId, Time, TransferId};
 
 /// Bounds the work of expiring one account's holds before a command.
 pub const HOLDS_PER_ACCOUNT_MAX: u32 = 1_024;
@@ -20,7 +23,7 @@ pub enum HoldState {
     Active,
     /// Posted in full, or in part with the rest released.
     Posted,
-    /// Released by a void.
+    /// Released by a void, or because its posts came back.
     Voided,
     /// Released at its deadline.
     Expired,
@@ -32,7 +35,7 @@ pub enum HoldChange {
     Placed,
     /// Part or all of the hold was posted.
     Posted,
-    /// The remainder was released by a void or after a post.
+    /// The remainder was released by a void or after a post, or a post came back.
     Released,
     /// The remainder was released at the deadline.
     Expired,
@@ -63,24 +66,50 @@ pub struct Hold {
     pub ended_at: Option<Time>,
     /// When it was placed, if the payee is on another shard, which has yet to check tenant isolation.
     pub agreed_at: Option<Time>,
+    /// Never set below level 4.
+    pub(crate) transit: Option<Transit>,
 }
 
-extended!(Hold { id, debit, credit, amount, posted, remaining, expires_at, tenant, currency, state; ended_at + agreed_at });
+/// A hold's posts that the payee's shard has yet to answer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
+pub(crate) struct Transit {
+    /// The first of them. An earlier post may be unanswered too, if it was sent below level 4.
+    pub(crate) since: TransferId,
+    /// Their sum, in minor units.
+    pub(crate) minor: u64,
+    /// Set once nothing remains: the state to end in, and the remainder that was released.
+    pub(crate) end: Option<(HoldState, u64)>,
+}
+
+extended!(Hold { id, debit, credit, amount, posted, remaining, expires_at, tenant, currency, state; ended_at + agreed_at + transit });
 
 impl Hold {
-    /// The hold in a final state, with nothing remaining.
-    #[must_use]
-    pub const fn ended(&self, state: HoldState, at: Time) -> Self {
-        Self { remaining: 0, state, ended_at: Some(at), ..*self }
+    /// Whether it still reserves money. An active hold that does not only waits for its posts.
+    pub(crate) const fn is_reserving(&self) -> bool {
+        self.remaining > 0
     }
 
-    /// The hold after `minor` units are posted. It ends if nothing remains or `release_rest` is
-    /// set.
-    #[must_use]
-    pub const fn after_post(&self, minor: u64, release_rest: bool, at: Time) -> Self {
+    /// The hold with its remainder released. It ends in `state`, unless a post is in transit.
+    pub(crate) const fn released(&self, state: HoldState, at: Time) -> Self {
+        match self.transit {
+            None => Self { remaining: 0, state, ended_at: Some(at), ..*self },
+            Some(transit) => {
+                let transit = Some(Transit { end: Some((state, self.remaining)), ..transit });
+                Self { remaining: 0, transit, ..*self }
+            }
+        }
+    }
+
+    /// The hold after `minor` units are posted.
+    pub(crate) const fn after_post(&self, minor: u64) -> Self {
         let posted = self.posted.saturating_add(minor);
-        let remaining = self.remaining.saturating_sub(minor);
-        let after = Self { posted, remaining, ..*self };
-        if remaining == 0 || release_rest { after.ended(HoldState::Posted, at) } else { after }
+        Self { posted, remaining: self.remaining.saturating_sub(minor), ..*self }
+    }
+
+    /// The hold after `minor` units are sent to the payee's shard.
+    pub(crate) fn after_send(&self, minor: u64, post: TransferId) -> Self {
+        let earlier = self.transit.unwrap_or(Transit { since: post, minor: 0, end: None });
+        let transit = Some(Transit { minor: earlier.minor.saturating_add(minor), ..earlier });
+        Self { transit, remaining: self.remaining.saturating_sub(minor), ..*self }
     }
 }

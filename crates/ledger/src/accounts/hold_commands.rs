@@ -1,8 +1,9 @@
 //! Placing, posting and voiding holds. Overdue holds are expired before any of these runs.
 
-use crate::accounts::hold::{Hold, HoldChange, HoldState};
+use crate::accounts::hold::{Hold, HoldChange, HoldState, Transit};
 use crate::accounts::protection::{Approval, Debit, DebitId};
 use crate::cross_shard::dispatch::{Dispatch, RemoteLeg};
+use crate::feature::Feature;
 use crate::history::fetched::Fetched;
 use crate::history::journal::{Journal, PostedLeg};
 use crate::ledger::Ledger;
@@ -11,6 +12,7 @@ use crate::model::amount::Amount;
 use crate::model::id::{HoldId, TenantId};
 use crate::model::posting::JournalKind;
 use crate::protocol::batch::{Command, HOLD_MS_MAX};
+use crate::protocol::message::payment::Payment;
 use crate::protocol::rejection::Rejection;
 
 impl Ledger {
@@ -66,6 +68,7 @@ impl Ledger {
             state: HoldState::Active,
             ended_at: None,
             agreed_at: (origin.is_some() && !self.is_here(credit)).then_some(self.now),
+            transit: None,
         };
         self.write_hold(placed);
         self.report_hold(&placed, HoldChange::Placed, amount.minor());
@@ -88,13 +91,18 @@ impl Ledger {
         if amount.minor() > remaining {
             return Err(Rejection::HoldExceeded { remaining, requested: amount.minor() });
         }
-        let after = hold.after_post(amount.minor(), *release_rest, self.now);
-        let mut debit = self.payee(&hold.debit)?.after_post(amount)?;
-        let rest = remaining.saturating_sub(amount.minor());
-        if after.state != HoldState::Active {
-            debit = debit.after_release(rest, true);
-        }
         let is_here = self.is_here(&hold.credit);
+        let awaits_answer = !is_here && self.has(Feature::ConfirmedPosts);
+        let after = if awaits_answer {
+            hold.after_send(amount.minor(), self.transfer_at(position))
+        } else {
+            hold.after_post(amount.minor())
+        };
+        let is_last = *release_rest || !after.is_reserving();
+        let mut debit = self.payee(&hold.debit)?.after_post(amount)?;
+        if is_last {
+            debit = debit.after_release(after.remaining, true);
+        }
         let leg = if is_here {
             PostedLeg::new(debit, self.payee(&hold.credit)?.after_credit(amount)?, amount)
         } else {
@@ -104,12 +112,13 @@ impl Ledger {
 
         let kind = JournalKind::Post;
         self.write(position, &Journal::new(kind, &[leg]));
-        self.report_hold(&hold, HoldChange::Posted, amount.minor());
-        if after.state == HoldState::Active {
-            self.write_hold(after);
+        if !awaits_answer {
+            self.report_hold(&hold, HoldChange::Posted, amount.minor());
+        }
+        if is_last {
+            self.release_hold(&hold, &after, HoldState::Posted);
         } else {
-            self.end_hold(&hold, after);
-            self.report_hold(&hold, HoldChange::Released, rest);
+            self.write_hold(after);
         }
         if is_here {
             return Ok(None);
@@ -140,9 +149,57 @@ impl Ledger {
         let account = self.payee(&hold.debit)?;
 
         self.write_account(account.after_release(hold.remaining, true), None);
-        self.end_hold(&hold, hold.ended(HoldState::Voided, self.now));
-        self.report_hold(&hold, HoldChange::Released, hold.remaining);
+        self.release_hold(&hold, &hold, HoldState::Voided);
         Ok(())
+    }
+
+    /// Replaces the `stored` hold with `hold` less its remainder, which its account no longer
+    /// holds. The end and its event wait for any posts in transit.
+    pub(crate) fn release_hold(&mut self, stored: &Hold, hold: &Hold, state: HoldState) {
+        let released = hold.released(state, self.now);
+        if released.transit.is_some() {
+            self.write_hold(released);
+            return;
+        }
+        self.end_hold(stored, released);
+        let is_expired = state == HoldState::Expired;
+        let change = if is_expired { HoldChange::Expired } else { HoldChange::Released };
+        self.report_hold(hold, change, hold.remaining);
+    }
+
+    /// The hold that an unsettled payment posts, if any.
+    #[inline]
+    pub(crate) fn hold_of(&self, payment: &Payment) -> Option<HoldId> {
+        if payment.kind != JournalKind::Post {
+            return None;
+        }
+        let post = self.channels.waiting().get(&payment.transfer)?;
+        Some(HoldId::from_u128(post.scoped.subject))
+    }
+
+    /// Counts a post that the payee's shard has answered. Returned money is not held again.
+    pub(crate) fn settle_post(&mut self, id: HoldId, payment: &Payment, is_returned: bool) {
+        let Some(stored) = self.holds.get(&id).copied() else { return };
+        let Some(transit) = stored.transit.filter(|it| it.since <= payment.transfer) else {
+            return;
+        };
+        let minor = payment.amount.minor();
+        let (change, posted) = if is_returned {
+            (HoldChange::Released, stored.posted)
+        } else {
+            (HoldChange::Posted, stored.posted.saturating_add(minor))
+        };
+        self.report_hold(&stored, change, minor);
+        let left = transit.minor.saturating_sub(minor);
+        let unanswered = (left > 0).then_some(Transit { minor: left, ..transit });
+        let hold = Hold { posted, transit: unanswered, ..stored };
+        let Some((state, remaining)) = transit.end else {
+            self.write_hold(hold);
+            return;
+        };
+        let is_unpaid = state == HoldState::Posted && posted == 0 && left == 0;
+        let state = if is_unpaid { HoldState::Voided } else { state };
+        self.release_hold(&stored, &Hold { remaining, ..hold }, state);
     }
 
     /// The longest timeout at the current feature level.
@@ -164,10 +221,7 @@ impl Ledger {
             .any_hold(id, fetched)
             .filter(|hold| hold.tenant == tenant)
             .ok_or(Rejection::HoldNotFound)?;
-        match hold.state {
-            HoldState::Active => Ok(hold),
-            HoldState::Posted | HoldState::Voided | HoldState::Expired => Err(Rejection::HoldEnded),
-        }
+        if hold.is_reserving() { Ok(hold) } else { Err(Rejection::HoldEnded) }
     }
 
     /// An active or ended hold, unless it is past retention.

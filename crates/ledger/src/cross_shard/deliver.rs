@@ -178,7 +178,7 @@ impl Ledger {
             self.channels.waiting().prefetch(&keys);
             self.recent.prefetch(&keys, None);
         }
-        let mut returned = Vec::new();
+        let (mut returned, mut posts) = (Vec::new(), Vec::new());
         let mut refused = refused.iter().peekable();
         for (number, payment) in payments {
             let refusal = refused.next_if(|(refused, _)| refused == number).map(|(_, why)| *why);
@@ -188,10 +188,17 @@ impl Ledger {
                 self.record_refusal(payment, refusal);
                 returned.push((*payment, refusal));
             }
+            if let Some(hold) = self.hold_of(payment) {
+                posts.push((hold, payment, refusal.is_some()));
+            }
             self.leg_settled(payment, refusal);
         }
         if !returned.is_empty() {
             self.return_payments(position, from, &returned);
+        }
+        // A hold's events follow the money that they report.
+        for (hold, payment, is_returned) in posts {
+            self.settle_post(hold, payment, is_returned);
         }
     }
 

@@ -36,8 +36,7 @@ pub struct CutImage {
     accounts: Vec<Arc<Page<StoredAccount>>>,
     holds: Vec<Arc<Page<Hold>>>,
     limits: Limits,
-    /// The amounts that transactions hold, by account. They are not among the holds, so the image
-    /// shows them as not held.
+    /// The amounts that transactions hold, by account.
     prepared: BTreeMap<AccountId, u64>,
     order: OnceLock<Order>,
 }
@@ -73,7 +72,8 @@ impl CutImage {
     }
 
     /// The accounts after an id in id order, including system accounts. Fewer than `limit` means
-    /// the end. Holds that were overdue at the cut count as released.
+    /// the end. Holds that were overdue at the cut count as released. `held` leaves out
+    /// [`Self::prepared`], so that it can be compared with the holds.
     ///
     /// The first call of this or of [`Self::holds_after`] sorts all records.
     #[must_use]
@@ -83,12 +83,18 @@ impl CutImage {
         let begin = accounts.partition_point(|row| read(row).map(|account| account.id) <= after);
         let page = accounts.iter().skip(begin).take(limit).filter_map(read);
         page.map(|account| {
-            let prepared = self.prepared.get(&account.id).copied().unwrap_or(0);
-            let account = Account { held: account.held.saturating_sub(prepared), ..account };
+            let held = account.held.saturating_sub(self.prepared(&account.id));
+            let account = Account { held, ..account };
             let released = expired.get(&account.id).map_or(&[][..], Vec::as_slice);
             released.iter().fold(account, |account, minor| account.after_release(*minor, true))
         })
         .collect()
+    }
+
+    /// What transactions held of an account at the cut, in minor units.
+    #[must_use]
+    pub fn prepared(&self, account: &AccountId) -> u64 {
+        self.prepared.get(account).copied().unwrap_or(0)
     }
 
     /// Pairs an account with its overdraft limit at the cut.
@@ -109,12 +115,13 @@ impl CutImage {
     fn order(&self) -> &Order {
         self.order.get_or_init(|| {
             let mut expired: BTreeMap<AccountId, Vec<u64>> = BTreeMap::new();
+            let reserving = || rows(&self.holds).filter(|(_, hold)| hold.is_reserving());
             let is_active = |hold: &Hold| hold.expires_at > self.at;
-            for (_, hold) in rows(&self.holds).filter(|(_, hold)| !is_active(hold)) {
+            for (_, hold) in reserving().filter(|(_, hold)| !is_active(hold)) {
                 expired.entry(hold.debit).or_default().push(hold.remaining);
             }
             let accounts = rows(&self.accounts).map(|(row, stored)| (stored.account.id, row));
-            let holds = rows(&self.holds).filter(|(_, hold)| is_active(hold));
+            let holds = reserving().filter(|(_, hold)| is_active(hold));
             let holds = holds.map(|(row, hold)| (hold.id, row));
             Order { accounts: sorted(accounts), holds: sorted(holds), expired }
         })

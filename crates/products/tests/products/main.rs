@@ -12,6 +12,7 @@ mod dormancy;
 mod encoding;
 mod endpoints;
 mod envelopes;
+mod holds;
 mod joint_steps;
 mod layouts;
 mod lines;

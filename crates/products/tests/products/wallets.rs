@@ -7,10 +7,10 @@
     reason = "a test that panics has failed"
 )]
 
-use ledger::directory::{LEVEL_2, LEVEL_FIRST, Name, Record};
+use ledger::directory::{LEVEL_2, LEVEL_3, LEVEL_FIRST, LEVEL_MAX, Name, Record};
 use ledger::{
-    AccountId, AccountKind, Command, Currency, EventPlace, HoldId, Leg, Limit, OrderId, Rejection,
-    TenantId,
+    AccountId, AccountKind, Authority, Command, Currency, EventPlace, FreezeScope, HoldId, Leg,
+    Limit, OrderId, Rejection, TenantId,
 };
 use products::bank::Word;
 use products::customer::wallet::{
@@ -191,6 +191,32 @@ fn the_wallets_of_one_owner_share_a_limit_within_one_transfer() {
         over(50, Limit::User)
     );
     assert_eq!(scene.send(payee, UNITS), Ok(()));
+}
+
+#[test]
+fn a_returned_post_of_a_hold_does_not_count() {
+    for (level, used) in [(LEVEL_3, 100), (LEVEL_MAX, 0)] {
+        let mut scene = Scene::new(level, Layout::CrossShard, 1);
+        scene.protect();
+        scene.act(&Action::Limit(Some(300))).unwrap();
+        let (debit, credit) = (scene.payer.account, scene.payee.account);
+        let (hold, amount) = (HoldId::in_slot(1 << 64, debit.slot()), minor(100));
+        let (scope, authority) = (FreezeScope::All, Authority::User);
+        scene.command(Command::Freeze { account: credit, scope, authority }).unwrap();
+        scene.authorize(credit, 100);
+        scene
+            .command(Command::Hold {
+                debit,
+                hold,
+                credit,
+                amount,
+                currency: CNY,
+                timeout_ms: 1_000,
+            })
+            .unwrap();
+        scene.command(Command::Post { hold, amount: None, release_rest: false }).unwrap_err();
+        assert_eq!(scene.used(Count::Out), used, "level {level}");
+    }
 }
 
 #[test]
