@@ -13,6 +13,7 @@ use super::payments::Payments;
 use super::plan::{Plan, ROWS_PER_PASS};
 use super::progress::Progress;
 use super::resume::Admitted;
+use super::retries::last_outcome;
 use super::settle::RetryDeadline;
 use super::sink::{PaymentSink, Verdict};
 use super::spelling::OVERRIDE;
@@ -75,8 +76,9 @@ impl Import {
             checked = checked.saturating_add(chunk.len() as u64);
             let outcomes = all(chunk.iter().map(async |row| {
                 let Some(&payer) = run.accounts.get(&row.payer) else { return Ok(Outcome::Unused) };
-                let outcome = history.outcome(payer, &keys.payment(scheme, row, 1)).await?;
-                if outcome == Outcome::Unused && !self.map.exact_names {
+                let outcome = last_outcome(history, payer, keys.payment(scheme, row, 1)).await?;
+                let is_retried = outcome == Outcome::Rejected && self.retries_identities();
+                if (outcome == Outcome::Unused || is_retried) && !self.map.exact_names {
                     self.check_new_identity(history, keys, payer, row, has_bookmarks).await?;
                 }
                 Ok(outcome)

@@ -155,6 +155,7 @@ impl Import {
                     namespace: self.map.namespace.clone(),
                     digest: hash.finalize().into(),
                     sheet,
+                    has_identity: self.map.has_identity(),
                 });
             }
             hash.update(bytes);

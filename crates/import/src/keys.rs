@@ -27,6 +27,7 @@ pub(super) struct Keys {
     pub(super) digest: [u8; 32],
     /// The sheet that the user chose, or empty.
     pub(super) sheet: String,
+    pub(super) has_identity: bool,
 }
 
 impl Keys {
@@ -71,8 +72,12 @@ impl Keys {
         format!("import/file/{}", hex(self.table()))
     }
 
-    /// The bookmark that exists if this file retries the rejected key.
+    /// The bookmark that exists if the rejected key is retried. An identity is the same payment in
+    /// every file, so all files share its bookmark. Other rows have one for each file.
     pub(super) fn retry_bookmark(&self, key: &str) -> String {
+        if self.has_identity {
+            return format!("import/retry/{key}");
+        }
         format!("{}/retry/{key}", self.file_bookmark())
     }
 
@@ -120,7 +125,12 @@ mod tests {
 
     #[test]
     fn keys_never_change() {
-        let keys = Keys { namespace: "berka".to_owned(), digest: [7; 32], sheet: String::new() };
+        let keys = Keys {
+            namespace: "berka".to_owned(),
+            digest: [7; 32],
+            sheet: String::new(),
+            has_identity: false,
+        };
         let (payer, payee) = (AccountId::from_u128(1), AccountId::from_u128(2));
         let amount = ledger::Amount::from_minor(5).unwrap();
         let row = Row {

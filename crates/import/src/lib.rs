@@ -8,7 +8,7 @@
 //! 3. `accounts` finds the accounts that the rows mean, and `overlap` stops if an earlier import (`run_log`) paid some rows.
 //!    `keying`, `spelling`, `rounding`, `identities`, `moved` and `unrecorded` stop if a paid row may have got a new key.
 //! 4. `run` opens the accounts and makes the `payments`, in batches that `settle` repeats until every outcome is known.
-//!    Rows with `dates` are first put into `replay_order`.
+//!    Rows with `dates` are first put into `replay_order`. Rejected rows get new keys for their `retries`.
 //! 5. `tally`, `report` and `progress` say what happened.
 //!
 //! Invariants:
@@ -35,6 +35,7 @@ mod released;
 mod replay_order;
 mod report;
 mod resume;
+mod retries;
 mod rounding;
 mod row;
 mod run;

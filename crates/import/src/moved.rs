@@ -10,10 +10,11 @@ use ledger::AccountId;
 use super::accounts::Accounts;
 use super::alias_trail::AliasTrail;
 use super::job::{Import, OnPaid};
-use super::keys::{Keys, RETRIES_MAX, Scheme};
+use super::keys::{Keys, Scheme};
 use super::overlap::READ_DIFFERENTLY;
 use super::report::Entry;
 use super::resume::Admitted;
+use super::retries::last_outcome;
 use super::row::Row;
 use super::spool::{CHUNK_ROWS, chunk};
 use crate::history::{History, Outcome, all};
@@ -159,12 +160,8 @@ impl<H: History> Lookup<'_, H> {
             {
                 key = Keys::again(&key, label);
             }
-            for _ in 0..=RETRIES_MAX {
-                match self.history.outcome(payer, &key).await? {
-                    Outcome::Paid(..) => return Ok(true),
-                    Outcome::Rejected => key = Keys::retry(&key),
-                    Outcome::Unused => break,
-                }
+            if matches!(last_outcome(self.history, payer, key).await?, Outcome::Paid(..)) {
+                return Ok(true);
             }
         }
         Ok(false)

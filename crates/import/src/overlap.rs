@@ -3,6 +3,7 @@
 //! Content keys alone prevent a second payment. This check exists because a matching row may also be a new payment, such as next
 //! month's rent, which must not be skipped silently. It also stores two decisions as bookmarks, so that a resumed run repeats them:
 //! which rejected keys this file retries, and which rows were new when `--pay-again` first saw them.
+//! A map with an `identity` needs only the first of these, and only with `--skip-paid`.
 
 use app::exit::Failure;
 use app::output::{money, time};
@@ -107,12 +108,13 @@ struct Lookup<'a, H> {
 impl<H: History> Lookup<'_, H> {
     /// Returns the earlier payment of the row if that must stop the run.
     async fn row(&self, row: &Row) -> Result<Outcome, Failure> {
-        // A row cannot have been paid before both its accounts exist.
+        // A row cannot have been sent before both its accounts exist, unless it had another payee
+        // under the same identity.
         let payer = self
             .accounts
             .get(&row.payer)
             .copied()
-            .filter(|_| self.accounts.contains_key(&row.payee));
+            .filter(|_| row.identity.is_some() || self.accounts.contains_key(&row.payee));
         for period in 1..=self.periods {
             let key = self.keys.payment(Scheme::Content, row, period);
             match (self.on_paid, self.follow(payer, key.clone()).await?) {

@@ -73,14 +73,15 @@ impl<S: PaymentSink, H: History> Payments<'_, S, H> {
     ) -> Result<Option<Task>, Failure> {
         let Verdict::Rejected { code, .. } = verdict else { return Ok(None) };
         let mut next = task.clone();
-        if code == "KEY_REUSED" {
+        // Only a rejected key has this bookmark. It gives `KEY_REUSED` if the row was corrected since.
+        if self.history.bookmark(&self.keys.retry_bookmark(&task.key)).await?.is_some() {
+            next.key = Keys::retry(&task.key);
+        } else if code == "KEY_REUSED"
+            && let TaskKind::Pay { credit, line, .. } = &mut next.what
+        {
             // The first release paid the derived id even if it belonged to another tenant. The key
             // is already used, so this request can only be a replay.
-            if let TaskKind::Pay { credit, line, .. } = &mut next.what {
-                *credit = payees.get(line).copied().unwrap_or(*credit);
-            }
-        } else if self.history.bookmark(&self.keys.retry_bookmark(&task.key)).await?.is_some() {
-            next.key = Keys::retry(&task.key);
+            *credit = payees.get(line).copied().unwrap_or(*credit);
         }
         Ok((next != *task).then_some(next))
     }

@@ -75,6 +75,9 @@ impl Import {
                     self.check_identities(cluster, &mut run, patience).await?;
                     spelling::record(history, &mut run).await?;
                 }
+                if self.retries_identities() {
+                    self.check_overlap(history, &mut run, false).await?;
+                }
                 return Ok(run);
             }
         }
@@ -98,10 +101,12 @@ impl Import {
         }
         if !is_unchanged {
             self.check_names(history, &mut run, is_begun).await?;
+        }
+        if !is_unchanged || self.retries_identities() {
             self.check_rows(cluster, &mut run, patience, recorded.is_some()).await?;
         }
         let is_replay = is_unchanged && self.job.on_paid == OnPaid::Stop;
-        if !self.map.has_identity() && !is_replay {
+        if (!self.map.has_identity() && !is_replay) || self.retries_identities() {
             self.check_overlap(history, &mut run, recorded.is_some()).await?;
         }
         if !self.map.has_identity() && !is_unchanged {
@@ -110,6 +115,12 @@ impl Import {
         self.record_keying(history, &run, is_accepted).await?;
         self.record(history, &mut run, &fingerprint, is_unchanged).await?;
         Ok(run)
+    }
+
+    /// Whether rejected identities get another attempt. It takes the flag, because the row may have
+    /// been paid under another identity since.
+    pub(super) fn retries_identities(&self) -> bool {
+        self.map.has_identity() && self.job.on_paid == OnPaid::Skip
     }
 
     /// Refuses a map that would give new keys to rows that were paid.

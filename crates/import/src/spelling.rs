@@ -17,6 +17,7 @@ use super::job::Import;
 use super::keys::{Keys, Scheme};
 use super::plan::{NamedAccount, Origin, Plan};
 use super::resume::Admitted;
+use super::retries::last_outcome;
 use super::row::Row;
 use super::spool::{CHUNK_ROWS, chunk};
 use crate::history::{History, Outcome, all};
@@ -78,7 +79,7 @@ impl Import {
         all(checks).await.map(drop)
     }
 
-    /// Stops if an earlier import had another spelling of an identity that `payer` has not used.
+    /// Stops if an earlier import had another spelling of an identity that `payer` has not paid.
     pub(super) async fn check_new_identity(
         &self,
         history: &impl History,
@@ -101,7 +102,7 @@ impl Import {
                 &Row { identity: Some(plain.clone()), ..row.clone() },
                 1,
             );
-            if matches!(history.outcome(payer, &key).await?, Outcome::Paid(..)) {
+            if matches!(last_outcome(history, payer, key).await?, Outcome::Paid(..)) {
                 return Err(respelled(plain));
             }
         }

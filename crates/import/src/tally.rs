@@ -172,7 +172,7 @@ impl Summary {
                 tally.rejected, tally.accounts_refused
             );
             return Err(Failure::new(exit::REJECTED, what).with_hint(
-                "remove the cause and retry with --skip-paid; with an `identity`, give the row a new one, unless KEY_REUSED says that it was sent with other values",
+                "remove the cause and retry with --skip-paid; a row keeps its `identity`",
             ));
         }
         if tally.bad_rows > 0 {

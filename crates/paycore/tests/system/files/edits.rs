@@ -76,6 +76,41 @@ fn renumbered_or_repeated_identities_stop_the_whole_file() {
 }
 
 #[test]
+fn a_rejected_row_is_paid_once_under_its_own_identity() {
+    let home = Workspace::start();
+    home.open_accounts();
+    home.identity("{no}");
+    home.write(
+        "map.toml",
+        home.read("map.toml").replace("account =", "existing = true\naccount ="),
+    );
+    let retry = format!("{IMPORT} --skip-paid");
+    home.rows("1,acc_firm,acc_a,5 2,acc_b,acc_c,7").fails(IMPORT, 3, &["row 3", "INSUFFICIENT"]);
+    home.fails(&retry, 3, &["INSUFFICIENT"]);
+    home.json("transfer acc_firm acc_b 20 --currency CNY");
+    home.fails(IMPORT, 3, &["INSUFFICIENT", "--skip-paid"]);
+    assert_eq!(home.import("--skip-paid"), [700, 500]);
+    assert_eq!(home.import("--skip-paid"), [0, 1_200]);
+
+    let later = "1,acc_firm,acc_a,5 2,acc_b,acc_c,7 3,acc_b,acc_a,1";
+    assert_eq!(home.rows(later).import(""), [100, 1_200]);
+    home.rows("2,acc_b,acc_c,8").fails(&retry, 3, &["KEY_REUSED", "renumbered"]);
+    home.rows("002,acc_b,acc_c,7").fails(&retry, 2, &["`2` in an earlier import"]);
+
+    // A rejected row may be corrected.
+    home.rows("4,acc_b,acc_c,200").fails(IMPORT, 3, &["INSUFFICIENT"]);
+    assert_eq!(home.rows("4,acc_b,acc_c,2").import("--skip-paid"), [200, 0]);
+    home.rows("4,acc_b,acc_c,200").fails(&retry, 3, &["KEY_REUSED"]);
+
+    // It is not retried once it was paid in another spelling.
+    home.rows("5,acc_a,acc_c,9").fails(IMPORT, 3, &["INSUFFICIENT"]);
+    home.json("transfer acc_firm acc_a 20 --currency CNY");
+    assert_eq!(home.rows("05,acc_a,acc_c,9").import(""), [900, 0]);
+    home.rows("5,acc_a,acc_c,9").fails(&retry, 2, &["in an earlier import"]);
+    assert_eq!(home.balances(), [1_700, 1_000, 1_800]);
+}
+
+#[test]
 fn a_label_does_not_repeat_a_row_that_was_paid_since_its_first_use() {
     let home = Workspace::start();
     home.rows("1,t,a,10").import("");

@@ -31,6 +31,19 @@ fn a_batch_pays_no_account_again_and_never_more_than_its_total() {
 }
 
 #[test]
+fn a_rejected_row_that_was_paid_under_a_new_id_counts_as_paid_under_its_own() {
+    let home = Workspace::start();
+    home.open_accounts();
+    home.json("account freeze acc_b --scope all --authority risk");
+    let original = "1,acc_a,30\n2,acc_b,20";
+    home.fails(&payroll(&home, original, 50), 3, &["1 of 2 rows"]);
+    home.json("account unfreeze acc_b --authority risk");
+    home.json(&payroll(&home, "2b,acc_b,20", 20));
+    assert_eq!(home.json(&payroll(&home, original, 50))["paid_before"]["amount"], 5_000);
+    assert_eq!(home.balances(), [3_000, 2_000, 0]);
+}
+
+#[test]
 fn a_row_that_was_paid_without_a_journal_keeps_its_key() {
     let home = Workspace::start();
     home.open_accounts();
