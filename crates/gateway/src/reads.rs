@@ -25,7 +25,7 @@ use std::time::Duration;
 
 use ledger::{
     Account, AccountId, Annotation, Cut, Directory, Event, EventId, EventPlace, Hold, HoldId,
-    LimitedAccount, Order, OrderId, Rejection, ScopedKey, Slot, TenantId, Time,
+    LimitedAccount, Operation, Order, OrderId, Rejection, ScopedKey, Slot, TenantId, Time,
 };
 use products::customer::{Body, Card, CardId};
 use runtime::{Instant, random_between, sleep, timeout, timeout_at};
@@ -439,19 +439,23 @@ impl Reads {
         scoped: &ScopedKey,
         deadline: Instant,
     ) -> Result<bool, Status> {
-        Ok(self.ask_outcome(scoped, deadline).await?.answer.is_some())
+        Ok(self.ask_outcome(scoped, None, deadline).await?.is_some())
     }
 
+    /// The key's outcome, or else the order `otherwise`, which must be on the same shard.
     async fn ask_outcome(
         &self,
         scoped: &ScopedKey,
+        otherwise: Option<OrderId>,
         deadline: Instant,
-    ) -> Result<ReadReply, Status> {
+    ) -> Result<Option<Answer>, Status> {
         let mut bytes = Vec::new();
         ledger::codec::put_hot(scoped, &mut bytes);
-        let question = Question::Outcome(OutcomeQuestion { scoped_key: bytes.into() });
+        let tenant = scoped.tenant.0;
+        let otherwise = otherwise.map(|id| OrderQuestion { order: sixteen(id.to_u128()), tenant });
+        let question = Question::Outcome(OutcomeQuestion { scoped_key: bytes.into(), otherwise });
         let link = self.link(Slot::of(scoped.subject));
-        self.ask(Ask { link, stale_ok: false, question, deadline }).await
+        Ok(self.ask(Ask { link, stale_ok: false, question, deadline }).await?.answer)
     }
 
     pub(crate) async fn outcome(
@@ -461,11 +465,28 @@ impl Reads {
         deadline: Instant,
     ) -> Result<v1::Outcome, Status> {
         let scoped = convert::scoped_key(asked, context).map_err(refused)?;
-        let reply = self.final_reply(&scoped, deadline).await?;
+        let reply = if scoped.operation == Operation::Transfer {
+            self.payment_reply(&scoped, deadline).await?
+        } else {
+            self.final_reply(&scoped, deadline).await?
+        };
         Ok(match self.explain_stored(scoped, reply, deadline).await {
             Some(rejected) => v1::Outcome { result: Some(v1::outcome::Result::Rejected(rejected)) },
             None => convert::outcome(&reply, None),
         })
+    }
+
+    /// The outcome of a payer's key. That of a transaction which was resent in another order is with
+    /// the payer who came first originally.
+    async fn payment_reply(&self, scoped: &ScopedKey, deadline: Instant) -> Result<Reply, Status> {
+        match self.ask_outcome(scoped, Some(convert::forwarding_id(scoped)), deadline).await? {
+            Some(Answer::Order(bytes)) => {
+                let bookmark: Order = read(ledger::codec::get_hot(&bytes).ok())?;
+                let subject = read(convert::forwarded_to(&bookmark))?.to_u128();
+                self.kept_reply(&ScopedKey { subject, ..*scoped }, deadline).await
+            }
+            answer => read_reply(answer),
+        }
     }
 
     /// The stored outcome of a key.
@@ -474,14 +495,7 @@ impl Reads {
         scoped: &ScopedKey,
         deadline: Instant,
     ) -> Result<Reply, Status> {
-        match self.ask_outcome(scoped, deadline).await?.answer {
-            Some(Answer::Outcome(bytes)) => {
-                let bytes = <&[u8; wire::reply::REPLY_BYTES]>::try_from(bytes.as_ref()).ok();
-                read(bytes.and_then(|bytes| wire::reply::get(bytes).ok()))
-            }
-            None => Err(refused(Refusal::OutcomeNotFound)),
-            Some(_) => read(None),
-        }
+        read_reply(self.ask_outcome(scoped, None, deadline).await?)
     }
 
     pub(crate) async fn postings(
@@ -763,6 +777,17 @@ fn show(
         next_page_token: next.text(),
         position: Some(position),
     })
+}
+
+fn read_reply(answer: Option<Answer>) -> Result<Reply, Status> {
+    match answer {
+        Some(Answer::Outcome(bytes)) => {
+            let bytes = <&[u8; wire::reply::REPLY_BYTES]>::try_from(bytes.as_ref()).ok();
+            read(bytes.and_then(|bytes| wire::reply::get(bytes).ok()))
+        }
+        None => Err(refused(Refusal::OutcomeNotFound)),
+        Some(_) => read(None),
+    }
 }
 
 /// Fails on an answer that cannot be decoded, which means that the node runs a newer release.

@@ -250,6 +250,9 @@ async fn outcome(
             Some(_) | None => None,
         },
     };
+    if let (None, Some(otherwise)) = (&outcome, &question.otherwise) {
+        return order(replica, otherwise).await;
+    }
     Ok(outcome.map(|outcome| {
         let reply = Reply::Answer(Answer { outcome, replayed: true });
         ReplyAnswer::Outcome(wire::reply::encode([reply].iter()).into())

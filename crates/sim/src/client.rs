@@ -477,7 +477,8 @@ impl Client {
         let shard = self.session.shard_of(request);
         let mut scoped_key = Vec::new();
         codec::put_hot(&request.scoped_key(), &mut scoped_key);
-        let question = Question::Outcome(OutcomeQuestion { scoped_key: scoped_key.into() });
+        let question =
+            Question::Outcome(OutcomeQuestion { scoped_key: scoped_key.into(), otherwise: None });
         let reply = self.session.read(shard, question).await?;
         Some(match reply.answer {
             Some(Answer::Outcome(bytes)) => {

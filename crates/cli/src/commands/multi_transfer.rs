@@ -2,9 +2,11 @@
 
 use std::path::{Path, PathBuf};
 
-use client::{Currency, Leg, Request, ReturnedSplit};
+use client::{AccountId, Client, Currency, Error, Leg, Request, ReturnedSplit};
+use import::history::hex;
 use ledger::batch::LEGS_MAX;
 use serde_json::json;
+use sha2::{Digest, Sha256};
 
 use super::annotation::AnnotationArgs;
 use super::context::{CliContext, read_currency, read_money};
@@ -75,14 +77,45 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
         (_, None) => return Err(Failure::usage("the file has no legs below its header")),
     };
     app::block_on(async {
-        let request =
-            args.annotation.add_to(Request::multi_transfer(initiator, currency, &legs))?;
+        let request_of =
+            |initiator| args.annotation.add_to(Request::multi_transfer(initiator, currency, &legs));
+        let mut request = request_of(initiator)?;
+        if args.initiator.is_none() && legs.iter().any(|leg| leg.debit != initiator) {
+            let key = args.key.idempotency_key.as_deref().unwrap_or(request.key()).to_owned();
+            let client = context.connect().await?;
+            let first = Box::pin(first_initiator(&client, &key, &legs, initiator)).await?;
+            request = request_of(first)?.with_key(key);
+        }
         let sent = context.send(args.date.add_to(request), Some(currency), &args.key).await?;
         let postings = Line::read_back(&context, &sent, currency, &legs).await;
         let sum = legs.iter().fold(0, |sum: i64, leg| sum.saturating_add(units(leg.amount)));
         let done = Done::new("transferred", &sent).with_amount(sum, currency);
         context.screen().show(&done.with_postings(postings))
     })
+}
+
+/// The initiator of the first run that sent these legs under this key. The key belongs to it, so a
+/// run that lists another payer first would otherwise pay again.
+async fn first_initiator(
+    client: &Client,
+    key: &str,
+    legs: &[Leg],
+    own: AccountId,
+) -> Result<AccountId, Error> {
+    let line = |leg: &Leg| format!("{} {} {}\n", leg.debit, leg.credit, leg.amount.minor());
+    let mut lines: Vec<String> = legs.iter().map(line).collect();
+    lines.sort_unstable();
+    let hash = Sha256::new().chain_update(lines.concat()).chain_update(key);
+    let name = format!("multi-transfer/{}", hex(hash));
+    match client.create_bookmark(&name, &own.to_string()).await {
+        Err(why) if why.code() == Some("KEY_REUSED") => {
+            let content = client.bookmark(&name).await?.content;
+            content.and_then(|id| id.parse().ok()).ok_or(Error::Unreadable("bookmark"))
+        }
+        // Feature level 1 has no bookmarks.
+        Err(why) if why.code() != Some("LEVEL_TOO_LOW") => Err(why),
+        Ok(_) | Err(_) => Ok(own),
+    }
 }
 
 /// Adds the returned legs to a failure.

@@ -2,6 +2,7 @@
 
 use ledger::Feature;
 use ledger::{Rejection, TransactionAction, TransferId};
+use runtime::Instant;
 use tonic::{Request, Response, Status};
 use wire::convert::{self, Intent, Refusal, ReversalRequest};
 use wire::proto::v1;
@@ -11,6 +12,8 @@ use wire::status;
 use crate::api::{Api, refused};
 use crate::auth::Grant;
 use crate::call::Caller;
+use crate::services::leg_order::has_several_payers;
+use crate::services::payments::is_rejected;
 
 #[tonic::async_trait]
 impl Transactions for Api {
@@ -19,9 +22,22 @@ impl Transactions for Api {
         call: Request<v1::CreateTransactionRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, caller) = self.authorize_write(&call)?;
-        let intent =
-            convert::new_transaction(call.get_ref(), grant.context(), self.router.shards());
-        self.transact(intent, caller).await
+        let (request, deadline) = (call.get_ref(), caller.deadline);
+        let mut intent = self.creation(request, &grant)?;
+        self.require_transactions(&intent, deadline).await?;
+        // Boxed, so that other transactions do not carry the state of these steps.
+        if has_several_payers(&intent, request.legs.len()) {
+            intent = Box::pin(self.in_first_order(intent, request.legs.len(), deadline)).await?;
+        }
+        let key = intent.request.scoped_key();
+        let mut posted = self.carry_out(Ok(intent), caller).await;
+        if is_rejected(&posted) == Some(Rejection::KeyReused.code()) {
+            let intent = self.creation(request, &grant)?;
+            if let Some(replay) = Box::pin(self.as_made(key, intent, deadline)).await? {
+                posted = Box::pin(self.send(replay, deadline.into())).await;
+            }
+        }
+        posted.map(Response::new)
     }
 
     async fn check_transaction(
@@ -98,18 +114,31 @@ impl Transactions for Api {
 }
 
 impl Api {
-    /// Checks the level first, because a node of an earlier release could not read the request.
     async fn transact(
         &self,
         intent: Result<Intent, Refusal>,
         caller: Caller,
     ) -> Result<Response<v1::Posted>, Status> {
         let intent = intent.map_err(refused)?;
+        self.require_transactions(&intent, caller.deadline).await?;
+        self.carry_out(Ok(intent), caller).await.map(Response::new)
+    }
+
+    /// Checks the level before a request is sent, because a node of an earlier release could not read it.
+    async fn require_transactions(&self, intent: &Intent, deadline: Instant) -> Result<(), Status> {
         let slot = ledger::Slot::of(intent.request.command.subject());
-        if !self.reads.has(Feature::Transactions, &[slot], caller.deadline).await? {
+        if !self.reads.has(Feature::Transactions, &[slot], deadline).await? {
             return Err(status::failure(wire::Failure::LevelTooLow, None));
         }
-        self.carry_out(Ok(intent), caller).await.map(Response::new)
+        Ok(())
+    }
+
+    fn creation(
+        &self,
+        request: &v1::CreateTransactionRequest,
+        grant: &Grant,
+    ) -> Result<Intent, Status> {
+        convert::new_transaction(request, grant.context(), self.router.shards()).map_err(refused)
     }
 
     fn ending(

@@ -8,6 +8,7 @@
 )]
 
 mod by_name;
+mod leg_order;
 mod list;
 mod page_time;
 mod splits;

@@ -27,9 +27,14 @@ impl ToIntent for v1::CreateBookmarkRequest {
             let why = format!("has {} bytes; use at most {CONTENT_BYTES_MAX}", self.content.len());
             return Err(Refusal::field("content", why));
         }
-        // Every order has a currency, although a bookmark never holds money.
-        let (currency, terms) = (Currency::CNY, bookmark::terms(&self.content));
-        let key = Key::from_digest(order.to_u128().to_be_bytes());
-        Ok(intent(key, tenant, Command::Make { order, currency, terms, seed: [0; 32] }))
+        Ok(new_bookmark(tenant, order, &self.content))
     }
+}
+
+/// The key follows from the id, so the same content is a replay, and any other gets `KEY_REUSED`.
+pub(super) fn new_bookmark(tenant: TenantId, order: OrderId, content: &str) -> Intent {
+    // Every order has a currency, although a bookmark never holds money.
+    let (currency, terms) = (Currency::CNY, bookmark::terms(content));
+    let key = Key::from_digest(order.to_u128().to_be_bytes());
+    intent(key, tenant, Command::Make { order, currency, terms, seed: [0; 32] })
 }

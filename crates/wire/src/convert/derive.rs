@@ -142,6 +142,16 @@ pub(super) fn derived_bookmark(tenant: TenantId, name: &str) -> OrderId {
     OrderId::of_kind(SubKind::Bookmark.into(), hash, Slot::of(hash))
 }
 
+/// A bookmark that the gateway writes for a purpose of its own, in a chosen slot.
+pub(super) fn bookmark_in(
+    purpose: &[u8; 12],
+    tenant: TenantId,
+    name: &[u8],
+    slot: Slot,
+) -> OrderId {
+    OrderId::of_kind(SubKind::Bookmark.into(), hash(purpose, tenant, name), slot)
+}
+
 /// The id of a new charge, in a bucket of its merchant.
 #[must_use]
 pub fn derived_charge(tenant: TenantId, key: Key, merchant: AccountId) -> OrderId {

@@ -1,5 +1,6 @@
 //! Transactions: their requests, and how they are shown.
 
+mod leg_order;
 mod legs;
 mod reversal;
 
@@ -8,6 +9,7 @@ use ledger::{
     TransactionMode, TransactionRecord, TransactionState, TransferId,
 };
 
+pub use self::leg_order::{LegSet, forward, forwarded_to, forwarding_id};
 use self::legs::read_legs;
 pub use self::reversal::ReversalRequest;
 use super::envelopes::money;

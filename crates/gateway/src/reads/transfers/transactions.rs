@@ -2,25 +2,31 @@
 //! these are child records.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use futures::future::{try_join, try_join_all};
 use ledger::lists::{Slice, Window};
 use ledger::{
-    Child, ChildScan, Direction, JournalKind, Parent, Rejection, Reversal, Reversed,
-    TransactionLeg, TransactionRecord, TransactionState, TransferId, codec,
+    Answer, Child, ChildScan, Direction, JournalKind, Parent, Rejection, Reversal, Reversed,
+    ScopedKey, TransactionLeg, TransactionRecord, TransactionState, TransferId, codec,
 };
+use runtime::{Instant, sleep};
 use tonic::Status;
 use wire::convert::{self, TransferView};
 use wire::lists::{Pager, metadata_pair};
 use wire::proto::v1;
 use wire::transfers::LegState;
-use wire::{Failure, status};
+use wire::{Failure, Reply, status};
 
 use super::TransferReader;
 use crate::api::refused;
+use crate::reads::read_reply;
 
 /// The most reversals that a read lists. The totals include all of them.
 const REVERSALS_SHOWN: u16 = 100;
+
+/// The pause between two reads of a pending key: about one round trip between groups under load.
+const PENDING_PAUSE: Duration = Duration::from_millis(25);
 
 impl TransferReader<'_> {
     /// The named transactions that exist and that the tenant created.
@@ -40,6 +46,30 @@ impl TransferReader<'_> {
             (id, convert::transaction(id, &record, &reversals, &annotation))
         });
         Ok(shown.collect())
+    }
+
+    /// The legs of the transaction that a key has made, if it has made one. Waits until the deadline
+    /// while the key is pending.
+    pub(crate) async fn made_legs(
+        self,
+        key: ScopedKey,
+    ) -> Result<Option<Vec<TransactionLeg>>, Status> {
+        while let Some(answer) = self.reads.ask_outcome(&key, None, self.deadline).await? {
+            match read_reply(Some(answer))? {
+                Reply::Answer(Answer { outcome: Ok(posted), .. }) => {
+                    let mut records = self.transaction_records(&[posted.transfer]).await?;
+                    return Ok(records.remove(&posted.transfer).map(|record| record.legs));
+                }
+                Reply::Answer(_) | Reply::Share { .. } => break,
+                Reply::Failure(failure) => {
+                    sleep(PENDING_PAUSE).await;
+                    if self.deadline.saturating_duration_since(Instant::now()) < PENDING_PAUSE {
+                        return Err(status::failure(failure, None));
+                    }
+                }
+            }
+        }
+        Ok(None)
     }
 
     /// The latest record of each name that is a transaction, of any tenant.
