@@ -1,14 +1,16 @@
 //! Value dates: the rules, and balances and statements against a naive model.
 
+mod midnight;
+
 use std::collections::BTreeMap;
 
-use ledger::directory::{LEVEL_2, LEVEL_3, Name, Record};
+use ledger::directory::{LEVEL_2, LEVEL_3, LEVEL_MAX, Name, Record};
 use ledger::value_dates::{StatementRead, ValueLine, ValueStatement};
 use ledger::{
-    AccountId, AccountKind, Amount, Books, ChildScan, Command, Currency, Direction, JournalBlock,
-    Leg, Message, Outcome, Parent, Portion, Rejection, Request, Reversal, Said, Shards, Side, Slot,
-    TenantId, TransactionAction, TransactionLeg, TransactionMode, TransferId, ValueDate,
-    ValueDateError,
+    AccountId, AccountKind, Amount, Books, ChildScan, Command, Currency, Direction, Feature,
+    JournalBlock, Leg, Message, Outcome, Parent, Portion, Rejection, Request, Reversal, Said,
+    Shards, Side, Slot, TenantId, TransactionAction, TransactionLeg, TransactionMode, TransferId,
+    ValueDate, ValueDateError,
 };
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -261,8 +263,9 @@ fn take_step(cluster: &mut Cluster, model: &mut Model, step: Step) {
         }
         Step::Settle => cluster.settle(),
         Step::Pass(ms) => {
-            // A payment without a date that crosses midnight counts on two days.
-            cluster.settle();
+            if !cluster.world(0).ledger.has(Feature::PaymentDates) {
+                cluster.settle();
+            }
             for world in &mut cluster.worlds {
                 world.at = world.at.plus_ms(ms);
             }
@@ -280,8 +283,8 @@ proptest! {
     #![proptest_config(crate::properties::sampled(48))]
 
     #[test]
-    fn balances_and_statements_agree_with_a_naive_model(steps in vec(step(), 1..50), limit in 1..9_u16) {
-        let (mut cluster, mut model) = (Cluster::new(LEVEL_3), Model::default());
+    fn balances_and_statements_agree_with_a_naive_model(steps in vec(step(), 1..50), limit in 1..9_u16, level in LEVEL_3..=LEVEL_MAX) {
+        let (mut cluster, mut model) = (Cluster::new(level), Model::default());
         for step in steps {
             take_step(&mut cluster, &mut model, step);
         }

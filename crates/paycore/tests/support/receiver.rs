@@ -5,6 +5,10 @@ use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
 use std::sync::{Arc, Mutex};
 
+use base64::prelude::{BASE64_STANDARD, Engine as _};
+use ring::aead::{AES_256_GCM, Aad, LessSafeKey, Nonce, UnboundKey};
+use serde_json::Value;
+
 #[derive(Clone, Debug)]
 pub(crate) struct Message {
     pub(crate) headers: BTreeMap<String, String>,
@@ -16,6 +20,18 @@ pub(crate) struct Message {
 impl Message {
     pub(crate) fn id(&self) -> &str {
         &self.headers["webhook-id"]
+    }
+
+    /// The event's data, decrypted with its endpoint's key in base64.
+    pub(crate) fn data(&self, key: &str) -> Value {
+        let event: Value = serde_json::from_str(&self.body).unwrap();
+        let key = UnboundKey::new(&AES_256_GCM, &BASE64_STANDARD.decode(key).unwrap()).unwrap();
+        let [nonce, mut data] = ["nonce", "ciphertext"]
+            .map(|field| BASE64_STANDARD.decode(event["data"][field].as_str().unwrap()).unwrap());
+        let nonce = Nonce::try_assume_unique_for_key(&nonce).unwrap();
+        let kind = Aad::from(event["type"].as_str().unwrap());
+        let data = LessSafeKey::new(key).open_in_place(nonce, kind, &mut data).unwrap();
+        serde_json::from_slice(data).unwrap()
     }
 }
 

@@ -2,10 +2,8 @@
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic fails the test")]
 
-use base64::prelude::{BASE64_STANDARD, Engine};
 use client::{Currency, Freshness, Money, Request};
 use futures::{StreamExt, TryStreamExt};
-use ring::aead::{AES_256_GCM, Aad, LessSafeKey, Nonce, UnboundKey};
 use serde_json::{Value, json};
 
 use crate::support::bank::Bank;
@@ -166,19 +164,9 @@ fn the_payees_webhook_has_them() {
         "multi-transfer --leg {PAYER}:{PAYEE}:1 --currency CNY --memo hi --metadata k=v"
     ));
     let message = until("the event arrives", || receiver.messages().pop());
-    let event: Value = serde_json::from_str(&message.body).unwrap();
 
     let bank = Bank::open(&cluster.endpoint);
     let secret =
         bank.runtime.block_on(bank.client.endpoint_secret(PAYEE.parse().unwrap())).unwrap();
-    let key = UnboundKey::new(&AES_256_GCM, &BASE64_STANDARD.decode(&secret.sealing[0]).unwrap())
-        .unwrap();
-    let [nonce, mut data] = ["nonce", "ciphertext"]
-        .map(|field| BASE64_STANDARD.decode(event["data"][field].as_str().unwrap()).unwrap());
-    let (nonce, kind) = (
-        Nonce::try_assume_unique_for_key(&nonce).unwrap(),
-        Aad::from("paycore.account.credited.v1"),
-    );
-    let data = LessSafeKey::new(key).open_in_place(nonce, kind, &mut data).unwrap();
-    assert_eq!(annotation(&serde_json::from_slice(data).unwrap()), json!(["hi", {"k": "v"}]));
+    assert_eq!(annotation(&message.data(&secret.sealing[0])), json!(["hi", {"k": "v"}]));
 }

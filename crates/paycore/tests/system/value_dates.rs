@@ -7,6 +7,8 @@
     reason = "a panic fails the test"
 )]
 
+mod events;
+mod in_transit;
 mod long_history;
 
 use client::ValueDate;
@@ -21,7 +23,7 @@ const PAYER: &str = "acc_01920000000070008000000000000001";
 const PAYEE: &str = "acc_01920000000070008000000000000f00";
 
 fn start() -> Cluster {
-    let cluster = Cluster::builder().shards(2).config("[test_clock]").start();
+    let cluster = Cluster::builder().shards(2).webhooks().config("[test_clock]").start();
     cluster.introduced();
     cluster.json(&format!("account open --currency CNY --id {PAYER} --opening 1000"));
     cluster.json(&format!("account open --currency CNY --id {PAYEE}"));

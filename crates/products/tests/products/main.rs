@@ -17,6 +17,7 @@ mod joint_steps;
 mod layouts;
 mod lines;
 mod lists;
+mod midnight;
 mod next_level;
 mod offers;
 mod onboarding;
