@@ -7,10 +7,12 @@
 use std::fmt;
 use std::io;
 
+use ledger::Currency;
 use serde::Serialize;
 use wire::catalogue;
 
 use crate::config::Problem;
+use crate::output::amounts::{self, MINOR_UNITS};
 
 /// Invalid or conflicting flags.
 pub const USAGE: u8 = 64;
@@ -81,6 +83,8 @@ pub struct Failure {
     hint: Option<String>,
     key: Option<String>,
     details: Option<Box<serde_json::Value>>,
+    /// Whether the message is a rejection's, with amounts that are not yet written as money.
+    has_minor_units: bool,
 }
 
 impl Failure {
@@ -118,6 +122,7 @@ impl Failure {
             hint: entry.map(|entry| entry.action.to_owned()),
             key: None,
             details: None,
+            has_minor_units: false,
             code: Some(code),
         }
     }
@@ -136,7 +141,15 @@ impl Failure {
     }
 
     pub fn new(exit: u8, message: impl Into<String>) -> Self {
-        Self { exit, code: None, message: message.into(), hint: None, key: None, details: None }
+        Self {
+            exit,
+            code: None,
+            message: message.into(),
+            hint: None,
+            key: None,
+            details: None,
+            has_minor_units: false,
+        }
     }
 
     pub fn with_hint(mut self, hint: impl Into<String>) -> Self {
@@ -153,7 +166,24 @@ impl Failure {
     /// Replaces the message.
     pub fn saying(mut self, message: impl Into<String>) -> Self {
         self.message = message.into();
+        self.has_minor_units = false;
         self
+    }
+
+    /// Writes the amounts of a rejection as money, and drops any advice in minor units.
+    pub fn in_currency(mut self, currency: impl Into<Option<Currency>>) -> Self {
+        let Some(currency) = currency.into().filter(|_| self.has_minor_units) else { return self };
+        let advice = self.hint().unwrap_or_default().split_inclusive(". ");
+        let advice: String = advice.filter(|sentence| !sentence.contains(MINOR_UNITS)).collect();
+        self.hint = (!advice.is_empty()).then(|| advice.trim_end().to_owned());
+        let message =
+            amounts::in_currency(self.code().unwrap_or_default(), &self.message, currency);
+        self.saying(message)
+    }
+
+    /// Whether [`Self::in_currency`] has anything to rewrite.
+    pub const fn has_minor_units(&self) -> bool {
+        self.has_minor_units
     }
 
     /// Attaches the request's idempotency key. If the outcome is not final, the hint advises a
@@ -239,7 +269,14 @@ impl From<client::Error> for Failure {
         match error {
             client::Error::Rejected { code, message, replayed, .. } => {
                 let before = if replayed { " (replayed)" } else { "" };
-                Self { exit, ..Self::coded(code, format!("{message}{before}")) }
+                let has_minor_units = amounts::has_minor_units(&code, &message);
+                let lacks_unit = has_minor_units && !message.contains(MINOR_UNITS);
+                let unit = if lacks_unit { ", in minor units" } else { "" };
+                Self {
+                    exit,
+                    has_minor_units,
+                    ..Self::coded(code, format!("{message}{unit}{before}"))
+                }
             }
             client::Error::NotProposed { code, message, .. } => {
                 Self { exit, ..Self::coded(code, format!("{message}; nothing was done")) }
@@ -251,7 +288,8 @@ impl From<client::Error> for Failure {
                 // Skip the fields that the gateway's message already mentions.
                 let fields = fields.filter(|field| !message.contains(field));
                 let fields: String = fields.map(|field| format!("; {field}")).collect();
-                Self { exit, ..Self::coded(code, format!("{message}{fields}")) }
+                let message = amounts::in_named_currencies(&format!("{message}{fields}"));
+                Self { exit, ..Self::coded(code, message) }
             }
             client::Error::Unknown { message } => {
                 let what = format!("the request may have taken effect: {message}");

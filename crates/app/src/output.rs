@@ -15,10 +15,12 @@ use utoipa::ToSchema;
 
 use crate::exit::Failure;
 
+pub(crate) mod amounts;
 mod escape;
 mod money;
 mod paint;
 
+pub use amounts::in_currency;
 pub use escape::one_line;
 pub use money::{duration, money, time};
 pub use paint::Paint;

@@ -4,7 +4,7 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 
 use app::exit::Failure;
-use app::output::Screen;
+use app::output::{Screen, in_currency};
 use bincode::{Decode, Encode};
 use ledger::AccountId;
 use spreadsheet::BadRow;
@@ -92,7 +92,9 @@ impl Report {
         let (row, period, message) = match task.what {
             TaskKind::Open { .. } if is_there(code) => return Ok(()),
             TaskKind::Open { account, .. } => (None, None, format!("opening {account}: {message}")),
-            TaskKind::Pay { line, period, .. } => (Some(line), Some(period), message.clone()),
+            TaskKind::Pay { line, period, currency, .. } => {
+                (Some(line), Some(period), in_currency(code, message, currency))
+            }
         };
         self.problem(&Entry {
             period,

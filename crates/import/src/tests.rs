@@ -277,7 +277,7 @@ async fn a_refused_payment_is_reported_and_the_rest_goes_on_or_not() {
     let report = fixture.report();
     let line = report.lines().nth(1).unwrap();
     assert!(
-        line.starts_with("1,3,rejected,INSUFFICIENT,,\"200 available, 500 requested\","),
+        line.starts_with("1,3,rejected,INSUFFICIENT,,\"¥2.00 available, ¥5.00 requested\","),
         "{line}"
     );
 

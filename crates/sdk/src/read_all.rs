@@ -1,13 +1,16 @@
 //! Streaming a consistent snapshot of all shards.
 
-use futures::{Stream, StreamExt, stream};
-use ledger::{Currency, TenantId};
+use std::collections::BTreeMap;
+
+use futures::{Stream, StreamExt, TryStreamExt, stream};
+use ledger::{AccountId, Currency, TenantId};
 use tonic::Streaming;
 use wire::proto::v1;
 
 use crate::audit::Audit;
 use crate::client::Client;
 use crate::error::Error;
+use crate::treasury::Overdraft;
 use crate::views::{Account, Hold};
 
 /// A record with its shard and tenant.
@@ -60,6 +63,9 @@ pub enum Piece {
     Summary(Summary),
 }
 
+/// A piece, with the kind and limit of each of its accounts that may go below zero.
+type WithOverdrafts = (Piece, BTreeMap<AccountId, Overdraft>);
+
 impl Client {
     /// Streams all accounts, holds and money in transit from one consistent snapshot, optionally in one currency.
     /// Operators only. The client's timeout covers the whole stream and is capped at one minute.
@@ -72,6 +78,18 @@ impl Client {
         &self,
         currency: Option<Currency>,
     ) -> Result<impl Stream<Item = Result<Piece, Error>> + Send + use<>, Error> {
+        Ok(self.read_all_with_overdrafts(currency).await?.map_ok(|(piece, _)| piece))
+    }
+
+    /// Like [`Self::read_all`], in which overdraft and external accounts have the `kind` of a wallet. Each piece comes
+    /// with the true kind and the limit of those among its accounts.
+    ///
+    /// # Errors
+    /// As [`Self::read_all`].
+    pub async fn read_all_with_overdrafts(
+        &self,
+        currency: Option<Currency>,
+    ) -> Result<impl Stream<Item = Result<WithOverdrafts, Error>> + Send + use<>, Error> {
         let currency_code =
             currency.map_or_else(String::new, |currency| currency.code().to_owned());
         let open = |request| async move {
@@ -85,18 +103,32 @@ impl Client {
 /// The next piece, and the rest of the stream. The stream ends after the summary or an error.
 async fn next(
     pieces: Option<Streaming<v1::ReadAllResponse>>,
-) -> Option<(Result<Piece, Error>, Option<Streaming<v1::ReadAllResponse>>)> {
+) -> Option<(Result<WithOverdrafts, Error>, Option<Streaming<v1::ReadAllResponse>>)> {
     let mut pieces = pieces?;
     let piece = match pieces.next().await {
-        Some(Ok(piece)) => Piece::read(&piece).ok_or(Error::Unreadable("piece")),
+        Some(Ok(piece)) => Piece::read(&piece)
+            .map(|read| (read, overdrafts(&piece)))
+            .ok_or(Error::Unreadable("piece")),
         Some(Err(status)) => Err(Error::of_status(&status)),
         None => Err(Error::Unreadable("end")),
     };
     let rest = match &piece {
-        Ok(Piece::Summary(_)) | Err(_) => None,
-        Ok(Piece::Accounts(_) | Piece::Holds(_) | Piece::Channels(_)) => Some(pieces),
+        Ok((Piece::Summary(_), _)) | Err(_) => None,
+        Ok((Piece::Accounts(_) | Piece::Holds(_) | Piece::Channels(_), _)) => Some(pieces),
     };
     Some((piece, rest))
+}
+
+fn overdrafts(message: &v1::ReadAllResponse) -> BTreeMap<AccountId, Overdraft> {
+    let Some(v1::read_all_response::Piece::Accounts(page)) = &message.piece else {
+        return BTreeMap::new();
+    };
+    let read = |found: &v1::TenantAccount| {
+        let account = found.account.as_ref()?;
+        let overdraft = Overdraft::read(account)?;
+        Some((Account::read(account)?.id, overdraft))
+    };
+    page.accounts.iter().filter_map(read).collect()
 }
 
 impl Piece {

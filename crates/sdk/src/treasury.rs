@@ -41,12 +41,18 @@ pub struct OverdraftCap {
     pub used: i64,
 }
 
+impl Overdraft {
+    pub(crate) fn read(account: &v1::Account) -> Option<Self> {
+        let (limit, _) = money(account.overdraft_limit.as_ref())?;
+        let is_external = account.exact_kind == ledger::AccountKind::External.name();
+        let kind = if is_external { OverdraftKind::External } else { OverdraftKind::Overdraft };
+        Some(Self { kind, limit })
+    }
+}
+
 impl Account {
     pub(crate) fn read_annotated(sent: v1::Account) -> Option<Annotated<Self>> {
-        let is_external = sent.exact_kind == ledger::AccountKind::External.name();
-        let kind = if is_external { OverdraftKind::External } else { OverdraftKind::Overdraft };
-        let overdraft =
-            money(sent.overdraft_limit.as_ref()).map(|(limit, _)| Overdraft { kind, limit });
+        let overdraft = Overdraft::read(&sent);
         Some(Annotated {
             overdraft,
             ..Annotated::new(Self::read(&sent)?, sent.memo, sent.metadata)

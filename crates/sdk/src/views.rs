@@ -43,7 +43,7 @@ pub struct Account {
     pub currency: Currency,
     /// The posted balance.
     pub posted: i64,
-    /// The amount reserved by active holds.
+    /// The amount reserved by active holds and by transactions.
     pub held: i64,
     /// The available balance: posted less held, plus any overdraft limit.
     pub available: i64,

@@ -226,7 +226,7 @@ fn unclaimed(replica: &Replica, question: &UnclaimedQuestion) -> Result<ReplyAns
     };
     let rows: Vec<_> =
         replica.with_ledger(|ledger| ledger.unclaimed(after).take(limit).map(row).collect());
-    Ok(ReplyAnswer::CutPage(CutPage { more: rows.len() == limit, rows }))
+    Ok(ReplyAnswer::CutPage(CutPage { more: rows.len() == limit, rows, prepared: Vec::new() }))
 }
 
 async fn outcome(
@@ -372,37 +372,31 @@ async fn cut_page(
         id => Some(read_u128(id)?),
     };
     let read = tokio::task::spawn_blocking(move || cut_rows(&image, rows, after, limit));
-    let rows = match read.await {
-        Ok(rows) => rows.ok_or(Failure::InvalidRecord)?,
+    let page = match read.await {
+        Ok(page) => page.ok_or(Failure::InvalidRecord)?,
         Err(error) => match error.try_into_panic() {
             Ok(panic) => std::panic::resume_unwind(panic),
             // The node is shutting down.
             Err(_cancelled) => return Err(Failure::NoLeader),
         },
     };
-    Ok(Some(ReplyAnswer::CutPage(CutPage { more: rows.len() == limit, rows })))
+    Ok(Some(ReplyAnswer::CutPage(page)))
 }
 
 /// Reads and encodes a page. `None` if the kind of row is unspecified.
-fn cut_rows(
-    image: &CutImage,
-    rows: CutRows,
-    after: Option<u128>,
-    limit: usize,
-) -> Option<Vec<Bytes>> {
-    match rows {
-        CutRows::Unspecified => None,
+fn cut_rows(image: &CutImage, rows: CutRows, after: Option<u128>, limit: usize) -> Option<CutPage> {
+    let (rows, prepared): (Vec<Bytes>, Vec<u64>) = match rows {
+        CutRows::Unspecified => return None,
         CutRows::Accounts => {
-            let page = image.accounts_after(after.map(AccountId::from_u128), limit);
-            Some(
-                page.into_iter().map(|account| account_bytes(&image.with_limit(account))).collect(),
-            )
+            let page = image.accounts_after(after.map(AccountId::from_u128), limit).into_iter();
+            page.map(|it| (account_bytes(&image.with_limit(it)), image.prepared(&it.id))).unzip()
         }
         CutRows::Holds => {
             let page = image.holds_after(after.map(HoldId::from_u128), limit);
-            Some(page.iter().map(hold_bytes).collect())
+            (page.iter().map(hold_bytes).collect(), Vec::new())
         }
-    }
+    };
+    Some(CutPage { more: rows.len() == limit, rows, prepared })
 }
 
 fn account_bytes(account: &LimitedAccount) -> Bytes {

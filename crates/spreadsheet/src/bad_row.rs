@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use ledger::{AMOUNT_MAX, Currency};
+
 /// Maximum characters of a value that a message shows.
 const SHOWN_MAX: usize = 40;
 
@@ -50,8 +52,8 @@ pub enum BadRow {
     Decimals { column: ColumnName, found: u32, allowed: u32 },
     #[error("{0} is zero")]
     Zero(ColumnName),
-    #[error("{0} is more than 10^15 minor units")]
-    TooLarge(ColumnName),
+    #[error("{column} is more than {} {currency}", currency.display(AMOUNT_MAX.into()))]
+    TooLarge { column: ColumnName, currency: Currency },
     #[error("`{0}` marks a total among the payments; remove it, or pay it with --totals-row no")]
     Subtotal(String),
     #[error("payer and payee are the same account")]
@@ -76,7 +78,7 @@ impl BadRow {
             Self::Negative(_) => "NEGATIVE_AMOUNT",
             Self::Decimals { .. } => "TOO_MANY_DECIMALS",
             Self::Zero(_) => "ZERO_AMOUNT",
-            Self::TooLarge(_) => "AMOUNT_TOO_LARGE",
+            Self::TooLarge { .. } => "AMOUNT_TOO_LARGE",
             Self::Subtotal(_) => "SUBTOTAL",
             Self::SameAccount => "SAME_ACCOUNT",
         }
@@ -97,7 +99,7 @@ impl BadRow {
             | Self::Negative(column)
             | Self::Decimals { column, .. }
             | Self::Zero(column)
-            | Self::TooLarge(column) => Some(column),
+            | Self::TooLarge { column, .. } => Some(column),
             Self::TooLong(_)
             | Self::OpenQuote
             | Self::ExtraFields { .. }

@@ -90,7 +90,7 @@ impl Record {
         } else {
             Amount::from_decimal(value, currency)
                 .map(Amount::minor)
-                .map_err(|_| BadRow::TooLarge(name))
+                .map_err(|_| BadRow::TooLarge { column: name, currency })
         }
     }
 

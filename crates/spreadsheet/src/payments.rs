@@ -334,8 +334,8 @@ impl<'a> Survey<'a> {
         if value.normalize().scale() > allowed {
             return Err(BadRow::Decimals { column: column(), found: decimals, allowed });
         }
-        let amount =
-            Amount::from_decimal(value, currency).map_err(|_| BadRow::TooLarge(column()))?;
+        let amount = Amount::from_decimal(value, currency)
+            .map_err(|_| BadRow::TooLarge { column: column(), currency })?;
         Ok(Payment { amount, decimals, mark: self.mark })
     }
 

@@ -5,7 +5,7 @@ use client::{
     AccountId, Authority, Client, CustomerRequest, FreezeScope, Identity, MetadataUpdate,
     OverdraftKind, Request,
 };
-use ledger::IdError;
+use ledger::{Currency, IdError};
 
 use super::annotation::{AnnotationArgs, AnnotationView, MetadataArgs};
 use super::balance::freshness;
@@ -256,7 +256,7 @@ fn open(args: &Open, context: &CliContext<'_>) -> Result<(), Failure> {
         super::alias::check_unused(alias, context)?;
     }
     app::block_on(async {
-        let sent = context.send(request, None, &args.key).await?;
+        let sent = context.send(request, Some(currency), &args.key).await?;
         let named = match (&args.alias, sent.posted.account.or(args.id)) {
             (Some(alias), Some(account)) => {
                 Box::pin(super::alias::give(&sent, alias, account, context)).await
@@ -269,7 +269,7 @@ fn open(args: &Open, context: &CliContext<'_>) -> Result<(), Failure> {
             None => Ok(()),
         };
         let limited = match limit.zip(sent.posted.account.or(args.id)) {
-            Some((limit, account)) => Box::pin(first_limit(account, limit, &sent)).await,
+            Some((limit, account)) => Box::pin(first_limit(account, limit, currency, &sent)).await,
             None => Ok(()),
         };
         let mut done = Done::new("opened", &sent);
@@ -282,13 +282,18 @@ fn open(args: &Open, context: &CliContext<'_>) -> Result<(), Failure> {
 }
 
 /// Sets the limit in a second request under the same key, so that the command can be rerun.
-async fn first_limit(account: AccountId, limit: i64, opened: &Sent) -> Result<(), Failure> {
+async fn first_limit(
+    account: AccountId,
+    limit: i64,
+    currency: Currency,
+    opened: &Sent,
+) -> Result<(), Failure> {
     let set = opened.client.set_overdraft_limit(account, limit, &opened.key).await;
     set.map(drop).map_err(|error| {
         let hint = format!(
             "the account is open; set its limit with `paycore account limit {account} AMOUNT`"
         );
-        Failure::from(error).with_hint(hint)
+        Failure::from(error).in_currency(currency).with_hint(hint)
     })
 }
 
@@ -298,9 +303,10 @@ fn set_limit(args: &Limit, context: &CliContext<'_>) -> Result<(), Failure> {
         Ok(context.connect().await?.account(account, freshness(false)).await?)
     })?;
     let limit = read_bound(&args.amount, read.currency)?;
-    context.change(&args.key, |client: Client, key| async move {
+    let set = context.change(&args.key, |client: Client, key| async move {
         client.set_overdraft_limit(account, limit, &key).await
-    })
+    });
+    set.map_err(|failure| failure.in_currency(read.currency))
 }
 
 /// The customer's identity, if `--class` was given. It is validated here, before the account is
@@ -347,7 +353,7 @@ fn show(args: &Show, context: &CliContext<'_>) -> Result<(), Failure> {
     app::block_on(async {
         let account =
             context.connect().await?.annotated_account(id, freshness(args.stale_ok)).await?;
-        let view = AccountView::with_limit(&account, context.alias_of(id));
+        let view = AccountView::new(&account, account.overdraft(), context.alias_of(id));
         context.screen().show(&AnnotationView::of(&account).below(view))
     })
 }

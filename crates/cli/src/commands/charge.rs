@@ -11,7 +11,7 @@ use serde::Serialize;
 
 use super::annotation::{AnnotationArgs, AnnotationView};
 use super::balance::freshness;
-use super::context::{CliContext, READ_BACK_MAX, Sent, read_money};
+use super::context::{CliContext, READ_BACK_MAX, Sent, read_currency, read_money};
 use super::views::{Amount, Done, units};
 use app::Invocation;
 use app::exit::Failure;
@@ -270,7 +270,9 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
             let shares =
                 args.shares.iter().map(|share| read_share(share, &args.currency, &context));
             let shares = shares.collect::<Result<Vec<_>, Failure>>()?;
+            let currency = read_currency(&args.currency)?;
             send("shared", ChargeRequest::share(args.charge, &shares), None, &args.key, &context)
+                .map_err(|failure| failure.in_currency(currency))
         }
         Command::ReturnShare(args) => {
             let partner = context.account(&args.account)?;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead, IsTerminal, Read};
 use std::time::{Duration, Instant};
 
-use client::{Account, AccountId, Client, Freshness, Money, Posted, Request};
+use client::{Account, AccountId, Client, Freshness, Money, Posted, Request, Subject};
 use ledger::{Blocker, Blockers, Currency, ReleasedRejection as Rejection};
 use serde::Serialize;
 
@@ -13,7 +13,7 @@ use app::Invocation;
 use app::context::Aliases;
 use app::exit::Failure;
 use app::options::{Credentials, KeyArg};
-use app::output::{Screen, money, time};
+use app::output::{Screen, time};
 
 /// The timeout for reading balances to show with a result. It is short, so that it does not hold up
 /// the confirmation.
@@ -216,6 +216,28 @@ impl<'a> CliContext<'a> {
         Ok(Sent { posted, key: made, elapsed, client })
     }
 
+    /// Writes a rejection's amounts in the currency of the request's subject, which is read only if there are any. They
+    /// stay in minor units if it cannot be read.
+    pub(super) async fn in_currency_of(&self, subject: Subject, failure: Failure) -> Failure {
+        if !failure.has_minor_units() {
+            return failure;
+        }
+        let Ok(client) = self.connect().await else { return failure };
+        let (client, any) = (client.with_timeout(READ_BACK_MAX), Freshness::StaleOk);
+        let read = async {
+            Ok::<_, client::Error>(match subject {
+                Subject::Account(id) | Subject::Customer(id) | Subject::Endpoint(id) => {
+                    client.account(id, any).await?.currency
+                }
+                Subject::Hold(id) => client.hold(id, any).await?.currency,
+                Subject::Envelope(id) => client.envelope(id, any).await?.currency,
+                Subject::Offer(id) => client.offer(id, any).await?.currency,
+                Subject::Charge(id) => client.charge_details(id, any).await?.charge.currency,
+            })
+        };
+        failure.in_currency(Box::pin(read).await.ok())
+    }
+
     /// Reads accounts for display after a request. Errors are ignored because the request has
     /// already succeeded: an account may be another tenant's, or the leader may just have failed.
     pub(super) async fn read_back(
@@ -284,24 +306,7 @@ pub(super) fn told(error: client::Error, currency: Option<Currency>) -> Failure 
             blockers.iter().map(remedy_for).chain(newer.map(|(_, way)| way)).collect();
         return failure.with_hint(ways.join("; "));
     }
-    let Some(currency) = currency else { return failure };
-    let money = |minor: u64| money(i128::from(minor), currency);
-    match rejection {
-        Some(Rejection::Insufficient { available, requested }) => failure.saying(format!(
-            "{} available, {} requested",
-            money(available),
-            money(requested)
-        )),
-        Some(Rejection::HoldExceeded { remaining, requested }) => failure.saying(format!(
-            "{} left of the hold, {} requested",
-            money(remaining),
-            money(requested)
-        )),
-        Some(Rejection::LimitExceeded { left, limit }) => {
-            failure.saying(format!("{} left of what may be moved {limit}", money(left)))
-        }
-        _ => failure,
-    }
+    failure.in_currency(currency)
 }
 
 /// Completes on SIGINT or SIGTERM.

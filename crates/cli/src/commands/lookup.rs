@@ -5,7 +5,7 @@ use client::{Operation, Posted, Subject};
 use serde::Serialize;
 
 use super::charge::read_charge;
-use super::context::CliContext;
+use super::context::{CliContext, told};
 use super::envelope::read_envelope;
 use super::hold::read_hold;
 use super::offer::read_offer;
@@ -100,8 +100,10 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     };
     app::block_on(async {
         let found = context.connect().await?.outcome(subject, operation, &args.key).await;
-        let found = found.map_err(|error| super::context::told(error, None))?;
-        context.screen().show(&Found::new(&found))
+        match found {
+            Ok(found) => context.screen().show(&Found::new(&found)),
+            Err(error) => Err(context.in_currency_of(subject, told(error, None)).await),
+        }
     })
 }
 

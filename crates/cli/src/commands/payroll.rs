@@ -299,11 +299,10 @@ impl Batch<'_> {
             );
             return Err(Failure::usage(message));
         }
-        let available = account.posted.saturating_sub(account.held);
-        if needed > available {
+        if needed > account.available {
             let message = format!(
                 "{} available, {} needed; nothing was sent",
-                self.amount(available),
+                self.amount(account.available),
                 self.amount(needed)
             );
             return Err(Failure::coded("INSUFFICIENT", message)

@@ -5,7 +5,7 @@
 
 use std::time::{Duration, Instant};
 
-use client::{Account, ChannelMoney, Client, Found, Hold, Piece, Summary};
+use client::{Account, ChannelMoney, Client, Found, Hold, Overdraft, Piece, Summary};
 use futures::StreamExt;
 use ledger::Currency;
 use serde::Serialize;
@@ -45,13 +45,17 @@ async fn read_all(
     currency: Option<Currency>,
 ) -> Result<(), Failure> {
     let began = Instant::now();
-    let pieces = client.read_all(currency).await?;
+    let pieces = client.read_all_with_overdrafts(currency).await?;
     let mut pieces = std::pin::pin!(pieces);
     let mut page = Writer { context, list: None };
     while let Some(piece) = pieces.next().await {
-        match piece? {
+        let (piece, overdrafts) = piece?;
+        match piece {
             Piece::Accounts(accounts) => {
-                page.write(List::Accounts, accounts.iter().map(|found| account(found, context)))?;
+                let view = |found: &Found<Account>| {
+                    account(found, overdrafts.get(&found.record.id).copied(), context)
+                };
+                page.write(List::Accounts, accounts.iter().map(view))?;
             }
             Piece::Holds(holds) => {
                 page.write(List::Holds, holds.iter().map(|found| hold(found, context)))?;
@@ -187,14 +191,19 @@ impl<T: Serialize> Row for RecordView<T> {
     }
 }
 
-fn account(found: &Found<Account>, context: &CliContext<'_>) -> RecordView<AccountView> {
+fn account(
+    found: &Found<Account>,
+    overdraft: Option<Overdraft>,
+    context: &CliContext<'_>,
+) -> RecordView<AccountView> {
     let Found { shard, tenant, record } = found;
     let amount = |minor| Amount::new(minor, record.currency);
     let frozen = if record.freezes.is_empty() { "" } else { " · frozen" };
     let closed = if record.closed { " · closed" } else { "" };
-    let view = AccountView::new(record, context.alias_of(record.id));
+    let limit = overdraft.map(|it| format!(" · limit {}", amount(it.limit))).unwrap_or_default();
+    let view = AccountView::new(record, overdraft, context.alias_of(record.id));
     let text = format!(
-        "{} · shard {shard} · tenant {} · {} · balance {} · held {} · available {} · version {}{frozen}{closed}",
+        "{} · shard {shard} · tenant {} · {} · balance {} · held {}{limit} · available {} · version {}{frozen}{closed}",
         context.name(record.id),
         tenant.0,
         view.kind(),

@@ -10,7 +10,7 @@ use std::time::Duration;
 use clap::Subcommand;
 use client::{
     AccountId, Client, Freshness, Money, NewRepayment, Portion, Repayment, RepaymentId,
-    RepaymentKind, RepaymentStage, RepaymentState,
+    RepaymentKind, RepaymentStage, RepaymentState, Subject,
 };
 use ledger::{IdError, Time};
 use products::BusinessDate;
@@ -195,8 +195,10 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
                 let clear = async |client: &Client, key: &str| {
                     client.clear_suspense((&args.bank, &args.reference), whose, key).await
                 };
-                let sent = context.send_new(None, &args.key, clear).await?;
-                context.screen().show(&Done::new("cleared", &sent))
+                match context.send_new(None, &args.key, clear).await {
+                    Ok(sent) => context.screen().show(&Done::new("cleared", &sent)),
+                    Err(why) => Err(context.in_currency_of(Subject::Account(whose.0), why).await),
+                }
             })
         }
     }

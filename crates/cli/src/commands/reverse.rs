@@ -1,6 +1,8 @@
 //! `paycore reverse`: pays a transfer back, whole or in part.
 
-use client::{Client, NewReversal, Request, Transfer, TransferId};
+use std::collections::BTreeSet;
+
+use client::{Client, Currency, NewReversal, Request, Transfer, TransferId};
 
 use super::annotation::AnnotationArgs;
 use super::context::{CliContext, read_money};
@@ -62,8 +64,14 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
         None => Request::reverse(args.transfer),
     };
     app::block_on(async {
-        let sent = context.send(args.part.date.add_to(request), None, &args.key).await?;
-        context.screen().show(&Done::new("reversed", &sent))
+        match context.send(args.part.date.add_to(request), None, &args.key).await {
+            Ok(sent) => context.screen().show(&Done::new("reversed", &sent)),
+            Err(why) if why.has_minor_units() => {
+                let original = context.connect().await?.get_transfer(args.transfer).await.ok();
+                Err(why.in_currency(original.and_then(|it| Some(it.legs.first()?.amount.currency))))
+            }
+            Err(why) => Err(why),
+        }
     })
 }
 
@@ -93,6 +101,7 @@ impl Part {
             .metadata(self.annotation.metadata()?);
         app::block_on(async {
             let mut what = self.date.value_date.into_iter().fold(what, NewReversal::value_date);
+            let mut currency = None;
             // Parsing an amount needs the original transaction's currency.
             if self.has_amounts() {
                 let client = context.connect().await?;
@@ -109,7 +118,7 @@ impl Part {
                     }
                     read => read?,
                 };
-                what = self.with_amounts(what, &original)?;
+                (what, currency) = self.with_amounts(what, &original)?;
             }
             let send = async |client: &Client, key: &str| {
                 if is_transaction {
@@ -118,20 +127,23 @@ impl Part {
                     Box::pin(client.create_transfer_reversal(id, &what, key)).await
                 }
             };
-            let sent = context.send_new(None, key, send).await?;
+            let sent = context.send_new(currency, key, send).await?;
             context
                 .screen()
                 .show(&view::written("reversed by", sent.posted.transfer, &sent, context).await)
         })
     }
 
+    /// Adds the amounts, and returns their currency if they have only one.
     fn with_amounts(
         &self,
         mut what: NewReversal,
         original: &Transfer,
-    ) -> Result<NewReversal, Failure> {
+    ) -> Result<(NewReversal, Option<Currency>), Failure> {
+        let mut currencies = BTreeSet::new();
         if let Some((amount, first)) = self.amount.as_ref().zip(original.legs.first()) {
             what = what.amount(read_money(amount, first.amount.currency.code())?);
+            currencies.insert(first.amount.currency);
         }
         for text in &self.legs {
             let read = text.split_once(':').and_then(|(index, amount)| {
@@ -145,8 +157,9 @@ impl Part {
                 )));
             };
             what = what.leg(index.into(), read_money(amount, leg.amount.currency.code())?);
+            currencies.insert(leg.amount.currency);
         }
-        Ok(what)
+        Ok((what, currencies.pop_first().filter(|_| currencies.is_empty())))
     }
 }
 

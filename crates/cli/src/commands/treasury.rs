@@ -87,9 +87,10 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
         Command::Cap(Cap { number, amount, currency, key, .. }) => {
             let currency = read_currency(currency)?;
             let cap = read_bound(amount, currency)?;
-            context.change(key, |client: Client, key| async move {
+            let set = context.change(key, |client: Client, key| async move {
                 client.set_overdraft_cap(TenantId(*number), currency, cap, &key).await
-            })
+            });
+            set.map_err(|failure| failure.in_currency(currency))
         }
         Command::Caps => app::block_on(async {
             context.screen().show(&caps(&context.connect().await?.overdraft_caps().await?))
@@ -97,9 +98,10 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
         Command::Fee(args) => fee(args, &context),
         Command::Payout(Payout { account, amount, currency, key, .. }) => {
             let (payee, money) = (context.account(account)?, read_money(amount, currency)?);
-            context.change(key, |client: Client, key| async move {
+            let paid = context.change(key, |client: Client, key| async move {
                 client.pay_out_income(payee, money, &key).await
-            })
+            });
+            paid.map_err(|failure| failure.in_currency(money.currency))
         }
     }
 }

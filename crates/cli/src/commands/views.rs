@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use client::{Account, AccountId, Freeze, Hold, Leg};
+use client::{Account, AccountId, Freeze, Hold, Leg, Overdraft, OverdraftKind};
 use ledger::{
     Authority, Currency, FreezeScope, HoldState, ReleasedAccountKind as AccountKind, Side,
 };
@@ -245,10 +245,18 @@ struct FreezeView {
 }
 
 impl AccountView {
-    pub(super) fn new(account: &Account, alias: Option<&str>) -> Self {
+    pub(super) fn new(
+        account: &Account,
+        overdraft: Option<Overdraft>,
+        alias: Option<&str>,
+    ) -> Self {
         let amount = |minor: i64| Amount::new(minor, account.currency);
         let kind = match account.kind {
-            AccountKind::Wallet => "wallet",
+            AccountKind::Wallet => match overdraft.map(|it| it.kind) {
+                None => "wallet",
+                Some(OverdraftKind::External) => "external",
+                Some(_) => "overdraft",
+            },
             AccountKind::Opening => "opening",
             AccountKind::DueTo(_) => "due to a shard",
             AccountKind::DueFrom(_) => "due from a shard",
@@ -275,7 +283,7 @@ impl AccountView {
             balance: amount(account.posted),
             held: amount(account.held),
             available: amount(account.available),
-            overdraft_limit: None,
+            overdraft_limit: overdraft.map(|it| amount(it.limit)),
             active_holds: account.active_holds,
             freezes: account.freezes.iter().map(FreezeView::new).collect(),
             version: account.version,
@@ -283,15 +291,6 @@ impl AccountView {
             position: account.position.index,
             log_time: time(account.position.time),
         }
-    }
-
-    /// [`Self::new`], with the kind and limit of an account that may go below zero.
-    pub(super) fn with_limit(account: &client::Annotated<Account>, alias: Option<&str>) -> Self {
-        let view = Self::new(account, alias);
-        let Some(overdraft) = account.overdraft() else { return view };
-        let is_external = overdraft.kind == client::OverdraftKind::External;
-        let overdraft_limit = Some(Amount::new(overdraft.limit, account.currency));
-        Self { kind: if is_external { "external" } else { "overdraft" }, overdraft_limit, ..view }
     }
 
     pub(super) const fn kind(&self) -> &'static str {
@@ -320,7 +319,7 @@ impl Show for AccountView {
         lines.extend(self.alias.as_ref().map(|alias| format!("alias      {alias}")));
         lines.push(format!("kind       {}, {}", self.kind, self.state));
         lines.push(format!("balance    {}", self.balance));
-        lines.push(format!("held       {} by {} holds", self.held, self.active_holds));
+        lines.push(format!("held       {}, active holds: {}", self.held, self.active_holds));
         lines.extend(self.overdraft_limit.map(|limit| format!("limit      {limit}")));
         lines.push(format!("available  {}", paint.bold(&self.available.to_string())));
         let frozen = |freeze: &FreezeView| {

@@ -18,7 +18,7 @@ use runtime::Instant;
 use tonic::Status;
 use wire::convert::{all_accounts, all_channels, all_holds, all_summary};
 use wire::limits::CUT_PAGE_MAX;
-use wire::proto::cluster::{CutPageQuestion, CutRows};
+use wire::proto::cluster::{CutPage, CutPageQuestion, CutRows};
 use wire::proto::v1::ReadAllResponse;
 use wire::proto::v1::read_all_response::Piece;
 use wire::{AdminError, Failure, status};
@@ -110,10 +110,14 @@ impl Walk {
         after: Option<AccountId>,
     ) -> Result<Option<Piece>, Status> {
         let after = after.map(AccountId::to_u128);
-        let (rows, more) = self.page(shard, CutRows::Accounts, after).await?;
-        let rows: Vec<LimitedAccount> = read(rows.iter().map(|row| get_hot(row).ok()).collect())?;
+        let CutPage { rows, more, prepared } = self.page(shard, CutRows::Accounts, after).await?;
+        let mut rows: Vec<LimitedAccount> =
+            read(rows.iter().map(|row| get_hot(row).ok()).collect())?;
         let recount = self.recounts.entry(shard).or_default();
         rows.iter().for_each(|row| recount.account(&row.account));
+        for (row, minor) in rows.iter_mut().zip(prepared) {
+            row.account.held = row.account.held.saturating_add(minor);
+        }
         self.place = match (more, rows.last(), self.next_shard(shard)) {
             (true, Some(last), _) => Place::Accounts(shard, Some(last.account.id)),
             (_, _, Some(next)) => Place::Accounts(next, None),
@@ -131,7 +135,7 @@ impl Walk {
     /// A page of holds. `None` if the filter removes them all.
     async fn holds(&mut self, shard: u16, after: Option<HoldId>) -> Result<Option<Piece>, Status> {
         let after = after.map(HoldId::to_u128);
-        let (rows, more) = self.page(shard, CutRows::Holds, after).await?;
+        let CutPage { rows, more, .. } = self.page(shard, CutRows::Holds, after).await?;
         let rows: Vec<Hold> = read(rows.iter().map(|row| get_hot(row).ok()).collect())?;
         let recount = self.recounts.entry(shard).or_default();
         rows.iter().for_each(|hold| recount.hold(hold));
@@ -148,13 +152,13 @@ impl Walk {
         all_holds(shard, part, &rows).map(Some).map_err(refused)
     }
 
-    /// A shard's records after an id, and whether more follow.
+    /// A shard's records after an id.
     async fn page(
         &self,
         shard: u16,
         rows: CutRows,
         after: Option<u128>,
-    ) -> Result<(Vec<bytes::Bytes>, bool), Status> {
+    ) -> Result<CutPage, Status> {
         if Instant::now() >= self.deadline {
             return Err(status::failure(Failure::DeadlinePassed, None));
         }
@@ -167,7 +171,7 @@ impl Walk {
         let slot = self.shards.first_slot(shard);
         let page = self.reads.cut_page(slot, question, self.deadline).await?;
         let gone = || status::admin_error(AdminError::CutGone { shard: shard.into() });
-        page.map(|page| (page.rows, page.more)).ok_or_else(gone)
+        page.ok_or_else(gone)
     }
 
     fn summary(&self) -> Piece {

@@ -2,6 +2,7 @@
 //! APIs.
 
 mod allowed_hosts;
+mod amounts;
 mod annotations;
 mod architecture;
 mod audit;

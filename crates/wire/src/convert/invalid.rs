@@ -7,7 +7,7 @@
 
 use std::fmt::Display;
 
-use ledger::IdError;
+use ledger::{Currency, IdError};
 
 use super::customers::CardNumber;
 use super::requests::whole_ms;
@@ -47,6 +47,11 @@ pub fn required_number(value: impl Display, expected: impl Display) -> String {
         "0" => format!("missing or 0; use {expected}"),
         value => number(value, expected),
     }
+}
+
+/// An amount in the API's units. The CLI recognises this wording, and shows it as money.
+pub(super) fn amount(minor: u64, currency: Currency) -> String {
+    format!("{minor} minor units of {currency}")
 }
 
 /// Describes an enum field that is unset or has a value that the request does not allow.

@@ -106,10 +106,13 @@ impl Command {
                 let key = key_of(&on.key, context);
                 let new = NewApplication::new(on.line.id(context)?, born);
                 let mut new = new.with_key(key).with_bill_day(*bill_day);
-                if let Some(limit) = amount(limit.as_ref(), on, context)? {
+                let limit = amount(limit.as_ref(), on, context)?;
+                if let Some(limit) = limit {
                     new = new.with_limit(limit);
                 }
-                screen.show(&view(&ask(context, async |it| it.apply_for_credit(&new).await)?))
+                let applied = ask(context, async |it| it.apply_for_credit(&new).await);
+                let currency = limit.map(|it| it.currency);
+                screen.show(&view(&applied.map_err(|failure| failure.in_currency(currency))?))
             }
             Self::Application { id, line } => {
                 let name = find(id.as_ref(), line, None, context)?;
@@ -129,7 +132,7 @@ impl Command {
                     client.decide_credit_application(key, name, limit, decision).await
                 };
                 app::block_on(async {
-                    let sent = context.send_new(None, &on.key, send).await?;
+                    let sent = context.send_new(limit.map(|it| it.currency), &on.key, send).await?;
                     screen.show(&view(&sent.client.credit_application(name).await?))
                 })
             }
@@ -144,7 +147,9 @@ impl Command {
                     client.amend_credit_mark(key, name, corrected, reason).await
                 };
                 app::block_on(async {
-                    screen.show(&Done::new("credit", &context.send_new(None, &on.key, send).await?))
+                    let sent =
+                        context.send_new(corrected.map(|it| it.currency), &on.key, send).await?;
+                    screen.show(&Done::new("credit", &sent))
                 })
             }
         }

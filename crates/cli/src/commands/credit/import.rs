@@ -111,11 +111,13 @@ async fn send(
     client: &Client,
     request: ImportLoanRequest,
 ) -> Result<Result<ImportedLoan, String>, Failure> {
+    let currency =
+        request.amount.as_ref().and_then(|it| Currency::from_code(&it.currency_code).ok());
     match client.import_loan(request).await {
         Ok(loan) => Ok(Ok(loan)),
         Err(error) => {
             let is_rejected = matches!(error, client::Error::Rejected { .. });
-            let failure = Failure::from(error);
+            let failure = Failure::from(error).in_currency(currency);
             let is_rows = |code: &str| code == "INVALID_FIELD" || code.ends_with("_NOT_FOUND");
             if is_rejected || failure.code().is_some_and(is_rows) {
                 return Ok(Err(failure.message().to_owned()));

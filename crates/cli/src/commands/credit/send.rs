@@ -2,7 +2,7 @@
 
 use app::exit::Failure;
 use client::credit::{CreditAutopay, CreditRequest, LineId};
-use client::{CardId, Client, Currency, Error, Freshness};
+use client::{CardId, Client, Currency, Freshness};
 
 use super::change::{Command, Part};
 use super::flags::Card;
@@ -36,13 +36,11 @@ pub(super) fn run(command: &Command, context: &CliContext<'_>) -> Result<(), Fai
     app::block_on(async {
         if is_quote {
             let quote = context.connect().await?.credit_quote(&request).await;
-            return context.screen().show(&view::quote(
-                &quote.map_err(|why| told(in_currency(why, currency), currency))?,
-            ));
+            return context.screen().show(&view::quote(&quote.map_err(|why| told(why, currency))?));
         }
         let send = async |client: &Client, key: &str| {
             let client = client.with_payment_password(&password);
-            client.credit(&request.with_key(key)).await.map_err(|why| in_currency(why, currency))
+            client.credit(&request.with_key(key)).await
         };
         let sent = context.send_new(currency, &flags.key, send).await?;
         // The change has succeeded, so a failed read is not an error.
@@ -130,31 +128,4 @@ pub(super) fn bound_card(
     app::block_on(async {
         card::find(&context.connect().await?, line.account, name).await.map(Some)
     })
-}
-
-/// Rewrites the minor units in a rejection as money.
-fn in_currency(mut error: Error, currency: Option<Currency>) -> Error {
-    if let (Error::Rejected { code, message, metadata, .. }, Some(currency)) =
-        (&mut error, currency)
-    {
-        let money = |name: &str| {
-            let minor =
-                metadata.iter().find(|(key, _)| key == name).and_then(|it| it.1.parse().ok());
-            app::output::money(minor.unwrap_or(0), currency)
-        };
-        *message = match code.as_str() {
-            "CREDIT_LIMIT_EXCEEDED" => {
-                format!("only {} of the limit is available", money("available"))
-            }
-            "EXPOSURE_CAP_EXCEEDED" => {
-                format!("the cap on a person's credit leaves {}", money("max"))
-            }
-            "QUOTE_EXPIRED" => format!("it costs {}, not {}", money("price"), money("quoted")),
-            "CREDIT_OUT_OF_RANGE" => {
-                format!("amount: {} is too much; use at most {}", money("requested"), money("max"))
-            }
-            _ => return error,
-        };
-    }
-    error
 }

@@ -69,8 +69,11 @@ impl Accounts {
         let header = ["OPENED", "ACCOUNT", "STATE", "BALANCE", "MEMO"];
         ListFlags::show(context.screen(), &page, header, |it| {
             let state = if it.closed { AccountState::Closed } else { AccountState::Open };
-            let view =
-                AnnotationView::of(it).below(AccountView::with_limit(it, context.alias_of(it.id)));
+            let view = AnnotationView::of(it).below(AccountView::new(
+                it,
+                it.overdraft(),
+                context.alias_of(it.id),
+            ));
             let cells = [
                 time(it.opened_at),
                 context.name(it.id),

@@ -101,7 +101,11 @@ fn repaid_before(
         let posted = match client.outcome(Subject::Customer(payer), Operation::Act, key).await {
             Ok(posted) => ledger::Posted { transfer: posted.transfer, at: posted.at },
             Err(error) if error.code() == Some("OUTCOME_NOT_FOUND") => return Ok(None),
-            Err(error) => return Err(told(error, None)),
+            Err(error) => {
+                return Err(context
+                    .in_currency_of(Subject::Customer(payer), told(error, None))
+                    .await);
+            }
         };
         let id = RepaymentId::from(posted.made(AccountKind::Repayment, payer.slot()));
         match client.repayment(id, Freshness::Linearizable).await {

@@ -154,6 +154,7 @@ fn create(args: &Create, context: &CliContext<'_>) -> Result<(), Failure> {
         Some(Kind::CashDeposit) => RiskFundKind::CashDeposit,
     };
     let units_minor = minor(&args.risk_fund, &currency_code)?;
+    let currency = read_currency(&currency_code)?;
     let call = async |client: &Client, key: &str| {
         let request = v1::CreateServiceOrderRequest {
             idempotency_key: key.to_owned(),
@@ -170,7 +171,7 @@ fn create(args: &Create, context: &CliContext<'_>) -> Result<(), Failure> {
         client.service_order_call(&request).await
     };
     block_on(async {
-        let client = context.send_new(None, &args.key, call).await?.client;
+        let client = context.send_new(currency, &args.key, call).await?.client;
         show(context, &client, client.find_service_order(merchant, &args.number).await?).await
     })
 }

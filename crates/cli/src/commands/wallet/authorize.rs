@@ -11,7 +11,7 @@ use client::{AccountId, AuthorizedPayment, Money, NewAuthorization, Verification
 
 use super::view::View;
 use crate::commands::card;
-use crate::commands::context::{CliContext, read_money, told};
+use crate::commands::context::{CliContext, read_currency, read_money, told};
 use crate::commands::credit::flags::Terms;
 
 /// Verify the payer and authorize payments, each once
@@ -91,12 +91,13 @@ pub(super) fn run(args: &Args, context: &CliContext<'_>) -> Result<(), Failure> 
         Method::Face => Verification::Face,
         Method::Fingerprint => Verification::Fingerprint,
     };
+    let currency = read_currency(&args.currency)?;
     let key = args.key.idempotency_key.clone().unwrap_or_else(client::new_key);
     let new =
         NewAuthorization::new(payer, verification, payments).expiring_in(args.lasts).with_key(&key);
     app::block_on(async {
         let made = context.connect().await?.authorize(&new).await;
-        let made = made.map_err(|error| told(error, None).with_key(&key))?;
+        let made = made.map_err(|error| told(error, Some(currency)).with_key(&key))?;
         context.screen().show(&View::bound(&made))
     })
 }

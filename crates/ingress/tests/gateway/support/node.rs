@@ -282,7 +282,7 @@ fn cut_page(ledger: &ledger::Ledger, asked: &CutPageQuestion) -> Option<CutPage>
             }
         }
     }
-    Some(CutPage { more: rows.len() == limit, rows })
+    Some(CutPage { more: rows.len() == limit, rows, prepared: Vec::new() })
 }
 
 fn statement(ledger: &ledger::Ledger, asked: &StatementQuestion) -> Option<StatementPage> {

@@ -158,9 +158,7 @@ impl LoanImport {
     fn explain(&self, error: ImportError) -> Status {
         let RunningLoan { start, bill_day, paid_periods, arrears, penalties, .. } =
             self.import.loan;
-        let shown = |minor: u64| {
-            format!("{} {}", self.currency.display(minor.into()), self.currency.code())
-        };
+        let shown = |minor| invalid::amount(minor, self.currency);
         let (field, why) = match error {
             ImportError::Refused(refusal) => return status::rejection(&refusal.into(), false),
             ImportError::Start(today) => {

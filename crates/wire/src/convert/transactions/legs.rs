@@ -137,9 +137,9 @@ fn read_exchange(
         return None;
     }
     let Some(bought) = convert(amount, from, rate, to) else {
-        let [least, most] = [1, AMOUNT_MAX].map(|minor| to.display(minor.into()));
+        let [least, most] = [1, AMOUNT_MAX].map(|minor| invalid::amount(minor, to));
         let why = format!(
-            "at this rate the payee would not get between {least} and {most} {to}; change the amount or the rate"
+            "at this rate the payee would not get between {least} and {most}; change the amount or the rate"
         );
         fields.wrong("exchange.amount", why);
         return None;
