@@ -191,6 +191,8 @@ features! {
     LEVEL_4 {
         // The ledger.
 
+        /// Tenants have no settings.
+        TenantSettings,
         /// A post of a hold counts as posted when it is sent, even if another shard returns it.
         ConfirmedPosts,
         /// Each shard counts its side of a payment on its own day, and closing a period waits for no payment.
@@ -223,6 +225,13 @@ pub const fn is_known(level: u32) -> bool {
 #[must_use]
 pub const fn knows(level_max: u32, level: u32) -> bool {
     level <= level_max
+}
+
+/// The next level on the way from `level` to `target`. A raise passes over level 3, which rejects
+/// some requests of level 2 for good.
+#[must_use]
+pub const fn step(level: u32, target: u32) -> u32 {
+    if level == LEVEL_2 && target >= LEVEL_4 { LEVEL_4 } else { level.saturating_add(1) }
 }
 
 /// Whether a group that starts at a level records it. The first release cannot read that record.

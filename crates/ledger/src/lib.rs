@@ -157,6 +157,7 @@ pub use protocol::message::{
 pub use protocol::outcome::{Answer, Decided, Outcome, Posted, Said};
 pub use protocol::rejection::cause::{LegCause, Refusal};
 pub use protocol::rejection::{Rejection, ReleasedRejection};
+pub use protocol::setting::Setting;
 pub use protocol::transaction::{
     Portion, Reversal, TransactionAction, TransactionLeg, TransactionMode,
 };

@@ -26,7 +26,7 @@ enum Command {
     /// Show nodes, shards, tenants, keys and tables
     #[command(after_help = "Example:\n  paycore directory show")]
     Show,
-    /// Raise the feature level by one, permanently
+    /// Raise the feature level by one, or from 2 to 4, permanently
     ///
     /// Every node must run a release that supports the level.
     #[command(after_help = "Example:\n  paycore directory raise-level 4")]

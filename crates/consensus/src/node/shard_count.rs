@@ -93,11 +93,12 @@ fn from_log(log: &Log) -> io::Result<Option<u16>> {
     Ok(None)
 }
 
-/// Only the meta group receives reports, and only it sends the time and directory records.
+/// Only the meta group receives reports, and only it sends the time and versioned records.
 fn meta_group(group: u32, batch: &[u8]) -> Option<u16> {
     Batch::decode(batch).ok()?.requests().iter().find_map(|request| {
         if let Command::Deliver { from, message: Some((_, message)), .. } = &request.command {
-            return matches!(message, Message::Told(_) | Message::Record { .. }).then_some(*from);
+            return matches!(message, Message::Told(_) | Message::Record { version: 1.., .. })
+                .then_some(*from);
         }
         u16::try_from(group).ok().filter(|_| matches!(request.command, Command::Report { .. }))
     })

@@ -205,7 +205,15 @@ impl Directory for DirectoryApi {
         &self,
         call: Request<v1::PutTenantRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        self.change(&self.operator(&call)?, &call).await
+        let grant = self.operator(&call)?;
+        let Some(setting) = &call.get_ref().setting else {
+            return self.change(&grant, &call).await;
+        };
+        let name = wire::convert::setting_name(setting).map_err(refused)?;
+        let deadline = deadline::of_call(call.metadata());
+        self.api.reads.require(Feature::TenantSettings, deadline).await?;
+        let posted = self.change(&grant, &call).await?;
+        self.api.await_shards(&name, deadline).await.map(|()| posted)
     }
 
     async fn set_tenant_isolation(

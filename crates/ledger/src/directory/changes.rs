@@ -69,6 +69,7 @@ impl Ledger {
             return Err(Rejection::DirectoryFull);
         }
 
+        self.open_census(name, record);
         self.write_record(name, record);
         Ok(())
     }
@@ -83,7 +84,7 @@ impl Ledger {
         let is_taken = self.directory.get(name).is_some() && *record != Record::Gone;
         match name {
             // Only reports from nodes and shards change these.
-            Name::Node(_) | Name::Shard(_) | Name::OverdraftUsed(..) => {
+            Name::Node(_) | Name::Shard(_) | Name::OverdraftUsed(..) | Name::EarlierTenant(_) => {
                 Err(Rejection::InvalidCommand)
             }
             Name::Asset(tenant, asset) => self.directory.check_new_asset(*tenant, *asset),
@@ -91,7 +92,11 @@ impl Ledger {
             Name::ProtectedByDefault(_) if !self.has(Feature::ProtectedWallets) => {
                 Err(Rejection::InvalidCommand)
             }
+            Name::Setting(..) if !self.has(Feature::TenantSettings) => {
+                Err(Rejection::InvalidCommand)
+            }
             Name::Tenant(_)
+            | Name::Setting(..)
             | Name::AllTenants
             | Name::ProtectedByDefault(_)
             | Name::MerchantFee(..)
@@ -257,6 +262,12 @@ impl Ledger {
             (Message::Heard { at, version }, false) if self.is_meta() => {
                 let heard = Heard { at: *at, version: *version };
                 Arc::make_mut(&mut self.directory).record_ack(from, heard);
+                self.close_census();
+            }
+            (Message::Record { name: Name::EarlierTenant(Some(tenant)), .. }, false)
+                if self.is_meta() =>
+            {
+                self.count_tenant(*tenant);
             }
             // The wrong sender or receiver for this message.
             _ => return Err(Rejection::InvalidCommand),

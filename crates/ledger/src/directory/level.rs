@@ -50,6 +50,9 @@ impl Ledger {
         if is_new(Feature::ClosedAccountFreezes) {
             self.send_earlier_freezes(|account| account.closed);
         }
+        if is_new(Feature::TenantSettings) {
+            self.answer_census();
+        }
     }
 
     /// Sets the level that a new group starts at. Called once, for the first entry of its log.
@@ -81,10 +84,11 @@ impl Ledger {
         self.has(Feature::Lists).then(|| self.lists_since().unwrap_or_default())
     }
 
-    /// The level rises by one, and only when every node has reported a release that knows it.
+    /// The level rises by one step, and only when every node has reported a release that knows it.
     pub(super) fn check_raise(&self, record: &Record) -> Result<(), Rejection> {
         let Record::Level(level) = *record else { return Err(Rejection::InvalidCommand) };
-        if level != self.directory.level().saturating_add(1) {
+        let before = self.directory.level();
+        if level != feature::step(before, level) {
             return Err(Rejection::InvalidCommand);
         }
         let mut nodes = self.directory.nodes().filter(|(_, node)| !node.is_retired).peekable();
@@ -92,6 +96,8 @@ impl Ledger {
         let too_old =
             nodes.find(|(_, node)| !feature::knows(node.level_max, level)).map(|(node, _)| node);
         match too_old.or(no_node).or_else(|| self.unreported_member()) {
+            // An older release knows no step of two levels, and its replicas must get the same result.
+            Some(_) if level != before.saturating_add(1) => Err(Rejection::InvalidCommand),
             Some(node) => Err(Rejection::LevelNotReady { level: level.into(), node }),
             None => Ok(()),
         }
@@ -147,6 +153,9 @@ impl Command {
             Self::SetLimit { .. } => Feature::Overdrafts.level(),
             Self::PayIncome { .. } => Feature::IncomePayouts.level(),
             Self::Direct { name, .. } if name.is_treasury() => Feature::Overdrafts.level(),
+            Self::Direct { name: Name::Setting(..) | Name::EarlierTenant(_), .. } => {
+                Feature::TenantSettings.level()
+            }
             Self::Open { kind, .. } if kind.has_limit() => Feature::Overdrafts.level(),
             Self::Open { currency, .. }
             | Self::Transfer { currency, .. }

@@ -18,12 +18,13 @@
 //!   after the last version it has seen.
 //! - A table that is in force, or will be within the hour, never changes. Only a new cluster can
 //!   replace the built-in values at once.
-//! - The feature level is set when the cluster is created. It then only rises, one at a time, and
+//! - The feature level is set when the cluster is created. It then only rises, step by step, and
 //!   never above what every node's release knows.
 
 mod changes;
 mod initial_tables;
 mod level;
+mod settings;
 mod state;
 
 #[cfg(next_level)]

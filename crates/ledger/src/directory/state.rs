@@ -191,7 +191,11 @@ impl Directory {
             own < ALIASES_OF_TENANT_MAX && self.aliases.values().sum::<usize>() < ALIASES_MAX
         };
         let has_own = !matches!(name, Name::Alias(tenant, _) if !is_alias_room(tenant));
-        has_own && self.records.len() < RECORDS_MAX
+        has_own && !self.is_full()
+    }
+
+    pub(crate) fn is_full(&self) -> bool {
+        self.records.len() >= RECORDS_MAX
     }
 
     pub(crate) fn is_empty(&self) -> bool {

@@ -5,6 +5,7 @@ use bincode::{Decode, Encode};
 use crate::model::amount::{AMOUNT_MAX, Currency};
 use crate::model::id::{AccountId, TenantId, Time};
 use crate::model::value_date::ValueDate;
+use crate::protocol::setting::Setting;
 
 pub const NAME_BYTES_MAX: usize = 64;
 
@@ -49,6 +50,11 @@ pub enum Name {
     MerchantFee(TenantId, AccountId),
     /// The last day that a tenant has closed to back-dating. The tenant sets it.
     ClosedThrough(TenantId),
+    /// The operator's choice for a tenant, in place of the setting's default.
+    Setting(TenantId, Setting),
+    /// A tenant that existed before settings did, with the level that the cluster was raised from.
+    /// `None` stands for every tenant until all are listed. No command writes it.
+    EarlierTenant(Option<TenantId>),
 }
 
 /// The value of a directory record. The enum is encoded, so new variants go at the end (A10).
@@ -135,7 +141,7 @@ impl Name {
                 | (Self::ApiKey(_), Record::ApiKey(_))
                 | (Self::Alias(..), Record::Alias(_))
                 | (Self::AllTenants | Self::TenantPair(..), Record::Allowed | Record::Gone)
-                | (Self::ProtectedByDefault(_), Record::Switch(_))
+                | (Self::ProtectedByDefault(_) | Self::Setting(..), Record::Switch(_))
                 | (Self::Asset(..), Record::Allowed)
                 | (Self::MerchantFee(..), Record::Gone)
                 | (Self::ClosedThrough(_), Record::Date(_))
@@ -173,6 +179,8 @@ impl Name {
             | Self::AllTenants
             | Self::MerchantFee(..)
             | Self::ClosedThrough(_)
+            | Self::Setting(..)
+            | Self::EarlierTenant(_)
             | Self::ProtectedByDefault(_) => true,
             Self::Asset(_, asset) => {
                 asset.is_asset() && Currency::from_code(asset.letters()).is_err()
@@ -199,6 +207,8 @@ impl Name {
             | Self::ProtectedByDefault(_)
             | Self::Asset(..)
             | Self::MerchantFee(..)
+            | Self::Setting(..)
+            | Self::EarlierTenant(_)
             | Self::TenantPair(..) => true,
             Self::Tenant(_)
             | Self::ApiKey(_)

@@ -15,5 +15,6 @@ pub(crate) mod directory;
 pub(crate) mod message;
 pub(crate) mod outcome;
 pub(crate) mod rejection;
+pub(crate) mod setting;
 pub(crate) mod transaction;
 pub(crate) mod treasury;

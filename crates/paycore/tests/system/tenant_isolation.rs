@@ -78,7 +78,7 @@ fn tenants_pay_each_other_only_while_the_operator_allows_it() {
     tenants.fails(OPERATOR, "tenants allow 2 2", "two different tenants");
     tenants.done(OPERATOR, "tenants allow 2 0");
     let shown = tenants.done(OPERATOR, "tenants show");
-    assert_eq!(shown, json!({ "isolated": true, "allowed_pairs": [[0, 2]] }));
+    assert_eq!((&shown["isolated"], &shown["allowed_pairs"]), (&json!(true), &json!([[0, 2]])));
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Rolls out a release, and raises the cluster's feature level.
 
 use ledger::directory::{Name, Record};
-use ledger::{AccountId, Command, Request, TenantId};
+use ledger::{AccountId, Command, Feature, Request, Setting, TenantId, feature};
 
 use super::confirm::confirm;
 use super::drive::Operator;
@@ -44,12 +44,14 @@ impl Operator {
         let view = self.led().await?;
         is_known(&view, level)?;
         let now = in_force(&view);
-        let steps: Vec<u32> = (now..level).map(|level| level.saturating_add(1)).collect();
+        let next = |from: &u32| (*from < level).then(|| feature::step(*from, level));
+        let steps: Vec<u32> = std::iter::successors(next(&now), next).collect();
         let told = steps.iter().map(|level| format!("raise the feature level to {level}"));
         let told: Vec<String> = told.collect();
         if steps.is_empty() {
             return Ok(told);
         }
+        self.name_settings(now, level);
         let what = format!("raise the feature level from {now} to {level}, with no way back");
         confirm(&self.screen, &what, &level.to_string(), yes)?;
         for (level, step) in steps.iter().zip(&told) {
@@ -59,7 +61,29 @@ impl Operator {
         Ok(told)
     }
 
-    /// Raises the level by one, and waits until every node has applied it.
+    /// Says what a raise means for the programs of existing tenants.
+    fn name_settings(&self, from: u32, to: u32) {
+        let brings = |feature: Feature| feature.is_on_at(to) && !feature.is_on_at(from);
+        if brings(Feature::TenantSettings) {
+            self.screen.say(format_args!("Settings, which `paycore tenants set` changes:"));
+            for setting in Setting::ALL {
+                let [existing, new] = [Some(from), None]
+                    .map(|from| if setting.is_on_by_default(from) { "on" } else { "off" });
+                let (name, description) = (setting.name(), setting.description());
+                self.screen.say(format_args!(
+                    "  {name}: {existing} for existing tenants, {new} for new ones. {description}"
+                ));
+            }
+        } else if brings(Feature::BoundConsent) {
+            self.screen.warn(format_args!(
+                "level {to} rejects programs that give consent with a password check; \
+                 a raise straight to level {} keeps them working",
+                Feature::TenantSettings.level()
+            ));
+        }
+    }
+
+    /// Raises the level by one step, and waits until every node has applied it.
     async fn raise_one(&mut self, level: u32, step: &str) -> Result<(), Failure> {
         let mut perhaps_until = None;
         let mut asked: Option<String> = None;

@@ -95,11 +95,16 @@ fn freeze(account: AccountId, authority: Authority, scope: Option<FreezeScope>) 
 fn directory_change(name: &Name, record: &Record) -> Option<(TenantId, Privileged)> {
     let is_set = *record != Record::Gone;
     let permission = if is_set { "allowed" } else { "forbidden" };
+    let switch = if *record == Record::Switch(true) { "on" } else { "off" };
     let of_tenant = |tenant: TenantId, detail: String| {
         (tenant, AuditAction::Tenant.on(format!("tenants/{}", tenant.0), detail))
     };
     Some(match name {
-        Name::Node(_) | Name::Shard(_) | Name::Alias(..) | Name::OverdraftUsed(..) => return None,
+        Name::Node(_)
+        | Name::Shard(_)
+        | Name::Alias(..)
+        | Name::OverdraftUsed(..)
+        | Name::EarlierTenant(_) => return None,
         Name::ApiKey(name) => {
             let (tenant, detail) = api_key(record);
             (tenant, AuditAction::ApiKey.on(format!("keys/{name}"), detail))
@@ -114,8 +119,10 @@ fn directory_change(name: &Name, record: &Record) -> Option<(TenantId, Privilege
             of_tenant(*one, format!("payments with tenant {} {permission}", other.0))
         }
         Name::ProtectedByDefault(tenant) => {
-            let switch = if *record == Record::Switch(true) { "on" } else { "off" };
             of_tenant(*tenant, format!("protection of new wallets switched {switch}"))
+        }
+        Name::Setting(tenant, setting) => {
+            of_tenant(*tenant, format!("setting {} switched {switch}", setting.name()))
         }
         Name::Asset(tenant, asset) => (
             *tenant,
