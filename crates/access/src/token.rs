@@ -4,15 +4,14 @@
 //! calling a node, and stores nothing. The ledger records whether a genuine one is still valid.
 
 use std::num::NonZeroU32;
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use governor::clock::Clock;
-use governor::{DefaultKeyedRateLimiter, Quota, RateLimiter};
+use governor::Quota;
 use ledger::TenantId;
 
+use crate::rate::Buckets;
 use crate::{MacKey, Secrets};
 
 const CLAIMS_BYTES: usize = 28;
@@ -103,39 +102,30 @@ const PERSON: Quota = quota(20, 100);
 /// Enough for a large shop, and too little to overload a gateway.
 const MERCHANT: Quota = quota(1_000, 2_000);
 
-/// The number of requests between sweeps, which drop the buckets that have refilled.
-const SWEEP_EVERY: u32 = 4_096;
-
 const fn quota(per_second: u32, burst: u32) -> Quota {
     Quota::per_second(NonZeroU32::new(per_second).expect("a rate is positive"))
         .allow_burst(NonZeroU32::new(burst).expect("a burst is positive"))
 }
 
-/// A gateway's per-token rate limits. Only tokens used in the last few seconds are tracked.
+/// A gateway's per-token rate limits.
 #[derive(Debug)]
 pub struct TokenLimits {
-    people: DefaultKeyedRateLimiter<Token>,
-    merchants: DefaultKeyedRateLimiter<Token>,
-    requests: AtomicU32,
+    people: Buckets<Token>,
+    merchants: Buckets<Token>,
 }
 
 impl Default for TokenLimits {
     fn default() -> Self {
-        let (people, merchants) = (RateLimiter::keyed(PERSON), RateLimiter::keyed(MERCHANT));
-        Self { people, merchants, requests: AtomicU32::new(0) }
+        Self { people: Buckets::new(PERSON), merchants: Buckets::new(MERCHANT) }
     }
 }
 
 impl TokenLimits {
     /// Counts one request, or returns how long to wait.
     pub fn take_one(&self, token: &Token) -> Result<(), Duration> {
-        if self.requests.fetch_add(1, Ordering::Relaxed).is_multiple_of(SWEEP_EVERY) {
-            self.people.retain_recent();
-            self.merchants.retain_recent();
-        }
         let is_merchant = token.kind == TokenKind::MerchantKey;
-        let limiter = if is_merchant { &self.merchants } else { &self.people };
-        limiter.check_key(token).map_err(|until| until.wait_time_from(limiter.clock().now()))
+        let buckets = if is_merchant { &self.merchants } else { &self.people };
+        buckets.take_one(token)
     }
 }
 

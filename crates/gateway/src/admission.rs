@@ -152,7 +152,8 @@ impl Head<'_> {
         };
         let proof = header(PROOF).map(Arc::from);
         let operator = grant.operator_write(self.message_type);
-        Caller { deadline: deadline::of_call(self.metadata), trace, proof, operator }
+        let sender = Some(grant.sender());
+        Caller { deadline: deadline::of_call(self.metadata), trace, proof, operator, sender }
     }
 
     /// The full name of the method that takes the call's message.

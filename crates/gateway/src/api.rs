@@ -24,6 +24,7 @@ use crate::services::buckets::Merchants;
 use crate::services::events::Watchers;
 use crate::services::passwords::Passwords;
 use crate::services::turn::Turns;
+use crate::spare_keys::is_contested;
 
 /// The state behind the public services. Each service is implemented on it.
 #[derive(Debug)]
@@ -118,8 +119,20 @@ impl Api {
             Command::Act { order, .. } => Some(*order),
             _ => None,
         };
+        let (deadline, mut copy) = (caller.deadline, None);
+        if let Some(sender) = caller.sender
+            && is_contested(intent.request.command.operation())
+        {
+            if sender.credential.is_some() {
+                Box::pin(self.name_credential(&mut intent, sender, deadline)).await?;
+            }
+            copy = Some((sender, vec![(0, intent.clone())]));
+        }
         let finished = self.router.send(caller, std::iter::once(Ok::<_, Refusal>(intent)));
         let mut finished = finished.await.map_err(|_| unknown())?;
+        if let Some((sender, sent)) = copy.filter(|_| finished.is_key_reused(0)) {
+            Box::pin(self.use_spare_keys(&mut finished, sent, sender, deadline)).await;
+        }
         if finished.has_splits() {
             Box::pin(self.reads.explain_splits(&mut finished)).await;
         }
@@ -169,8 +182,13 @@ impl Api {
         if let Some(operator) = &caller.operator {
             Box::pin(operator.attach_all(&mut requests, &self.reads, caller.deadline)).await;
         }
+        let (deadline, sender) = (caller.deadline, caller.sender);
+        let privileged = privileged_copies(&requests);
         let finished = self.router.send(caller, requests.into_iter());
         let mut finished = finished.await.map_err(|_| unknown())?;
+        if let Some(sender) = sender.filter(|_| !privileged.is_empty()) {
+            Box::pin(self.use_spare_keys(&mut finished, privileged, sender, deadline)).await;
+        }
         if finished.has_splits() {
             Box::pin(self.reads.explain_splits(&mut finished)).await;
         }
@@ -193,6 +211,20 @@ impl Api {
         self.router.drain();
         self.draining.send_replace(true);
     }
+}
+
+/// A batch's freezes and lending decisions, with their places. Copying its other requests would slow every batch.
+fn privileged_copies(requests: &[Result<Intent, Halt>]) -> Vec<(usize, Intent)> {
+    let mut copies = Vec::new();
+    for (place, request) in requests.iter().enumerate() {
+        if let Ok(intent) = request
+            && intent.request.command.attachments().is_some_and(|it| it.attribution.is_some())
+            && is_contested(intent.request.command.operation())
+        {
+            copies.push((place, intent.clone()));
+        }
+    }
+    copies
 }
 
 /// The gRPC status of an invalid or forbidden request.

@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, Mutex, MutexGuard};
 
-use ledger::{Answer, ScopedKey, TenantId};
+use ledger::{Answer, CredentialKind, Rejection, ScopedKey, TenantId};
 use runtime::Instant;
 use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
 use tonic::Status;
@@ -91,11 +91,20 @@ pub struct Caller {
     pub proof: Option<Arc<str>>,
     /// Set if its writes go into the audit log.
     pub operator: Option<Box<OperatorWrite>>,
+    /// `None` for a step that only prepares the caller's request.
+    pub sender: Option<Sender>,
+}
+
+/// The kind of caller that sends a request.
+#[derive(Clone, Copy, Debug)]
+pub struct Sender {
+    /// `None` for an API key.
+    pub(crate) credential: Option<CredentialKind>,
 }
 
 impl From<Instant> for Caller {
     fn from(deadline: Instant) -> Self {
-        Self { deadline, trace: None, proof: None, operator: None }
+        Self { deadline, trace: None, proof: None, operator: None, sender: None }
     }
 }
 
@@ -285,6 +294,24 @@ impl Finished {
             let Place::Replied(reply) = self.places.get(split.place)? else { return None };
             Some((*split, *reply))
         })
+    }
+
+    pub(crate) fn reply(&self, place: usize) -> Option<Reply> {
+        if let Place::Replied(reply) = self.places.get(place)? { Some(*reply) } else { None }
+    }
+
+    pub(crate) fn is_key_reused(&self, place: usize) -> bool {
+        matches!(
+            self.reply(place),
+            Some(Reply::Answer(Answer { outcome: Err(Rejection::KeyReused), .. }))
+        )
+    }
+
+    /// Replaces a reply with that of a second attempt.
+    pub(crate) fn replace(&mut self, place: usize, reply: Reply) {
+        if let Some(place) = self.places.get_mut(place) {
+            *place = Place::Replied(reply);
+        }
     }
 
     /// Replaces a rejection with its detailed form.

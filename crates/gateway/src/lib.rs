@@ -52,13 +52,14 @@ mod session;
 mod setup;
 #[cfg(feature = "simulated")]
 pub mod simulated;
+mod spare_keys;
 mod trace;
 mod traffic;
 mod unread;
 
 pub use api::{Api, check_batch, refused};
 pub use auth::{AUTHORIZATION, Access, Admitted, Grant, TENANT};
-pub use call::Caller;
+pub use call::{Caller, Sender};
 pub use cluster_check::{ClusterCheck, Findings};
 pub use config::{ConfigError, GatewayConfig, Limits, Topology};
 pub use dial::{Dial, Wire};

@@ -6,26 +6,28 @@ use std::sync::{Arc, Mutex, PoisonError};
 use ledger::TenantId;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// How many tenants are tracked before idle ones are evicted. An operator's key can name any of
+/// How many users are tracked before idle ones are evicted. An operator's key can name any of
 /// 2^32 tenants.
-const TENANTS_KEPT: usize = 4_096;
+const USERS_KEPT: usize = 4_096;
 
-/// A value for each tenant that uses a pool.
+/// A value for each user of a pool, such as a tenant or an account.
 #[derive(Debug)]
-pub(crate) struct PerTenant<T>(Mutex<BTreeMap<TenantId, Arc<T>>>);
+pub(crate) struct PerUser<K, T>(Mutex<BTreeMap<K, Arc<T>>>);
 
-impl<T> PerTenant<T> {
+pub(crate) type PerTenant<T> = PerUser<TenantId, T>;
+
+impl<K: Ord, T> PerUser<K, T> {
     pub(crate) const fn new() -> Self {
         Self(Mutex::new(BTreeMap::new()))
     }
 
-    /// The tenant's value. It is kept at least as long as a clone of it is held.
-    pub(crate) fn get(&self, tenant: TenantId, new: impl FnOnce() -> T) -> Arc<T> {
+    /// The user's value. It is kept at least as long as a clone of it is held.
+    pub(crate) fn get(&self, user: K, new: impl FnOnce() -> T) -> Arc<T> {
         let mut values = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if values.len() >= TENANTS_KEPT && !values.contains_key(&tenant) {
+        if values.len() >= USERS_KEPT && !values.contains_key(&user) {
             values.retain(|_, value| Arc::strong_count(value) > 1);
         }
-        Arc::clone(values.entry(tenant).or_insert_with(|| Arc::new(new())))
+        Arc::clone(values.entry(user).or_insert_with(|| Arc::new(new())))
     }
 }
 

@@ -48,6 +48,7 @@ use wire::{Failure, Reply, status};
 use self::envelope_views::EnvelopeViews;
 use crate::api::refused;
 use crate::cached::Cached;
+use crate::call::Sender;
 use crate::dial::Dial;
 use crate::link::{Link, Suspicion, pause, voters};
 use crate::router::Router;
@@ -461,10 +462,12 @@ impl Reads {
     pub(crate) async fn outcome(
         &self,
         context: TenantContext<'_>,
+        sender: Sender,
         asked: &v1::LookupOutcomeRequest,
         deadline: Instant,
     ) -> Result<v1::Outcome, Status> {
         let scoped = convert::scoped_key(asked, context).map_err(refused)?;
+        let scoped = self.own_key(scoped, sender, deadline).await?;
         let reply = if scoped.operation == Operation::Transfer {
             self.payment_reply(&scoped, deadline).await?
         } else {

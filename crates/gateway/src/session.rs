@@ -143,7 +143,7 @@ impl Reader {
         let parent = head.traceparent.as_deref();
         let said = |name: &str| parent.filter(|_| name == TRACEPARENT);
         let trace = self.router.sampling().begin(said, about);
-        let caller = Caller { deadline, trace, proof: None, operator: None };
+        let caller = Caller { trace, ..Caller::from(deadline) };
         let mut call = self.router.open(caller, wanted.len(), way);
         // Refusing must be cheap under overload, so it comes before validating the requests.
         if self.router.is_too_full_for(grant.tenant, wanted.len()) {

@@ -20,10 +20,12 @@ use crate::accounts::protection::Approval;
 use crate::collections::index::Place;
 use crate::cross_shard::dispatch::Dispatch;
 use crate::directory::LevelUnknown;
+use crate::feature::Feature;
 use crate::history::cold::{ColdName, KeptOutcome};
 use crate::history::fetched::Fetched;
 use crate::ledger::{Ledger, TIMERS_PER_BATCH_MAX};
 use crate::model::amount::Currency;
+use crate::model::credential::CredentialKind;
 use crate::model::id::{AccountId, HoldId, OrderId, Time};
 use crate::model::key::{KEY_SKEW_MS, Key, Operation, ScopedKey};
 use crate::orders::execution::NewOrder;
@@ -337,6 +339,7 @@ impl Ledger {
                 if let Err(too_old) = self.check_key(request.key) {
                     return now(Err(too_old));
                 }
+                self.mark_key(request);
                 let executed = self.execute_annotated(position, request, fetched);
                 if !matches!(request.command, Command::Transfer { .. }) && executed.is_ok() {
                     self.audit_request(position, request, fetched);
@@ -368,6 +371,22 @@ impl Ledger {
                 }
                 now(outcome)
             }
+        }
+    }
+
+    /// The restricted credential that sent a command, if one did.
+    #[inline]
+    pub(crate) fn credential_of(&self, command: &Command) -> Option<CredentialKind> {
+        command.attachments()?.credential.filter(|_| self.has(Feature::RestrictedCredentials))
+    }
+
+    /// Leaves a [mark](ScopedKey::mark) if a restricted credential sent the request.
+    #[inline]
+    fn mark_key(&mut self, request: &Request) {
+        if let Some(kind) = self.credential_of(&request.command) {
+            let outcome = Err(Rejection::KeyReused);
+            let mark = KeptOutcome { fingerprint: 0, outcome, at: self.now };
+            self.recent.keep_outcome(request.scoped_key().mark(kind), mark);
         }
     }
 
@@ -416,7 +435,7 @@ impl Ledger {
                 self.record_owner(request, *account, *currency);
             }
             Command::Freeze { account, scope, authority } => {
-                self.freeze_account(*tenant, *account, *authority, *scope)?;
+                self.freeze_account(request, *account, *authority, *scope)?;
             }
             Command::Unfreeze { account, authority } => {
                 self.unfreeze_account(*tenant, *account, *authority)?;
@@ -456,8 +475,7 @@ impl Ledger {
                 return self.make_order(position, *tenant, order, fetched);
             }
             Command::Act { order, action } => {
-                let is_operator = request.command.operator_write().is_some();
-                return self.run_action(position, *tenant, is_operator, *order, action, fetched);
+                return self.run_action(position, request, *order, action, fetched);
             }
             Command::Backfill { .. } => return Err(Rejection::InvalidCommand),
             Command::Audit { entry, .. } => self.write_audit_entry(*tenant, entry)?,

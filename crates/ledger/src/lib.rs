@@ -116,6 +116,7 @@ pub use model::annotation::{
     Annotation, AnnotationError, BATCH_KEY, MEMO_BYTES_MAX, METADATA_BYTES_MAX, METADATA_PAIRS_MAX,
 };
 pub use model::blockers::{Blocker, Blockers};
+pub use model::credential::CredentialKind;
 pub use model::event::{
     Event, EventFilter, EventId, EventKey, EventPlace, Notice, REPORT_BYTES_MAX,
 };

@@ -23,11 +23,13 @@ use crate::failure::Failure;
 use crate::proto::cluster::Leader;
 use crate::reply;
 
+mod limit;
 mod shorten;
 mod subject;
 #[cfg(test)]
 mod tests;
 
+pub use limit::{GatewayLimit, exceeded, rate_limited};
 pub use subject::naming;
 
 /// The `ErrorInfo` domain of paycore's error codes.
@@ -77,15 +79,6 @@ pub fn failure(failure: Failure, leader: Option<&Leader>) -> Status {
         ])
     });
     coded(failure.entry(), failure.to_string(), metadata.unwrap_or_default(), &[])
-}
-
-/// The status for an exceeded rate limit, with the time to wait.
-#[must_use]
-pub fn rate_limited(wait: Duration) -> Status {
-    let failure = Failure::RateLimited;
-    let mut details = ErrorDetails::with_error_info(failure.code(), DOMAIN, HashMap::new());
-    details.set_retry_info(Some(wait));
-    Status::with_error_details(grpc_code(failure.entry()), failure.to_string(), details)
 }
 
 /// A refusal as a status. One that is too large for gRPC's trailers is shortened, and keeps the

@@ -9,12 +9,14 @@ use wire::convert::{Intent, Refusal};
 use super::Grant;
 
 impl Grant {
-    /// Adds the call's reason header and the connection's certificate.
+    /// Adds the call's reason header and the connection's certificate. A restricted credential's
+    /// reason is ignored, because the audit log and the books would keep its text for ever.
     pub fn with_origin(
         mut self,
         reason: Option<&[u8]>,
         remote: Option<&Remote>,
     ) -> Result<Self, Refusal> {
+        let reason = reason.filter(|_| self.restriction.is_none());
         self.reason = reason.map(read_reason).transpose()?.unwrap_or_default();
         self.certificate = remote.and_then(|remote| remote.shown.certificate);
         Ok(self)

@@ -7,17 +7,18 @@ use std::sync::Arc;
 
 use access::keyring::Scope;
 use access::{Token, TokenKind};
-use ledger::{AccountId, Time};
+use ledger::{AccountId, CredentialKind, Time};
 use products::customer::CardId;
 use runtime::Instant;
 use tonic::Status;
 use wire::convert::credentials::credential;
 use wire::convert::{CredentialFault, Forbidden, Refusal, charge_id, named_account};
 use wire::proto::v1;
-use wire::status;
+use wire::status::{self, GatewayLimit};
 
 use super::{Access, Grant, read_tenant};
 use crate::api::{Api, refused};
+use crate::call::Sender;
 
 /// A request extension: the listener has checked that this caller may send this request. No remote caller can set it.
 #[derive(Clone, Debug)]
@@ -54,7 +55,8 @@ impl Api {
         {
             return Err(refused(Refusal::PermissionDenied(Forbidden::OtherTenant)));
         }
-        self.token_limits.take_one(&token).map_err(status::rate_limited)?;
+        let too_fast = |wait| status::exceeded(GatewayLimit::CredentialRate, Some(wait));
+        self.token_limits.take_one(&token).map_err(too_fast)?;
         let (now, ended) = (self.now(deadline).await?, || unauthenticated(CredentialFault::Ended));
         let credential = if token.kind == TokenKind::CheckoutLink {
             if now >= Time(token.id) {
@@ -68,7 +70,13 @@ impl Api {
             let found = record.credentials(now).find(|one| one.id.0 == token.id);
             Some(credential(account, found.ok_or_else(ended)?))
         };
-        Ok(self.access.restricted(Restriction { token, credential }))
+        let grant = self.access.restricted(Restriction { token, credential });
+        // Only a valid session counts, so that a revoked one cannot use up its owner's share.
+        if let (TokenKind::Session, Some(bucket)) = (token.kind, &grant.bucket) {
+            let too_fast = |wait| status::exceeded(GatewayLimit::WalletRate, Some(wait));
+            bucket.take_from_share(AccountId::from_u128(token.subject)).map_err(too_fast)?;
+        }
+        Ok(grant)
     }
 }
 
@@ -93,6 +101,17 @@ impl Grant {
     #[must_use]
     pub fn token_kind(&self) -> Option<TokenKind> {
         self.restriction.as_ref().map(|restriction| restriction.token.kind)
+    }
+
+    #[must_use]
+    pub fn sender(&self) -> Sender {
+        let credential = match self.token_kind() {
+            Some(TokenKind::Session) => Some(CredentialKind::Session),
+            Some(TokenKind::MerchantKey) => Some(CredentialKind::MerchantKey),
+            // A link only reads its charge.
+            Some(TokenKind::CheckoutLink) | None => None,
+        };
+        Sender { credential }
     }
 
     /// The caller's session or merchant key.

@@ -32,7 +32,7 @@ impl Payments for Api {
         let (grant, caller) = self.authorize_write(&call)?;
         let asked = call.get_ref();
         // A freeze replaces the same authority's earlier one, so a session must not use it to
-        // narrow the scope.
+        // narrow the scope. The ledger checks that too, but only from feature level 4 on.
         if grant.token_kind().is_some() && asked.scope() != v1::FreezeScope::All {
             let own = v1::GetAccountRequest { name: asked.name.clone(), stale_ok: false };
             let account = self.reads.account(grant.context(), &own, caller.deadline).await?;
@@ -158,6 +158,7 @@ impl Payments for Api {
         call: Request<v1::LookupOutcomeRequest>,
     ) -> Result<Response<v1::Outcome>, Status> {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
-        self.reads.outcome(grant.context(), &call.into_inner(), deadline).await.map(Response::new)
+        let outcome = self.reads.outcome(grant.context(), grant.sender(), call.get_ref(), deadline);
+        outcome.await.map(Response::new)
     }
 }

@@ -17,11 +17,12 @@ use runtime::{Instant, sleep};
 use tokio::sync::watch;
 use tonic::{Request, Response, Status};
 use url::Url;
+use wire::Failure;
 use wire::convert::{self, Refusal, new_endpoint};
 use wire::proto::v1;
 use wire::proto::v1::events_server::Events;
 use wire::status::Said;
-use wire::{Failure, status};
+use wire::status::{self, GatewayLimit};
 
 use crate::api::{Api, refused};
 use crate::auth::{Access, Grant};
@@ -130,7 +131,7 @@ impl Api {
         deadline: Instant,
     ) -> Result<Told, Status> {
         let place = self.watchers.admit(grant.tenant);
-        let place = place.ok_or_else(|| status::failure(Failure::Overloaded, None))?;
+        let place = place.ok_or_else(|| status::exceeded(GatewayLimit::Watches, None))?;
         let v1::WatchEventsRequest { parent, after, without_postings } = asked;
         // Resolve an alias once, so that the stream keeps its account if the alias is moved.
         let account =

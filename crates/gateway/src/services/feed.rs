@@ -14,11 +14,12 @@ use products::endpoint::Types;
 use runtime::{Instant, sleep};
 use tokio::sync::watch;
 use tonic::{Request, Response, Status};
+use wire::Failure;
 use wire::convert::Refusal;
 use wire::lists::{EventList, FeedCursor, List};
 use wire::proto::v1;
 use wire::proto::v1::feed_server::Feed;
-use wire::{Failure, status};
+use wire::status::{self, GatewayLimit};
 
 use super::events::Place;
 use crate::api::{Api, refused};
@@ -153,7 +154,7 @@ impl Api {
             has_moved: false,
             ready: VecDeque::new(),
             pause: Duration::ZERO,
-            _place: place.ok_or_else(|| status::failure(Failure::Overloaded, None))?,
+            _place: place.ok_or_else(|| status::exceeded(GatewayLimit::Watches, None))?,
         };
         reader.check_cursor(deadline).await?;
         reader.poll(deadline).await?;

@@ -9,19 +9,20 @@ use ledger::{AccountId, Command, Rejection, TenantId, Time};
 use products::customer::wallet::{RequestDigest, WalletAction};
 use products::customer::{Action, Body, Proof};
 use runtime::{Instant, timeout_at};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tonic::{Code, Status};
 use wire::convert::{
     Intent, NewPassword, Password, PasswordIntent, PasswordOwner, Refusal, account_name,
     customer_of, new_password, shown_password,
 };
 use wire::proto::v1;
-use wire::status::Said;
+use wire::status::{GatewayLimit, Said};
 use wire::{Failure, status};
 
 use crate::api::{Api, refused};
 use crate::auth::Grant;
 use crate::call::Caller;
-use crate::pool::TenantPool;
+use crate::pool::{PerUser, TenantPermit, TenantPool};
 use crate::reads::ReadOptions;
 use crate::services::payments::is_rejected;
 
@@ -36,18 +37,35 @@ const AT_ONCE: usize = 2;
 pub struct Passwords {
     secrets: Secrets,
     room: Arc<TenantPool>,
+    /// One hash of each account is in `room` or in its queue, so an account's backlog delays only itself.
+    turns: Arc<PerUser<(TenantId, AccountId), Semaphore>>,
 }
 
 impl Passwords {
     /// Every gateway of a cluster needs the same secrets.
     #[must_use]
     pub fn new(secrets: impl Into<Secrets>) -> Self {
-        Self { secrets: secrets.into(), room: Arc::new(TenantPool::new(AT_ONCE, AT_ONCE)) }
+        let room = Arc::new(TenantPool::new(AT_ONCE, AT_ONCE));
+        Self { secrets: secrets.into(), room, turns: Arc::new(PerUser::new()) }
     }
 
     /// These secrets also authenticate payment codes and key the card fingerprints.
     pub(crate) const fn secrets(&self) -> &Secrets {
         &self.secrets
+    }
+
+    /// Waits for the account's turn, and then for room to hash.
+    async fn admit(
+        &self,
+        tenant: TenantId,
+        account: AccountId,
+        deadline: Instant,
+    ) -> Result<(OwnedSemaphorePermit, TenantPermit), Status> {
+        let turn = self.turns.get((tenant, account), || Semaphore::new(1)).acquire_owned();
+        let turn = timeout_at(deadline, turn).await.ok().and_then(Result::ok);
+        let turn = turn.ok_or_else(|| status::exceeded(GatewayLimit::AccountPasswords, None))?;
+        let room = timeout_at(deadline, self.room.acquire(tenant)).await;
+        Ok((turn, room.map_err(|_| status::exceeded(GatewayLimit::GatewayPasswords, None))?))
     }
 
     /// A password's proof under each secret, the current one first.
@@ -58,8 +76,7 @@ impl Passwords {
         password: Password,
         deadline: Instant,
     ) -> Result<Vec<Proof>, Status> {
-        let room = timeout_at(deadline, self.room.acquire(tenant)).await;
-        let room = room.map_err(|_| status::failure(Failure::Overloaded, None))?;
+        let room = self.admit(tenant, account, deadline).await?;
         let secrets = self.secrets.clone();
         let made = tokio::task::spawn_blocking(move || {
             let hash = hash(tenant, account, &password);
@@ -288,6 +305,24 @@ mod tests {
     use wire::proto::v1::CheckPasswordRequest;
 
     use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn an_account_takes_one_place_and_a_refusal_names_its_limit() {
+        let passwords = Passwords::new(MacKey::random().unwrap());
+        let admit = |account| {
+            let deadline = Instant::now().checked_add(std::time::Duration::from_secs(10)).unwrap();
+            passwords.admit(TenantId(1), AccountId::from_u128(account), deadline)
+        };
+        let refusal = |limit: GatewayLimit| Said::read(&status::exceeded(limit, None));
+        let first = admit(1).await.unwrap();
+        let again = admit(1).await.unwrap_err();
+        assert_eq!(Said::read(&again), refusal(GatewayLimit::AccountPasswords));
+        let _second = admit(2).await.unwrap();
+        let third = admit(3).await.unwrap_err();
+        assert_eq!(Said::read(&third), refusal(GatewayLimit::GatewayPasswords));
+        drop(first);
+        drop(admit(3).await.unwrap());
+    }
 
     #[tokio::test]
     async fn a_proof_belongs_to_a_password_an_account_and_a_cluster() {

@@ -34,6 +34,7 @@ impl Api {
         if let Some(operator) = &caller.operator {
             Box::pin(operator.attach(&mut refund, &self.reads, deadline)).await?;
         }
+        self.name_credential(&mut refund, grant.sender(), deadline).await?;
         let key = refund.request.scoped_key();
         let had_records = self.reads.is_proven(Feature::ChargeDetails);
         let first = self.answer(refund.clone(), caller).await?;

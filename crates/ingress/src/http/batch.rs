@@ -20,7 +20,7 @@ use wire::convert::{Refusal, invalid};
 use wire::limits::{BATCH_REQUESTS_MAX, MESSAGE_BYTES_MAX};
 use wire::proto::v1;
 use wire::proto::v1::request::Command;
-use wire::status::Said;
+use wire::status::{GatewayLimit, Said, exceeded};
 
 use super::amounts::AmountError;
 use super::extract::{Body, Call, Document, grant_of};
@@ -220,7 +220,8 @@ fn take_room(request: &HttpRequest) -> Result<Room, Problem> {
     let batches = request.app_data::<Data<Batches>>().expect("the app is made with it");
     let grant = grant_of(request, api)?;
     grant.check_moves()?;
-    Ok(Room(batches.get_ref().0.try_acquire(grant.tenant).ok_or(Failure::Overloaded)?))
+    let permit = batches.get_ref().0.try_acquire(grant.tenant);
+    Ok(Room(permit.ok_or_else(|| exceeded(GatewayLimit::Batches, None))?))
 }
 
 /// Submit a batch

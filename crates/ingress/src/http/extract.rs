@@ -100,7 +100,13 @@ impl Call {
     pub(super) fn caller<T>(&self) -> Caller {
         let (trace, proof) = (self.trace.clone(), self.proof.clone());
         let operator = self.grant.operator_write(std::any::type_name::<T>());
-        Caller { deadline: self.deadline, trace, proof, operator }
+        Caller {
+            deadline: self.deadline,
+            trace,
+            proof,
+            operator,
+            sender: Some(self.grant.sender()),
+        }
     }
 
     /// Counts one request against the rate limit.

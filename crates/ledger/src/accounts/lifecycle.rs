@@ -12,6 +12,7 @@ use crate::model::freeze::{Authority, FreezeScope};
 use crate::model::id::{AccountId, OrderId, TenantId};
 use crate::model::posting::JournalKind;
 use crate::plant::Plant;
+use crate::protocol::batch::Request;
 use crate::protocol::rejection::Rejection;
 
 impl Ledger {
@@ -61,14 +62,23 @@ impl Ledger {
         Ok(account)
     }
 
+    /// A session can only widen a freeze, because a customer freezes a wallet when the phone is lost.
+    /// It is recorded only when it does, so it adds at most two records to the audit log for each unfreeze.
     pub(crate) fn freeze_account(
         &mut self,
-        tenant: TenantId,
+        request: &Request,
         id: AccountId,
         authority: Authority,
         scope: FreezeScope,
     ) -> Result<(), Rejection> {
-        let account = self.freezable(tenant, id)?;
+        let account = self.freezable(request.tenant, id)?;
+        let before = account.freezes.of(authority);
+        if self.credential_of(&request.command).is_some() && before != Some(scope) {
+            if before == Some(FreezeScope::All) {
+                return Err(Rejection::AccountFrozen);
+            }
+            self.audit_freeze(request, id, authority, scope);
+        }
 
         self.write_account(account.after_freeze(authority, Some(scope)), None);
         Ok(())

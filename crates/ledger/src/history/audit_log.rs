@@ -16,16 +16,18 @@ use crate::codec;
 use crate::feature::Feature;
 use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
-use crate::model::id::TenantId;
+use crate::model::freeze::{Authority, FreezeScope};
+use crate::model::id::{AccountId, TenantId};
 use crate::protocol::audit::{AuditAction, AuditEntry, AuditRecord};
 use crate::protocol::batch::{Command, Request};
 use crate::protocol::rejection::Rejection;
 
 impl Ledger {
     /// Records a request that has just succeeded for the first time, if it is privileged.
+    /// A restricted credential gets no record but that of [`Self::audit_freeze`].
     pub(crate) fn audit_request(&mut self, position: u16, request: &Request, fetched: &Fetched) {
         let by = request.command.attachments().and_then(|it| it.attribution.as_ref());
-        if !self.has(Feature::AuditLog) {
+        if !self.has(Feature::AuditLog) || self.credential_of(&request.command).is_some() {
             return;
         }
         let attached = request.command.operator_write();
@@ -43,6 +45,20 @@ impl Ledger {
         {
             self.record_operator_write(position, request.command.bare(), attached.clone(), fetched);
         }
+    }
+
+    /// Records a session's freeze that changes the account.
+    #[cold]
+    pub(crate) fn audit_freeze(
+        &mut self,
+        request: &Request,
+        account: AccountId,
+        authority: Authority,
+        scope: FreezeScope,
+    ) {
+        let by = request.command.attachments().and_then(|it| it.attribution.clone());
+        let what = classify::freeze(account, authority, Some(scope));
+        self.record(&AuditRecord { tenant: request.tenant, what, by: by.unwrap_or_default() });
     }
 
     /// Records a wrong password from the operator. Unlike other rejections it changes state: five

@@ -18,9 +18,9 @@ use crate::model::released::growing_enum;
 /// not proposed.
 pub const KEY_SKEW_MS: u64 = 10 * 60 * 1_000;
 
-const VERSION_SHIFT: u32 = 76;
+pub(super) const VERSION_SHIFT: u32 = 76;
 const VERSION_MASK: u128 = 0xf << VERSION_SHIFT;
-const VARIANT_SHIFT: u32 = 62;
+pub(super) const VARIANT_SHIFT: u32 = 62;
 const VARIANT_MASK: u128 = 0b11 << VARIANT_SHIFT;
 const VARIANT: u128 = 0b10 << VARIANT_SHIFT;
 const TIME_SHIFT: u32 = 80;

@@ -8,6 +8,7 @@ pub(crate) mod amount;
 pub(crate) mod annotation;
 mod asset;
 pub(crate) mod blockers;
+pub(crate) mod credential;
 mod currencies;
 pub(crate) mod date;
 pub(crate) mod event;

@@ -13,6 +13,7 @@ use crate::history::journal::Posting;
 use crate::ledger::Ledger;
 use crate::model::account_kind::AccountKind;
 use crate::model::amount::{Amount, Currency};
+use crate::model::credential::CredentialKind;
 use crate::model::freeze::FreezeScope;
 use crate::model::id::{AccountId, OrderId, TenantId, Time, TransferId};
 use crate::model::order_kind::OrderKind;
@@ -354,6 +355,8 @@ pub struct Present<'a> {
     pub directory: &'a Directory,
     /// Whether the operator sends the action for the order's tenant. Never below feature level 3.
     pub is_operator: bool,
+    /// The restricted credential that sends the action. Never below feature level 4.
+    pub credential: Option<CredentialKind>,
     pub(crate) ledger: &'a Ledger,
     pub(crate) transfer: TransferId,
     pub(crate) children: &'a [(Parent, &'a [u8])],

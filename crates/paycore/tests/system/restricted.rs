@@ -9,6 +9,7 @@
 
 mod access;
 mod lifecycle;
+mod narrow;
 mod transport;
 
 use crate::script::Script;

@@ -8,6 +8,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use bincode::{Decode, Encode};
+pub use ledger::CredentialKind;
 use ledger::{Present, Rejection, Step, Time};
 
 use super::Body;
@@ -24,14 +25,6 @@ pub const SESSION_MS_MAX: u64 = 24 * 60 * 60 * 1_000;
 pub const NAME_BYTES_MAX: usize = 64;
 
 pub const RETURN_URL_BYTES_MAX: usize = 512;
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum CredentialKind {
-    /// The owner of a protected wallet.
-    Session,
-    /// A merchant's server.
-    MerchantKey,
-}
 
 /// Identifies a credential within its account. The lowest bit is its kind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]

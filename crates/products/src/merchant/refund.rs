@@ -9,6 +9,7 @@ use ledger::{
     OrderId, Parent, Payout, Present, Rejection, Step, TransferId, codec,
 };
 
+use super::Payment;
 use super::body::Body;
 use super::terms::is_number;
 use crate::event::EventKind;
@@ -143,7 +144,11 @@ pub(super) fn refund(
     }
     body.check_unfrozen(order, present)?;
     let RefundRequest { amount, number, reason } = request;
+    let left = present.credential.and_then(|_| left_after_sharing(&body, &payment));
     let (returned_fee, refunded) = body.count_refund(amount, present.now)?;
+    if let Some(left) = left.filter(|left| amount.minor() > *left) {
+        return Err(Rejection::RefundExceeded { left, requested: amount.minor() });
+    }
     let less_fee = amount.minor().saturating_sub(returned_fee);
     let available = body.pending(order);
     let shortfall = less_fee.saturating_sub(available);
@@ -179,6 +184,16 @@ pub(super) fn refund(
     };
     let event = body.report_with(EventKind::ChargeRefunded { amount, refunded }, details);
     Ok(body.step(order.due).post(movement.strict()).with(record).with(index).report(event))
+}
+
+/// The most that a merchant key may refund while partners hold shares: what the merchant still has
+/// of the payment. Any more would move the merchant's other money to a payer and to partners that
+/// the key's holder can choose.
+fn left_after_sharing(body: &Body, payment: &Payment) -> Option<u64> {
+    let partners = body.partners.iter().filter(|(partner, _)| *partner != body.terms.merchant);
+    let shared = partners.map(|(_, share)| *share).reduce(u64::saturating_add)?;
+    let gone = [shared, payment.refunded(), body.fee_taken];
+    Some(gone.into_iter().fold(body.terms.amount.minor(), u64::saturating_sub))
 }
 
 /// A used number is reported before any other rule, so a repeated request always gets the same

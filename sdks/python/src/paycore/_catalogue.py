@@ -310,7 +310,7 @@ class ErrorCode(StrEnum):
     RATE_ABOVE_CAP = "RATE_ABOVE_CAP"
     """Send a lower rate, with a new idempotency key."""
     RATE_LIMITED = "RATE_LIMITED"
-    """Slow down to the tenant's rate limit, then retry with the same idempotency key."""
+    """Slow down to the limit that is named, then retry with the same idempotency key."""
     RECORD_NOT_FOUND = "RECORD_NOT_FOUND"
     """Check the name. The cluster directory has no such entry."""
     REFUND_EXCEEDED = "REFUND_EXCEEDED"

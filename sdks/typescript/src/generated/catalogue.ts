@@ -342,7 +342,7 @@ export const ErrorCode = {
   QUOTE_EXPIRED: "QUOTE_EXPIRED",
   /** Send a lower rate, with a new idempotency key. */
   RATE_ABOVE_CAP: "RATE_ABOVE_CAP",
-  /** Slow down to the tenant's rate limit, then retry with the same idempotency key. */
+  /** Slow down to the limit that is named, then retry with the same idempotency key. */
   RATE_LIMITED: "RATE_LIMITED",
   /** Check the name. The cluster directory has no such entry. */
   RECORD_NOT_FOUND: "RECORD_NOT_FOUND",

@@ -78,7 +78,11 @@ fn ids(nodes: &[u64]) -> String {
     format!("[{}]", nodes.iter().map(u64::to_string).collect::<Vec<_>>().join(", "))
 }
 
-fn freeze(account: AccountId, authority: Authority, scope: Option<FreezeScope>) -> Privileged {
+pub(super) fn freeze(
+    account: AccountId,
+    authority: Authority,
+    scope: Option<FreezeScope>,
+) -> Privileged {
     let authority = match authority {
         Authority::User => "user",
         Authority::Risk => "risk",

@@ -117,15 +117,14 @@ impl Ledger {
     pub(crate) fn run_action(
         &mut self,
         position: u16,
-        tenant: TenantId,
-        is_operator: bool,
+        Request { tenant, command, .. }: &Request,
         id: OrderId,
         action: &[u8],
         fetched: &Fetched,
     ) -> Result<Option<Dispatch>, Rejection> {
-        let order = self.any_order(&id, fetched).filter(|order| order.tenant == tenant);
+        let order = self.any_order(&id, fetched).filter(|order| order.tenant == *tenant);
         let order = order.ok_or(Rejection::OrderNotFound)?.clone();
-        let step = self.decide_action(position, &order, action, is_operator, fetched)?;
+        let step = self.decide_action(position, &order, action, Some(command), fetched)?;
         if let Some(Effect::Post(movement)) = step.exclusive() {
             self.check_movement(&order, movement)?;
         }
@@ -138,17 +137,22 @@ impl Ledger {
         if let Some(Effect::Reject(why)) = step.exclusive() { Err(*why) } else { Ok(dispatch) }
     }
 
+    /// `sent` tells who sent the action, where that can matter.
     fn decide_action(
         &self,
         position: u16,
         order: &Order,
         action: &[u8],
-        is_operator: bool,
+        sent: Option<&Command>,
         fetched: &Fetched,
     ) -> Result<Step, Rejection> {
         let children = &self.read_children(order.id, Input::Action(action), fetched);
-        let present =
-            Present { children, is_operator, ..self.present_in(self.transfer_at(position)) };
+        let present = Present {
+            children,
+            is_operator: sent.and_then(Command::operator_write).is_some(),
+            credential: sent.and_then(|command| self.credential_of(command)),
+            ..self.present_in(self.transfer_at(position))
+        };
         self.decide_in(present, order, Trigger::Asked(self.action_in_force(order.id, action)))
     }
 
@@ -165,7 +169,7 @@ impl Ledger {
         if !self.reads(order.id, Input::Action(action)).is_empty() {
             return None;
         }
-        self.decide_action(0, order, action, false, &self.begin_fetch()).err()
+        self.decide_action(0, order, action, None, &self.begin_fetch()).err()
     }
 
     /// A share is not stored with its key's outcome, so a retry asks the order again.
@@ -177,7 +181,7 @@ impl Ledger {
         fetched: &Fetched,
     ) {
         if let Some(order) = self.any_order(&id, fetched)
-            && let Ok(step) = self.decide_action(position, order, action, false, fetched)
+            && let Ok(step) = self.decide_action(position, order, action, None, fetched)
         {
             self.record_share(position, &step);
         }

@@ -27,6 +27,7 @@ impl Ledger {
             now: self.now,
             directory: &self.directory,
             is_operator: false,
+            credential: None,
             ledger: self,
             transfer,
             children: &[],

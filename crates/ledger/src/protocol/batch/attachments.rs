@@ -12,6 +12,7 @@ use bincode::{Decode, Encode};
 
 use crate::feature::{Feature, LEVEL_FIRST};
 use crate::model::annotation::Annotation;
+use crate::model::credential::CredentialKind;
 use crate::model::extended::extended;
 use crate::model::id::AccountId;
 use crate::model::key::Operation;
@@ -39,9 +40,11 @@ pub struct Attachments {
     pub value_date: Option<ValueDate>,
     /// The hash of a new account's owner, from feature level 3 on. The account's id already depends on the owner.
     pub owner: Option<u128>,
+    /// The restricted credential that sent a freeze or an action, from feature level 4 on.
+    pub credential: Option<CredentialKind>,
 }
 
-extended!(codec Attachments { annotation, batch, protected; attribution + operator_write + value_date + owner });
+extended!(codec Attachments { annotation, batch, protected; attribution + operator_write + value_date + owner + credential });
 
 impl Attachments {
     /// The feature level that a shard needs for them.
@@ -49,7 +52,7 @@ impl Attachments {
     /// A batch name or an attribution must not fail a request while the level is being raised.
     /// Gateways attach them only once the cluster is at level 2, and a shard that has not reached
     /// it yet ignores them. Likewise, they attach an operator's write or an owner only at level 3,
-    /// when every node can read it.
+    /// and a credential only at level 4, when every node can read it.
     pub(crate) fn level(&self) -> u32 {
         if self.value_date.is_some() {
             return Feature::ValueDates.level();
@@ -59,6 +62,7 @@ impl Attachments {
             attribution: None,
             operator_write: None,
             owner: None,
+            credential: None,
             ..self.clone()
         };
         if others == Self::default() && *self != others {

@@ -97,6 +97,7 @@ fn attached(command: Command) -> Command {
             operator_write: None,
             value_date: None,
             owner: None,
+            credential: None,
         };
     });
     request.command

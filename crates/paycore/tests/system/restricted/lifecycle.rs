@@ -84,7 +84,9 @@ fn a_session_is_rate_limited(mut script: Script) {
         let mut served = 0_u128;
         while !is_limited.load(Relaxed) {
             assert!(served < 200, "the session is not limited");
-            if request.send(http).unwrap_err()["code"] == "RATE_LIMITED" {
+            let refusal = request.send(http).unwrap_err();
+            if refusal["code"] == "RATE_LIMITED" {
+                assert_eq!(refusal["metadata"]["limit"], "credential_rate");
                 is_limited.store(true, Relaxed);
             } else {
                 served += 1;
