@@ -197,6 +197,9 @@ features! {
         ConfirmedPosts,
         /// Each shard counts its side of a payment on its own day, and closing a period waits for no payment.
         PaymentDates,
+        /// A request from a session or a merchant key is applied like one from the tenant.
+        RestrictedCredentials,
+
         // Products.
 
     }

@@ -12,7 +12,6 @@ enum OnFor {
     /// Those that existed when the cluster was raised from a level without this feature.
     TenantsBefore(Feature),
     /// All others.
-    #[allow(dead_code, reason = "the default of a new restriction, whether or not there is one")]
     TenantsSince(Feature),
 }
 
@@ -55,6 +54,8 @@ macro_rules! settings {
 settings! {
     /// API keys may give a customer's consent as in release 0.2.0, with a password check.
     UnboundConsent("unbound-consent", OnFor::TenantsBefore(Feature::BoundConsent)),
+    /// One wallet's sessions get at most half of the tenant's rate limit.
+    WalletRateShare("wallet-rate-share", OnFor::TenantsSince(Feature::RestrictedCredentials)),
 }
 
 impl Setting {
