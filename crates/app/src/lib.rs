@@ -10,6 +10,7 @@ pub mod exit;
 pub mod input;
 mod invocation;
 pub mod key_file;
+pub mod listen;
 pub mod logging;
 pub mod options;
 pub mod outbound;

@@ -4,11 +4,15 @@
 //! variables of the environment, so that neither can divert a card number.
 
 use std::path::Path;
+use std::sync::Arc;
 
+use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use reqwest::redirect::Policy;
 use reqwest::{Certificate, Client, Identity, Response, Url};
 
 use crate::exit::Failure;
+
+pub use runtime::dns::connector;
 
 /// Idle connections kept per service. It matches the number of calls that a shard leader runs at
 /// once.
@@ -49,6 +53,7 @@ impl TlsFiles<'_> {
         let mut builder = Client::builder()
             .redirect(Policy::none())
             .no_proxy()
+            .dns_resolver(Arc::new(Resolver))
             .pool_max_idle_per_host(IDLE_MAX)
             .tls_built_in_root_certs(url.starts_with("https://") && self.ca.is_none());
         if let Some(ca) = self.ca {
@@ -70,6 +75,17 @@ impl TlsFiles<'_> {
         }
         builder.build().map_err(|why| {
             invalid(format!("cannot set up TLS: {:#}; check `ca`, `cert` and `key`", cause(why)))
+        })
+    }
+}
+
+struct Resolver;
+
+impl Resolve for Resolver {
+    fn resolve(&self, name: Name) -> Resolving {
+        Box::pin(async move {
+            let found = runtime::dns::resolve(name.as_str()).await?;
+            Ok(Box::new(found.into_iter()) as Addrs)
         })
     }
 }

@@ -9,7 +9,7 @@ use std::time::Duration;
 #[cfg(feature = "simulated")]
 pub(crate) use ::runtime::simulated::Runtime;
 pub(crate) use ::runtime::{
-    Instant, random_between, sleep, sleep_until, spawn, timeout, timeout_at,
+    Instant, dns, random_between, sleep, sleep_until, spawn, timeout, timeout_at,
 };
 
 #[cfg(not(feature = "simulated"))]

@@ -190,13 +190,11 @@ fn connection(address: &str, identity: Option<&Identity>) -> Option<Channel> {
         }
     };
     let channel = endpoint
-        .connect_timeout(CONNECT_MAX)
-        .tcp_nodelay(true)
         .http2_keep_alive_interval(PING_EVERY)
         .keep_alive_timeout(PING_MAX)
         .keep_alive_while_idle(true)
         .initial_stream_window_size(WINDOW_BYTES)
         .initial_connection_window_size(WINDOW_BYTES)
-        .connect_lazy();
+        .connect_with_connector_lazy(runtime::dns::connector(CONNECT_MAX));
     Some(channel)
 }

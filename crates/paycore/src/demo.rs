@@ -133,9 +133,9 @@ pub(crate) fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     }
     let mut log = invocation.settings.log.clone();
     if log.level == "info" {
-        // Keep the screen for the demo's output. Warnings still show, except openraft's, which are
-        // normal while the nodes start.
-        log.level = "warn,openraft=error".to_owned();
+        // Keep the screen for the demo's output. Warnings still show, except that a node has no connection to a peer, which
+        // is normal while the nodes start.
+        log.level = "warn,consensus::transport::dial=error".to_owned();
     }
     app::logging::begin(&log)?;
     app::private_files::restrict_new();
@@ -321,7 +321,7 @@ fn start(
                     Some(cluster) => bank.with_clock(bank::Clock::Cluster(Box::new(cluster))),
                     None => bank,
                 };
-                let listener = sockets.listen(&address).await;
+                let listener = sockets.listen(&address);
                 let listener = listener.map_err(|why| Failure::io(&address, &why))?;
                 tokio::select! {
                     () = bank::sim::serve(listener, bank) => Ok(()),

@@ -12,6 +12,7 @@
 //! In production, a call here adds no overhead to tokio's.
 
 mod blocking;
+pub mod dns;
 mod late;
 #[cfg(not(feature = "simulated"))]
 mod real;

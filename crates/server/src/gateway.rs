@@ -191,18 +191,17 @@ async fn serve_until(
         topology, listeners, trace, sockets, authentication, files, faults, threads, ..
     } = plan;
     let hosts = hosts(plan.allowed_hosts.as_deref(), &authentication)?;
-    // The first poll installs the signal handlers, so that a stop request right after the ready
-    // notification is not lost.
-    if let std::task::Poll::Ready(asked) = futures::poll!(asked.as_mut()) {
-        return asked;
+    let own = [Some(&listeners.grpc), listeners.http.as_ref(), listeners.admin.as_ref()];
+    // The first poll installs the signal handlers, so that a stop request during startup is not lost.
+    tokio::select! {
+        biased;
+        asked = &mut asked => return asked,
+        resolved = sockets.resolve(&own) => resolved?,
     }
     let identity = files.map(Files::follow).transpose()?;
     let (tls, certificates) = (identity.is_some(), Certificates::new(identity.clone()));
-    let listener = listen(&sockets, &listeners.grpc).await?;
-    let web = match &listeners.http {
-        Some(address) => Some(listen(&sockets, address).await?),
-        None => None,
-    };
+    let listener = listen(&sockets, &listeners.grpc)?;
+    let web = listeners.http.as_ref().map(|address| listen(&sockets, address)).transpose()?;
     let metrics = Metrics::new(&[("cluster", topology.name.clone()), ("role", "gateway".into())])?;
     let places = gateway::Topology::everywhere(topology.shards(), &topology.peers());
     let keys = match authentication {
@@ -303,10 +302,9 @@ fn too_open(listener: &TcpListener) -> Failure {
     Failure::config(what).with_hint("pass --keys FILE, or --open on a trusted network")
 }
 
-async fn listen(sockets: &Sockets, address: &str) -> Result<TcpListener, Failure> {
+fn listen(sockets: &Sockets, address: &str) -> Result<TcpListener, Failure> {
     sockets
         .listen(address)
-        .await
         .map_err(|why| Failure::io(format!("the gateway cannot listen on {address}"), &why))
 }
 

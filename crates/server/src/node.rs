@@ -56,19 +56,16 @@ async fn serve_until(
     supervisor: Supervisor,
     mut asked: StopSignal<'_>,
 ) -> Result<(), Failure> {
-    // The first poll installs the signal handlers, so that a stop request during startup is not
-    // lost.
-    if let std::task::Poll::Ready(asked) = futures::poll!(asked.as_mut()) {
-        return asked;
-    }
-    let spec = plan.topology.node(plan.id).ok_or_else(|| {
-        Failure::config(format!(
-            "the topology has no node {}; check --id, or add it to [[nodes]]",
-            plan.id
-        ))
-    })?;
+    let spec = plan.topology.node(plan.id).ok_or_else(|| not_listed(plan.id))?;
     let address = plan.listen.as_ref().unwrap_or(&spec.grpc);
-    let listener = plan.ports.sockets.listen(address).await.map_err(|why| {
+    let own = [Some(address), plan.ports.admin.as_ref()];
+    // The first poll installs the signal handlers, so that a stop request during startup is not lost.
+    tokio::select! {
+        biased;
+        asked = &mut asked => return asked,
+        resolved = plan.ports.sockets.resolve(&own) => resolved?,
+    }
+    let listener = plan.ports.sockets.listen(address).map_err(|why| {
         Failure::io(format!("node {}: cannot listen on {address}", plan.id), &why)
     })?;
     let (acceptor, tls, certificates) = plan.tls()?;
@@ -194,6 +191,10 @@ async fn live(
             Ok(None) | Err(_) => Err(Failure::internal("the node ended")),
         },
     }
+}
+
+fn not_listed(id: u64) -> Failure {
+    Failure::config(format!("the topology has no node {id}; check --id, or add it to [[nodes]]"))
 }
 
 fn not_opened(why: &OpenError) -> Failure {

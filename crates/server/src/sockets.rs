@@ -2,9 +2,10 @@
 
 use std::collections::HashMap;
 use std::io;
-use std::net::TcpListener;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::net::{SocketAddr, TcpListener};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use app::exit::Failure;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 /// The accept backlog, as large as a gateway's connection limit. The standard library's 128
@@ -21,31 +22,43 @@ const FILES_MIN: u64 = 10_240;
 /// Passing an open socket avoids the race in which another process takes a port between closing and
 /// rebinding it.
 #[derive(Clone, Debug, Default)]
-pub struct Sockets(Arc<Mutex<HashMap<String, TcpListener>>>);
+pub struct Sockets(Arc<Mutex<Known>>);
+
+#[derive(Debug, Default)]
+struct Known {
+    open: HashMap<String, TcpListener>,
+    resolved: HashMap<String, Vec<SocketAddr>>,
+}
 
 impl Sockets {
     /// Wraps open sockets, each under the address that will be requested.
     pub fn opened(open: impl IntoIterator<Item = (String, TcpListener)>) -> Self {
-        Self(Arc::new(Mutex::new(open.into_iter().collect())))
+        Self(Arc::new(Mutex::new(Known { open: open.into_iter().collect(), ..Known::default() })))
     }
 
-    /// A non-blocking listener on an address.
-    pub async fn listen(&self, address: &str) -> io::Result<tokio::net::TcpListener> {
+    /// Waits until the addresses resolve, so that listening on them needs no name server.
+    pub(crate) async fn resolve(&self, addresses: &[Option<&String>]) -> Result<(), Failure> {
+        for &address in addresses.iter().flatten() {
+            let found = app::listen::resolve(address).await?;
+            self.lock().resolved.insert(address.clone(), found);
+        }
+        Ok(())
+    }
+
+    /// A non-blocking listener on an address. Must be called in a tokio runtime.
+    pub fn listen(&self, address: &str) -> io::Result<tokio::net::TcpListener> {
         raise_file_limit();
-        let listener = match self.take(address) {
-            Some(open) => {
-                open.set_nonblocking(true)?;
-                tokio::net::TcpListener::from_std(open)?
-            }
-            None => tokio::net::TcpListener::bind(address).await?,
-        };
-        rustix::net::listen(&listener, BACKLOG)?;
-        Ok(listener)
+        tokio::net::TcpListener::from_std(self.listen_std(address)?)
     }
 
     /// Like [`Self::listen`], for use on another runtime.
     pub(crate) fn listen_std(&self, address: &str) -> io::Result<TcpListener> {
-        let listener = self.take(address).map_or_else(|| TcpListener::bind(address), Ok)?;
+        let resolved = self.lock().resolved.remove(address);
+        let listener = match (self.take(address), resolved) {
+            (Some(open), _) => open,
+            (None, Some(resolved)) => TcpListener::bind(resolved.as_slice())?,
+            (None, None) => TcpListener::bind(address)?,
+        };
         listener.set_nonblocking(true)?;
         rustix::net::listen(&listener, BACKLOG)?;
         Ok(listener)
@@ -54,7 +67,11 @@ impl Sockets {
     /// Removes and returns the open socket of an address.
     #[must_use]
     pub fn take(&self, address: &str) -> Option<TcpListener> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).remove(address)
+        self.lock().open.remove(address)
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Known> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -25,7 +25,8 @@ pub struct Args {
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     app::logging::begin(&invocation.settings.log)?;
     let config = Config::load(&args.file)?;
-    let socket = TcpListener::bind(&config.listen)
+    let addresses = app::block_on(app::listen::resolve(&config.listen))?;
+    let socket = TcpListener::bind(addresses.as_slice())
         .map_err(|why| Failure::io(format!("cannot listen on {}", config.listen), &why))?;
     app::block_on(async {
         let client = invocation.settings.client.connect_lazy()?;

@@ -65,6 +65,7 @@ impl Way {
 pub(crate) async fn dial(link: Arc<Link>, lane: Lane, way: Way, mut stop: watch::Receiver<bool>) {
     let mut pause = PAUSE_MIN;
     let mut distrusts = false;
+    let mut is_reported = false;
     while !*stop.borrow() {
         let outcome = tokio::select! {
             biased;
@@ -73,6 +74,12 @@ pub(crate) async fn dial(link: Arc<Link>, lane: Lane, way: Way, mut stop: watch:
         };
         let was_up = link.is_up(lane);
         link.disconnect(lane);
+        // One lane speaks for the peer, once in each outage.
+        if lane == Lane::Control && (was_up || !is_reported) {
+            let why = outcome.as_ref().map_or_else(told, |()| DialError::Ended.to_string());
+            tracing::warn!(peer = link.peer, why, "no connection to a peer");
+            is_reported = true;
+        }
         match outcome {
             Ok(()) => pause = PAUSE_MIN,
             Err(error) => {
@@ -128,15 +135,13 @@ async fn run(link: &Link, lane: Lane, way: &Way) -> Result<(), DialError> {
     let roster = &way.roster;
     let channel = way
         .endpoint(link.peer)?
-        .connect_timeout(CONNECT_TIMEOUT)
-        .tcp_nodelay(true)
         .initial_stream_window_size(WINDOW_BYTES)
         .initial_connection_window_size(WINDOW_BYTES)
         .max_frame_size(FRAME_BYTES)
         .http2_keep_alive_interval(lane.probe_every(link.is_near()))
         .keep_alive_timeout(lane.probe_every(link.is_near()))
         .keep_alive_while_idle(true)
-        .connect()
+        .connect_with_connector(runtime::dns::connector(CONNECT_TIMEOUT))
         .await?;
     let mut client = PeerClient::new(channel).max_decoding_message_size(PARCEL_READ_BYTES_MAX);
 
@@ -164,6 +169,9 @@ async fn run(link: &Link, lane: Lane, way: &Way) -> Result<(), DialError> {
     let (queue, waiting) = link.connect(lane);
     let _gone = start.send(queue);
     tracing::debug!(peer = link.peer, ?lane, "lane is up");
+    if lane == Lane::Control {
+        tracing::info!(peer = link.peer, "connected to a peer");
+    }
     while let Some(parcel) = inbound.message().await? {
         resolve(parcel, &waiting);
     }

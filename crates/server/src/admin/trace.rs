@@ -74,7 +74,8 @@ fn exporter(collector: &str, ca: Option<&Path>) -> anyhow::Result<SpanExporter> 
     } else {
         ensure!(ca.is_none(), "`trace.ca` is set, but the address has no TLS; use https://");
     }
-    let builder = SpanExporter::builder().with_tonic().with_channel(endpoint.connect_lazy());
+    let channel = endpoint.connect_with_connector_lazy(app::outbound::connector(DELIVERY_MAX));
+    let builder = SpanExporter::builder().with_tonic().with_channel(channel);
     Ok(builder.with_timeout(DELIVERY_MAX).build()?)
 }
 

@@ -102,8 +102,7 @@ impl AdminClient {
         };
         let scheme = if self.tls.is_some() { "https" } else { "http" };
         let endpoint = Endpoint::from_shared(format!("{scheme}://{address}"))
-            .map_err(|why| unreachable(&why))?
-            .connect_timeout(LOOK_MAX);
+            .map_err(|why| unreachable(&why))?;
         let endpoint = match within {
             // Streams are long and have large messages.
             None => endpoint
@@ -115,7 +114,8 @@ impl AdminClient {
             None => endpoint,
             Some(tls) => endpoint.tls_config(tls.clone()).map_err(|why| unreachable(&why))?,
         };
-        endpoint.connect().await.map_err(|why| unreachable(&root_cause(&why)))
+        let connected = endpoint.connect_with_connector(app::outbound::connector(LOOK_MAX)).await;
+        connected.map_err(|why| unreachable(&root_cause(&why)))
     }
 
     /// A connection for a continuous backup. Its calls have no timeout of their own.
