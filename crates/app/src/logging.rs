@@ -56,6 +56,16 @@ fn with_moved_targets(filter: &str) -> String {
     directives.chain([filter]).collect::<Vec<_>>().join(",")
 }
 
+/// Keeps only openraft's errors at `info` and `warn`. It traces each step of an election there, and each message to a peer that is
+/// down; `consensus` logs those events once. A directive for `openraft` in the filter comes later, and wins.
+fn with_quiet_raft(filter: &str) -> String {
+    let is_usual = |directive: &str| {
+        ["info", "warn"].iter().any(|level| directive.trim().eq_ignore_ascii_case(level))
+    };
+    let quiet = if filter.split(',').any(is_usual) { "openraft=error," } else { "" };
+    format!("{quiet}{filter}")
+}
+
 /// Disables logging explicitly. Without a subscriber, `tracing` would try to forward every event to
 /// the `log` crate.
 pub fn silence() {
@@ -68,12 +78,13 @@ pub fn silence() {
 /// # Errors
 /// When the filter is invalid.
 pub fn begin(log: &Log) -> Result<(), Failure> {
-    let filter = EnvFilter::try_new(with_moved_targets(&log.level)).map_err(|why| {
-        Failure::config(format!(
-            "`log.level` is `{}`: {why}; write a filter such as `info,consensus=debug`",
-            log.level
-        ))
-    })?;
+    let filter =
+        EnvFilter::try_new(with_quiet_raft(&with_moved_targets(&log.level))).map_err(|why| {
+            Failure::config(format!(
+                "`log.level` is `{}`: {why}; write a filter such as `info,consensus=debug`",
+                log.level
+            ))
+        })?;
     // Overrides the user's filter: below `info`, h2 logs frame contents, including credentials.
     let quiet = "h2=info".parse().expect("a directive");
     let filter = filter.add_directive(quiet);
@@ -107,6 +118,24 @@ mod tests {
                 enabled!(target: "server::node", Level::DEBUG),
             ]
         })
+    }
+
+    #[test]
+    fn openraft_is_quiet_unless_it_is_asked_for() {
+        let shows = |filter: &str| {
+            let filter = EnvFilter::new(with_quiet_raft(filter));
+            tracing::subscriber::with_default(tracing_subscriber::registry().with(filter), || {
+                [
+                    enabled!(target: "openraft::core", Level::ERROR),
+                    enabled!(target: "openraft::core", Level::WARN),
+                ]
+            })
+        };
+        assert_eq!(shows("info"), [true, false]);
+        assert_eq!(shows("warn,consensus=debug"), [true, false]);
+        assert_eq!(shows("info,openraft=info"), [true, true]);
+        assert_eq!(shows("debug"), [true, true]);
+        assert_eq!(shows("off"), [false, false]);
     }
 
     #[test]

@@ -3,7 +3,7 @@
 //! | Files | Job |
 //! | --- | --- |
 //! | `propose`, `machine`, `apply` | A batch's path into the log, and from there into the ledgers |
-//! | `reads`, `read_rounds`, `leadership`, `status` | Linearizable reads, leadership and status |
+//! | `reads`, `read_rounds`, `leadership`, `status`, `events` | Linearizable reads, leadership, status, and what is logged of them |
 //! | `checkpoint`, `keeper`, `memory`, `merger`, `open` | Writing the shards to disk, and loading them |
 //! | `snapshot`, `rebuild` | Sending a checkpoint to a replica that lags or has lost its own |
 //! | `seal` | The entry that ends a group |
@@ -13,6 +13,7 @@ pub(crate) mod apply;
 pub(crate) mod checkpoint;
 pub(crate) mod committed;
 pub(crate) mod digest;
+mod events;
 pub(crate) mod keeper;
 pub(crate) mod leadership;
 pub(crate) mod machine;

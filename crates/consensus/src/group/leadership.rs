@@ -13,6 +13,7 @@ use tokio::sync::{Notify, watch};
 
 use crate::failpoint::Operation;
 use crate::group::Group;
+use crate::group::events::Logged;
 use crate::stop::StopReason;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -42,9 +43,12 @@ pub(crate) async fn follow(
     let mut applied_term = host.state.applied_term.subscribe();
     let mut given_up = host.state.given_up_term.subscribe();
     let mut sealed = host.state.sealed.subscribe();
+    let mut logged = Logged::default();
     loop {
+        let latest = server.borrow_watched().clone();
+        logged.update(host.id(), &latest);
         let now = {
-            let server = server.borrow_watched();
+            let server = &latest;
             let applied_term = *applied_term.borrow_and_update();
             sealed.mark_unchanged();
             let (term, is_leader) =
