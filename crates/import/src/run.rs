@@ -57,7 +57,7 @@ impl Import {
         timeout: Duration,
         interrupted: impl Future<Output = ()>,
     ) -> Result<Summary, Failure> {
-        let (patience, screen) = (RetryDeadline::lasting(timeout), self.screen);
+        let (patience, screen) = (RetryDeadline::lasting(timeout, self.screen), self.screen);
         let admitted =
             tokio::time::timeout(timeout, Box::pin(self.admit(cluster, &patience))).await;
         let mut run = admitted.map_err(|_| {

@@ -3,6 +3,7 @@
 use std::cell::Cell;
 use std::time::Duration;
 
+use app::output::Screen;
 use tokio::time::Instant;
 use wire::catalogue;
 
@@ -17,16 +18,27 @@ const PAUSE_FIRST: Duration = Duration::from_millis(50);
 /// The maximum backoff: about one election.
 const PAUSE_MAX: Duration = Duration::from_secs(2);
 
+/// How long a batch is retried before the user is told, and how often that is repeated.
+const WARN_AFTER: Duration = ATTEMPT;
+const WARN_EVERY: Duration = Duration::from_secs(60);
+
 /// The retry deadline that all batches share, and whether new batches may start.
 #[derive(Debug)]
 pub(super) struct RetryDeadline {
     until: Cell<Instant>,
     begins: Cell<bool>,
+    screen: Screen,
+    warned: Cell<Option<Instant>>,
 }
 
 impl RetryDeadline {
-    pub(super) fn lasting(long: Duration) -> Self {
-        Self { until: Cell::new(after(long)), begins: Cell::new(true) }
+    pub(super) fn lasting(long: Duration, screen: Screen) -> Self {
+        Self {
+            until: Cell::new(after(long)),
+            begins: Cell::new(true),
+            screen,
+            warned: Cell::new(None),
+        }
     }
 
     /// Prevents new batches. Those in flight continue.
@@ -41,6 +53,17 @@ impl RetryDeadline {
 
     pub(super) fn begins(&self) -> bool {
         self.begins.get() && self.left().is_some()
+    }
+
+    /// Says why the import waits, and when it will give up.
+    fn warn(&self, NoOutcome { code, message, .. }: &NoOutcome, left: Duration) {
+        if self.warned.get().is_none_or(|at| at.elapsed() >= WARN_EVERY) {
+            self.warned.set(Some(Instant::now()));
+            self.screen.warn(format_args!(
+                "waiting for the cluster ({code}: {message}); --timeout ends the import in {} s, and Ctrl-C ends it safely now",
+                left.as_secs()
+            ));
+        }
     }
 
     /// The remaining time. `None` once the deadline has passed.
@@ -63,7 +86,7 @@ pub(super) async fn settle(
     let mut settled = Vec::with_capacity(orders.len());
     let mut waiting: Vec<(Task, Option<NoOutcome>)> =
         orders.into_iter().map(|order| (order, None)).collect();
-    let mut pause = PAUSE_FIRST;
+    let (mut pause, began) = (PAUSE_FIRST, Instant::now());
     while let Some(left) = patience.left().filter(|_| !waiting.is_empty()) {
         let (orders, before): (Vec<Task>, Vec<Option<NoOutcome>>) = waiting.drain(..).unzip();
         let verdicts = sink.submit(&orders, ATTEMPT.min(left)).await;
@@ -87,6 +110,9 @@ pub(super) async fn settle(
         let asked = waiting.iter().filter_map(|(_, unheard)| wait_of(unheard.as_ref()?)).max();
         let rest = pause.max(asked.unwrap_or_default()).min(PAUSE_MAX);
         let Some(left) = patience.left() else { break };
+        if let Some((_, Some(cause))) = waiting.first().filter(|_| began.elapsed() >= WARN_AFTER) {
+            patience.warn(cause, left);
+        }
         tokio::time::sleep(rest.min(left)).await;
         pause = pause.saturating_mul(2).min(PAUSE_MAX);
     }
