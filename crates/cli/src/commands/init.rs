@@ -2,6 +2,7 @@
 //!
 //! The folder is written under a temporary name and then renamed, so it is either whole or absent.
 
+mod copies;
 mod folder;
 mod plan;
 mod report;
@@ -10,7 +11,9 @@ use std::path::{Path, PathBuf};
 
 use ledger::SHARDS_MAX;
 
+pub(super) use self::copies::refresh as refresh_copies;
 pub(super) use self::folder::{KEYS, TOPOLOGY};
+pub(super) use self::plan::parse_host;
 use self::plan::{NodeHost, Plan};
 use self::report::Report;
 use app::Invocation;

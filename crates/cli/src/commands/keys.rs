@@ -113,7 +113,7 @@ fn new(args: &New, invocation: &Invocation) -> Result<(), Failure> {
             .warn(format_args!("--expires {at} has passed, so this key will not work"));
     }
     invocation.screen.say(format_args!("save this key now: it cannot be shown again"));
-    Ok(())
+    args.file.as_ref().map_or(Ok(()), |file| super::init::refresh_copies(file, &invocation.screen))
 }
 
 fn ask_cluster(

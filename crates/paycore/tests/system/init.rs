@@ -38,6 +38,15 @@ fn fails(shell: &Shell, words: &str, expected: (i32, &str)) {
     assert!(code == expected.0 && err.contains(expected.1), "{words}: {code}: {err}");
 }
 
+/// Runs the script in a host's folder, with `root` as the host's file system.
+fn install(shell: &Shell, folder: &str) -> Option<i32> {
+    // The group is missing here, so its option is dropped.
+    let script = r#"install() { shift 3; command install -D "$@"; }; . "$0""#;
+    let mut command = Command::new("sh");
+    command.args(["-c", script]).arg(shell.path(folder).join("install"));
+    command.env("DESTDIR", shell.path("root")).output().unwrap().status.code()
+}
+
 #[test]
 fn each_host_gets_only_its_own_secrets() {
     let shell = Shell::new();
@@ -68,6 +77,8 @@ fn each_host_gets_only_its_own_secrets() {
         assert!(topology.contains(text), "{text}: {topology}");
     }
     assert!(!topology.contains("private"), "{topology}");
+    let settings = succeeds(&shell, "config show");
+    assert!(settings.contains("https://g.test:7100,https://a.test:7100"), "{settings}");
     fails(&shell, "local start prod", (64, "outside loopback"));
 }
 
@@ -101,13 +112,7 @@ fn a_refused_init_changes_nothing() {
 fn a_hosts_script_installs_its_files_and_overwrites_none() {
     let shell = Shell::new();
     succeeds(&shell, "init a.test");
-    let install = || {
-        // The group is missing here, so its option is dropped.
-        let script = r#"install() { shift 3; command install -D "$@"; }; . "$0""#;
-        let mut command = Command::new("sh");
-        command.args(["-c", script]).arg(shell.path("prod/hosts/a.test/install"));
-        command.env("DESTDIR", shell.path("root")).output().unwrap().status.code()
-    };
+    let install = || install(&shell, "prod/hosts/a.test");
     assert_eq!((install(), install()), (Some(0), Some(0)));
     let mut expected = files(&shell.path("prod/hosts/a.test"));
     expected.remove("install");
@@ -118,6 +123,45 @@ fn a_hosts_script_installs_its_files_and_overwrites_none() {
     assert_eq!(install(), Some(73));
     assert_eq!(fs::read_to_string(keys).unwrap(), "another cluster's");
     assert!(!shell.path("root/etc/paycore/cluster.toml").exists());
+}
+
+#[test]
+fn a_hosts_script_installs_the_newest_certificate_and_keys() {
+    let shell = Shell::new();
+    succeeds(&shell, "init a.test");
+    let read = |file: &str| fs::read_to_string(shell.path(file)).unwrap();
+    let copy = |to: &str| {
+        let mut cp = Command::new("cp");
+        cp.args(["-rp", "prod/hosts/a.test", to]).current_dir(shell.path(""));
+        assert!(cp.status().unwrap().success());
+    };
+    let renew = |name: &str| {
+        succeeds(
+            &shell,
+            &format!("config cert {name} --dir prod/certs --topology prod/cluster.toml"),
+        );
+    };
+    let is_installed =
+        |file: &str| read(&format!("root/etc/paycore/{file}")) == read(&format!("prod/{file}"));
+    renew("node-1");
+    succeeds(&shell, "keys new --tenant 7 --scope read --name shop --file prod/keys.toml");
+    copy("earlier");
+    assert_eq!(install(&shell, "prod/hosts/a.test"), Some(0));
+    assert!(is_installed("certs/node-1.pem"), "the old certificate was installed");
+    assert!(is_installed("keys.toml"), "the old key file was installed");
+
+    let flags = "GATEWAY_NUMBER=1\nGATEWAY_FLAGS=--threads 2\n";
+    shell.file("root/etc/paycore/gateway.env", flags);
+    renew("gateway-1");
+    assert_eq!(install(&shell, "prod/hosts/a.test"), Some(0));
+    assert_eq!(install(&shell, "earlier"), Some(73), "it has the certificate from before");
+    assert!(is_installed("certs/gateway-1.pem"));
+    assert_eq!(read("root/etc/paycore/gateway.env"), flags);
+
+    // The second copy lands inside the first, as with scp.
+    copy("twice");
+    copy("twice");
+    assert_eq!(install(&shell, "twice"), Some(73));
 }
 
 #[test]

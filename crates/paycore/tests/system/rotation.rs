@@ -195,6 +195,26 @@ fn api_keys_outlive_a_new_mac_key() {
 }
 
 #[test]
+fn a_gateways_certificate_keeps_a_load_balancers_name() {
+    let cluster = Cluster::builder().tls("optional").start();
+    cluster.leader();
+    let issue = |words: &str| format!("config cert {words} --dir certs --topology cluster.toml");
+    let hosts = |words: &str| cluster.json(&issue(words))["hosts"].to_string();
+    let by_name =
+        format!("audit -e https://{}", cluster.endpoint.replace("127.0.0.1", "localhost"));
+    assert_eq!(cluster.run(&by_name).0, 78);
+
+    let all = r#"["127.0.0.1","localhost","fd00::9"]"#;
+    assert_eq!(hosts("gateway-1 --hosts localhost,fd00::9"), all);
+    assert_eq!(hosts("gateway-1"), all, "a renewal keeps them");
+    until("the name is accepted", || (cluster.run(&by_name).0 == 0).then_some(()));
+    assert_eq!(hosts("gateway-1 --hosts 127.0.0.1"), r#"["127.0.0.1"]"#);
+    for refused in ["gateway-1 --hosts node.dev-1.PAYCORE", "node-1 --hosts localhost"] {
+        assert_eq!(cluster.run(&issue(refused)).0, 64, "{refused}");
+    }
+}
+
+#[test]
 fn a_certificate_that_expires_is_announced_and_renewed() {
     let cluster = Cluster::builder().tls("optional").start();
     cluster.leader();

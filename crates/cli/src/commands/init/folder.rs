@@ -40,9 +40,8 @@ pub(super) fn write(root: &Path, plan: &Plan, topology: &Topology) -> Result<(),
     let operator =
         NewKey { name: "root".into(), tenant: 0, scope: Scope::Admin, expires: None, rate: None };
     let key = key_file::add(&root.join(KEYS), operator)?;
-    let [endpoint, _] = plan.urls();
     let target = Target {
-        endpoint,
+        endpoint: plan.endpoint(),
         ca: Some(Path::new(CERTS).join("ca.pem")),
         api_key: Some(key.reveal().as_str().into()),
         topology: Some(TOPOLOGY.into()),

@@ -34,7 +34,7 @@ impl NodeHost {
 }
 
 /// Parses and normalizes a host. The result is safe as a folder name and as a shell word.
-pub(super) fn parse_host(text: &str) -> Result<String, String> {
+pub(in crate::commands) fn parse_host(text: &str) -> Result<String, String> {
     let is_label = |label: &str| {
         (1..=LABEL_BYTES_MAX).contains(&label.len())
             && label.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-')
@@ -137,6 +137,12 @@ impl Plan {
     pub(super) fn urls(&self) -> [String; 2] {
         let gateway = self.gateways.first().expect("there is a node, and so a gateway");
         [0, HTTP_ABOVE].map(|above| format!("https://{}", gateway.address(above)))
+    }
+
+    /// The gRPC URLs of all gateways, as the setting `client.endpoint` lists them.
+    pub(super) fn endpoint(&self) -> String {
+        let urls = self.gateways.iter().map(|gateway| format!("https://{}", gateway.address(0)));
+        urls.collect::<Vec<_>>().join(",")
     }
 
     /// The text of the topology. Its paths are relative, so that one file serves the operator and every host.
