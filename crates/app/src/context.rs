@@ -58,7 +58,7 @@ pub fn path() -> Result<PathBuf, Failure> {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 struct Kept {
-    /// The gateway's URL. It overrides settings files, and is overridden by the environment and
+    /// The gateways' URLs. It overrides settings files, and is overridden by the environment and
     /// flags.
     #[serde(skip_serializing_if = "Option::is_none")]
     endpoint: Option<String>,
@@ -78,7 +78,7 @@ struct Kept {
 /// The cluster that a new context points at. Paths are relative to the context file.
 #[derive(Clone, Debug)]
 pub struct Target {
-    /// The gRPC URL of a gateway.
+    /// The gRPC URLs of the gateways, separated by commas.
     pub endpoint: String,
     /// The gateway's CA, unless the system trusts it.
     pub ca: Option<PathBuf>,

@@ -7,6 +7,8 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
@@ -19,10 +21,14 @@ use tokio_rustls::rustls::{
 
 use crate::config::settings::Client;
 use crate::exit::Failure;
+use crate::options::urls_of;
 
 /// Enough for a handshake with a distant server. If the server stays silent, the request's own
 /// time-out applies.
 const CHECK_MAX: Duration = Duration::from_secs(3);
+
+/// How long a gateway has to answer before the next one is checked as well.
+const HEAD_START: Duration = Duration::from_millis(200);
 
 /// The HTTP/2 connection preface and an empty SETTINGS frame.
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0";
@@ -36,25 +42,44 @@ type Mismatch = (&'static str, &'static str);
 const NOT_GRPC: Mismatch =
     ("answers with HTTP/1, not gRPC", "use the gateway's gRPC port, and https:// if it has TLS");
 
-/// Fails only if repeating the command cannot help.
+/// Fails only if repeating the command cannot help: no gateway answers as it should, and one shows why.
 pub(crate) async fn check(settings: &Client) -> Result<(), Failure> {
+    let delays = (0..).map(|place| HEAD_START.saturating_mul(place));
+    let mut checks = FuturesUnordered::new();
+    for (url, delay) in urls_of(&settings.endpoint).zip(delays) {
+        checks.push(check_after(delay, url, settings));
+    }
+    let mut verdict = Ok(());
+    while let Some(checked) = checks.next().await {
+        match checked {
+            Some(Ok(())) => return Ok(()),
+            Some(mismatch) => verdict = verdict.and(mismatch),
+            None => {}
+        }
+    }
+    verdict
+}
+
+/// `None` if the gateway gives no answer.
+async fn check_after(delay: Duration, url: &str, settings: &Client) -> Option<Result<(), Failure>> {
+    if !delay.is_zero() {
+        tokio::time::sleep(delay).await;
+    }
     let limit = CHECK_MAX.min(settings.timeout());
-    let Ok(Some(answer)) = tokio::time::timeout(limit, Box::pin(first_byte(settings))).await else {
-        return Ok(());
-    };
+    let answer = tokio::time::timeout(limit, Box::pin(first_byte(url, settings))).await.ok()??;
     let mismatch = match &answer {
         Ok(TLS_ALERT) => Some((
             "expects TLS",
             "begin the endpoint with https://, and pass --ca or set client.ca if its CA is private",
         )),
         Ok(b'H') => Some(NOT_GRPC),
-        Ok(_) => None,
+        Ok(_) => return Some(Ok(())),
         Err(why) => why.get_ref().and_then(|why| why.downcast_ref::<Error>()).and_then(explain),
     };
-    let Some((cause, remedy)) = mismatch else { return Ok(()) };
+    let (cause, remedy) = mismatch?;
     let detail = answer.err().map(|why| format!(" ({why})")).unwrap_or_default();
-    let message = format!("{} {cause}{detail}; nothing was sent", settings.endpoint);
-    Err(Failure::config(message).with_hint(remedy))
+    let message = format!("{url} {cause}{detail}; nothing was sent");
+    Some(Err(Failure::config(message).with_hint(remedy)))
 }
 
 fn explain(error: &Error) -> Option<Mismatch> {
@@ -89,12 +114,16 @@ fn explain(error: &Error) -> Option<Mismatch> {
 }
 
 /// `None` if no connection can be made. The real connection reports why.
-async fn first_byte(settings: &Client) -> Option<io::Result<u8>> {
-    let uri: http::Uri = settings.endpoint.parse().ok()?;
+async fn first_byte(url: &str, settings: &Client) -> Option<io::Result<u8>> {
+    let uri: http::Uri = url.parse().ok()?;
     let host = uri.host()?.trim_matches(['[', ']']);
     let tls = if uri.scheme_str() == Some("https") { Some(connector(settings)?) } else { None };
     let port = uri.port_u16().unwrap_or(if tls.is_some() { 443 } else { 80 });
-    let stream = TcpStream::connect((host, port)).await.ok()?;
+    let mut addresses = runtime::dns::resolve(host).await.ok()?;
+    for address in &mut addresses {
+        address.set_port(port);
+    }
+    let stream = TcpStream::connect(addresses.as_slice()).await.ok()?;
     stream.set_nodelay(true).ok()?;
     let Some(tls) = tls else { return Some(greet(stream).await) };
     let name = ServerName::try_from(host.to_owned()).ok()?;

@@ -34,7 +34,7 @@ pub struct Global {
 #[derive(Clone, Debug, Default, Args)]
 #[command(next_help_heading = "Cluster")]
 pub struct Connection {
-    /// gRPC address of a gateway [default: the client.endpoint setting]
+    /// gRPC address of a gateway, or several separated by commas [default: the client.endpoint setting]
     #[arg(short, long, visible_alias = "cluster", value_name = "URL")]
     pub endpoint: Option<String>,
     /// Time limit for the call, such as 500ms or 10s [default: the client.timeout_ms setting]
@@ -116,12 +116,21 @@ impl Credentials {
     }
 }
 
-/// A flag that names a gateway, as a setting.
+/// A flag that names gateways, as a setting.
 pub fn reach(flag: &'static str, endpoint: &str) -> Flag {
     Flag::new(flag, "client.endpoint", with_scheme(endpoint))
 }
 
-/// Adds `http://` to an endpoint without a scheme, such as `localhost:7100`.
+/// The URLs in an endpoint setting, which separates them by commas.
+pub fn urls_of(endpoint: &str) -> impl Iterator<Item = &str> {
+    endpoint.split(',').map(str::trim)
+}
+
+/// Gives each address without a scheme, such as `localhost:7100`, the first scheme in the list, or else `http://`.
 pub fn with_scheme(endpoint: &str) -> String {
-    if endpoint.contains("://") { endpoint.to_owned() } else { format!("http://{endpoint}") }
+    let first = urls_of(endpoint).find_map(|url| url.split_once("://"));
+    let scheme = first.map_or("http", |(scheme, _)| scheme);
+    let complete =
+        |url: &str| if url.contains("://") { url.to_owned() } else { format!("{scheme}://{url}") };
+    urls_of(endpoint).map(complete).collect::<Vec<_>>().join(",")
 }

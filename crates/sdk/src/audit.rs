@@ -3,6 +3,7 @@
 use ledger::Currency;
 use wire::proto::v1;
 
+use crate::call::Call;
 use crate::client::Client;
 use crate::error::Error;
 
@@ -66,7 +67,7 @@ impl Client {
     /// # Errors
     /// As [`Self::audit`].
     pub async fn audit_books(&self) -> Result<v1::AuditResponse, Error> {
-        self.read(v1::AuditRequest {}).await
+        self.read_at_length(Call::of(&v1::AuditRequest {}), |request| self.unary(request)).await
     }
 }
 

@@ -140,9 +140,8 @@ impl Client {
         let (account, date) = (account_name(account), date.to_owned());
         let request = v1::DownloadBillRequest { account, date, kind: kind.into() };
         let request = timed(request, self.timeout());
-        let parts =
-            v1::bills_client::BillsClient::new(self.transport()).download_bill(request).await;
-        let parts = parts.map_err(|status| Error::of_status(&status))?.into_inner();
+        let mut bills = v1::bills_client::BillsClient::new(self.transport());
+        let parts = self.once(bills.download_bill(request)).await?;
         let read = |part: v1::BillPart| {
             let v1::BillPart { csv, rows, sha256 } = part;
             let end = (!sha256.is_empty()).then_some((rows, sha256));

@@ -5,12 +5,14 @@
 //! - [`Client::write`] retries under the message's idempotency key, and remembers an attempt whose outcome is unknown.
 //! - [`Client::read`] repeats a call that is always safe to repeat.
 //! - [`Client::write_each`] retries only the unresolved part of a batch.
+//! - [`Client::once`] does not retry.
 //!
 //! A message is encoded once, before its first attempt. tonic sees only bytes, so it is compiled once for all methods.
 
 use std::marker::PhantomData;
 use std::time::Duration;
 
+use futures::FutureExt;
 use prost::Message;
 use tonic::client::Grpc;
 use tonic::codegen::http::uri::PathAndQuery;
@@ -25,6 +27,9 @@ use crate::client::Client;
 use crate::error::Error;
 use crate::posted::Posted;
 use crate::retry::Attempts;
+
+/// How long after an attempt's deadline the client gives it up. The gateway's own verdict should come first.
+const GRACE: Duration = Duration::from_millis(250);
 
 /// An encoded request to a method that answers with `R`.
 #[derive(Clone)]
@@ -64,10 +69,11 @@ impl Client {
     where
         F: Future<Output = Result<Response<R>, Status>>,
     {
-        let mut attempts = Attempts::new(self.timeout());
+        let mut attempts = Attempts::new(self.gateways(), self.timeout());
         let mut unknown_before = false;
         loop {
-            let error = match attempt(attempts.left()).await {
+            let left = attempts.begin();
+            let error = match within(left, attempt(left)).await {
                 Ok(answer) => match read(answer.into_inner()) {
                     Ok(posted) => return Ok(posted),
                     Err(error) => error,
@@ -89,11 +95,12 @@ impl Client {
         part: impl Fn(&[usize]) -> Call<R>,
         outcomes: impl Fn(R) -> Vec<v1::Outcome>,
     ) -> Vec<Result<Posted, Error>> {
-        let mut attempts = Attempts::new(self.timeout());
+        let mut attempts = Attempts::new(self.gateways(), self.timeout());
         let mut results: Vec<Option<Result<Posted, Error>>> = vec![None; count];
         loop {
             let open: Vec<usize> = places_to_send(&results);
-            let answer = self.unary(timed(part(&open), attempts.left())).await;
+            let left = attempts.begin();
+            let answer = within(left, self.unary(timed(part(&open), left))).await;
             let answers = each_of(open.len(), answer.map(|answer| outcomes(answer.into_inner())));
             for (place, answer) in open.iter().zip(answers) {
                 if let Some(result) = results.get_mut(*place) {
@@ -127,18 +134,30 @@ impl Client {
     where
         F: Future<Output = Result<Response<R>, Status>>,
     {
-        let mut attempts = Attempts::new(self.timeout());
-        loop {
-            let mut request = timed(message.clone(), attempts.left());
-            request.metadata_mut().insert(wire::assets::HEADER, MetadataValue::from_static("1"));
-            let error = match attempt(request).await {
-                Ok(answer) => return Ok(answer.into_inner()),
-                Err(status) => Error::of_status(&status),
-            };
-            if !attempts.again(&error).await {
-                return Err(error);
-            }
-        }
+        repeat(Attempts::new(self.gateways(), self.timeout()), message, attempt).await
+    }
+
+    /// [`Self::read_with`] for a read of the whole ledger, which may need all of the timeout at one gateway.
+    pub(crate) async fn read_at_length<Q: Clone, R, F>(
+        &self,
+        message: Q,
+        attempt: impl Fn(Request<Q>) -> F,
+    ) -> Result<R, Error>
+    where
+        F: Future<Output = Result<Response<R>, Status>>,
+    {
+        repeat(Attempts::undivided(self.gateways(), self.timeout()), message, attempt).await
+    }
+
+    /// Awaits a call that is not retried. If its gateway fails, the next call goes to another.
+    pub(crate) async fn once<R>(
+        &self,
+        attempt: impl Future<Output = Result<Response<R>, Status>>,
+    ) -> Result<R, Error> {
+        let gateway = self.gateways().current();
+        let answer = within(self.timeout(), attempt).await;
+        let answer = answer.map(Response::into_inner).map_err(|status| Error::of_status(&status));
+        answer.inspect_err(|error| self.gateways().leave_after(gateway, error))
     }
 
     /// Makes one attempt.
@@ -168,6 +187,28 @@ impl Client {
     }
 }
 
+async fn repeat<Q: Clone, R, F>(
+    mut attempts: Attempts<'_>,
+    message: Q,
+    attempt: impl Fn(Request<Q>) -> F,
+) -> Result<R, Error>
+where
+    F: Future<Output = Result<Response<R>, Status>>,
+{
+    loop {
+        let left = attempts.begin();
+        let mut request = timed(message.clone(), left);
+        request.metadata_mut().insert(wire::assets::HEADER, MetadataValue::from_static("1"));
+        let error = match within(left, attempt(request)).await {
+            Ok(answer) => return Ok(answer.into_inner()),
+            Err(status) => Error::of_status(&status),
+        };
+        if !attempts.again(&error).await {
+            return Err(error);
+        }
+    }
+}
+
 /// One result for each of `count` requests, even if the call failed or the response is malformed.
 fn each_of(count: usize, answer: Result<Vec<v1::Outcome>, Status>) -> Vec<Result<Posted, Error>> {
     match answer {
@@ -180,6 +221,16 @@ fn each_of(count: usize, answer: Result<Vec<v1::Outcome>, Status>) -> Vec<Result
         }
         Err(status) => vec![Err(Error::of_status(&status)); count],
     }
+}
+
+/// Bounds an attempt. A gRPC deadline alone does not, because tonic counts it from when there is a connection.
+fn within<R>(
+    left: Duration,
+    attempt: impl Future<Output = Result<R, Status>>,
+) -> impl Future<Output = Result<R, Status>> {
+    tokio::time::timeout(left.saturating_add(GRACE), attempt).map(|answer| {
+        answer.unwrap_or_else(|_| Err(Status::deadline_exceeded("no answer came in time")))
+    })
 }
 
 /// A request with a gRPC deadline.

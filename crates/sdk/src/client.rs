@@ -1,11 +1,12 @@
-//! The client: one connection to a gateway, and the calls that send requests over it.
+//! The client: its gateways and credentials, and the calls that send requests.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use ledger::TenantId;
 use prost::Message;
 use tonic::service::interceptor::InterceptedService;
-use tonic::transport::{Channel, Endpoint};
+use tonic::transport::Channel;
 use wire::convert::Refusal;
 use wire::limits::{BATCH_REQUESTS_MAX, DEADLINE_DEFAULT, MESSAGE_BYTES_MAX};
 use wire::proto::v1;
@@ -14,77 +15,69 @@ use wire::status;
 
 use crate::call::Call;
 use crate::credentials::{Credentials, Transport};
+use crate::dial::AnyGateway;
 use crate::error::Error;
+use crate::gateways::Gateways;
 use crate::passwords::PaymentPassword;
 use crate::posted::Posted;
 use crate::request::Request;
 use crate::session::Session;
 use crate::tls::Tls;
 
-const CONNECT_MAX: Duration = Duration::from_secs(5);
-
-/// The HTTP/2 keep-alive interval and timeout. Together they detect a dead server within a call's
-/// default timeout.
-const PING_EVERY: Duration = Duration::from_secs(3);
-const PING_MAX: Duration = Duration::from_secs(3);
-
-/// The HTTP/2 receive window: room for a few responses of the maximum size.
-const WINDOW_BYTES: u32 = 8 << 20;
-
-/// A connection to a gateway. Clones share it; calls may overlap.
+/// A connection to a cluster, through one gateway or several. Clones share it; calls may overlap.
 #[derive(Clone, Debug)]
 pub struct Client {
-    channel: Channel,
+    gateways: Arc<Gateways>,
     credentials: Credentials,
     timeout: Duration,
     pub(crate) password: PaymentPassword,
 }
 
 impl Client {
-    /// Connects to a gateway, such as `http://127.0.0.1:7100`.
+    /// Connects to a gateway, such as `http://127.0.0.1:7100`, or to one of several that are separated by commas. The client
+    /// stays with a gateway until that fails, and then moves to the next.
     ///
     /// # Errors
-    /// [`Error::NotConnected`].
+    /// [`Error::NotConnected`] if no gateway accepts a connection.
     pub async fn connect(endpoint: impl Into<String>) -> Result<Self, Error> {
-        Self::connected(by_scheme(endpoint.into())?).await
+        let urls = endpoint.into();
+        Gateways::connect(&urls, None).await.map(Self::through)
     }
 
-    /// Connects to an `https://…` endpoint. The server's certificate must be valid for the endpoint's host.
+    /// Like [`Client::connect`], for `https://…` endpoints. A server's certificate must be valid for its endpoint's host.
     ///
     /// # Errors
     /// [`Error::NotConnected`]. The message says so if either side rejected the other's certificate.
     pub async fn connect_tls(endpoint: impl Into<String>, tls: Tls) -> Result<Self, Error> {
-        let endpoint = to(endpoint.into())?.tls_config(tls.into_config());
-        Self::connected(endpoint.map_err(|error| not_connected(&error))?).await
-    }
-
-    async fn connected(endpoint: Endpoint) -> Result<Self, Error> {
-        let channel = endpoint.connect().await.map_err(|error| not_connected(&error))?;
-        Ok(Self::over(channel))
+        let urls = endpoint.into();
+        Gateways::connect(&urls, Some(&tls)).await.map(Self::through)
     }
 
     /// Creates a client that connects on first use, and reconnects when the connection breaks.
     ///
     /// # Errors
-    /// [`Error::NotConnected`] if the endpoint is not a valid URI.
+    /// [`Error::NotConnected`] if an endpoint is not a valid URI.
     pub fn connect_lazy(endpoint: impl Into<String>) -> Result<Self, Error> {
-        Ok(Self::over(by_scheme(endpoint.into())?.connect_lazy()))
+        Gateways::lazy(&endpoint.into(), None).map(Self::through)
     }
 
     /// Like [`Client::connect_lazy`], with TLS as in [`Client::connect_tls`].
     ///
     /// # Errors
-    /// [`Error::NotConnected`] if the endpoint is not a valid URI.
+    /// [`Error::NotConnected`] if an endpoint is not a valid URI.
     pub fn connect_lazy_tls(endpoint: impl Into<String>, tls: Tls) -> Result<Self, Error> {
-        let endpoint = to(endpoint.into())?.tls_config(tls.into_config());
-        Ok(Self::over(endpoint.map_err(|error| not_connected(&error))?.connect_lazy()))
+        Gateways::lazy(&endpoint.into(), Some(tls).as_ref()).map(Self::through)
     }
 
     /// Creates a client on an existing channel.
     #[must_use]
     pub fn over(channel: Channel) -> Self {
+        Self::through(Gateways::over(channel))
+    }
+
+    fn through(gateways: Gateways) -> Self {
         Self {
-            channel,
+            gateways: Arc::new(gateways),
             credentials: Credentials::default(),
             timeout: DEADLINE_DEFAULT,
             password: PaymentPassword::default(),
@@ -180,12 +173,16 @@ impl Client {
     /// Opens a session: a stream that can have many frames of requests in flight.
     #[must_use]
     pub fn session(&self) -> Session {
-        Session::over(self.credentials.over(self.channel.clone()), self.timeout)
+        Session::over(AnyGateway::of(self.clone()), self.timeout)
     }
 
     /// The connection with this client's credentials, for any generated service client.
     pub(crate) fn transport(&self) -> Transport {
-        InterceptedService::new(self.channel.clone(), self.credentials.clone())
+        InterceptedService::new(self.gateways.channel(), self.credentials.clone())
+    }
+
+    pub(crate) fn gateways(&self) -> &Gateways {
+        &self.gateways
     }
 
     pub(crate) const fn timeout(&self) -> Duration {
@@ -208,35 +205,4 @@ pub(crate) fn check_size(requests: usize, bytes: usize) -> Result<(), Error> {
         return Ok(());
     }
     Err(Error::of_status(&status::refusal(&Refusal::BatchTooLarge(requests))))
-}
-
-fn to(endpoint: String) -> Result<Endpoint, Error> {
-    let endpoint = Endpoint::from_shared(endpoint).map_err(|error| not_connected(&error))?;
-    Ok(endpoint
-        .connect_timeout(CONNECT_MAX)
-        .tcp_nodelay(true)
-        .http2_keep_alive_interval(PING_EVERY)
-        .keep_alive_timeout(PING_MAX)
-        .keep_alive_while_idle(true)
-        .initial_stream_window_size(WINDOW_BYTES)
-        .initial_connection_window_size(WINDOW_BYTES))
-}
-
-/// An endpoint that trusts the system's certificate authorities if its scheme is `https`.
-fn by_scheme(endpoint: String) -> Result<Endpoint, Error> {
-    let endpoint = to(endpoint)?;
-    if endpoint.uri().scheme_str() != Some("https") {
-        return Ok(endpoint);
-    }
-    endpoint.tls_config(Tls::system_roots().into_config()).map_err(|error| not_connected(&error))
-}
-
-fn not_connected(error: &tonic::transport::Error) -> Error {
-    let mut message = error.to_string();
-    let mut source = std::error::Error::source(error);
-    while let Some(why) = source {
-        message = format!("{message}: {why}");
-        source = why.source();
-    }
-    Error::NotConnected { message }
 }

@@ -8,16 +8,12 @@ use tonic::service::interceptor::InterceptedService;
 use tonic::transport::Channel;
 use tonic::{Request, Status};
 use wire::convert::{CredentialFault, Refusal};
-use wire::limits::MESSAGE_BYTES_MAX;
-use wire::proto::v1::payments_client::PaymentsClient;
 use wire::status;
 
 use crate::error::Error;
 
 /// A connection that sends a client's credentials with every call.
 pub(crate) type Transport = InterceptedService<Channel, Credentials>;
-
-pub(crate) type PaymentsApi = PaymentsClient<Transport>;
 
 /// The headers that a client sends with every call. The key is marked as sensitive, so it is never
 /// logged.
@@ -51,13 +47,6 @@ impl Credentials {
         proof.set_sensitive(true);
         self.proof = Some(proof);
         Ok(())
-    }
-
-    /// A `Payments` client that sends these credentials over a channel.
-    pub(crate) fn over(&self, channel: Channel) -> PaymentsApi {
-        PaymentsClient::with_interceptor(channel, self.clone())
-            .max_decoding_message_size(MESSAGE_BYTES_MAX)
-            .max_encoding_message_size(MESSAGE_BYTES_MAX)
     }
 }
 

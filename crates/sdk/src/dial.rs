@@ -6,9 +6,11 @@ use futures::Stream;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Status, Streaming};
+use wire::limits::MESSAGE_BYTES_MAX;
+use wire::proto::v1::payments_client::PaymentsClient;
 use wire::proto::v1::{SessionRequest, SessionResponse};
 
-use crate::credentials::PaymentsApi;
+use crate::client::Client;
 
 /// The transport of a session. Each stream may go to a different gateway.
 pub trait Dial: Send + 'static {
@@ -22,13 +24,35 @@ pub trait Dial: Send + 'static {
     ) -> impl Future<Output = Result<Self::Answers, Status>> + Send;
 }
 
-impl Dial for PaymentsApi {
+/// Opens each stream on the gateway that a client uses.
+pub(crate) struct AnyGateway {
+    client: Client,
+    /// The gateway of the previous stream.
+    previous: Option<usize>,
+}
+
+impl AnyGateway {
+    pub(crate) const fn of(client: Client) -> Self {
+        Self { client, previous: None }
+    }
+}
+
+impl Dial for AnyGateway {
     type Answers = Streaming<SessionResponse>;
 
     async fn open(
         &mut self,
         frames: mpsc::Receiver<SessionRequest>,
     ) -> Result<Self::Answers, Status> {
-        Ok(self.session(ReceiverStream::new(frames)).await?.into_inner())
+        let gateways = self.client.gateways();
+        // A session asks again only when its stream broke or did not open.
+        if let Some(failed) = self.previous {
+            gateways.leave(failed);
+        }
+        self.previous = Some(gateways.current());
+        let mut payments = PaymentsClient::new(self.client.transport())
+            .max_decoding_message_size(MESSAGE_BYTES_MAX)
+            .max_encoding_message_size(MESSAGE_BYTES_MAX);
+        Ok(payments.session(ReceiverStream::new(frames)).await?.into_inner())
     }
 }

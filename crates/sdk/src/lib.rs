@@ -53,6 +53,7 @@ mod envelopes;
 mod error;
 mod events;
 pub mod feed;
+mod gateways;
 mod key;
 pub mod lending;
 mod list_query;

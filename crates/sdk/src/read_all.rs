@@ -95,7 +95,7 @@ impl Client {
         let open = |request| async move {
             v1::admin_client::AdminClient::new(self.transport()).read_all(request).await
         };
-        let pieces = self.read_with(v1::ReadAllRequest { currency_code }, open).await?;
+        let pieces = self.read_at_length(v1::ReadAllRequest { currency_code }, open).await?;
         Ok(stream::unfold(Some(pieces), next))
     }
 }

@@ -1,10 +1,11 @@
-//! The retry policy: the number of attempts, the backoff and the deadline.
+//! The retry policy: the number of attempts, their gateways, the backoff and the deadline.
 
 use std::time::Duration;
 
 use runtime::{Instant, random_between, sleep};
 
 use crate::error::Error;
+use crate::gateways::Gateways;
 
 /// The first and the longest backoff, before jitter. The gateway also retries, so an error that
 /// reaches the client has already been retried there.
@@ -39,25 +40,50 @@ impl Pauses {
 
 /// The attempts of one call.
 #[derive(Debug)]
-pub(crate) struct Attempts {
+pub(crate) struct Attempts<'a> {
+    gateways: &'a Gateways,
+    /// The gateway of the latest attempt.
+    gateway: usize,
+    attempt_max: Duration,
     deadline: Instant,
     retries: usize,
     pauses: Pauses,
 }
 
-impl Attempts {
-    pub(crate) fn new(timeout: Duration) -> Self {
-        let now = Instant::now();
-        let deadline = now.checked_add(timeout).unwrap_or(now);
-        Self { deadline, retries: RETRIES_MAX, pauses: Pauses::default() }
+impl<'a> Attempts<'a> {
+    /// With several gateways an attempt gets half of the timeout, so that a silent one leaves time for the next.
+    pub(crate) fn new(gateways: &'a Gateways, timeout: Duration) -> Self {
+        let parts = if gateways.are_several() { 2 } else { 1 };
+        let attempt_max = timeout.checked_div(parts).unwrap_or(timeout);
+        Self { attempt_max, ..Self::undivided(gateways, timeout) }
     }
 
-    pub(crate) fn left(&self) -> Duration {
+    /// For a call whose one attempt may need the whole timeout.
+    pub(crate) fn undivided(gateways: &'a Gateways, timeout: Duration) -> Self {
+        let now = Instant::now();
+        Self {
+            gateways,
+            gateway: gateways.current(),
+            attempt_max: timeout,
+            deadline: now.checked_add(timeout).unwrap_or(now),
+            retries: RETRIES_MAX,
+            pauses: Pauses::default(),
+        }
+    }
+
+    /// Begins an attempt, and returns how long it may take.
+    pub(crate) fn begin(&mut self) -> Duration {
+        self.gateway = self.gateways.current();
+        self.left().min(self.attempt_max)
+    }
+
+    fn left(&self) -> Duration {
         self.deadline.saturating_duration_since(Instant::now())
     }
 
     /// Waits before the next attempt. Returns `false` at once if there should be none.
     pub(crate) async fn again(&mut self, after: &Error) -> bool {
+        self.gateways.leave_after(self.gateway, after);
         if !after.is_retryable() {
             return false;
         }

@@ -49,6 +49,48 @@ async fn what_was_not_proposed_is_sent_again_with_the_same_key() {
     assert_eq!(*script.keys.lock().unwrap(), vec![request.key().to_owned(); 4]);
 }
 
+/// The URL of a port on which nothing listens, and the socket that keeps it so.
+fn dead_gateway() -> (String, tokio::net::TcpSocket) {
+    let socket = tokio::net::TcpSocket::new_v4().unwrap();
+    socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
+    (format!("http://{}", socket.local_addr().unwrap()), socket)
+}
+
+#[tokio::test]
+async fn a_client_moves_past_gateways_that_fail_and_stays_with_one_that_works() {
+    let (dead, _port) = dead_gateway();
+    let (cut_off, second) = Script::play([Say::Failed(Failure::NoLeader)]).await;
+    let (silent, third) = Script::play([Say::Nothing]).await;
+    let (working, fourth) = Script::play([]).await;
+    let client = Client::connect_lazy(format!("{dead},{second}, {third},{fourth}")).unwrap();
+    let client = client.with_timeout(Duration::from_secs(4));
+    for request in requests(2) {
+        client.send(&request).await.unwrap();
+    }
+    let keys = [cut_off, silent, working].map(|script| script.keys.lock().unwrap().join(" "));
+    assert_eq!(keys, ["k0", "k0", "k0 k1"]);
+}
+
+#[tokio::test]
+async fn a_session_moves_to_the_next_gateway_when_its_stream_breaks() {
+    let (dead, _port) = dead_gateway();
+    let (broken, second) = Script::play([Say::Cut]).await;
+    let (working, third) = Script::play([]).await;
+    let client = Client::connect_lazy(format!("{dead},{second},{third}")).unwrap();
+    let results = client.session().send(&requests(1)).await.unwrap().await;
+    assert!(results[0].is_ok(), "{results:?}");
+    assert_eq!([broken, working].map(|script| script.keys.lock().unwrap().join(" ")), ["k0", "k0"]);
+}
+
+#[tokio::test]
+async fn a_call_ends_in_time_although_its_handshake_does_not() {
+    let paused = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let client = Client::connect_lazy(format!("https://{}", paused.local_addr().unwrap())).unwrap();
+    let (client, request) = (client.with_timeout(HASTY), request());
+    let sent = tokio::time::timeout(PATIENT / 2, client.send(&request)).await;
+    assert!(sent.unwrap().unwrap_err().is_retryable());
+}
+
 #[tokio::test]
 async fn a_rejection_is_final() {
     let no = Rejection::Insufficient { available: 1, requested: 2 };

@@ -138,6 +138,12 @@ class ClientTest(unittest.TestCase):
         self.assertEqual(key.version, 7)
         self.assertAlmostEqual((key.int >> 80) / 1000, time.time(), delta=60)
 
+    def test_one_string_can_list_several_gateways(self) -> None:
+        working = self.gateway(POSTED)
+        with self.client(f"{self.dead_url()}, {working.url}") as client:
+            client.transfer(TRANSFER)
+        self.assertEqual(len(working.requests), 1)
+
     def test_a_split_that_is_paid_in_part_has_its_own_error(self):
         def error(**metadata):
             client, _ = self.script(UNKNOWN, problem(422, "RETURNED", metadata=metadata))

@@ -68,6 +68,12 @@ async function take<T>(count: number, items: AsyncIterable<T>): Promise<T[]> {
   return taken;
 }
 
+test("one string can list several gateways", async () => {
+  const working = await gateway(POSTED);
+  await new Client(`${await deadUrl()}, ${working.url}`).transfer(TRANSFER);
+  assert.equal(working.requests.length, 1);
+});
+
 test("a split that is paid in part has its own error", async () => {
   const error = async (metadata: object) => {
     const { client } = await script([UNKNOWN, problem(422, "RETURNED", { metadata })]);

@@ -8,6 +8,7 @@ use utoipa::ToSchema;
 
 use super::problem::Problem;
 use crate::exit::Failure;
+use crate::options::urls_of;
 use crate::output::{Color, Format};
 
 /// Long enough for an election and a retry.
@@ -40,7 +41,7 @@ pub struct Settings {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Client {
-    /// gRPC URL of a gateway.
+    /// gRPC URL of a gateway, or several separated by commas.
     pub endpoint: String,
     /// Time limit for one call, 1 to 60,000 milliseconds.
     pub timeout_ms: u64,
@@ -112,7 +113,7 @@ impl Client {
             crate::input::read_bytes(file, crate::input::DOCUMENT_BYTES_MAX)
                 .map_err(|why| Failure::io(file.display(), &why))
         };
-        if scheme_of(&self.endpoint).as_deref() != Some("https") {
+        if urls_of(&self.endpoint).next().and_then(scheme_of).as_deref() != Some("https") {
             return Ok(None);
         }
         let tls = match &self.ca {
@@ -125,7 +126,7 @@ impl Client {
         Ok(Some(tls.showing(&read(cert)?, &read(key)?)))
     }
 
-    /// Connects to the gateway.
+    /// Connects to one of the gateways.
     ///
     /// # Errors
     /// When the endpoint does not answer or needs other TLS settings, a TLS file cannot be read, or the API key is malformed.
@@ -282,10 +283,7 @@ impl Settings {
     /// Validates what the types cannot express. An error includes the offending key.
     pub(super) fn check(&self) -> Result<(), (&'static str, Problem)> {
         let Client { endpoint, timeout_ms, cert, key, .. } = &self.client;
-        let scheme = scheme_of(endpoint);
-        if !matches!(scheme.as_deref(), Some("http" | "https")) {
-            let what =
-                format!("`{endpoint}` is not an HTTP URL; write it as http://127.0.0.1:7100");
+        if let Err(what) = check_endpoint(endpoint) {
             return Err(("client.endpoint", Problem::new("client.endpoint", what)));
         }
         if cert.is_some() != key.is_some() {
@@ -317,6 +315,24 @@ impl Settings {
         }
         Ok(())
     }
+}
+
+/// Checks a list of gateways. They share one scheme, so that a failover never sends the API key without TLS.
+///
+/// # Errors
+/// What is wrong with the list.
+pub fn check_endpoint(endpoint: &str) -> Result<(), String> {
+    let first = urls_of(endpoint).next().and_then(scheme_of);
+    for url in urls_of(endpoint) {
+        let scheme = scheme_of(url);
+        if !matches!(scheme.as_deref(), Some("http" | "https")) {
+            return Err(format!("`{url}` is not an HTTP URL; write it as http://127.0.0.1:7100"));
+        }
+        if scheme != first {
+            return Err(format!("`{endpoint}` mixes http:// and https://; use one for all"));
+        }
+    }
+    Ok(())
 }
 
 /// The URL's scheme. `None` if the URL has no host.

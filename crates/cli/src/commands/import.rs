@@ -60,7 +60,7 @@ pub struct Args {
     /// Check the file and the map without contacting the cluster
     #[arg(long)]
     dry_run: bool,
-    /// gRPC address of a gateway [default: the client.endpoint setting]
+    /// gRPC address of a gateway, or several separated by commas [default: the client.endpoint setting]
     #[arg(short, long, value_name = "URL", help_heading = "Cluster")]
     endpoint: Option<String>,
     #[command(flatten)]

@@ -6,10 +6,10 @@ use clap::Subcommand;
 use serde::Serialize;
 
 use app::Invocation;
-use app::config::settings::Secret;
+use app::config::settings::{Secret, check_endpoint};
 use app::context::{Aliases, Contexts, DEFAULT, Target};
 use app::exit::Failure;
-use app::options::with_scheme;
+use app::options::{urls_of, with_scheme};
 use app::output::{Paint, Show};
 
 /// Name several clusters, and switch between them
@@ -55,7 +55,7 @@ struct Add {
     /// Name of the context
     #[arg(value_name = "NAME")]
     name: String,
-    /// gRPC address of a gateway
+    /// gRPC address of a gateway, or several separated by commas
     #[arg(short, long, value_name = "URL")]
     endpoint: String,
     /// PEM file of the gateway's CA [default: the system's CAs]
@@ -90,11 +90,12 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
 impl Add {
     fn target(&self) -> Result<Target, Failure> {
         let endpoint = with_scheme(&self.endpoint);
-        let url = url::Url::parse(&endpoint).ok();
         let schemes: &[&str] = if self.ca.is_some() { &["https"] } else { &["https", "http"] };
-        if !url.is_some_and(|url| schemes.contains(&url.scheme())) {
+        let is_usable =
+            |url: &str| url::Url::parse(url).is_ok_and(|url| schemes.contains(&url.scheme()));
+        if !urls_of(&endpoint).all(is_usable) || check_endpoint(&endpoint).is_err() {
             return Err(Failure::usage(format!("--endpoint: `{}` cannot be used", self.endpoint))
-                .with_hint("write https://HOST:PORT, or http://HOST:PORT without --ca"));
+                .with_hint("write https://HOST:PORT, or http://HOST:PORT without --ca; a list has one scheme"));
         }
         Ok(Target {
             endpoint,

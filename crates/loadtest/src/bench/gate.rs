@@ -42,6 +42,10 @@ impl GatewayAddress {
     /// The gateway, certificates and API key from the settings.
     pub(super) fn of(settings: &Client) -> anyhow::Result<Self> {
         let Client { endpoint, api_key, tenant, .. } = settings;
+        ensure!(
+            !endpoint.contains(','),
+            "a bench measures one gateway; give --cluster one address"
+        );
         let uri: Uri = endpoint.parse().context("the endpoint")?;
         let host = uri.host().context("the endpoint names no host")?;
         let is_tls = uri.scheme_str() == Some("https");

@@ -75,7 +75,7 @@ class Gateways:
     def __init__(
         self, urls: str | Sequence[str], api_key: str | None, tenant: int | None, timeout: float, attempt_timeout: float
     ) -> None:
-        urls = [urls] if isinstance(urls, str) else urls
+        urls = re.split(r",\s*(?=https?://)", urls) if isinstance(urls, str) else urls
         if not urls:
             raise ValueError("urls: the list is empty; pass the URL of at least one gateway")
         for url in urls:
