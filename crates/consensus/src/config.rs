@@ -29,6 +29,8 @@ pub struct NodeConfig {
     pub products: &'static dyn Products,
     /// Replicas per group in a new cluster, capped at the number of nodes.
     pub replicas: usize,
+    /// The replica count that a leader enforces: it refuses to take a group below this many voters.
+    pub voters_min: usize,
     /// The zone of each node that has one.
     pub zones: BTreeMap<u64, String>,
     /// How long a group and its nodes must be stable before its leadership moves to a less busy
@@ -72,6 +74,7 @@ impl NodeConfig {
             groups: None,
             products,
             replicas: REPLICAS,
+            voters_min: 1,
             zones: BTreeMap::new(),
             spread_leaders_after: None,
             joins: false,

@@ -15,11 +15,13 @@ mod clock_kind;
 mod data_dir;
 mod drain;
 mod hand_over;
+mod leftovers;
 mod links;
 mod open;
 mod open_error;
 mod overview;
 mod rebuild;
+mod redundancy;
 mod regroup;
 mod scrub;
 mod seal_delivery;
@@ -116,7 +118,8 @@ pub(crate) struct Site {
     replicas: watch::Sender<Replicas>,
     /// The groups found on disk, held until the node starts.
     found: Mutex<Found>,
-    /// The checkpoints being sent to rebuilding peers, by group and peer.
+    /// The checkpoints being sent to rebuilding peers, by group and peer. This node's own id stands
+    /// for one that is being made.
     sending: Mutex<BTreeSet<(GroupId, u64)>>,
     /// See [`Vitals::backup_lag`].
     backed_up_ms: Arc<AtomicU64>,

@@ -70,8 +70,8 @@ impl Shard {
     /// Stops the node for a store error. A damaged checkpoint or volume is set aside, so that the
     /// next start recovers its content from the log or a peer.
     pub(crate) fn store_failed(&self, error: StoreError) -> io::Error {
-        if matches!(error, StoreError::Stopped) {
-            // The first failure was reported already, or the shard is merely closing.
+        if matches!(error, StoreError::Stopped) || self.checkpoints.is_closed() {
+            // The first failure was reported already, or the shard is closed and may be erased.
             return io::Error::other(error);
         }
         self.checkpoints.disown(&error);

@@ -24,9 +24,12 @@ pub(crate) struct Space {
 
 impl Space {
     fn is_enough(self, options: SpaceOptions) -> bool {
+        self.free_bytes >= self.reserve_bytes(options)
+    }
+
+    pub(crate) fn reserve_bytes(self, options: SpaceOptions) -> u64 {
         let SpaceOptions { free_bytes_min, free_percent_min } = options;
-        let part = (self.total_bytes / 100).saturating_mul(free_percent_min.into());
-        self.free_bytes >= free_bytes_min && self.free_bytes >= part
+        (self.total_bytes / 100).saturating_mul(free_percent_min.into()).max(free_bytes_min)
     }
 }
 

@@ -191,6 +191,8 @@ features! {
     LEVEL_4 {
         // The ledger.
 
+        /// A node keeps the files of a replica that has moved away.
+        FreedReplicas,
         /// Tenants have no settings.
         TenantSettings,
         /// A post of a hold counts as posted when it is sent, even if another shard returns it.

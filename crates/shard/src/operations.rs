@@ -2,6 +2,7 @@
 //! leadership.
 
 mod backup;
+mod command_lock;
 mod regroup;
 
 use std::sync::Arc;
@@ -17,20 +18,23 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};
 use tokio::time::sleep;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status};
+use wire::command_lock::{COMMAND_ID, HOLDER_BYTES_MAX};
 use wire::convert::{Refusal, invalid};
 use wire::proto::cluster::cluster_server::{Cluster as ClusterRpc, ClusterServer};
 use wire::proto::cluster::{
     AcceptClockRequest, AddLearnerRequest, ChangeReply, ChangeVotersRequest, DayHashes,
-    GetNodeRequest, Leader, ListDayHashesRequest, LogPage, MemberState, NodeStatus, PeerState,
-    ReadCheckpointRequest, ReadLogRequest, ReadStateRequest, RecordRaiseReply, RecordRaiseRequest,
-    RecordSettingsRequest, RegroupRequest, RemoveLearnerRequest, ReplicaState, RestartNodeRequest,
-    RetireNodeRequest, Role, SetDrainedRequest, StatePiece, TransferLeaderRequest, state_piece,
+    GetNodeRequest, Leader, ListDayHashesRequest, LockCommandsRequest, LogPage, MemberState,
+    NodeStatus, PeerState, ReadCheckpointRequest, ReadLogRequest, ReadStateRequest,
+    RecordRaiseReply, RecordRaiseRequest, RecordSettingsRequest, RegroupRequest,
+    RemoveLearnerRequest, ReplicaState, RestartNodeRequest, RetireNodeRequest, Role,
+    SetDrainedRequest, StatePiece, TransferLeaderRequest, state_piece,
 };
 use wire::{AdminError, Failure, FixedSettings};
 
 use crate::actor::{Addresses, ListDayHashes};
 use crate::recorder::{Recorder, attribution};
 use crate::registrar::Registrar;
+use command_lock::{CommandLock, command_of};
 
 /// A host name of 253 bytes and a port.
 const ADDRESS_LEN_MAX: usize = 260;
@@ -109,6 +113,7 @@ struct Operations {
     recorder: Recorder,
     readers: Arc<Semaphore>,
     settings: Arc<dyn SettingsRecord>,
+    commands: CommandLock,
 }
 
 /// Creates the operator API's gRPC service. `replication` is the target number of replicas per
@@ -134,6 +139,7 @@ pub fn cluster_server(
         recorder,
         readers,
         settings,
+        commands: CommandLock::default(),
     };
     ClusterServer::new(operations).max_decoding_message_size(REQUEST_BYTES_MAX)
 }
@@ -172,6 +178,7 @@ impl ClusterRpc for Operations {
         status.level_max = LEVEL_MAX;
         status.replication = self.replication;
         status.certificate_expiry_s = (self.process.certificate_expiry_s)().unwrap_or(0);
+        status.command = self.commands.running(Instant::now());
         status.run = self.process.run;
         status.up_ms = u64::try_from(self.process.began.elapsed().as_millis()).unwrap_or(u64::MAX);
         env!("CARGO_PKG_VERSION").clone_into(&mut status.release);
@@ -179,11 +186,30 @@ impl ClusterRpc for Operations {
         Ok(Response::new(status))
     }
 
+    async fn lock_commands(
+        &self,
+        request: Request<LockCommandsRequest>,
+    ) -> Result<Response<ChangeReply>, Status> {
+        let command = command_of(&request)
+            .ok_or_else(|| wrong(COMMAND_ID, "is missing; send a random number of 64 bits"))?;
+        let holder = request.into_inner().holder;
+        if holder.len() > HOLDER_BYTES_MAX || holder.contains(char::is_control) {
+            let what = format!("is not one line of at most {HOLDER_BYTES_MAX} bytes");
+            return Err(wrong("holder", what));
+        }
+        let is_new = if holder.is_empty() {
+            self.commands.release(command)
+        } else {
+            self.commands.hold(command, holder, Instant::now())?
+        };
+        Ok(Response::new(ChangeReply { is_new }))
+    }
+
     async fn add_learner(
         &self,
         request: Request<AddLearnerRequest>,
     ) -> Result<Response<ChangeReply>, Status> {
-        let by = attribution(&request)?;
+        let by = self.admit(&request)?;
         let AddLearnerRequest { shard, node_id, address } = request.into_inner();
         let node = node(node_id)?;
         if address.is_empty() || address.len() > ADDRESS_LEN_MAX || !address.contains(':') {
@@ -202,7 +228,7 @@ impl ClusterRpc for Operations {
         &self,
         request: Request<ChangeVotersRequest>,
     ) -> Result<Response<ChangeReply>, Status> {
-        let by = attribution(&request)?;
+        let by = self.admit(&request)?;
         let ChangeVotersRequest { shard, add, remove } = request.into_inner();
         let named = |node: u64| (node != 0).then_some(node);
         let (add, remove) = (named(add), named(remove));
@@ -216,7 +242,7 @@ impl ClusterRpc for Operations {
         &self,
         request: Request<RemoveLearnerRequest>,
     ) -> Result<Response<ChangeReply>, Status> {
-        let by = attribution(&request)?;
+        let by = self.admit(&request)?;
         let RemoveLearnerRequest { shard, node_id } = request.into_inner();
         self.change(shard, Change::Remove { node: node(node_id)? }, by).await
     }
@@ -237,7 +263,7 @@ impl ClusterRpc for Operations {
         &self,
         request: Request<RegroupRequest>,
     ) -> Result<Response<ChangeReply>, Status> {
-        let by = attribution(&request)?;
+        let by = self.admit(&request)?;
         let is_new = self.split_or_merge(request.into_inner(), by).await?;
         Ok(Response::new(ChangeReply { is_new }))
     }
@@ -246,8 +272,8 @@ impl ClusterRpc for Operations {
         &self,
         request: Request<SetDrainedRequest>,
     ) -> Result<Response<ChangeReply>, Status> {
-        let by = attribution(&request)?;
-        let SetDrainedRequest { is_drained, for_restart } = request.into_inner();
+        let &SetDrainedRequest { is_drained, for_restart } = request.get_ref();
+        let by = if for_restart { self.admit(&request)? } else { attribution(&request)? };
         let drained = if for_restart {
             self.node.set_restarting(is_drained).await
         } else {
@@ -270,7 +296,7 @@ impl ClusterRpc for Operations {
         &self,
         request: Request<RetireNodeRequest>,
     ) -> Result<Response<ChangeReply>, Status> {
-        let by = attribution(&request)?;
+        let by = self.admit(&request)?;
         let node = node(request.into_inner().node_id)?;
         Operation::RetireAsked.reached();
         let was_retired = self.registrar.is_retired(node);
@@ -292,7 +318,7 @@ impl ClusterRpc for Operations {
         &self,
         request: Request<RestartNodeRequest>,
     ) -> Result<Response<ChangeReply>, Status> {
-        let by = attribution(&request)?;
+        let by = self.admit(&request)?;
         if request.into_inner().run != self.process.run {
             // The process has already restarted.
             return Ok(Response::new(ChangeReply { is_new: false }));
@@ -355,7 +381,11 @@ impl ClusterRpc for Operations {
         if level != in_force {
             return Err(wrong("level", invalid::number(level, in_force)));
         }
-        let record = wire::audit_log::record_raise(level, attribution(&request)?);
+        let by = attribution(&request)?;
+        let detail = format!("raised the feature level to {level}");
+        let subject = "cluster";
+        tracing::info!(subject, detail, actor = by.actor, reason = by.reason, "operator action");
+        let record = wire::audit_log::record_raise(level, by);
         self.recorder.write(self.shards.meta(), record).await;
         Ok(Response::new(RecordRaiseReply {}))
     }
@@ -431,6 +461,12 @@ fn on_the_wire(piece: Piece) -> state_piece::Piece {
 }
 
 impl Operations {
+    /// Refuses a change while another command holds the lock. Returns who asks for it.
+    fn admit<T>(&self, call: &Request<T>) -> Result<Attribution, Status> {
+        self.commands.admit(command_of(call), Instant::now())?;
+        attribution(call)
+    }
+
     async fn record(&self, action: AuditAction, node: u64, detail: &str, by: Attribution) {
         self.recorder
             .record(self.shards.meta(), action.on(format!("nodes/{node}"), detail), by)
@@ -487,6 +523,13 @@ impl Operations {
             ChangeError::AtRisk { alive, voters } => {
                 AdminError::QuorumAtRisk { alive: count(alive), voters: count(voters) }
             }
+            ChangeError::TooFew { wanted } => {
+                AdminError::ReplicationAtRisk { shard, wanted: count(wanted) }
+            }
+            ChangeError::ZoneMajority { .. } => {
+                let risk = AdminError::ReplicationAtRisk { shard, wanted: self.replication.into() };
+                return wire::status::admin_error_saying(risk, format!("{error} of shard {shard}"));
+            }
             ChangeError::Leads(node) => AdminError::ReplicaLeads { node },
             ChangeError::WrongRole(node) => AdminError::ReplicaRole { node },
             ChangeError::MustNotLead(node) => AdminError::NodeMustNotLead { node },
@@ -541,6 +584,8 @@ fn node_status(overview: Overview) -> NodeStatus {
         can_accept_clock: true,
         free_bytes: overview.free_bytes.unwrap_or(0),
         total_bytes: overview.total_bytes.unwrap_or(0),
+        reserve_bytes: overview.reserve_bytes.unwrap_or(0),
+        is_disk_full: overview.is_disk_full,
         peers: peers.collect(),
         ..NodeStatus::default()
     }
@@ -564,6 +609,7 @@ fn replica_state(replica: &Replica) -> ReplicaState {
         is_voter: status.voters.contains(node),
         matched_index: matched(*node),
     });
+    let refusal = replica.group().write_refusal().filter(|_| status.is_leader);
     ReplicaState {
         shard: replica.shard().into(),
         role: role.into(),
@@ -582,5 +628,6 @@ fn replica_state(replica: &Replica) -> ReplicaState {
         group_id: Some(status.group.to_bits()),
         is_sealed: status.is_sealed,
         is_settling: status.is_settling,
+        write_refusal: refusal.map(|why| why.to_string()).unwrap_or_default(),
     }
 }

@@ -51,11 +51,16 @@ impl Registrar {
             let mut told: BTreeMap<Name, Record> = BTreeMap::new();
             let mut looks = interval(LOOK_EVERY);
             looks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-            let mut stopped = self.node.stopped();
+            let (mut stopped, mut logged) = (self.node.stopped(), 0);
             loop {
                 tokio::select! {
                     _ = looks.tick() => {}
                     _ = stopped.changed() => return,
+                }
+                let seen = self.level();
+                if seen > logged {
+                    tracing::info!(node = self.node.id(), "feature level {seen} is in force");
+                    logged = seen;
                 }
                 let mut news = self.facts();
                 news.retain(|name, record| told.get(name) != Some(record));

@@ -27,8 +27,8 @@ pub enum AdminError {
         /// The voters after the change.
         voters: u64,
     },
-    /// Undrain the node, or repair its clock.
-    #[error("node {node} is drained, or its clock is wrong")]
+    /// Undrain the node, repair its clock, or free its disk.
+    #[error("node {node} is drained, its clock is wrong, or its disk is nearly full")]
     NodeMustNotLead { node: u64 },
     /// Start or undrain others first.
     #[error("no other voter can lead shard {shard}")]

@@ -18,6 +18,7 @@ pub mod audit_log;
 pub mod card_banks;
 pub mod catalogue;
 mod codec;
+pub mod command_lock;
 pub mod convert;
 mod erased;
 mod failure;

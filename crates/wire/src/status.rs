@@ -100,9 +100,15 @@ pub fn refusal(refusal: &Refusal) -> Status {
 
 #[must_use]
 pub fn admin_error(admin_error: AdminError) -> Status {
+    admin_error_saying(admin_error, admin_error.to_string())
+}
+
+/// Like [`admin_error`], with a more exact message.
+#[must_use]
+pub fn admin_error_saying(admin_error: AdminError, message: String) -> Status {
     let numbers = admin_error.numbers().into_iter();
     let metadata = numbers.map(|(name, value)| (name.to_owned(), value.to_string())).collect();
-    coded(admin_error.entry(), admin_error.to_string(), metadata, &[])
+    coded(admin_error.entry(), message, metadata, &[])
 }
 
 fn coded(

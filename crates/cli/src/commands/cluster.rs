@@ -2,16 +2,18 @@
 //!
 //! Each command reads the cluster's status, plans from it, and runs the steps in order. The cluster
 //! is safe after every step, and the command keeps no state. An interrupted command can be run
-//! again, and then plans the remaining steps.
+//! again, and then plans the remaining steps. A lock on the nodes keeps commands from overlapping.
 
 mod admin_client;
 mod backup;
+mod causes;
 mod clock;
 mod confirm;
 mod drive;
 mod follow;
 mod hook;
 mod level;
+mod lock;
 mod offline;
 mod pins;
 mod plan;
@@ -24,6 +26,7 @@ mod show;
 mod stores;
 mod turn;
 mod view;
+mod wait;
 mod zones;
 
 use std::path::{Path, PathBuf};
@@ -458,6 +461,25 @@ impl Command {
         };
         Some(around)
     }
+
+    /// The name under which it takes the command lock. Commands that only read, or only move leaders
+    /// or the clock, take none: an operator may need them while another command waits.
+    fn lock_name(&self) -> Option<String> {
+        Some(match self {
+            Self::AddNode { node, .. } => format!("add-node {node}"),
+            Self::RemoveNode { node, .. } => format!("remove-node {node}"),
+            Self::ReplaceNode { dead, node, .. } => format!("replace-node {dead} {node}"),
+            Self::MoveReplica { shard, from, to, .. } => {
+                format!("move-replica {shard} {from} {to}")
+            }
+            Self::Scale { groups, dry_run: false, .. } => format!("scale --groups {groups}"),
+            Self::Rebalance { replicas: true, .. } => "rebalance --replicas".to_owned(),
+            Self::Restart { .. } => "restart".to_owned(),
+            Self::Upgrade { level, .. } => format!("upgrade {level}"),
+            Self::RaiseLevel { level, .. } => format!("raise-level {level}"),
+            _ => return None,
+        })
+    }
 }
 
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
@@ -471,10 +493,21 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     if let Command::Backup { dir, kind, .. } = &args.command
         && let Some(plan) = kind.continuous(dir, *timeout)?
     {
-        return follow::run(&plan, &topology, admin, invocation.screen);
+        return follow::run(&plan, &topology, admin, invocation.screen).map_err(causes::advised);
     }
     let operator = Operator::new(topology.peers(), admin, invocation.screen, *timeout);
-    block_on(dispatch(&args.command, operator, &topology.name))
+    let result = block_on(async {
+        let lock = match args.command.lock_name() {
+            Some(name) => Some(operator.lock(&name, reason).await?),
+            None => None,
+        };
+        let command = Box::pin(dispatch(&args.command, operator, &topology.name));
+        match lock {
+            Some(lock) => lock.during(command).await,
+            None => command.await,
+        }
+    });
+    result.map_err(causes::advised)
 }
 
 fn load(topology: Option<&PathBuf>, invocation: &Invocation) -> Result<Topology, Failure> {

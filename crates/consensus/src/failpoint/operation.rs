@@ -91,7 +91,7 @@ steps! {
     SnapshotTaken = "snapshot.taken",
     /// A leader has reported that this node is no longer a member. The node has not acted on it.
     LeaveTold = "leave.told",
-    /// The final checkpoint is written, but the roster file does not record that the node has left.
+    /// Any final checkpoint is written, but the roster file does not record that the node has left.
     LeaveCovered = "leave.covered",
     /// The roster file records that the node has left, but the group is still running.
     LeaveKept = "leave.kept",

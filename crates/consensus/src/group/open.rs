@@ -32,11 +32,13 @@ pub(crate) struct Folders {
 }
 
 impl Folders {
-    /// Blocks. No other group may have one of the shards open.
+    /// Blocks. No other group may have one of the shards open. If the node `has_left` the group, its
+    /// checkpoints are expected to be gone.
     pub(crate) fn open(
         &self,
         group: GroupId,
         log: &LogStore,
+        has_left: bool,
     ) -> Result<Arc<GroupState>, OpenError> {
         let purged = log.purge_point()?.map(|purged| purged.index);
         let labels =
@@ -53,7 +55,9 @@ impl Folders {
                 return Ok(state(shards, Some(Mark::new(meta, common.last().map(Meta::index)))));
             }
         }
-        if purged.is_some() || labels.iter().flatten().any(|meta| meta.group == group) {
+        if (purged.is_some() && !has_left)
+            || labels.iter().flatten().any(|meta| meta.group == group)
+        {
             // Report the folder that is furthest behind.
             let newest = labels.iter().map(|labels| labels.last().map(Meta::index));
             if let Some((checkpoint, shard)) = newest.zip(group.shards()).min() {

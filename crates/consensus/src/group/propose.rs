@@ -150,6 +150,12 @@ impl Group {
         *self.has_room.borrow()
     }
 
+    /// Why this replica would refuse a payment now if it led, if it would.
+    #[must_use]
+    pub fn write_refusal(&self) -> Option<Refused> {
+        self.refusal(&[])
+    }
+
     #[cold]
     fn fits_into_reserve(&self, batch: &[u8]) -> bool {
         let is_privileged = |batch: Batch| {

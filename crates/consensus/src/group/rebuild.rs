@@ -68,12 +68,14 @@ pub(crate) struct Progress {
 pub(crate) struct Rebuild {
     pub(crate) state: Arc<GroupState>,
     pub(crate) log: LogStore,
-    /// The log's purge point. The received state must reach at least this entry.
+    /// The received state must reach at least this entry: normally the log's purge point.
     pub(crate) from: u64,
     receiver: tokio::sync::Mutex<Receiver>,
     pub(crate) progress: watch::Sender<Progress>,
     /// Every other replica has reported that its state is lost too.
     is_lost_everywhere: AtomicBool,
+    /// A leader has reported that this node is not a member, so a late message began the rejoin.
+    pub(crate) is_foreign: AtomicBool,
 }
 
 impl std::fmt::Debug for Rebuild {
@@ -100,6 +102,7 @@ impl Rebuild {
             receiver: tokio::sync::Mutex::default(),
             progress: watch::Sender::default(),
             is_lost_everywhere: AtomicBool::new(false),
+            is_foreign: AtomicBool::new(false),
         }))
     }
 
@@ -169,7 +172,9 @@ impl Rebuild {
         let mark = self.state.mark();
         let Some(last) = mark.and_then(|mark| mark.meta.last_log_id) else { return Ok(()) };
         let mut log = self.log.clone();
-        let Some(own) = log.log_id_at(last.index).await? else { return Ok(()) };
+        // A log that ends before the state continues from it, even if its purge point was never
+        // committed.
+        let Some(own) = log.log_id_at(last.index).await? else { return log.purge(last).await };
         if own == last {
             return Ok(());
         }

@@ -6,6 +6,7 @@
 //! change, and requesting the opposite undoes it.
 //!
 //! - **Invariant:** no change starts that would leave fewer than a majority of the voters alive.
+//! - **Invariant:** no change costs a group its [redundancy](super::redundancy).
 //! - **Invariant:** a learner becomes a voter only when it has applied all but the last entries.
 //! - **Invariant:** a node id is never accepted with a different data directory than the recorded
 //!   one.
@@ -20,7 +21,7 @@ use openraft::async_runtime::WatchReceiver;
 use openraft::error::{ChangeMembershipError, ClientWriteError, RaftError};
 use openraft::{ChangeMembers, ServerState};
 
-use super::{Node, Site};
+use super::{Node, Site, redundancy};
 use crate::failpoint::Operation;
 use crate::group::Group;
 use crate::peers::roster::TurnedAway;
@@ -102,13 +103,19 @@ pub enum ChangeError {
     /// Start nodes that are down, or add others first.
     #[error("only {alive} of {voters} voters would be alive")]
     AtRisk { alive: usize, voters: usize },
+    /// Add a voter first.
+    #[error("the group would have fewer than {wanted} voters")]
+    TooFew { wanted: usize },
+    /// Use a node of another zone.
+    #[error("the zone of node {node} would hold {held} of the {voters} voters")]
+    ZoneMajority { node: u64, held: usize, voters: usize },
     /// Move leadership to another node first.
     #[error("node {0} leads the shard")]
     Leads(u64),
     /// Make it a learner or a voter first, as the change needs.
     #[error("node {0} does not have the required role in the shard")]
     WrongRole(u64),
-    /// Undrain the node, or repair its clock.
+    /// Undrain the node, repair its clock, or free its disk.
     #[error("node {0} must not lead")]
     MustNotLead(u64),
     /// Retry. The change may have been made, or may still be made.
@@ -290,6 +297,8 @@ impl Site {
         if voters == now.targets {
             return Ok(WAS_SO);
         }
+        let roster = &self.peers.roster;
+        redundancy::check(&now.targets, &voters, self.config.voters_min, |node| roster.zone(node))?;
         self.is_safe(&voters)?;
         let changed = commit(host, ChangeMembers::ReplaceAllVoters(voters)).await?;
         Operation::VotersMade.reached();

@@ -225,7 +225,7 @@ fn find(
             && !found.keys().any(|open| open.overlaps(group))
         {
             let log = LogStore::new(log.group(group.to_bits()), folders.offload);
-            let state = folders.open(group, &log)?;
+            let state = folders.open(group, &log, false)?;
             found.insert(group, (log, state));
         }
     }

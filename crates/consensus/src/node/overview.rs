@@ -26,6 +26,10 @@ pub struct Overview {
     /// Free disk space. `None` if it cannot be determined.
     pub free_bytes: Option<u64>,
     pub total_bytes: Option<u64>,
+    /// The free space below which the node refuses payments.
+    pub reserve_bytes: Option<u64>,
+    /// The disk is below its reserve, or has no room for a checkpoint that is due.
+    pub is_disk_full: bool,
     /// The nodes that it has links to.
     pub peers: Vec<PeerOverview>,
 }
@@ -65,6 +69,8 @@ impl Node {
                 clock_jump: site.clock.jump(),
                 free_bytes: space.map(|space| space.free_bytes),
                 total_bytes: space.map(|space| space.total_bytes),
+                reserve_bytes: space.map(|space| space.reserve_bytes(site.config.space)),
+                is_disk_full: !site.responder.has_room(),
                 peers: peers.collect(),
             }
         })

@@ -1,7 +1,9 @@
-//! Fetches a replica's lost state from a peer, and then starts its group.
+//! Fetches a replica's state from a peer, and then starts its group. The state was lost, or was
+//! [freed](super::leftovers) when the node left the group that it now rejoins.
 
 use std::fmt::Debug;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use ledger::GroupId;
@@ -27,6 +29,10 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
 /// sending any of it.
 const QUIET_MAX: Duration = Duration::from_secs(30);
 
+/// The rounds without progress after which a rejoin ends. The next message of a leader begins it
+/// again.
+const REJOIN_IDLE_ROUNDS_MAX: u32 = 10;
+
 /// The result of asking one peer for its checkpoint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Has {
@@ -51,6 +57,51 @@ impl Site {
         });
     }
 
+    /// Spawns a task that fetches the state of a group that this node had left, and then starts it.
+    /// Only the leader that called is asked, since the node no longer knows the group's members.
+    pub(super) fn begin_rejoin(self: &Arc<Self>, mut rebuild: Rebuild, leader: u64) {
+        // The purge point may never have been committed, and only a later one can replace it.
+        rebuild.from = rebuild.from.saturating_add(1);
+        let (site, rebuild) = (Arc::clone(self), Arc::new(rebuild));
+        self.responder.rebuilds.begin(Arc::clone(&rebuild));
+        runtime::spawn(async move {
+            if site.fetch_from_leader(leader, &rebuild).await {
+                // An error has already stopped the node.
+                let _stopped = site.enter_rebuilt(&rebuild).await;
+            } else {
+                rebuild.state.close().await;
+                site.responder.rebuilds.end(rebuild.state.id);
+            }
+        });
+    }
+
+    /// Returns whether the state is installed, and its group can still start.
+    async fn fetch_from_leader(&self, leader: u64, rebuild: &Rebuild) -> bool {
+        let mut progress = rebuild.progress.subscribe();
+        let (mut seen, mut idle_rounds) = (0, 0_u32);
+        while self.peers.roster.has_group(rebuild.state.id)
+            && !rebuild.is_foreign.load(Ordering::Relaxed)
+            && !*self.going_down.borrow()
+        {
+            let Progress { messages, installs, is_done } = *progress.borrow();
+            if is_done {
+                return true;
+            }
+            if installs || messages != seen {
+                (seen, idle_rounds) = (messages, 0);
+            } else if idle_rounds < REJOIN_IDLE_ROUNDS_MAX {
+                idle_rounds = idle_rounds.saturating_add(1);
+                self.peers.roster.want(leader);
+                let _progress_tells = self.ask_for_state(leader, rebuild).await;
+            } else {
+                break;
+            }
+            let done = async { progress.wait_for(|now| now.is_done).await.is_ok() };
+            let _asks_again = runtime::timeout(ASK_EVERY, done).await;
+        }
+        false
+    }
+
     async fn rebuild(&self, rebuild: &Rebuild) -> Result<(), StopReason> {
         let group = rebuild.state.id;
         let mut going_down = self.going_down.subscribe();
@@ -71,6 +122,11 @@ impl Site {
             }
             done = self.fetch(rebuild) => done?,
         }
+        self.enter_rebuilt(rebuild).await
+    }
+
+    async fn enter_rebuilt(&self, rebuild: &Rebuild) -> Result<(), StopReason> {
+        let group = rebuild.state.id;
         rebuild.reconcile().await.map_err(|error| self.raft_failed(group, &error))?;
         let (log, state) = (rebuild.log.clone(), Arc::clone(&rebuild.state));
         if let Some(mark) = state.mark() {
@@ -124,13 +180,16 @@ impl Site {
         }
     }
 
-    /// Asks a peer, and waits as long as the transfer makes progress.
-    async fn has_from(&self, peer: u64, rebuild: &Rebuild) -> Has {
+    async fn ask_for_state(&self, peer: u64, rebuild: &Rebuild) -> Option<Wanting> {
         let head = codec::encode(&rebuild.from);
         let question = Message::question(rebuild.state.id, Kind::Want, head);
         let answer = self.peers.link(peer).call(Lane::Control, question, ANSWER_TIMEOUT).await;
-        let wanting = answer.ok().and_then(|answer| codec::decode::<Wanting>(&answer).ok());
-        match wanting {
+        codec::decode(&answer.ok()?).ok()
+    }
+
+    /// Asks a peer, and waits as long as the transfer makes progress.
+    async fn has_from(&self, peer: u64, rebuild: &Rebuild) -> Has {
+        match self.ask_for_state(peer, rebuild).await {
             Some(Wanting::Coming) => {}
             // Another peer's checkpoint may have arrived meanwhile.
             Some(Wanting::Later | Wanting::Lost) | None if rebuild.progress.borrow().is_done => {

@@ -6,7 +6,8 @@
 //!
 //! **Invariant:** a node that has left a group does not vote in it, even after a restart, because
 //! the roster file records the departure before the group stops. Only entries from a leader make it
-//! rejoin. Its log and vote are kept, so its earlier promises still hold then.
+//! rejoin. Its vote and the id of its last entry are kept, so its earlier promises still hold then.
+//! The rest is [freed](super::leftovers).
 //!
 //! A node that was down when it was removed campaigns without effect, because nodes with a live
 //! leader refuse its pre-votes. It learns of its removal from the leader's next heartbeat. If the
@@ -37,24 +38,36 @@ use crate::stop::StopReason;
 /// node's log.
 const CHECKPOINT_MAX: Duration = Duration::from_secs(30);
 
+/// How often leftovers are looked for, apart from when a group is left.
+const FREE_EVERY: Duration = Duration::from_secs(5);
+
 /// Handles the peers' requests until shutdown.
 pub(super) async fn run(site: Arc<Site>, mut calls: mpsc::Receiver<Call>) {
     let mut going_down = site.going_down.subscribe();
+    // Remembered, because a node that has left its last group has no ledger to ask.
+    let mut frees = false;
+    let mut free_at = runtime::instant_in(FREE_EVERY);
     loop {
         let call = tokio::select! {
             biased;
             _ = going_down.changed() => return,
-            call = calls.recv() => call,
+            () = runtime::sleep_until(free_at) => None,
+            Some(call) = calls.recv() => Some(call),
         };
-        let Some(call) = call else { return };
+        frees = frees || site.sees_freeing_level();
         let done = match call {
-            Call::Join(group) => site.join(group).await,
-            Call::Leave(said) => site.leave(&said).await,
-            Call::Send { group, to } => {
+            None => {
+                let freed = if frees { site.free_leftovers().await } else { Ok(()) };
+                free_at = runtime::instant_in(FREE_EVERY);
+                freed
+            }
+            Some(Call::Join { group, leader }) => site.join(group, leader).await,
+            Some(Call::Leave(said)) => site.leave(&said, frees).await,
+            Some(Call::Send { group, to }) => {
                 site.send_once(group, to);
                 Ok(())
             }
-            Call::Checkpoint(group) => {
+            Some(Call::Checkpoint(group)) => {
                 site.checkpoint_for_others(group);
                 Ok(())
             }
@@ -68,25 +81,27 @@ pub(super) async fn run(site: Arc<Site>, mut calls: mpsc::Receiver<Call>) {
 
 impl Site {
     /// Starts a group for which a leader has sent a message.
-    async fn join(self: &Arc<Self>, group: GroupId) -> Result<(), StopReason> {
+    async fn join(self: &Arc<Self>, group: GroupId, leader: u64) -> Result<(), StopReason> {
         if !self.make_way_for(group).await {
             return Ok(());
         }
         Operation::JoinCalled.reached();
         let (config, parts, log) = (self.config.clone(), self.parts.clone(), self.log_of(group));
         let folders = Folders { config, parts, offload: self.offload, stop: self.stop.clone() };
-        let opened =
-            self.offload.run(move || folders.open(group, &log).map(|state| (log, state))).await;
+        let has_left = self.peers.roster.has_left(group);
+        let open = move || folders.open(group, &log, has_left).map(|state| (log, state));
+        let opened = self.offload.run(open).await;
         let (log, state) =
             opened.map_err(|error| self.refuse(open_failure(group.first(), error)))?;
         tracing::info!(node = self.config.node_id, %group, "joins a group");
         Operation::JoinOpened.reached();
         let rebuild = Rebuild::of(&log, &state).map_err(|error| self.raft_failed(group, &error))?;
-        if let Some(rebuild) = rebuild {
-            self.begin_rebuild(rebuild);
-            return Ok(());
+        match rebuild {
+            Some(rebuild) if has_left => self.begin_rejoin(rebuild, leader),
+            Some(rebuild) => self.begin_rebuild(rebuild),
+            None => self.enter(log, state).await?,
         }
-        self.enter(log, state).await
+        Ok(())
     }
 
     /// Whether a group's shards are free on this node. If a predecessor owns them, the group starts
@@ -140,18 +155,25 @@ impl Site {
         });
     }
 
-    /// Makes a checkpoint that a peer waits for.
+    /// Makes a checkpoint that a peer waits for, unless one is already being made.
     fn checkpoint_for_others(self: &Arc<Self>, group: GroupId) {
         let Some(replica) = self.responder.host(group) else { return };
+        let job = (group, self.config.node_id);
+        if !self.sending.lock().unwrap_or_else(PoisonError::into_inner).insert(job) {
+            return;
+        }
+        let site = Arc::clone(self);
         runtime::spawn(async move {
             if let Err(error) = replica.checkpoint().await {
                 tracing::warn!(%group, %error, "no checkpoint for a peer");
             }
+            site.sending.lock().unwrap_or_else(PoisonError::into_inner).remove(&job);
         });
     }
 
-    /// Stops a group of which this node is no longer a member, and frees its memory.
-    async fn leave(&self, said: &Foreign) -> Result<(), StopReason> {
+    /// Stops a group of which this node is no longer a member, and frees its memory. With `frees`,
+    /// it frees its disk too.
+    async fn leave(&self, said: &Foreign, frees: bool) -> Result<(), StopReason> {
         let group = said.group;
         let Some(replica) = self.responder.host(group) else { return Ok(()) };
         if !replica.is_foreign(self.config.node_id, said) || replica.state.is_settling() {
@@ -160,7 +182,7 @@ impl Site {
         }
         tracing::info!(node = self.config.node_id, %group, "leaves a group");
         Operation::LeaveTold.reached();
-        if !cover(&replica).await {
+        if !frees && !cover(&replica).await {
             // Without a final checkpoint the log could never be purged. The leader will repeat the
             // notice.
             return Ok(());
@@ -178,7 +200,9 @@ impl Site {
         Operation::LeaveEnded.reached();
         // Purge the group's log now. Nothing else would, and its entries would keep the node's log
         // from shrinking.
-        if let Some(covered) = replica.state.mark().and_then(|mark| mark.meta.last_log_id) {
+        if frees {
+            self.free_leftovers().await?;
+        } else if let Some(covered) = replica.state.mark().and_then(|mark| mark.meta.last_log_id) {
             let purged = replica.log.clone().purge(covered).await;
             purged.map_err(|error| self.raft_failed(group, &error))?;
         }

@@ -36,7 +36,7 @@ use crate::transport::{Kind, Peers, Refusal};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Call {
     /// A leader sends entries of a group that does not run here.
-    Join(GroupId),
+    Join { group: GroupId, leader: u64 },
     /// A leader reports that this node is not a member of a group that runs here.
     Leave(Foreign),
     /// A replica elsewhere has lost its state, and wants this node's newest checkpoint.
@@ -162,9 +162,9 @@ impl Responder {
     }
 
     /// Requests that a group be opened, because a leader sent a message for it.
-    pub(crate) fn wanted_by_leader(&self, group: GroupId) {
+    pub(crate) fn wanted_by_leader(&self, group: GroupId, leader: u64) {
         if self.roster.has_group(group) {
-            self.call(Call::Join(group));
+            self.call(Call::Join { group, leader });
         }
     }
 
@@ -202,10 +202,10 @@ impl Responder {
         match kind {
             Kind::NodeHeartbeat => self.node_heartbeat(asker, &head),
             Kind::Recall => Ok(codec::encode(&self.recall(asker))),
-            Kind::Heartbeat => self.heartbeat(group, &head, bodies).await,
+            Kind::Heartbeat => self.heartbeat(asker, group, &head, bodies).await,
             Kind::Vote => self.vote(asker, group, &head).await,
             Kind::PreVote => {
-                let answer = self.running_or_new(group)?.raft.pre_vote(read(&head)?).await;
+                let answer = self.running_or_new(asker, group)?.raft.pre_vote(read(&head)?).await;
                 Ok(codec::encode(&answer.map_err(|_stopped| Refusal::NotRunning)?))
             }
             Kind::Transfer => {
@@ -234,7 +234,7 @@ impl Responder {
             Kind::AppliedIndex => Ok(codec::encode(&self.running(group)?.state.applied_index())),
             Kind::Want => self.want(asker, group, &head),
             Kind::Offer => {
-                let host = takes_snapshots(self.running_or_called(group)?)?;
+                let host = takes_snapshots(self.running_or_called(asker, group)?)?;
                 let offered =
                     host.receiver.lock().await.offered(&host.state, asker.node, &head).await;
                 Operation::SnapshotOffered.reached();
@@ -272,22 +272,23 @@ impl Responder {
     }
 
     /// Like [`Self::running`], but also requests that a missing group be opened.
-    fn running_or_called(&self, group: GroupId) -> Result<Arc<Group>, Refusal> {
-        self.running(group).inspect_err(|_| self.wanted_by_leader(group))
+    fn running_or_called(&self, asker: Requester, group: GroupId) -> Result<Arc<Group>, Refusal> {
+        self.running(group).inspect_err(|_| self.wanted_by_leader(group, asker.node))
     }
 
     /// Like [`Self::running`], but opens a group that this node never had, since its first leader
     /// may need the vote. A node that has left a group does not rejoin it for a vote.
-    fn running_or_new(&self, group: GroupId) -> Result<Arc<Group>, Refusal> {
+    fn running_or_new(&self, asker: Requester, group: GroupId) -> Result<Arc<Group>, Refusal> {
         self.running(group).inspect_err(|_| {
             if !self.traces().contains(&group) {
-                self.wanted_by_leader(group);
+                self.wanted_by_leader(group, asker.node);
             }
         })
     }
 
     async fn heartbeat(
         &self,
+        asker: Requester,
         group: GroupId,
         head: &[u8],
         bodies: Vec<Bytes>,
@@ -296,7 +297,7 @@ impl Responder {
             AppendRequest::decode(head, bodies).map_err(|error| unreadable(&error))?;
         let last = request.entries.last().map_or(request.prev_log_id, |entry| Some(entry.log_id));
         let prev = request.prev_log_id;
-        let host = self.running_or_called(group)?;
+        let host = self.running_or_called(asker, group)?;
         host.check_append(&request)?;
         let answer = host.raft.append_entries(request).await;
         let answer = answer.map_err(|_stopped| Refusal::NotRunning)?;
@@ -306,7 +307,7 @@ impl Responder {
     async fn vote(&self, asker: Requester, group: GroupId, head: &[u8]) -> Result<Bytes, Refusal> {
         let request: VoteRequest = read(head)?;
         let term = request.vote.leader_id.term;
-        let answer = self.running_or_new(group)?.raft.vote(request).await;
+        let answer = self.running_or_new(asker, group)?.raft.vote(request).await;
         // A candidate has voted for itself.
         self.witness.note(group, asker.node, &Promise { disk: asker.disk, term, acked: None });
         Ok(codec::encode(&answer.map_err(|_stopped| Refusal::NotRunning)?))
@@ -369,6 +370,9 @@ impl Responder {
     pub(crate) fn heed(&self, foreign: &[Foreign]) {
         for said in foreign {
             self.note_established(said.group);
+            if let Some(rebuild) = self.rebuilds.get(said.group) {
+                rebuild.is_foreign.store(true, Ordering::Relaxed);
+            }
             let host = self.host(said.group);
             if host.is_some_and(|host| host.is_foreign(self.roster.node, said)) {
                 self.call(Call::Leave(*said));

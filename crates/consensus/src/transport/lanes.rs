@@ -36,6 +36,7 @@ impl Sessions {
     pub(super) async fn take(
         &mut self,
         responder: &Arc<Responder>,
+        leader: u64,
         question: Message,
         answers: &mpsc::Sender<Message>,
     ) {
@@ -51,7 +52,7 @@ impl Sessions {
                 return;
             }
             (_, None) => {
-                responder.wanted_by_leader(GroupId::from_bits(group));
+                responder.wanted_by_leader(GroupId::from_bits(group), leader);
                 let _gone = answers.send(refuse(Refusal::NotRunning)).await;
                 return;
             }

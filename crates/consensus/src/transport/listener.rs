@@ -77,7 +77,7 @@ impl Listener {
                 );
             }
             if Kind::from_number(question.kind) == Some(Kind::Append) {
-                self.sessions.take(&self.responder, question, &self.answers).await;
+                self.sessions.take(&self.responder, node, question, &self.answers).await;
                 continue;
             }
             let Ok(turn) = Arc::clone(&self.room).acquire_owned().await else { return false };

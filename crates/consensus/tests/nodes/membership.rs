@@ -167,6 +167,7 @@ async fn a_removed_replica_stops_even_if_it_was_down_and_causes_no_election() {
     // Node 2 is up when it is removed.
     cluster.remove(0, 2).await;
     eventually("its replica ends", || cluster.nodes[&2].node.replica(0).is_none()).await;
+    eventually("its files are deleted", || !cluster.data_dir(2).join("shard-00").exists()).await;
     // After a restart it has no replica.
     cluster.stop(2).await;
     cluster.start(2).await.unwrap();
@@ -183,7 +184,8 @@ async fn a_removed_replica_stops_even_if_it_was_down_and_causes_no_election() {
     let last = history(&cluster, 200, 20).await;
     assert_eq!(cluster.replica(1, 0).group().status().term, term, "there was no election");
 
-    // It rejoins with its old data.
+    // It rejoins with its old vote, and gets the state from the leader.
+    eventually("its files are deleted", || !cluster.data_dir(3).join("shard-00").exists()).await;
     cluster.add_voter(0, 3).await;
     catches_up(&cluster, 3, last).await;
     lead(&cluster, 3).await;

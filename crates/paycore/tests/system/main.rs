@@ -7,6 +7,7 @@ mod annotations;
 mod architecture;
 mod audit;
 mod backup;
+mod bad_days;
 mod bench;
 mod bench_cluster;
 mod books;

@@ -55,6 +55,7 @@ impl Plan {
         );
         config.groups = self.topology.groups;
         config.replicas = self.topology.replication();
+        config.voters_min = self.topology.replicas;
         config.zones = self.topology.zones();
         config.spread_leaders_after = self.topology.spread_leaders_after();
         config.joins = self.joins;

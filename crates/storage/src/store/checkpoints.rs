@@ -233,7 +233,8 @@ impl Checkpoints {
         }
     }
 
-    pub(super) fn is_closed(&self) -> bool {
+    #[must_use]
+    pub fn is_closed(&self) -> bool {
         self.state().is_closed
     }
 

@@ -17,6 +17,8 @@ impl Checkpoints {
     pub fn scrub(&self, pace: &mut Pace<'_>) -> Result<(), StoreError> {
         match self.scrub_named(pace) {
             Err(StoreError::GivenUp) => Ok(()),
+            // Its files may have been erased meanwhile.
+            Err(_) if self.is_closed() => Ok(()),
             scrubbed => scrubbed,
         }
     }

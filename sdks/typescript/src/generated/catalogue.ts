@@ -252,7 +252,7 @@ export const ErrorCode = {
   NODE_ALIVE: "NODE_ALIVE",
   /** Compare the node's topology and release with the cluster's. The address may belong to a different node or cluster. */
   NODE_MISMATCH: "NODE_MISMATCH",
-  /** Undrain the node or fix its clock first, or choose a different leader. */
+  /** Undrain the node, fix its clock or free its disk first, or choose a different leader. */
   NODE_MUST_NOT_LEAD: "NODE_MUST_NOT_LEAD",
   /** Check the node's log and its supervisor. Run the command again when the node is back. */
   NODE_NOT_BACK: "NODE_NOT_BACK",
@@ -280,7 +280,7 @@ export const ErrorCode = {
   NO_CLOSURE_NOTICE: "NO_CLOSURE_NOTICE",
   /** Check that the line has a current bill, an unbilled purchase or an unbilled instalment. */
   NO_ELIGIBLE_DEBT: "NO_ELIGIBLE_DEBT",
-  /** Start or undrain the shard's other voters first. None of them can take over leadership. */
+  /** Start or undrain the shard's other voters, or free their disks. None of them can take over leadership. */
   NO_HEIR: "NO_HEIR",
   /** Retry with the same idempotency key. A leader election takes a second or two. */
   NO_LEADER: "NO_LEADER",

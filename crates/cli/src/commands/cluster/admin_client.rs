@@ -11,13 +11,14 @@ use tonic::service::interceptor::InterceptedService;
 use tonic::transport::{Channel, ClientTlsConfig, Endpoint};
 use wire::Reply;
 use wire::audit_log::{REASON, reason_header};
+use wire::command_lock::COMMAND_ID;
 use wire::proto::cluster::cluster_client::ClusterClient;
 use wire::proto::cluster::shard_client::ShardClient;
 use wire::proto::cluster::{
     AcceptClockRequest, AddLearnerRequest, ChangeReply, ChangeVotersRequest, DayHash, Frame,
-    GetNodeRequest, ListDayHashesRequest, NodeStatus, ReadStateRequest, RecordRaiseRequest,
-    RegroupRequest, RemoveLearnerRequest, RestartNodeRequest, RetireNodeRequest, SetDrainedRequest,
-    StatePiece, TransferLeaderRequest,
+    GetNodeRequest, ListDayHashesRequest, LockCommandsRequest, NodeStatus, ReadStateRequest,
+    RecordRaiseRequest, RegroupRequest, RemoveLearnerRequest, RestartNodeRequest,
+    RetireNodeRequest, SetDrainedRequest, StatePiece, TransferLeaderRequest,
 };
 use wire::status::Said;
 
@@ -61,16 +62,20 @@ pub(super) enum Ask {
 pub(super) struct AdminClient {
     /// The trusted CAs and the client certificate, if TLS is on.
     tls: Option<ClientTlsConfig>,
-    reason: Reason,
+    headers: Headers,
 }
 
-/// Sends the operator's reason with every call.
+/// Sends the operator's reason and the command's id with every call.
 #[derive(Clone, Debug)]
-struct Reason(AsciiMetadataValue);
+struct Headers {
+    reason: AsciiMetadataValue,
+    command: u64,
+}
 
-impl Interceptor for Reason {
+impl Interceptor for Headers {
     fn call(&mut self, mut call: tonic::Request<()>) -> Result<tonic::Request<()>, tonic::Status> {
-        call.metadata_mut().insert(REASON, self.0.clone());
+        call.metadata_mut().insert(REASON, self.reason.clone());
+        call.metadata_mut().insert(COMMAND_ID, AsciiMetadataValue::from(self.command));
         Ok(call)
     }
 }
@@ -84,16 +89,16 @@ impl AdminClient {
     pub(super) fn new(tls: Option<ClientTlsConfig>, reason: Option<&str>) -> Result<Self, Failure> {
         let reason = reason_header(reason.unwrap_or_default());
         let reason = reason.map_err(|why| failure(&wire::status::refusal(&why)))?;
-        Ok(Self { tls, reason: Reason(reason) })
+        Ok(Self { tls, headers: Headers { reason, command: rand::random() } })
     }
 
     async fn connect(
         &self,
         address: &str,
         within: Duration,
-    ) -> Result<ClusterClient<InterceptedService<Channel, Reason>>, Failure> {
+    ) -> Result<ClusterClient<InterceptedService<Channel, Headers>>, Failure> {
         let channel = self.channel(address, Some(within)).await?;
-        Ok(ClusterClient::with_interceptor(channel, self.reason.clone()))
+        Ok(ClusterClient::with_interceptor(channel, self.headers.clone()))
     }
 
     async fn channel(&self, address: &str, within: Option<Duration>) -> Result<Channel, Failure> {
@@ -132,6 +137,16 @@ impl AdminClient {
         status
             .map(tonic::Response::into_inner)
             .map_err(|why| format!("{address}: {}", root_cause(&why)))
+    }
+
+    /// Takes or renews a node's command lock. An empty `holder` releases it.
+    pub(super) async fn lock_commands(&self, address: &str, holder: &str) -> Result<bool, Failure> {
+        let asked = async {
+            let mut client = self.connect(address, LOOK_MAX).await?;
+            said(client.lock_commands(LockCommandsRequest { holder: holder.to_owned() }).await)
+        };
+        let late = |_| Failure::coded("NODE_UNREACHABLE", format!("{address}: no answer"));
+        tokio::time::timeout(LOOK_MAX, Box::pin(asked)).await.map_err(late)?
     }
 
     /// Requests a change. Returns whether anything changed.

@@ -74,7 +74,7 @@ impl Operator {
             } else if is_transient(&failure) && attempt < ATTEMPTS_MAX {
                 attempt = attempt.saturating_add(1);
             } else {
-                return Err(failure);
+                return Err(self.explained(failure));
             }
             self.screen.say(format_args!("{failure}; restarting the backup"));
             tokio::time::sleep(PAUSE).await;

@@ -9,10 +9,12 @@ use serde::Serialize;
 use wire::AdminError;
 
 use super::admin_client::{AdminClient, Ask};
+use super::causes::advised;
 use super::confirm::confirm;
 use super::plan::{self, Next, Step};
 use super::show::Status;
 use super::view::{ShardView, View};
+use super::wait::Wait;
 use super::zones;
 use app::exit::Failure;
 use app::output::{Paint, Screen, Show};
@@ -41,6 +43,7 @@ pub(super) struct Operator {
     pub(super) admin: AdminClient,
     pub(super) screen: Screen,
     until: Instant,
+    wait: Wait,
 }
 
 #[derive(Debug, Serialize)]
@@ -66,7 +69,7 @@ impl Operator {
         screen: Screen,
         timeout: Duration,
     ) -> Self {
-        Self { known, admin, screen, until: after(timeout) }
+        Self { known, admin, screen, until: after(timeout), wait: Wait::new() }
     }
 
     pub(super) async fn status(&self) -> Result<(), Failure> {
@@ -177,7 +180,8 @@ impl Operator {
             return Err(Failure::coded("REPLICA_ROLE", what));
         }
         if !view.may_lead(node) {
-            let what = format!("node {node} does not answer, or is drained");
+            let what =
+                view.node_cause(node).unwrap_or_else(|| format!("node {node} must not lead"));
             return Err(Failure::coded("NODE_MUST_NOT_LEAD", what));
         }
         let is_so = at.leader == Some(node);
@@ -226,7 +230,8 @@ impl Operator {
         let what = if is_drained { "drain" } else { "undrain" };
         confirm(&self.screen, &format!("{what} node {node}"), &node.to_string(), yes)?;
         Operation::CommandPlanned.reached();
-        let is_new = self.admin.set_drained(&address, is_drained).await?;
+        let answered = self.admin.set_drained(&address, is_drained).await;
+        let is_new = answered.map_err(|failure| self.explained(failure))?;
         Operation::CommandAnswered.reached();
         while is_drained && self.look().await?.leads(node) > 0 {
             self.pause("the node still leads").await?;
@@ -263,7 +268,11 @@ impl Operator {
                     return Ok(());
                 }
             }
-            self.pause("the directory still lists replicas on the node").await?;
+            let what = match view.load(node) {
+                0 => format!("retire node {node}: the directory has not recorded it yet"),
+                replicas => format!("retire node {node}: it has {replicas} replicas again"),
+            };
+            self.pause(&what).await?;
         }
     }
 
@@ -291,7 +300,9 @@ impl Operator {
     }
 
     async fn gather(&self) -> View {
-        View::gather(&self.known, &self.admin).await
+        let view = View::gather(&self.known, &self.admin).await;
+        self.wait.set_causes(view.causes());
+        view
     }
 
     /// Reads the cluster's status and remembers all node addresses in it, because the nodes known
@@ -328,7 +339,7 @@ impl Operator {
         for (number, step) in (1_usize..).zip(steps) {
             self.screen.say(format_args!("{number:>3}. {step}"));
         }
-        confirm(&self.screen, what, "yes", yes)
+        confirm(&self.screen, what, "yes", yes).inspect(|()| self.wait.end())
     }
 
     async fn take(&mut self, steps: Vec<Step>) -> Result<(), Failure> {
@@ -345,9 +356,14 @@ impl Operator {
         for step in steps {
             self.complete(*step).await?;
             Operation::CommandDone.reached();
-            self.screen.say(format_args!("  done: {step}"));
+            self.say_done(step);
         }
         Ok(())
+    }
+
+    pub(super) fn say_done(&self, step: &impl Display) {
+        self.wait.end();
+        self.screen.say(format_args!("  done: {step}"));
     }
 
     /// Completes a step by alternately reading the status and taking the next action.
@@ -384,7 +400,7 @@ impl Operator {
             Next::Wait => self.pause(&step.to_string()).await?,
             Next::NoHeir => {
                 let what = format!("{step}: no other node is eligible to lead");
-                return Err(Failure::coded("NO_HEIR", what));
+                return Err(self.explained(Failure::coded("NO_HEIR", what)));
             }
             Next::Ask(ask) => self.ask(view, step, group, &ask, perhaps_until).await?,
         }
@@ -433,11 +449,21 @@ impl Operator {
         if is_later || is_one_of(&TRANSIENT) {
             return self.pause(&what).await;
         }
-        Err(failure.saying(what))
+        Err(self.explained(failure.saying(what)))
     }
 
-    /// Sleeps for one polling interval, or fails with `what` if the command has timed out.
+    /// Adds to a failure what is wrong with the cluster.
+    pub(super) fn explained(&self, failure: Failure) -> Failure {
+        let what = self.wait.explain(failure.message());
+        advised(failure.saying(what))
+    }
+
+    /// Sleeps for one polling interval, or fails with `what` if the command has timed out. A long wait
+    /// is reported.
     pub(super) async fn pause(&self, what: &str) -> Result<(), Failure> {
+        if self.wait.pause(what) {
+            self.screen.say(format_args!("  waiting: {}", self.wait.explain(what)));
+        }
         self.in_time(what)?;
         tokio::time::sleep(LOOK_EVERY).await;
         Ok(())
@@ -452,7 +478,7 @@ impl Operator {
         if Instant::now() < self.until {
             return Ok(());
         }
-        let what = format!("timed out: {what}");
+        let what = format!("timed out: {}", self.wait.explain(&self.wait.of_step(what)));
         Err(Failure::coded("OUTCOME_UNKNOWN", what)
             .with_hint("run the command again to resume; --timeout allows more time"))
     }

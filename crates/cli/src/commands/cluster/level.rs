@@ -56,7 +56,7 @@ impl Operator {
         confirm(&self.screen, &what, &level.to_string(), yes)?;
         for (level, step) in steps.iter().zip(&told) {
             self.raise_one(*level, step).await?;
-            self.screen.say(format_args!("  done: {step}"));
+            self.say_done(step);
         }
         Ok(told)
     }
@@ -137,17 +137,20 @@ pub(super) fn in_force(view: &View) -> u32 {
 /// release may be stale.
 fn is_known(view: &View, level: u32) -> Result<(), Failure> {
     for node in view.members() {
-        let what = match view.status(node) {
-            None => format!("node {node} does not answer"),
-            Some(status) if status.level_max < level => {
-                format!(
-                    "node {node} runs a release that supports levels up to {}",
-                    status.level_max
-                )
+        let (what, hint) = match view.status(node).map(|status| status.level_max) {
+            None => {
+                (format!("node {node} does not answer"), "start or remove that node".to_owned())
             }
+            Some(known) if known < level => (
+                format!("node {node} runs a release that supports levels up to {known}"),
+                format!(
+                    "name a level up to {known}, or install a release that supports level {level} \
+                     and run `paycore cluster upgrade {level}`"
+                ),
+            ),
             Some(_) => continue,
         };
-        return Err(Failure::coded("LEVEL_NOT_READY", what));
+        return Err(Failure::coded("LEVEL_NOT_READY", what).with_hint(hint));
     }
     Ok(())
 }

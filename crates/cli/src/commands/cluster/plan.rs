@@ -9,7 +9,7 @@ use super::view::{ShardView, View};
 use super::zones::{Zones, usable_nodes};
 
 /// The largest lag, in entries, at which a learner is promoted. A leader closes that gap quickly.
-const LAG_MAX: u64 = 256;
+pub(super) const LAG_MAX: u64 = 256;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Step {

@@ -88,7 +88,7 @@ impl Operator {
             let turn = self.take_turn(*node, roll).await;
             turn.map_err(|failure| resumable(failure, roll.due))?;
             Operation::CommandDone.reached();
-            self.screen.say(format_args!("  done: {step}"));
+            self.say_done(step);
         }
         if !nodes.is_empty() {
             // The node that was restarted last leads no group, so rebalance.

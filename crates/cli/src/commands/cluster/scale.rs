@@ -67,7 +67,7 @@ impl Operator {
                     break;
                 }
                 Operation::CommandDone.reached();
-                self.screen.say(format_args!("  done: {step}"));
+                self.say_done(step);
                 done.push(step.to_string());
             }
             self.pause(&what).await?;
@@ -121,17 +121,10 @@ impl Operator {
 
     /// Completes a step. Returns false if it no longer fits the cluster.
     async fn take_scale_step(&mut self, step: &ScaleStep) -> Result<bool, Failure> {
-        let (mut perhaps_until, mut what) = (None, step.to_string());
+        let (mut perhaps_until, what) = (None, step.to_string());
         loop {
             self.in_time(&what)?;
             let view = self.look_around().await?;
-            let down = view.members().into_iter().find(|node| !view.is_up(*node));
-            let now = down
-                .map_or_else(|| step.to_string(), |node| format!("{step} (node {node} is down)"));
-            if down.is_some() && now != what {
-                self.screen.warn(format_args!("{now}"));
-            }
-            what = now;
             match step.next(&view) {
                 Action::Replan => return Ok(false),
                 Action::Advance(next) => {

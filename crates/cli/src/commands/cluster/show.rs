@@ -9,6 +9,7 @@ use wire::proto::cluster::{NodeStatus, ReplicaState, Role};
 
 use super::view::{Seen, ShardView, View};
 use super::zones::{self, Zones};
+use super::{causes, lock};
 use app::output::{Paint, Show};
 
 #[derive(Debug, Serialize)]
@@ -16,13 +17,16 @@ pub(super) struct Status {
     nodes: Vec<NodeLine>,
     groups: Vec<GroupLine>,
     shards: Vec<ShardLine>,
-    /// The groups without a leader, or with too few replicas.
+    /// The groups that have no leader or too few replicas, or that refuse writes.
     group_warnings: Vec<String>,
     /// The groups in which one zone holds a majority.
     zone_warnings: Vec<String>,
     /// What to do about a jump of the clocks.
     #[serde(skip_serializing_if = "Option::is_none")]
     clock_advice: Option<String>,
+    /// The cluster command that is running, and who runs it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    running_command: Option<String>,
     /// Whether the cluster was restored with `--drill`.
     drill: bool,
 }
@@ -112,6 +116,7 @@ impl Status {
             group_warnings: view.group_warnings(),
             zone_warnings: zones::warnings(view),
             clock_advice: super::clock::advice(view),
+            running_command: view.running_command().map(lock::describe),
             drill: view.fixed_settings().is_drill(),
         }
     }
@@ -170,7 +175,8 @@ fn warnings(view: &View, status: &NodeStatus) -> Vec<String> {
     let expiry = certificate_expiry(status).filter(|at| at.as_second() < soon_s);
     let expiry = expiry.map(|at| format!("a certificate expires at {at}; renew it"));
     let changed = view.changed_setting(*node_id).map(|changed| changed.to_string());
-    links.chain(changed).chain(expiry).collect()
+    let disk = causes::full_disk(status).map(|full| format!("{full}; add disk space or a node"));
+    disk.into_iter().chain(links).chain(changed).chain(expiry).collect()
 }
 
 fn certificate_expiry(status: &NodeStatus) -> Option<Timestamp> {
@@ -272,6 +278,7 @@ impl Show for Status {
         if self.drill {
             let _ = write!(text, "\nthis cluster is a drill: banks and webhooks are not called");
         }
+        text.extend(self.running_command.iter().map(|it| format!("\na command is running: {it}")));
         for shard in firsts().filter(|shard| shard.changing) {
             let _ = write!(text, "\ngroup {}: a membership change is in progress", shard.group);
         }

@@ -175,7 +175,7 @@ impl View {
         })
     }
 
-    /// One line for each group that has no leader, or too few replicas.
+    /// One line for each group that has no leader or too few replicas, or that refuses writes.
     pub(super) fn group_warnings(&self) -> Vec<String> {
         let wanted = self.replication.min(self.members().len());
         let lines = self.shards.iter().filter_map(|(group, at)| match at.voters.len() {
@@ -185,7 +185,7 @@ impl View {
             )),
             _ => None,
         });
-        lines.collect()
+        lines.chain(self.shards.keys().filter_map(|group| self.write_refusal(*group))).collect()
     }
 
     /// Whether a node has left the cluster permanently. Its process may still run.
@@ -201,7 +201,7 @@ impl View {
     }
 
     pub(super) fn may_lead(&self, node: u64) -> bool {
-        self.status(node).is_some_and(|status| status.is_started && !status.is_drained)
+        self.status(node).is_some_and(|it| it.is_started && !it.is_drained && !it.is_disk_full)
     }
 
     /// The nodes that vote in any group.
