@@ -22,6 +22,7 @@ use crate::orders::product::Present;
 use crate::orders::step::Report;
 use crate::protocol::directory::{Name, Record};
 use crate::protocol::rejection::Rejection;
+use crate::protocol::setting::Setting;
 
 /// The longest expected delay between a debit and its return from another shard.
 pub(crate) const RETURN_MS: u64 = 24 * 60 * 60 * 1_000;
@@ -103,6 +104,13 @@ impl Present<'_> {
     #[must_use]
     pub fn is_protected(self, account: AccountId) -> bool {
         self.ledger.protected_wallet(account).is_some()
+    }
+
+    /// Whether the caller's action may give a customer's consent as at feature level 2. Only an API
+    /// key's may. A message between orders does not tell who caused it, so its sender must ask.
+    #[must_use]
+    pub fn allows_unbound_consent(self, tenant: TenantId) -> bool {
+        self.credential.is_none() && self.directory.is_on(Setting::UnboundConsent, tenant)
     }
 }
 
@@ -216,6 +224,7 @@ impl Ledger {
     pub(crate) fn approve_close(&self, account: &Account) -> Result<(), Rejection> {
         let needs_consent = account.protected
             && self.has(Feature::BoundConsent)
+            && !self.directory.is_on(Setting::UnboundConsent, account.tenant)
             && self.record_of(account).is_some_and(|(guard, record)| guard.has_password(&record));
         if needs_consent { Err(Rejection::PasswordNeeded) } else { Ok(()) }
     }

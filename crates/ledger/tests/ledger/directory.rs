@@ -8,15 +8,16 @@
     reason = "a panic is a test failure"
 )]
 
-use crate::world::{START, World};
+use crate::world::{START, World, request};
 use ledger::directory::{
     ALIASES_MAX, ALIASES_OF_TENANT_MAX, ApiKeyRecord, HEARTBEAT_EVERY_MS, LEVEL_2, LEVEL_3,
     LEVEL_FIRST, Name, NodeRecord, Placement, RECORDS_MAX, Record, TABLE_BYTES_MAX,
     TABLE_NOTICE_MS, TenantRecord,
 };
+use ledger::feature::LEVEL_4;
 use ledger::{
     AccountId, AccountKind, Answer, Batch, Books, Command, Currency, Key, LEVEL_MAX, LevelUnknown,
-    Message, Rejection, Request, Said, Shards, TenantId, Time,
+    Message, Rejection, Request, Said, Setting, Shards, TenantId, Time,
 };
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -108,6 +109,22 @@ impl Cluster {
                 self.carry((shard, META), 1, usize::MAX);
             }
         }
+    }
+
+    fn open_account(&mut self, shard: u16, tenant: u32) {
+        let shards = Shards::new(SHARDS).unwrap();
+        let mut ids = (1..).map(|slot| AccountId::from_u128(u128::from(tenant) << 80 | slot));
+        let account = ids.find(|id| shards.shard(id.slot()) == shard).unwrap();
+        let (currency, kind) = (Currency::CNY, AccountKind::Wallet);
+        let command = Command::Open { account, currency, kind, opening: None };
+        let request = Request { tenant: TenantId(tenant), ..request(1, command) };
+        self.groups[usize::from(shard)].apply(vec![request])[0].outcome.unwrap();
+    }
+
+    /// Those of the first five tenants whose consent a group takes as unbound.
+    fn unbound(&self, group: u16) -> Vec<u32> {
+        let directory = self.groups[usize::from(group)].ledger.directory();
+        (0..5).filter(|it| directory.is_on(Setting::UnboundConsent, TenantId(*it))).collect()
     }
 
     /// A group's copy of the records that are sent to shards.
@@ -378,6 +395,59 @@ fn level_3_follows_level_2_and_waits_for_every_node() {
     cluster.report(Name::Node(2), node(2, LEVEL_3)).unwrap();
     cluster.raise(LEVEL_3).unwrap();
     assert_eq!(cluster.raise(LEVEL_2), Err(Rejection::InvalidCommand), "there is no way back");
+}
+
+#[test]
+fn level_4_follows_level_2_once_no_older_release_would_reject_it() {
+    assert_eq!(Cluster::created_at(LEVEL_FIRST).raise(LEVEL_4), Err(Rejection::InvalidCommand));
+    let mut cluster = Cluster::created_at(LEVEL_2);
+    cluster.report(Name::Node(2), node(2, LEVEL_3)).unwrap();
+    assert_eq!(cluster.raise(LEVEL_4), Err(Rejection::InvalidCommand));
+    cluster.report(Name::Node(2), node(2, LEVEL_4)).unwrap();
+    cluster.raise(LEVEL_4).unwrap();
+    cluster.settle();
+    assert!(cluster.groups.iter().all(|group| group.ledger.directory().level() == LEVEL_4));
+}
+
+#[test]
+fn a_tenant_from_before_the_raise_never_counts_as_new() {
+    let mut cluster = Cluster::created_at(LEVEL_2);
+    let label = || Record::Tenant(TenantRecord { label: String::new(), rate: None });
+    cluster.direct(Name::Tenant(TenantId(1)), label()).unwrap();
+    cluster.open_account(1, 2);
+    assert_eq!(cluster.unbound(0), [0; 0]);
+    cluster.raise(LEVEL_4).unwrap();
+    for _ in 0..2 {
+        cluster.carry((META, 0), 1, usize::MAX);
+        cluster.carry((0, META), 1, usize::MAX);
+    }
+    assert_eq!(cluster.unbound(0), [0, 1, 2, 3, 4], "shard 1 has not named its tenants");
+
+    cluster.settle();
+    cluster.direct(Name::Tenant(TenantId(3)), label()).unwrap();
+    cluster.open_account(0, 4);
+    cluster.settle();
+    for group in 0..=META {
+        assert_eq!(cluster.unbound(group), [0, 1, 2]);
+    }
+}
+
+#[test]
+fn only_the_operator_unbinds_consent_in_a_cluster_that_has_had_level_3() {
+    let name = || Name::Setting(TenantId(1), Setting::UnboundConsent);
+    let mut raised = Cluster::created_at(LEVEL_2);
+    raised.raise(LEVEL_3).unwrap();
+    assert_eq!(raised.direct(name(), Record::Switch(true)), Err(Rejection::InvalidCommand));
+    raised.raise(LEVEL_4).unwrap();
+    for mut cluster in [raised, Cluster::created_at(LEVEL_4)] {
+        cluster.settle();
+        let own = cluster.ask(TenantId(1), direct(name(), Record::Switch(true)));
+        assert_eq!(own.outcome, Err(Rejection::InvalidCommand));
+        assert_eq!(cluster.unbound(0), [0; 0]);
+        cluster.direct(name(), Record::Switch(true)).unwrap();
+        cluster.settle();
+        assert_eq!(cluster.unbound(0), [1]);
+    }
 }
 
 #[test]

@@ -34,11 +34,12 @@ impl Closure<'_> {
         Ok(self.sweep(to_card)?.with(consent))
     }
 
-    /// Closing a protected wallet needs its owner's consent. Below level 3, a payout's
+    /// Closing a protected wallet needs its owner's consent. Where consent is unbound, a payout's
     /// authorization is enough.
     fn confirm(&self, to_card: Option<CardPayout>) -> Result<Option<Effect>, Rejection> {
-        if !self.wallet.protected || (to_card.is_some() && !self.present.has(Feature::BoundConsent))
-        {
+        let is_unbound = !self.present.has(Feature::BoundConsent)
+            || self.present.allows_unbound_consent(self.order.tenant);
+        if !self.wallet.protected || (to_card.is_some() && is_unbound) {
             return Ok(None);
         }
         let record = self.present.open_order(record_id(self.order.tenant, self.wallet.id));

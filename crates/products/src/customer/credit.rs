@@ -115,7 +115,14 @@ impl<'a> Borrower<'a> {
             body.check_unlocked(present.now)?;
         }
         let payee = self.payee(&body, usage, amount);
-        let consent = payee.map(|payee| body.authorize(payee, amount, way, present));
+        let consent = payee.map(|payee| match body.authorize(payee, amount, way, present) {
+            Err(Rejection::AuthorizationNeeded)
+                if present.allows_unbound_consent(self.line.tenant) =>
+            {
+                body.authorize(payee.without_credit(), amount, way, present)
+            }
+            consent => consent,
+        });
         let consent = consent.transpose()?.unwrap_or_default();
         let mut limits = self.limits(&body, usage, consent.is_verified);
         limits.extend(consent.limit);
@@ -211,9 +218,18 @@ impl<'a> Borrower<'a> {
         if !self.present.is_protected(self.account) {
             return body.check_unlocked(self.present.now);
         }
-        body.use_consent(request, self.present)?;
+        body.use_bound_consent(request, self.present)?;
         self.changed = Some(body);
         Ok(())
+    }
+
+    /// Uses up a password that a request brought without need, so that it cannot serve a session.
+    pub(crate) fn drop_consent(&mut self, request: RequestDigest) {
+        if let Ok(Some((_, mut body))) = self.record(None)
+            && body.drop_consent(request, self.present.now)
+        {
+            self.changed = Some(body);
+        }
     }
 
     pub(crate) fn into_effects(mut self) -> Vec<Effect> {

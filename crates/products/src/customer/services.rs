@@ -114,11 +114,15 @@ pub(super) fn receive(
     let message = ToCustomer::read(message)?;
     match message {
         ToCustomer::Consent => {
-            body.use_consent_for_order(from, present)?;
+            body.use_consent_or_check(|given| given.is_for(from), present)?;
             Ok(body.step().with(Reply::Consented.to(from)))
         }
         ToCustomer::ConsentTo(request) => {
-            body.use_consent(request, present)?;
+            body.use_bound_consent(request, present)?;
+            Ok(body.step().with(Reply::Consented.to(from)))
+        }
+        ToCustomer::ConsentOrCheck(request) => {
+            body.use_consent_or_check(|given| given == request, present)?;
             Ok(body.step().with(Reply::Consented.to(from)))
         }
         ToCustomer::Sources => {

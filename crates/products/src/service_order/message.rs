@@ -24,6 +24,8 @@ pub(crate) enum ToCustomer {
     ConsentTo(RequestDigest),
     /// [`Self::Pay`] for a total that an earlier attempt left unpaid, from feature level 3. No limit stops it.
     PayDebt { amount: Amount, card: Option<CardId>, number: u32 },
+    /// [`Self::ConsentTo`] for a caller that may use a password check instead, from feature level 4.
+    ConsentOrCheck(RequestDigest),
 }
 
 /// A message to a customer's authorization of a service.

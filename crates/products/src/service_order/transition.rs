@@ -125,10 +125,11 @@ impl Transition<'_> {
         if !self.present.has(Feature::BoundConsent) {
             return self.ask_customer(ToCustomer::Consent);
         }
-        self.ask_customer(ToCustomer::ConsentTo(RequestDigest::new(
-            self.order.id,
-            &action.encode(),
-        )))
+        let request = RequestDigest::new(self.order.id, &action.encode());
+        if self.present.allows_unbound_consent(self.order.tenant) {
+            return self.ask_customer(ToCustomer::ConsentOrCheck(request));
+        }
+        self.ask_customer(ToCustomer::ConsentTo(request))
     }
 
     /// Requests the deposit or the total from a card or the wallet.

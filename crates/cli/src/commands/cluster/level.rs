@@ -121,6 +121,12 @@ impl Operator {
             let request = Request { key: wire::convert::untimed_key(), tenant: OPERATOR, command };
             asked = Some(leader.address.clone());
             if let Err(failure) = self.admin.decide(&leader.address, meta, &request).await {
+                // The step from 2 to 4 is invalid until every node has reported its new release.
+                let failure = if failure.code() == Some("INVALID_COMMAND") {
+                    Failure::coded("LEVEL_NOT_READY", "a node has not reported its release")
+                } else {
+                    failure
+                };
                 self.later(&step, failure, &mut perhaps_until).await?;
             }
         }

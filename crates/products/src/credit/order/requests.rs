@@ -29,25 +29,26 @@ impl Draft<'_> {
         encoded: &[u8],
         present: Present<'_>,
     ) -> Result<(), Rejection> {
-        let needs_consent = present.has(Feature::BoundConsent);
+        let (line, tenant) = (self.order.id, self.order.tenant);
+        let is_unbound = || present.allows_unbound_consent(tenant);
         let converts = matches!(action, Action::ConvertPurchase { .. } | Action::ConvertBill(_));
-        if converts && present.has(Feature::OnePerson) {
+        if converts && present.has(Feature::OnePerson) && !is_unbound() {
             self.check_wallet(present)?;
         }
-        let line = self.order.id;
+        let request = || RequestDigest::new(line, encoded);
         let Some(borrower) = &mut self.borrower else { return Ok(()) };
+        let converts_or_closes = converts || matches!(action, Action::Close);
+        let restructures =
+            matches!(action, Action::Service(Servicing::RequestRestructuring { .. }));
         if let Action::SetAutopay { autopay, card } = *action
             && autopay != Autopay::Off
         {
-            borrower.confirm_autopay(card, RequestDigest::new(line, encoded))
-        } else if needs_consent
-            && (converts
-                || matches!(
-                    action,
-                    Action::Close | Action::Service(Servicing::RequestRestructuring { .. })
-                ))
-        {
-            borrower.confirm(RequestDigest::new(line, encoded))
+            borrower.confirm_autopay(card, request())
+        } else if converts_or_closes && is_unbound() {
+            borrower.drop_consent(request());
+            Ok(())
+        } else if (converts_or_closes || restructures) && present.has(Feature::BoundConsent) {
+            borrower.confirm(request())
         } else {
             Ok(())
         }

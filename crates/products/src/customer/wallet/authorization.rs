@@ -89,6 +89,15 @@ impl Payee {
         }
     }
 
+    /// The same payee, whatever pays it.
+    pub(in crate::customer) const fn without_credit(self) -> Self {
+        match self {
+            Self::AccountOnCredit(account, _) => Self::Account(account),
+            Self::CardOnCredit(card, _) => Self::Card(card),
+            Self::Account(_) | Self::Card(_) | Self::TopUp(_) => self,
+        }
+    }
+
     /// The credit that pays it, if any does.
     #[must_use]
     pub const fn credit(self) -> Option<CreditTerms> {

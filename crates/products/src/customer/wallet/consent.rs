@@ -3,6 +3,9 @@
 //! The gateway first sends the password with a digest of the request, and then the request itself.
 //! They are two commands because a replayed key would otherwise test guesses without counting them.
 //! If the request fails, what is left behind allows only that same request, for five minutes.
+//!
+//! With the setting `unbound-consent`, an API key may send a password check first instead. A request
+//! that brings its own password is still bound, so that password never serves another request.
 
 use bincode::{Decode, Encode};
 use ledger::{Feature, OrderId, Present, Rejection, Time};
@@ -28,6 +31,10 @@ impl RequestDigest {
         let digest = Sha256::digest(action);
         let action = digest.iter().take(16).fold(0, |bits, byte| bits << 8 | u128::from(*byte));
         Self { order, action }
+    }
+
+    pub(in crate::customer) fn is_for(self, order: OrderId) -> bool {
+        self.order == order
     }
 }
 
@@ -55,9 +62,28 @@ impl Body {
         all.iter().position(|one| matches(one.request)).map(|place| all.remove(place)).is_some()
     }
 
+    /// Consumes the consent to a request that needs none, and returns whether there was one.
+    pub(in crate::customer) fn drop_consent(&mut self, request: RequestDigest, now: Time) -> bool {
+        self.take_consent(now, |given| given == request)
+    }
+
+    /// Consumes the consent to the caller's request, in a form that this caller may use.
+    pub(crate) fn use_consent(
+        &mut self,
+        request: RequestDigest,
+        present: Present<'_>,
+    ) -> Result<(), Rejection> {
+        let wallet = present.account(self.account);
+        if wallet.is_some_and(|wallet| present.allows_unbound_consent(wallet.tenant)) {
+            self.use_consent_or_check(|given| given == request, present)
+        } else {
+            self.use_bound_consent(request, present)
+        }
+    }
+
     /// Consumes the consent to a request, which any account with a password needs. Below feature
     /// level 3, an unbound password check is used instead.
-    pub(crate) fn use_consent(
+    pub(in crate::customer) fn use_bound_consent(
         &mut self,
         request: RequestDigest,
         present: Present<'_>,
@@ -82,14 +108,14 @@ impl Body {
         }
     }
 
-    /// Answers a service order whose shard is below feature level 3, and so does not name the request.
-    pub(in crate::customer) fn use_consent_for_order(
+    /// Consumes a consent that matches, or else a password check.
+    pub(in crate::customer) fn use_consent_or_check(
         &mut self,
-        order: OrderId,
+        matches: impl Fn(RequestDigest) -> bool,
         present: Present<'_>,
     ) -> Result<(), Rejection> {
         self.check_unlocked(present.now)?;
-        let is_given = self.take_consent(present.now, |given| given.order == order);
+        let is_given = self.take_consent(present.now, matches);
         if is_given { Ok(()) } else { self.use_check(present) }
     }
 }

@@ -7,7 +7,11 @@ use std::error::Error;
 use goldenscript::{ArgumentConsumer, Context};
 use jiff::Timestamp;
 use jiff::tz::offset;
-use ledger::{AccountKind, Authority, Command, Currency, EventPlace, FreezeScope, Rejection, Time};
+use ledger::directory::{Name, Record};
+use ledger::{
+    AccountKind, Authority, Command, CredentialKind, Currency, EventPlace, FreezeScope, Rejection,
+    Setting, Time,
+};
 use products::bank::Word;
 use products::customer::wallet::{RequestDigest, WalletAction, record_id};
 use products::customer::{self, Proof, ServiceAction};
@@ -19,6 +23,7 @@ use products::{EventKind, WholeEvent, merchant, score};
 use super::{CARD, Shop, TENANT};
 use crate::cluster::person;
 use crate::scene::{BANK, LAYOUTS, Layout, Party, minor};
+use crate::world::request;
 
 type Args<'a> = ArgumentConsumer<'a>;
 
@@ -77,6 +82,11 @@ impl Script {
             ("score", [input]) => shop.open_score(input.parse().unwrap()),
             ("level", [level]) => shop.scene.raise_level_to(level.parse().unwrap()),
             ("consent", [name, words @ ..]) => consent(shop, name, words)?,
+            ("session", [name, words @ ..]) => by_session(shop, name, words)?,
+            ("unbound_consent", [value]) => {
+                let name = Name::Setting(TENANT, Setting::UnboundConsent);
+                shop.scene.direct(name, Record::Switch(*value == "on"))?;
+            }
             ("card", []) => shop.bind_card(),
             ("credit", [limit]) => shop.open_line(fen(limit)),
             ("create", [number, risk_fund, flags @ ..]) => {
@@ -176,6 +186,18 @@ fn consent(shop: &mut Shop, name: &str, words: &[&str]) -> Result<(), Rejection>
         None => RequestDigest::new(shop.order, &action(shop, name, words).encode()),
     };
     shop.tell_customer(&customer::Action::Wallet(WalletAction::Consent(Proof([1; 32]), request)))
+}
+
+/// Sends another command as the customer's session.
+fn by_session(shop: &mut Shop, name: &str, words: &[&str]) -> Result<(), Rejection> {
+    let order = record_id(TENANT, shop.customer);
+    let command = match customer_action(shop, name, words) {
+        Some(action) => Command::Act { order, action: action.encode() },
+        None => command(shop, name, words),
+    };
+    let mut request = request(0, command);
+    request.attach(|it| it.credential = Some(CredentialKind::Session));
+    shop.ask(request.command)
 }
 
 fn customer_action(shop: &Shop, name: &str, words: &[&str]) -> Option<customer::Action> {
