@@ -7,8 +7,9 @@ import subprocess
 import unittest
 from contextlib import closing
 from pathlib import Path
+from typing import Any
 
-from harness.cluster import PATIENCE, Cluster, Processes, until
+from harness.cluster import PATIENCE, Cluster, Processes, RaisedCluster, until
 from harness.relay import Relay
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -54,30 +55,33 @@ class Shop:
 
             # The first payment and the first refund lost their responses, so the SDK got their replays.
             self.assertEqual((seen["payments_replayed"][0], seen["refunds_replayed"][0]), (True, True))
-            charges = seen["charges"]
-            self.assertEqual(len(set(charges)), ORDERS)
-            self.assertEqual(seen["listed_charges"], charges)
-            self.assertEqual(seen["listed_refunds"], [str(REFUND)] * ORDERS)
-            events = [f"paycore.charge.paid.v1 {charge} {PRICE}" for charge in charges]
-            events += [f"paycore.charge.refunded.v1 {charge} {REFUND}" for charge in charges]
-            self.assertCountEqual(seen["webhooks"], events)
-            self.assertEqual(seen["wealth"], str(WEALTH))
-            self.assertEqual(
-                seen["errors"],
-                ["RejectedError REFUND_EXCEEDED", "RejectedError KEY_REUSED", "RefusedError UNAUTHENTICATED"],
-            )
+            self.check_books(cluster, key, seen)
 
-            # The ledger's own account of it, read without an SDK.
-            for charge in charges:
-                self.assertEqual(cluster.get(f"/v1/{charge}", key)["refunded"]["amount"], REFUND)
-            postings = f"/v1/{seen['customer']}/postings"
-            until("the refunds arrive", lambda: len(cluster.get(postings, key)["data"]) >= 1 + 2 * ORDERS)
-            balance = cluster.get(f"/v1/{seen['customer']}/balance", key)["balance"]["amount"]
-            self.assertEqual(balance, OPENING - ORDERS * (PRICE - REFUND))
-            listed = [event["id"] for event in cluster.get(f"/v1/{seen['merchant']}/events", key)["data"]]
-            self.assertGreater(len(seen["streamed"]), 3 * ORDERS)
-            self.assertEqual(seen["streamed"], listed[: len(seen["streamed"])])
-            cluster.output("audit")
+    def check_books(self, cluster: Cluster, key: str, seen: dict[str, Any]) -> None:
+        charges = seen["charges"]
+        self.assertEqual(len(set(charges)), ORDERS)
+        self.assertEqual(seen["listed_charges"], charges)
+        self.assertEqual(seen["listed_refunds"], [str(REFUND)] * ORDERS)
+        events = [f"paycore.charge.paid.v1 {charge} {PRICE}" for charge in charges]
+        events += [f"paycore.charge.refunded.v1 {charge} {REFUND}" for charge in charges]
+        self.assertCountEqual(seen["webhooks"], events)
+        self.assertEqual(seen["wealth"], str(WEALTH))
+        self.assertEqual(
+            seen["errors"],
+            ["RejectedError REFUND_EXCEEDED", "RejectedError KEY_REUSED", "RefusedError UNAUTHENTICATED"],
+        )
+
+        # The ledger's own account of it, read without an SDK.
+        for charge in charges:
+            self.assertEqual(cluster.get(f"/v1/{charge}", key)["refunded"]["amount"], REFUND)
+        postings = f"/v1/{seen['customer']}/postings"
+        until("the refunds arrive", lambda: len(cluster.get(postings, key)["data"]) >= 1 + 2 * ORDERS)
+        balance = cluster.get(f"/v1/{seen['customer']}/balance", key)["balance"]["amount"]
+        self.assertEqual(balance, OPENING - ORDERS * (PRICE - REFUND))
+        listed = [event["id"] for event in cluster.get(f"/v1/{seen['merchant']}/events", key)["data"]]
+        self.assertGreater(len(seen["streamed"]), 3 * ORDERS)
+        self.assertEqual(seen["streamed"], listed[: len(seen["streamed"])])
+        cluster.output("audit")
 
 
 class Outside(Shop):
@@ -85,6 +89,13 @@ class Outside(Shop):
 
     page: str
     language: str
+
+    def test_a_shop_runs_on_the_raised_cluster_of_each_release(self) -> None:
+        for level in (2, 3):
+            with self.subTest(level=level), RaisedCluster(level) as cluster:
+                key = cluster.output("keys new --tenant 7 --scope tenant --name shop")
+                keys = {"SHOP_KEY": key, "OPERATOR_KEY": cluster.operator_key}
+                self.check_books(cluster, key, json.loads(self.run_program([*self.shop, *cluster.urls], **keys)))
 
     def test_the_quick_start_prints_what_its_page_shows(self):
         blocks = re.findall(r"^```(\w+)\n(.*?)^```", (ROOT / self.page).read_text(), re.MULTILINE | re.DOTALL)

@@ -86,18 +86,25 @@ async fn read_the_books(client: &Client, lin: AccountId) {
     assert_eq!(client.audit().await.unwrap().discrepancies, Vec::<String>::new());
 }
 
-#[test]
-fn a_program_for_the_first_sdk_release_still_runs() {
-    let cluster = Cluster::builder().shards(2).start();
-    cluster.introduced();
+pub(crate) fn run_program(cluster: &Cluster, api_key: Option<&str>) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     runtime.block_on(async {
         let client = Client::connect(format!("http://{}", cluster.endpoint)).await.unwrap();
-        let client = client.with_timeout(PATIENCE);
+        let mut client = client.with_timeout(PATIENCE);
+        if let Some(key) = api_key {
+            client = client.with_api_key(key).unwrap();
+        }
         let (lin, wang) = (open(&client).await, open(&client).await);
         transfer_once(&client, lin, wang).await;
         meet_rejections(&client, lin, wang).await;
         use_products(&client, lin, wang).await;
         read_the_books(&client, lin).await;
     });
+}
+
+#[test]
+fn a_program_for_the_first_sdk_release_still_runs() {
+    let cluster = Cluster::builder().shards(2).start();
+    cluster.introduced();
+    run_program(&cluster, None);
 }

@@ -16,6 +16,7 @@ mod files;
 mod fixture;
 mod prepared;
 pub(crate) mod products;
+mod programs;
 mod record;
 pub(crate) mod recording;
 pub(crate) mod release;
@@ -168,7 +169,7 @@ fn the_data_directory_refuses_another_shard_count_and_the_memory_store() {
 }
 
 #[test]
-fn a_password_in_a_request_works_on_both_sides_of_the_raise_to_level_3() {
+fn a_password_in_a_request_works_on_both_sides_of_the_raise() {
     let mut fixture = Fixture::unpack(Release::V0_2);
     fixture.set_clock(fixture.ended_at() + SignedDuration::from_secs(30));
     let deployment = fixture.start(Source::DataDirectory);

@@ -84,7 +84,9 @@ fn assert_raises_audited(deployment: &Deployment) {
     let has = |field: &str, value: &str| {
         log["data"].as_array().unwrap().iter().any(|it| it[field] == value)
     };
-    for level in deployment.first_level + 1..=u64::from(ledger::LEVEL_MAX) {
+    let mut level = u32::try_from(deployment.first_level).unwrap();
+    while level < ledger::LEVEL_MAX {
+        level = ledger::feature::step(level, ledger::LEVEL_MAX);
         assert!(has("detail", &format!("raised to {level}")) && has("actor", "anonymous"), "{log}");
     }
 }

@@ -155,22 +155,20 @@ impl Deployment {
         status["nodes"].as_array().unwrap().iter().map(levels).collect()
     }
 
-    /// Raises the feature level to the newest, one level at a time.
-    pub(crate) fn raise_to_newest_level(&self) {
+    /// Raises the feature level to the newest that the nodes know, and returns the command's messages.
+    pub(crate) fn raise_to_newest_level(&self) -> String {
         let (level, newest) = self.levels()[0];
         assert_eq!(level, self.first_level, "only the operator raises the level");
-        assert_eq!(newest, u64::from(ledger::LEVEL_MAX));
-        for level in level + 1..=newest {
-            // Refused until every node has reported its release to the directory.
-            let words = format!("cluster raise-level {level} --topology cluster.toml --yes");
-            eventually(&words, || match self.cluster.run(&words) {
-                (0, ..) => Ok(()),
-                (_, _, err) => Err(err),
-            });
-        }
+        // Refused until every node has reported its release to the directory.
+        let words = format!("cluster raise-level {newest} --topology cluster.toml --yes");
+        let messages = eventually(&words, || match self.cluster.run(&words) {
+            (0, _, err) => Ok(err),
+            (_, _, err) => Err(err),
+        });
         until("the level is in force", || {
             self.levels().iter().all(|(level, _)| *level == newest).then_some(())
         });
+        messages
     }
 
     pub(crate) fn scale(&self, groups: u16) {
