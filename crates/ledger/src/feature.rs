@@ -204,6 +204,8 @@ features! {
 
         // Products.
 
+        /// Unbinding a card forgets that it was marked as another person's.
+        LastingCardMarks,
     }
 
     LEVEL_NEXT {

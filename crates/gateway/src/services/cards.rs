@@ -5,11 +5,12 @@
 //! so a retry continues wherever the first attempt stopped.
 
 use access::MacKey;
-use ledger::{Key, Rejection, codec};
-use products::customer::{BankVerdict, Body, CardAction, CheckId};
+use ledger::{AccountId, Key, Rejection, TenantId, codec};
+use products::customer::{BankVerdict, Body, Card, CardAction, CheckId};
+use runtime::Instant;
 use tonic::{Request, Response, Status};
 use wire::card_banks::{BankSaid, HolderCheck};
-use wire::convert::{self, CardCall, Refusal, invalid};
+use wire::convert::{self, CardCall, CardNumber, Refusal, invalid};
 use wire::proto::v1;
 use wire::proto::v1::cards_server::Cards;
 use wire::status::Said;
@@ -32,6 +33,28 @@ fn is_rejection(status: &Status, rejection: Rejection) -> bool {
 }
 
 impl Api {
+    /// Whether a card that a session verifies is another person's. Only the tenant removes that mark.
+    async fn is_others(
+        &self,
+        tenant: TenantId,
+        account: AccountId,
+        card: &Card,
+        number: &CardNumber,
+        deadline: Instant,
+    ) -> Result<bool, Status> {
+        let record = self.customer_record(tenant, account, deadline).await?;
+        let record = record.unwrap_or_else(|| Body::new(account));
+        let secrets = self.passwords()?.secrets().all();
+        let fingerprints: Vec<_> = secrets.map(|it| fingerprint(it, tenant, number)).collect();
+        if record.is_marked(card.id, &fingerprints) {
+            return Ok(true);
+        }
+        if card.is_others && !record.has_room_for_mark() {
+            return Err(status::rejection(&Rejection::TooManyCards, false));
+        }
+        Ok(card.is_others)
+    }
+
     async fn check_holder(
         &self,
         call: CardCall,
@@ -93,7 +116,11 @@ impl Cards for Api {
         let (key, tenant, account, number) = (new.key, new.tenant, new.account, new.number.clone());
         let token = self.card_banks()?.token(new.bank.number, number.clone());
         let token = known_card(in_time(token, caller.deadline).await, "number")?;
-        let card = new.card(token, Some(fingerprint(secret, tenant, &number)));
+        let mut card = new.card(token, Some(fingerprint(secret, tenant, &number)));
+        if grant.token_kind().is_some() {
+            card.is_others =
+                self.is_others(tenant, account, &card, &number, caller.deadline).await?;
+        }
         let call = CardCall { key, tenant, account, card: card.id };
         let count = |id| CardAction::CheckName(card, id);
         self.check_holder(call, HolderCheck::Name(number, name), count, caller)

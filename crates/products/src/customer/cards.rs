@@ -1,5 +1,7 @@
-//! The card actions of feature level 2: holder verification, repayment plans and shared reminders.
+//! What a customer's cards have besides their binding: holder verification, lasting marks, repayment
+//! plans and shared reminders.
 
+mod marks;
 mod plan;
 mod sharing;
 mod verification;
@@ -7,6 +9,7 @@ mod verification;
 use bincode::{Decode, Encode};
 use ledger::{AccountId, Amount, Currency, Order, Present, Rejection, Step, Time};
 
+pub(super) use marks::Mark;
 pub(super) use plan::EntryId;
 pub use plan::{EntryState, PLAN_ENTRIES_MAX, PLAN_MS_MAX, Plan, PlanEntry};
 pub use sharing::SHARED_ACCOUNTS_MAX;

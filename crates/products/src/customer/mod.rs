@@ -137,6 +137,8 @@ pub struct Body {
     preferred_sources: Vec<Source>,
     consents: Vec<wallet::Consented>,
     access: access::Access,
+    /// The unbound cards that were marked as another person's, oldest first.
+    unbound_marks: Vec<cards::Mark>,
 }
 
 impl Body {
@@ -160,6 +162,7 @@ impl Body {
             preferred_sources: Vec::new(),
             consents: Vec::new(),
             access: access::Access::default(),
+            unbound_marks: Vec::new(),
         }
     }
 

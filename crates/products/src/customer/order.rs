@@ -286,6 +286,7 @@ fn ask(
         }
         Action::Unbind(id) => {
             body.set_reminder(id, 0, now)?;
+            body.keep_mark(id, present);
             body.cards.retain(|card| card.id != id);
             body.remove_autopay(id);
             body.forget_card(id);
@@ -446,6 +447,7 @@ pub(super) fn bind(body: &mut Body, card: Card) -> Result<(), Rejection> {
     if body.cards.len() >= CARDS_MAX {
         return Err(Rejection::TooManyCards);
     }
+    body.drop_mark(&card);
     body.cards.push(card);
     Ok(())
 }

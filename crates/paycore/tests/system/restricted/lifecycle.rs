@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use super::{Site, table};
 use crate::script::{Request, Script, Step, lines};
-use crate::support::{Cluster, free, until};
+use crate::support::{Cluster, free, get, until};
 
 const ORIGIN: &str = "https://app.example.com";
 
@@ -31,6 +31,7 @@ fn credentials_keep_their_promises() {
             failures.extend(fresh().run(story, "do").err().map(|why| format!("{name}: {why}")));
         }
     }
+    failures.extend(only_the_tenant_unmarks_a_card(fresh(), &site.bank).err());
     assert!(failures.is_empty(), "{}", failures.join("\n"));
     a_retry_gives_the_same_secret(&fresh());
     an_account_has_16_of_each_kind(fresh());
@@ -42,6 +43,26 @@ fn credentials_keep_their_promises() {
     {
         assert!(!["pcs_", "pmk_", "pcl_"].iter().any(|prefix| log.contains(prefix)), "{log}");
     }
+}
+
+fn only_the_tenant_unmarks_a_card(mut script: Script, bank: &str) -> Result<(), String> {
+    let card = r#""bank": "sim", "number": "5555555555554444""#;
+    script.step(r#"$me = accounts {"currency_code": "CNY"}"#)?;
+    script.step(&format!(r#"$card = $me/cards {{{card}, "is_others": true}}"#))?;
+    script.step(r#"$me/password:set {"new_password": "$password"}"#)?;
+    script.step("$me:protect {}")?;
+    script.step("$session = $me/sessions {}")?;
+    let verify = format!(r#"$me/cards:verify {{{card}, "holder_name": "Test Holder"}}"#);
+    for (caller, is_others) in [("$session", true), ("$key", false), ("$session", false)] {
+        let mut step = |step: &str| script.step(&format!("as {caller} {step}"));
+        step("$card:unbind {}")?;
+        step(r#"$me/password:check {"password": "$password"}"#)?;
+        step(&verify)?;
+        let (_, code) = get(bank, "/codes/4444").unwrap();
+        step(&format!(r#"$card:confirm {{"code": "{}"}}"#, code.trim()))?;
+        step(&format!("$card /is_others {is_others}"))?;
+    }
+    Ok(())
 }
 
 fn a_retry_gives_the_same_secret(script: &Script) {

@@ -1,7 +1,7 @@
 //! Holder verification, repayment plans, shared reminders and the index of risk decisions.
 
 use ledger::directory::LEVEL_2;
-use ledger::{ChildScan, Direction, Request, RiskRecord, TenantId};
+use ledger::{ChildScan, Direction, Feature, Request, RiskRecord, TenantId};
 use products::customer::wallet::WalletAction;
 use products::customer::{
     BankVerdict, CardAction, CheckId, EntryState, NewPlan, PLAN_ENTRIES_MAX, PLAN_MS_MAX,
@@ -85,6 +85,37 @@ fn a_card_is_bound_only_after_its_name_and_code_match() {
     assert_eq!(run.code(8, BankVerdict::Match), EXPIRED, "a code binds once");
     run.act(&Action::Bind(card(2))).unwrap();
     assert!(!run.body().is_verified(CardId(2)));
+}
+
+#[test]
+fn the_mark_of_another_persons_card_outlives_its_binding() {
+    let level = Feature::LastingCardMarks.level();
+    for (level, is_kept) in [(level - 1, false), (level, true)] {
+        let mut run = Run::new();
+        run.world.ledger.start_at_level(level).unwrap();
+        run.act(&Action::Bind(Card { fingerprint: Some(7), ..card(101) })).unwrap();
+        assert!(run.body().is_marked(CardId(2), &[6, 7]), "the same number under another token");
+        for id in [1, 100, 101] {
+            run.act(&Action::Unbind(CardId(id))).unwrap();
+        }
+        let marks = [1, 100].map(|id| run.body().is_marked(CardId(id), &[]));
+        assert_eq!(marks, [false, is_kept]);
+        assert_eq!(run.body().is_marked(CardId(2), &[7]), is_kept);
+        run.act(&Action::Bind(Card { fingerprint: Some(7), ..card(2) })).unwrap();
+        assert!(!run.body().is_marked(CardId(101), &[7]));
+    }
+}
+
+#[test]
+fn a_session_runs_out_of_marks_before_the_oldest_is_dropped() {
+    let mut run = Run::new();
+    run.world.ledger.start_at_level(Feature::LastingCardMarks.level()).unwrap();
+    for count in 1..=65 {
+        run.act(&Action::Bind(card(99 + count))).unwrap();
+        run.act(&Action::Unbind(CardId(99 + count))).unwrap();
+        assert_eq!(run.body().has_room_for_mark(), count < 48);
+        assert_eq!(run.body().is_marked(CardId(100), &[]), count <= 64);
+    }
 }
 
 #[test]
