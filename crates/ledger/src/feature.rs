@@ -206,6 +206,8 @@ features! {
 
         /// Unbinding a card forgets that it was marked as another person's.
         LastingCardMarks,
+        /// A charge that a payer's scan creates is reported and listed even if it is never paid.
+        UnannouncedScans,
     }
 
     LEVEL_NEXT {

@@ -45,6 +45,8 @@ pub struct Body {
     pub(super) deposit: Option<Deposit>,
     pub(super) lender: Option<OrderId>,
     pub(super) transfers: Vec<TransferId>,
+    /// Whether a payer's scan created it and has not paid it. It then has no events and is not listed.
+    pub(super) is_unannounced: bool,
 }
 
 impl Body {
@@ -69,6 +71,7 @@ impl Body {
             deposit: None,
             lender: None,
             transfers: Vec::new(),
+            is_unannounced: false,
         }
     }
 
@@ -230,6 +233,9 @@ impl Body {
         event_kind: EventKind,
         details: Option<EventDetails>,
     ) -> Option<Report> {
+        if self.is_unannounced {
+            return None;
+        }
         let mut report = event_kind.to(self.terms.merchant)?;
         codec::put_hot(&Numbered(&self.out_trade_no, details), &mut report.what);
         Some(report)

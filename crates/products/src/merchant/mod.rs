@@ -35,7 +35,9 @@ pub use refund::{
     EventDetails, NumberedRefund, REASON_BYTES_MAX, REFUND_NO_BYTES_MAX, REFUNDS, Refund,
     RefundNumber, RefundRequest, is_refund_no, refunds_of,
 };
-pub use terms::{Action, NewCharge, PAY_MS, TTL_MS_MAX, Terms, is_trade_no, merchant_of};
+pub use terms::{
+    Action, NewCharge, PAY_MS, SCAN_SEED, TTL_MS_MAX, Terms, is_trade_no, merchant_of,
+};
 
 pub const REFUNDS_MAX: u32 = 50;
 

@@ -9,6 +9,9 @@
 //!    └──close, or expire──▶ ended
 //! ```
 //!
+//! A payer who scans a merchant's static code creates the charge. The merchant learns of that one
+//! only when it is paid, so a payer cannot fill a merchant's events, lists and bills for free.
+//!
 //! Settlement waits while the merchant's account cannot be credited. A charge on another shard
 //! cannot know that: it settles, and the money waits as unclaimed funds.
 //!
@@ -24,7 +27,7 @@ use ledger::{
 
 use super::body::{Body, State};
 use super::refund::{EventDetails, RefundRequest, refund};
-use super::terms::{Action, NewCharge, TTL_MS_MAX, Terms, encode, is_trade_no};
+use super::terms::{Action, NewCharge, SCAN_SEED, TTL_MS_MAX, Terms, encode, is_trade_no};
 use super::{PARTNERS_MAX, Payment, RECEIVERS_MAX, REFUND_DAYS, REFUNDS, deposit, funded};
 use crate::calendar::BusinessDate;
 use crate::event::EventKind;
@@ -46,7 +49,7 @@ impl Product for Charges {
         present: Present<'_>,
     ) -> Result<Step, Rejection> {
         let step = match trigger {
-            Trigger::Made { terms, seed: _ } => make(order, terms, present),
+            Trigger::Made { terms, seed } => make(order, terms, seed, present),
             Trigger::Paid { payer, amount, purpose } => match purpose {
                 Purpose::Payment | Purpose::Financed { .. } => {
                     return pay(order, payer, amount, purpose, present);
@@ -109,6 +112,7 @@ impl Product for Charges {
         let state = match paid {
             Some((_, payment)) if payment.is_finished() => lists::CHARGE_SETTLED,
             Some(_) => lists::CHARGE_PAID,
+            None if Body::of(order).is_unannounced => return None,
             None if order.ended_at.is_some() => lists::CHARGE_CLOSED,
             None => lists::CHARGE_UNPAID,
         };
@@ -185,8 +189,14 @@ fn read_terms(tenant: TenantId, terms: &[u8], present: Present<'_>) -> Result<Bo
     Ok(Body::new(terms, out_trade_no, ttl_ms, present))
 }
 
-fn make(order: &Order, terms: &[u8], present: Present<'_>) -> Result<Step, Rejection> {
-    let (id, body) = (order.id, read_terms(order.tenant, terms, present)?);
+fn make(
+    order: &Order,
+    terms: &[u8],
+    seed: &[u8; 32],
+    present: Present<'_>,
+) -> Result<Step, Rejection> {
+    let (id, mut body) = (order.id, read_terms(order.tenant, terms, present)?);
+    body.is_unannounced = *seed == SCAN_SEED && present.has(Feature::UnannouncedScans);
     let Terms { merchant, amount, .. } = body.terms;
     if AccountKind::reserves(merchant) || OrderId::of_payee(merchant).is_some() {
         return Err(Rejection::AccountNotFound);
@@ -231,13 +241,15 @@ fn pay(
         fee = fee.saturating_add(instalment_fee).min(amount.minor());
     }
     let payment = Payment::new(amount, today, fee, share_cap);
+    let is_news = std::mem::take(&mut body.is_unannounced);
+    let created = is_news.then(|| body.report(EventKind::ChargeCreated { amount })).flatten();
     let event = body.report(EventKind::ChargePaid { payer, amount });
     body.paid = Some((payer, payment));
     body.paid_at = body.has_details.then_some(now);
     if present.has(Feature::ChargeTransfers) {
         body.add_transfer(present.transfer());
     }
-    Ok(body.step(settlement(&payment)).report(event))
+    Ok(body.step(settlement(&payment)).report(created).report(event))
 }
 
 /// A partner returns part of a share. After settlement it is passed on to the merchant at once.

@@ -15,6 +15,7 @@ layout! {
     then { funded }
     then Version2(has_details) { ttl_ms, paid_at, deposit, lender }
     then { transfers }
+    numbered { 1: is_unannounced }
 }
 
 /// What follows terms or an event: the order number, and then the version byte and a value if there

@@ -13,6 +13,11 @@ pub const PAY_MS: u64 = 7 * 24 * 60 * 60 * 1_000;
 /// The maximum time to pay: 30 days. An unpaid charge stays in memory.
 pub const TTL_MS_MAX: u64 = 30 * 24 * 60 * 60 * 1_000;
 
+/// The seed of a charge that a payer creates by scanning a merchant's static code. A charge needs no
+/// randomness, and a seed is not part of a request's fingerprint. So the request is the same at every
+/// feature level, and its retry is recognised across a raise.
+pub const SCAN_SEED: [u8; 32] = *b"paycore/charge of a printed code";
+
 /// Whether a text can be a merchant's order number 商户订单号: 1 to 32 letters, digits and `_-|*`.
 #[must_use]
 pub fn is_trade_no(text: &str) -> bool {

@@ -9,13 +9,14 @@
     reason = "a panic fails the test"
 )]
 
+use crate::scene::{Layout, Scene};
 use crate::world::{World, request};
 use ledger::{
-    AccountId, AccountKind, Amount, Blocker, Books, Command, Currency, HoldId, OrderId, Outcome,
-    Rejection, Shards,
+    AccountId, AccountKind, Amount, Blocker, Books, Command, Currency, EventPlace, Feature, HoldId,
+    OrderId, Outcome, Rejection, Shards,
 };
-use products::merchant::{Action, Body, PAY_MS, State, Terms};
-use products::{Business, Rate};
+use products::merchant::{Action, Body, PAY_MS, SCAN_SEED, State, Terms};
+use products::{Business, EventKind, Rate};
 use proptest::collection::vec;
 use proptest::prelude::*;
 
@@ -90,6 +91,42 @@ fn a_small_entry_does_little_of_what_falls_due_at_once() {
     let one = request(1_000, Command::Close { account: person(0) });
     let entries = [vec![one], Vec::new(), Vec::new()];
     assert_eq!(entries.map(|entry| run.world.decide(entry).settled), [10, 256, 34]);
+}
+
+#[test]
+fn a_merchant_learns_of_a_scan_only_when_it_is_paid() {
+    let level = Feature::UnannouncedScans.level();
+    for (level, is_announced) in [(level - 1, true), (level, false)] {
+        let mut scene = Scene::new(level, Layout::CrossShard, 1);
+        let (tenant, merchant) = (scene.payer.tenant, scene.payee.account);
+        let (amount, currency) = (Amount::from_minor(100).unwrap(), Currency::CNY);
+        let terms = Terms { merchant, amount, fee: Rate::ZERO, share_cap: Rate::ZERO };
+        let ids = [1, 2, 3].map(|id| OrderId::new(AccountKind::Charge, id << 100, merchant.slot()));
+        for order in ids {
+            let make = Command::Make { order, currency, terms: terms.encode(), seed: SCAN_SEED };
+            scene.ask(tenant, make).unwrap();
+        }
+        let [paid, refused, _expires] = ids;
+        let (debit, credit) = (scene.payer.account, paid.payee());
+        scene.ask(tenant, Command::Transfer { debit, credit, amount, currency }).unwrap();
+        scene.ask(tenant, Command::Act { order: refused, action: Action::Close.encode() }).unwrap();
+        scene.restart();
+        scene.pass(PAY_MS);
+
+        let home = scene.home(merchant);
+        let seen = ids.map(|id| {
+            let events = home.events(merchant, EventPlace::default());
+            let events = events.iter().filter(|(_, event)| event.order == id);
+            let first = events.filter_map(|(_, event)| EventKind::read(&event.what)).take(2);
+            let is_listed = home.ledger.order_listing(&home.order(&id).unwrap()).is_some();
+            (first.collect::<Vec<_>>(), is_listed)
+        });
+        let created = EventKind::ChargeCreated { amount };
+        let unpaid = if is_announced { vec![created, EventKind::ChargeClosed] } else { Vec::new() };
+        assert_eq!(seen[0], (vec![created, EventKind::ChargePaid { payer: debit, amount }], true));
+        assert_eq!(seen[1], (unpaid, is_announced));
+        assert_eq!(seen[2], seen[1]);
+    }
 }
 
 /// A charge, and its expected totals.

@@ -68,7 +68,10 @@ pub fn new_payment<'a>(
             // Another payer may use the same key.
             let own = derived(b"paycore/scan", &[key.to_u128(), payer.to_u128()]);
             let (money, tariff) = ((amount, currency), tariff.unshared());
-            let (make, charge) = charged((own, tenant), (merchant, ""), money, tariff, None);
+            let (mut make, charge) = charged((own, tenant), (merchant, ""), money, tariff, None);
+            if let Command::Make { seed, .. } = &mut make.request.command {
+                *seed = merchant::SCAN_SEED;
+            }
             (Some(make), charge.order().payee(), Way::StaticCode)
         }
     };
