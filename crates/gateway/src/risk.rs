@@ -12,6 +12,8 @@
     reason = "code that moves money must handle every new variant"
 )]
 
+mod debts;
+
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::sync::Arc;
@@ -28,9 +30,12 @@ use products::credit::order as credit;
 use products::{customer, merchant};
 use runtime::Instant;
 use serde::{Deserialize, Serialize};
+use tokio::sync::watch;
 use wire::Failure;
 use wire::convert::{Intent, Refusal, counter_name};
+use wire::status::Said;
 
+use self::debts::DebtPayment;
 use crate::meter::Meter;
 use crate::reads::Reads;
 use crate::router::{Halt, Router};
@@ -227,14 +232,14 @@ impl Part {
         }
     }
 
-    fn payment(self, request: &Request, proof: Option<&Arc<str>>) -> Payment {
-        let Self { by, payer, payees, minor, currency } = self;
+    fn payment(&self, request: &Request, proof: Option<&Arc<str>>) -> Payment {
+        let Self { by, payer, ref payees, minor, currency } = *self;
         Payment {
             tenant: request.tenant.0,
             key: format!("{:032x}", request.key.to_u128()),
             by,
             payer: counter_name(payer),
-            payees: payees.into_iter().map(counter_name).collect(),
+            payees: payees.iter().copied().map(counter_name).collect(),
             units_minor: minor,
             currency: currency.map(Currency::code),
             proof: proof.cloned(),
@@ -251,7 +256,7 @@ impl Part {
     }
 }
 
-/// The payments that an intent would make. Refunds, reversals and the posting of a hold are not
+/// The payments that an intent states. Refunds, reversals and the posting of a hold are not
 /// payments. A share that is returned to a charge is, because only the charge can distinguish it
 /// from a payment.
 pub(crate) fn parts(Intent { request, payer, .. }: &Intent) -> Vec<Part> {
@@ -319,6 +324,13 @@ pub(crate) struct RiskCheck {
     pub(crate) meter: Arc<Meter>,
     pub(crate) reads: Arc<Reads>,
     pub(crate) router: Arc<Router>,
+    pub(crate) is_directory_read: watch::Receiver<bool>,
+}
+
+/// A request, and its payments.
+struct Case {
+    read: Result<Intent, Halt>,
+    parts: Vec<Part>,
 }
 
 impl RiskCheck {
@@ -329,36 +341,58 @@ impl RiskCheck {
         proof: Option<&Arc<str>>,
         deadline: Instant,
     ) -> Vec<Result<Intent, Halt>> {
-        let (mut asked, mut counts) = (Vec::new(), Vec::with_capacity(requests.len()));
-        for read in &requests {
-            let before = asked.len();
-            if let Ok(intent) = read {
-                asked.extend(
-                    parts(intent).into_iter().map(|part| part.payment(&intent.request, proof)),
-                );
+        let cases = self.cases(requests, deadline).await;
+        let mut asked = Vec::new();
+        for case in &cases {
+            if let Ok(intent) = &case.read {
+                asked.extend(case.parts.iter().map(|part| part.payment(&intent.request, proof)));
             }
-            counts.push(asked.len().saturating_sub(before));
         }
         if asked.is_empty() {
-            return requests;
+            return cases.into_iter().map(|case| case.read).collect();
         }
         let mut verdicts = self.engine.judge(asked).await.into_iter();
-        let judged = requests.into_iter().zip(counts).map(|(read, count)| {
+        let judged = cases.into_iter().map(|case| {
             // The strictest verdict wins. A missing one counts as a hold.
-            let verdict = (0..count).map(|_| verdicts.next().unwrap_or(Verdict::Hold)).max();
-            (read, verdict)
+            let verdict = case.parts.iter().map(|_| verdicts.next().unwrap_or(Verdict::Hold)).max();
+            (case, verdict)
         });
         let judged: Vec<_> = judged.collect();
         stream::iter(judged)
-            .map(|(read, verdict)| self.after(read, verdict, deadline))
+            .map(|(case, verdict)| self.after(case, verdict, deadline))
             .buffered(LOOK_UPS)
             .collect()
             .await
     }
 
+    async fn cases(&self, requests: Vec<Result<Intent, Halt>>, deadline: Instant) -> Vec<Case> {
+        let mut cases = Vec::with_capacity(requests.len());
+        for read in requests {
+            cases.push(Case { parts: read.as_ref().map(parts).unwrap_or_default(), read });
+        }
+        let mut look_ups = Vec::new();
+        for case in &mut cases {
+            if let Some(payment) = case.read.as_ref().ok().and_then(DebtPayment::of) {
+                look_ups.push(self.add_debt(case, payment, deadline));
+            }
+        }
+        stream::iter(look_ups).buffer_unordered(LOOK_UPS).collect::<()>().await;
+        cases
+    }
+
+    async fn add_debt(&self, case: &mut Case, payment: DebtPayment, deadline: Instant) {
+        match self.debt_part(payment, deadline).await {
+            Ok(part) => case.parts.extend(part),
+            Err(why) => {
+                let failure = Said::read(&why).failure().unwrap_or(Failure::NoLeader);
+                *case = Case { read: Err(Halt::Failed(failure)), parts: Vec::new() };
+            }
+        }
+    }
+
     async fn after(
         &self,
-        read: Result<Intent, Halt>,
+        Case { read, parts }: Case,
         verdict: Option<Verdict>,
         deadline: Instant,
     ) -> Result<Intent, Halt> {
@@ -387,7 +421,7 @@ impl RiskCheck {
         match self.reads.is_known(&intent.request.scoped_key(), soon).await {
             Ok(true) => Ok(intent),
             Ok(false) => {
-                let is_noted = self.note(&intent, deferral, deadline).await;
+                let is_noted = self.note(&intent.request, parts, deferral, deadline).await;
                 Err(Halt::Failed(if is_noted { failure } else { Failure::OutcomeUnknown }))
             }
             Err(_) => Err(Halt::Failed(Failure::OutcomeUnknown)),
@@ -396,8 +430,14 @@ impl RiskCheck {
 
     /// Records the deferral on each payer's shard. Returns whether all shards answered. Nothing is
     /// recorded for an unknown payer, or for another payment under the same key.
-    async fn note(&self, intent: &Intent, deferral: Deferral, deadline: Instant) -> bool {
-        let notes = parts(intent).into_iter().map(|part| part.deferred(&intent.request, deferral));
+    async fn note(
+        &self,
+        request: &Request,
+        parts: Vec<Part>,
+        deferral: Deferral,
+        deadline: Instant,
+    ) -> bool {
+        let notes = parts.into_iter().map(|part| part.deferred(request, deferral));
         let finished = self.router.send(deadline, notes.map(Ok::<_, Refusal>));
         finished.await.is_ok_and(|finished| finished.are_all_answered())
     }

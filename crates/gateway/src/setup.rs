@@ -185,6 +185,7 @@ impl Setup {
             meter,
             reads: Arc::clone(&reads),
             router: Arc::clone(&router),
+            is_directory_read: follower.is_read(),
         });
         Arc::new(Api {
             access: Access { keys, directory, is_directory_read: Cached::new(follower.is_read()) },

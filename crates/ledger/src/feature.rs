@@ -208,6 +208,8 @@ features! {
         LastingCardMarks,
         /// A charge that a payer's scan creates is reported and listed even if it is never paid.
         UnannouncedScans,
+        /// The risk engine sees no payoff, settlement, prepayment, credit autopay or payment of a service order.
+        JudgedDebtPayments,
     }
 
     LEVEL_NEXT {

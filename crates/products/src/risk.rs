@@ -9,6 +9,7 @@ use ledger::{
     TransferId, codec,
 };
 
+use crate::credit::order as credit;
 use crate::customer::{self, Action, CardAction, CardId, NewPlan, Payment};
 use crate::event::EventKind;
 use crate::{merchant, service_order};
@@ -77,7 +78,15 @@ fn asked(order: &Order, action: &[u8], posted: Posted) -> Option<(AccountId, Jud
     if let Some(customer) = service_order::confirming_customer(order.id, action) {
         return Some((customer, Judged::Order(order.id)));
     }
-    if let Some(line) = crate::credit::order::Body::read(order) {
+    if let Some(paid) = service_order::Body::read(order) {
+        return Some((paid.customer()?, Judged::Order(order.id)));
+    }
+    if let Some(line) = credit::Body::read(order) {
+        if let Some((credit::Action::SetAutopay { card: Some(card), .. }, _)) =
+            credit::Action::read(action)
+        {
+            return Some((line.account, Judged::Autopay(card)));
+        }
         return Some((line.account, Judged::Transfer(posted.transfer)));
     }
     if order.kind() != AccountKind::Customer {

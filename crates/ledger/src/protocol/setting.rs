@@ -56,6 +56,8 @@ settings! {
     UnboundConsent("unbound-consent", OnFor::TenantsBefore(Feature::BoundConsent)),
     /// One wallet's sessions get at most half of the tenant's rate limit.
     WalletRateShare("wallet-rate-share", OnFor::TenantsSince(Feature::RestrictedCredentials)),
+    /// The risk engine also judges credit that a card pays off, and payments of service orders.
+    JudgeDebtPayments("judge-debt-payments", OnFor::TenantsSince(Feature::JudgedDebtPayments)),
 }
 
 impl Setting {

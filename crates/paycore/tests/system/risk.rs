@@ -22,12 +22,12 @@ static DENYING: support::Shared = support::Shared::new();
 
 /// The engine's verdict for an amount. It does not answer for 5.
 fn verdict(payment: &Value) -> Option<&'static str> {
-    if payment["by"] == "service" {
+    if payment["by"] == "service" || payment["by"] == "autopay" {
         return Some(if payment["proof"] == "face" { "allow" } else { "deny" });
     }
     match (payment["units_minor"].as_u64().unwrap(), payment["proof"].as_str()) {
-        (1, _) | (2, Some("face")) => Some("allow"),
-        (2, _) => Some("challenge"),
+        (1, _) | (_, Some("face")) => Some("allow"),
+        (2 | 100.., _) => Some("challenge"),
         (3, _) => Some("deny"),
         (4, _) => Some("hold"),
         _ => None,
@@ -146,6 +146,8 @@ fn consent_to_a_service_is_judged() {
         assert!(error.contains("RISK_DENIED"), "{error}");
         cluster.json(&format!("service-order {consent} --proof face"));
     }
+    let (_, _, error) = cluster.run("service-order pay acc_shop/V-1");
+    assert!(error.contains("RISK_CHALLENGED"), "{error}");
 }
 
 #[test]
@@ -153,7 +155,7 @@ fn credit_is_judged_when_it_is_spent_or_repaid_from_a_card() {
     let cluster = cluster("deny");
     cluster.json("account open --currency CNY --opening 1.00 --alias me");
     cluster.json("account open --currency CNY --alias shop");
-    cluster.json("credit open me --limit 100 --decision app-1");
+    cluster.json("credit open me --limit 1000 --decision app-1");
     for (operation, code) in [
         ("pay me shop 0.03", "RISK_DENIED"),
         ("draw me 0.02", "RISK_CHALLENGED"),
@@ -165,4 +167,24 @@ fn credit_is_judged_when_it_is_spent_or_repaid_from_a_card() {
     for operation in ["pay me shop 0.01", "draw me 0.02 --proof face", "repay me 0.03"] {
         cluster.json(&format!("credit {operation}"));
     }
+
+    // The ledger would not find this card. The engine challenges only if it learns the price.
+    let by_card = |operation: &str, code: &str| {
+        let (_, _, error) =
+            cluster.run(&format!("credit {operation} --card card_0000000000000001"));
+        assert!(error.contains(code), "{operation}: {error}");
+    };
+    cluster.json("credit pay me shop 0.02 --proof face");
+    by_card("pay-off me", "RISK_CHALLENGED");
+    by_card("pay-off me --proof face", "CARD_NOT_FOUND");
+    cluster.json("credit draw me 900 --periods 3 --proof face");
+    by_card("settle me 1", "RISK_CHALLENGED");
+    by_card("prepay me 1 300", "RISK_CHALLENGED");
+    by_card("autopay me full", "RISK_DENIED");
+
+    cluster.json("tenants set 0 judge-debt-payments off");
+    support::until("the gateway has the setting", || {
+        let (_, _, error) = cluster.run("credit pay-off me --card card_0000000000000001");
+        error.contains("CARD_NOT_FOUND").then_some(())
+    });
 }

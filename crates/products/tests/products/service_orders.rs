@@ -15,15 +15,17 @@ pub(crate) mod tour;
 
 use ledger::directory::LEVEL_2;
 use ledger::{
-    AccountId, Command, Currency, Order, OrderId, Rejection, ServiceOrderState, TenantId, Time,
+    AccountId, Command, Currency, EventPlace, Order, OrderId, Rejection, ServiceOrderState,
+    TenantId, Time,
 };
 use products::customer::wallet::record_id;
 use products::customer::{self, Card, CardId, Identity};
 use products::service::{self, Mode, Policy, Stage};
-use products::service_order::{Action, Body, Item, Lines, RiskFundKind, Terms, order_id};
-use products::{Rate, credit, score, tables};
+use products::service_order::{Action, Body, Item, Lines, RiskFundKind, Source, Terms, order_id};
+use products::{EventKind, Judged, Rate, credit, score, tables};
 
 use crate::scene::{BANK, Layout, Scene, minor};
+use crate::world::request;
 
 const TENANT: TenantId = TenantId(1);
 const CARD: CardId = CardId(1);
@@ -179,4 +181,19 @@ impl Shop {
     fn wallet(&self) -> i128 {
         self.scene.balance(self.scene.payer)
     }
+}
+
+#[test]
+fn the_customer_is_told_that_the_risk_engine_allowed_a_payment() {
+    let mut shop = Shop::new(Layout::CrossShard);
+    shop.open_score(700);
+    let terms = shop.terms("P-1", 900);
+    shop.create(&Terms { kind: RiskFundKind::EstimatedCost, is_pay_later: true, ..terms }).unwrap();
+    shop.act(&Action::Confirm(shop.customer)).unwrap();
+    shop.act(&Action::Complete { lines: lines(900), total: 900 }).unwrap();
+    let pay = request(0, shop.command(&Action::Pay(Source::Wallet))).allowed(false);
+    shop.ask(pay.command).unwrap();
+    let allowed = EventKind::RiskAllowed { about: Judged::Order(shop.order), is_default: false };
+    let events = shop.scene.home(shop.customer).events(shop.customer, EventPlace::default());
+    assert!(events.iter().any(|(_, event)| EventKind::read(&event.what) == Some(allowed)));
 }
