@@ -210,6 +210,8 @@ features! {
         UnannouncedScans,
         /// The risk engine sees no payoff, settlement, prepayment, credit autopay or payment of a service order.
         JudgedDebtPayments,
+        /// A fully frozen merchant's service orders can be created and confirmed.
+        FrozenServices,
     }
 
     LEVEL_NEXT {

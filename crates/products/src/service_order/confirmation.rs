@@ -6,7 +6,8 @@
 //! returned.
 
 use ledger::{
-    AccountId, AccountKind, Effect, Feature, OrderId, Rejection, ServiceOrderState, SubKind,
+    AccountId, AccountKind, Effect, Feature, FreezeScope, OrderId, Rejection, ServiceOrderState,
+    SubKind,
 };
 
 use super::authorization::Parties;
@@ -29,6 +30,7 @@ impl Transition<'_> {
         if service.product() != Some(SubKind::Service.into()) {
             return Err(Rejection::ServiceNotFound);
         }
+        self.check_merchant()?;
         if merchant.slot() == self.order.id.slot() {
             self.effects.push(Effect::RequireOwner(merchant));
         }
@@ -45,8 +47,19 @@ impl Transition<'_> {
         if self.body.stage != Stage::Created {
             return Err(Rejection::ConfirmationInProgress);
         }
+        self.check_merchant()?;
         self.start_confirming(customer)?;
         self.ask_for_consent(&Action::Confirm(customer))
+    }
+
+    /// A merchant that cannot be paid starts no order. The customer's money would wait in the order,
+    /// where no refund reaches it.
+    fn check_merchant(&self) -> Ruling {
+        let freeze = self.present.freeze(self.body.terms.merchant, self.order.tenant);
+        if freeze == Some(FreezeScope::All) && self.present.has(Feature::FrozenServices) {
+            return Err(Rejection::AccountFrozen);
+        }
+        Ok(())
     }
 
     fn start_confirming(&mut self, customer: AccountId) -> Ruling {

@@ -241,6 +241,9 @@ fn command(shop: &Shop, name: &str, words: &[&str]) -> Command {
         ("spend", [amount]) => transfer(account, SAVINGS.account, amount),
         ("earn", [amount]) => transfer(SAVINGS.account, account, amount),
         ("close", _) => Command::Close { account },
+        ("freeze", ["merchant", "debits"]) => {
+            Command::Freeze { account: shop.merchant, scope: FreezeScope::Debit, authority }
+        }
         ("freeze", _) => Command::Freeze { account, scope: FreezeScope::All, authority },
         ("unfreeze", _) => Command::Unfreeze { account, authority },
         ("refund", [amount]) => Command::Act {
