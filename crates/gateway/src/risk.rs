@@ -35,7 +35,7 @@ use wire::Failure;
 use wire::convert::{Intent, Refusal, counter_name};
 use wire::status::Said;
 
-use self::debts::DebtPayment;
+pub(crate) use self::debts::DebtPayment;
 use crate::meter::Meter;
 use crate::reads::Reads;
 use crate::router::{Halt, Router};

@@ -18,7 +18,7 @@ use wire::{Failure, Reply};
 use crate::api::Api;
 use crate::call::{Finished, Sender};
 use crate::reads::Reads;
-use crate::risk::parts;
+use crate::risk::{DebtPayment, parts};
 
 /// How many requests of a batch are sent again at a time.
 const AT_ONCE: usize = 64;
@@ -30,7 +30,9 @@ pub(crate) const fn is_contested(operation: Operation) -> bool {
 }
 
 fn is_payment(intent: &Intent) -> bool {
-    matches!(intent.request.command, Command::Deny { .. }) || !parts(intent).is_empty()
+    matches!(intent.request.command, Command::Deny { .. })
+        || !parts(intent).is_empty()
+        || DebtPayment::of(intent).is_some()
 }
 
 impl Api {

@@ -16,7 +16,7 @@ use crate::reads::ReadOptions;
 
 /// A request to pay what an order says is owed.
 #[derive(Clone, Copy)]
-pub(super) struct DebtPayment {
+pub(crate) struct DebtPayment {
     tenant: TenantId,
     order: OrderId,
     kind: Kind,
@@ -32,7 +32,7 @@ enum Kind {
 }
 
 impl DebtPayment {
-    pub(super) fn of(Intent { request, .. }: &Intent) -> Option<Self> {
+    pub(crate) fn of(Intent { request, .. }: &Intent) -> Option<Self> {
         let Command::Act { order, action } = request.command.bare() else { return None };
         let kind = if credit::is_line(*order) {
             Kind::of_line(&credit::Action::read(action)?.0)?

@@ -1,7 +1,7 @@
 //! A card's mark as another person's outlives its binding.
 //!
 //! The record only remembers the mark. The gateway puts it back on a card that a session verifies,
-//! because the ledger cannot tell a session from the tenant, which may bind the card as it likes.
+//! because only a gateway has the number, and so its fingerprint under each secret.
 
 use bincode::{Decode, Encode};
 use ledger::{Feature, Present};
@@ -57,7 +57,7 @@ impl Body {
         }
     }
 
-    /// A card that is bound again says itself whose it is.
+    /// A card that is bound again carries its own mark, or none.
     pub(in crate::customer) fn drop_mark(&mut self, card: &Card) {
         self.unbound_marks.retain(|mark| !mark.is_on(card.id, card.fingerprint.as_slice()));
     }
