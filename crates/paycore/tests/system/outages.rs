@@ -19,18 +19,18 @@ fn the_cli_goes_on_to_the_next_gateway() {
     // It accepts connections and says nothing, like a paused process.
     let paused = TcpListener::bind("127.0.0.1:0").unwrap();
     let list = format!("https://{},{},{}", free(), paused.local_addr().unwrap(), cluster.endpoint);
-    cluster.json(&format!("account open --currency CNY --alias lin --endpoint {list}"));
+    cluster.json(&format!("account open --currency CNY --endpoint {list}"));
 
     cluster.json(&format!("context add all --endpoint {list} --ca certs/ca.pem"));
-    let output = cluster.process().args(["balance", "lin", "--context", "all"]).output().unwrap();
+    let output = cluster.process().args(["audit", "--context", "all"]).output().unwrap();
     assert!(output.status.success(), "{output:?}");
 
     let (first, second) = (free(), free());
-    let (code, _, err) = cluster.run(&format!("balance lin -e https://{first},{second}"));
+    let (code, _, err) = cluster.run(&format!("audit -e https://{first},{second}"));
     assert!(code == 75 && err.contains(&first) && err.contains(&second), "{code}: {err}");
-    let (code, _, err) = cluster.run(&format!("balance lin -e {first},{}", cluster.endpoint));
+    let (code, _, err) = cluster.run(&format!("audit -e {first},{}", cluster.endpoint));
     assert!(code == 78 && err.contains("expects TLS"), "{code}: {err}");
-    let (code, _, err) = cluster.run(&format!("balance lin -e {list},http://{first}"));
+    let (code, _, err) = cluster.run(&format!("audit -e {list},http://{first}"));
     assert!(code != 0 && err.contains("mixes http:// and https://"), "{code}: {err}");
 }
 
