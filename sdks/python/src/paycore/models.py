@@ -1301,6 +1301,19 @@ class DirectoryNode(TypedDict):
     """The node id."""
 
 
+class DirectorySetting(TypedDict):
+    """A setting, and for which tenants it is on."""
+
+    description: str
+    """What holds while it is on."""
+    except_tenants: list[int]
+    """The tenants for which the opposite holds, in ascending order."""
+    is_on: bool
+    """Whether it is on for every tenant that is not listed."""
+    name: str
+    """The setting's name."""
+
+
 class DirectoryShard(TypedDict):
     """A shard's replicas, as reported by its leader."""
 
@@ -5233,6 +5246,8 @@ class GetDirectoryResponse(TypedDict):
     """The feature level."""
     nodes: list[DirectoryNode]
     """The nodes, ordered by id."""
+    settings: list[DirectorySetting]
+    """Each setting, and for which tenants it is on. Empty below feature level 4."""
     shards: list[DirectoryShard]
     """Replica placement, in shard order. The meta group is last."""
     tables: list[Table]
@@ -6574,6 +6589,11 @@ class EventData(TypedDict):
     """The details of a `service_order.*` or `service_authorization.*` event."""
     shared: NotRequired[Balance]
     """The total of the charge shared with other accounts."""
+    value_date: NotRequired[str]
+    """
+    For a posting or a transaction: its value date, such as `2026-12-31`. A posting without one counts on the day of
+    `time` in UTC+8.
+    """
 
 
 class FaultStatus(TypedDict):

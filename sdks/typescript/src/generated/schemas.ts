@@ -2058,6 +2058,17 @@ export interface Schemas {
     /** The node id. */
     node_id: bigint;
   };
+  /** A setting, and for which tenants it is on. */
+  DirectorySetting: {
+    /** What holds while it is on. */
+    description: string;
+    /** The tenants for which the opposite holds, in ascending order. */
+    except_tenants: bigint[];
+    /** Whether it is on for every tenant that is not listed. */
+    is_on: boolean;
+    /** The setting's name. */
+    name: string;
+  };
   /** A shard's replicas, as reported by its leader. */
   DirectoryShard: {
     /** When the shard last acknowledged an update from the meta group. Absent for the meta group. */
@@ -2277,6 +2288,11 @@ export interface Schemas {
     service_order?: Schemas["ServiceOrderEvent"];
     /** The total of the charge shared with other accounts. */
     shared?: Schemas["Balance"];
+    /**
+     * For a posting or a transaction: its value date, such as `2026-12-31`. A posting without one counts on the day of
+     *   `time` in UTC+8.
+     */
+    value_date?: string;
   };
   /** A page of events. */
   EventList: {
@@ -2460,6 +2476,8 @@ export interface Schemas {
     level: bigint;
     /** The nodes, ordered by id. */
     nodes: Schemas["DirectoryNode"][];
+    /** Each setting, and for which tenants it is on. Empty below feature level 4. */
+    settings: Schemas["DirectorySetting"][];
     /** Replica placement, in shard order. The meta group is last. */
     shards: Schemas["DirectoryShard"][];
     /** The tables, without their contents. */
