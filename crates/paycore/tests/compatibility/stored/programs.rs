@@ -19,7 +19,7 @@ fn the_programs_of_0_1_run_on_its_raised_cluster() {
     let (_fixture, deployment) = start_today(Release::V0_1);
     deployment.raise_to_newest_level();
     sdk::run_program(&deployment.cluster, Some(deployment.api.operator_key()));
-    Shop::open(&deployment.api).run_program_of_0_2();
+    Shop::open(&deployment.api).set_autopay_after_a_check();
 }
 
 #[test]
@@ -55,7 +55,7 @@ fn the_programs_of_0_3_run_on_its_raised_cluster() {
 
     deployment.cli("tenants set 0 unbound-consent on");
     assert_eq!(unbound_consent(&deployment)["except_tenants"], json!([0]));
-    shop.run_program_of_0_2();
+    shop.set_autopay_after_a_check();
 }
 
 /// An SDK's idempotency keys hold today's time, so the cluster must have it too.

@@ -65,6 +65,13 @@ impl<'a> Shop<'a> {
         self.close_wallets();
     }
 
+    /// One form of level 2.
+    pub(super) fn set_autopay_after_a_check(&self) {
+        let wallet = self.wallet();
+        self.check_password(&wallet);
+        self.api.post(&format!("{}:autopay", wallet.card), json!({ "day": 5 }));
+    }
+
     fn borrow_without_naming_the_line(&self, Wallet { name, line, .. }: &Wallet) {
         let (api, shop) = (self.api, &self.account);
         self.authorize(name, shop, PRICE);
