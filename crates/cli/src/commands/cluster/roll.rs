@@ -169,7 +169,7 @@ impl Operator {
         if Instant::now() >= *begun.back_by.get_or_insert_with(|| after(roll.wait)) {
             return Err(not_back(node));
         }
-        self.pause(&format!("waiting for node {node} to come back")).await
+        self.pause(&format!("node {node} has not come back yet")).await
     }
 
     async fn do_turn(
@@ -216,7 +216,8 @@ impl Operator {
 fn resumable(failure: Failure, due: Due) -> Failure {
     match due {
         Due::Since(since) => {
-            let hint = failure.hint().map(|hint| format!("{hint} ")).unwrap_or_default();
+            let hint = failure.hint().map(|hint| format!("{}. ", hint.trim_end_matches('.')));
+            let hint = hint.unwrap_or_default();
             failure.with_hint(format!("{hint}Resume with --since {since}"))
         }
         Due::Below(_) => failure,
