@@ -20,9 +20,9 @@ const PROBES_FAIL_AFTER: Duration = Duration::from_millis(600);
 /// The probability of each kind of fault on a node outside the majority, per thousand.
 const EACH_FAULT: u64 = 200;
 
-/// The most time from an operator's request to the fault. These reach the first seal, the later
-/// ones, the successors' elections, and the end of the predecessors.
-const REGROUPING_MS: [u64; 5] = [5, 15, 40, 150, 1_500];
+/// The most time from an operator's request to the fault. The seals are logged within 5 ms, the
+/// successors have leaders within 100 ms, and the predecessors end after a second.
+const REGROUPING_MS: [u64; 8] = [0, 0, 3, 3, 5, 10, 100, 1_500];
 
 impl Nemesis {
     /// Keeps a fault in force until `until`, and then heals it.
