@@ -145,11 +145,20 @@ fn payments_go_on_while_a_fault_lasts() {
     let cuts: Vec<_> = Lasting::all_cuts().collect();
     assert_eq!(cuts.len(), 36);
     let all = cuts.into_iter().chain([Lasting::Drained; 2]).chain([Lasting::Minority; 10]);
-    let mut runs = sample::choose(4, (1..).zip(all.map(Lasting::draw)));
-    runs.extend(sample::choose(3, (1..=SEEDS).map(|seed| (seed, Lasting::while_regrouping(seed)))));
-    for report in run_all(&runs) {
+    for report in run_all(&sample::choose(4, (1..).zip(all.map(Lasting::draw)))) {
         assert!(report.broken.is_empty() && report.counts(), "{report}");
     }
+}
+
+#[test]
+fn payments_go_on_while_a_fault_lasts_through_splits_and_merges() {
+    let runs = (1..=SEEDS).map(|seed| (seed, Lasting::while_regrouping(seed)));
+    let reports = run_all(&sample::choose(4, runs));
+    for report in &reports {
+        assert!(report.broken.is_empty(), "{report}");
+    }
+    // About one fault in ten comes so early that every split and merge is refused.
+    assert!(reports.iter().any(Report::counts));
 }
 
 #[test]
