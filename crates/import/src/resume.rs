@@ -70,14 +70,7 @@ impl Import {
                 if let Err(why) = current {
                     self.screen.warn(format_args!("a new import would stop: {}", why.message()));
                 }
-                self.check(&mut run.plan)?;
-                if self.map.has_identity() {
-                    self.check_identities(cluster, &mut run, patience).await?;
-                    spelling::record(history, &mut run).await?;
-                }
-                if self.retries_identities() {
-                    self.check_overlap(history, &mut run, false).await?;
-                }
+                self.check_earlier_reading(cluster, &mut run, patience).await?;
                 return Ok(run);
             }
         }
@@ -115,6 +108,24 @@ impl Import {
         self.record_keying(history, &run, is_accepted).await?;
         self.record(history, &mut run, &fingerprint, is_unchanged).await?;
         Ok(run)
+    }
+
+    /// Checks a run that continues an earlier release's reading of the file.
+    async fn check_earlier_reading(
+        &mut self,
+        cluster: (&impl PaymentSink, &impl History),
+        run: &mut Admitted,
+        patience: &RetryDeadline,
+    ) -> Result<(), Failure> {
+        self.check(&mut run.plan)?;
+        if self.map.has_identity() {
+            self.check_identities(cluster, run, patience).await?;
+            spelling::record(cluster.1, run).await?;
+        }
+        if self.retries_identities() {
+            self.check_overlap(cluster.1, run, false).await?;
+        }
+        Ok(())
     }
 
     /// Whether rejected identities get another attempt. It takes the flag, because the row may have

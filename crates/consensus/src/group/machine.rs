@@ -115,7 +115,7 @@ impl Machine {
             // past the ledger's step.
             self.state.first().state.ledger().skip_to(index);
         }
-        tracing::info!(group = %self.state.id, index, ?seal, "the group is sealed");
+        tracing::info!(group = %self.state.id, index, %seal, "the group is sealed");
         let membership = self.membership.membership().clone();
         self.state.sealed.send_replace(Some(Sealed { seal, index, membership }));
         Ok(())

@@ -6,7 +6,7 @@
 //! goes, and nothing ever has to be undone. A donor belongs to the live group whose shards directly
 //! precede its own.
 
-use std::fmt::Debug;
+use std::fmt;
 
 use bytes::Bytes;
 use ledger::GroupId;
@@ -75,6 +75,18 @@ impl Seal {
             donors_index: 0,
             boundary,
         }))
+    }
+}
+
+impl fmt::Display for Seal {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Yield { towards } => write!(f, "merging into {towards}"),
+            Self::Replace(Succession { successors, .. }) => {
+                let names: Vec<_> = successors.iter().map(GroupId::to_string).collect();
+                write!(f, "replaced by {}", names.join(", "))
+            }
+        }
     }
 }
 

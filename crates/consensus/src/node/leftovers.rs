@@ -54,7 +54,7 @@ impl Site {
                 Ok(true) => tracing::info!(shard, "deleted the files of a replica that has moved"),
                 Ok(false) => {}
                 Err(error) => {
-                    tracing::warn!(shard, %error, "cannot delete a moved replica's files")
+                    tracing::warn!(shard, %error, "cannot delete a moved replica's files");
                 }
             }
         }
