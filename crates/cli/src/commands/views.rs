@@ -377,13 +377,14 @@ impl HoldView {
 impl Show for HoldView {
     fn text(&self, paint: Paint) -> String {
         let (debit, credit) = &self.names;
+        let until = (self.state == "active").then(|| format!(", until {}", self.expire_time));
         [
             format!("hold       {}", paint.bold(&self.hold)),
             format!("from       {debit} to {credit}"),
             format!("amount     {}", self.amount),
             format!("posted     {}", self.posted),
             format!("remaining  {}", self.remaining),
-            format!("state      {}, until {}", self.state, self.expire_time),
+            format!("state      {}{}", self.state, until.unwrap_or_default()),
         ]
         .join("\n")
     }

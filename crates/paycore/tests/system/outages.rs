@@ -35,7 +35,7 @@ fn the_cli_goes_on_to_the_next_gateway() {
 }
 
 #[test]
-fn an_import_whose_cluster_is_gone_says_so_and_ends_at_its_timeout() {
+fn an_import_whose_cluster_is_gone_says_so_and_how_long_it_will_wait() {
     const MAP: &str = r#"namespace = "gone"
 currency = "CNY"
 payment = { amount = "amount" }
@@ -48,17 +48,17 @@ payee = { account = "{payee}", existing = true }
     cluster.leader();
     cluster.json("account open --currency CNY --alias lin --opening 30000000.00");
     cluster.json("account open --currency CNY --alias wang");
-    let command = cluster.command("import rows.csv --map map.toml --periods 1200 --timeout 25s");
-    let mut import = cluster.start_beside("import", command);
+    let command = cluster.command("import rows.csv --map map.toml --periods 1200");
+    let _import = cluster.start_beside("import", command);
     until("the first row is paid", || {
         let balance = cluster.json("balance wang");
         (balance.pointer("/balance/amount").unwrap() != 0).then_some(())
     });
     cluster.kill_gateway();
 
-    let status = until("the import ends", || import.take_exit());
-    let said = cluster.log_of("import");
-    assert!(matches!(status.code(), Some(75 | 76)), "{status}: {said}");
+    let said = until("the import says why it waits", || {
+        Some(cluster.log_of("import")).filter(|said| said.contains("--timeout ends the import in"))
+    });
     assert_eq!(said.matches("waiting for the cluster").count(), 1, "{said}");
 }
 

@@ -37,7 +37,7 @@ fn a_file_of_loans_is_checked_whole_and_imported_once() {
         ("B-2,me,10,3,annuity,7.2,2027-01-01,0,,", "4.9%"),
         ("B-3,me,10,3,listed,,01/02/2026,0,,", "--date-order"),
         ("B-4,me,10,3,listed,,2027-02-01,0,,", "in the future"),
-        ("B-5,me,1200,12,listed,,2026-07-01,4,0,", "107.51 CNY to 215.00 CNY"),
+        ("B-5,me,1200,12,listed,,2026-07-01,4,0,", "¥107.51 to ¥215.00"),
         ("B-6,me,1200,12,listed,,2026-07-01,9,,", "use 0 to 7"),
         ("B-7,me,1200,12,annuity,60%,2026-07-01,6,,", "cap"),
         ("B-8,shop,1200,12,listed,,2026-07-02,6,,", "billing day"),
