@@ -28,7 +28,7 @@ use ledger::{
 use super::body::{Body, State};
 use super::refund::{EventDetails, RefundRequest, refund};
 use super::terms::{Action, NewCharge, SCAN_SEED, TTL_MS_MAX, Terms, encode, is_trade_no};
-use super::{PARTNERS_MAX, Payment, RECEIVERS_MAX, REFUND_DAYS, REFUNDS, deposit, funded};
+use super::{PARTNERS_MAX, Payment, RECEIVERS_MAX, REFUND_DAYS, REFUNDS, deposit, funded, stored};
 use crate::calendar::BusinessDate;
 use crate::event::EventKind;
 use crate::feature;
@@ -112,7 +112,7 @@ impl Product for Charges {
         let state = match paid {
             Some((_, payment)) if payment.is_finished() => lists::CHARGE_SETTLED,
             Some(_) => lists::CHARGE_PAID,
-            None if Body::of(order).is_unannounced => return None,
+            None if stored::is_unannounced(&order.body) => return None,
             None if order.ended_at.is_some() => lists::CHARGE_CLOSED,
             None => lists::CHARGE_UNPAID,
         };

@@ -18,6 +18,12 @@ layout! {
     numbered { 1: is_unannounced }
 }
 
+/// Reads one field of a stored body. It must stay last in the layout: then an ordinary charge, which
+/// is listed at each of its steps, need not be decoded.
+pub(super) fn is_unannounced(body: &[u8]) -> bool {
+    body.ends_with(&[1, u8::from(true)]) && Body::read(body).is_unannounced
+}
+
 /// What follows terms or an event: the order number, and then the version byte and a value if there
 /// is one. It borrows the number, so that a payment copies none.
 pub(super) struct Numbered<'a, T>(pub(super) &'a str, pub(super) Option<T>);
