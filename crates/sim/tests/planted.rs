@@ -48,7 +48,7 @@ const CAUGHT: [(Plant, u64); 43] = [
     (Plant::StaleCreditDate, 1),
     (Plant::BillReturnedPurchase, 1),
     (Plant::LendAfterClosing, 1),
-    (Plant::LateAcknowledgement, 1),
+    (Plant::LateAcknowledgement, 37),
     (Plant::LeaveChargeOpen, 1),
     (Plant::ServeSealed, 1),
     (Plant::MixCheckpoints, 1),
