@@ -88,7 +88,7 @@ fn an_error_has_the_units_that_its_caller_used() {
     let cluster = cluster();
     let payer = open(&cluster, 7, 0, "--currency USD --opening 50.00");
     let shop = open(&cluster, 8, 0, "--currency USD");
-    let (desk, euros) =
+    let (pool, euros) =
         (open(&cluster, 9, 0, "--currency EUR"), open(&cluster, 10, 0, "--currency EUR"));
     let paid = made(&cluster, &format!("transfer {payer} {shop} 8.00 --currency USD"), "transfer");
     cluster.json(&format!("transfer {shop} {payer} 6.00 --currency USD"));
@@ -97,7 +97,7 @@ fn an_error_has_the_units_that_its_caller_used() {
     cluster.json(&format!("charge pay {charge} {payer} 10.00 --currency USD"));
     let exchange = format!(
         "transaction exchange {payer} 0.01 --currency USD --to {euros} --target-currency EUR --rate 0.01 \
-         --source-liquidity {shop} --target-liquidity {desk}"
+         --source-liquidity {shop} --target-liquidity {pool}"
     );
 
     let cases = [

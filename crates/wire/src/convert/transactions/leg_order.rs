@@ -24,7 +24,7 @@ impl LegSet {
         Self(sorted)
     }
 
-    /// The bookmark that holds the order in which these legs were first sent under a key, whoever paid first. It is on a payer's
+    /// The bookmark that holds the order in which these legs were first sent under a key, for any first payer. It is on a payer's
     /// shard, so the transaction depends on no further one.
     #[must_use]
     pub fn bookmark(&self, key: &ScopedKey) -> OrderId {
