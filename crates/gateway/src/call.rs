@@ -82,7 +82,7 @@ impl Way {
 }
 
 /// The context of a call: its deadline, trace, payer verification and audit record.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Caller {
     /// When the caller stops waiting.
     pub deadline: Instant,

@@ -24,6 +24,7 @@ use crate::feature::Feature;
 use crate::history::cold::{ColdName, KeptOutcome};
 use crate::history::fetched::Fetched;
 use crate::ledger::{Ledger, TIMERS_PER_BATCH_MAX};
+use crate::model::account_kind::AccountKind;
 use crate::model::amount::Currency;
 use crate::model::credential::CredentialKind;
 use crate::model::id::{AccountId, HoldId, OrderId, Time};
@@ -189,13 +190,9 @@ impl Ledger {
             self.missing_nodes(&mut ask);
         }
         for request in batch.requests() {
-            let scoped = request.scoped_key();
-            let is_missing = !matches!(scoped.operation, Operation::Deliver | Operation::Report)
-                && may_be_cold(&scoped)
-                && self.recent.outcome(&scoped).is_none()
-                && self.channels.by_key(&scoped).is_none();
-            if is_missing {
-                ask(ColdName::Outcome(scoped));
+            self.missing_outcome(request.scoped_key(), &may_be_cold, &mut ask);
+            if let Some(creation) = request.creation() {
+                self.missing_for_creation(creation, request, &may_be_cold, &mut ask);
             }
             self.missing_annotation(&request.command, &mut ask);
             match request.command.bare() {
@@ -254,6 +251,22 @@ impl Ledger {
         }
     }
 
+    #[inline]
+    pub(crate) fn missing_outcome(
+        &self,
+        scoped: ScopedKey,
+        may_be_cold: &impl Fn(&ScopedKey) -> bool,
+        ask: &mut impl FnMut(ColdName),
+    ) {
+        let is_missing = !matches!(scoped.operation, Operation::Deliver | Operation::Report)
+            && may_be_cold(&scoped)
+            && self.recent.outcome(&scoped).is_none()
+            && self.channels.by_key(&scoped).is_none();
+        if is_missing {
+            ask(ColdName::Outcome(scoped));
+        }
+    }
+
     /// Loads the requests' keys and accounts into the CPU cache ahead of their use.
     pub(crate) fn prefetch<'a>(&self, requests: impl ExactSizeIterator<Item = &'a Request>) {
         if requests.len() < PREFETCHED_MIN {
@@ -302,18 +315,13 @@ impl Ledger {
         fetched: &Fetched,
         neighbour: Option<&mut Self>,
     ) -> Said {
-        if let Command::Deliver { from, acked, message, .. } = &request.command {
-            let answer = self.deliver(position, request.tenant, *from, *acked, message.as_ref());
-            if answer.outcome.is_ok() && !answer.replayed {
-                self.annotate_payer(*from, &request.command, fetched);
-            }
+        if let Some(answer) = self.apply_keyless(position, request, fetched) {
             return Said::Now(answer);
         }
-        if let Command::Backfill { step, .. } = &request.command {
-            return Said::Now(self.apply_backfill(position, step));
-        }
-        if let Command::Report { name, record, .. } = &request.command {
-            return Said::Now(self.report(position, request.tenant, name, record));
+        if let Some(creation) = request.creation()
+            && let Some(no) = self.create_first(position, creation, request, fingerprint, fetched)
+        {
+            return Said::Now(no);
         }
         let scoped = request.scoped_key();
         let now = |outcome| Said::Now(Answer { outcome, replayed: false });
@@ -341,7 +349,7 @@ impl Ledger {
                 }
                 self.mark_key(request);
                 let executed = self.execute_annotated(position, request, fetched);
-                if !matches!(request.command, Command::Transfer { .. }) && executed.is_ok() {
+                if may_be_audited(&request.command) && executed.is_ok() {
                     self.audit_request(position, request, fetched);
                 }
                 if request.command.is_reported() && executed.is_ok() {
@@ -372,6 +380,30 @@ impl Ledger {
                 now(outcome)
             }
         }
+    }
+
+    /// Applies a request that has no idempotency key. `None` for any other.
+    #[inline]
+    fn apply_keyless(
+        &mut self,
+        position: u16,
+        request: &Request,
+        fetched: &Fetched,
+    ) -> Option<Answer> {
+        if let Command::Deliver { from, acked, message, .. } = &request.command {
+            let answer = self.deliver(position, request.tenant, *from, *acked, message.as_ref());
+            if answer.outcome.is_ok() && !answer.replayed {
+                self.annotate_payer(*from, &request.command, fetched);
+            }
+            return Some(answer);
+        }
+        if let Command::Backfill { step, .. } = &request.command {
+            return Some(self.apply_backfill(position, step));
+        }
+        if let Command::Report { name, record, .. } = &request.command {
+            return Some(self.report(position, request.tenant, name, record));
+        }
+        None
     }
 
     /// The restricted credential that sent a command, if one did.
@@ -564,4 +596,13 @@ impl Ledger {
         self.write_account(account.after_release(hold.remaining, true), None);
         self.release_hold(&hold, &hold, HoldState::Expired);
     }
+}
+
+/// Plain transfers and claims are never privileged.
+#[inline]
+fn may_be_audited(command: &Command) -> bool {
+    if let Command::Act { order, .. } = command {
+        return order.kind() != Some(AccountKind::Envelope);
+    }
+    !matches!(command, Command::Transfer { .. })
 }

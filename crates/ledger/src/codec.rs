@@ -46,6 +46,11 @@ pub fn peek_hot<T: Decode<()>>(bytes: &[u8]) -> Result<T, DecodeError> {
     Ok(bincode::decode_from_slice(bytes, HOT)?.0)
 }
 
+/// Decodes the first fields of a hot record, and also returns their length.
+pub fn take_hot<T: Decode<()>>(bytes: &[u8]) -> Result<(T, usize), DecodeError> {
+    bincode::decode_from_slice(bytes, HOT)
+}
+
 /// Appends a record with variable-size integers.
 pub fn put_cold<T: Encode>(record: &T, to: &mut Vec<u8>) {
     put(record, to, COLD).expect("encoding into a vector cannot fail");

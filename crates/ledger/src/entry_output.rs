@@ -16,6 +16,7 @@ pub(crate) struct EntryOutput {
     pub(crate) finals: Vec<(ScopedKey, Outcome)>,
     /// See [`Decided::shares`].
     pub(crate) shares: Vec<(u16, u32)>,
+    pub(crate) ended_envelopes: Vec<OrderId>,
     /// The orders whose external calls the leader must make.
     pub(crate) external_calls: Vec<OrderId>,
     /// See [`Decided::reported`].
@@ -43,6 +44,7 @@ impl EntryOutput {
             finals: self.finals,
             sent_to,
             shares: self.shares,
+            ended_envelopes: self.ended_envelopes,
             settled,
             child_bytes: self.child_bytes,
             external_calls: self.external_calls,

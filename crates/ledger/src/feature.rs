@@ -212,6 +212,8 @@ features! {
         JudgedDebtPayments,
         /// A fully frozen merchant's service orders can be created and confirmed.
         FrozenServices,
+        /// An envelope is on a shard that its key selects, and one request cannot both create and pay it.
+        LocalEnvelopes,
     }
 
     LEVEL_NEXT {

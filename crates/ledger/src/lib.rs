@@ -136,6 +136,7 @@ pub use model::value_date::{ValueDate, ValueDateError};
 pub use orders::execution::FinancedPayment;
 pub use orders::mailbox::{MESSAGE_BYTES_MAX, MESSAGES_MAX};
 pub use orders::movement::{Clearing, Draw, Movement, Payout};
+pub use orders::new_share::NewShare;
 pub use orders::order::{BODY_BYTES_MAX, Order};
 pub use orders::product::{
     EventRules, Input, Links, NoProducts, OrdersOfAccount, Present, Product, Products, Purpose,

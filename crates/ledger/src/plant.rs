@@ -60,6 +60,10 @@ pub enum Plant {
     TrustResent,
     /// An envelope does not check whether a receiver already has a share.
     SecondShare,
+    /// A late claim is refused without a search of the volumes for its key.
+    RefuseUsedKey,
+    /// The leader's cache of ended envelopes forgets who has a share.
+    ForgetReceivers,
     /// A bank call that is still in progress is treated as declined.
     SilenceIsNo,
     /// A charge does not count earlier refunds.
@@ -101,7 +105,7 @@ pub enum Plant {
 }
 
 impl Plant {
-    pub const ALL: [Self; 43] = [
+    pub const ALL: [Self; 45] = [
         Self::SkipSync,
         Self::AcknowledgeUnwritten,
         Self::VoteUnwritten,
@@ -126,6 +130,8 @@ impl Plant {
         Self::ExpireFlight,
         Self::TrustResent,
         Self::SecondShare,
+        Self::RefuseUsedKey,
+        Self::ForgetReceivers,
         Self::SilenceIsNo,
         Self::EndlessRefunds,
         Self::CollectTwice,
@@ -175,6 +181,8 @@ impl Plant {
             Self::ExpireFlight => "expire-flight",
             Self::TrustResent => "trust-resent",
             Self::SecondShare => "second-share",
+            Self::RefuseUsedKey => "refuse-used-key",
+            Self::ForgetReceivers => "forget-receivers",
             Self::SilenceIsNo => "silence-is-no",
             Self::EndlessRefunds => "endless-refunds",
             Self::CollectTwice => "collect-twice",

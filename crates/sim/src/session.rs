@@ -16,7 +16,7 @@ use bytes::Bytes;
 use consensus::simulated::FaultProfile;
 use futures::future::join_all;
 use ledger::batch::put_record;
-use ledger::{Answer, Outcome, Request, Slot};
+use ledger::{Answer, Command, Outcome, Request, Slot};
 use runtime::simulated;
 use shard::SessionId;
 use tokio::sync::mpsc;
@@ -71,6 +71,8 @@ pub(crate) struct Session {
     streams: Arc<AtomicU64>,
     /// The presumed leader of each shard.
     believes: BTreeMap<u16, u64>,
+    /// The envelope that the current request creates before it pays.
+    creation: Option<Command>,
 }
 
 /// How a client's requests get to their shards.
@@ -131,7 +133,18 @@ impl Session {
             Way::Calls(through.to_vec())
         };
         let believes = BTreeMap::new();
-        Self { number, cluster, oracle, rng, gateways, way, gives_up, streams, believes }
+        Self {
+            number,
+            cluster,
+            oracle,
+            rng,
+            gateways,
+            way,
+            gives_up,
+            streams,
+            believes,
+            creation: None,
+        }
     }
 
     /// Whether this client uses the SDK, whose keys must be expressible as text.
@@ -143,6 +156,32 @@ impl Session {
     pub(crate) async fn ask(&mut self, request: Request) -> Outcome {
         let outcomes = self.ask_all(vec![request]).await;
         outcomes.into_iter().next().expect("an outcome for each request")
+    }
+
+    /// Sends an envelope, in one request if it is on its sender's shard. The oracle sees two either way.
+    pub(crate) async fn create_and_pay(&mut self, make: Request, pay: Request) -> Outcome {
+        if self.shard_of(&make) != self.shard_of(&pay) {
+            self.ask(make).await?;
+            return self.ask(pay).await;
+        }
+        self.oracle.asks(&make);
+        self.creation = Some(make.command.clone());
+        let paid = self.ask(Request { key: make.key, ..pay }).await;
+        self.creation = None;
+        let made = self.ask(make).await;
+        if paid.is_ok() && made != paid {
+            self.oracle
+                .report_violation(format!("A4: an envelope was {made:?}, and paid {paid:?}"));
+        }
+        paid
+    }
+
+    fn as_sent(&self, request: &Request) -> Request {
+        let mut sent = request.clone();
+        if let Some(make) = &self.creation {
+            sent.create_first(make);
+        }
+        sent
     }
 
     /// Retries until every request has an outcome.
@@ -204,7 +243,7 @@ impl Session {
         let id = self.rng.pick(through).unwrap_or(0);
         let within = self.rng.time(WITHIN_MS_MIN, PATIENCE_MS.into());
         let (there, back) = self.ways(id);
-        let requests = open.iter().map(|(_, request)| (*request).clone()).collect();
+        let requests = open.iter().map(|(_, request)| self.as_sent(request)).collect();
         let gateways = &self.gateways;
         let asking = async {
             simulated::sleep(there?).await;
@@ -363,7 +402,7 @@ impl Session {
     async fn attempt(&self, shard: u16, node: u64, requests: Vec<&Request>) -> Option<Heard> {
         let mut records = Vec::new();
         for request in &requests {
-            put_record(request, &mut records).expect("a client's records are short");
+            put_record(&self.as_sent(request), &mut records).expect("a client's records are short");
         }
         let frame = Frame {
             id: 1,

@@ -84,7 +84,7 @@ pub use derive::{
 };
 pub use directory::{api_key_intent, directory, read_bound, read_time, scope, setting_name, table};
 pub use endpoints::{NewEndpoint, endpoint, event_id, new_endpoint};
-pub use envelopes::{NewOrder, envelope, envelope_id, new_envelope};
+pub use envelopes::{EnvelopeShard, NewOrder, envelope, envelope_id, new_envelope};
 pub use events::{EventPage, event};
 pub use funding::{FundedRefund, FundingStep};
 pub use names::{

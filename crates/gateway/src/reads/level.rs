@@ -29,6 +29,11 @@ impl Reads {
         self.known.get().has(feature)
     }
 
+    /// Like [`Self::is_proven`], for [`ledger::Directory::has_only_local_envelopes`].
+    pub(crate) fn has_only_local_envelopes(&self) -> bool {
+        self.known.get().has_only_local_envelopes()
+    }
+
     /// A level that correctly tells whether `feature` is in force. Unless the feature is already
     /// proven, this is the first answer from the meta group or the slots' shards.
     pub(crate) async fn level(

@@ -1,36 +1,13 @@
 //! The `Envelopes` service.
 
-use rand::TryRng;
-use rand::rngs::SysRng;
+mod sending;
+
 use tonic::{Request, Response, Status};
-use wire::convert::new_envelope;
 use wire::proto::v1;
 use wire::proto::v1::envelopes_server::Envelopes;
-use wire::{Failure, status};
 
-use crate::api::{Api, refused};
-use crate::auth::Grant;
+use crate::api::Api;
 use crate::call::Caller;
-
-impl Api {
-    /// Creates an envelope, then pays it.
-    pub(crate) async fn create_envelope(
-        &self,
-        grant: &Grant,
-        asked: &v1::CreateEnvelopeRequest,
-        caller: Caller,
-    ) -> Result<v1::Posted, Status> {
-        let mut seed = [0; 32];
-        // Without a secure seed, a random split would be predictable.
-        let drawn = SysRng.try_fill_bytes(&mut seed);
-        drawn.map_err(|_| status::failure(Failure::Overloaded, None))?;
-        let new = new_envelope(asked, grant.context(), seed).map_err(refused)?;
-        if let Some(payer) = new.pay.payer.filter(|_| asked.is_within_limits) {
-            self.ensure_customer(grant, &asked.idempotency_key, payer, &caller).await?;
-        }
-        self.make_and_pay(new, caller).await
-    }
-}
 
 #[tonic::async_trait]
 impl Envelopes for Api {

@@ -45,7 +45,7 @@ impl Wallets for Api {
         call: Request<v1::CreateAuthorizationRequest>,
     ) -> Result<Response<v1::Authorization>, Status> {
         let (grant, caller) = self.authorize_write(&call)?;
-        let new = NewAuthorization::read(call.get_ref(), grant.context(), &self.banks)
+        let mut new = NewAuthorization::read(call.get_ref(), grant.context(), &self.banks)
             .map_err(refused)?;
         if new.pays_unbound_card() && grant.check_operates().is_err() {
             return Err(refused(Refusal::PermissionDenied(Forbidden::UnboundCard)));
@@ -56,6 +56,9 @@ impl Wallets for Api {
         for order in &new.orders {
             self.send(order.clone(), caller.deadline.into()).await?;
         }
+        let slots = [new.owner.account.slot()];
+        let has_local_envelope = new.pays_envelope()
+            && self.reads.has(Feature::LocalEnvelopes, &slots, caller.deadline).await?;
         let posted = if let Some(password) = new.password.clone() {
             let action = |proof| Action::Wallet(new.action(Some(proof)));
             self.ask_with_password(new.owner, password, action, caller).await?
@@ -65,6 +68,9 @@ impl Wallets for Api {
                 self.carry_out(Ok(new.attested()), caller).await,
             )?
         };
+        if has_local_envelope {
+            new.move_envelopes();
+        }
         Ok(Response::new(new.created(&posted)))
     }
 

@@ -18,6 +18,7 @@ mod console;
 mod conventions;
 mod derived;
 mod directory;
+mod envelope_ids;
 mod events;
 mod faults;
 mod grpc;

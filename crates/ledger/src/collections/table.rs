@@ -111,6 +111,12 @@ impl<V: Record> Table<V> {
         *cell = Some(becomes(cell.as_ref()));
     }
 
+    /// The caller must not change the record's id.
+    pub(crate) fn get_mut(&mut self, id: &V::Id) -> Option<&mut V> {
+        let row = self.row(id)?;
+        self.cell(row).as_mut()
+    }
+
     pub(crate) fn remove(&mut self, id: &V::Id) -> Option<V> {
         let row = self.row(id)?;
         self.index.remove(Place::of(id), row);

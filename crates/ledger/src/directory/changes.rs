@@ -70,6 +70,7 @@ impl Ledger {
         }
 
         self.open_census(name, record);
+        self.begin_envelope_move(name, record);
         self.write_record(name, record);
         Ok(())
     }
@@ -84,9 +85,11 @@ impl Ledger {
         let is_taken = self.directory.get(name).is_some() && *record != Record::Gone;
         match name {
             // Only reports from nodes and shards change these.
-            Name::Node(_) | Name::Shard(_) | Name::OverdraftUsed(..) | Name::EarlierTenant(_) => {
-                Err(Rejection::InvalidCommand)
-            }
+            Name::Node(_)
+            | Name::Shard(_)
+            | Name::OverdraftUsed(..)
+            | Name::EarlierTenant(_)
+            | Name::EnvelopesMoved => Err(Rejection::InvalidCommand),
             Name::Asset(tenant, asset) => self.directory.check_new_asset(*tenant, *asset),
             Name::OverdraftCap(tenant, of) => self.directory.check_cap(*tenant, *of, record),
             Name::ProtectedByDefault(_) if !self.has(Feature::ProtectedWallets) => {
@@ -221,6 +224,7 @@ impl Ledger {
     pub(crate) fn send_due_heartbeat(&mut self) {
         if self.next_heartbeat().is_some_and(|due| due <= self.now) && self.now > Time(0) {
             self.note_creation();
+            self.end_envelope_move();
             Arc::make_mut(&mut self.directory).record_heartbeat(self.now);
             self.broadcast(&Message::Told(self.now));
         }

@@ -156,6 +156,7 @@ impl Command {
             Self::Direct { name: Name::Setting(..) | Name::EarlierTenant(_), .. } => {
                 Feature::TenantSettings.level()
             }
+            Self::Direct { name: Name::EnvelopesMoved, .. } => Feature::LocalEnvelopes.level(),
             Self::Open { kind, .. } if kind.has_limit() => Feature::Overdrafts.level(),
             Self::Open { currency, .. }
             | Self::Transfer { currency, .. }

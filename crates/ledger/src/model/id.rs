@@ -209,11 +209,12 @@ impl OrderId {
     }
 
     /// Its product, if that is an [`OrderKind::Main`].
+    #[inline]
     #[must_use]
     pub fn kind(self) -> Option<AccountKind> {
         Self::of_payee(self.payee())?;
-        let control = u8::try_from((self.0 & CONTROL_BITS) >> CONTROL_SHIFT).ok()?;
-        AccountKind::CONTROLS.into_iter().find(|kind| kind.control() == Some(control))
+        let control = usize::try_from((self.0 & CONTROL_BITS) >> CONTROL_SHIFT).ok()?;
+        AccountKind::CONTROLS.get(control.checked_sub(1)?).copied()
     }
 }
 

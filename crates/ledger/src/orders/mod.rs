@@ -11,6 +11,7 @@ pub(crate) mod dormancy;
 pub(crate) mod execution;
 pub(crate) mod mailbox;
 pub(crate) mod movement;
+pub(crate) mod new_share;
 pub(crate) mod open_orders;
 pub(crate) mod order;
 pub(crate) mod product;

@@ -13,7 +13,7 @@ use crate::accounts::buckets::Unsettled;
 use crate::collections::table::{Page, Record, Table};
 use crate::hash::{self, Fixed};
 use crate::model::account_kind::AccountKind;
-use crate::model::amount::Currency;
+use crate::model::amount::{Amount, Currency};
 use crate::model::id::{AccountId, OrderId, TenantId, Time};
 use crate::orders::order::Order;
 use crate::orders::product::{Links, NoProducts, Products, RefundWatch};
@@ -299,6 +299,16 @@ impl Orders {
                 self.endpoints.insert(id);
             }
         }
+    }
+
+    /// Lowers an order's balance in place. The order must have no links, and keep some money.
+    pub(crate) fn pay_out(&mut self, id: &OrderId, amount: Amount, body: Arc<[u8]>) {
+        let Some(StoredOrder { order, part }) = self.open.get_mut(id) else { return };
+        (order.balance, order.body) = (order.balance.saturating_sub(amount.minor()), body);
+        let sum = self.balances.entry((order.currency, order.kind())).or_default();
+        *sum = sum.saturating_sub(amount.minor().into());
+        let before = std::mem::replace(part, hash::word(order));
+        self.digest = self.digest.wrapping_sub(before.into()).wrapping_add((*part).into());
     }
 
     /// Removes an order that ends or becomes dormant.

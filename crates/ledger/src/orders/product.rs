@@ -19,6 +19,7 @@ use crate::model::id::{AccountId, OrderId, TenantId, Time, TransferId};
 use crate::model::order_kind::OrderKind;
 use crate::model::transaction_state::TransactionState;
 use crate::orders::movement::Payout;
+use crate::orders::new_share::NewShare;
 use crate::orders::order::Order;
 use crate::orders::step::{Report, Step};
 use crate::orders::unclaimed::Unclaimed;
@@ -41,6 +42,12 @@ pub trait Product {
         trigger: Trigger<'_>,
         present: Present<'_>,
     ) -> Result<Step, Rejection>;
+
+    /// The share that an action takes from an open envelope, if it takes one. [`Self::decide`] must
+    /// give the same result; the ledger can carry out this form with less work.
+    fn new_share(&self, _order: &Order, _action: &[u8], _now: Time) -> Option<NewShare> {
+        None
+    }
 
     /// The feature level that an input needs. Below it, the product is given undecodable bytes instead.
     /// Bytes that cannot be decoded need the first level.

@@ -15,6 +15,7 @@
 
 mod allowed;
 mod attachments;
+mod creation;
 mod deferred;
 mod transfer;
 
@@ -22,6 +23,7 @@ use bincode::{Decode, Encode};
 
 pub use self::allowed::Allowed;
 pub use self::attachments::{Attached, Attachments};
+pub use self::creation::Creation;
 pub use self::deferred::{Deferral, Deferred};
 use crate::collections::prefetch::prefetch;
 use crate::model::account_kind::AccountKind;

@@ -55,6 +55,8 @@ pub enum Name {
     /// A tenant that existed before settings did, with the level that the cluster was raised from.
     /// `None` stands for every tenant until all are listed. No command writes it.
     EarlierTenant(Option<TenantId>),
+    /// Exists for a day after new envelopes moved to their senders' shards. No command writes it.
+    EnvelopesMoved,
 }
 
 /// The value of a directory record. The enum is encoded, so new variants go at the end (A10).
@@ -181,6 +183,7 @@ impl Name {
             | Self::ClosedThrough(_)
             | Self::Setting(..)
             | Self::EarlierTenant(_)
+            | Self::EnvelopesMoved
             | Self::ProtectedByDefault(_) => true,
             Self::Asset(_, asset) => {
                 asset.is_asset() && Currency::from_code(asset.letters()).is_err()
@@ -214,6 +217,7 @@ impl Name {
             | Self::ApiKey(_)
             | Self::OverdraftCap(..)
             | Self::OverdraftUsed(..)
+            | Self::EnvelopesMoved
             | Self::Alias(..) => false,
         }
     }

@@ -47,6 +47,8 @@ pub struct Decided {
     /// The envelope shares that were claimed: the request's position in the batch, and the amount
     /// in minor units.
     pub shares: Vec<(u16, u32)>,
+    /// The envelopes that have ended, for the leader to cache.
+    pub ended_envelopes: Vec<OrderId>,
     /// The number of orders that were due, got a message or became dormant. They add history that
     /// the entry's size does not show.
     pub settled: u16,

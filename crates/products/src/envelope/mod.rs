@@ -12,6 +12,7 @@
 //! - An envelope is expired from the millisecond of its deadline, and what is left returns to the
 //!   sender.
 
+mod claims;
 mod draw;
 mod opened;
 mod order;
@@ -20,9 +21,10 @@ mod stored;
 use bincode::{Decode, Encode};
 use ledger::{AccountId, Amount, Plant, Rejection, Time};
 
+pub use claims::{Claims, can_receive};
 pub use draw::{Secret, lucky_share};
 pub(crate) use order::Envelopes;
-pub use order::{Action, Body, NewEnvelope, PAY_MS, Split, Terms, receiver};
+pub use order::{Action, Body, NewEnvelope, PAY_MS, Split, Terms, on_shard_of, receiver};
 
 use crate::division;
 use opened::Opened;
@@ -67,7 +69,7 @@ pub struct Envelope {
     division: Division,
     expires_at: Time,
     left: u64,
-    opened: Opened,
+    opened: Opened<Vec<u8>>,
 }
 
 impl Envelope {
@@ -109,17 +111,27 @@ impl Envelope {
     /// # Panics
     /// If what is left cannot be divided (I5).
     pub fn open(&self, receiver: AccountId, now: Time) -> Result<Opening, Rejection> {
-        let own = self.opened.of(receiver);
+        self.open_after(&self.opened, receiver, now)
+    }
+
+    /// [`Self::open`], with the claimed shares taken from elsewhere.
+    fn open_after(
+        &self,
+        opened: &Opened<impl AsRef<[u8]>>,
+        receiver: AccountId,
+        now: Time,
+    ) -> Result<Opening, Rejection> {
+        let own = opened.of(receiver);
         if let Some(share) = own.filter(|_| !Plant::SecondShare.is_on()) {
             return Ok(Opening::Again(share));
         }
-        if self.opened.len() == self.shares {
+        if opened.len() == self.shares {
             return Err(Rejection::EnvelopeEmpty);
         }
         if self.expires_at <= now {
             return Err(Rejection::EnvelopeExpired);
         }
-        let index = self.opened.len();
+        let index = opened.len();
         let count = |len: usize| u64::try_from(len).expect("at most a hundred");
         let minor = match &self.division {
             Division::Even => division::part(self.total.minor(), count(self.shares), count(index)),
@@ -144,7 +156,7 @@ impl Envelope {
         assert!(self.opened.len() < self.shares, "I5: an envelope has no more shares than it had");
         let left = self.left.checked_sub(share.amount.minor());
         self.left = left.expect("I5: an envelope has no more than its total");
-        self.opened.push(share);
+        opened::append(share, &mut self.opened.0);
     }
 
     /// The refund due to the sender: what is left once the envelope has expired.

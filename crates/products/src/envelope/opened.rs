@@ -1,41 +1,20 @@
-//! The claimed shares in their stored form. A new claim copies the earlier ones without decoding
-//! them.
+//! The claimed shares in their stored form, which is searched without decoding it.
 
-use bincode::de::Decoder;
-use bincode::de::read::Reader;
-use bincode::error::DecodeError;
 use bincode::{Decode, Encode};
 use ledger::{AccountId, Amount};
 
 use super::Share;
 
 const RECEIVER_BYTES: usize = 16;
-const SHARE_BYTES: usize = 24;
+pub(super) const SHARE_BYTES: usize = 24;
 
 /// Consecutive shares: 16 bytes for the receiver and 8 for the amount, both little-endian.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Encode)]
-pub(super) struct Opened(Vec<u8>);
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub(super) struct Opened<Bytes>(pub(super) Bytes);
 
-/// Reserves capacity for every share, so a claim never reallocates and the allocator can reuse one
-/// block size.
-impl<C> Decode<C> for Opened {
-    fn decode<D: Decoder<Context = C>>(decoder: &mut D) -> Result<Self, DecodeError> {
-        const BYTES_MAX: usize = super::SHARES_MAX * SHARE_BYTES;
-        let (len, mut bytes) = (usize::decode(decoder)?, Vec::with_capacity(BYTES_MAX));
-        if len > BYTES_MAX {
-            return Err(DecodeError::LimitExceeded);
-        }
-        bytes.resize(len, 0);
-        decoder.reader().read(&mut bytes)?;
-        Ok(Self(bytes))
-    }
-}
-
-bincode::impl_borrow_decode!(Opened);
-
-impl Opened {
-    pub(super) const fn len(&self) -> usize {
-        self.0.len() / SHARE_BYTES
+impl<Bytes: AsRef<[u8]>> Opened<Bytes> {
+    pub(super) fn len(&self) -> usize {
+        self.0.as_ref().len() / SHARE_BYTES
     }
 
     /// The shares, oldest first.
@@ -48,14 +27,14 @@ impl Opened {
         self.shares().find(|share| share.starts_with(&receiver)).map(read)
     }
 
-    pub(super) fn push(&mut self, Share { receiver, amount }: Share) {
-        self.0.extend_from_slice(&receiver.to_u128().to_le_bytes());
-        self.0.extend_from_slice(&amount.minor().to_le_bytes());
-    }
-
     fn shares(&self) -> impl Iterator<Item = &[u8; SHARE_BYTES]> {
-        self.0.as_chunks().0.iter()
+        self.0.as_ref().as_chunks().0.iter()
     }
+}
+
+pub(super) fn append(Share { receiver, amount }: Share, to: &mut Vec<u8>) {
+    to.extend_from_slice(&receiver.to_u128().to_le_bytes());
+    to.extend_from_slice(&amount.minor().to_le_bytes());
 }
 
 fn read(share: &[u8; SHARE_BYTES]) -> Share {

@@ -12,19 +12,19 @@
 use bincode::{Decode, Encode};
 use ledger::lists::Listing;
 use ledger::{
-    AccountId, AccountKind, Amount, Effect, Feature, Input, Movement, Order, OrderId, Payout,
-    Present, Product, Rejection, Step, Time, Trigger, codec,
+    AccountId, Amount, Effect, Feature, Input, Movement, NewShare, Order, OrderId, Payout, Present,
+    Product, Rejection, Step, Time, Trigger, codec,
 };
 
-use super::{Division, Envelope, OPEN_MS, Opening, Secret, Share};
+use super::{Claims, Division, Envelope, OPEN_MS, Opening, Secret, Share};
 use crate::event::EventKind;
 use crate::{feature, lists};
 
 /// How long an envelope waits to be paid: 15 minutes in log time.
 pub const PAY_MS: u64 = 15 * 60 * 1_000;
 
-/// Capacity for a fully claimed envelope, so that encoding never reallocates.
-const BYTES: usize = 2_560;
+/// Capacity for an envelope without shares or named receivers.
+const BYTES: usize = 128;
 
 /// The full payload of a command that creates an envelope.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -93,7 +93,7 @@ impl Body {
         codec::get_hot(&order.body).expect("a stored envelope body decodes")
     }
 
-    const fn open_ms(&self) -> u64 {
+    pub(super) const fn open_ms(&self) -> u64 {
         if self.ttl_ms == 0 { OPEN_MS } else { self.ttl_ms }
     }
 
@@ -115,6 +115,12 @@ pub(super) fn encode(content: &impl Encode) -> Vec<u8> {
 pub fn receiver(action: &[u8]) -> Option<AccountId> {
     let Action::Open { receiver } = codec::get_hot(action).ok()?;
     Some(receiver)
+}
+
+/// An envelope's id with its sender's slot. Below [`Feature::LocalEnvelopes`], the slot is a hash.
+#[must_use]
+pub fn on_shard_of(sender: AccountId, envelope: OrderId) -> OrderId {
+    OrderId::in_slot(envelope.to_u128(), sender.slot())
 }
 
 pub(crate) struct Envelopes;
@@ -144,6 +150,12 @@ impl Product for Envelopes {
         }
     }
 
+    fn new_share(&self, order: &Order, action: &[u8], now: Time) -> Option<NewShare> {
+        let claims = Claims::of(order);
+        let Ok(Opening::New(share)) = claims.open(receiver(action)?, now) else { return None };
+        Some(claims.take(share))
+    }
+
     fn level(&self, input: Input<'_>) -> u32 {
         feature::of_input::<NewEnvelope, Action>(input)
     }
@@ -159,10 +171,9 @@ impl Product for Envelopes {
     }
 
     fn listing(&self, order: &Order) -> Option<Listing> {
-        // This runs for every claim, so it avoids copying the shares.
         let (sender, is_paid) = codec::peek_hot(&order.body).ok()?;
         let state = match order.ended_at {
-            Some(_) if Body::of(order).envelope.left == 0 => lists::ENVELOPE_EMPTY,
+            Some(_) if Claims::of(order).shares_left() == Some(0) => lists::ENVELOPE_EMPTY,
             Some(_) => lists::ENVELOPE_EXPIRED,
             None if is_paid => lists::ENVELOPE_OPEN,
             None => lists::ENVELOPE_UNPAID,
@@ -221,30 +232,14 @@ fn pay(
 }
 
 fn open(order: &Order, receiver: AccountId, now: Time) -> Result<Step, Rejection> {
-    // Reserved ids and order ids are not accounts on any shard.
-    if AccountKind::reserves(receiver) || OrderId::of_payee(receiver).is_some() {
-        return Err(Rejection::AccountNotFound);
-    }
-    let mut body = Body::of(order);
-    if !body.is_paid {
-        return Err(Rejection::OrderNotFound);
-    }
-    let share = |share: Share| u32::try_from(share.amount.minor()).expect("below its cap");
-    match body.envelope.open(receiver, now)? {
-        Opening::Again(again) => Ok(Step::unchanged(order).with(Effect::Share(share(again)))),
-        Opening::New(new) => {
-            body.envelope.keep(new);
-            let paid_at = Time(body.envelope.expires_at.0.saturating_sub(body.open_ms()));
-            let payout =
-                Movement::pay([Payout { receiver, amount: new.amount }]).agreed_at(paid_at);
-            let step = body.step().post(payout).with(Effect::Share(share(new)));
-            if body.envelope.left > 0 {
-                return Ok(step);
-            }
-            let emptied = EventKind::EnvelopeEmptied { total: body.envelope.total };
-            Ok(step.report(emptied.to(body.sender)).end())
+    let claims = Claims::of(order);
+    Ok(match claims.open(receiver, now)? {
+        Opening::New(share) => claims.take(share).step(order),
+        Opening::Again(share) => {
+            let minor = u32::try_from(share.amount.minor()).expect("below its cap");
+            Step::unchanged(order).with(Effect::Share(minor))
         }
-    }
+    })
 }
 
 /// Refunds what was not claimed.

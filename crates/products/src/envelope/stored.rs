@@ -1,7 +1,10 @@
 //! The bytes of an envelope and of its terms.
 
+use ledger::codec;
+
+use super::opened::{self, Opened, SHARE_BYTES};
 use super::order::encode;
-use super::{Body, NewEnvelope, Terms};
+use super::{Body, Envelope, NewEnvelope, Share, Terms};
 use crate::stored::layout;
 
 layout! {
@@ -22,4 +25,52 @@ impl Terms {
         // The bytes of a `NewEnvelope`, without a copy of the named shares.
         if ttl_ms == 0 { encode(self) } else { encode(&(self, ttl_ms)) }
     }
+}
+
+/// A [`Body`] whose shares stay in its bytes.
+///
+/// ```text
+/// fixed fields | amount left | length of the shares | shares | later sections
+/// ```
+#[derive(Debug)]
+pub(super) struct InPlace<'a> {
+    /// Everything but the shares.
+    pub(super) head: Body,
+    pub(super) opened: Opened<&'a [u8]>,
+    fixed: &'a [u8],
+    sections: &'a [u8],
+}
+
+impl<'a> InPlace<'a> {
+    pub(super) fn read(bytes: &'a [u8]) -> Option<Self> {
+        let ((sender, is_paid, total, shares, division, expires_at), length) =
+            codec::take_hot(bytes).ok()?;
+        let (fixed, rest) = bytes.split_at_checked(length)?;
+        let (left, rest) = number(rest)?;
+        let (length, rest) = number(rest)?;
+        let (claimed, sections) = rest.split_at_checked(length.try_into().ok()?)?;
+        let ttl_ms = number(sections).map_or(0, |(ttl_ms, _)| ttl_ms);
+        let envelope =
+            Envelope { total, shares, division, expires_at, left, opened: Opened::default() };
+        let head = Body { sender, is_paid, envelope, ttl_ms };
+        Some(Self { head, opened: Opened(claimed), fixed, sections })
+    }
+
+    /// The body's bytes with one more share, after which `left` minor units remain.
+    pub(super) fn with_share(&self, share: Share, left: u64) -> Vec<u8> {
+        let length = self.opened.0.len().saturating_add(SHARE_BYTES);
+        let parts = [self.fixed.len(), size_of::<[u64; 2]>(), length, self.sections.len()];
+        let mut bytes = Vec::with_capacity(parts.iter().sum::<usize>().next_power_of_two());
+        bytes.extend_from_slice(self.fixed);
+        bytes.extend_from_slice(&left.to_le_bytes());
+        bytes.extend_from_slice(&(length as u64).to_le_bytes());
+        bytes.extend_from_slice(self.opened.0);
+        opened::append(share, &mut bytes);
+        bytes.extend_from_slice(self.sections);
+        bytes
+    }
+}
+
+fn number(bytes: &[u8]) -> Option<(u64, &[u8])> {
+    bytes.split_first_chunk().map(|(number, rest)| (u64::from_le_bytes(*number), rest))
 }

@@ -10,6 +10,8 @@
     reason = "a panic fails the test"
 )]
 
+mod short_path;
+
 use std::collections::BTreeMap;
 
 use crate::world::{START, World, request};
@@ -90,6 +92,7 @@ proptest! {
             run.step(step);
         }
         run.finish();
+        run.shards.iter().for_each(short_path::assert_is_the_general_one);
     }
 }
 

@@ -507,3 +507,31 @@ fn card_money_that_stays_in_the_wallet_counts_against_the_class() {
         assert_eq!(scene.act(&action), over(40_000, Limit::Ever));
     }
 }
+
+#[test]
+fn an_authorization_from_before_the_raise_pays_one_envelope_on_its_senders_shard() {
+    use products::envelope::{Split, Terms, on_shard_of};
+
+    let mut scene = Scene::new(LEVEL_3, LAYOUTS[0], 1);
+    scene.protect();
+    let sender = scene.payer.account;
+    let id = |number: u128| OrderId::new(AccountKind::Envelope, number << 16, person(1).slot());
+    scene.authorize(id(1).payee(), 100);
+    scene.raise_level_to(LEVEL_3 + 1);
+    let mut send = |number| {
+        let order = on_shard_of(sender, id(number));
+        let terms = Terms { sender, total: minor(100), shares: 2, split: Split::Even }.encode();
+        let mut pay = crate::world::request(0, op::pays(scene.payer, order.payee(), 100));
+        pay.create_first(&Command::Make { order, currency: CNY, terms, seed: [0; 32] });
+        scene.command(pay.command)
+    };
+    assert_eq!([send(2), send(1)], [NEEDED, Ok(())]);
+    assert_eq!(scene.send(id(1).payee(), 100), NEEDED);
+
+    let is_moved =
+        |it: &Scene| it.groups.last().unwrap().ledger.directory().has_only_local_envelopes();
+    scene.pass(23 * HOUR_MS);
+    assert!(!is_moved(&scene), "gateways look for earlier envelopes for a day");
+    scene.pass(2 * HOUR_MS);
+    assert!(is_moved(&scene));
+}

@@ -60,10 +60,9 @@ impl Client {
         let (currency, seed) = (Currency::CNY, [self.session.rng.draw().to_le_bytes(); 4]);
         let seed = *seed.as_flattened().first_chunk().expect("four times eight");
         let make = self.request(Command::Make { order, currency, terms, seed });
-        self.session.ask(make).await.ok()?;
         let leg = Leg { debit: sender, credit: order.payee(), amount: total };
         let pay = self.request(accounts::transfer(leg));
-        self.session.ask(pay).await.ok()?;
+        self.session.create_and_pay(make, pay).await.ok()?;
         self.oracle().sent(order);
         Some(order)
     }

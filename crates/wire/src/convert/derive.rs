@@ -47,7 +47,7 @@ pub fn derived_hold(tenant: TenantId, key: Key, debit: AccountId) -> HoldId {
     HoldId::in_slot(shaped(hash(b"paycore/hold", tenant, &scope), key), debit.slot())
 }
 
-/// The id of a new envelope. Its slot is a hash, which spreads the load of claims over the shards.
+/// The id of a new envelope, before [`products::envelope::on_shard_of`] gives it its sender's slot.
 #[must_use]
 pub fn derived_envelope(tenant: TenantId, key: Key, sender: AccountId) -> OrderId {
     let scope = [key.to_u128().to_be_bytes(), sender.to_u128().to_be_bytes()].concat();

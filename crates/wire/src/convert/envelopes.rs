@@ -3,7 +3,7 @@
 use ledger::{Command, Currency, Order, Time};
 use products::customer::{Payment, Way};
 use products::envelope::{
-    Action, Body, Division, Envelope, OPEN_MS, SHARES_MAX, Share, Split, Terms,
+    Action, Body, Division, Envelope, OPEN_MS, SHARES_MAX, Share, Split, Terms, on_shard_of,
 };
 use prost_types::Duration;
 
@@ -28,12 +28,21 @@ pub struct NewOrder {
     pub pay: Intent,
 }
 
+/// Where a new envelope is kept.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum EnvelopeShard {
+    /// With [`ledger::Feature::LocalEnvelopes`].
+    OfSender,
+    OfKey,
+}
+
 /// Parses a request to create an envelope. `seed` is 32 random bytes from the operating system. If
 /// the request is retried, the first seed counts.
 pub fn new_envelope<'a>(
     asked: &v1::CreateEnvelopeRequest,
     context: impl Into<TenantContext<'a>>,
     seed: [u8; 32],
+    shard: EnvelopeShard,
 ) -> Result<NewOrder, Refusal> {
     let context = context.into();
     let tenant = context.tenant;
@@ -53,6 +62,7 @@ pub fn new_envelope<'a>(
     let (((sender, (total, currency)), (split, shares)), (from, ttl_ms)) = fields.done(read)?;
 
     let order = derived_envelope(tenant, key, sender);
+    let order = if shard == EnvelopeShard::OfSender { on_shard_of(sender, order) } else { order };
     let terms = Terms { sender, total, shares, split }.encode_lasting(ttl_ms);
     let make = intent(key, tenant, Command::Make { order, currency, terms, seed });
     let (debit, credit, amount) = (sender, order.payee(), total);

@@ -108,6 +108,7 @@ fn directory_change(name: &Name, record: &Record) -> Option<(TenantId, Privilege
         | Name::Shard(_)
         | Name::Alias(..)
         | Name::OverdraftUsed(..)
+        | Name::EnvelopesMoved
         | Name::EarlierTenant(_) => return None,
         Name::ApiKey(name) => {
             let (tenant, detail) = api_key(record);

@@ -122,6 +122,9 @@ impl Ledger {
         action: &[u8],
         fetched: &Fetched,
     ) -> Result<Option<Dispatch>, Rejection> {
+        if self.pay_share(position, *tenant, id, action) {
+            return Ok(None);
+        }
         let order = self.any_order(&id, fetched).filter(|order| order.tenant == *tenant);
         let order = order.ok_or(Rejection::OrderNotFound)?.clone();
         let step = self.decide_action(position, &order, action, Some(command), fetched)?;

@@ -2,9 +2,10 @@
 //!
 //! A trigger comes from a command (`calls`), a transfer (`paid`), another order (`messages`) or a deadline (`due`). `run` gets the
 //! product's step, validates it and carries it out, with `post` for its journal and `made` for an
-//! order that it creates.
+//! order that it creates. `creation` and `shares` are the short paths of an envelope.
 
 mod calls;
+mod creation;
 mod due;
 mod financing;
 mod made;
@@ -12,6 +13,7 @@ mod messages;
 mod paid;
 mod post;
 mod run;
+mod shares;
 
 pub(crate) use calls::NewOrder;
 pub(crate) use due::timer_budget;

@@ -116,23 +116,11 @@ impl Ledger {
             self.report_not_received(order.id, payout, why);
         }
         // No key waits for these payments. A refused one comes back as unclaimed money.
-        for (leg, Payout { receiver, amount }) in away {
-            let payment = Payment {
-                transfer,
-                debit: order.id.payee(),
-                credit: receiver,
-                amount,
-                currency: order.currency,
-                kind,
-                leg,
-                is_whole: false,
-                reverses: None,
-                financing: None,
-                value_date: None,
-                sent_on: self.sending_day(),
-                origin: self.payout_origin(order, movement),
-            };
-            self.channels.pay(self.shard_of(&receiver), payment);
+        for (leg, payout) in away {
+            let plain = self.remote_payout(position, order.id, order.currency, payout);
+            let origin = self.payout_origin(order, movement);
+            self.channels
+                .pay(self.shard_of(&payout.receiver), Payment { kind, leg, origin, ..plain });
         }
         for payout in credited {
             if movement.is_refund {
@@ -145,6 +133,32 @@ impl Ledger {
             self.write_order(paid, &step);
         }
         Ok(financed.dispatch)
+    }
+
+    /// The message for a payout to another shard, as a journal's first leg and without an origin.
+    #[inline]
+    pub(super) fn remote_payout(
+        &self,
+        position: u16,
+        order: OrderId,
+        currency: Currency,
+        Payout { receiver, amount }: Payout,
+    ) -> Payment {
+        Payment {
+            transfer: self.transfer_at(position),
+            debit: order.payee(),
+            credit: receiver,
+            amount,
+            currency,
+            kind: JournalKind::Order,
+            leg: 0,
+            is_whole: false,
+            reverses: None,
+            financing: None,
+            value_date: None,
+            sent_on: self.sending_day(),
+            origin: None,
+        }
     }
 
     fn route(

@@ -3,6 +3,7 @@
 use crate::cross_shard::dispatch::Dispatch;
 use crate::feature::Feature;
 use crate::ledger::Ledger;
+use crate::model::account_kind::AccountKind;
 use crate::model::id::{OrderId, TransferId};
 use crate::orders::order::Order;
 use crate::orders::product::{Present, Product, Trigger};
@@ -187,6 +188,9 @@ impl Ledger {
         self.list_order(&before, &order);
         if step.next == Next::End {
             self.orders.remove(&order.id);
+            if order.id.kind() == Some(AccountKind::Envelope) {
+                self.output.ended_envelopes.push(order.id);
+            }
             self.recent.keep_order(self.now, order);
         } else {
             self.orders.put(order);

@@ -18,7 +18,7 @@ use crate::model::id::AccountId;
 use crate::model::key::Operation;
 use crate::model::value_date::ValueDate;
 use crate::protocol::audit::{Attribution, AuditRecord};
-use crate::protocol::batch::{Command, Request};
+use crate::protocol::batch::{Command, Creation, Request};
 use crate::{codec, hash};
 
 /// The encoded number of [`Command::Attached`].
@@ -42,9 +42,11 @@ pub struct Attachments {
     pub owner: Option<u128>,
     /// The restricted credential that sent a freeze or an action, from feature level 4 on.
     pub credential: Option<CredentialKind>,
+    /// The envelope to create before the command pays it, from feature level 4 on.
+    pub creation: Option<Box<Creation>>,
 }
 
-extended!(codec Attachments { annotation, batch, protected; attribution + operator_write + value_date + owner + credential });
+extended!(codec Attachments { annotation, batch, protected; attribution + operator_write + value_date + owner + credential + creation });
 
 impl Attachments {
     /// The feature level that a shard needs for them.
@@ -54,6 +56,9 @@ impl Attachments {
     /// it yet ignores them. Likewise, they attach an operator's write or an owner only at level 3,
     /// and a credential only at level 4, when every node can read it.
     pub(crate) fn level(&self) -> u32 {
+        if self.creation.is_some() {
+            return Feature::LocalEnvelopes.level();
+        }
         if self.value_date.is_some() {
             return Feature::ValueDates.level();
         }

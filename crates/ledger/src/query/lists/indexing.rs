@@ -119,7 +119,8 @@ impl Ledger {
 
     fn write_to_disk(&mut self, LiveEntry { id, tenant, position, listing, .. }: LiveEntry) {
         for scope in listing.scopes(tenant) {
-            self.recent.keep_child(self.now, (scope.parent(), position), &id.to_be_bytes());
+            let parent = self.live_index.parent_of(scope);
+            self.recent.keep_child(self.now, (parent, position), &id.to_be_bytes());
         }
     }
 }

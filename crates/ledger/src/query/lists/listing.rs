@@ -82,7 +82,7 @@ impl Hold {
 }
 
 /// One index: a tenant's objects of one kind in one state, either all or those of one account.
-#[derive(Clone, Copy, Debug, Hash, Encode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode)]
 pub(super) struct Scope {
     pub(super) tenant: TenantId,
     pub(super) kind: ListKind,

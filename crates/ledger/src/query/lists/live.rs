@@ -11,7 +11,7 @@ use super::window::{Slice, Window};
 use crate::collections::table::{Page, Record, Table};
 use crate::hash;
 use crate::model::id::TenantId;
-use crate::protocol::child::Sequence;
+use crate::protocol::child::{Parent, Sequence};
 
 /// An object's position and listing.
 #[derive(Clone, Copy, Debug, Hash, Encode, Decode)]
@@ -47,11 +47,22 @@ pub(crate) struct LiveIndex {
     /// Keyed by the scope's hash to save memory. Readers check each object, so a collision is harmless.
     by_scope: BTreeMap<(u64, Sequence), u128>,
     digest: u128,
+    /// The last scope of a whole tenant that was named. A name costs a SHA-256.
+    named: Option<(Scope, Parent)>,
 }
 
 impl LiveIndex {
     pub(crate) fn new() -> Self {
-        Self { entries: Table::new(), by_scope: BTreeMap::new(), digest: 0 }
+        Self { entries: Table::new(), by_scope: BTreeMap::new(), digest: 0, named: None }
+    }
+
+    /// [`Scope::parent`], from the cache if possible.
+    pub(super) fn parent_of(&mut self, scope: Scope) -> Parent {
+        match self.named {
+            Some((known, parent)) if known == scope => parent,
+            _ if scope.account.is_some() => scope.parent(),
+            _ => self.named.insert((scope, scope.parent())).1,
+        }
     }
 
     pub(super) fn get(&self, kind: ListKind, id: u128) -> Option<LiveEntry> {

@@ -98,6 +98,7 @@ fn attached(command: Command) -> Command {
             value_date: None,
             owner: None,
             credential: None,
+            creation: None,
         };
     });
     request.command

@@ -130,8 +130,15 @@ impl WalletAction {
                 let expires = expiry(currency, ttl_ms, AUTHORIZED_MS_MAX)?;
                 let (id, method) =
                     (AuthorizationId::new(nonce, now), method(&body, verification, now)?);
-                let bound = |(payee, amount)| Authorized { id, method, payee, amount, expires };
-                add_bound(&mut body, payments.into_iter().map(bound).collect())?;
+                let bound = payments.into_iter().map(|(payee, amount)| Authorized {
+                    id,
+                    method,
+                    payee: body.placed(payee, present),
+                    amount,
+                    expires,
+                });
+                let bound = bound.collect();
+                add_bound(&mut body, bound)?;
                 WalletEvent::Created(id, method)
             }
             Self::AuthorizeStanding { nonce, proof: _, terms, currency, ttl_ms } => {

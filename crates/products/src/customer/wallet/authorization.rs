@@ -3,10 +3,11 @@
 use std::fmt;
 
 use bincode::{Decode, Encode};
-use ledger::{AccountId, Amount, OrderId, Time};
+use ledger::{AccountId, AccountKind, Amount, OrderId, Time};
 
 use crate::credit::order::Instalments;
 use crate::customer::CardId;
+use crate::envelope;
 
 /// Maximum authorized payments waiting in one wallet: enough for the longest multi-leg transfer.
 pub const AUTHORIZED_MAX: usize = ledger::batch::LEGS_MAX;
@@ -105,6 +106,19 @@ impl Payee {
             Self::AccountOnCredit(_, terms) | Self::CardOnCredit(_, terms) => Some(terms),
             Self::Account(_) | Self::Card(_) | Self::TopUp(_) => None,
         }
+    }
+
+    #[must_use]
+    pub fn envelope(self) -> Option<OrderId> {
+        let Self::Account(id) = self else { return None };
+        OrderId::of_payee(id).filter(|order| order.kind() == Some(AccountKind::Envelope))
+    }
+
+    /// The same payee, with an envelope moved to its payer's shard. Requests name an envelope by its
+    /// hash alone, so that they are the same before and after [`ledger::Feature::LocalEnvelopes`].
+    #[must_use]
+    pub fn on_shard_of(self, payer: AccountId) -> Self {
+        self.envelope().map_or(self, |id| Self::of(envelope::on_shard_of(payer, id).payee()))
     }
 
     /// The payee of a transfer. All of a charge's ids map to the same payee.

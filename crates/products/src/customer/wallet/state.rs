@@ -1,7 +1,7 @@
 //! A wallet's authorizations, and how a payment or a change of settings uses one.
 
 use bincode::{Decode, Encode};
-use ledger::{Amount, Limit, Present, Rejection, Report, Time};
+use ledger::{Amount, Feature, Limit, Present, Rejection, Report, Time};
 
 use super::guard::Revocable;
 use super::limits::attested_limit;
@@ -40,6 +40,11 @@ impl Body {
         self.wallet.standing.iter().filter(move |one| now < one.expires)
     }
 
+    /// A payee under the id that a new payment gives it.
+    pub(super) fn placed(&self, payee: Payee, present: Present<'_>) -> Payee {
+        if present.has(Feature::LocalEnvelopes) { payee.on_shard_of(self.account) } else { payee }
+    }
+
     /// Consumes the authorization for a payment. An unprotected account does not need one.
     pub(in crate::customer) fn authorize(
         &mut self,
@@ -52,9 +57,11 @@ impl Body {
         self.check_unlocked(now)?;
         self.drop_expired(now);
         let used = |id, method| WalletEvent::Used { id, method, payee, amount }.to(account);
-        let authorized = &mut self.wallet.authorized;
         // Newest first, because a payer who hits one method's limit verifies again with another.
-        let place = authorized.iter().rposition(|one| (one.payee, one.amount) == (payee, amount));
+        let place = self.wallet.authorized.iter().rposition(|one| {
+            one.amount == amount && self.placed(one.payee, present) == self.placed(payee, present)
+        });
+        let authorized = &mut self.wallet.authorized;
         if let Some(Authorized { id, method, .. }) = place.map(|place| authorized.remove(place)) {
             let limit = attested_limit(method, present.directory, now);
             return Ok(Consent { is_verified: true, limit, event: used(id, Some(method)) });

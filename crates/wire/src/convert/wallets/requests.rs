@@ -74,6 +74,18 @@ impl NewAuthorization {
         orders.any(|order| order.kind() == Some(AccountKind::Repayment))
     }
 
+    #[must_use]
+    pub fn pays_envelope(&self) -> bool {
+        self.payments.iter().any(|(payee, _)| payee.envelope().is_some())
+    }
+
+    /// Names its envelopes as the ledger does with [`ledger::Feature::LocalEnvelopes`].
+    pub fn move_envelopes(&mut self) {
+        for (payee, _) in &mut self.payments {
+            *payee = payee.on_shard_of(self.owner.account);
+        }
+    }
+
     /// The action, given the password's proof if there is a password.
     #[must_use]
     pub fn action(&self, proof: Option<Proof>) -> WalletAction {

@@ -1,0 +1,54 @@
+//! Creates an envelope at the position of the request that pays it.
+
+use crate::feature::Feature;
+use crate::history::cold::ColdName;
+use crate::history::fetched::Fetched;
+use crate::ledger::Ledger;
+use crate::model::account_kind::AccountKind;
+use crate::model::key::ScopedKey;
+use crate::orders::product::Input;
+use crate::protocol::batch::{Creation, Request};
+use crate::protocol::outcome::Answer;
+use crate::protocol::rejection::Rejection;
+
+impl Ledger {
+    pub(crate) fn missing_for_creation(
+        &self,
+        creation: &Creation,
+        payment: &Request,
+        may_be_cold: &impl Fn(&ScopedKey) -> bool,
+        ask: &mut impl FnMut(ColdName),
+    ) {
+        self.missing_outcome(creation.scoped_key(payment), may_be_cold, ask);
+        self.missing_order(creation.order, Input::Terms(&creation.terms), ask);
+    }
+
+    /// Applies a payment's creation. Returns the rejection, if the payment must not follow.
+    #[inline(never)]
+    pub(crate) fn create_first(
+        &mut self,
+        position: u16,
+        creation: &Creation,
+        payment: &Request,
+        fingerprint: u128,
+        fetched: &Fetched,
+    ) -> Option<Answer> {
+        let refuse = |why| Some(Answer { outcome: Err(why), replayed: false });
+        // Other orders can be dormant or answer later, which a shared position does not allow for.
+        let is_envelope = creation.order.kind() == Some(AccountKind::Envelope);
+        if !is_envelope || !self.has(Feature::LocalEnvelopes) {
+            return refuse(Rejection::InvalidCommand);
+        }
+        // The key may have paid this envelope on another shard, before the feature was in force.
+        // Such a retry must not create a second one.
+        let scoped = payment.scoped_key();
+        let pending = self.channels.by_key(&scoped).map(|(_, it)| it.fingerprint);
+        let used_for = pending.or_else(|| self.kept(&scoped, fetched).map(|it| it.fingerprint));
+        if used_for.is_some_and(|other| other != fingerprint) {
+            return refuse(Rejection::KeyReused);
+        }
+        let (make, fingerprint) = creation.request(payment);
+        let said = self.apply_once(position, &make, fingerprint, fetched, None);
+        said.now().filter(|answer| answer.outcome.is_err())
+    }
+}

@@ -1,0 +1,87 @@
+//! The short path of a claim that pays a share.
+//!
+//! Invariant: it writes exactly what [`crate::NewShare::step`] would, so it needs no feature level.
+//! Whatever is unusual, such as a receiver that cannot be credited, is left to the general path.
+
+use crate::cross_shard::deliver::credited;
+use crate::history::journal::{Journal, PostedLeg, Remote};
+use crate::ledger::Ledger;
+use crate::model::account_kind::{AccountKind, Side};
+use crate::model::id::{OrderId, TenantId};
+use crate::model::posting::JournalKind;
+use crate::orders::movement::Payout;
+use crate::orders::new_share::NewShare;
+use crate::orders::order::Order;
+use crate::orders::step::Step;
+use crate::protocol::message::payment::{Origin, Payment};
+
+const KIND: JournalKind = JournalKind::Order;
+
+impl Ledger {
+    /// Returns whether the action took a share. If not, nothing has changed.
+    pub(super) fn pay_share(
+        &mut self,
+        position: u16,
+        tenant: TenantId,
+        id: OrderId,
+        action: &[u8],
+    ) -> bool {
+        // During the migration of lists, any step may have to list its order.
+        id.kind() == Some(AccountKind::Envelope)
+            && !self.is_migrating()
+            && self.try_share(position, tenant, id, action).is_some()
+    }
+
+    fn try_share(
+        &mut self,
+        position: u16,
+        tenant: TenantId,
+        id: OrderId,
+        action: &[u8],
+    ) -> Option<()> {
+        let order = self.orders.get(&id).filter(|order| order.tenant == tenant)?;
+        let product = self.products.product(AccountKind::Envelope.into())?;
+        let share = product.new_share(order, action, self.now)?;
+        let (minor, NewShare { payout, agreed_at, body, last }) = (share.minor(), share);
+        let balance = order.balance.checked_sub(payout.amount.minor());
+        let balance = balance.filter(|left| (*left == 0) == last.is_some())?;
+        let origin = self.origin(tenant, Some(agreed_at));
+        let legs = [self.share_leg(order, payout, origin)?];
+        let emptied = last.is_some().then(|| Order { balance, ..order.clone() });
+        let currency = order.currency;
+
+        self.write(position, &Journal::new(KIND, &legs));
+        if self.is_here(&payout.receiver) {
+            self.report_received(id, payout);
+        } else {
+            let payment = Payment { origin, ..self.remote_payout(position, id, currency, payout) };
+            self.channels.pay(self.shard_of(&payout.receiver), payment);
+        }
+        match emptied {
+            Some(order) => self.write_order(order, &Step::new(body, None).report(last).end()),
+            None => self.orders.pay_out(&id, payout.amount, body.into()),
+        }
+        self.output.shares.push((position, minor));
+        Some(())
+    }
+
+    #[inline]
+    fn share_leg(
+        &self,
+        order: &Order,
+        Payout { receiver, amount }: Payout,
+        origin: Option<Origin>,
+    ) -> Option<PostedLeg> {
+        let control = self.system_account(AccountKind::Envelope, order.currency);
+        let debit = control.moved(Side::Debit, amount).ok()?;
+        if !self.is_here(&receiver) {
+            let due = self.due_to(&receiver, order.currency);
+            return self.remote_leg(debit, &due, amount, receiver).ok();
+        }
+        let account = self.payee(&receiver).ok().filter(|it| it.currency == order.currency)?;
+        self.check_visible(origin, &account).ok()?;
+        let credit = credited(&account, KIND, amount).ok()?;
+        let remote = Some(Remote { account: order.id.payee(), transfer: None });
+        Some(PostedLeg { debit, credit, amount, remote })
+    }
+}

@@ -1,0 +1,60 @@
+//! The request that creates an envelope, attached to the request that pays it.
+//!
+//! Each of the two keeps its own fingerprint and outcome. So sending them together has the same
+//! result as sending them one after the other, and a retry may use either form.
+
+use bincode::{Decode, Encode};
+
+use crate::codec;
+use crate::model::amount::Currency;
+use crate::model::annotation::Annotation;
+use crate::model::id::OrderId;
+use crate::model::key::{Operation, ScopedKey};
+use crate::protocol::batch::{Command, Request, SEED_BYTES, command_fingerprint};
+
+/// The fields of a [`Command::Make`], and its annotation.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Creation {
+    pub(crate) order: OrderId,
+    currency: Currency,
+    pub(crate) terms: Vec<u8>,
+    seed: [u8; SEED_BYTES],
+    annotation: Annotation,
+}
+
+impl Creation {
+    pub(crate) const fn scoped_key(&self, payment: &Request) -> ScopedKey {
+        let Request { key, tenant, .. } = *payment;
+        ScopedKey { key, subject: self.order.to_u128(), tenant, operation: Operation::Make }
+    }
+
+    /// The request that it stands for, and that request's fingerprint.
+    pub(crate) fn request(&self, payment: &Request) -> (Request, u128) {
+        let Self { order, currency, terms, seed, annotation } = self.clone();
+        let command = Command::Make { order, currency, terms, seed };
+        let mut request = Request { key: payment.key, tenant: payment.tenant, command };
+        if !annotation.is_empty() {
+            request.attach(|it| it.annotation = annotation);
+        }
+        let mut bytes = Vec::with_capacity(128);
+        codec::put_hot(&request.command, &mut bytes);
+        let fingerprint = command_fingerprint(&request.command, &bytes);
+        (request, fingerprint)
+    }
+}
+
+impl Request {
+    /// Makes this payment create its envelope first. `make` is a [`Command::Make`] on the same
+    /// shard; any other command is ignored.
+    pub fn create_first(&mut self, make: &Command) {
+        let Command::Make { order, currency, terms, seed } = make.bare().clone() else { return };
+        let annotation = make.attachments().map(|it| it.annotation.clone()).unwrap_or_default();
+        let creation = Creation { order, currency, terms, seed, annotation };
+        self.attach(|it| it.creation = Some(Box::new(creation)));
+    }
+
+    #[inline]
+    pub(crate) fn creation(&self) -> Option<&Creation> {
+        self.command.attachments()?.creation.as_deref()
+    }
+}
