@@ -74,6 +74,12 @@ impl Replica {
         cold::may_have_outcome(&cold, cold.newest(), scoped)
     }
 
+    /// Like [`Self::may_be_cold`], for any record.
+    #[must_use]
+    pub fn may_be_stored(&self, name: &ColdName) -> bool {
+        self.shard.checkpoints.cold().maybe(cold::filter_of_name(name))
+    }
+
     #[must_use]
     pub fn clock(&self) -> &ClusterClock {
         &self.group.clock

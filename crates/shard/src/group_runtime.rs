@@ -12,6 +12,7 @@
 
 mod backfill;
 mod batching;
+mod claims;
 mod external_calls;
 mod relaying;
 mod sealing;
@@ -30,7 +31,7 @@ use consensus::{Applied, Group, Leadership, ProposeError, Refused, ShardEffects}
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use ledger::batch::Batch;
-use ledger::{Ledger, Plant, Shards, Time};
+use ledger::{ColdName, ColdValue, Ledger, Plant, Shards, Time};
 use tokio::sync::mpsc;
 use wire::Failure;
 use wire::proto::cluster::{Frame, FrameAnswer, Leader};
@@ -67,6 +68,11 @@ enum End {
     },
     RoundBegan,
     Gathered,
+    Searched {
+        leader_term: u64,
+        /// `None` if a volume could not be read.
+        found: Option<Vec<(ColdName, ColdValue)>>,
+    },
     Carried {
         trip: Trip,
         receipt: Option<Receipt>,
@@ -178,6 +184,7 @@ impl<A: AccountActor> GroupRuntime<A> {
         let group = self.group.id();
         self.leader_terms = self.leader_terms.saturating_add(1);
         let mut leader_state = LeaderState::open(self.leader_terms, self.shard_count, group);
+        leader_state.cache_envelopes(self.group.queue_bytes());
         if self.group.clock().is_test_clock() {
             leader_state.accept_future_keys();
         }
@@ -288,6 +295,7 @@ impl<A: AccountActor> GroupRuntime<A> {
             }
             End::RoundBegan => self.round_began(),
             End::Gathered => self.is_gathering = false,
+            End::Searched { leader_term, found } => self.searched(leader_term, found),
             End::Carried { trip, receipt, leader_term } => {
                 self.carried(&trip, receipt.as_ref(), leader_term);
             }
@@ -303,6 +311,7 @@ impl<A: AccountActor> GroupRuntime<A> {
 
     /// Ends a step, and returns the works that it began.
     fn finish_step(&mut self) -> Vec<Work> {
+        self.continue_claims();
         self.carry();
         self.propose_waiting();
         std::mem::take(&mut self.works)

@@ -23,11 +23,12 @@ use group_commit::{GroupCommit, Refused, Ticket, Weight};
 use ledger::batch::{get_record, records};
 use ledger::directory::TABLES_AGE_MS_MAX;
 use ledger::{
-    Answer, Decided, GroupId, KEY_SKEW_MS, Operation, Outcome, Request, Said, ScopedKey, Shards,
-    Slot, Time,
+    Answer, Decided, GroupId, KEY_SKEW_MS, Key, Operation, Outcome, Request, Said, ScopedKey,
+    Shards, Slot, Time,
 };
 use wire::{Failure, Reply};
 
+use self::claims::{Claim, Crowd, Target};
 use crate::account::{AccountActor, AccountState, Accounts, Activity, Admission, QueuedRequest};
 use crate::cross_shard_batch::CrossShardBatch;
 use crate::frames::{Answered, FrameNo, Frames, Waiter};
@@ -37,6 +38,7 @@ use crate::proposer::{CLIENTS_WAITING_MAX, ENTRIES_IN_FLIGHT_MAX, Entry, LIMITS}
 use crate::run::{CrossShardBatchNo, Gathering, Load, Requests, Run};
 use crate::tally::Tally;
 
+mod claims;
 #[cfg(test)]
 mod tests;
 
@@ -94,6 +96,7 @@ pub struct LeaderState<A = AccountState> {
     accounts: Accounts<A>,
     /// The requests that account actors have released during this step.
     released: Vec<QueuedRequest>,
+    crowd: Crowd,
     pending: Pending,
     outgoing: Outgoing,
     effects: Vec<Effect>,
@@ -113,6 +116,7 @@ impl<A: AccountActor> LeaderState<A> {
             frames: Frames::default(),
             accounts: Accounts::default(),
             released: Vec::new(),
+            crowd: Crowd::new(group_id, 0),
             pending: Pending::default(),
             outgoing: Outgoing::default(),
             effects: Vec::new(),
@@ -262,6 +266,7 @@ impl<A: AccountActor> LeaderState<A> {
     /// Answers the pending requests that became final. Partial answers are sent only at the end of
     /// the step, so a request that is settled within its own entry causes none.
     fn follow(&mut self, decided: &Decided) {
+        self.crowd.note_ended(&decided.ended_envelopes);
         for (key, outcome) in &decided.finals {
             self.became_final(key, *outcome);
         }
@@ -350,35 +355,57 @@ impl<A: AccountActor> LeaderState<A> {
                 self.reply(waiter, None, Failure::InvalidRecord);
                 continue;
             };
-            let key = request.scoped_key();
-            let checked = self.shard_of(&request).map_err(Reply::Failure).and_then(|shard| {
-                books.with_shard(shard, |books| self.admit(&request, shard, now, books))
-            });
-            let away = match checked {
-                Ok(away) => away,
-                Err(reply) => {
-                    self.answer(waiter, key.operation, &reply);
+            let (key, record) = (request.scoped_key(), frame.records.slice(start..offset));
+            let shard = match self.shard_of(&request) {
+                Ok(shard) => shard,
+                Err(failure) => {
+                    self.reply(waiter, Some(key.operation), failure);
                     continue;
                 }
             };
-            let record = frame.records.slice(start..offset);
-            match self.accounts.submit(QueuedRequest { waiter, key, record, away }) {
-                Admission::Propose(request) => {
-                    self.outgoing.begin(&request.away);
-                    go.push(request);
-                }
-                Admission::Wait(away) => {
-                    self.outgoing.begin(&away);
-                    self.frames.defer(waiter);
-                }
-                Admission::Join => {}
-                Admission::Refuse => self.reply(waiter, Some(key.operation), Failure::Overloaded),
-            }
+            let target = Target::of(&request).filter(|_| !self.is_from_future(key.key, now));
+            go.extend(if let Some(target) = target {
+                let claim = Claim { waiter, request, record, shard, target };
+                books.with_shard(shard, |books| self.take_claim(claim, now, books))
+            } else {
+                let admitted = books.with_shard(shard, |it| self.admit(&request, shard, now, it));
+                self.submit(waiter, key, record, admitted)
+            });
         }
         // A malformed frame may have fewer records than it declares.
         let answered = self.answer_unread(number, read, frame.count);
         self.send(answered);
         go
+    }
+
+    /// Answers a request that was not admitted, or sends it to its actor. Returns it if it is to be
+    /// proposed now.
+    #[inline]
+    fn submit(
+        &mut self,
+        waiter: Waiter,
+        key: ScopedKey,
+        record: Bytes,
+        admitted: Result<Away, Reply>,
+    ) -> Option<QueuedRequest> {
+        let away = admitted.inspect_err(|reply| self.answer(waiter, key.operation, reply)).ok()?;
+        match self.accounts.submit(QueuedRequest { waiter, key, record, away }) {
+            Admission::Propose(request) => {
+                self.outgoing.begin(&request.away);
+                return Some(request);
+            }
+            Admission::Wait(away) => {
+                self.outgoing.begin(&away);
+                self.frames.defer(waiter);
+            }
+            Admission::Join => {}
+            Admission::Refuse => self.reply(waiter, Some(key.operation), Failure::Overloaded),
+        }
+        None
+    }
+
+    fn is_from_future(&self, key: Key, now: Time) -> bool {
+        self.refuses_future_keys && key.time().is_some_and(|made| made > now.plus_ms(KEY_SKEW_MS))
     }
 
     /// The shard of a request, if it is in this group. A gateway that has missed a split may send
@@ -431,8 +458,7 @@ impl<A: AccountActor> LeaderState<A> {
         if request.command.is_internal() {
             return Err(Failure::InvalidRecord);
         }
-        let is_future = request.key.time().is_some_and(|made| made > now.plus_ms(KEY_SKEW_MS));
-        if is_future && self.refuses_future_keys {
+        if self.is_from_future(request.key, now) {
             return Err(Failure::KeyFromFuture);
         }
         if outgoing::waits_for_messages(command, books) {
@@ -515,6 +541,7 @@ impl<A: AccountActor> LeaderState<A> {
     /// duplicates.
     fn complete(&mut self, key: &ScopedKey, waiter: Waiter) -> Vec<Waiter> {
         let completed = self.accounts.complete(*key, waiter);
+        self.crowd.note_completed(key.subject);
         self.released.extend(completed.released);
         completed.copies
     }

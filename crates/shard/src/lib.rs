@@ -8,6 +8,9 @@
 //! 2. The *group commit*, which gathers the requests of all accounts, on all the group's shards.
 //! 3. A *round* (`rounds.rs`), in which the groups of a thread seal their batches into log entries.
 //!
+//! A claim that comes too late for its envelope is refused before the first stage
+//! (`leader_state/claims.rs`).
+//!
 //! Apply delivers the messages between the group's own shards, so they never come here. Other
 //! groups send *cross-shard batches*, which join the group commit like a frame's records. The
 //! *relay* (`relay.rs`) sends this group's own, one at a time to each group.
@@ -20,6 +23,7 @@
 mod account;
 mod actor;
 mod cross_shard_batch;
+mod ended_envelopes;
 mod flow;
 mod frame_guard;
 mod frames;

@@ -5,8 +5,8 @@ use consensus::Replica;
 use hashbrown::HashMap;
 use ledger::Feature;
 use ledger::{
-    AccountId, Command, HoldId, Input, Ledger, MESSAGES_MAX, OrderKind, Rejection, Request, Shards,
-    Time, UNSETTLED_MAX,
+    AccountId, ColdName, Command, HoldId, Input, Ledger, MESSAGES_MAX, Order, OrderId, OrderKind,
+    Rejection, Request, ScopedKey, Shards, Time, UNSETTLED_MAX,
 };
 use smallvec::SmallVec;
 
@@ -38,6 +38,18 @@ pub trait Books {
     fn payee_of(&self, hold: HoldId) -> Option<AccountId>;
     /// A request's rejection, if no log entry could change it.
     fn permanent_refusal(&self, request: &Request) -> Option<Rejection>;
+    /// An order, if it is in memory.
+    fn order(&self, _id: &OrderId) -> Option<&Order> {
+        None
+    }
+    /// Whether memory has an outcome for a key.
+    fn has_outcome(&self, _key: &ScopedKey) -> bool {
+        false
+    }
+    /// Whether a record may be in a volume. `false` is certain.
+    fn may_be_stored(&self, _name: &ColdName) -> bool {
+        false
+    }
     /// The time of the meta group's last heartbeat.
     fn told(&self) -> Time;
     /// The feature level in the shard's replicated state.
@@ -66,6 +78,14 @@ impl Books for Ledger {
 
     fn permanent_refusal(&self, request: &Request) -> Option<Rejection> {
         Self::permanent_refusal(self, request)
+    }
+
+    fn order(&self, id: &OrderId) -> Option<&Order> {
+        Self::order(self, id)
+    }
+
+    fn has_outcome(&self, key: &ScopedKey) -> bool {
+        self.outcome(key).is_some()
     }
 
     fn told(&self) -> Time {
@@ -105,6 +125,18 @@ impl Books for WholeBooks<'_> {
     fn permanent_refusal(&self, request: &Request) -> Option<Rejection> {
         let refusal = self.ledger.permanent_refusal(request);
         refusal.filter(|_| !self.replica.may_be_cold(&request.scoped_key()))
+    }
+
+    fn order(&self, id: &OrderId) -> Option<&Order> {
+        self.ledger.order(id)
+    }
+
+    fn has_outcome(&self, key: &ScopedKey) -> bool {
+        self.ledger.has_outcome(key)
+    }
+
+    fn may_be_stored(&self, name: &ColdName) -> bool {
+        self.replica.may_be_stored(name)
     }
 
     fn told(&self) -> Time {

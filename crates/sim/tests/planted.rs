@@ -14,7 +14,7 @@ use ledger::Plant;
 
 /// Each bug, and a seed that catches it. If that seed no longer does, the test tries others and
 /// prints the first that does.
-const CAUGHT: [(Plant, u64); 43] = [
+const CAUGHT: [(Plant, u64); 45] = [
     (Plant::SkipSync, 2),
     (Plant::AcknowledgeUnwritten, 2),
     (Plant::VoteUnwritten, 2),
@@ -39,6 +39,8 @@ const CAUGHT: [(Plant, u64); 43] = [
     (Plant::ExpireFlight, 5),
     (Plant::TrustResent, 5),
     (Plant::SecondShare, 1),
+    (Plant::RefuseUsedKey, 1),
+    (Plant::ForgetReceivers, 1),
     (Plant::SilenceIsNo, 1),
     (Plant::EndlessRefunds, 6),
     (Plant::CollectTwice, 1),
@@ -64,6 +66,10 @@ const CAUGHT: [(Plant, u64); 43] = [
 /// seed in a hundred catches it.
 const READS: &str = "nodes=3 shards=2 replicas=3 clients=24 harm=15000 work=transfer:3,read:10 \
                      faults=pause,cut-off,split,one-way,lead";
+
+/// The draw for the bugs in the leader's refusal of late claims.
+const LATE_CLAIMS: &str = "nodes=3 shards=2 replicas=3 clients=12 harm=6000 work=envelope:1,directed:1,expiry:1 \
+                           faults=kill,lead,regroup";
 
 /// The draw for the bugs in service orders and scores, whose workloads the first seeds do not
 /// choose.
@@ -139,6 +145,7 @@ fn special_draw(plant: Plant) -> Option<&'static str> {
         Plant::StaleCreditDate | Plant::BillReturnedPurchase | Plant::LendAfterClosing => {
             Some(CREDIT)
         }
+        Plant::RefuseUsedKey | Plant::ForgetReceivers => Some(LATE_CLAIMS),
         Plant::PlainRead => Some(READS),
         Plant::LateAcknowledgement => Some(SLOW_LINKS),
         Plant::LeaveChargeOpen => Some(CODES),

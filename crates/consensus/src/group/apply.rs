@@ -273,6 +273,7 @@ impl Applier {
     ) {
         output.decided.finals.append(&mut decided.finals);
         output.decided.shares.append(&mut decided.shares);
+        output.decided.ended_envelopes.append(&mut decided.ended_envelopes);
         let mut sent_to = PeerSet::default();
         for peer in decided.sent_to.iter() {
             let place = self.place(peer);

@@ -91,6 +91,11 @@ impl<A: AccountActor> Accounts<A> {
         self.live.get_mut(&key.subject).is_some_and(|live| live.actor.has(key))
     }
 
+    /// The number of a subject's requests that wait or are in flight.
+    pub(crate) fn open(&self, subject: u128) -> usize {
+        self.live.get(&subject).map_or(0, |live| live.open)
+    }
+
     pub(crate) fn take_activity(&mut self) -> Activity {
         let activations = std::mem::take(&mut self.activations);
         Activity { live: self.live.len(), waiting: self.waiting, activations }

@@ -17,6 +17,7 @@ use crate::cross_shard_batch::Receipt;
 use crate::relay::{Relay, Trip};
 
 mod accounts;
+mod claims;
 mod groups;
 mod parts;
 

@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 
-use ledger::{AccountId, AccountKind, Command, OrderId, Shards, Time};
+use ledger::{AccountId, AccountKind, Command, OrderId, Rejection, Shards, Time};
 use products::envelope::{self, Split};
 
 use super::View;
@@ -28,6 +28,7 @@ pub(super) fn check(view: &View<'_>) -> Vec<String> {
     }
     let claims = promises.iter().flatten();
     broken.extend(claims.filter_map(|promise| misdirected(promise, effects, &given)));
+    broken.extend(promises.iter().flatten().filter_map(|it| turned_away(it, effects, &given)));
     broken.extend(too_late(&promises, effects, view.cluster.plan.shards));
     let (waits, expected) = (view.total(|kind| kind == AccountKind::Unclaimed), effects.unclaimed);
     if waits != expected {
@@ -57,6 +58,24 @@ fn too_late(promises: &[Vec<Promise>], effects: &Effects, shards: Shards) -> Vec
         format!("I5: {order} had expired, and gave {to} a share at {at:?}")
     })
     .collect()
+}
+
+/// Checks a claim that was refused as late, which a leader may do without the log.
+fn turned_away(promise: &Promise, effects: &Effects, given: &Shares) -> Option<String> {
+    let Command::Act { order, action } = &promise.request.command else { return None };
+    let why @ (Rejection::EnvelopeEmpty | Rejection::EnvelopeExpired) = promise.outcome?.err()?
+    else {
+        return None;
+    };
+    let receiver = envelope::receiver(action)?;
+    let claimed = given.keys().filter(|(of, _)| of == order).count();
+    let is_empty = claimed == usize::from(effects.envelopes.get(order)?.shares);
+    let has_share = given.contains_key(&(*order, receiver));
+    (has_share || is_empty != (why == Rejection::EnvelopeEmpty)).then(|| {
+        format!(
+            "I5: {order} gave {claimed} shares, and {receiver} (has one: {has_share}) got {why:?}"
+        )
+    })
 }
 
 /// Checks the outcome of a claim on a directed envelope. Clients claim only envelopes that are
