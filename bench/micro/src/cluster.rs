@@ -73,23 +73,20 @@ impl Cluster {
             for batch in own.chunks(batch_len) {
                 let decided = self.apply(shard, batch.to_vec());
                 add(&mut self.tally.local, decided.answers.iter().filter_map(Said::now).count());
-                while shards.groups().any(|from| shards.groups().any(|to| self.deliver(from, to))) {
-                }
+                self.deliver_all();
             }
         }
     }
 
-    /// Applies requests in full batches to all shards as one group. Each must be posted in its own step.
+    /// Applies requests in full batches to all shards as one group, and delivers the messages that follow.
     pub(crate) fn submit_to_group(&mut self, requests: &[Request]) {
-        let shards = self.groups.split_last_mut().expect("there is a meta group").1;
-        let group =
-            GroupId::new(0..=self.shards.count().saturating_sub(1), 1).expect("a few shards");
-        let mut entry = GroupEntry::new(group);
+        let mut entry = GroupEntry::new(self.group_id());
         for batch in requests.chunks(usize::try_from(TRANSFERS_PER_BATCH).expect("a small number"))
         {
+            let shards = self.groups.split_last_mut().expect("there is a meta group").1;
             let bytes =
                 Batch::new(NOW, batch.to_vec()).and_then(|it| it.encode()).expect("a small batch");
-            let (answers, _) = count(|| {
+            let mut apply = || {
                 entry
                     .read(&bytes, shards.first().expect("a shard"))
                     .expect("it was encoded just now");
@@ -103,12 +100,25 @@ impl Cluster {
                     .zip(&fetched)
                     .map(|(it, fetched)| Some(Participant::new(it, fetched)));
                 entry.apply(&mut all.collect::<Vec<_>>()).expect("this build's level")
-            });
+            };
+            let (answers, decided) = if self.is_counting { count(apply) } else { apply() };
             add(
                 &mut self.tally.local,
                 answers.iter().filter_map(|said| said.now()?.outcome.ok()).count(),
             );
+            add(&mut self.tally.shares, decided.iter().map(|it| it.shares.len()).sum());
+            self.deliver_all();
         }
+    }
+
+    /// The group of all shards.
+    pub(crate) fn group_id(&self) -> GroupId {
+        GroupId::new(0..=self.shards.count().saturating_sub(1), 1).expect("a few shards")
+    }
+
+    fn deliver_all(&mut self) {
+        let shards = self.shards;
+        while shards.groups().any(|from| shards.groups().any(|to| self.deliver(from, to))) {}
     }
 
     pub(crate) fn total(&self, kind: AccountKind) -> i128 {

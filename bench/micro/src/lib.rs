@@ -7,9 +7,12 @@
 mod accepted;
 mod callgrind;
 mod cluster;
+mod festival;
 #[cfg(feature = "gateway")]
 mod gateway;
 mod history;
+#[cfg(feature = "gateway")]
+mod leader;
 mod work;
 mod workloads;
 

@@ -5,6 +5,7 @@ use products::{Rate, envelope, merchant};
 
 use crate::callgrind::end_part;
 use crate::cluster::Cluster;
+use crate::festival;
 use crate::history::spill;
 use crate::work::{
     ACCOUNTS, TENANT, TRANSFERS_PER_BATCH, account_id, amount, key, transfer, uuid_v7,
@@ -28,9 +29,14 @@ pub const WORKLOADS: &[(&str, fn())] = &[
     ("cross-shard", cross_shard_transfers),
     ("in-group", transfers_in_a_group),
     ("claim", envelope_claims),
+    ("send", festival::sends),
+    ("share-of-3", || festival::claims(3)),
+    ("share-of-100", || festival::claims(100)),
     ("checkout", checkouts),
     #[cfg(feature = "gateway")]
     ("gateway", crate::gateway::read_and_answer),
+    #[cfg(feature = "gateway")]
+    ("leader", crate::leader::answer_crowd),
 ];
 
 fn local_transfers() {
@@ -117,7 +123,7 @@ fn create_and_pay(number: u64, order: OrderId, terms: Vec<u8>, payer: AccountId)
 }
 
 /// Ends the count of apply, and counts writing the history.
-fn finish(name: &str, mut cluster: Cluster) {
+pub(crate) fn finish(name: &str, mut cluster: Cluster) {
     end_part(&format!("{name}/apply"));
     let records: u64 = cluster.groups.iter_mut().map(spill).sum();
     assert!(
