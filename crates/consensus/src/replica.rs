@@ -7,6 +7,7 @@ mod children;
 mod events;
 mod journal;
 mod orders;
+mod references;
 mod reports;
 mod statements;
 mod value_dates;
@@ -14,9 +15,10 @@ mod value_dates;
 use std::sync::Arc;
 
 use ledger::{
-    AccountId, ColdName, ColdValue, Ledger, Posting, PostingKey, ScopedKey, Time, posting_range,
+    AccountId, Child, ColdName, ColdValue, JournalBlock, Ledger, Posting, PostingKey, ScopedKey,
+    Time, posting_range,
 };
-use storage::store::{Cold, StoreError};
+use storage::store::{Cold, StoreError, Volume};
 
 use crate::backup::{Piece, StateImage};
 use crate::clock::ClusterClock;
@@ -118,9 +120,7 @@ impl Replica {
         let cold = shard.checkpoints.cold();
         let sought = Some(of_account(account));
         let scanned = shard.offload.run(move || cold.scan_rev(&upper, &lower, sought, left)).await;
-        for (key, value) in scanned.map_err(|error| self.failed(error))? {
-            postings.push(Posting::from_cold(&key, &value).map_err(|error| self.corrupt(error))?);
-        }
+        postings.extend(self.read_postings(&scanned.map_err(|error| self.failed(error))?).await?);
         Ok(postings)
     }
 
@@ -191,13 +191,29 @@ fn first_at(cold: &Cold, account: AccountId, at: Time) -> Result<Option<u64>, St
         let from = PostingKey { account, index: middle, position: 0, line: 0 };
         let mut lines = volume.range(&ColdName::Posting(from).key(), &past_all);
         let next = match lines.next().transpose()? {
-            Some((key, value)) => Posting::from_cold(&key, &value).ok(),
+            Some((key, value)) => step_of(volume, &key, &value)?,
             None => None,
         };
-        match next.filter(|line| line.at < at) {
-            Some(earlier) => low = earlier.key.index.saturating_add(1),
+        match next.filter(|(_, time)| *time < at) {
+            Some((earlier, _)) => low = earlier.saturating_add(1),
             None => high = middle,
         }
     }
     Ok(Some(low))
+}
+
+/// The step and the time of a posting in a volume. A reference has its time in the journal.
+fn step_of(
+    volume: &Arc<Volume>,
+    key: &[u8],
+    value: &[u8],
+) -> Result<Option<(u64, Time)>, StoreError> {
+    let Some(reference) = references::posting_key(key).filter(|_| value.is_empty()) else {
+        return Ok(Posting::from_cold(key, value).ok().map(|it| (it.key.index, it.at)));
+    };
+    let (lower, upper) = JournalBlock::scan_from((reference.index, 0), 1).key_range();
+    let record = volume.range(&lower, &upper).next().transpose()?;
+    let block = record
+        .and_then(|(key, value)| Child::from_cold(&key, &value).and_then(JournalBlock::read).ok());
+    Ok(block.map(|block| (block.index, block.at)))
 }

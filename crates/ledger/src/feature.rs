@@ -201,6 +201,12 @@ features! {
         PaymentDates,
         /// A request from a session or a merchant key is applied like one from the tenant.
         RestrictedCredentials,
+        /// Journal blocks and index entries are written one by one, not in runs.
+        PackedJournals,
+        /// The envelopes' control account and the due accounts store whole postings, not references.
+        DerivedPostings,
+        /// The event of an envelope's share is stored whole, not as a reference.
+        DerivedEvents,
 
         // Products.
 

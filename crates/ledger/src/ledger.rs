@@ -289,6 +289,13 @@ impl Ledger {
 
     /// Writes a journal: every account it names, its rows of history, and the totals.
     pub(crate) fn write(&mut self, position: u16, journal: &Journal<'_>) {
+        debug_assert!(
+            self.recent
+                .last_row()
+                .is_none_or(|(it, _)| (it.index, it.position) < (self.index, position)),
+            "a transfer id names one journal"
+        );
+        let has_references = self.writes_references(Feature::DerivedPostings);
         for (leg, posted) in journal.legs.iter().enumerate() {
             let number = self.recent.next_row();
             let debit_before = self.write_account(posted.debit, Some(LinePlace::debit(number)));
@@ -309,7 +316,7 @@ impl Ledger {
                 kind: journal.kind,
             };
             let links = Links { reverses: journal.reverses, remote: posted.remote };
-            self.recent.keep_row(row, links);
+            self.recent.keep_row(row, links, has_references);
             self.count_totals(posted);
             self.note_posting(&posted.debit);
             self.note_posting(&posted.credit);

@@ -82,6 +82,10 @@ impl EventRules for Business {
         if is_share { EventKind::EnvelopeOpened { share: amount }.to(receiver) } else { None }
     }
 
+    fn derives_received(&self, order: OrderId) -> bool {
+        order.kind() == Some(AccountKind::Envelope)
+    }
+
     fn not_received(&self, order: OrderId, Payout { receiver, amount }: Payout) -> Option<Report> {
         // Unclaimed funds are retried daily, and the receiver is notified only the first time.
         let is_again = order.kind() == Some(AccountKind::Unclaimed);

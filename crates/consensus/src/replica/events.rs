@@ -2,14 +2,12 @@
 
 use std::sync::Arc;
 
-use ledger::{
-    AccountId, ColdName, ColdValue, Corrupt, Event, EventFilter, EventId, EventPlace, Posting,
-    Time, event_ranges,
-};
+use ledger::{AccountId, Event, EventFilter, EventId, EventPlace, Time, event_ranges};
 use storage::store::{LogIndex, Volume};
 
 use crate::group::reads::ReadError;
 use crate::replica::Replica;
+use crate::replica::references::posting_key;
 use crate::shard::cold::of_account;
 
 /// The page size when searching for the events after a given time.
@@ -42,8 +40,10 @@ impl Replica {
         let scan_all = move || ranges.into_iter().map(scan).collect::<Result<Vec<_>, _>>();
         let scanned = shard.offload.run(scan_all).await.map_err(|error| self.failed(error))?;
 
-        let (mut events, postings) =
-            read(scanned.into_iter().flatten()).map_err(|error| self.corrupt(error))?;
+        let (postings, reports): (Vec<_>, Vec<_>) =
+            scanned.into_iter().flatten().partition(|(key, _)| posting_key(key).is_some());
+        let postings = self.read_postings(&postings).await?;
+        let mut events = self.read_reports(&reports).await?;
         self.with_ledger(|ledger| events.extend(postings.iter().map(|it| ledger.event_of(it))));
         events.sort_by_key(|(place, _)| *place);
         events.extend(recent);
@@ -110,22 +110,4 @@ impl Replica {
             }
         }
     }
-}
-
-/// An account's reports, and its postings.
-type Records = (Vec<(EventPlace, Event)>, Vec<Posting>);
-
-fn read(records: impl Iterator<Item = (Vec<u8>, Vec<u8>)>) -> Result<Records, Corrupt> {
-    let (mut reports, mut postings) = (Vec::new(), Vec::new());
-    for (key, value) in records {
-        let name = ColdName::parse(&key)?;
-        if let ColdName::Event(key) = name
-            && let ColdValue::Event(event) = ColdValue::read(&name, &value)?
-        {
-            reports.push((key.place, event));
-        } else {
-            postings.push(Posting::from_cold(&key, &value)?);
-        }
-    }
-    Ok((reports, postings))
 }

@@ -79,6 +79,9 @@ impl Replica {
         &self,
         names: &[TransferId],
     ) -> Result<BTreeMap<TransferId, BookedJournal>, ReadError> {
+        if names.is_empty() {
+            return Ok(BTreeMap::new());
+        }
         let last_old = self.last_index_of_level_1();
         let own = names.iter().copied().filter(|id| id.shard == self.shard());
         let (old, mut left): (BTreeSet<_>, _) = own.partition(|id| id.index <= last_old);

@@ -1,13 +1,11 @@
-//! Reads one page of stored events for a list request. All events except postings are stored.
+//! Reads one page of stored events for a list request. All events except postings are stored, whole
+//! or as references.
 
 use std::collections::BTreeMap;
 
 use ledger::lists::{Slice, Window, event_index};
-use ledger::{
-    AccountId, ColdName, ColdValue, Corrupt, Direction, Event, EventKey, EventPlace, Sequence,
-    TenantId,
-};
-use storage::store::{LogIndex, Page};
+use ledger::{AccountId, ColdName, ColdValue, Direction, Event, EventKey, EventPlace, TenantId};
+use storage::store::LogIndex;
 
 use crate::group::reads::ReadError;
 use crate::replica::Replica;
@@ -26,22 +24,35 @@ impl Replica {
         window: Window,
     ) -> Result<Reports, ReadError> {
         let indexed = self.children(&[window.scan(event_index(tenant))]).await?;
-        let keys = window.ids(Slice::EMPTY, indexed).filter_map(|position, id| {
-            Some(EventKey { account: AccountId::from_u128(id), place: position.into() })
+        // The entry of a reference names no account.
+        let keys = window.children(indexed.concat()).filter_map(|position, entry| {
+            let account =
+                entry.value.first_chunk().map(|id| AccountId::from_u128(u128::from_be_bytes(*id)));
+            Some(account.map(|account| EventKey { account, place: position.into() }))
         });
-        let (mut events, mut missing) = (BTreeMap::new(), Vec::new());
-        for &(_, key) in &keys.rows {
+        let (mut events, mut missing, mut references) = (BTreeMap::new(), Vec::new(), Vec::new());
+        for &(position, key) in &keys.rows {
+            let Some(key) = key else {
+                references.push(position);
+                continue;
+            };
             match self.with_ledger(|ledger| ledger.reports(key..=key, window)).rows.pop() {
-                Some((_, event)) => drop(events.insert(key, event)),
+                Some((_, event)) => drop(events.insert(key.place, (key.account, event))),
                 None => missing.push(ColdName::Event(key)),
             }
         }
         for found in self.look_up(missing).await? {
             if let (ColdName::Event(key), ColdValue::Event(event)) = found {
-                events.insert(key, event);
+                events.insert(key.place, (key.account, event));
             }
         }
-        Ok(keys.filter_map(|_, key| Some((key.account, events.remove(&key)?))))
+        let names: Vec<_> = references.iter().map(|it| self.transfer_at(it.journal())).collect();
+        let journals = self.journals_named(&names).await?;
+        for (position, name) in references.into_iter().zip(&names) {
+            let credit = journals.get(name).and_then(|it| it.posting(EventKey::PAYOUT_LINE));
+            events.insert(position.into(), self.payout_event(position.into(), credit)?);
+        }
+        Ok(keys.filter_map(|position, _| events.remove(&EventPlace::from(position))))
     }
 
     /// The stored events of one account of a tenant.
@@ -75,20 +86,8 @@ impl Replica {
             Direction::NewestFirst => cold.scan_rev(&upper, &lower, Some(sought), limit),
         });
         let records = scanned.await.map_err(|error| self.failed(error))?;
-        let older = window.slice(read(&records).map_err(|error| self.corrupt(error))?);
+        let older = self.read_reports(&records).await?.into_iter();
+        let older = window.take(older.map(|(place, event)| (place.position(event.at), event)));
         Ok(window.union([recent, older]).filter_map(|_, event| Some((account, event))))
     }
-}
-
-fn read(records: &[Page]) -> Result<Vec<(Sequence, Event)>, Corrupt> {
-    let mut events = Vec::with_capacity(records.len());
-    for (key, value) in records {
-        let name = ColdName::parse(key)?;
-        if let (ColdName::Event(key), ColdValue::Event(event)) =
-            (name, ColdValue::read(&name, value)?)
-        {
-            events.push((key.place.position(event.at), event));
-        }
-    }
-    Ok(events)
 }

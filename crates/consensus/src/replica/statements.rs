@@ -25,9 +25,7 @@ impl Replica {
         let (cold, sought) = (shard.checkpoints.cold(), of_account(first.account));
         let scan = move || cold.scan((&lower, &upper), LogIndex(first.index), (sought, limit));
         let older = shard.offload.run(scan).await.map_err(|error| self.failed(error))?;
-        let older = older.iter().map(|(key, value)| Posting::from_cold(key, value));
-        let postings = older.chain(recent.into_iter().map(Ok)).take(limit);
-        postings.collect::<Result<_, _>>().map_err(|error| self.corrupt(error))
+        Ok(self.read_postings(&older).await?.into_iter().chain(recent).take(limit).collect())
     }
 
     /// The newest postings of each account, as from [`Self::postings`], with one pass over each
@@ -58,9 +56,7 @@ impl Replica {
         let cold = shard.checkpoints.cold();
         let scanned = shard.offload.run(move || cold.scan_rev_each(&stretches)).await;
         for (page, records) in pages.iter_mut().zip(scanned.map_err(|error| self.failed(error))?) {
-            for (key, value) in records {
-                page.push(Posting::from_cold(&key, &value).map_err(|error| self.corrupt(error))?);
-            }
+            page.extend(self.read_postings(&records).await?);
         }
         Ok(pages)
     }

@@ -39,6 +39,7 @@ fn executed_at(key: &[u8], value: &[u8]) -> Option<MadeMs> {
         ColdValue::Hold(_)
         | ColdValue::Reversal(_)
         | ColdValue::Legs(..)
+        | ColdValue::Reference
         | ColdValue::Posting(_)
         | ColdValue::Incoming(_)
         | ColdValue::Order(_)

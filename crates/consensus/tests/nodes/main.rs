@@ -10,6 +10,7 @@
 
 mod cluster;
 mod groups;
+mod history;
 mod leaders;
 mod membership;
 mod recovery;

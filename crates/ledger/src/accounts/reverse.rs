@@ -165,6 +165,7 @@ impl Ledger {
             | ColdValue::Order(_)
             | ColdValue::Child(_)
             | ColdValue::Event(_)
+            | ColdValue::Reference
             | ColdValue::Legs(..) => None,
         }
     }

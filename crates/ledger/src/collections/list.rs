@@ -65,6 +65,10 @@ impl<T> List<T> {
         }
     }
 
+    pub(crate) fn last(&self) -> Option<&T> {
+        self.open.last()
+    }
+
     pub(crate) fn iter(&self) -> impl Iterator<Item = &T> {
         self.full.iter().flatten().chain(&self.open)
     }

@@ -77,8 +77,9 @@ impl<K: Copy + Ord + Hash, P: Copy + Ord, V> Series<K, P, V> {
 
     /// The rows of several series, by key and position.
     pub(crate) fn sorted<'a>(all: impl Iterator<Item = &'a Self>) -> Vec<(&'a K, &'a P, &'a V)> {
-        let mut rows = Vec::new();
+        let (mut rows, mut is_sorted) = (Vec::new(), true);
         for series in all {
+            is_sorted &= rows.is_empty() && series.late.is_empty();
             let mut runs: Vec<_> = series.runs.iter().collect();
             runs.sort_unstable_by_key(|(key, _)| *key);
             rows.reserve(series.len);
@@ -87,8 +88,10 @@ impl<K: Copy + Ord + Hash, P: Copy + Ord, V> Series<K, P, V> {
             }
             rows.extend(series.late.iter().map(|((key, at), value)| (key, at, value)));
         }
-        // A stable sort only merges the parts, which are in order already.
-        rows.sort_by_key(|&(key, at, _)| (key, at));
+        if !is_sorted {
+            // A stable sort only merges the parts, which are in order already.
+            rows.sort_by_key(|&(key, at, _)| (key, at));
+        }
         rows
     }
 }

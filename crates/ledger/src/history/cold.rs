@@ -15,6 +15,8 @@
 //! s order                            an ended order
 //! x family owner time index number   a child record
 //! ```
+//!
+//! A posting or an event with an empty value is a reference (see `references`).
 
 use std::sync::Arc;
 
@@ -306,6 +308,7 @@ pub fn cold_digest(key: &[u8], value: &[u8]) -> Result<u128, Corrupt> {
         | ColdValue::Hold(_)
         | ColdValue::Reversal(_)
         | ColdValue::Legs(..)
+        | ColdValue::Reference
         | ColdValue::Incoming(_)
         | ColdValue::Order(_)
         | ColdValue::Event(_)) => hash::part(&(name, other)),
@@ -336,6 +339,17 @@ pub(crate) fn event_part(key: &EventKey, event: &Event) -> u128 {
     hash::part(&(7_isize, key, 7_isize, event))
 }
 
+#[inline]
+pub(crate) fn posting_reference_part(key: &PostingKey) -> u128 {
+    hash::part(&(4_isize, key, 9_isize))
+}
+
+#[inline]
+pub(crate) fn event_reference_part(key: &EventKey) -> u128 {
+    hash::part(&(7_isize, key, 9_isize))
+}
+
+#[inline]
 pub(crate) fn child_part(name: ColdName, value: &[u8]) -> u128 {
     hash::part(&(name, xxhash_rust::xxh3::xxh3_64(value)))
 }
@@ -433,6 +447,8 @@ pub enum ColdValue {
     Order(Order),
     Event(Event),
     Child(Arc<[u8]>),
+    /// A posting that is read from its journal, or an event that is read from its posting.
+    Reference,
 }
 
 impl ColdValue {
@@ -445,6 +461,7 @@ impl ColdValue {
                 let (legs, at, kind) = get("legs", value)?;
                 Self::Legs(legs, at, kind)
             }
+            ColdName::Posting(_) | ColdName::Event(_) if value.is_empty() => Self::Reference,
             ColdName::Posting(_) => Self::Posting(Posting::from_cold(&name.key(), value)?),
             ColdName::Incoming(_) => Self::Incoming(get("incoming", value)?),
             ColdName::Order(_) => Self::Order(get("order", value)?),

@@ -21,6 +21,7 @@ pub struct History {
     number: u64,
     accounts: usize,
     is_packed: bool,
+    packs_children: bool,
     chunks: Vec<Arc<Chunk>>,
 }
 
@@ -50,6 +51,7 @@ impl Ledger {
             number,
             accounts,
             is_packed,
+            packs_children: self.has(Feature::PackedJournals),
             chunks: self.recent.freeze(),
         }
     }

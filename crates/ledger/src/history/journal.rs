@@ -110,14 +110,19 @@ impl Row {
     }
 
     #[inline]
+    pub(crate) fn key(&self, is_credit: bool) -> PostingKey {
+        PostingKey {
+            account: if is_credit { self.credit } else { self.debit },
+            index: self.index,
+            position: self.position,
+            line: self.leg.wrapping_mul(2) | u8::from(is_credit),
+        }
+    }
+
+    #[inline]
     pub(crate) fn debit_posting(&self, links: Links) -> Posting {
         Posting {
-            key: PostingKey {
-                account: self.debit,
-                index: self.index,
-                position: self.position,
-                line: self.leg.wrapping_mul(2),
-            },
+            key: self.key(false),
             counter: links.counter(self.credit),
             amount: self.amount.minor(),
             balance: self.debit_balance,
@@ -131,12 +136,7 @@ impl Row {
     #[inline]
     pub(crate) fn credit_posting(&self, links: Links) -> Posting {
         Posting {
-            key: PostingKey {
-                account: self.credit,
-                index: self.index,
-                position: self.position,
-                line: self.leg.wrapping_mul(2).wrapping_add(1),
-            },
+            key: self.key(true),
             counter: links.counter(self.debit),
             amount: self.amount.minor(),
             balance: self.credit_balance,

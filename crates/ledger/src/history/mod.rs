@@ -20,6 +20,7 @@ mod forget;
 pub(crate) mod frozen;
 pub(crate) mod journal;
 pub(crate) mod recent;
+mod references;
 mod reports;
 pub(crate) mod retention;
 pub mod runs;

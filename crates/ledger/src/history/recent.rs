@@ -23,11 +23,12 @@ use crate::collections::small_bytes::SmallBytes;
 use crate::hash::{self, Fixed};
 use crate::history::children::{Child, ChildScan, Direction};
 use crate::history::cold::{
-    ColdName, ColdValue, Incoming, KeptOutcome, child_part, event_part, incoming_part,
-    outcome_part, posting_part,
+    ColdName, ColdValue, Incoming, KeptOutcome, child_part, event_part, event_reference_part,
+    incoming_part, outcome_part, posting_part, posting_reference_part,
 };
 use crate::history::frozen::HistoryBytes;
 use crate::history::journal::{LinePlace, Links, Remote, Row};
+use crate::history::references::is_pass_through;
 use crate::history::retention::Retention;
 use crate::model::account_kind::AccountKind;
 use crate::model::event::{Event, EventKey, EventPlace};
@@ -209,11 +210,14 @@ pub(crate) struct Chunk {
     pub(crate) number: u64,
     pub(crate) first_row: u64,
     pub(crate) rows: List<Row>,
+    /// How many of them precede [`crate::Feature::DerivedPostings`].
+    whole_rows: usize,
     reverses: HashMap<(u64, u16), TransferId, Fixed>,
     pub(crate) holds: HashMap<HoldId, Hold, Fixed>,
     pub(crate) orders: HashMap<OrderId, Order, Fixed>,
     pub(crate) reversals: HashMap<TransferId, TransferId, Fixed>,
-    pub(crate) events: Series<AccountId, EventPlace, Event>,
+    /// `None` is a reference.
+    pub(crate) events: Series<AccountId, EventPlace, Option<Event>>,
     pub(crate) children: Series<Parent, Sequence, SmallBytes>,
     incoming: Arrivals,
     /// The remote accounts that `Row::remote` refers to.
@@ -232,6 +236,7 @@ impl Chunk {
             number,
             first_row,
             rows: List::new(),
+            whole_rows: 0,
             reverses: HashMap::with_hasher(Fixed),
             holds: HashMap::with_hasher(Fixed),
             orders: HashMap::with_hasher(Fixed),
@@ -291,6 +296,12 @@ impl Chunk {
     /// One of [`Self::outcomes`], by position.
     pub(crate) fn outcome_at(&self, place: usize) -> Option<&OutcomeRow> {
         self.outcomes.rows.get(self.outcomes.first.checked_add(place)?)
+    }
+
+    /// Whether an account's posting in the row with this number is stored as a reference.
+    #[inline]
+    pub(crate) fn is_reference(&self, row: usize, account: AccountId) -> bool {
+        is_pass_through(account) && row >= self.whole_rows
     }
 
     #[inline]
@@ -435,6 +446,12 @@ impl Recent {
         Some((row, chunk.links(row)))
     }
 
+    /// The newest row, unless it is frozen.
+    #[inline]
+    pub(crate) fn last_row(&self) -> Option<(&Row, Links)> {
+        self.open.rows.last().map(|row| (row, self.open.links(row)))
+    }
+
     /// The rows from a log index and position on, as far as memory has them.
     pub(crate) fn rows_from(&self, place: (u64, u16)) -> impl Iterator<Item = (&Row, Links)> {
         let first = self.first_at(|row| (row.index, row.position) >= place);
@@ -537,7 +554,12 @@ impl Recent {
     pub(crate) fn keep_event(&mut self, key: EventKey, event: Event) {
         self.open.count(event.at, event_part(&key, &event));
         self.open.value_bytes = self.open.value_bytes.saturating_add(event.what.len());
-        self.open.events.insert(key.account, key.place, event);
+        self.open.events.insert(key.account, key.place, Some(event));
+    }
+
+    pub(crate) fn keep_event_reference(&mut self, at: Time, key: EventKey) {
+        self.open.count(at, event_reference_part(&key));
+        self.open.events.insert(key.account, key.place, None);
     }
 
     /// An account's events in memory after a place, oldest first.
@@ -545,7 +567,7 @@ impl Recent {
         &self,
         account: AccountId,
         after: EventPlace,
-    ) -> impl Iterator<Item = (EventPlace, &Event)> {
+    ) -> impl Iterator<Item = (EventPlace, Option<&Event>)> {
         let [first, last] = [after, EventPlace { index: u64::MAX, number: u32::MAX }]
             .map(|place| EventKey { account, place });
         self.events_in(first..=last).filter(move |(place, _)| *place != after)
@@ -555,10 +577,12 @@ impl Recent {
     pub(crate) fn events_in(
         &self,
         keys: RangeInclusive<EventKey>,
-    ) -> impl DoubleEndedIterator<Item = (EventPlace, &Event)> {
+    ) -> impl DoubleEndedIterator<Item = (EventPlace, Option<&Event>)> {
         let (first, last) = keys.into_inner();
         let chunks = self.frozen.iter().map(Arc::as_ref).chain([&self.open]);
-        chunks.flat_map(move |chunk| chunk.events.range(first.account, first.place, last.place))
+        chunks
+            .flat_map(move |chunk| chunk.events.range(first.account, first.place, last.place))
+            .map(|(place, event)| (place, event.as_ref()))
     }
 
     pub(crate) fn keep_child(&mut self, now: Time, key: (Parent, Sequence), value: &[u8]) {
@@ -590,9 +614,22 @@ impl Recent {
         self.open.incoming.insert(transfer, incoming);
     }
 
-    pub(crate) fn keep_row(&mut self, mut row: Row, links: Links) {
-        let debit = posting_part(&row.debit_posting(links));
-        self.open.count(row.at, debit.wrapping_add(posting_part(&row.credit_posting(links))));
+    #[inline]
+    pub(crate) fn keep_row(&mut self, mut row: Row, links: Links, has_references: bool) {
+        if !has_references {
+            self.open.whole_rows = self.open.rows.len().saturating_add(1);
+        }
+        let debit = if has_references && is_pass_through(row.debit) {
+            posting_reference_part(&row.key(false))
+        } else {
+            posting_part(&row.debit_posting(links))
+        };
+        let credit = if has_references && is_pass_through(row.credit) {
+            posting_reference_part(&row.key(true))
+        } else {
+            posting_part(&row.credit_posting(links))
+        };
+        self.open.count(row.at, debit.wrapping_add(credit));
         for side in [row.debit, row.credit] {
             self.lines = self.lines.wrapping_add(u64::from(!AccountKind::reserves(side)));
         }

@@ -74,7 +74,9 @@ impl Ledger {
     /// Records the event for an order's payout to an account of this shard. The payment itself
     /// serves as the notice, so no further message is sent.
     pub(crate) fn report_received(&mut self, order: OrderId, payout: Payout) {
-        if let Some(report) = self.products.received(order, payout) {
+        if !self.refer_to_payout(order, payout)
+            && let Some(report) = self.products.received(order, payout)
+        {
             self.report_here(order, report);
         }
     }

@@ -2,20 +2,29 @@
 //!
 //! A run holds one account's postings, one subject's outcomes, or the arrivals from one shard. Each
 //! record is stored as a delta from the previous one, so most times, steps and balances take one
-//! byte or none.
+//! byte or none. From level 4, there are also runs of references, of one parent's short children,
+//! and of journal blocks.
 //!
 //! **Invariant:** a run unpacks to exactly the keys and values that its records would have if
 //! stored singly. Digests and reads do not change.
 
 mod fields;
+mod journal;
+mod keys;
 mod kinds;
 
 use self::fields::Reader;
+use self::journal::Context;
+use self::keys::ShortChild;
 pub(super) use self::kinds::Packed;
 use self::kinds::{Arrival, KeyedOutcome};
 use crate::codec::Short;
+use crate::collections::small_bytes::SmallBytes;
 use crate::history::cold::{ColdName, ColdRecord};
 use crate::history::journal::Posting;
+use crate::model::event::EventKey;
+use crate::model::posting::PostingKey;
+use crate::protocol::child::{Parent, Sequence};
 
 /// The most records in a run, which then takes 2 to 4 KiB. Reading one record unpacks its whole
 /// run.
@@ -23,6 +32,11 @@ const RUN_RECORDS_MAX: usize = 128;
 
 /// Fewer records are stored singly, which is faster and hardly larger.
 const RUN_RECORDS_MIN: usize = 3;
+
+/// A run of journal blocks ends once their plain forms have this many bytes: about 200 legs.
+const JOURNAL_RUN_BYTES: usize = 15_000;
+
+pub(super) type ChildRow<'a> = (&'a Parent, &'a Sequence, &'a SmallBytes);
 
 /// The next item to write to a volume.
 #[derive(Clone, Copy, Debug)]
@@ -72,19 +86,75 @@ impl<E, F: FnMut(Stored<'_>) -> Result<(), E>> Packer<F> {
         Ok(())
     }
 
+    /// Stores child records, which must be in key order.
+    pub(super) fn pack_children(&mut self, all: &[ChildRow<'_>]) -> Result<(), E> {
+        let mut short = Vec::with_capacity(RUN_RECORDS_MAX);
+        let siblings = all.chunk_by(|(one, ..), (next, ..)| one == next);
+        for some in siblings.flat_map(|siblings| siblings.chunks(RUN_RECORDS_MAX)) {
+            if some.first().is_some_and(|(parent, ..)| **parent == Parent::JOURNAL) {
+                self.pack_blocks(some)?;
+                continue;
+            }
+            short.clear();
+            if some.len() >= RUN_RECORDS_MIN {
+                let convert =
+                    |&(parent, key, value): &ChildRow<'_>| ShortChild::new(*parent, *key, value);
+                short.extend(some.iter().map_while(convert));
+                self.pack(&short)?;
+            }
+            self.single_children(some.get(short.len()..).unwrap_or_default())?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn single_children(&mut self, all: &[ChildRow<'_>]) -> Result<(), E> {
+        all.iter().try_for_each(|&(parent, key, value)| {
+            self.single(|to| to.set_child(*parent, *key, value))
+        })
+    }
+
+    fn pack_blocks(&mut self, all: &[ChildRow<'_>]) -> Result<(), E> {
+        let mut bytes = 0_usize;
+        let runs = all.split_inclusive(|(.., block)| {
+            bytes = bytes.saturating_add(block.len());
+            let is_full = bytes >= JOURNAL_RUN_BYTES;
+            if is_full {
+                bytes = 0;
+            }
+            is_full
+        });
+        for run in runs {
+            let (&(_, first, _), &(_, last, _)) =
+                run.first().zip(run.last()).expect("a run has a block");
+            self.record.set_child(Parent::JOURNAL, *first, &[]);
+            self.last.set_child(Parent::JOURNAL, *last, &[]);
+            let (mut context, packed) = (Context::new(*first), &mut self.record.value);
+            match run.iter().try_for_each(|&(_, key, block)| context.pack(*key, block, packed)) {
+                Some(()) => self.end_run(run.len())?,
+                None => self.single_children(run)?,
+            }
+        }
+        Ok(())
+    }
+
     fn run<T: Packed>(&mut self, run: &[T], first: &T, last: &T) -> Result<(), E> {
         self.record.set(&first.name(), &());
         self.last.set(&last.name(), &());
         let (origin, mut bytes) =
             (T::origin(first.name()).expect("a name of its own kind"), Short::new());
+        self.record.value.extend_from_slice(T::MARK);
         let mut before = &origin;
         for record in run {
             record.pack(before, &mut bytes);
             bytes.move_to(&mut self.record.value);
             before = record;
         }
+        self.end_run(run.len())
+    }
+
+    fn end_run(&mut self, records: usize) -> Result<(), E> {
         let ColdRecord { key: first, value: packed } = &self.record;
-        let records = run.len().try_into().expect("a run is short");
+        let records = records.try_into().expect("a run is short");
         (self.take)(Stored::Run { first, last: &self.last.key, records, packed })
     }
 }
@@ -94,11 +164,11 @@ pub fn unpack(first: &[u8], packed: &[u8], each: &mut dyn FnMut(&[u8], &[u8])) -
     unpack_any(ColdName::parse(first).ok()?, packed, true, each)
 }
 
-/// Calls `each` with the keys that a filter needs, without values. An account's postings share one
-/// filter item, so their first key is enough.
+/// Calls `each` with the keys that a filter needs, without values. An account's postings and events
+/// share one filter item, as do a parent's children, so their first key is enough.
 pub fn filter_keys(first: &[u8], packed: &[u8], each: &mut dyn FnMut(&[u8], &[u8])) -> Option<()> {
     let name = ColdName::parse(first).ok()?;
-    if let ColdName::Posting(_) = name {
+    if let ColdName::Posting(_) | ColdName::Event(_) | ColdName::Child(..) = name {
         each(first, &[]);
         return Some(());
     }
@@ -111,13 +181,33 @@ fn unpack_any(
     with_values: bool,
     each: &mut dyn FnMut(&[u8], &[u8]),
 ) -> Option<()> {
-    if let Some(origin) = Posting::origin(first) {
+    if let ColdName::Child(Parent::JOURNAL, first) = first {
+        unpack_blocks(first, packed, each)
+    } else if let Some(origin) = ShortChild::origin(first) {
+        unpack_from(origin, packed, with_values, each)
+    } else if let Some(origin) = EventKey::origin(first) {
+        unpack_from(origin, packed, with_values, each)
+    } else if let Some(origin) = PostingKey::origin(first)
+        && let Some(packed) = packed.strip_prefix(PostingKey::MARK)
+    {
+        unpack_from(origin, packed, with_values, each)
+    } else if let Some(origin) = Posting::origin(first) {
         unpack_from(origin, packed, with_values, each)
     } else if let Some(origin) = KeyedOutcome::origin(first) {
         unpack_from(origin, packed, with_values, each)
     } else {
         unpack_from(Arrival::origin(first)?, packed, with_values, each)
     }
+}
+
+fn unpack_blocks(first: Sequence, packed: &[u8], each: &mut dyn FnMut(&[u8], &[u8])) -> Option<()> {
+    let (mut context, mut reader, mut block) =
+        (Context::new(first), Reader(packed), ColdRecord::default());
+    while !reader.0.is_empty() {
+        context.unpack(&mut reader, &mut block)?;
+        each(&block.key, &block.value);
+    }
+    Some(())
 }
 
 fn unpack_from(

@@ -198,6 +198,12 @@ pub trait EventRules {
         None
     }
 
+    /// Whether [`Self::received`] may be called on each read instead of stored. It must then give
+    /// the receiver the same event in every release, and never the order's [last](Self::is_last).
+    fn derives_received(&self, _order: OrderId) -> bool {
+        false
+    }
+
     /// The event of a payout that its receiver could not take.
     fn not_received(&self, _order: OrderId, _payout: Payout) -> Option<Report> {
         None

@@ -1,7 +1,8 @@
 //! An account's events: its reports and its postings, merged into one sequence.
 //!
 //! Reports are stored as records. A posting's event is built from the posting on each read, so a
-//! transfer writes no extra record.
+//! transfer writes no extra record. The report of an envelope's share is built the same way, and
+//! stores only its key.
 
 use std::collections::VecDeque;
 use std::ops::RangeInclusive;
@@ -30,7 +31,9 @@ impl Ledger {
         limit: usize,
     ) -> Vec<(EventPlace, Event)> {
         let reports = self.recent.events(account, after).take(limit);
-        let mut events: Vec<_> = reports.map(|(place, event)| (place, event.clone())).collect();
+        let read =
+            |(place, stored)| (place, self.recent_event(EventKey { account, place }, stored));
+        let mut events: Vec<_> = reports.map(read).collect();
         if filter == EventFilter::All {
             let postings = self.postings_from(after.next().first_posting(account), limit);
             events.extend(postings.iter().map(|posting| self.event_of(posting)));
@@ -44,8 +47,11 @@ impl Ledger {
     /// limit.
     #[must_use]
     pub fn reports(&self, keys: RangeInclusive<EventKey>, window: Window) -> Slice<Event> {
-        let events = self.recent.events_in(keys);
-        window.take(events.map(|(place, event)| (place.position(event.at), event.clone())))
+        let account = keys.start().account;
+        window.take(self.recent.events_in(keys).map(|(place, stored)| {
+            let event = self.recent_event(EventKey { account, place }, stored);
+            (place.position(event.at), event)
+        }))
     }
 
     #[must_use]

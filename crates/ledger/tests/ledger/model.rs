@@ -238,6 +238,7 @@ fn compare_hold(world: &World, state: &State, number: u8) {
         ColdValue::Outcome(_)
         | ColdValue::Reversal(_)
         | ColdValue::Legs(..)
+        | ColdValue::Reference
         | ColdValue::Incoming(_)
         | ColdValue::Posting(_)
         | ColdValue::Order(_)

@@ -12,8 +12,9 @@ use std::collections::BTreeMap;
 
 use ledger::{
     AccountId, Answer, Batch, Books, Child, ChildScan, ColdName, ColdValue, Command, Decided,
-    Event, EventFilter, EventPlace, Image, Key, Ledger, Order, OrderId, Posting, Products, Request,
-    Restore, Said, Shards, Slot, TenantId, Time, cold_digest, event_ranges, made_at, posting_range,
+    Event, EventFilter, EventPlace, Image, JournalBlock, Key, Ledger, Order, OrderId, Posting,
+    PostingKey, Products, Request, Restore, Said, Shards, Slot, TenantId, Time, cold_digest,
+    event_ranges, made_at, posting_range,
 };
 
 /// The first of two shards.
@@ -235,8 +236,20 @@ impl World {
         let mut postings = self.ledger.postings(&account, None, usize::MAX);
         let (from, to) = posting_range(account);
         let cold = self.cold.range(from..to).rev();
-        postings.extend(cold.map(|(key, filed)| Posting::from_cold(key, &filed.value).unwrap()));
+        postings.extend(cold.map(|(key, filed)| self.posting(key, &filed.value)));
         postings
+    }
+
+    /// Decodes a posting of the volumes, or reads a reference from its journal.
+    fn posting(&self, key: &[u8], value: &[u8]) -> Posting {
+        let (Ok(ColdName::Posting(PostingKey { index, position, line, .. })), []) =
+            (ColdName::parse(key), value)
+        else {
+            return Posting::from_cold(key, value).unwrap();
+        };
+        let block = self.children(&JournalBlock::scan_holding((index, position))).remove(0);
+        let journals = JournalBlock::read(block).unwrap().journals(self.books.shard).unwrap();
+        journals.iter().find(|it| it.id.position == position).unwrap().posting(line).unwrap()
     }
 
     /// An account's reports after a place, oldest first, from volumes and memory.
@@ -258,7 +271,12 @@ impl World {
             let name = ColdName::parse(key).unwrap();
             match (name, ColdValue::read(&name, &filed.value).unwrap()) {
                 (ColdName::Event(key), ColdValue::Event(event)) => (key.place, event),
-                _ => self.ledger.event_of(&Posting::from_cold(key, &filed.value).unwrap()),
+                (ColdName::Event(key), ColdValue::Reference) => {
+                    let name = ColdName::Posting(key.posting()).key();
+                    let credit = self.posting(&name, &self.cold[&name].value);
+                    (key.place, self.ledger.payout_event(&credit).unwrap())
+                }
+                _ => self.ledger.event_of(&self.posting(key, &filed.value)),
             }
         };
         let ranges = event_ranges(account, after, before, filter).into_iter();
@@ -333,6 +351,7 @@ fn decided_at(key: &[u8], value: &[u8]) -> Option<Time> {
         ColdValue::Order(order) => order.ended_at,
         ColdValue::Reversal(_)
         | ColdValue::Legs(..)
+        | ColdValue::Reference
         | ColdValue::Posting(_)
         | ColdValue::Incoming(_)
         | ColdValue::Child(_)

@@ -22,6 +22,7 @@ mod next_level;
 mod offers;
 mod onboarding;
 mod payments;
+mod references;
 mod repayments;
 mod replay;
 mod restrictions;

@@ -8,7 +8,7 @@
     reason = "test support; each test file uses its part"
 )]
 
-mod openings;
+mod reports;
 
 use std::collections::BTreeMap;
 use std::future::Future;
@@ -29,7 +29,7 @@ use ledger::{
 };
 use tokio::net::TcpListener;
 
-use self::openings::ReportsOpenings;
+use self::reports::ReportsOnly;
 use tokio::task::JoinHandle;
 use tokio_stream::wrappers::TcpListenerStream;
 use tonic::transport::Server;
@@ -124,7 +124,7 @@ impl Cluster {
     pub(crate) fn config(&self, id: u64) -> NodeConfig {
         let shards = Shards::new(self.shards).unwrap();
         let mut config =
-            NodeConfig::new(id, self.data_dir(id), self.peers.clone(), shards, &ReportsOpenings);
+            NodeConfig::new(id, self.data_dir(id), self.peers.clone(), shards, &ReportsOnly);
         config.groups = self.groups;
         config.checkpoint = self.checkpoint;
         config.log.segment_bytes = 4 << 20;

@@ -16,7 +16,7 @@ use crate::history::recent::Chunk;
 const GROUPS_MAX: usize = 1 << 17;
 
 /// The number of records gathered and packed at a time.
-const PAGE_RECORDS: usize = 256;
+pub(super) const PAGE_RECORDS: usize = 256;
 
 /// A 128-bit id as two words. A `u128` is aligned to 16 bytes, which would make the containing
 /// struct a third larger.

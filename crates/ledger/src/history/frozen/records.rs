@@ -4,53 +4,68 @@
 //! postings and outcomes are grouped by account ([`super::grouping`]), which leaves them sorted or
 //! nearly so.
 
-use std::iter::once_with;
-
-use bincode::Encode;
+use std::iter::{from_fn, once_with};
 
 use super::History;
-use super::grouping::{Halves, by_group, lines_by_account, pages};
+use super::grouping::{Halves, PAGE_RECORDS, by_group, lines_by_account, pages};
 use crate::accounts::hold::Hold;
 use crate::collections::prefetch::prefetch;
 use crate::collections::series::Series;
 use crate::history::cold::{ColdName, ColdRecord, Incoming, KeptOutcome};
 use crate::history::journal::Posting;
 use crate::history::recent::{Chunk, OutcomeRow};
-use crate::history::runs::Packed;
-use crate::history::runs::{Packer, Stored};
+use crate::history::runs::{ChildRow, Packed, Packer, Stored};
 use crate::model::event::{Event, EventKey, EventPlace};
-use crate::model::id::{AccountId, TransferId};
+use crate::model::id::{AccountId, Time, TransferId};
 use crate::model::key::ScopedKey;
+use crate::model::posting::{JournalKind, PostingKey};
 use crate::orders::order::Order;
 use crate::protocol::batch::Leg;
-use crate::protocol::child::{Parent, Sequence};
 
 /// The prefetch distance for rows, in lines. What a row points to is prefetched at half that
 /// distance.
 const LINES_AHEAD: usize = 16;
 
-/// A record that is encoded lazily.
-enum Source<'a> {
-    Child(&'a Parent, &'a Sequence, &'a [u8]),
-    Event(&'a AccountId, &'a EventPlace, &'a Event),
-    Written(Box<ColdRecord>),
+/// An account, a place, and the event there unless it is a reference.
+type EventRow<'a> = (&'a AccountId, &'a EventPlace, &'a Option<Event>);
+
+fn write_event((&account, &place, event): EventRow<'_>, to: &mut ColdRecord) {
+    let key = EventKey { account, place };
+    match event {
+        Some(event) => to.set(&ColdName::Event(key), event),
+        None => key.write(to),
+    }
 }
 
-impl Source<'_> {
-    fn written(name: &ColdName, content: &impl Encode) -> Self {
-        let mut record = Box::<ColdRecord>::default();
-        record.set(name, content);
-        Self::Written(record)
-    }
+/// A record of a kind that is never packed.
+enum Single<'a> {
+    Hold(&'a Hold),
+    Legs(TransferId, (Vec<Leg>, Time, JournalKind)),
+    Reversal(TransferId, TransferId),
+    Order(&'a Order),
+}
 
+impl Single<'_> {
     fn write(self, to: &mut ColdRecord) {
         match self {
-            Self::Child(parent, sequence, value) => to.set_child(*parent, *sequence, value),
-            Self::Event(&account, &place, event) => {
-                to.set(&ColdName::Event(EventKey { account, place }), event);
-            }
-            Self::Written(record) => *to = *record,
+            Self::Hold(hold) => to.set(&ColdName::Hold(hold.id), hold),
+            Self::Legs(transfer, legs) => to.set(&ColdName::Legs(transfer), &legs),
+            Self::Reversal(transfer, by) => to.set(&ColdName::Reversal(transfer), &by),
+            Self::Order(order) => to.set(&ColdName::Order(order.id), order),
         }
+    }
+}
+
+/// Consecutive lines of statements: some whole postings, and then some references.
+struct Lines {
+    whole: Vec<Posting>,
+    references: Vec<PostingKey>,
+}
+
+impl Lines {
+    fn records(self) -> impl Iterator<Item = ColdRecord> {
+        owned(self.whole.into_iter(), |it, to| it.write(to))
+            .chain(owned(self.references.into_iter(), |it, to| it.write(to)))
     }
 }
 
@@ -70,65 +85,82 @@ impl History {
     /// The records of the volume, in key order.
     pub fn records(&self) -> impl Iterator<Item = ColdRecord> {
         // Sorting takes memory, so each kind is sorted only when it is reached.
-        owned(self.first_kinds(), Source::write)
+        owned(self.events().into_iter(), write_event)
+            .chain(owned(self.ended_holds(), Single::write))
             .chain(owned(self.incoming().flatten(), |it, to| it.write(to)))
-            .chain(owned(self.legs(), Source::write))
+            .chain(owned(self.legs(), Single::write))
             .chain(owned(once_with(|| self.outcomes()).flatten().flatten(), |it, to| it.write(to)))
-            .chain(owned(once_with(|| self.postings()).flatten().flatten(), |it, to| it.write(to)))
-            .chain(owned(self.last_kinds(), Source::write))
+            .chain(once_with(|| self.postings()).flatten().flat_map(Lines::records))
+            .chain(owned(self.reversals(), Single::write))
+            .chain(owned(once_with(|| self.ended_orders()).flatten(), Single::write))
+            .chain(owned(once_with(|| self.children()).flatten(), |(parent, key, value), to| {
+                to.set_child(*parent, *key, value);
+            }))
     }
 
     /// Passes [`Self::records`] to `take` as a volume stores them: in runs, if it [is
     /// packed](Self::is_packed). Stops at the first error.
     pub fn store<E>(&self, take: impl FnMut(Stored<'_>) -> Result<(), E>) -> Result<(), E> {
         let mut packer = Packer::new(self.is_packed, take);
-        self.first_kinds().try_for_each(|source| packer.single(|to| source.write(to)))?;
+        self.store_events(&mut packer)?;
+        self.ended_holds().try_for_each(|hold| packer.single(|to| hold.write(to)))?;
         self.incoming().try_for_each(|some| packer.pack(&some))?;
-        self.legs().try_for_each(|source| packer.single(|to| source.write(to)))?;
+        self.legs().try_for_each(|legs| packer.single(|to| legs.write(to)))?;
         self.outcomes().try_for_each(|some| packer.pack(&some))?;
-        self.postings().try_for_each(|some| packer.pack(&some))?;
-        self.last_kinds().try_for_each(|source| packer.single(|to| source.write(to)))
+        for lines in self.postings() {
+            packer.pack(&lines.whole)?;
+            packer.pack(&lines.references)?;
+        }
+        self.reversals().try_for_each(|mark| packer.single(|to| mark.write(to)))?;
+        self.ended_orders().try_for_each(|order| packer.single(|to| order.write(to)))?;
+        if self.packs_children {
+            packer.pack_children(&self.children())
+        } else {
+            packer.single_children(&self.children())
+        }
     }
 
-    fn first_kinds(&self) -> impl Iterator<Item = Source<'_>> {
-        let holds = self.ended_holds().map(|hold| Source::written(&ColdName::Hold(hold.id), &hold));
-        self.events().chain(holds)
+    fn store_events<E>(
+        &self,
+        packer: &mut Packer<impl FnMut(Stored<'_>) -> Result<(), E>>,
+    ) -> Result<(), E> {
+        let mut references = Vec::with_capacity(PAGE_RECORDS);
+        for row @ (&account, &place, event) in self.events() {
+            if event.is_some() || references.len() == PAGE_RECORDS {
+                packer.pack(&references)?;
+                references.clear();
+            }
+            match event {
+                Some(_) => packer.single(|to| write_event(row, to))?,
+                None => references.push(EventKey { account, place }),
+            }
+        }
+        packer.pack(&references)
     }
 
-    fn last_kinds(&self) -> impl Iterator<Item = Source<'_>> {
-        let reversals = self
-            .reversals()
-            .map(|(transfer, by)| Source::written(&ColdName::Reversal(transfer), &by));
-        let orders =
-            || self.ended_orders().map(|order| Source::written(&ColdName::Order(order.id), order));
-        reversals.chain(once_with(orders).flatten()).chain(once_with(|| self.children()).flatten())
+    fn children(&self) -> Vec<ChildRow<'_>> {
+        Series::sorted(self.chunks.iter().map(|chunk| &chunk.children))
     }
 
-    fn children(&self) -> impl Iterator<Item = Source<'_>> {
-        let children = Series::sorted(self.chunks.iter().map(|chunk| &chunk.children));
-        children.into_iter().map(|(parent, sequence, value)| Source::Child(parent, sequence, value))
+    fn events(&self) -> Vec<EventRow<'_>> {
+        Series::sorted(self.chunks.iter().map(|chunk| &chunk.events))
     }
 
-    fn events(&self) -> impl Iterator<Item = Source<'_>> {
-        let events = Series::sorted(self.chunks.iter().map(|chunk| &chunk.events));
-        events.into_iter().map(|(account, place, event)| Source::Event(account, place, event))
-    }
-
-    fn ended_orders(&self) -> impl Iterator<Item = &Order> {
+    fn ended_orders(&self) -> impl Iterator<Item = Single<'_>> {
         let mut orders: Vec<&Order> =
             self.chunks.iter().flat_map(|chunk| chunk.orders.values()).collect();
         orders.sort_unstable_by_key(|order| order.id);
-        orders.into_iter()
+        orders.into_iter().map(Single::Order)
     }
 
-    fn ended_holds(&self) -> impl Iterator<Item = Hold> {
-        let mut holds: Vec<Hold> =
-            self.chunks.iter().flat_map(|chunk| chunk.holds.values().copied()).collect();
+    fn ended_holds(&self) -> impl Iterator<Item = Single<'_>> {
+        let mut holds: Vec<&Hold> =
+            self.chunks.iter().flat_map(|chunk| chunk.holds.values()).collect();
         holds.sort_unstable_by_key(|hold| hold.id);
-        holds.into_iter()
+        holds.into_iter().map(Single::Hold)
     }
 
-    fn legs(&self) -> impl Iterator<Item = Source<'_>> {
+    fn legs(&self) -> impl Iterator<Item = Single<'_>> {
         self.chunks
             .iter()
             .filter(|chunk| chunk.multi_leg_journals > 0)
@@ -141,8 +173,7 @@ impl History {
                     credit: row.credit,
                     amount: row.amount,
                 });
-                let name = ColdName::Legs(row.transfer(self.shard));
-                Source::written(&name, &(legs.collect::<Vec<_>>(), row.at, row.kind))
+                Single::Legs(row.transfer(self.shard), (legs.collect(), row.at, row.kind))
             })
     }
 
@@ -181,34 +212,50 @@ impl History {
         })
     }
 
-    fn postings(&self) -> impl Iterator<Item = Vec<Posting>> {
-        let lines = lines_by_account(&self.chunks);
-        pages(lines.len()).map(move |page| {
-            let rows = lines
-                .iter()
-                .skip(page.start)
-                .take(page.len().saturating_add(LINES_AHEAD))
-                .map(|&line| {
-                    let (chunk, row) = self.chunk_with(line as usize / 2, |chunk| chunk.rows.len());
-                    (chunk, chunk.rows.get(row).expect("a row lies in its chunk"), line % 2 == 1)
-                });
-            let rows: Vec<_> = rows.collect();
-            let postings = rows.iter().take(page.len()).enumerate().map(
-                |(place, &(chunk, row, is_credit))| {
-                    if let Some((_, later, _)) = rows.get(place.wrapping_add(LINES_AHEAD)) {
-                        prefetch(*later);
-                    }
-                    if let Some((chunk, later, _)) = rows.get(place.wrapping_add(LINES_AHEAD / 2))
-                        && let Some(remote) = chunk.remote(later)
-                    {
-                        prefetch(remote);
-                    }
-                    let links = chunk.links(row);
-                    if is_credit { row.credit_posting(links) } else { row.debit_posting(links) }
-                },
-            );
-            postings.collect()
+    fn postings(&self) -> impl Iterator<Item = Lines> {
+        let (lines, mut done) = (lines_by_account(&self.chunks), 0_usize);
+        from_fn(move || {
+            let page = self.first_lines(lines.get(done..).filter(|rest| !rest.is_empty())?);
+            done = done.saturating_add(page.whole.len()).saturating_add(page.references.len());
+            Some(page)
         })
+    }
+
+    /// Gathers at most a page of lines, by their numbers.
+    fn first_lines(&self, lines: &[u32]) -> Lines {
+        let rows = lines.iter().take(PAGE_RECORDS + LINES_AHEAD).map(|&line| {
+            let (chunk, number) = self.chunk_with(line as usize / 2, |chunk| chunk.rows.len());
+            (chunk, chunk.rows.get(number).expect("a row lies in its chunk"), number, line % 2 == 1)
+        });
+        let rows: Vec<_> = rows.collect();
+        let mut whole = Vec::with_capacity(PAGE_RECORDS);
+        let mut references = Vec::with_capacity(PAGE_RECORDS);
+        for (place, &(chunk, row, number, is_credit)) in rows.iter().take(PAGE_RECORDS).enumerate()
+        {
+            if let Some((_, later, ..)) = rows.get(place.wrapping_add(LINES_AHEAD)) {
+                prefetch(*later);
+            }
+            let key = row.key(is_credit);
+            if chunk.is_reference(number, key.account) {
+                references.push(key);
+                continue;
+            }
+            if !references.is_empty() {
+                break;
+            }
+            if let Some((chunk, later, ..)) = rows.get(place.wrapping_add(LINES_AHEAD / 2))
+                && let Some(remote) = chunk.remote(later)
+            {
+                prefetch(remote);
+            }
+            let links = chunk.links(row);
+            whole.push(if is_credit {
+                row.credit_posting(links)
+            } else {
+                row.debit_posting(links)
+            });
+        }
+        Lines { whole, references }
     }
 
     /// Converts a number across all chunks into a chunk and a number within it.
@@ -237,13 +284,13 @@ impl History {
         })
     }
 
-    fn reversals(&self) -> impl Iterator<Item = (TransferId, TransferId)> {
+    fn reversals(&self) -> impl Iterator<Item = Single<'_>> {
         let mut reversals: Vec<(TransferId, TransferId)> = self
             .chunks
             .iter()
             .flat_map(|chunk| chunk.reversals.iter().map(|(transfer, by)| (*transfer, *by)))
             .collect();
         reversals.sort_unstable();
-        reversals.into_iter()
+        reversals.into_iter().map(|(transfer, by)| Single::Reversal(transfer, by))
     }
 }

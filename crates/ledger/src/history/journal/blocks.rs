@@ -22,7 +22,7 @@ use crate::model::posting::JournalKind;
 use crate::protocol::child::{Family, Parent, Sequence};
 use crate::value_dates::booking::{Dated, LegDates};
 
-/// A block is closed at this size, about 64 legs. Four then fit into a block of a volume.
+/// A block is closed at this size, about 64 legs. Four then fill a run, or a block of a volume.
 const BLOCK_BYTES: usize = 3_900;
 
 impl Parent {
@@ -88,7 +88,7 @@ impl JournalBlock {
         pointer.value.as_chunks().0.iter().copied().map(u16::from_be_bytes)
     }
 
-    /// The stored form: the time, then each journal's position, kind, reversed transfer and legs.
+    /// The plain form: the time, then each journal's position, kind, reversed transfer and legs.
     #[must_use]
     pub fn bytes(&self) -> &[u8] {
         &self.bytes

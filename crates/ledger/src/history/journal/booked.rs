@@ -112,6 +112,12 @@ pub struct BookedJournal {
 }
 
 impl BookedJournal {
+    /// The posting on one of its lines.
+    #[must_use]
+    pub fn posting(&self, line: u8) -> Option<Posting> {
+        self.postings().nth(line.into()).map(|(posting, ..)| posting)
+    }
+
     /// Its postings in order, each with its account's owner and its currency.
     pub fn postings(&self) -> impl Iterator<Item = (Posting, Option<TenantId>, Currency)> {
         let TransferId { index, position, .. } = self.id;

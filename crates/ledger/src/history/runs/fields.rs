@@ -69,10 +69,44 @@ impl Reader<'_> {
 
     #[inline]
     pub(super) fn id(&mut self, before: u128) -> Option<u128> {
-        let ([shared], mut id) = (self.bytes()?, before.to_le_bytes());
+        let [shared] = self.bytes()?;
+        self.rest_of_id(before, shared)
+    }
+
+    /// An id that shares its leading bytes with another.
+    #[inline]
+    pub(super) fn rest_of_id(&mut self, before: u128, shared: u8) -> Option<u128> {
+        let mut id = before.to_le_bytes();
         let own = self.0.split_off(..id.len().checked_sub(shared.into())?)?;
         id.get_mut(..own.len())?.copy_from_slice(own);
         Some(u128::from_le_bytes(id))
+    }
+
+    /// A number that [`Short::put_cold`] wrote.
+    #[inline(always)]
+    pub(super) fn cold(&mut self) -> Option<u64> {
+        match self.bytes()? {
+            [small @ ..=250] => Some(small.into()),
+            [251] => Some(u16::from_le_bytes(self.bytes()?).into()),
+            [252] => Some(u32::from_le_bytes(self.bytes()?).into()),
+            [253] => Some(u64::from_le_bytes(self.bytes()?)),
+            [254 | 255] => None,
+        }
+    }
+
+    #[inline(always)]
+    pub(super) fn cold_wide(&mut self) -> Option<u128> {
+        let Some(([254, wide @ ..], rest)) = self.0.split_first_chunk::<17>() else {
+            return self.cold().map(u128::from);
+        };
+        self.0 = rest;
+        Some(u128::from_le_bytes(*wide))
+    }
+
+    #[inline(always)]
+    pub(super) fn cold_signed(&mut self) -> Option<i128> {
+        let number = self.cold_wide()?;
+        Some((number >> 1 ^ (number & 1).wrapping_neg()).cast_signed())
     }
 
     /// A value in the cold encoding.

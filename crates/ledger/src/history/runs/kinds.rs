@@ -12,6 +12,9 @@ use crate::protocol::outcome::Posted;
 
 /// A kind of record that is stored in runs.
 pub(crate) trait Packed: Copy {
+    /// The first bytes of its runs, if another kind has the same keys.
+    const MARK: &[u8] = &[];
+
     fn name(&self) -> ColdName;
 
     /// Writes it as a single record.
@@ -42,7 +45,7 @@ const RISES: u8 = 1 << 3;
 const FALLS: u8 = 1 << 4;
 const NEW_STEP: u8 = 1 << 5;
 
-const fn flag(is_set: bool, flag: u8) -> u8 {
+pub(super) const fn flag(is_set: bool, flag: u8) -> u8 {
     if is_set { flag } else { 0 }
 }
 

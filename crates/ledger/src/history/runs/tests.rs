@@ -3,8 +3,9 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::{
-    AccountId, Amount, Incoming, JournalKind, KeptOutcome, Key, Operation, Posted, PostingKey,
-    Rejection, ScopedKey, TenantId, Time, TransferId,
+    AccountId, AccountKind, Amount, BookedLeg, BookedSide, Currency, EventPlace, Family, Incoming,
+    JournalKind, KeptOutcome, Key, Operation, Posted, PostingKey, Rejection, ScopedKey, Slot,
+    TenantId, Time, TransferId, ValueDate, codec,
 };
 
 /// Mostly small, so that neighbours are often equal or differ by an amount.
@@ -60,39 +61,111 @@ prop_compose! {
     }
 }
 
+prop_compose! {
+    fn places()(index in numbers(), high in numbers(), low in numbers()) -> EventPlace {
+        EventPlace { index, number: u32::try_from((high & 0xffff) << 16 | low & 0xffff).unwrap() }
+    }
+}
+
+prop_compose! {
+    /// Few accounts, so that the cache has hits and collisions, and balances that the amount predicts.
+    fn sides()(
+        id in prop_oneof![ids(), 0..3_u128], peer in prop::option::of(0..3_u16),
+        tenant in prop_oneof![0..2_u32, any::<u32>()], balance in prop_oneof![4 => -2..3_i128, 1 => any::<i128>()],
+    ) -> BookedSide {
+        let system = peer.map(|it| AccountKind::DueTo(it).system_id(Currency::CNY, Slot::of(0)));
+        BookedSide { account: system.unwrap_or(AccountId::from_u128(id)), tenant: TenantId(tenant), balance }
+    }
+}
+
+prop_compose! {
+    fn legs()(
+        debit in sides(), credit in sides(), minor in prop_oneof![1..3_u64, Just(crate::AMOUNT_MAX)],
+        code in prop::sample::select(vec!["CNY", "USD"]), other in prop::option::of(sides()),
+        part_of in prop::option::of(transfers()), days in prop::option::of(1..60_000_u64),
+    ) -> BookedLeg {
+        let (amount, currency) = (Amount::from_minor(minor).unwrap(), Currency::from_code(code).unwrap());
+        let (counterparty, value_date) = (other.map(|it| it.account), days.map(ValueDate::from_days));
+        BookedLeg { debit, credit, amount, currency, counterparty, part_of, value_date }
+    }
+}
+
+type OwnedChild = ((Parent, Sequence), Vec<u8>);
+
+prop_compose! {
+    fn blocks()(
+        place in places(), at in numbers(),
+        journals in vec((any::<u16>(), kinds(), prop::option::weighted(0.1, transfers()), vec(legs(), 0..3)), 0..20),
+    ) -> OwnedChild {
+        let mut bytes = Vec::new();
+        codec::put_cold(&at, &mut bytes);
+        journals.iter().for_each(|journal| codec::put_cold(journal, &mut bytes));
+        ((Parent::JOURNAL, place.position(Time(0))), bytes)
+    }
+}
+
+prop_compose! {
+    fn children()(owner in 0..3_u128, place in places(), at in numbers(), value in vec(any::<u8>(), 0..18)) -> OwnedChild {
+        ((Parent { family: Family(1), owner }, place.position(Time(at))), value)
+    }
+}
+
+/// The records that were stored together. Also checks what a run says about itself.
+fn unpacked(stored: Stored<'_>) -> Vec<ColdRecord> {
+    let (first, last, records, packed) = match stored {
+        Stored::Run { first, last, records, packed } => (first, last, records.into(), packed),
+        Stored::Record(record) => return vec![record.clone()],
+    };
+    let read = |packed| {
+        let mut found = Vec::new();
+        let mut add = |key: &[u8], value: &[u8]| {
+            found.push(ColdRecord { key: key.to_vec(), value: value.to_vec() });
+        };
+        unpack(first, packed, &mut add).map(|()| found)
+    };
+    let (found, mut keys) = (read(packed).unwrap(), Vec::new());
+    assert_eq!((&*found[0].key, &*found.last().unwrap().key, found.len()), (first, last, records));
+    filter_keys(first, packed, &mut |key, _| keys.push(key.to_vec())).unwrap();
+    let items = if b"epx".contains(&first[0]) { 1 } else { records };
+    assert!(found.iter().take(items).map(|it| &it.key).eq(&keys));
+    let cut = read(packed.split_last().unwrap().1);
+    assert!(cut.is_none_or(|cut| cut == found.split_last().unwrap().1), "a cut record was read");
+    found
+}
+
 fn round_trip(mut all: Vec<impl Packed>) {
     all.sort_by_key(|it| it.name().key());
-    let mut expected = all.iter().map(|it| {
-        let mut record = ColdRecord::default();
-        it.write(&mut record);
-        record
-    });
-    let mut check = |stored: Stored<'_>| {
-        let (first, last, records, packed) = match stored {
-            Stored::Run { first, last, records, packed } => (first, last, records.into(), packed),
-            Stored::Record(record) => {
-                return expected.next().filter(|it| it == record).map(drop).ok_or(());
-            }
-        };
-        let (mut found, mut keys) = (Vec::new(), Vec::new());
-        unpack(first, packed, &mut |key, value| {
-            found.push(ColdRecord { key: key.to_vec(), value: value.to_vec() });
-        })
-        .unwrap();
-        assert_eq!(found, Vec::from_iter(expected.by_ref().take(records)));
-        assert_eq!((&*found[0].key, &*found.last().unwrap().key), (first, last));
-        filter_keys(first, packed, &mut |key, _| keys.push(key.to_vec())).unwrap();
-        found.truncate(if first.starts_with(b"p") { 1 } else { records });
-        assert!(found.iter().map(|it| &it.key).eq(&keys));
-        assert_eq!(
-            unpack(first, packed.split_last().unwrap().1, &mut |_, _| {}),
-            None,
-            "a run that was cut"
-        );
-        Ok(())
+    let (mut found, mut expected) = (Vec::new(), vec![ColdRecord::default(); all.len()]);
+    all.iter().zip(&mut expected).for_each(|(it, record)| it.write(record));
+    let keep = |stored: Stored<'_>| {
+        found.extend(unpacked(stored));
+        Ok::<(), ()>(())
     };
-    Packer::new(true, &mut check).pack(&all).unwrap();
-    assert_eq!(expected.next(), None);
+    Packer::new(true, keep).pack(&all).unwrap();
+    assert_eq!(found, expected);
+}
+
+/// Returns how many were stored singly.
+fn round_trip_children(mut all: Vec<OwnedChild>) -> usize {
+    all.sort();
+    let values: Vec<SmallBytes> = all.iter().map(|(_, value)| value.as_slice().into()).collect();
+    let rows = all.iter().zip(&values).map(|(((parent, key), _), value)| (parent, key, value));
+    let (mut found, mut singles) = (Vec::new(), 0_usize);
+    let keep = |stored: Stored<'_>| {
+        singles = singles.saturating_add(matches!(stored, Stored::Record(_)).into());
+        found.extend(unpacked(stored));
+        Ok::<(), ()>(())
+    };
+    Packer::new(true, keep).pack_children(&rows.collect::<Vec<_>>()).unwrap();
+    let record =
+        |((parent, key), value)| ColdRecord { key: ColdName::Child(parent, key).key(), value };
+    assert_eq!(found, Vec::from_iter(all.into_iter().map(record)));
+    singles
+}
+
+#[test]
+fn a_block_that_does_not_decode_is_stored_as_it_is() {
+    assert_eq!(round_trip_children(vec![((Parent::JOURNAL, Sequence::MIN), vec![1, 2, 3])]), 1);
 }
 
 proptest! {
@@ -102,8 +175,18 @@ proptest! {
     fn runs_unpack_to_their_records(
         postings in vec(postings(), 0..300), outcomes in vec(outcomes(), 0..300), arrivals in vec(arrivals(), 0..300),
     ) {
+        round_trip(postings.iter().map(|posting| posting.key).collect());
         round_trip(postings);
         round_trip(outcomes);
         round_trip(arrivals);
+    }
+
+    #[test]
+    fn references_and_children_unpack_to_their_records(
+        places in vec(places(), 0..300), children in vec(children(), 0..300), blocks in vec(blocks(), 0..40),
+    ) {
+        round_trip(places.into_iter().map(|place| EventKey { account: AccountId::from_u128(1), place }).collect());
+        round_trip_children(children);
+        prop_assert_eq!(round_trip_children(blocks), 0);
     }
 }

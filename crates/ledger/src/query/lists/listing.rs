@@ -9,6 +9,7 @@ use crate::protocol::child::{Family, Parent};
 /// The objects of one [`Scope`]. A child's value is an id, big-endian.
 const OBJECTS: Family = Family(75);
 /// A tenant's stored events. A child has its event's time and place, and the account's id as its value.
+/// The value is empty if the event is stored as a reference.
 const EVENTS: Family = Family(76);
 
 /// A list. The numbers are stored, and never reused. Products define theirs from 16 on.

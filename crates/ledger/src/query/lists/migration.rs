@@ -65,7 +65,7 @@ impl Ledger {
         self.is_indexing() && !self.is_migrating() && !self.is_backfilling()
     }
 
-    pub(super) fn is_indexing(&self) -> bool {
+    pub(crate) fn is_indexing(&self) -> bool {
         self.has(Feature::Lists) && self.lists_since().is_none_or(|since| since < self.now)
     }
 
