@@ -47,8 +47,8 @@ pub fn write_volume(checkpoints: &Checkpoints, interval: Interval, history: &His
         checkpoints.spill(interval, Format::Packed, history.filter_items_max(), |volume| {
             history.store(|stored| match stored {
                 Stored::Record(record) => volume.add(&record.key, &record.value),
-                Stored::Run { first, last, records, packed } => {
-                    volume.add_run(Run { first, last, records, packed })
+                Stored::Run { first, last, records, packed, keys } => {
+                    volume.add_run_with_keys(Run { first, last, records, packed }, keys)
                 }
             })?;
             Ok(history.digest())

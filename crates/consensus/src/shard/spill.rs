@@ -212,8 +212,8 @@ pub(crate) fn write(
     checkpoints.spill(interval, format, history.filter_items_max(), |volume| {
         history.store(|stored| match stored {
             Stored::Record(record) => volume.add(&record.key, &record.value),
-            Stored::Run { first, last, records, packed } => {
-                volume.add_run(Run { first, last, records, packed })
+            Stored::Run { first, last, records, packed, keys } => {
+                volume.add_run_with_keys(Run { first, last, records, packed }, keys)
             }
         })?;
         Ok(history.digest())

@@ -15,6 +15,11 @@ impl Short {
         Self { bytes: [0; _], len: 0 }
     }
 
+    /// How many more bytes fit.
+    pub(crate) const fn room(&self) -> u8 {
+        u8::MAX.wrapping_sub(self.len)
+    }
+
     /// Appends the record to a vector, and begins another.
     #[inline(always)]
     pub(crate) fn move_to(&mut self, to: &mut Vec<u8>) {

@@ -23,7 +23,6 @@ use std::sync::Arc;
 use bincode::{Decode, Encode};
 
 use crate::accounts::hold::Hold;
-use crate::codec::Short;
 use crate::history::children::Child;
 use crate::history::journal::Posting;
 use crate::model::amount::Amount;
@@ -80,53 +79,46 @@ impl ColdName {
         key
     }
 
-    #[inline]
-    fn put_key(&self, to: &mut Vec<u8>) {
-        let mut key = Short::new();
-        self.put_fields(&mut key);
-        key.move_to(to);
-    }
-
-    #[inline]
-    fn put_fields(&self, key: &mut Short) {
+    #[inline(always)]
+    pub(crate) fn put_key(&self, key: &mut Vec<u8>) {
         match self {
             Self::Outcome(scoped) => {
-                key.put([b'o']);
-                key.put(scoped.tenant.0.to_be_bytes());
-                key.put(scoped.subject.to_be_bytes());
-                key.put([scoped.operation as u8]);
-                key.put(scoped.key.to_u128().to_be_bytes());
+                key.push(b'o');
+                key.extend_from_slice(&scoped.tenant.0.to_be_bytes());
+                key.extend_from_slice(&scoped.subject.to_be_bytes());
+                key.push(scoped.operation as u8);
+                key.extend_from_slice(&scoped.key.to_u128().to_be_bytes());
             }
             Self::Hold(hold) => {
-                key.put([b'h']);
-                key.put(hold.to_u128().to_be_bytes());
+                key.push(b'h');
+                key.extend_from_slice(&hold.to_u128().to_be_bytes());
             }
             Self::Order(order) => {
-                key.put([b's']);
-                key.put(order.to_u128().to_be_bytes());
+                key.push(b's');
+                key.extend_from_slice(&order.to_u128().to_be_bytes());
             }
             Self::Newest(parent) => put_parent(*parent, key),
             Self::Child(parent, Sequence { at, index, number }) => {
                 put_parent(*parent, key);
-                key.put(at.0.to_be_bytes());
-                key.put(index.to_be_bytes());
-                key.put(number.to_be_bytes());
+                key.extend_from_slice(&at.0.to_be_bytes());
+                key.extend_from_slice(&index.to_be_bytes());
+                key.extend_from_slice(&number.to_be_bytes());
             }
             Self::Reversal(transfer) => put_transfer(b'r', *transfer, key),
             Self::Legs(transfer) => put_transfer(b'j', *transfer, key),
             Self::Incoming(transfer) => put_transfer(b'i', *transfer, key),
             Self::Event(EventKey { account, place: EventPlace { index, number } }) => {
-                key.put([b'e']);
-                key.put(account.to_u128().to_be_bytes());
-                key.put(index.to_be_bytes());
-                key.put(number.to_be_bytes());
+                key.push(b'e');
+                key.extend_from_slice(&account.to_u128().to_be_bytes());
+                key.extend_from_slice(&index.to_be_bytes());
+                key.extend_from_slice(&number.to_be_bytes());
             }
             Self::Posting(posting) => {
-                key.put([b'p']);
-                key.put(posting.account.to_u128().to_be_bytes());
-                key.put(posting.index.to_be_bytes());
-                key.put(posting.position.to_be_bytes());
-                key.put([posting.line]);
+                key.push(b'p');
+                key.extend_from_slice(&posting.account.to_u128().to_be_bytes());
+                key.extend_from_slice(&posting.index.to_be_bytes());
+                key.extend_from_slice(&posting.position.to_be_bytes());
+                key.push(posting.line);
             }
         }
     }
@@ -206,9 +198,9 @@ impl Fields<'_> {
 }
 
 #[inline]
-fn put_parent(parent: Parent, key: &mut Short) {
-    key.put([b'x', parent.family.0]);
-    key.put(parent.owner.to_be_bytes());
+fn put_parent(parent: Parent, key: &mut Vec<u8>) {
+    key.extend_from_slice(&[b'x', parent.family.0]);
+    key.extend_from_slice(&parent.owner.to_be_bytes());
 }
 
 /// The part of a child record's key that names its parent. `None` for other records.
@@ -219,11 +211,11 @@ pub fn parent_key(key: &[u8]) -> Option<&[u8]> {
 }
 
 #[inline]
-fn put_transfer(kind: u8, transfer: TransferId, key: &mut Short) {
-    key.put([kind]);
-    key.put(transfer.shard.to_be_bytes());
-    key.put(transfer.index.to_be_bytes());
-    key.put(transfer.position.to_be_bytes());
+fn put_transfer(kind: u8, transfer: TransferId, key: &mut Vec<u8>) {
+    key.push(kind);
+    key.extend_from_slice(&transfer.shard.to_be_bytes());
+    key.extend_from_slice(&transfer.index.to_be_bytes());
+    key.extend_from_slice(&transfer.position.to_be_bytes());
 }
 
 /// The timestamp in an outcome's idempotency key, if it has one, by the client's clock. A lookup

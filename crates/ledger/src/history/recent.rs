@@ -211,7 +211,7 @@ pub(crate) struct Chunk {
     pub(crate) first_row: u64,
     pub(crate) rows: List<Row>,
     /// How many of them precede [`crate::Feature::DerivedPostings`].
-    whole_rows: usize,
+    pub(crate) whole_rows: usize,
     reverses: HashMap<(u64, u16), TransferId, Fixed>,
     pub(crate) holds: HashMap<HoldId, Hold, Fixed>,
     pub(crate) orders: HashMap<OrderId, Order, Fixed>,
@@ -298,13 +298,7 @@ impl Chunk {
         self.outcomes.rows.get(self.outcomes.first.checked_add(place)?)
     }
 
-    /// Whether an account's posting in the row with this number is stored as a reference.
-    #[inline]
-    pub(crate) fn is_reference(&self, row: usize, account: AccountId) -> bool {
-        is_pass_through(account) && row >= self.whole_rows
-    }
-
-    #[inline]
+    #[inline(always)]
     pub(crate) fn links(&self, row: &Row) -> Links {
         let reverses = match row.kind {
             JournalKind::Reversal => self.reverses.get(&(row.index, row.position)).copied(),

@@ -33,6 +33,9 @@ const RUN_RECORDS_MAX: usize = 128;
 /// Fewer records are stored singly, which is faster and hardly larger.
 const RUN_RECORDS_MIN: usize = 3;
 
+/// The longest packed record is a posting, at about 110 bytes.
+const PACKED_BYTES_MAX: u8 = 128;
+
 /// A run of journal blocks ends once their plain forms have this many bytes: about 200 legs.
 const JOURNAL_RUN_BYTES: usize = 15_000;
 
@@ -50,6 +53,8 @@ pub enum Stored<'a> {
         records: u16,
         /// What [`unpack`] reads.
         packed: &'a [u8],
+        /// What [`filter_keys`] would give, end to end. Each is as long as the first key.
+        keys: &'a [u8],
     },
 }
 
@@ -59,11 +64,18 @@ pub(super) struct Packer<F> {
     is_on: bool,
     record: ColdRecord,
     last: ColdRecord,
+    keys: Vec<u8>,
 }
 
 impl<E, F: FnMut(Stored<'_>) -> Result<(), E>> Packer<F> {
     pub(super) fn new(is_on: bool, take: F) -> Self {
-        Self { take, is_on, record: ColdRecord::default(), last: ColdRecord::default() }
+        Self {
+            take,
+            is_on,
+            record: ColdRecord::default(),
+            last: ColdRecord::default(),
+            keys: Vec::new(),
+        }
     }
 
     pub(super) fn single(&mut self, write: impl FnOnce(&mut ColdRecord)) -> Result<(), E> {
@@ -146,16 +158,25 @@ impl<E, F: FnMut(Stored<'_>) -> Result<(), E>> Packer<F> {
         let mut before = &origin;
         for record in run {
             record.pack(before, &mut bytes);
-            bytes.move_to(&mut self.record.value);
+            if bytes.room() < PACKED_BYTES_MAX {
+                bytes.move_to(&mut self.record.value);
+            }
+            if !shares_filter_item(&record.name()) {
+                record.name().put_key(&mut self.keys);
+            }
             before = record;
         }
+        bytes.move_to(&mut self.record.value);
         self.end_run(run.len())
     }
 
     fn end_run(&mut self, records: usize) -> Result<(), E> {
         let ColdRecord { key: first, value: packed } = &self.record;
         let records = records.try_into().expect("a run is short");
-        (self.take)(Stored::Run { first, last: &self.last.key, records, packed })
+        let keys = if self.keys.is_empty() { first } else { &self.keys };
+        let taken = (self.take)(Stored::Run { first, last: &self.last.key, records, packed, keys });
+        self.keys.clear();
+        taken
     }
 }
 
@@ -164,11 +185,17 @@ pub fn unpack(first: &[u8], packed: &[u8], each: &mut dyn FnMut(&[u8], &[u8])) -
     unpack_any(ColdName::parse(first).ok()?, packed, true, each)
 }
 
-/// Calls `each` with the keys that a filter needs, without values. An account's postings and events
-/// share one filter item, as do a parent's children, so their first key is enough.
+/// An account's postings and events share one filter item, as do a parent's children. A filter
+/// needs only the first key of their runs.
+#[inline]
+const fn shares_filter_item(name: &ColdName) -> bool {
+    matches!(name, ColdName::Posting(_) | ColdName::Event(_) | ColdName::Child(..))
+}
+
+/// Calls `each` with the keys that a filter needs, without values.
 pub fn filter_keys(first: &[u8], packed: &[u8], each: &mut dyn FnMut(&[u8], &[u8])) -> Option<()> {
     let name = ColdName::parse(first).ok()?;
-    if let ColdName::Posting(_) | ColdName::Event(_) | ColdName::Child(..) = name {
+    if shares_filter_item(&name) {
         each(first, &[]);
         return Some(());
     }

@@ -12,8 +12,9 @@ use crate::accounts::hold::Hold;
 use crate::collections::prefetch::prefetch;
 use crate::collections::series::Series;
 use crate::history::cold::{ColdName, ColdRecord, Incoming, KeptOutcome};
-use crate::history::journal::Posting;
+use crate::history::journal::{Posting, Row};
 use crate::history::recent::{Chunk, OutcomeRow};
+use crate::history::references::is_pass_through;
 use crate::history::runs::{ChildRow, Packed, Packer, Stored};
 use crate::model::event::{Event, EventKey, EventPlace};
 use crate::model::id::{AccountId, Time, TransferId};
@@ -21,10 +22,6 @@ use crate::model::key::ScopedKey;
 use crate::model::posting::{JournalKind, PostingKey};
 use crate::orders::order::Order;
 use crate::protocol::batch::Leg;
-
-/// The prefetch distance for rows, in lines. What a row points to is prefetched at half that
-/// distance.
-const LINES_AHEAD: usize = 16;
 
 /// An account, a place, and the event there unless it is a reference.
 type EventRow<'a> = (&'a AccountId, &'a EventPlace, &'a Option<Event>);
@@ -53,6 +50,27 @@ impl Single<'_> {
             Self::Reversal(transfer, by) => to.set(&ColdName::Reversal(transfer), &by),
             Self::Order(order) => to.set(&ColdName::Order(order.id), order),
         }
+    }
+}
+
+/// One side of a row.
+struct Line<'a> {
+    chunk: &'a Chunk,
+    row: &'a Row,
+    is_credit: bool,
+    has_references: bool,
+}
+
+impl Line<'_> {
+    #[inline(always)]
+    fn is_reference(&self) -> bool {
+        self.has_references && is_pass_through(self.row.key(self.is_credit).account)
+    }
+
+    #[inline(always)]
+    fn posting(&self) -> Posting {
+        let links = self.chunk.links(self.row);
+        if self.is_credit { self.row.credit_posting(links) } else { self.row.debit_posting(links) }
     }
 }
 
@@ -221,41 +239,30 @@ impl History {
         })
     }
 
-    /// Gathers at most a page of lines, by their numbers.
+    /// Gathers at most a page of lines, by their numbers. Each pass prefetches for the next.
     fn first_lines(&self, lines: &[u32]) -> Lines {
-        let rows = lines.iter().take(PAGE_RECORDS + LINES_AHEAD).map(|&line| {
+        let rows = lines.get(..PAGE_RECORDS).unwrap_or(lines).iter().map(|&line| {
             let (chunk, number) = self.chunk_with(line as usize / 2, |chunk| chunk.rows.len());
-            (chunk, chunk.rows.get(number).expect("a row lies in its chunk"), number, line % 2 == 1)
+            let row = chunk.rows.get(number).expect("a row lies in its chunk");
+            prefetch(row);
+            Line {
+                chunk,
+                row,
+                is_credit: line % 2 == 1,
+                has_references: number >= chunk.whole_rows,
+            }
         });
-        let rows: Vec<_> = rows.collect();
-        let mut whole = Vec::with_capacity(PAGE_RECORDS);
-        let mut references = Vec::with_capacity(PAGE_RECORDS);
-        for (place, &(chunk, row, number, is_credit)) in rows.iter().take(PAGE_RECORDS).enumerate()
-        {
-            if let Some((_, later, ..)) = rows.get(place.wrapping_add(LINES_AHEAD)) {
-                prefetch(*later);
-            }
-            let key = row.key(is_credit);
-            if chunk.is_reference(number, key.account) {
-                references.push(key);
-                continue;
-            }
-            if !references.is_empty() {
-                break;
-            }
-            if let Some((chunk, later, ..)) = rows.get(place.wrapping_add(LINES_AHEAD / 2))
-                && let Some(remote) = chunk.remote(later)
-            {
-                prefetch(remote);
-            }
-            let links = chunk.links(row);
-            whole.push(if is_credit {
-                row.credit_posting(links)
-            } else {
-                row.debit_posting(links)
-            });
+        let rows: Vec<Line<'_>> = rows.collect();
+        let whole = rows.iter().take_while(|line| !line.is_reference());
+        let whole = whole
+            .inspect(|line| line.chunk.remote(line.row).into_iter().for_each(|it| prefetch(it)));
+        let (whole, rest) = rows.split_at(whole.count());
+        let (references, _) =
+            rest.split_at(rest.iter().take_while(|line| line.is_reference()).count());
+        Lines {
+            whole: whole.iter().map(Line::posting).collect(),
+            references: references.iter().map(|line| line.row.key(line.is_credit)).collect(),
         }
-        Lines { whole, references }
     }
 
     /// Converts a number across all chunks into a chunk and a number within it.

@@ -8,7 +8,7 @@ use crate::model::amount::Amount;
 use crate::model::id::{AccountId, Time, TransferId};
 use crate::model::key::{Key, ScopedKey};
 use crate::model::posting::JournalKind;
-use crate::protocol::outcome::Posted;
+use crate::protocol::outcome::{Outcome, Posted};
 
 /// A kind of record that is stored in runs.
 pub(crate) trait Packed: Copy {
@@ -69,7 +69,7 @@ impl Packed for Posting {
         self.key.account == before.key.account
     }
 
-    #[inline]
+    #[inline(always)]
     fn pack(&self, before: &Self, to: &mut Short) {
         let kind = |it: &Self| (it.key.line & !CREDIT, it.kind, it.reverses);
         let flags = self.key.line & CREDIT
@@ -130,6 +130,8 @@ impl Packed for Posting {
 }
 
 pub(super) type KeyedOutcome = (ScopedKey, KeptOutcome);
+
+const _: () = assert!(size_of::<Outcome>() <= 48, "a packed outcome fits `PACKED_BYTES_MAX`");
 
 impl Packed for KeyedOutcome {
     #[inline]

@@ -112,8 +112,10 @@ prop_compose! {
 
 /// The records that were stored together. Also checks what a run says about itself.
 fn unpacked(stored: Stored<'_>) -> Vec<ColdRecord> {
-    let (first, last, records, packed) = match stored {
-        Stored::Run { first, last, records, packed } => (first, last, records.into(), packed),
+    let (first, last, records, packed, given) = match stored {
+        Stored::Run { first, last, records, packed, keys } => {
+            (first, last, records.into(), packed, keys)
+        }
         Stored::Record(record) => return vec![record.clone()],
     };
     let read = |packed| {
@@ -128,6 +130,7 @@ fn unpacked(stored: Stored<'_>) -> Vec<ColdRecord> {
     filter_keys(first, packed, &mut |key, _| keys.push(key.to_vec())).unwrap();
     let items = if b"epx".contains(&first[0]) { 1 } else { records };
     assert!(found.iter().take(items).map(|it| &it.key).eq(&keys));
+    assert!(given.chunks(first.len()).eq(&keys));
     let cut = read(packed.split_last().unwrap().1);
     assert!(cut.is_none_or(|cut| cut == found.split_last().unwrap().1), "a cut record was read");
     found

@@ -117,8 +117,17 @@ pub struct RangeRev {
     upper: Vec<u8>,
     /// Blocks below this one are still to be read.
     blocks: usize,
-    /// The remaining records of the current block, with the next one last.
-    records: Vec<Page>,
+    /// Whether no further block has keys of the range.
+    is_over: bool,
+    /// The remaining entries of the current block, with the next one last.
+    entries: Vec<Entry>,
+}
+
+/// A block can pack thousands of records, so a run is unpacked only when the reader reaches it.
+enum Entry {
+    Record(Page),
+    /// Its first key and its packed bytes.
+    Run(Page),
 }
 
 impl RangeRev {
@@ -126,21 +135,46 @@ impl RangeRev {
         let blocks = if lower < upper { volume.index().blocks_below(upper, false) } else { 0 };
         let is_above = lower > volume.index().last_key.as_slice();
         let (lower, upper) = (lower.to_vec(), upper.to_vec());
-        let blocks = if is_above { 0 } else { blocks };
-        Self { volume, lower, upper, blocks, records: Vec::new() }
+        Self { volume, lower, upper, blocks, is_over: is_above || blocks == 0, entries: Vec::new() }
     }
 
     fn step(&mut self) -> Result<Option<Page>, StoreError> {
-        while self.records.is_empty() && self.blocks > 0 {
-            self.blocks = self.blocks.saturating_sub(1);
-            self.volume.visit(self.blocks, &self.lower..&self.upper, |key, value| {
-                self.records.push((key.to_vec(), value.to_vec()));
-            })?;
-            if self.volume.index().first_key(self.blocks) <= self.lower.as_slice() {
-                self.blocks = 0;
+        loop {
+            match self.entries.pop() {
+                Some(Entry::Record(record)) => return Ok(Some(record)),
+                Some(Entry::Run((first, packed))) => self.unpack(&first, &packed)?,
+                None if self.is_over => return Ok(None),
+                None => self.read_block()?,
             }
         }
-        Ok(self.records.pop())
+    }
+
+    fn read_block(&mut self) -> Result<(), StoreError> {
+        self.blocks = self.blocks.saturating_sub(1);
+        self.is_over =
+            self.blocks == 0 || self.volume.index().first_key(self.blocks) <= self.lower.as_slice();
+        let mut block = self.volume.block(self.blocks)?;
+        while !block.is_at_end() {
+            block.advance().ok_or_else(|| self.volume.undecodable(self.blocks))?;
+            if block.first_key() >= self.upper.as_slice() {
+                break;
+            }
+            if block.last_key() >= self.lower.as_slice() {
+                let entry = if block.run().is_some() { Entry::Run } else { Entry::Record };
+                self.entries.push(entry((block.first_key().to_vec(), block.value().to_vec())));
+            }
+        }
+        Ok(())
+    }
+
+    fn unpack(&mut self, first: &[u8], packed: &[u8]) -> Result<(), StoreError> {
+        let mut keep = |key: &[u8], value: &[u8]| {
+            if self.lower.as_slice() <= key && key < self.upper.as_slice() {
+                self.entries.push(Entry::Record((key.to_vec(), value.to_vec())));
+            }
+        };
+        (self.volume.runs.records)(first, packed, &mut keep)
+            .ok_or_else(|| self.volume.undecodable(self.blocks))
     }
 }
 
@@ -150,7 +184,8 @@ impl Iterator for RangeRev {
     fn next(&mut self) -> Option<Self::Item> {
         let stepped = self.step();
         if stepped.is_err() {
-            self.blocks = 0;
+            self.is_over = true;
+            self.entries.clear();
         }
         stepped.transpose()
     }

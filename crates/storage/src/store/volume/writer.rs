@@ -94,11 +94,19 @@ impl VolumeWriter {
 
     /// Adds a run to a packed volume. Its first key must be greater than the previous key.
     pub fn add_run(&mut self, run: Run<'_>) -> Result<(), StoreError> {
-        assert_eq!(self.plan.format, Format::Packed, "only packed volumes have runs");
-        self.add_entry(run, |to, shared| block::put_run(to, shared, run))?;
+        self.add_run_with_keys(run, &[])?;
         let keys = self.plan.runs.filter_keys;
         keys(run.first, run.packed, &mut |key, value| self.add_to_filter(key, value))
             .ok_or(StoreError::Refused { what: "a run does not decode" })
+    }
+
+    /// Like [`Self::add_run`], without unpacking the run for the filter. `keys` has the keys of
+    /// [`Runs::filter_keys`] end to end, each as long as the run's first.
+    pub fn add_run_with_keys(&mut self, run: Run<'_>, keys: &[u8]) -> Result<(), StoreError> {
+        assert_eq!(self.plan.format, Format::Packed, "only packed volumes have runs");
+        self.add_entry(run, |to, shared| block::put_run(to, shared, run))?;
+        keys.chunks(run.first.len().max(1)).for_each(|key| self.add_to_filter(key, &[]));
+        Ok(())
     }
 
     /// `put` receives the length of the prefix that the first key shares with the block's previous
