@@ -52,8 +52,14 @@ fn answer(replies: &[u8]) -> u64 {
 fn frame(batch: u64) -> Vec<u8> {
     let requests = transfers(batch).map(|request| v1::Request { command: Some(wanted(&request)) });
     let requests = requests.collect();
-    v1::SessionRequest { id: batch, requests, timeout_ms: 10_000, traceparent: None }
-        .encode_to_vec()
+    v1::SessionRequest {
+        id: batch,
+        requests,
+        timeout_ms: 10_000,
+        traceparent: None,
+        reads: Vec::new(),
+    }
+    .encode_to_vec()
 }
 
 /// A shard's replies to a batch's transfers.

@@ -95,8 +95,21 @@ impl Client {
         part: impl Fn(&[usize]) -> Call<R>,
         outcomes: impl Fn(R) -> Vec<v1::Outcome>,
     ) -> Vec<Result<Posted, Error>> {
+        self.send_each(count, part, |answer| {
+            outcomes(answer).iter().map(Posted::of_outcome).collect()
+        })
+        .await
+    }
+
+    /// [`Self::write_each`] for a batch with other results.
+    pub(crate) async fn send_each<R: Message + Default, T: Clone>(
+        &self,
+        count: usize,
+        part: impl Fn(&[usize]) -> Call<R>,
+        outcomes: impl Fn(R) -> Vec<Result<T, Error>>,
+    ) -> Vec<Result<T, Error>> {
         let mut attempts = Attempts::new(self.gateways(), self.timeout());
-        let mut results: Vec<Option<Result<Posted, Error>>> = vec![None; count];
+        let mut results: Vec<Option<Result<T, Error>>> = vec![None; count];
         loop {
             let open: Vec<usize> = places_to_send(&results);
             let left = attempts.begin();
@@ -210,11 +223,12 @@ where
 }
 
 /// One result for each of `count` requests, even if the call failed or the response is malformed.
-fn each_of(count: usize, answer: Result<Vec<v1::Outcome>, Status>) -> Vec<Result<Posted, Error>> {
+fn each_of<T: Clone>(
+    count: usize,
+    answer: Result<Vec<Result<T, Error>>, Status>,
+) -> Vec<Result<T, Error>> {
     match answer {
-        Ok(outcomes) if outcomes.len() == count => {
-            outcomes.iter().map(Posted::of_outcome).collect()
-        }
+        Ok(outcomes) if outcomes.len() == count => outcomes,
         Ok(_) => {
             let message = "the response has the wrong number of outcomes".to_owned();
             vec![Err(Error::Unknown { message }); count]
@@ -242,10 +256,7 @@ pub(crate) fn timed<T>(message: T, left: Duration) -> tonic::Request<T> {
 
 /// Combines a retry's result with the previous one. An unknown outcome stays unknown until the
 /// ledger answers.
-fn after(
-    before: Option<&Result<Posted, Error>>,
-    now: Result<Posted, Error>,
-) -> Result<Posted, Error> {
+fn after<T>(before: Option<&Result<T, Error>>, now: Result<T, Error>) -> Result<T, Error> {
     match before {
         Some(Err(Error::Unknown { .. })) => now.map_err(Error::after_unknown),
         Some(_) | None => now,
@@ -253,8 +264,8 @@ fn after(
 }
 
 /// The indexes of the requests that are unsent, or that need a retry.
-fn places_to_send(results: &[Option<Result<Posted, Error>>]) -> Vec<usize> {
-    let open = |result: &Option<Result<Posted, Error>>| match result {
+fn places_to_send<T>(results: &[Option<Result<T, Error>>]) -> Vec<usize> {
+    let open = |result: &Option<Result<T, Error>>| match result {
         None => true,
         Some(Ok(_)) => false,
         Some(Err(error)) => error.is_retryable(),
@@ -264,7 +275,7 @@ fn places_to_send(results: &[Option<Result<Posted, Error>>]) -> Vec<usize> {
 }
 
 /// The retryable error with the shortest requested delay.
-fn first_retryable(results: &[Option<Result<Posted, Error>>]) -> Option<Error> {
+fn first_retryable<T>(results: &[Option<Result<T, Error>>]) -> Option<Error> {
     let errors = results.iter().filter_map(|result| result.as_ref()?.as_ref().err());
     errors.filter(|error| error.is_retryable()).min_by_key(|error| error.retry_after()).cloned()
 }

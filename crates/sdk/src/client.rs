@@ -191,7 +191,7 @@ impl Client {
 }
 
 fn batch<'a>(requests: impl Iterator<Item = &'a Request>) -> v1::SubmitBatchRequest {
-    v1::SubmitBatchRequest { requests: requests.map(Request::message).collect() }
+    v1::SubmitBatchRequest { requests: requests.map(Request::message).collect(), reads: Vec::new() }
 }
 
 /// Checks that a batch is within the gateway's limits on requests and bytes.

@@ -5,6 +5,7 @@
 use futures::Stream;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
+use tonic::metadata::MetadataValue;
 use tonic::{Status, Streaming};
 use wire::limits::MESSAGE_BYTES_MAX;
 use wire::proto::v1::payments_client::PaymentsClient;
@@ -53,6 +54,8 @@ impl Dial for AnyGateway {
         let mut payments = PaymentsClient::new(self.client.transport())
             .max_decoding_message_size(MESSAGE_BYTES_MAX)
             .max_encoding_message_size(MESSAGE_BYTES_MAX);
-        Ok(payments.session(ReceiverStream::new(frames)).await?.into_inner())
+        let mut call = tonic::Request::new(ReceiverStream::new(frames));
+        call.metadata_mut().insert(wire::session::READS_HEADER, MetadataValue::from_static("1"));
+        Ok(payments.session(call).await?.into_inner())
     }
 }

@@ -160,6 +160,10 @@ pub struct Envelope {
 }
 
 impl Envelope {
+    pub(crate) fn read_annotated(envelope: v1::Envelope) -> Option<Annotated<Self>> {
+        Some(Annotated::new(Self::read(&envelope)?, envelope.greeting, envelope.metadata))
+    }
+
     pub(crate) fn read(envelope: &v1::Envelope) -> Option<Self> {
         let (amount, currency) = money(envelope.amount.as_ref())?;
         let state = match envelope.state() {
@@ -220,7 +224,6 @@ impl Client {
         let name = envelope_name(id);
         let request = v1::GetEnvelopeRequest { name, stale_ok: freshness.stale_ok() };
         let answer = self.read(request).await?;
-        let envelope = Envelope::read(&answer).ok_or(Error::Unreadable("envelope"))?;
-        Ok(Annotated::new(envelope, answer.greeting, answer.metadata))
+        Envelope::read_annotated(answer).ok_or(Error::Unreadable("envelope"))
     }
 }

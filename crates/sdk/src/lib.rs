@@ -24,6 +24,7 @@
 //! If the gateway requires an API key, set it with [`Client::with_api_key`].
 //!
 //! Use [`Client::send_batch`] for many requests at once, and [`Client::session`] for a continuous stream.
+//! [`Client::read_batch`] and [`Session::read`] do the same for reads of envelopes and accounts.
 //!
 //! Times are in *log time*: the cluster clock as recorded in a shard's log. Balances are in minor units, such as fen.
 
@@ -66,6 +67,7 @@ mod payments;
 mod payroll;
 mod posted;
 mod read_all;
+mod read_batch;
 mod reads;
 mod refunds;
 mod repayments;
@@ -130,6 +132,7 @@ pub use payments::{NewPayment, PaymentCode};
 pub use payroll::Payroll;
 pub use posted::Posted;
 pub use read_all::{ChannelMoney, Found, Piece, Summary};
+pub use read_batch::{ReadRequest, ReadResult};
 pub use reads::{Freshness, Subject};
 pub use refunds::{Refund, RefundSummary};
 pub use repayments::{
@@ -141,7 +144,7 @@ pub use restricted::{
     IssuedCredential, RevokeCredentialRequest,
 };
 pub use security::{CreditAutopayStatus, PasswordStatus, RiskDecision, SecurityStatus};
-pub use session::{Pending, Session};
+pub use session::{Pending, PendingReads, Session};
 pub use suspense::SuspenseCase;
 pub use tls::Tls;
 pub use transactions::{

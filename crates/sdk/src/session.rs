@@ -25,6 +25,7 @@ use crate::client::check_size;
 use crate::dial::Dial;
 use crate::error::Error;
 use crate::posted::Posted;
+use crate::read_batch::{ReadRequest, ReadResult, check_count, unsupported};
 use crate::request::Request;
 use crate::retry::Pauses;
 
@@ -37,7 +38,7 @@ const FRAMES_WAITING_MAX: usize = 64;
 /// The timeout for opening a stream.
 const OPEN_MAX: Duration = Duration::from_secs(5);
 
-type Results = Vec<Result<Posted, Error>>;
+type Results<T = Posted> = Vec<Result<T, Error>>;
 
 /// A stream of requests, shared by its clones. If the stream breaks, the session reconnects and resends unanswered
 /// frames with the same idempotency keys. It ends when the last clone is dropped and every frame is answered.
@@ -55,18 +56,40 @@ pub struct Pending {
     requests: usize,
 }
 
+/// A frame of reads in flight. Resolves to one result per read, in order.
+#[derive(Debug)]
+pub struct PendingReads {
+    results: oneshot::Receiver<Results<ReadResult>>,
+    reads: usize,
+}
+
+#[derive(Debug)]
+enum Caller {
+    Writer(oneshot::Sender<Results>),
+    Reader(oneshot::Sender<Results<ReadResult>>),
+}
+
 /// An unanswered frame, with the channel to its caller.
 #[derive(Debug)]
 struct Frame {
     message: SessionRequest,
     deadline: Instant,
-    results: oneshot::Sender<Results>,
+    caller: Caller,
     /// Whether it was sent on any stream, so that its requests may be in a log.
     is_sent: bool,
     /// Whether it was sent on a stream that broke. A later failure then does not prove that it was
     /// not applied.
     was_lost: bool,
     _room: OwnedSemaphorePermit,
+}
+
+impl Frame {
+    fn fail(self, error: Error) {
+        match self.caller {
+            Caller::Writer(to) => drop(to.send(vec![Err(error); self.message.requests.len()])),
+            Caller::Reader(to) => drop(to.send(vec![Err(error); self.message.reads.len()])),
+        }
+    }
 }
 
 impl Session {
@@ -101,6 +124,22 @@ impl Session {
         self.send_frame(requests, Some(traceparent.into())).await
     }
 
+    /// Queues a frame of 1 to 256 reads, waiting for capacity if necessary. It may overtake earlier frames: to see a
+    /// write, await its result first.
+    ///
+    /// # Errors
+    /// [`Error::Refused`] if the frame is empty or has too many reads.
+    pub async fn read(&self, reads: &[ReadRequest]) -> Result<PendingReads, Error> {
+        check_count(reads.len())?;
+        let message = SessionRequest {
+            reads: reads.iter().map(ReadRequest::message).collect(),
+            ..Default::default()
+        };
+        let (sender, results) = oneshot::channel();
+        self.queue(message, reads.len(), Caller::Reader(sender)).await?;
+        Ok(PendingReads { results, reads: reads.len() })
+    }
+
     async fn send_frame(
         &self,
         requests: &[Request],
@@ -112,25 +151,35 @@ impl Session {
             requests: requests.iter().map(Request::message).collect(),
             timeout_ms: 0,
             traceparent,
+            reads: Vec::new(),
         };
         // An oversized frame would end the stream for all other frames too.
         check_size(count, message.encoded_len())?;
+        let (sender, results) = oneshot::channel();
+        self.queue(message, count, Caller::Writer(sender)).await?;
+        Ok(Pending { results, requests: count })
+    }
+
+    async fn queue(
+        &self,
+        message: SessionRequest,
+        count: usize,
+        caller: Caller,
+    ) -> Result<(), Error> {
         let stopped =
             || Error::NotConnected { message: "the session's task was stopped".to_owned() };
         let permits = u32::try_from(count).expect("at most 8,192");
         let room = Arc::clone(&self.room).acquire_many_owned(permits).await;
         let now = Instant::now();
-        let (sender, results) = oneshot::channel();
         let frame = Frame {
             message,
             deadline: now.checked_add(self.timeout).unwrap_or(now),
-            results: sender,
+            caller,
             is_sent: false,
             was_lost: false,
             _room: room.map_err(|_| stopped())?,
         };
-        self.frames.send(frame).await.map_err(|_| stopped())?;
-        Ok(Pending { results, requests: count })
+        self.frames.send(frame).await.map_err(|_| stopped())
     }
 }
 
@@ -139,14 +188,29 @@ impl Future for Pending {
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Results> {
         let requests = self.requests;
-        Pin::new(&mut self.results).poll(context).map(|results| {
-            results.unwrap_or_else(|_| unknown(requests, "the session's task was stopped"))
-        })
+        Pin::new(&mut self.results)
+            .poll(context)
+            .map(|results| results.unwrap_or_else(|_| stopped(requests)))
     }
 }
 
-fn unknown(requests: usize, why: &str) -> Results {
-    vec![Err(Error::Unknown { message: why.to_owned() }); requests]
+impl Future for PendingReads {
+    type Output = Results<ReadResult>;
+
+    fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
+        let reads = self.reads;
+        Pin::new(&mut self.results)
+            .poll(context)
+            .map(|results| results.unwrap_or_else(|_| stopped(reads)))
+    }
+}
+
+fn stopped<T: Clone>(count: usize) -> Results<T> {
+    vec![Err(unknown("the session's task was stopped")); count]
+}
+
+fn unknown(why: &str) -> Error {
+    Error::Unknown { message: why.to_owned() }
 }
 
 /// The background task, which owns every unanswered frame.
@@ -212,12 +276,21 @@ impl Driver {
     /// be refused too.
     fn give_up(&mut self, refused: &Error) {
         for frame in std::mem::take(&mut self.unanswered).into_values() {
-            let error = if frame.is_sent {
+            let error = if frame.is_sent && frame.message.reads.is_empty() {
                 Error::Unknown { message: refused.to_string() }
             } else {
                 refused.clone()
             };
-            drop(frame.results.send(vec![Err(error); frame.message.requests.len()]));
+            frame.fail(error);
+        }
+    }
+
+    /// An older gateway ends the stream at a frame of reads. Resending those frames would starve the writes.
+    fn fail_unsupported_reads(&mut self, status: &Status) {
+        let Some(error) = unsupported(&Error::of_status(status)) else { return };
+        for (_, frame) in self.unanswered.extract_if(.., |_, frame| !frame.message.reads.is_empty())
+        {
+            frame.fail(error.clone());
         }
     }
 
@@ -236,8 +309,12 @@ impl Driver {
             tokio::select! {
                 biased;
                 answer = answers.next() => match answer {
-                    Some(Ok(answer)) => self.answer(&answer),
-                    Some(Err(_)) | None => return Ended::Broken,
+                    Some(Ok(answer)) => self.answer(answer),
+                    Some(Err(status)) => {
+                        self.fail_unsupported_reads(&status);
+                        return Ended::Broken;
+                    }
+                    None => return Ended::Broken,
                 },
                 room = frames.reserve(), if next.is_some() => {
                     let Ok(room) = room else { return Ended::Broken };
@@ -278,19 +355,25 @@ impl Driver {
         Some(SessionRequest { timeout_ms, ..frame.message.clone() })
     }
 
-    fn answer(&mut self, answer: &SessionResponse) {
+    fn answer(&mut self, answer: SessionResponse) {
         // The frame may have timed out already.
         let Some(frame) = self.unanswered.remove(&answer.id) else { return };
-        let requests = frame.message.requests.len();
-        let results = if answer.outcomes.len() == requests {
-            let results = answer.outcomes.iter().map(Posted::of_outcome);
-            let doubts = frame.was_lost && !Plant::TrustResent.is_on();
-            let meaning = |error: Error| if doubts { error.after_unknown() } else { error };
-            results.map(|result| result.map_err(meaning)).collect()
-        } else {
-            unknown(requests, "the response has the wrong number of outcomes")
-        };
-        drop(frame.results.send(results));
+        if answer.outcomes.len() != frame.message.requests.len()
+            || answer.results.len() != frame.message.reads.len()
+        {
+            return frame.fail(unknown("the response has the wrong number of outcomes"));
+        }
+        match frame.caller {
+            Caller::Writer(to) => {
+                let results = answer.outcomes.iter().map(Posted::of_outcome);
+                let doubts = frame.was_lost && !Plant::TrustResent.is_on();
+                let meaning = |error: Error| if doubts { error.after_unknown() } else { error };
+                drop(to.send(results.map(|result| result.map_err(meaning)).collect()));
+            }
+            Caller::Reader(to) => {
+                drop(to.send(answer.results.into_iter().map(ReadResult::read).collect()))
+            }
+        }
     }
 
     /// The earliest deadline. All frames have the same timeout, so it is the oldest frame's.
@@ -302,8 +385,7 @@ impl Driver {
         let now = Instant::now();
         while self.earliest().is_some_and(|deadline| deadline <= now) {
             let Some((_, frame)) = self.unanswered.pop_first() else { return };
-            let results = unknown(frame.message.requests.len(), "no answer came in time");
-            drop(frame.results.send(results));
+            frame.fail(unknown("no answer came in time"));
         }
     }
 }

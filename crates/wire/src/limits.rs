@@ -6,6 +6,10 @@ use std::time::Duration;
 /// no longer falls.
 pub const BATCH_REQUESTS_MAX: usize = 8_192;
 
+/// Maximum reads in a batch or a frame, and maximum requests beside them. The largest envelope takes
+/// under 10 KB, so the response fits one message.
+pub const BATCH_READS_MAX: usize = 256;
+
 /// Maximum requests in a frame to a shard. A whole client batch fits.
 pub const FRAME_REQUESTS_MAX: usize = BATCH_REQUESTS_MAX;
 

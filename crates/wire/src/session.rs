@@ -12,3 +12,7 @@ mod tests;
 
 pub use frame::{Frame, Request};
 pub use outcomes::Outcomes;
+
+/// The metadata with which a key that cannot write opens a session. Released clients expect such a
+/// session to be refused when it opens. The value is ignored.
+pub const READS_HEADER: &str = "paycore-reads";

@@ -111,7 +111,7 @@ impl Payments for Api {
         let requests = call.into_inner().requests;
         check_batch(requests.len()).map_err(refused)?;
         let outcomes = self.carry_out_all(read_all(&grant, requests), caller).await?;
-        Ok(Response::new(v1::SubmitBatchResponse { outcomes }))
+        Ok(Response::new(v1::SubmitBatchResponse { outcomes, results: Vec::new() }))
     }
 
     async fn session(&self, call: Request<Streaming<Frame>>) -> Result<Response<Answers>, Status> {

@@ -110,7 +110,8 @@ async fn over_grpc() {
             .take(50)
             .collect();
         sent += requests.len();
-        let answer = cluster.client.submit_batch(v1::SubmitBatchRequest { requests });
+        let answer =
+            cluster.client.submit_batch(v1::SubmitBatchRequest { requests, reads: Vec::new() });
         let outcomes = answer.await.unwrap().into_inner().outcomes;
         assert_eq!(outcomes.len(), 50);
         for outcome in &outcomes {

@@ -154,7 +154,11 @@ async fn a_bill_can_be_read_after_the_calls_deadline() {
     cluster.shared.pass(DAY_MS);
     let date = BusinessDate::at(cluster.shared.ledger.lock().unwrap().now()).to_string();
     let requests = (0..5_000).map(|n| wanted(transfer(&n.to_string(), &lin, &shop, 1))).collect();
-    cluster.client.submit_batch(v1::SubmitBatchRequest { requests }).await.unwrap();
+    cluster
+        .client
+        .submit_batch(v1::SubmitBatchRequest { requests, reads: Vec::new() })
+        .await
+        .unwrap();
     cluster.shared.pass(DAY_MS);
 
     let endpoint = Endpoint::from_shared(format!("http://{}", cluster.address)).unwrap();

@@ -30,6 +30,7 @@ async fn submit(cluster: &Cluster, request: v1::TransferRequest, timeout_ms: u32
         requests: vec![wanted(request)],
         timeout_ms,
         traceparent: None,
+        reads: Vec::new(),
     };
     let mut client = cluster.client.clone();
     let mut answers = client.session(futures::stream::iter([frame])).await.unwrap().into_inner();
@@ -104,7 +105,7 @@ async fn a_batch_of_which_half_was_refused_is_carried_through() {
     cluster.inject([Fault::FailHalf(Failure::Overloaded)]);
     let keys: Vec<_> = (0..100).map(|n| format!("n{n}")).collect();
     let requests = keys.iter().map(|key| wanted(transfer(key, &lin, &wang, 1))).collect();
-    let batch = v1::SubmitBatchRequest { requests };
+    let batch = v1::SubmitBatchRequest { requests, reads: Vec::new() };
     let outcomes = cluster.client.submit_batch(batch).await.unwrap().into_inner().outcomes;
     assert!(outcomes.iter().all(|outcome| said(outcome) == "posted"));
     assert_eq!(cluster.balance(&wang), 100);
@@ -253,6 +254,7 @@ async fn a_sessions_frame_has_its_own_deadline() {
         requests: vec![wanted(transfer("t", &lin, &wang, 1))],
         timeout_ms: SHORT_MS,
         traceparent: None,
+        reads: Vec::new(),
     };
     let stream = futures::stream::iter([frame]);
     let mut answers = cluster.client.session(stream).await.unwrap().into_inner();
@@ -271,7 +273,8 @@ async fn a_full_gateway_reports_overloaded() {
     // The request is admitted and waits. It makes the gateway notice that there is no leader.
     cluster.wait_for(ServingStatus::NotServing).await;
     let requests = (0..10).map(|n| wanted(transfer(&format!("n{n}"), &lin, &wang, 1))).collect();
-    let batch = within(Duration::from_secs(1), v1::SubmitBatchRequest { requests });
+    let batch =
+        within(Duration::from_secs(1), v1::SubmitBatchRequest { requests, reads: Vec::new() });
     let outcomes = cluster.client.submit_batch(batch).await.unwrap().into_inner().outcomes;
     let codes: Vec<_> = outcomes.iter().map(said).collect();
     assert_eq!(codes[..4], ["NO_LEADER"; 4]);
@@ -280,7 +283,7 @@ async fn a_full_gateway_reports_overloaded() {
     assert!(first.await.unwrap().is_ok());
     // The budget was released.
     let all = (0..5).map(|n| wanted(transfer(&format!("m{n}"), &lin, &wang, 1))).collect();
-    let batch = v1::SubmitBatchRequest { requests: all };
+    let batch = v1::SubmitBatchRequest { requests: all, reads: Vec::new() };
     let outcomes = cluster.client.submit_batch(batch).await.unwrap().into_inner().outcomes;
     assert!(outcomes.iter().all(|outcome| said(outcome) == "posted"));
 }
@@ -336,7 +339,13 @@ async fn run_with_faults(seed: u64) {
         let keys = (0..5).map(|n| format!("s{}", id / 2 * 5 + n));
         let requests = keys.map(|key| wanted(transfer(&key, &lin, &wang, 1))).collect();
         sender
-            .send(v1::SessionRequest { id, requests, timeout_ms: 0, traceparent: None })
+            .send(v1::SessionRequest {
+                id,
+                requests,
+                timeout_ms: 0,
+                traceparent: None,
+                reads: Vec::new(),
+            })
             .await
             .unwrap();
     }

@@ -135,7 +135,7 @@ async fn a_batch_is_answered_in_order() {
         wanted(transfer("b1", &lin, &wang, 8)),
         wanted(transfer("b3", &lin, &wang, 2)),
     ];
-    let request = v1::SubmitBatchRequest { requests };
+    let request = v1::SubmitBatchRequest { requests, reads: Vec::new() };
     let outcomes = cluster.client.submit_batch(request).await.unwrap().into_inner().outcomes;
     let codes: Vec<_> = outcomes.iter().map(said).collect();
     assert_eq!(codes, ["posted", "INVALID_FIELD", "INSUFFICIENT", "posted", "posted", "posted"]);
@@ -157,6 +157,7 @@ async fn a_full_batch_is_taken_and_a_fuller_one_refused() {
     let wang = cluster.wallet("open wang", 0).await;
     let batch = |count: usize| v1::SubmitBatchRequest {
         requests: (0..count).map(|n| wanted(transfer(&format!("n{n}"), &lin, &wang, 1))).collect(),
+        reads: Vec::new(),
     };
     let full = cluster.client.submit_batch(batch(8_192)).await.unwrap().into_inner();
     assert!(full.outcomes.iter().all(|outcome| said(outcome) == "posted"));
@@ -178,6 +179,7 @@ async fn a_session_answers_each_frame_by_its_number() {
             requests: vec![wanted(transfer(&format!("s{id}"), &lin, &wang, 1)); 3],
             timeout_ms: 0,
             traceparent: None,
+            reads: Vec::new(),
         })
         .collect();
     let (sender, stream) = mpsc::channel(300);
@@ -212,6 +214,7 @@ async fn a_session_refuses_an_empty_frame_after_answering_the_others() {
         requests: vec![wanted(transfer("s", &lin, &wang, 1))],
         timeout_ms: 0,
         traceparent: None,
+        reads: Vec::new(),
     };
     let bad = v1::SessionRequest { id: 2, ..Default::default() };
     let session = cluster.client.session(futures::stream::iter([good, bad])).await.unwrap();
@@ -338,6 +341,7 @@ async fn a_stopping_gateway_answers_requests_in_flight() {
         requests: vec![wanted(transfer(&format!("s{id}"), &lin, &wang, 1))],
         timeout_ms: 0,
         traceparent: None,
+        reads: Vec::new(),
     };
     sender.send(frame(1)).await.unwrap();
     assert_eq!(answers.message().await.unwrap().unwrap().id, 1);

@@ -55,7 +55,7 @@ async fn what_is_past_the_rate_is_refused_before_anything_is_proposed() {
     let key = ApiKey::random().unwrap();
     let (_source, keys) = watch::channel(ring(&key, Scope::Tenant, 100));
     let mut cluster = Cluster::start_with_keys(keys).await;
-    let batch = v1::SubmitBatchRequest { requests: requests(300, "b") };
+    let batch = v1::SubmitBatchRequest { requests: requests(300, "b"), reads: Vec::new() };
     let answer = cluster.client.submit_batch(shown(&key, batch)).await.unwrap().into_inner();
     let codes: Vec<_> = answer.outcomes.iter().map(said).collect();
     let passed = codes.iter().position(|code| *code == "RATE_LIMITED").unwrap();
@@ -130,7 +130,13 @@ async fn a_session_ends_when_its_key_does() {
     let mut answers = opened.await.unwrap().into_inner();
     let frame = |id, count| {
         let requests = requests(count, &format!("s{id}"));
-        v1::SessionRequest { id, requests, timeout_ms: 10_000, traceparent: None }
+        v1::SessionRequest {
+            id,
+            requests,
+            timeout_ms: 10_000,
+            traceparent: None,
+            reads: Vec::new(),
+        }
     };
     frames.send(frame(1, 300)).await.unwrap();
     let first = answers.message().await.unwrap().unwrap();

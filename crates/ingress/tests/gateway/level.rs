@@ -22,7 +22,10 @@ async fn liftable_freezes(cluster: &mut Cluster) -> usize {
         let command = Some(v1::request::Command::FreezeAccount(freeze.clone()));
         let requests = vec![v1::Request { command }];
         if way == "batch" {
-            let answer = cluster.client.submit_batch(v1::SubmitBatchRequest { requests }).await;
+            let answer = cluster
+                .client
+                .submit_batch(v1::SubmitBatchRequest { requests, reads: Vec::new() })
+                .await;
             assert_eq!(said(&answer.unwrap().get_ref().outcomes[0]), "posted");
         } else if way == "session" {
             let frame = v1::SessionRequest { requests, ..Default::default() };

@@ -51,7 +51,10 @@ async fn a_tenant_gets_three_quarters_of_the_requests_in_flight() {
     let pay = |n: u32| {
         transfer(&n.to_string(), &format!("acc_{:032x}", 1), &format!("acc_{:032x}", 2), 1)
     };
-    let batch = v1::SubmitBatchRequest { requests: (0..40).map(pay).map(wanted).collect() };
+    let batch = v1::SubmitBatchRequest {
+        requests: (0..40).map(pay).map(wanted).collect(),
+        reads: Vec::new(),
+    };
     cluster.elect(0);
     let (mut client, mut request) = (cluster.client.clone(), authorized(&large, batch.clone()));
     request.set_timeout(Duration::from_secs(60));

@@ -29,7 +29,11 @@ async fn before_the_directory_is_read_ids_work_and_aliases_can_be_retried() {
     let (lin, wang) = (cluster.wallet("lin", 9).await, cluster.wallet("wang", 0).await);
     cluster.wait_for(ServingStatus::NotServing).await;
     let requests = [&wang, "acc_shop"].map(|to| wanted(transfer(to, &lin, to, 1))).to_vec();
-    let answer = cluster.client.submit_batch(v1::SubmitBatchRequest { requests }).await.unwrap();
+    let answer = cluster
+        .client
+        .submit_batch(v1::SubmitBatchRequest { requests, reads: Vec::new() })
+        .await
+        .unwrap();
     let codes: Vec<_> = answer.get_ref().outcomes.iter().map(said).collect();
     assert_eq!(codes, ["posted", "NO_LEADER"]);
     let mut http = Http::connect(&cluster.http).await;

@@ -102,7 +102,7 @@ async fn a_challenge_asks_for_a_proof_in_each_api() {
     );
 
     let requests = vec![wanted(pay("many")), wanted(pay("one")), v1::Request::default()];
-    let batch = v1::SubmitBatchRequest { requests: requests.clone() };
+    let batch = v1::SubmitBatchRequest { requests: requests.clone(), reads: Vec::new() };
     let outcomes = client.submit_batch(batch).await.unwrap().into_inner().outcomes;
     let codes: Vec<&str> = outcomes.iter().map(said).collect();
     assert_eq!(
@@ -110,7 +110,13 @@ async fn a_challenge_asks_for_a_proof_in_each_api() {
         ["RISK_CHALLENGED", "posted", "INVALID_FIELD"],
         "an earlier outcome is replayed"
     );
-    let frame = v1::SessionRequest { id: 1, requests, timeout_ms: 5_000, traceparent: None };
+    let frame = v1::SessionRequest {
+        id: 1,
+        requests,
+        timeout_ms: 5_000,
+        traceparent: None,
+        reads: Vec::new(),
+    };
     let mut answers = client.session(futures::stream::iter([frame])).await.unwrap().into_inner();
     let outcomes = answers.message().await.unwrap().unwrap().outcomes;
     assert_eq!(outcomes.iter().map(said).collect::<Vec<_>>(), codes);

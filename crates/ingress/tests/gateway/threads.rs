@@ -55,7 +55,8 @@ async fn workers_share_a_tenants_budget_and_all_answer_before_the_gateway_ends()
     let mut calls = Vec::new();
     for in_flight in [12, 24, 30] {
         let pay = |n: u32| wanted(transfer(&format!("{in_flight}-{n}"), &payer, &payee, 1));
-        let batch = v1::SubmitBatchRequest { requests: (0..12).map(pay).collect() };
+        let batch =
+            v1::SubmitBatchRequest { requests: (0..12).map(pay).collect(), reads: Vec::new() };
         let mut request = authorized(&bearer, batch);
         request.set_timeout(PATIENCE);
         let endpoint =

@@ -149,7 +149,8 @@ async fn the_errors_of_a_full_batch_fit_in_one_response() {
         ..Default::default()
     };
     let request = v1::Request { command: Some(v1::request::Command::Transfer(transfer)) };
-    let batch = v1::SubmitBatchRequest { requests: vec![request; BATCH_REQUESTS_MAX] };
+    let batch =
+        v1::SubmitBatchRequest { requests: vec![request; BATCH_REQUESTS_MAX], reads: Vec::new() };
     let outcomes = client.submit_batch(batch).await.unwrap().into_inner().outcomes;
     for (place, violations) in [(0, 4), (BATCH_REQUESTS_MAX - 1, 1)] {
         let Some(v1::outcome::Result::Failed(failed)) = &outcomes[place].result else {

@@ -77,7 +77,7 @@ impl Opener<'_> {
     /// Makes one attempt. Returns the accounts that must be retried.
     async fn attempt(&self, accounts: Vec<u32>) -> anyhow::Result<Vec<u32>> {
         let requests = accounts.iter().map(|account| self.request(*account)).collect();
-        let batch = v1::SubmitBatchRequest { requests };
+        let batch = v1::SubmitBatchRequest { requests, reads: Vec::new() };
         let Ok(answer) = self.lane.call(&self.method, encoded(&batch)).await else {
             return Ok(accounts);
         };

@@ -161,7 +161,7 @@ impl Asker<'_> {
             return Some(join_all(calls).await);
         }
         let requests = open.iter().map(|(n, _)| self.request(*n)).collect();
-        let batch = encoded(&v1::SubmitBatchRequest { requests });
+        let batch = encoded(&v1::SubmitBatchRequest { requests, reads: Vec::new() });
         let answer = self.lane.call(&self.method, batch).await.ok()?;
         let answer = BatchAnswer::decode(answer).ok()?;
         let heard = answer.outcomes.into_iter().map(AttemptResult::from).collect::<Vec<_>>();

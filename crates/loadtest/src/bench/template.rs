@@ -63,7 +63,14 @@ impl Template {
     pub(super) fn framed() -> Self {
         let frame = |command| {
             let requests = vec![v1::Request { command: Some(command) }];
-            v1::SessionRequest { id: 0, requests, timeout_ms: 0, traceparent: None }.encode_to_vec()
+            v1::SessionRequest {
+                id: 0,
+                requests,
+                timeout_ms: 0,
+                traceparent: None,
+                reads: Vec::new(),
+            }
+            .encode_to_vec()
         };
         Self::of(
             |transfer| frame(v1::request::Command::Transfer(transfer)),

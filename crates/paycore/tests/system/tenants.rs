@@ -112,7 +112,7 @@ impl Caller {
 
     async fn batch(&self, commands: Vec<Command>) -> Result<Vec<v1::Outcome>, Status> {
         let requests = commands.into_iter().map(|wanted| v1::Request { command: Some(wanted) });
-        let batch = v1::SubmitBatchRequest { requests: requests.collect() };
+        let batch = v1::SubmitBatchRequest { requests: requests.collect(), reads: Vec::new() };
         let answer = self.client.clone().submit_batch(self.call(batch)).await?;
         Ok(answer.into_inner().outcomes)
     }
@@ -124,6 +124,7 @@ impl Caller {
             requests: requests.collect(),
             timeout_ms: 10_000,
             traceparent: None,
+            reads: Vec::new(),
         };
         let frames = tokio_stream::once(frame);
         let mut answers = self.client.clone().session(self.call(frames)).await?.into_inner();

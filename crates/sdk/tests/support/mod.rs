@@ -107,7 +107,7 @@ impl Payments for Script {
         call: Request<v1::SubmitBatchRequest>,
     ) -> Result<Response<v1::SubmitBatchResponse>, Status> {
         let outcomes = self.outcomes(&call.get_ref().requests).ok_or_else(foreign)?;
-        Ok(Response::new(v1::SubmitBatchResponse { outcomes }))
+        Ok(Response::new(v1::SubmitBatchResponse { outcomes, results: Vec::new() }))
     }
 
     async fn session(
@@ -124,7 +124,11 @@ impl Payments for Script {
                     drop(answers.send(Err(foreign())));
                     return;
                 };
-                drop(answers.send(Ok(v1::SessionResponse { id: frame.id, outcomes })));
+                drop(answers.send(Ok(v1::SessionResponse {
+                    id: frame.id,
+                    outcomes,
+                    results: Vec::new(),
+                })));
             }
         });
         Ok(Response::new(Box::pin(UnboundedReceiverStream::new(stream))))

@@ -48,7 +48,8 @@ impl Outcomes {
     #[must_use]
     pub fn new(id: u64, count: usize) -> Self {
         let mut bytes = Vec::with_capacity(count.saturating_mul(POSTED_BYTES));
-        v1::SessionResponse { id, outcomes: Vec::new() }.encode_raw(&mut bytes);
+        v1::SessionResponse { id, outcomes: Vec::new(), results: Vec::new() }
+            .encode_raw(&mut bytes);
         Self { bytes, ..Self::default() }
     }
 
@@ -76,7 +77,8 @@ impl Outcomes {
 
     /// Appends an outcome that is already a generated message.
     pub fn push_message(&mut self, outcome: v1::Outcome) {
-        v1::SessionResponse { id: 0, outcomes: vec![outcome] }.encode_raw(&mut self.bytes);
+        v1::SessionResponse { id: 0, outcomes: vec![outcome], results: Vec::new() }
+            .encode_raw(&mut self.bytes);
     }
 
     fn push_posted(&mut self, posted: &Posted, replayed: bool, share: u32) {

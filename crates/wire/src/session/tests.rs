@@ -27,7 +27,7 @@ fn frame(transfers: impl IntoIterator<Item = v1::TransferRequest>) -> v1::Sessio
     let wanted = |transfer| Some(v1::request::Command::Transfer(transfer));
     let requests = transfers.into_iter().map(|one| v1::Request { command: wanted(one) }).collect();
     let traceparent = Some("00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01".to_owned());
-    v1::SessionRequest { id: 9, requests, timeout_ms: 250, traceparent }
+    v1::SessionRequest { id: 9, requests, timeout_ms: 250, traceparent, reads: Vec::new() }
 }
 
 /// Decodes the bytes both ways and compares the results. Returns whether each request took the fast
@@ -155,7 +155,7 @@ proptest! {
             answer.push(reply, *made);
         }
         let outcomes = all.iter().map(|(reply, made)| convert::outcome(reply, *made)).collect();
-        let message = v1::SessionResponse { id, outcomes }.encode_to_vec();
+        let message = v1::SessionResponse { id, outcomes, results: Vec::new() }.encode_to_vec();
         prop_assert_eq!(answer.encoded_len(), message.len());
         prop_assert_eq!(answer.encode_to_vec(), message.clone());
         prop_assert_eq!(Outcomes::decode(message.as_slice()).unwrap().encode_to_vec(), message);

@@ -108,7 +108,7 @@ async fn by_grpc(clients: &mut Clients, ask: Ask) -> Result<Value, Status> {
             return envelopes.get_envelope(m).await.map(|found| envelope(found.get_ref()));
         }
         Ask::All(requests) => {
-            let batch = v1::SubmitBatchRequest { requests };
+            let batch = v1::SubmitBatchRequest { requests, reads: Vec::new() };
             let answer = client.submit_batch(batch).await?.into_inner();
             return Ok(Value::Array(answer.outcomes.iter().map(outcome).collect()));
         }

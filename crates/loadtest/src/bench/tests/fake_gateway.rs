@@ -222,7 +222,7 @@ impl Shop {
             }
             CallFault::Gone => return None,
         };
-        Some(v1::SessionResponse { id: frame.id, outcomes })
+        Some(v1::SessionResponse { id: frame.id, outcomes, results: Vec::new() })
     }
 }
 
@@ -320,7 +320,7 @@ impl Payments for Shop {
         call: Request<v1::SubmitBatchRequest>,
     ) -> Result<Response<v1::SubmitBatchResponse>, Status> {
         let outcomes = self.batch(&call.get_ref().requests);
-        Ok(Response::new(v1::SubmitBatchResponse { outcomes }))
+        Ok(Response::new(v1::SubmitBatchResponse { outcomes, results: Vec::new() }))
     }
 
     async fn get_account(
