@@ -86,7 +86,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
 
     erase_unary_calls(&out.join("paycore.v1.rs"))?;
 
-    // A second copy of the service for gateways, whose sessions use hand-written message types.
+    // A second copy of `Payments` and `Envelopes` for gateways, which use hand-written message types.
     let own = out.join("gateway");
     fs::create_dir_all(&own)?;
     let payments = protox::compile(["paycore/v1/payments.proto"], ["proto"])?;
@@ -96,6 +96,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .extern_path(".paycore.v1", "crate::proto::v1")
         .extern_path(".paycore.v1.SessionRequest", "crate::session::Frame")
         .extern_path(".paycore.v1.SessionResponse", "crate::session::Outcomes")
+        .extern_path(".paycore.v1.SubmitBatchResponse", "crate::Encoded")
+        .extern_path(".paycore.v1.Envelope", "crate::EnvelopeView")
         .out_dir(own)
         .compile_fds(payments)?;
 

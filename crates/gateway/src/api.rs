@@ -9,7 +9,7 @@ use tokio::sync::watch;
 use tonic::{Request, Response, Status};
 use wire::card_banks::CardBanks;
 use wire::convert::{Banks, ChargeTariff, Intent, NewOrder, Refusal, ToIntent};
-use wire::limits::BATCH_REQUESTS_MAX;
+use wire::limits::{BATCH_READS_MAX, BATCH_REQUESTS_MAX};
 use wire::proto::v1;
 use wire::{Failure, status};
 
@@ -172,6 +172,9 @@ impl Api {
         requests: impl ExactSizeIterator<Item = Result<Intent, impl Into<Halt>>>,
         caller: impl Into<Caller>,
     ) -> Result<Vec<v1::Outcome>, Status> {
+        if requests.len() == 0 {
+            return Ok(Vec::new());
+        }
         let caller = caller.into();
         let mut requests: Vec<_> = requests.map(|read| read.map_err(Into::into)).collect();
         self.reads.fit_to_level(&mut requests, caller.deadline).await;
@@ -244,4 +247,19 @@ pub fn check_batch(requests: usize) -> Result<(), Refusal> {
         1..=BATCH_REQUESTS_MAX => Ok(()),
         _ => Err(Refusal::BatchTooLarge(requests)),
     }
+}
+
+/// Checks the size of a batch or a frame that may have reads.
+pub fn check_batch_with_reads(requests: usize, reads: usize) -> Result<(), Refusal> {
+    if reads == 0 {
+        return check_batch(requests);
+    }
+    for (field, count) in [("reads", reads), ("requests", requests)] {
+        if count > BATCH_READS_MAX {
+            let why =
+                format!("has {count} items; send at most {BATCH_READS_MAX} in a batch with reads");
+            return Err(Refusal::field(field, why));
+        }
+    }
+    Ok(())
 }

@@ -14,6 +14,7 @@ use wire::{Failure, Reply, status};
 use crate::budget::Permit;
 use crate::meter::{CallKind, Meter, Told};
 use crate::operator_write::OperatorWrite;
+use crate::reads::ReadResults;
 use crate::trace::Traced;
 
 /// Bytes of validation errors that one batch reports in full. Without a bound, a large batch of invalid requests would get a
@@ -66,10 +67,19 @@ pub(crate) enum Way {
     Session {
         id: u64,
         /// The response stream, which `room` bounds.
-        answers: mpsc::UnboundedSender<Result<(u64, Finished), Status>>,
+        answers: mpsc::UnboundedSender<Result<FrameDone, Status>>,
         /// The frame's share of what its session may have in flight.
         room: OwnedSemaphorePermit,
     },
+}
+
+/// A session's frame that is ready to be answered.
+#[derive(Debug)]
+pub(crate) struct FrameDone {
+    pub(crate) id: u64,
+    pub(crate) requests: Option<Finished>,
+    pub(crate) reads: Option<ReadResults>,
+    pub(crate) _room: OwnedSemaphorePermit,
 }
 
 impl Way {
@@ -255,12 +265,17 @@ impl Call {
         let places = std::mem::take(&mut state.places);
         drop(state);
         meter.answered(way.kind(), begun.elapsed(), places.iter().map(Place::told));
-        let finished = |room| Finished { places, made, splits, _held: (permit, room) };
+        let finished = Finished { places, made, splits, _held: permit };
         // A send fails only if the caller has disconnected.
         match way {
-            Way::Once(to) => drop(to.send(finished(None))),
+            Way::Once(to) => drop(to.send(finished)),
             Way::Session { id, answers, room } => {
-                drop(answers.send(Ok((id, finished(Some(room))))));
+                drop(answers.send(Ok(FrameDone {
+                    id,
+                    requests: Some(finished),
+                    reads: None,
+                    _room: room,
+                })));
             }
         }
     }
@@ -280,7 +295,7 @@ pub(crate) struct Finished {
     places: Vec<Place>,
     made: Vec<(usize, Made)>,
     splits: Vec<Split>,
-    _held: (Permit, Option<OwnedSemaphorePermit>),
+    _held: Permit,
 }
 
 impl Finished {

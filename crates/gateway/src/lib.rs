@@ -57,7 +57,7 @@ mod trace;
 mod traffic;
 mod unread;
 
-pub use api::{Api, check_batch, refused};
+pub use api::{Api, check_batch, check_batch_with_reads, refused};
 pub use auth::{AUTHORIZATION, Access, Admitted, Grant, TENANT};
 pub use call::{Caller, Sender};
 pub use cluster_check::{ClusterCheck, Findings};
@@ -69,7 +69,7 @@ pub use nodes::Nodes;
 pub use operator_write::OperatorWrite;
 pub use outer::Outer;
 pub use pool::{TenantPermit, TenantPool};
-pub use reads::Reads;
+pub use reads::{ReadResults, Reads};
 pub use risk::{PROOF, Payment, RiskEngine, Verdict};
 pub use router::{Halt, Router};
 pub use services::bills::Parts;

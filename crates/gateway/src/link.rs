@@ -88,6 +88,11 @@ impl Link {
         self.shard
     }
 
+    /// The first shard of its group, as far as this gateway knows.
+    pub(crate) fn group(&self) -> u16 {
+        self.routes.group(self.shard).first()
+    }
+
     /// Queues a request. Its reply will be stored at index `place` of `call`.
     ///
     /// # Errors

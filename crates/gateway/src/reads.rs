@@ -5,12 +5,14 @@
 
 mod activity;
 mod annotations;
+mod batcher;
 mod charges;
 mod children;
 mod envelope_views;
 mod level;
 mod lists;
 mod lost_cursors;
+mod many;
 mod order_names;
 mod repayment_kinds;
 mod repayments;
@@ -23,9 +25,11 @@ mod value_dates;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::FutureExt;
 use ledger::{
-    Account, AccountId, Annotation, Cut, Directory, Event, EventId, EventPlace, Hold, HoldId,
-    LimitedAccount, Operation, Order, OrderId, Rejection, ScopedKey, Slot, TenantId, Time,
+    Account, AccountId, AccountKind, Annotation, Cut, Directory, Event, EventId, EventPlace,
+    Feature, Hold, HoldId, LimitedAccount, Operation, Order, OrderId, Rejection, ScopedKey, Slot,
+    TenantId, Time,
 };
 use products::customer::{Body, Card, CardId};
 use runtime::{Instant, random_between, sleep, timeout, timeout_at};
@@ -43,9 +47,11 @@ use wire::proto::cluster::{
 };
 use wire::proto::v1;
 use wire::status::Said;
-use wire::{Failure, Reply, status};
+use wire::{EnvelopeView, Failure, Reply, status};
 
-use self::envelope_views::EnvelopeViews;
+use self::batcher::{Batcher, Class};
+pub(crate) use self::envelope_views::EnvelopeViews;
+pub use self::many::ReadResults;
 use crate::api::refused;
 use crate::cached::Cached;
 use crate::call::Sender;
@@ -55,6 +61,9 @@ use crate::router::Router;
 
 /// The most attempts of a read, the same as for a write.
 const ASKS_MAX: u32 = 48;
+
+/// How many of those may travel in a batch. Later ones go alone, in case another read fails the batch.
+const BATCHED_ASKS_MAX: u32 = 2;
 
 /// The timeout of one attempt: well above a loaded leader's latency, and well below a call's
 /// deadline.
@@ -82,7 +91,8 @@ pub struct Reads {
     replicas: Vec<Vec<u64>>,
     /// The gateway's copy of the directory.
     known: Cached<Arc<Directory>>,
-    envelope_views: EnvelopeViews,
+    envelope_views: Arc<EnvelopeViews>,
+    batcher: Arc<Batcher>,
 }
 
 /// One read, with its freshness and deadline.
@@ -99,8 +109,10 @@ impl Reads {
         nodes: Arc<dyn Dial>,
         replicas: Vec<Vec<u64>>,
         known: Cached<Arc<Directory>>,
+        envelope_views: Arc<EnvelopeViews>,
     ) -> Self {
-        Self { router, nodes, replicas, known, envelope_views: EnvelopeViews::default() }
+        let batcher = Batcher::new(Arc::clone(&nodes));
+        Self { router, nodes, replicas, known, envelope_views, batcher }
     }
 
     /// The directory, for its tables. Fails until the directory has been read, so that no response
@@ -110,16 +122,24 @@ impl Reads {
         Ok(self.known.get())
     }
 
-    pub(crate) async fn account(
+    pub async fn account(
         &self,
         context: TenantContext<'_>,
         asked: &v1::GetAccountRequest,
         deadline: Instant,
     ) -> Result<v1::Account, Status> {
         let id = convert::named_account("name", &asked.name, context).map_err(refused)?;
-        let options = ReadOptions { stale_ok: asked.stale_ok, deadline };
-        let ((account, position), annotation) =
-            self.annotated_account(context.tenant, id, options).await?;
+        self.shown_account(context.tenant, id, ReadOptions { stale_ok: asked.stale_ok, deadline })
+            .await
+    }
+
+    async fn shown_account(
+        &self,
+        tenant: TenantId,
+        id: AccountId,
+        options: ReadOptions,
+    ) -> Result<v1::Account, Status> {
+        let ((account, position), annotation) = self.annotated_account(tenant, id, options).await?;
         let (memo, metadata) = convert::annotation_fields(&annotation);
         let shown = convert::limited_account(&account, position).map_err(refused)?;
         Ok(v1::Account { memo, metadata, ..shown })
@@ -207,26 +227,34 @@ impl Reads {
         }
     }
 
-    pub(crate) async fn envelope(
+    pub async fn envelope(
         &self,
         context: TenantContext<'_>,
         asked: &v1::GetEnvelopeRequest,
         deadline: Instant,
-    ) -> Result<v1::Envelope, Status> {
+    ) -> Result<EnvelopeView, Status> {
         let id = convert::envelope_id("name", &asked.name).map_err(refused)?.order();
-        // Boxed, so that a shared view does not carry the state of a read.
+        let (tenant, stale_ok) = (context.tenant, asked.stale_ok);
+        if stale_ok && let Some(view) = self.envelope_views.find(tenant, id, Instant::now()) {
+            return Ok(view);
+        }
+        // Boxed, so that a cached view does not carry the state of a read.
+        Box::pin(self.fetch_view(tenant, id, ReadOptions { stale_ok, deadline })).await
+    }
+
+    async fn fetch_view(
+        &self,
+        tenant: TenantId,
+        id: OrderId,
+        options: ReadOptions,
+    ) -> Result<EnvelopeView, Status> {
         let read = async {
-            let reading = self.annotated_order(
-                context,
-                id,
-                ReadOptions { stale_ok: asked.stale_ok, deadline },
-            );
-            let (found, annotation) = Box::pin(reading).await?;
-            let (greeting, metadata) = convert::annotation_fields(&annotation);
-            Ok(v1::Envelope { greeting, metadata, ..convert::envelope(&found.0, found.1, found.2) })
+            let reading = Box::pin(self.annotated_order(tenant.into(), id, options));
+            let ((order, now, position), annotation) = reading.await?;
+            Ok(EnvelopeView::new(&order, &annotation, now, position))
         };
-        if asked.stale_ok {
-            return self.envelope_views.get(context.tenant, id, deadline, read).await;
+        if options.stale_ok {
+            return self.envelope_views.share(tenant, id, options.deadline, read).await;
         }
         read.await
     }
@@ -649,6 +677,18 @@ impl Reads {
         reported.unwrap_or_else(configured)
     }
 
+    /// The class of a read that may travel in a batch. Only accounts and envelopes are small enough.
+    fn class(&self, ask: &Ask) -> Option<Class> {
+        let is_small = match &ask.question {
+            Question::Order(asked) => convert::sixteen(&asked.order).is_some_and(|id| {
+                OrderId::from_u128(id).product() == Some(AccountKind::Envelope.into())
+            }),
+            other => matches!(other, Question::Account(_)),
+        };
+        (is_small && self.is_proven(Feature::PaymentDates))
+            .then(|| Class { group: ask.link.group(), stale_ok: ask.stale_ok })
+    }
+
     /// Retries a read until a node answers or the deadline passes.
     async fn ask(&self, ask: Ask) -> Result<ReadReply, Status> {
         let link = &ask.link;
@@ -664,6 +704,7 @@ impl Reads {
             if left.is_zero() {
                 break;
             }
+            let class = self.class(&ask).filter(|_| attempt < BATCHED_ASKS_MAX);
             let node = match hint.take() {
                 Some(named) => {
                     self.nodes.learn(&named);
@@ -671,11 +712,13 @@ impl Reads {
                 }
                 // Replicas move: every third attempt asks any node, which names one that has the shard.
                 None if ask.stale_ok && attempt % 3 == 2 => any(&self.nodes.ids()),
-                None if ask.stale_ok => any(&self.replicas(link.shard())),
+                None if ask.stale_ok => class
+                    .and_then(|class| self.batcher.next_node(class))
+                    .or_else(|| any(&self.replicas(link.shard()))),
                 None => timeout_at(ask.deadline, link.wait_for_leader()).await.ok(),
             };
             let Some(node) = node else { continue };
-            match self.ask_node(node, link.shard(), &ask, left).await {
+            match self.ask_node(node, class, &ask, left).await {
                 Ok(reply) => return Ok(reply),
                 Err(Miss::Final(status)) => return Err(*status),
                 Err(Miss::Failed(failure)) => last = failure,
@@ -694,18 +737,22 @@ impl Reads {
     async fn ask_node(
         &self,
         node: u64,
-        shard: u16,
+        class: Option<Class>,
         ask: &Ask,
         left: Duration,
     ) -> Result<ReadReply, Miss> {
         let patience = left.min(ASK_MAX);
         let request = ReadRequest {
-            shard: shard.into(),
+            shard: ask.link.shard().into(),
             stale_ok: ask.stale_ok,
             timeout_ms: u32::try_from(patience.as_millis()).unwrap_or(u32::MAX),
             question: Some(ask.question.clone()),
         };
-        let answered = timeout(patience, self.nodes.ask(node, request)).await;
+        let reply = match class {
+            Some(class) => self.batcher.ask(class, node, request).boxed(),
+            None => self.nodes.ask(node, request),
+        };
+        let answered = timeout(patience, reply).await;
         let status = match answered {
             Ok(Ok(reply)) => return Ok(reply),
             Ok(Err(status)) => status,

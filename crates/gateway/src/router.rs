@@ -95,9 +95,13 @@ impl Router {
         !self.budget.has_room(tenant, requests)
     }
 
+    /// An empty share of the budget.
+    pub(crate) fn permit(&self) -> Permit {
+        Permit::empty(Arc::clone(&self.budget))
+    }
+
     pub(crate) fn open(&self, caller: impl Into<Caller>, requests: usize, way: Way) -> Opening {
-        let permit = Permit::empty(Arc::clone(&self.budget));
-        Opening::new(caller, requests, permit, Arc::clone(&self.meter), way)
+        Opening::new(caller, requests, self.permit(), Arc::clone(&self.meter), way)
     }
 
     /// Routes a call's requests. The receiver yields the finished call.

@@ -5,8 +5,9 @@
 use std::pin::Pin;
 use std::sync::Arc;
 
+use futures::future::OptionFuture;
 use futures::{Stream, StreamExt};
-use tokio::sync::{Semaphore, mpsc, watch};
+use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 use tokio_stream::wrappers::UnboundedReceiverStream;
 use tonic::Status;
 use wire::convert::{Intent, Refusal, ToIntent};
@@ -14,9 +15,9 @@ use wire::proto::gateway::payments_server::SERVICE_NAME;
 use wire::session::{Frame, Outcomes, Request};
 use wire::{Failure, status};
 
-use crate::api::{Api, check_batch};
+use crate::api::{Api, check_batch_with_reads};
 use crate::auth::{Access, Grant};
-use crate::call::{Caller, Finished, Way};
+use crate::call::{Caller, FrameDone, Way};
 use crate::deadline;
 use crate::reads::Reads;
 use crate::risk::RiskCheck;
@@ -26,6 +27,9 @@ use crate::trace::{About, TRACEPARENT};
 /// The most requests that one session may have in flight or unread: four full frames. Beyond that,
 /// its next frame is not read, so that one session cannot use up the gateway's budget.
 const REQUESTS_IN_FLIGHT_MAX: u32 = 32_768;
+
+/// A read counts as this many requests there, because its result is larger.
+const READ_WEIGHT: usize = 8;
 
 pub(crate) type Answers = Pin<Box<dyn Stream<Item = Result<Outcomes, Status>> + Send>>;
 
@@ -39,7 +43,7 @@ impl<S> Frames for S where S: Stream<Item = Result<Frame, Status>> + Send + Unpi
 /// The risk check, and how the session's payer was verified.
 type Judge = (RiskCheck, Option<Arc<str>>);
 
-type Told = mpsc::UnboundedSender<Result<(u64, Finished), Status>>;
+type Told = mpsc::UnboundedSender<Result<FrameDone, Status>>;
 
 pub(crate) fn open(
     api: &Api,
@@ -62,15 +66,21 @@ pub(crate) fn open(
     UnboundedReceiverStream::new(answers).then(move |told| answer(Arc::clone(&reads), told)).boxed()
 }
 
-async fn answer(
-    reads: Arc<Reads>,
-    told: Result<(u64, Finished), Status>,
-) -> Result<Outcomes, Status> {
-    let (id, mut finished) = told?;
-    if finished.has_splits() {
-        Box::pin(reads.explain_splits(&mut finished)).await;
+async fn answer(reads: Arc<Reads>, told: Result<FrameDone, Status>) -> Result<Outcomes, Status> {
+    let mut done = told?;
+    let mut outcomes = match &mut done.requests {
+        Some(finished) => {
+            if finished.has_splits() {
+                Box::pin(reads.explain_splits(finished)).await;
+            }
+            finished.answer(done.id)
+        }
+        None => Outcomes::new(done.id, 0),
+    };
+    if let Some(read) = &done.reads {
+        outcomes.push_results(&read.results);
     }
-    Ok(finished.answer(id))
+    Ok(outcomes)
 }
 
 /// Validates and authorizes a batch of requests. Those over the rate limit fail with
@@ -111,44 +121,75 @@ impl Reader {
                 _ = draining.wait_for(|draining| *draining) => return,
             };
             let Some(Ok(frame)) = frame else { return };
-            let grant = match check_batch(frame.requests.len()).and_then(|()| self.renewed()) {
+            let size = check_batch_with_reads(frame.requests.len(), frame.reads.len());
+            let grant = match size.and_then(|()| self.renewed()) {
                 Ok(grant) => grant,
                 Err(refusal) => return self.refuse(&refusal).await,
             };
-            if self.take(frame, &grant).await.is_none() {
+            if self.take(frame, grant).await.is_none() {
                 return;
             }
         }
     }
 
+    /// A session ends when its key loses the right to write. One that never had it goes on reading.
     fn renewed(&self) -> Result<Grant, Refusal> {
         let grant = self.access.renew(&self.grant)?;
-        grant.check_moves()?;
+        if self.grant.check_moves().is_ok() {
+            grant.check_moves()?;
+        }
         Ok(grant)
     }
 
-    /// Routes a frame's requests once the session has room for them. `None` if the caller has
+    /// Starts a frame once the session has room for it. `None` if the caller has
     /// disconnected.
-    async fn take(&self, frame: Frame, grant: &Grant) -> Option<()> {
-        let Frame { head, requests: wanted } = frame;
+    async fn take(&self, frame: Frame, grant: Grant) -> Option<()> {
+        let Frame { head, requests, reads } = frame;
         let deadline = deadline::of_frame(head.timeout_ms);
-        let requests = u32::try_from(wanted.len()).ok()?;
+        let weight = reads.len().saturating_mul(READ_WEIGHT).saturating_add(requests.len());
+        let weight = u32::try_from(weight).ok()?;
         let room = tokio::select! {
             biased;
-            room = Arc::clone(&self.room).acquire_many_owned(requests) => room.ok()?,
+            room = Arc::clone(&self.room).acquire_many_owned(weight) => room.ok()?,
             () = self.told.closed() => return None,
         };
-        let way = Way::Session { id: head.id, answers: self.told.clone(), room };
         let about = || About::rpc(format!("{SERVICE_NAME}/Session frame"));
         let parent = head.traceparent.as_deref();
         let said = |name: &str| parent.filter(|_| name == TRACEPARENT);
         let trace = self.router.sampling().begin(said, about);
-        let caller = Caller { trace, ..Caller::from(deadline) };
+        let caller = Caller { trace: trace.clone(), ..Caller::from(deadline) };
+        let (id, answers) = (head.id, self.told.clone());
+        if reads.is_empty() {
+            self.route(requests, &grant, caller, Way::Session { id, answers, room }).await;
+            return Some(());
+        }
+        let mut written = None;
+        if !requests.is_empty() {
+            let (to, finished) = oneshot::channel();
+            self.route(requests, &grant, caller, Way::Once(to)).await;
+            written = Some(finished);
+        }
+        let source = Arc::clone(&self.reads);
+        let _goes_on = runtime::spawn(async move {
+            // The sender is dropped only when the gateway stops.
+            let Ok(requests) = OptionFuture::from(written).await.transpose() else { return };
+            let reads = Some(source.many(&grant, &reads, deadline).await);
+            drop(answers.send(Ok(FrameDone { id, requests, reads, _room: room })));
+            drop(trace);
+        });
+        Some(())
+    }
+
+    async fn route(&self, wanted: Vec<Request>, grant: &Grant, caller: Caller, way: Way) {
+        let deadline = caller.deadline;
         let mut call = self.router.open(caller, wanted.len(), way);
+        if let Err(refusal) = grant.check_moves() {
+            (0..wanted.len()).for_each(|place| call.refuse(place, refusal.clone()));
+            return call.close();
+        }
         // Refusing must be cheap under overload, so it comes before validating the requests.
         if self.router.is_too_full_for(grant.tenant, wanted.len()) {
-            call.fail(Failure::Overloaded);
-            return Some(());
+            return call.fail(Failure::Overloaded);
         }
         let has_reversal = wanted.iter().any(Request::is_reversal);
         let read = read_all(grant, wanted);
@@ -178,7 +219,6 @@ impl Reader {
             }
         }
         call.close();
-        Some(())
     }
 
     /// Ends the session with an error, after everything in flight is answered.

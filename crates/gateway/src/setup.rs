@@ -3,7 +3,7 @@
 //!
 //! A gateway has one or more workers. Each has its own [`Api`], router and links. They share all
 //! state that a client can observe: the budget, the directory, the keyring with its rate limiters,
-//! and the pools.
+//! the pools, and the views of envelopes.
 
 use std::num::NonZeroUsize;
 use std::sync::Arc;
@@ -26,7 +26,7 @@ use crate::directory::{Follower, SharedDirectory};
 use crate::keys::Keys;
 use crate::link::{self, Link};
 use crate::meter::{Meter, Standing, Vitals};
-use crate::reads::Reads;
+use crate::reads::{EnvelopeViews, Reads};
 use crate::risk::{RiskCheck, RiskEngine};
 use crate::router::Router;
 use crate::services::buckets::Merchants;
@@ -76,8 +76,9 @@ pub struct Setup {
 }
 
 /// The state that all workers share.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 struct Shared {
+    views: Arc<EnvelopeViews>,
     directory: Arc<SharedDirectory>,
     watchers: Arc<Watchers>,
     turns: Turns,
@@ -105,7 +106,13 @@ impl Setup {
         if options.keys.is_some() {
             budget.share_by_tenant();
         }
-        let shared = Shared::default();
+        let shared = Shared {
+            views: Arc::new(EnvelopeViews::new(config.topology.shards())),
+            directory: Arc::default(),
+            watchers: Arc::default(),
+            turns: Turns::default(),
+            token_limits: Arc::default(),
+        };
         let keys = options.keys.clone().map(|file| Keys::new(file, shared.directory.subscribe()));
         let standing = watch::Sender::default();
         Self { config, options, budget, standing, keys, shared, role: Role::Only }
@@ -164,7 +171,13 @@ impl Setup {
         let replicas = topology.replicas().iter();
         let replicas = replicas.map(|nodes| nodes.keys().copied().collect()).collect();
         let directory = Cached::new(directory);
-        let reads = Reads::new(Arc::clone(&router), Arc::clone(dial), replicas, directory.clone());
+        let reads = Reads::new(
+            Arc::clone(&router),
+            Arc::clone(dial),
+            replicas,
+            directory.clone(),
+            shared.views,
+        );
         let reads = Arc::new(reads);
         let follower =
             Arc::new(Follower::new(Arc::clone(&reads), Arc::clone(dial), shared.directory));

@@ -1,4 +1,4 @@
-//! Routes a gRPC call to its service. Nearly all calls are for `Payments`, so they bypass the
+//! Routes a gRPC call to its service. Nearly all calls are for `Payments` or `Envelopes`, so they bypass the
 //! general router, which matches patterns and stores the match with each call.
 
 use std::convert::Infallible;
@@ -14,7 +14,8 @@ use tonic::codegen::Service;
 use tonic::codegen::http::{Request, Response};
 use tonic::service::Routes;
 use wire::convert::Refusal;
-use wire::proto::gateway::payments_server::{PaymentsServer, SERVICE_NAME};
+use wire::proto::gateway::envelopes_server::{self, EnvelopesServer};
+use wire::proto::gateway::payments_server::{self, PaymentsServer};
 
 use crate::AllowedHosts;
 
@@ -23,6 +24,7 @@ type FutureOf<S> = <S as Service<Request<Body>>>::Future;
 #[derive(Clone, Debug)]
 pub(crate) struct Services {
     pub(crate) payments: PaymentsServer<Api>,
+    pub(crate) envelopes: EnvelopesServer<Api>,
     pub(crate) others: Routes,
     pub(crate) api: Arc<Api>,
     pub(crate) hosts: AllowedHosts,
@@ -46,10 +48,10 @@ impl Services {
 
     #[inline]
     pub(crate) fn route(&mut self, call: Request<Body>) -> FutureOf<Self> {
-        if call.uri().path().split('/').nth(1) == Some(SERVICE_NAME) {
-            Either::Left(self.payments.call(call))
-        } else {
-            Either::Right(Box::pin(self.others.call(call)))
+        match call.uri().path().split('/').nth(1) {
+            Some(payments_server::SERVICE_NAME) => Either::Left(self.payments.call(call)),
+            Some(envelopes_server::SERVICE_NAME) => Either::Right(self.envelopes.call(call)),
+            _ => Either::Right(Box::pin(self.others.call(call))),
         }
     }
 }
@@ -69,7 +71,7 @@ impl Service<Request<Body>> for Services {
         BoxFuture<'static, Result<Response<Body>, Infallible>>,
     >;
 
-    /// Both inner services are always ready.
+    /// The inner services are always ready.
     fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
         Poll::Ready(Ok(()))
     }

@@ -24,7 +24,6 @@ use wire::proto::v1::credit_server::CreditServer;
 use wire::proto::v1::credit_servicing_server::CreditServicingServer;
 use wire::proto::v1::customers_server::CustomersServer;
 use wire::proto::v1::directory_server::DirectoryServer;
-use wire::proto::v1::envelopes_server::EnvelopesServer;
 use wire::proto::v1::events_server::EventsServer;
 use wire::proto::v1::faults_server::FaultsServer;
 use wire::proto::v1::feed_server::FeedServer;
@@ -48,7 +47,7 @@ pub(crate) fn payments(api: &Arc<Api>) -> PaymentsServer<Api> {
         .max_encoding_message_size(MESSAGE_BYTES_MAX)
 }
 
-/// Every service except payments and health.
+/// Every service except payments, envelopes and health.
 pub(crate) fn others(
     api: &Arc<Api>,
     nodes: Arc<Nodes>,
@@ -56,8 +55,7 @@ pub(crate) fn others(
 ) -> Result<Routes, tonic_reflection::server::Error> {
     let api = || Arc::clone(api);
     let directory = DirectoryApi { api: api(), is_demo: injector.is_some() };
-    Ok(Routes::new(EnvelopesServer::from_arc(api()))
-        .add_service(OnboardingServer::from_arc(api()))
+    Ok(Routes::new(OnboardingServer::from_arc(api()))
         .add_service(OffersServer::from_arc(api()))
         .add_service(TransfersServer::from_arc(api()))
         .add_service(TransactionsServer::from_arc(api()))

@@ -16,6 +16,7 @@ use tonic::transport::Server;
 use tonic_health::ServingStatus;
 use tonic_health::server::HealthReporter;
 use wire::limits::{DEADLINE_DEFAULT, DEADLINE_MAX};
+use wire::proto::gateway::envelopes_server::EnvelopesServer;
 use wire::proto::gateway::payments_server::SERVICE_NAME;
 
 use crate::dispatch::Services;
@@ -101,6 +102,7 @@ impl Worker {
 
         let services = Services {
             payments: routes::payments(&api),
+            envelopes: EnvelopesServer::from_arc(Arc::clone(&api)),
             others: routes::others(&api, Arc::clone(&nodes), faults)?.add_service(health).prepare(),
             api: Arc::clone(&api),
             hosts,

@@ -371,7 +371,7 @@ impl Driver {
                 drop(to.send(results.map(|result| result.map_err(meaning)).collect()));
             }
             Caller::Reader(to) => {
-                drop(to.send(answer.results.into_iter().map(ReadResult::read).collect()))
+                drop(to.send(answer.results.into_iter().map(ReadResult::read).collect()));
             }
         }
     }

@@ -56,7 +56,7 @@ pub use meter::{Depth, Meter};
 pub use operations::{Process, SettingsRecord, cluster_server};
 pub use outgoing::{Books, GroupBooks};
 pub use proposer::Entry;
-pub use reads::answer as answer_read;
+pub use reads::{answer as answer_read, answer_any as answer_reads};
 pub use registrar::Registrar;
 pub use rounds::Rounds;
 pub use run::{CrossShardBatchNo, Run};

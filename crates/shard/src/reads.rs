@@ -2,6 +2,7 @@
 //! caller allows stale data.
 mod transfers;
 
+mod batch;
 mod event_dates;
 mod lists;
 mod value_dates;
@@ -27,6 +28,7 @@ use wire::proto::cluster::{
 };
 use wire::{Failure, Reply};
 
+pub use self::batch::answer_any;
 pub(crate) use self::event_dates::event_dates;
 pub(crate) use self::lists::tenant_events;
 
@@ -49,6 +51,7 @@ pub async fn answer(
     let mut mentioned = Mentioned::by(&question)?;
     let answer = match question {
         Question::Account(question) => account(replica, &question)?,
+        Question::Batch(_) => return Err(Failure::InvalidRecord),
         Question::Hold(question) => hold(replica, &question).await?,
         Question::Outcome(question) => outcome(replica, &question).await?,
         Question::Statement(question) => statement(replica, &question, &mut mentioned).await?,

@@ -88,7 +88,8 @@ impl ShardRpc for ShardService {
         let leader = || self.leader(&handles.replica);
         let failed = |failure| wire::status::failure(failure, leader().as_ref());
         let limit = std::time::Duration::from_millis(u64::from(question.timeout_ms.max(1)));
-        let read = read_on_worker(self.node_id, leader(), Arc::clone(&handles.replica), question);
+        let (replica, shards) = (Arc::clone(&handles.replica), self.shards.clone());
+        let read = read_on_worker(self.node_id, leader(), replica, shards, question);
         let read = handles.replica.group().worker().run(Box::pin(read));
         match tokio::time::timeout(limit, read).await {
             Ok(Ok(reply)) => Ok(Response::new(reply)),
@@ -105,10 +106,12 @@ async fn read_on_worker(
     node_id: u64,
     leader: Option<Leader>,
     replica: Arc<Replica>,
+    shards: Shards,
     request: ReadRequest,
 ) -> Result<ReadReply, Failure> {
     let is_status = matches!(request.question, Some(Question::Status(_)));
-    let reply = reads::answer((node_id, leader), &replica, request).await;
+    let find = |shard| shards.borrow().get(&shard).map(|handles| Arc::clone(&handles.replica));
+    let reply = reads::answer_any(node_id, leader, &replica, find, request).await;
     if is_status || !replica.group().is_ending() { reply } else { Err(Failure::NoLeader) }
 }
 

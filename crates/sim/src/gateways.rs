@@ -352,13 +352,12 @@ async fn record_requests(
 /// Answers a read as a node's gRPC service does.
 async fn answer(cluster: &Cluster, node: u64, question: ReadRequest) -> Result<ReadReply, Status> {
     let host = cluster.host(node).ok_or_else(|| Status::unavailable("the node is down"))?;
-    let shard = u16::try_from(question.shard).ok();
-    let replica = shard.and_then(|shard| host.node.replica(shard));
-    let replica = replica.ok_or_else(|| status::failure(Failure::NoLeader, None))?;
+    let find = |shard: u32| host.node.replica(u16::try_from(shard).ok()?);
+    let replica = find(question.shard).ok_or_else(|| status::failure(Failure::NoLeader, None))?;
     let reading = host.life.live(async move {
         let leader = replica.group().leadership().borrow().leader;
         let leader = leader.map(|node_id| Leader { node_id, address: address(node_id) });
-        let read = shard::answer_read((node, leader.clone()), &replica, question).await;
+        let read = shard::answer_reads(node, leader.clone(), &replica, find, question).await;
         read.map_err(|failure| status::failure(failure, leader.as_ref()))
     });
     reading.await

@@ -62,6 +62,7 @@ mod wallets;
 
 pub use annotated::Annotations;
 pub use annotation::{Metadata, annotation_fields, read_annotation};
+pub(crate) use answers::failed;
 pub use answers::{Made, outcome, posted, timestamp};
 pub use audit::audit;
 pub use buckets::pending_balance;
@@ -92,7 +93,7 @@ pub use names::{
     card_name, charge_name, counter_name, envelope_name, hold_name, key, offer_name, read_counter,
     repayment_name, service_order_name, transfer_name, untimed_key,
 };
-pub(crate) use names::{plain_account, put_transfer_name, timed_key};
+pub(crate) use names::{plain_account, plain_envelope, plain_key, put_transfer_name};
 pub use offers::{new_offer, offer, offer_id};
 pub use onboarding::{
     ServiceId, abnormal_order, named_service, service, service_by_code, service_name,

@@ -2,7 +2,7 @@
 //!
 //! tonic's framing, limits and trailers are generic in the message types, so they would be compiled once for each method, in each
 //! crate that calls or serves it. The build script routes the public package's unary methods through this module. tonic then
-//! sees one message type, at the price of one copy. The gateway's `Payments` server and the cluster's own calls keep their types.
+//! sees one message type, at the price of one copy. The gateway's busiest servers and the cluster's own calls keep their types.
 
 use bytes::{Buf, BufMut, Bytes};
 use futures::future::{BoxFuture, ready};
@@ -25,7 +25,7 @@ include!(concat!(env!("OUT_DIR"), "/unary.rs"));
 
 /// Any message, encoded.
 #[derive(Clone, Debug, Default)]
-pub struct Encoded(Bytes);
+pub struct Encoded(pub(crate) Bytes);
 
 impl Encoded {
     pub fn of(message: &impl Message) -> Self {

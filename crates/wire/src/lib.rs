@@ -5,7 +5,7 @@
 //! - [`convert`] converts between those types and the ledger's. An invalid value is refused, never
 //!   rounded, truncated or replaced.
 //! - [`session`] is a fast path for session frames, which skips the generated types for plain
-//!   transfers.
+//!   transfers, claims and reads.
 //! - [`reply`] is the fixed layout of a shard's response to a frame, with 24 bytes for each record.
 //! - [`catalogue`] lists every error code, and [`Failure`] explains an attempt without an outcome.
 //! - [`status`] converts all errors to and from gRPC statuses.
@@ -20,6 +20,7 @@ pub mod catalogue;
 mod codec;
 pub mod command_lock;
 pub mod convert;
+mod envelope_view;
 mod erased;
 mod failure;
 mod fixed_settings;
@@ -34,6 +35,7 @@ pub mod status;
 pub mod transfers;
 
 pub use admin_error::AdminError;
+pub use envelope_view::EnvelopeView;
 pub use erased::{Encoded, Unary};
 pub use failure::Failure;
 pub use fixed_settings::{ChangedSetting, FixedSettings};

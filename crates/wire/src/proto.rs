@@ -13,8 +13,8 @@ pub mod v1 {
     tonic::include_proto!("paycore.v1");
 }
 
-/// The gateway's `Payments` server, whose session messages are the types of
-/// [`session`](crate::session).
+/// The gateway's `Payments` and `Envelopes` servers, which use the types of
+/// [`session`](crate::session) and [`EnvelopeView`](crate::EnvelopeView).
 pub mod gateway {
     include!(concat!(env!("OUT_DIR"), "/gateway/paycore.v1.rs"));
 }

@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use tonic::{Request, Response, Status, Streaming};
-use wire::Failure;
 use wire::proto::gateway::payments_server::Payments;
 use wire::proto::v1;
-use wire::session::Frame;
+use wire::session::{Frame, READS_HEADER, Read, batch_response};
+use wire::{Encoded, Failure};
 
-use crate::api::{Api, check_batch, refused};
+use crate::api::{Api, check_batch_with_reads, refused};
 use crate::call::Caller;
 use crate::risk::PROOF;
 use crate::session::{self, Answers, read_all};
@@ -105,17 +105,23 @@ impl Payments for Api {
     async fn submit_batch(
         &self,
         call: Request<v1::SubmitBatchRequest>,
-    ) -> Result<Response<v1::SubmitBatchResponse>, Status> {
-        let grant = self.authorize_batch(&call)?;
+    ) -> Result<Response<Encoded>, Status> {
+        let only_reads = call.get_ref().requests.is_empty() && !call.get_ref().reads.is_empty();
+        let grant =
+            if only_reads { self.authenticate(&call) } else { self.authorize_batch(&call) }?;
         let caller = self.caller(&grant, &call);
-        let requests = call.into_inner().requests;
-        check_batch(requests.len()).map_err(refused)?;
+        let (deadline, _traced) = (caller.deadline, caller.trace.clone());
+        let v1::SubmitBatchRequest { requests, reads } = call.into_inner();
+        check_batch_with_reads(requests.len(), reads.len()).map_err(refused)?;
         let outcomes = self.carry_out_all(read_all(&grant, requests), caller).await?;
-        Ok(Response::new(v1::SubmitBatchResponse { outcomes, results: Vec::new() }))
+        let reads: Vec<_> = reads.into_iter().map(Read::Message).collect();
+        let read = self.reads.many(&grant, &reads, deadline).await;
+        Ok(Response::new(batch_response(outcomes, &read.results)))
     }
 
     async fn session(&self, call: Request<Streaming<Frame>>) -> Result<Response<Answers>, Status> {
-        let grant = self.authorize_batch(&call)?;
+        let has_reads = call.metadata().contains_key(READS_HEADER);
+        let grant = if has_reads { self.authenticate(&call) } else { self.authorize_batch(&call) }?;
         let proof = call.metadata().get(PROOF).and_then(|said| said.to_str().ok()).map(Arc::from);
         let answers = session::open(self, grant, proof, call.into_inner(), self.draining());
         Ok(Response::new(unread::limit(answers, Failure::OutcomeUnknown)))

@@ -4,8 +4,8 @@ use rand::TryRng;
 use rand::rngs::SysRng;
 use tonic::{Request, Response, Status};
 use wire::convert::new_envelope;
+use wire::proto::gateway::envelopes_server::Envelopes;
 use wire::proto::v1;
-use wire::proto::v1::envelopes_server::Envelopes;
 use wire::{Failure, status};
 
 use crate::api::{Api, refused};
@@ -52,7 +52,7 @@ impl Envelopes for Api {
     async fn get_envelope(
         &self,
         call: Request<v1::GetEnvelopeRequest>,
-    ) -> Result<Response<v1::Envelope>, Status> {
+    ) -> Result<Response<wire::EnvelopeView>, Status> {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
         self.reads.envelope(grant.context(), &call.into_inner(), deadline).await.map(Response::new)
     }

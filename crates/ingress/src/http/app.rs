@@ -18,10 +18,13 @@ use super::problem::Problem;
 use super::trace::Scheme;
 use super::{
     aliases, banks, batch, bills, clock, derived, events, feed, files, openapi, pages, payroll,
-    transfers,
+    reads, transfers,
 };
 use crate::Web;
 use crate::dispatch::Services;
+
+const BUSIEST: [&str; 4] =
+    ["/v1/transfers", "/v1/envelopes/{id}", "/v1/accounts/{id}", "/v1/envelopes/{id}:claim"];
 
 pub(super) fn app(
     services: Services,
@@ -56,8 +59,9 @@ fn resources(config: &mut ServiceConfig) {
         transcode::routes().iter().map(|route| (route.verb, route.path(), handler(route)));
     let mut paths: BTreeMap<_, BTreeMap<Verb, Route>> = BTreeMap::new();
     for (verb, path, handler) in derived.chain(handwritten()) {
-        // Paths are tried in turn: transfers first, and a literal segment before a parameter.
-        let rank = (path != "/v1/transfers", path.matches('{').count());
+        // Paths are tried in turn: the busiest first, and a literal segment before a parameter.
+        let busy = BUSIEST.iter().position(|busy| *busy == path).unwrap_or(BUSIEST.len());
+        let rank = (busy, path.matches('{').count());
         let other = paths.entry((rank, path)).or_default().insert(verb, handler);
         assert!(other.is_none(), "two methods have the route {verb:?} {path}");
     }
@@ -70,6 +74,8 @@ fn handler(route: &'static transcode::Route) -> Route {
     match route.method.full_name().trim_start_matches("paycore.v1.") {
         "Payments.Transfer" => web::to(transfers::transfer),
         "Payments.MultiTransfer" => web::to(transfers::multi_transfer),
+        "Payments.GetAccount" => web::to(move |call, body| reads::account(route, call, body)),
+        "Envelopes.GetEnvelope" => web::to(move |call, body| reads::envelope(route, call, body)),
         "Charges.SubmitPayroll" => {
             web::to(move |call, room, body| payroll::submit(route, call, room, body))
         }

@@ -8,22 +8,23 @@ use std::future::{Ready, ready};
 use std::sync::Arc;
 
 use actix_web::dev::Payload;
-use actix_web::web::Data;
+use actix_web::web::{self, Data};
 use actix_web::{FromRequest, HttpRequest, HttpResponse};
 use futures::{StreamExt, stream};
-use gateway::{Api, Halt, TenantPermit, TenantPool, check_batch};
+use gateway::{Api, Halt, TenantPermit, TenantPool, check_batch_with_reads};
 use serde::{Deserialize, Serialize};
-use transcode::strict::{Bounded, object};
+use transcode::strict::{self, Bounded, object};
 use utoipa::ToSchema;
 use wire::Failure;
 use wire::convert::{Refusal, invalid};
-use wire::limits::{BATCH_REQUESTS_MAX, MESSAGE_BYTES_MAX};
+use wire::limits::{BATCH_READS_MAX, BATCH_REQUESTS_MAX, MESSAGE_BYTES_MAX};
 use wire::proto::v1;
 use wire::proto::v1::request::Command;
 use wire::status::{GatewayLimit, Said, exceeded};
 
 use super::amounts::AmountError;
-use super::extract::{Body, Call, Document, grant_of};
+use super::batch_reads::{Read, ReadResult};
+use super::extract::{BODY_BYTES_MAX, Call, grant_of, json_body};
 use super::outcome::{Answer, Outcome};
 use super::place::{Place, pointer};
 use super::problem::Problem;
@@ -43,14 +44,14 @@ const READS_MAX: usize = 32;
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct Batch {
-    /// 1 to 8,192 requests, at most 4 MiB in total.
+    /// 1 to 8,192 requests, at most 4 MiB in total. Beside `reads`, 0 to 256.
     #[serde(default)]
-    #[schema(required = true, value_type = Vec<Item>, min_items = 1, max_items = 8192)]
+    #[schema(required = true, value_type = Vec<Item>, max_items = 8192)]
     requests: Bounded<Item, BATCH_REQUESTS_MAX>,
-}
-
-impl Document for Batch {
-    const BYTES_MAX: usize = MESSAGE_BYTES_MAX;
+    /// Up to 256 reads. They run after the requests have been answered.
+    #[serde(default)]
+    #[schema(value_type = Vec<Read>, max_items = 256)]
+    reads: Bounded<Read, BATCH_READS_MAX>,
 }
 
 /// One request in a batch: an idempotency key, exactly one operation, and `name` if that operation's own route has an
@@ -189,6 +190,9 @@ fn place(at: usize, method: &str, field: &str) -> Place {
 pub(super) struct Outcomes {
     /// One outcome per request, in request order.
     pub(super) outcomes: Vec<Outcome>,
+    /// One result per read, in the same order. Absent if there were no reads.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) results: Vec<ReadResult>,
 }
 
 /// Limits the number of concurrent batches.
@@ -224,20 +228,37 @@ fn take_room(request: &HttpRequest) -> Result<Room, Problem> {
     Ok(Room(permit.ok_or_else(|| exceeded(GatewayLimit::Batches, None))?))
 }
 
+/// A key that cannot write may send only reads. It gets a small body and no permit, so that it cannot
+/// use up its tenant's permits.
+async fn read_body(call: &Call, body: Payload) -> Result<(Batch, Option<Room>), Problem> {
+    let Err(denied) = call.moves() else {
+        let room = take_room(&call.request)?;
+        let body = json_body(&call.request, body, MESSAGE_BYTES_MAX, call.deadline).await?;
+        return Ok((strict::read(&body)?, Some(room)));
+    };
+    let Ok(body) = json_body(&call.request, body, BODY_BYTES_MAX, call.deadline).await else {
+        return Err(denied);
+    };
+    let batch: Batch = strict::read(&body)?;
+    if batch.requests.count == 0 && batch.reads.count > 0 { Ok((batch, None)) } else { Err(denied) }
+}
+
 /// Submit a batch
 ///
 /// The requests are independent; the batch is not atomic. They usually run in order, but this is not guaranteed: wait
 /// for an outcome before sending a request that depends on it. The status is 200 even if requests are rejected, so
 /// check each outcome. If the JSON does not match the schema, the whole batch is refused and nothing is applied.
+///
+/// A batch can also read envelopes and accounts. A read-only key may send a batch that only reads.
 #[utoipa::path(
     post, path = "/v1/batches", tag = "Batches",
     request_body = Batch,
     responses((status = 200, description = "One outcome for each request, in order", body = Outcomes)),
 )]
-pub(super) async fn submit(call: Call, room: Room, body: Body<Batch>) -> Answer {
-    let Bounded { mut kept, count } = body.0.requests;
-    check_batch(count).map_err(Problem::from)?;
-    call.moves()?;
+pub(super) async fn submit(call: Call, body: web::Payload) -> Answer {
+    let (Batch { requests, reads }, room) = read_body(&call, body.into_inner()).await?;
+    let Bounded { mut kept, count } = requests;
+    check_batch_with_reads(count, reads.count)?;
     let mut methods = Vec::with_capacity(count);
     let admitted = call.grant.charge(count);
     let mut unresolved = resolve_amounts(&call, &mut kept, admitted).await;
@@ -257,7 +278,11 @@ pub(super) async fn submit(call: Call, room: Room, body: Body<Batch>) -> Answer 
         outcomes.into_iter().zip(methods).enumerate().map(|(at, (outcome, method))| {
             Outcome::shown(outcome, |field| place(at, method, field))
         });
-    let answer = HttpResponse::Ok().json(Outcomes { outcomes: shown.collect() });
-    drop(room.0);
+    let messages: Vec<_> = reads.kept.iter().map(Read::message).collect();
+    let read = call.api.reads.many(&call.grant, &messages, call.deadline).await;
+    let results = reads.kept.iter().zip(read.results).enumerate();
+    let results = results.map(|(at, (read, result))| read.show(at, result)).collect();
+    let answer = HttpResponse::Ok().json(Outcomes { outcomes: shown.collect(), results });
+    drop(room.map(|room| room.0));
     Ok(answer)
 }

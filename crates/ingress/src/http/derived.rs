@@ -21,9 +21,7 @@ use crate::guard::Verified;
 
 /// The handler of every route that has none of its own.
 pub(super) async fn serve(route: &'static Route, request: HttpRequest, payload: Payload) -> Answer {
-    let call = Call::open(&request, &route.method).await?;
-    let request = call.admit(route, payload).await?;
-    call.answer(route, &request).await
+    Call::open(&request, &route.method).await?.serve(route, payload).await
 }
 
 /// A reflected message as its generated type.
@@ -36,6 +34,11 @@ pub(super) fn undecodable(why: &prost::DecodeError) -> Problem {
 }
 
 impl Call {
+    pub(super) async fn serve(&self, route: &Route, payload: Payload) -> Answer {
+        let request = self.admit(route, payload).await?;
+        self.answer(route, &request).await
+    }
+
     /// Reads the request, counts it against the rate limit, and checks the currencies of its amounts.
     pub(super) async fn admit(&self, route: &Route, payload: Payload) -> Result<Decoded, Problem> {
         let key = route.takes_key().then(|| IdempotencyKey::of(&self.request)).transpose()?;

@@ -79,18 +79,21 @@ impl Outcome {
     pub(super) fn shown(outcome: v1::Outcome, place: impl Fn(&str) -> Place) -> Self {
         match outcome.result {
             Some(Said::Posted(posted)) => Self::Posted(posted.into()),
-            Some(Said::Rejected(v1::Rejected { code, message, metadata, replayed })) => {
-                let metadata = metadata.into_iter().collect();
-                Self::Rejected(Rejected { code, message, metadata, replayed })
-            }
+            Some(Said::Rejected(rejected)) => Self::Rejected(rejected.into()),
             Some(Said::Failed(failed)) => Self::Failed(Failed::shown(failed, place)),
             None => Self::Failed(Failed::unknown()),
         }
     }
 }
 
+impl From<v1::Rejected> for Rejected {
+    fn from(v1::Rejected { code, message, metadata, replayed }: v1::Rejected) -> Self {
+        Self { code, message, metadata: metadata.into_iter().collect(), replayed }
+    }
+}
+
 impl Failed {
-    fn shown(failed: v1::Failed, place: impl Fn(&str) -> Place) -> Self {
+    pub(super) fn shown(failed: v1::Failed, place: impl Fn(&str) -> Place) -> Self {
         let v1::Failed { code, message, outcome_unknown, retryable, field_violations } = failed;
         let wrong = field_violations.iter();
         let wrong: Vec<_> =

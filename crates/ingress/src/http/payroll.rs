@@ -22,5 +22,5 @@ pub(super) async fn submit(
     let v1::SubmitPayrollResponse { outcomes } = typed(&call.invoke(route, &request).await?.0)?;
     let show = |(at, outcome)| Outcome::shown(outcome, |_| Place::Body(format!("/rows/{at}")));
     let outcomes = outcomes.into_iter().enumerate().map(show).collect();
-    Ok(HttpResponse::Ok().json(Outcomes { outcomes }))
+    Ok(HttpResponse::Ok().json(Outcomes { outcomes, results: Vec::new() }))
 }

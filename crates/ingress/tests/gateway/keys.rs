@@ -121,6 +121,21 @@ async fn each_of_many_statements_counts_against_the_rate() {
 }
 
 #[tokio::test]
+async fn each_read_of_a_batch_counts_against_the_rate() {
+    let key = ApiKey::random().unwrap();
+    let (_source, keys) = watch::channel(ring(&key, Scope::Read, 100));
+    let mut cluster = Cluster::start_with_keys(keys).await;
+    let asked = v1::GetAccountRequest { name: format!("acc_{:032x}", 1), stale_ok: true };
+    let reads = vec![v1::Read { query: Some(v1::read::Query::GetAccount(asked)) }; 256];
+    let batch = v1::SubmitBatchRequest { requests: Vec::new(), reads };
+    let answer = cluster.client.submit_batch(shown(&key, batch)).await.unwrap().into_inner();
+    let passed = answer.results.iter().position(|it| {
+        matches!(&it.result, Some(v1::read_result::Result::Failed(no)) if no.code == "RATE_LIMITED")
+    });
+    assert!(passed >= Some(100), "{passed:?}");
+}
+
+#[tokio::test]
 async fn a_session_ends_when_its_key_does() {
     let key = ApiKey::random().unwrap();
     let (source, keys) = watch::channel(ring(&key, Scope::Tenant, 100));

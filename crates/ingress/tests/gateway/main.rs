@@ -16,6 +16,7 @@ mod buckets;
 mod connections;
 mod console;
 mod conventions;
+mod crowd;
 mod derived;
 mod directory;
 mod events;

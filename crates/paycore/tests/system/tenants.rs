@@ -454,6 +454,13 @@ async fn nobody_reads(wang: &Caller, lin: &Caller, scene: &Scene) {
         let mixed = [&scene.lin, &scene.wang, &scene.lin_frozen].map(String::clone);
         let pages = wang.statements(&mixed, 0, stale_ok).await.unwrap();
         assert_eq!(pages.iter().map(Option::is_some).collect::<Vec<_>>(), [false, true, false]);
+        let read = |name| v1::read::Query::GetAccount(v1::GetAccountRequest { name, stale_ok });
+        let reads = mixed.map(|name| v1::Read { query: Some(read(name)) }).into();
+        let batch = wang.call(v1::SubmitBatchRequest { requests: Vec::new(), reads });
+        let results = wang.client.clone().submit_batch(batch).await.unwrap().into_inner().results;
+        let is_found =
+            |it: &v1::ReadResult| matches!(it.result, Some(v1::read_result::Result::Account(_)));
+        assert_eq!(results.iter().map(is_found).collect::<Vec<_>>(), [false, true, false]);
         let token = (1, page.next_page_token.as_str());
         assert_eq!(code(wang.statement(&scene.lin, token, stale_ok).await), not_found);
         let other = wang.statement(&scene.wang, token, stale_ok).await;

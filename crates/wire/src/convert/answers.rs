@@ -9,7 +9,7 @@ use super::names::{
     charge_name, envelope_name, hold_name, offer_name, repayment_name, service_order_name,
     transfer_name,
 };
-use super::refusal::Refusal;
+use super::refusal::{FieldViolation, Refusal};
 use crate::failure::Failure;
 use crate::proto::v1;
 use crate::proto::v1::outcome::Result as Said;
@@ -106,7 +106,7 @@ fn rejected(rejection: &Rejection, replayed: bool) -> v1::Rejected {
     }
 }
 
-fn failed(failure: Failure) -> v1::Failed {
+pub(crate) fn failed(failure: Failure) -> v1::Failed {
     v1::Failed {
         code: failure.code().into(),
         message: failure.to_string(),
@@ -116,16 +116,15 @@ fn failed(failure: Failure) -> v1::Failed {
     }
 }
 
+impl From<FieldViolation> for v1::FieldViolation {
+    fn from(wrong: FieldViolation) -> Self {
+        Self { field: wrong.field.into_owned(), description: wrong.description.into_owned() }
+    }
+}
+
 impl From<&Refusal> for v1::Outcome {
     fn from(refusal: &Refusal) -> Self {
-        let field_violations = refusal
-            .violations()
-            .into_iter()
-            .map(|wrong| v1::FieldViolation {
-                field: wrong.field.into_owned(),
-                description: wrong.description.into_owned(),
-            })
-            .collect();
+        let field_violations = refusal.violations().into_iter().map(Into::into).collect();
         let failed = v1::Failed {
             code: refusal.code().into(),
             message: refusal.to_string(),

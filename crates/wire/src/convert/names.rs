@@ -30,20 +30,23 @@ pub(super) const UNCLAIMED: &str = "unclaimed/";
 /// # Errors
 /// [`Refusal::MissingKey`] if it is empty, and [`Refusal::InvalidField`] above 255 bytes.
 pub fn key(text: &str) -> Result<Key, Refusal> {
-    match text.len() {
-        0 => return Err(Refusal::MissingKey),
-        32 | 36 => {
-            if let Some(key) = timed_key(text.as_bytes()) {
-                return Ok(key);
-            }
+    plain_key(text.as_bytes()).ok_or_else(|| {
+        if text.is_empty() {
+            return Refusal::MissingKey;
         }
-        1..=TEXT_BYTES_MAX => {}
-        _ => {
-            let why = invalid::length(text, "1 to 255 bytes, preferably a UUIDv7");
-            return Err(Refusal::field("idempotency_key", why));
-        }
-    }
-    Ok(Key::from_digest(half(Sha256::digest(text.as_bytes()).as_ref())))
+        Refusal::field(
+            "idempotency_key",
+            invalid::length(text, "1 to 255 bytes, preferably a UUIDv7"),
+        )
+    })
+}
+
+/// [`key`] for bytes that have not been checked to be text.
+pub(crate) fn plain_key(text: &[u8]) -> Option<Key> {
+    timed_key(text).or_else(|| {
+        let is_valid = (1..=TEXT_BYTES_MAX).contains(&text.len()) && str::from_utf8(text).is_ok();
+        is_valid.then(|| Key::from_digest(half(Sha256::digest(text).as_ref())))
+    })
 }
 
 /// A fresh key for a request that paycore makes itself. It carries no time, so it is accepted whatever the cluster clock shows.
@@ -53,9 +56,16 @@ pub fn untimed_key() -> Key {
 }
 
 /// Reads an idempotency key that is a UUIDv7.
-pub(crate) fn timed_key(text: &[u8]) -> Option<Key> {
-    let uuid = Uuid::try_parse_ascii(text).ok().filter(|_| matches!(text.len(), 32 | 36))?;
-    Key::from_uuid_v7(uuid.as_u128())
+fn timed_key(text: &[u8]) -> Option<Key> {
+    let version = match text.len() {
+        32 => text.get(12),
+        36 => text.get(14),
+        _ => None,
+    };
+    if version != Some(&b'7') {
+        return None;
+    }
+    Key::from_uuid_v7(Uuid::try_parse_ascii(text).ok()?.as_u128())
 }
 
 /// The first half of a SHA-256.
@@ -66,7 +76,12 @@ pub(super) fn half(digest: &[u8; 32]) -> [u8; 16] {
 /// `accounts/acc_…`
 #[must_use]
 pub fn account_name(id: AccountId) -> String {
-    format!("{ACCOUNTS}{id}")
+    hex_name("accounts/acc_", id.to_u128())
+}
+
+/// A prefix and 32 digits. A view has a name for each share, and `format!` is several times slower.
+fn hex_name(prefix: &str, id: u128) -> String {
+    [prefix, Uuid::from_u128(id).simple().encode_lower(&mut Uuid::encode_buffer())].concat()
 }
 
 /// `holds/hold_…`
@@ -138,7 +153,7 @@ fn read_order(text: &str, prefix: &'static str, kind: OrderKind) -> Result<Order
 /// `envelopes/env_…`
 #[must_use]
 pub fn envelope_name(id: EnvelopeId) -> String {
-    format!("{ENVELOPES}{id}")
+    hex_name("envelopes/env_", id.order().to_u128())
 }
 
 /// `service-orders/sord_…`
@@ -269,7 +284,15 @@ pub(super) fn read_hold(text: &str) -> Result<HoldId, IdError> {
 
 /// Parses an envelope id, with or without `envelopes/`.
 pub(super) fn read_envelope(text: &str) -> Result<EnvelopeId, IdError> {
-    text.strip_prefix(ENVELOPES).unwrap_or(text).parse()
+    plain_envelope(text.as_bytes())
+        .map_or_else(|| text.strip_prefix(ENVELOPES).unwrap_or(text).parse(), Ok)
+}
+
+/// The fast path of [`read_envelope`].
+pub(crate) fn plain_envelope(text: &[u8]) -> Option<EnvelopeId> {
+    let id = text.strip_prefix(ENVELOPES.as_bytes()).unwrap_or(text);
+    let order = OrderId::from_u128(quick(id, b"env_")?);
+    (order.product() == Some(AccountKind::Envelope.into())).then_some(EnvelopeId(order))
 }
 
 /// Parses a service order id, with or without `service-orders/`.

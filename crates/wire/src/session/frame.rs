@@ -1,37 +1,48 @@
 //! Decodes a session's frames of requests.
 
 use bytes::{Buf, BufMut};
-use ledger::{AccountId, Amount, Command, Currency, Key};
+use ledger::{AccountId, Amount, Command, Currency, Key, OrderId};
+use products::envelope::Action;
 use prost::encoding::{DecodeContext, WireType, decode_varint};
 use prost::{DecodeError, Message};
-use uuid::Uuid;
 
-use crate::convert::{self, Intent, Refusal, TenantContext, ToIntent, account_name};
+use super::plain::{self, last, part};
+use super::reads::{Query, Read};
+use crate::convert::{self, Intent, Refusal, TenantContext, ToIntent};
 use crate::proto::v1;
 
 /// A `SessionRequest`.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Frame {
-    /// The message's other fields, without its requests.
+    /// The message's other fields, without its requests and reads.
     pub head: v1::SessionRequest,
     pub requests: Vec<Request>,
+    pub reads: Vec<Read>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
 pub enum Request {
-    /// A valid plain transfer, decoded by the fast path.
     Transfer(Transfer),
+    Claim(Claim),
     /// Any other request, as the generated type.
     Message(Box<v1::Request>),
 }
 
-/// A *plain* transfer: in CNY, between accounts given by id, with a UUIDv7 key and no other field.
+/// A *plain* transfer: in CNY, between accounts given by id, with no optional field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Transfer {
     key: Key,
     debit: AccountId,
     credit: AccountId,
     amount: Amount,
+}
+
+/// A *plain* claim: its receiver is given by id.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Claim {
+    key: Key,
+    order: OrderId,
+    receiver: AccountId,
 }
 
 impl Request {
@@ -44,48 +55,48 @@ impl Request {
 
 impl ToIntent for Request {
     fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
-        let Transfer { key, debit, credit, amount } = match self {
-            Self::Transfer(transfer) => *transfer,
-            Self::Message(message) => return message.to_intent(context),
+        let (key, command) = match *self {
+            Self::Transfer(Transfer { key, debit, credit, amount }) => {
+                (key, Command::Transfer { debit, credit, amount, currency: Currency::CNY })
+            }
+            Self::Claim(Claim { key, order, receiver }) => {
+                (key, Command::Act { order, action: Action::Open { receiver }.encode() })
+            }
+            Self::Message(ref message) => return message.to_intent(context),
         };
-        let command = Command::Transfer { debit, credit, amount, currency: Currency::CNY };
         Ok(convert::intent(key, context.into().tenant, command))
     }
 }
 
-/// The protobuf tags of a plain transfer's fields.
 mod tags {
-    /// `SessionRequest.requests`
+    use super::plain::tag;
+
+    /// The number of `SessionRequest.requests`
     pub(super) const REQUESTS: u32 = 2;
+    /// The number of `SessionRequest.reads`
+    pub(super) const READS: u32 = 5;
     /// `Request.transfer`
-    pub(super) const TRANSFER: u8 = 1 << 3 | 2;
-    /// `TransferRequest.idempotency_key`
-    pub(super) const KEY: u8 = 1 << 3 | 2;
+    pub(super) const TRANSFER: u8 = tag(1);
+    /// `Request.claim_envelope`
+    pub(super) const CLAIM: u8 = tag(11);
+    /// `idempotency_key` of either
+    pub(super) const KEY: u8 = tag(1);
     /// `TransferRequest.debit_account`
-    pub(super) const DEBIT: u8 = 2 << 3 | 2;
+    pub(super) const DEBIT: u8 = tag(2);
     /// `TransferRequest.credit_account`
-    pub(super) const CREDIT: u8 = 3 << 3 | 2;
+    pub(super) const CREDIT: u8 = tag(3);
     /// `TransferRequest.amount`
-    pub(super) const AMOUNT: u8 = 4 << 3 | 2;
+    pub(super) const AMOUNT: u8 = tag(4);
     /// `Money.currency_code`, then `Money.units_minor`
-    pub(super) const YUAN: [u8; 6] = [1 << 3 | 2, 3, b'C', b'N', b'Y', 2 << 3];
+    pub(super) const YUAN: [u8; 6] = [tag(1), 3, b'C', b'N', b'Y', 2 << 3];
+    /// `ClaimEnvelopeRequest.name`
+    pub(super) const ENVELOPE: u8 = tag(2);
+    /// `ClaimEnvelopeRequest.receiver_account`
+    pub(super) const RECEIVER: u8 = tag(3);
 }
 
 impl Transfer {
-    /// Consumes the next request if it is a plain transfer. The buffer must be at the request's
-    /// length prefix.
-    fn take(buffer: &mut impl Buf) -> Option<Self> {
-        let all = buffer.chunk();
-        let (length, rest) = short_length(all)?;
-        let (request, after) = rest.split_at_checked(length)?;
-        let transfer = Self::read(request)?;
-        let taken = all.len().saturating_sub(after.len());
-        buffer.advance(taken);
-        Some(transfer)
-    }
-
-    /// Decodes a `Request` if it is a plain transfer whose fields appear once each and in order, as
-    /// encoders write them.
+    /// Reads the key last, because it may have to be hashed.
     fn read(request: &[u8]) -> Option<Self> {
         let transfer = part(request, tags::TRANSFER).and_then(last)?;
         let (key, rest) = part(transfer, tags::KEY)?;
@@ -95,41 +106,44 @@ impl Transfer {
         let mut minor = money.strip_prefix(&tags::YUAN)?;
         let amount = decode_varint(&mut minor).ok().filter(|_| minor.is_empty())?;
         Some(Self {
-            key: convert::timed_key(key)?,
             debit: convert::plain_account(debit)?,
             credit: convert::plain_account(credit)?,
             amount: Amount::from_minor(amount).ok()?,
+            key: convert::plain_key(key)?,
         })
     }
 }
 
-/// If the next field has this tag, returns its bytes and the rest.
-fn part(bytes: &[u8], head: u8) -> Option<(&[u8], &[u8])> {
-    let (tag, rest) = bytes.split_first()?;
-    if *tag != head {
-        return None;
+impl Claim {
+    fn read(request: &[u8]) -> Option<Self> {
+        let claim = part(request, tags::CLAIM).and_then(last)?;
+        let (key, rest) = part(claim, tags::KEY)?;
+        let (envelope, rest) = part(rest, tags::ENVELOPE)?;
+        let receiver = part(rest, tags::RECEIVER).and_then(last)?;
+        Some(Self {
+            order: convert::plain_envelope(envelope)?.order(),
+            receiver: convert::plain_account(receiver)?,
+            key: convert::plain_key(key)?,
+        })
     }
-    let (length, rest) = short_length(rest)?;
-    rest.split_at_checked(length)
 }
 
-/// A field's bytes, if it is the last field.
-fn last<'a>((part, rest): (&'a [u8], &'a [u8])) -> Option<&'a [u8]> {
-    rest.is_empty().then_some(part)
-}
-
-/// Decodes a varint length of one or two bytes, and returns the rest. A plain transfer is always
-/// below 16 KiB.
-fn short_length(bytes: &[u8]) -> Option<(usize, &[u8])> {
-    match bytes {
-        [low @ 0..0x80, rest @ ..] => Some((usize::from(*low), rest)),
-        [low, high @ 0..0x80, rest @ ..] => {
-            Some((usize::from(*low & 0x7f) | usize::from(*high) << 7, rest))
+impl Frame {
+    /// Consumes the next field if it is a plain request or read.
+    fn take_plain(&mut self, tag: u32, buffer: &mut impl Buf) -> Option<()> {
+        match tag {
+            tags::REQUESTS => match plain::take(buffer, Transfer::read) {
+                Some(transfer) => self.requests.push(Request::Transfer(transfer)),
+                None => self.requests.push(Request::Claim(plain::take(buffer, Claim::read)?)),
+            },
+            tags::READS => self.reads.push(Read::Plain(plain::take(buffer, Query::read)?)),
+            _ => return None,
         }
-        _ => None,
+        Some(())
     }
 }
 
+/// A frame cannot be encoded again, because it keeps only the hash of a text key.
 impl Message for Frame {
     fn merge_field(
         &mut self,
@@ -138,51 +152,25 @@ impl Message for Frame {
         buffer: &mut impl Buf,
         context: DecodeContext,
     ) -> Result<(), DecodeError> {
-        let is_request = (tag, wire_type) == (tags::REQUESTS, WireType::LengthDelimited);
-        if is_request && let Some(transfer) = Transfer::take(buffer) {
-            self.requests.push(Request::Transfer(transfer));
+        if wire_type == WireType::LengthDelimited && self.take_plain(tag, buffer).is_some() {
             return Ok(());
         }
         self.head.merge_field(tag, wire_type, buffer, context)?;
         let other = self.head.requests.pop().map(|request| Request::Message(Box::new(request)));
         self.requests.extend(other);
+        self.reads.extend(self.head.reads.pop().map(Read::Message));
         Ok(())
     }
 
-    fn encode_raw(&self, buffer: &mut impl BufMut) {
-        self.message().encode_raw(buffer);
+    fn encode_raw(&self, _: &mut impl BufMut) {
+        unreachable!("a gateway only decodes frames")
     }
 
     fn encoded_len(&self) -> usize {
-        self.message().encoded_len()
+        unreachable!("a gateway only decodes frames")
     }
 
     fn clear(&mut self) {
         *self = Self::default();
-    }
-}
-
-impl Frame {
-    fn message(&self) -> v1::SessionRequest {
-        let requests = self.requests.iter().map(Request::message).collect();
-        v1::SessionRequest { requests, ..self.head.clone() }
-    }
-}
-
-impl Request {
-    fn message(&self) -> v1::Request {
-        let Transfer { key, debit, credit, amount } = match self {
-            Self::Transfer(transfer) => transfer,
-            Self::Message(message) => return v1::Request::clone(message),
-        };
-        let units_minor = i64::try_from(amount.minor()).expect("at most 10^15");
-        let transfer = v1::TransferRequest {
-            idempotency_key: Uuid::from_u128(key.to_u128()).to_string(),
-            debit_account: account_name(*debit),
-            credit_account: account_name(*credit),
-            amount: Some(v1::Money { currency_code: "CNY".to_owned(), units_minor }),
-            ..Default::default()
-        };
-        v1::Request { command: Some(v1::request::Command::Transfer(transfer)) }
     }
 }

@@ -8,13 +8,19 @@ use prost::encoding::int64;
 use prost::encoding::{DecodeContext, WireType};
 use prost::{DecodeError, Message};
 
+use super::reads::ReadResult;
 use crate::convert::{self, Made};
-use crate::failure::Failure;
 use crate::proto::v1;
 use crate::reply::Reply;
 
 /// Capacity for one `Posted` outcome with a log index of up to a trillion.
 const POSTED_BYTES: usize = 64;
+
+/// Capacity for a view of three shares.
+const RESULT_BYTES: usize = 384;
+
+/// How many different errors are remembered. Late claims have four: empty or expired, replayed or not.
+const ERRORS_MAX: usize = 4;
 
 /// An encoded `SessionResponse`.
 #[derive(Clone, Debug, Default)]
@@ -22,8 +28,8 @@ pub struct Outcomes {
     bytes: Vec<u8>,
     /// A reusable buffer for each transfer's name.
     name: String,
-    /// The last failure that was encoded, and its range in `bytes`.
-    failed: Option<(Failure, Range<usize>)>,
+    /// The latest rejections and failures that were encoded, with their ranges in `bytes`.
+    errors: Vec<(Reply, Range<usize>)>,
 }
 
 /// The protobuf tags of a `Posted` outcome's fields. Every field is below 128 bytes, so each length
@@ -31,6 +37,8 @@ pub struct Outcomes {
 mod tags {
     /// `SessionResponse.outcomes`
     pub(super) const OUTCOMES: u8 = 2 << 3 | 2;
+    /// The number of `SessionResponse.results`
+    pub(super) const RESULTS: u32 = 3;
     /// `Outcome.posted`
     pub(super) const POSTED: u8 = 1 << 3 | 2;
     /// `Posted.transfer`
@@ -62,15 +70,7 @@ impl Outcomes {
             (Reply::Share { posted, replayed, share }, None) => {
                 self.push_posted(posted, *replayed, *share);
             }
-            // Consecutive requests usually fail alike, so copy the bytes of the last failure.
-            (Reply::Failure(failure), None) => match self.failed.clone() {
-                Some((same, bytes)) if same == *failure => self.bytes.extend_from_within(bytes),
-                Some(_) | None => {
-                    let begins = self.bytes.len();
-                    self.push_message(convert::outcome(reply, None));
-                    self.failed = Some((*failure, begins..self.bytes.len()));
-                }
-            },
+            (error, None) => self.push_error(error),
             (reply, made) => self.push_message(convert::outcome(reply, made)),
         }
     }
@@ -79,6 +79,27 @@ impl Outcomes {
     pub fn push_message(&mut self, outcome: v1::Outcome) {
         v1::SessionResponse { id: 0, outcomes: vec![outcome], results: Vec::new() }
             .encode_raw(&mut self.bytes);
+    }
+
+    /// Appends the results of the frame's reads.
+    pub fn push_results(&mut self, results: &[ReadResult]) {
+        self.bytes.reserve(results.len().saturating_mul(RESULT_BYTES));
+        for result in results {
+            result.put(tags::RESULTS, &mut self.bytes);
+        }
+    }
+
+    /// The requests of a frame usually fail alike, so an error is encoded once and then copied.
+    fn push_error(&mut self, error: &Reply) {
+        if let Some((_, bytes)) = self.errors.iter().find(|(known, _)| known == error) {
+            return self.bytes.extend_from_within(bytes.clone());
+        }
+        let begins = self.bytes.len();
+        self.push_message(convert::outcome(error, None));
+        if self.errors.len() == ERRORS_MAX {
+            self.errors.remove(0);
+        }
+        self.errors.push((*error, begins..self.bytes.len()));
     }
 
     fn push_posted(&mut self, posted: &Posted, replayed: bool, share: u32) {
@@ -131,6 +152,6 @@ impl Message for Outcomes {
     }
 
     fn clear(&mut self) {
-        self.bytes.clear();
+        *self = Self::default();
     }
 }

@@ -1,14 +1,17 @@
 //! The fast path and the generated types give the same results.
 
-use ledger::{AccountId, Answer, Posted, Rejection, TenantId, Time, TransferId};
+use ledger::{
+    AccountId, AccountKind, Answer, OrderId, Posted, Rejection, Slot, TenantId, Time, TransferId,
+};
 use proptest::prelude::*;
 use prost::Message;
 use prost::encoding::WireType;
 use uuid::Uuid;
 
-use super::{Frame, Outcomes, Request};
+use super::{Frame, Outcomes, Read, Request};
 use crate::convert::{self, Made, ToIntent, account_name};
 use crate::proto::v1;
+use crate::proto::v1::read::Query;
 use crate::{Failure, Reply};
 
 const TENANT: TenantId = TenantId(7);
@@ -42,12 +45,48 @@ fn check(bytes: &[u8]) -> Vec<bool> {
     };
     let meant: Vec<_> = message.requests.iter().map(|wanted| wanted.to_intent(TENANT)).collect();
     assert_eq!(intents(&read.requests), meant);
-    assert_eq!(read.head, v1::SessionRequest { requests: Vec::new(), ..message });
-    // It also survives a round trip.
-    let again = Frame::decode(read.encode_to_vec().as_slice()).unwrap();
-    assert_eq!((intents(&again.requests), &again.head), (meant, &read.head));
-    assert_eq!(read.encoded_len(), read.encode_to_vec().len());
-    read.requests.iter().map(|wanted| matches!(wanted, Request::Transfer(_))).collect()
+    let query = |read: &Read| read.to_query(TENANT.into());
+    let meant: Vec<_> = message.reads.iter().map(|it| query(&Read::Message(it.clone()))).collect();
+    assert_eq!(read.reads.iter().map(query).collect::<Vec<_>>(), meant);
+    assert_eq!(
+        read.head,
+        v1::SessionRequest { requests: Vec::new(), reads: Vec::new(), ..message }
+    );
+    let requests = read.requests.iter().map(|wanted| !matches!(wanted, Request::Message(_)));
+    requests.chain(read.reads.iter().map(|read| matches!(read, Read::Plain(_)))).collect()
+}
+
+/// A claim, a view and a balance read.
+fn crowd(kind: AccountKind, account: &str, stale_ok: bool) -> Vec<u8> {
+    let name = convert::envelope_name(OrderId::new(kind, 1 << 90, Slot::of(5)).into());
+    let claim = v1::ClaimEnvelopeRequest {
+        idempotency_key: "红包 1".to_owned(),
+        name: name.clone(),
+        receiver_account: account.to_owned(),
+    };
+    let requests = vec![v1::Request { command: Some(v1::request::Command::ClaimEnvelope(claim)) }];
+    let reads = [
+        Query::GetEnvelope(v1::GetEnvelopeRequest { name, stale_ok }),
+        Query::GetAccount(v1::GetAccountRequest { name: account.to_owned(), stale_ok }),
+    ];
+    let reads = reads.map(|query| v1::Read { query: Some(query) }).into();
+    v1::SessionRequest { requests, reads, ..Default::default() }.encode_to_vec()
+}
+
+#[test]
+fn claims_and_reads_take_the_fast_path_and_decode_alike_when_damaged() {
+    let account = transfer().debit_account;
+    assert_eq!(check(&crowd(AccountKind::Offer, &account, false)), [false, false, true]);
+    assert_eq!(check(&crowd(AccountKind::Envelope, "acc_lin", false)), [false, true, false]);
+    let whole = crowd(AccountKind::Envelope, &account, true);
+    assert_eq!(check(&whole), [true; 3]);
+    for place in 0..whole.len() {
+        for byte in [0, 2, 0x0a, 0x12, b'A', 0xff] {
+            let mut bytes = whole.clone();
+            bytes[place] = byte;
+            check(&bytes);
+        }
+    }
 }
 
 #[test]
@@ -55,10 +94,12 @@ fn usual_transfers_take_the_fast_path() {
     let bare = |name: String| name.trim_start_matches("accounts/").to_owned();
     let plain = [
         transfer(),
+        v1::TransferRequest { idempotency_key: "order 5".to_owned(), ..transfer() },
+        v1::TransferRequest { idempotency_key: Uuid::from_u128(5).to_string(), ..transfer() },
         v1::TransferRequest { debit_account: bare(transfer().debit_account), ..transfer() },
         v1::TransferRequest { idempotency_key: Uuid::now_v7().simple().to_string(), ..transfer() },
     ];
-    assert_eq!(check(&frame(plain).encode_to_vec()), [true; 3]);
+    assert_eq!(check(&frame(plain).encode_to_vec()), [true; 5]);
 }
 
 #[test]
@@ -67,8 +108,7 @@ fn unusual_or_invalid_requests_use_the_generated_types() {
         |code: &str, units_minor| Some(v1::Money { currency_code: code.to_owned(), units_minor });
     let all = [
         v1::TransferRequest { idempotency_key: String::new(), ..transfer() },
-        v1::TransferRequest { idempotency_key: "order 5".to_owned(), ..transfer() },
-        v1::TransferRequest { idempotency_key: Uuid::from_u128(5).to_string(), ..transfer() },
+        v1::TransferRequest { idempotency_key: "k".repeat(256), ..transfer() },
         v1::TransferRequest { credit_account: "accounts/acc_lin".to_owned(), ..transfer() },
         v1::TransferRequest { credit_account: "x".repeat(20_000), ..transfer() },
         v1::TransferRequest { amount: money("JPY", 5), ..transfer() },
@@ -147,7 +187,9 @@ proptest! {
         let no = Reply::Answer(Answer { outcome: Err(Rejection::InvalidAmount), replayed: true });
         let account = Made::Account(AccountId::from_u128(5));
         let made = some.iter().map(|reply| (*reply, Some(account)));
-        let plain = some.iter().chain([&no, &Reply::Failure(Failure::NoLeader)]);
+        let late = [false, true].map(|replayed| Reply::Answer(Answer { outcome: Err(Rejection::EnvelopeEmpty), replayed }));
+        let failures = Failure::ALL.map(Reply::Failure);
+        let plain = late.iter().chain(&some).chain([&no]).chain(&late).chain(&failures).chain(&late);
         let shares = some.iter().zip([1, 300, u32::MAX]).map(|(it, share)| Reply::of(it.answer().unwrap(), share));
         let all: Vec<_> = plain.copied().chain(shares).map(|reply| (reply, None)).chain(made).collect();
         let mut answer = Outcomes::new(id, all.len());

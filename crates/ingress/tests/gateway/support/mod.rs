@@ -90,6 +90,10 @@ pub(crate) struct Shared {
     pub(crate) statuses_read: AtomicU64,
     /// How often a node was asked for an order.
     pub(crate) orders_read: AtomicU64,
+    /// How many batches of reads reached a node.
+    pub(crate) batches_read: AtomicU64,
+    /// The nodes refuse those batches, as after a split.
+    pub(crate) batches_fail: AtomicBool,
 }
 
 impl Shared {
@@ -109,6 +113,8 @@ impl Shared {
             pages_left: AtomicU64::new(u64::MAX),
             statuses_read: AtomicU64::new(0),
             orders_read: AtomicU64::new(0),
+            batches_read: AtomicU64::new(0),
+            batches_fail: AtomicBool::new(false),
         }
     }
 

@@ -18,8 +18,8 @@ use wire::proto::cluster::read_request::Question;
 use wire::proto::cluster::shard_server::{Shard, ShardServer};
 use wire::proto::cluster::{
     CutPage, CutPageQuestion, CutRows, DirectoryPage, EventsPage, Frame, FrameAnswer, NewestPage,
-    ReadReply, ReadRequest, ReplicaStatus, StatementPage, StatementPages, StatementQuestion,
-    StatementsQuestion,
+    ReadReplies, ReadReply, ReadRequest, ReplicaStatus, StatementPage, StatementPages,
+    StatementQuestion, StatementsQuestion,
 };
 use wire::{Failure, Reply, reply, status};
 
@@ -81,6 +81,18 @@ impl Shard for FakeNode {
             return Err(status::failure(Failure::NoLeader, None));
         }
         let question = asked.question.unwrap();
+        if let Question::Batch(batch) = question {
+            self.shared.batches_read.fetch_add(1, Ordering::SeqCst);
+            if self.shared.batches_fail.load(Ordering::SeqCst) {
+                return Err(status::failure(Failure::InvalidRecord, None));
+            }
+            let mut replies = Vec::new();
+            for read in batch.reads {
+                replies.push(self.read(Request::new(read)).await?.into_inner());
+            }
+            let answer = Some(Told::Batch(ReadReplies { replies }));
+            return Ok(Response::new(ReadReply { answer, ..Default::default() }));
+        }
         let status = matches!(question, Question::Status(_));
         self.shared.statuses_read.fetch_add(status.into(), Ordering::SeqCst);
         if !asked.stale_ok && !status && !self.shared.leads(self.id) {
@@ -194,7 +206,7 @@ impl FakeNode {
                 Some(Told::Outcome(bytes.into()))
             }
             Question::Statement(asked) => statement(&ledger, &asked).map(Told::Statement),
-            Question::Dated(_) | Question::Group(_) => None,
+            Question::Batch(_) | Question::Dated(_) | Question::Group(_) => None,
             Question::Period(_) => Some(Told::IsSettled(true)),
             Question::Statements(asked) => Some(Told::Statements(statements(&ledger, &asked))),
             Question::Clock(_) => Some(Told::Clock(wire::proto::cluster::ClockAnswer {
