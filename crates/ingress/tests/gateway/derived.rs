@@ -75,7 +75,11 @@ async fn a_hand_written_body_has_every_field_of_its_message() {
             .map(|(name, _)| name.clone())
             .collect()
     };
-    for (name, derived) in transcode::openapi().schemas {
+    for (name, mut derived) in transcode::openapi().schemas {
+        // It is derived from a payroll's response, and a batch adds the results of its reads.
+        if name == "Outcomes" {
+            derived["properties"]["results"] = Value::Null;
+        }
         // An outcome is described as a union, and an invalid field by its place in the HTTP request.
         if name != "Outcome" && name != "Wrong" {
             assert_eq!(
