@@ -685,7 +685,7 @@ impl Reads {
             }),
             other => matches!(other, Question::Account(_)),
         };
-        (is_small && self.is_proven(Feature::PaymentDates))
+        (is_small && self.is_proven(Feature::ReadBatches))
             .then(|| Class { group: ask.link.group(), stale_ok: ask.stale_ok })
     }
 

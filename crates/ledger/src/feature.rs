@@ -193,6 +193,8 @@ features! {
 
         /// A node keeps the files of a replica that has moved away.
         FreedReplicas,
+        /// A gateway sends each read to a node in a call of its own.
+        ReadBatches,
         /// Tenants have no settings.
         TenantSettings,
         /// A post of a hold counts as posted when it is sent, even if another shard returns it.

@@ -123,7 +123,7 @@ async fn an_ended_envelope_is_read_again_only_for_its_position() {
 
 #[tokio::test]
 async fn reads_reach_nodes_together_once_the_level_allows_it() {
-    let level = ledger::Feature::PaymentDates.level();
+    let level = ledger::Feature::ReadBatches.level();
     for (level, batches) in [(level - 1, 0), (level, 1)] {
         let mut cluster = Cluster::start_leaderless(|_| ()).await;
         for group in [&cluster.shared.meta, &cluster.shared.ledger] {
