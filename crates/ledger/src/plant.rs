@@ -82,6 +82,8 @@ pub enum Plant {
     LendAfterClosing,
     /// A gateway tells a merchant that a payment code was rejected, and leaves the charge payable.
     LeaveChargeOpen,
+    /// A gateway keeps the view of an open envelope as if the envelope had ended.
+    StaleView,
     /// A group keeps serving its shards after its seal.
     ServeSealed,
     /// A group restarts from each shard's newest checkpoint, although they are of different entries.
@@ -101,7 +103,7 @@ pub enum Plant {
 }
 
 impl Plant {
-    pub const ALL: [Self; 43] = [
+    pub const ALL: [Self; 44] = [
         Self::SkipSync,
         Self::AcknowledgeUnwritten,
         Self::VoteUnwritten,
@@ -137,6 +139,7 @@ impl Plant {
         Self::BillReturnedPurchase,
         Self::LendAfterClosing,
         Self::LeaveChargeOpen,
+        Self::StaleView,
         Self::ServeSealed,
         Self::MixCheckpoints,
         Self::ForgetChannels,
@@ -186,6 +189,7 @@ impl Plant {
             Self::BillReturnedPurchase => "bill-returned-purchase",
             Self::LendAfterClosing => "lend-after-closing",
             Self::LeaveChargeOpen => "leave-charge-open",
+            Self::StaleView => "stale-view",
             Self::ServeSealed => "serve-sealed",
             Self::MixCheckpoints => "mix-checkpoints",
             Self::ForgetChannels => "forget-channels",

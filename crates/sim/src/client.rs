@@ -18,6 +18,7 @@ mod refunds;
 mod service_orders;
 mod settings;
 mod transactions;
+mod views;
 mod wallets;
 
 use std::sync::Arc;

@@ -14,7 +14,7 @@ use ledger::Plant;
 
 /// Each bug, and a seed that catches it. If that seed no longer does, the test tries others and
 /// prints the first that does.
-const CAUGHT: [(Plant, u64); 43] = [
+const CAUGHT: [(Plant, u64); 44] = [
     (Plant::SkipSync, 2),
     (Plant::AcknowledgeUnwritten, 2),
     (Plant::VoteUnwritten, 2),
@@ -50,6 +50,7 @@ const CAUGHT: [(Plant, u64); 43] = [
     (Plant::LendAfterClosing, 1),
     (Plant::LateAcknowledgement, 37),
     (Plant::LeaveChargeOpen, 1),
+    (Plant::StaleView, 1),
     (Plant::ServeSealed, 1),
     (Plant::MixCheckpoints, 1),
     (Plant::ForgetChannels, 3),
@@ -79,6 +80,10 @@ const CREDIT: &str = "nodes=3 shards=2 replicas=3 clients=40 harm=25000 work=cre
 
 /// The draw for the bug in the gateway's charge-and-pay flow.
 const CODES: &str = "nodes=3 shards=2 replicas=3 clients=8 gateways=2 harm=5000 work=payment-code:1 faults=kill,gateway-kill";
+
+/// The draw for [`Plant::StaleView`]: envelopes are viewed while leaders and groups change.
+const VIEWS: &str = "nodes=3 shards=4 replicas=3 clients=8 groups=2 gateways=2 harm=6000 work=expiry:1 \
+                     faults=kill,lead,regroup";
 
 /// The draw for the bugs in splits and merges.
 const GROUPS: &str = "nodes=3 shards=4 replicas=3 clients=3 groups=2 harm=12000 work=transfer:1 \
@@ -142,6 +147,7 @@ fn special_draw(plant: Plant) -> Option<&'static str> {
         Plant::PlainRead => Some(READS),
         Plant::LateAcknowledgement => Some(SLOW_LINKS),
         Plant::LeaveChargeOpen => Some(CODES),
+        Plant::StaleView => Some(VIEWS),
         Plant::ServeSealed | Plant::MixCheckpoints | Plant::RetireEarly => Some(GROUPS),
         Plant::ForgetChannels => Some(LAST_MERGE),
         Plant::LeaveSealToLeader => Some(CUT_MERGE),

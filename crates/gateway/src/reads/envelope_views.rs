@@ -15,7 +15,7 @@ use std::collections::{HashMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use ledger::{OrderId, Shards, TenantId};
+use ledger::{OrderId, Plant, Shards, TenantId};
 use runtime::{Instant, timeout_at};
 use tokio::sync::OnceCell;
 use tonic::Status;
@@ -134,7 +134,7 @@ impl Part {
         if position.index >= ended.position.index {
             (ended.position, ended.heard_at, ended.refreshed_at) = (position, now, now);
         }
-        if view.is_final {
+        if view.is_final || Plant::StaleView.is_on() {
             ended.keep(key, view, now, bytes_max);
         }
     }

@@ -25,6 +25,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(200);
 
 impl Client {
     /// Sends a short-lived envelope. Some claims come early, and some right at its expiry.
+    /// A viewer watches it meanwhile.
     pub(super) async fn brief_envelope(&mut self) {
         if self.session.is_sdk() {
             return;
@@ -43,11 +44,14 @@ impl Client {
             let pause = self.session.rng.time(earliest, ttl_ms);
             async move {
                 simulated::sleep(pause).await;
-                session.ask(claim).await
+                (receiver, session.ask(claim).await)
             }
         });
         let claims: Vec<_> = claims.collect();
-        futures::join!(join_all(claims), simulated::sleep(Duration::from_millis(ttl_ms)));
+        let expiry = simulated::sleep(Duration::from_millis(ttl_ms));
+        let (claims, (), views) =
+            futures::join!(join_all(claims), expiry, Box::pin(self.watch(order, ttl_ms)));
+        self.check_views(order, &views, &claims);
     }
 
     /// Pays an envelope by card, and leaves the result to the final checks. The money passes
