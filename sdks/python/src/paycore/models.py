@@ -2668,6 +2668,15 @@ What a quote is for, and the fields that it takes.
 """
 
 
+class ReadTarget(TypedDict):
+    """What to read."""
+
+    name: str
+    """`envelopes/env_…`, `accounts/acc_…`, or the bare id."""
+    stale_ok: NotRequired[bool]
+    """Allow a stale read. By default the result reflects every write acknowledged before the request."""
+
+
 class RecordComplaint(TypedDict):
     """Records a complaint."""
 
@@ -5929,6 +5938,36 @@ class Problem(TypedDict):
     """The path of this error code's documentation on this server."""
 
 
+class Read(TypedDict):
+    """One read in a batch. It has exactly one of these members."""
+
+    get_account: NotRequired[ReadTarget | None]
+    """Like `GET /v1/accounts/{id}`."""
+    get_envelope: NotRequired[ReadTarget | None]
+    """Like `GET /v1/envelopes/{id}`."""
+
+
+class ReadResult1(TypedDict):
+    """The answer to `get_envelope`."""
+
+    envelope: Envelope
+    """The answer to `get_envelope`."""
+
+
+class ReadResult3(TypedDict):
+    """The tenant has no such envelope or account."""
+
+    rejected: Rejected
+    """The tenant has no such envelope or account."""
+
+
+class ReadResult4(TypedDict):
+    """The read is invalid, or was not answered."""
+
+    failed: Failed
+    """The read is invalid, or was not answered."""
+
+
 class RepaymentPlan(TypedDict):
     """A card's repayment plan."""
 
@@ -6402,8 +6441,10 @@ class Authorization(TypedDict):
 class Batch(TypedDict):
     """A batch of independent requests."""
 
+    reads: NotRequired[list[Read]]
+    """Up to 256 reads. They run after the requests have been answered."""
     requests: list[Request]
-    """1 to 8,192 requests, at most 4 MiB in total."""
+    """1 to 8,192 requests, at most 4 MiB in total. Beside `reads`, 0 to 256."""
 
 
 class CallerInfo(TypedDict):
@@ -6684,6 +6725,17 @@ class Protection(TypedDict):
     """The limits that apply."""
     standing_authorizations: list[StandingAuthorization]
     """The standing authorizations, including scheduled repayments."""
+
+
+class ReadResult2(TypedDict):
+    """The answer to `get_account`."""
+
+    account: Account
+    """The answer to `get_account`."""
+
+
+ReadResult: TypeAlias = ReadResult1 | ReadResult2 | ReadResult3 | ReadResult4
+"""The result of one read."""
 
 
 class Repayment(TypedDict):
@@ -6980,3 +7032,5 @@ class Outcomes(TypedDict):
 
     outcomes: list[Outcome]
     """One outcome per request, in request order."""
+    results: NotRequired[list[ReadResult]]
+    """One result per read, in the same order. Absent if there were no reads."""

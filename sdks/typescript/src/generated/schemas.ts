@@ -473,7 +473,9 @@ export interface Schemas {
   BankVerdict: "paid" | "not_paid";
   /** A batch of independent requests. */
   Batch: {
-    /** 1 to 8,192 requests, at most 4 MiB in total. */
+    /** Up to 256 reads. They run after the requests have been answered. */
+    reads?: Schemas["Read"][];
+    /** 1 to 8,192 requests, at most 4 MiB in total. Beside `reads`, 0 to 256. */
     requests: Schemas["Request"][];
   };
   /** Reads the newest page of several statements. */
@@ -3774,6 +3776,8 @@ export interface Schemas {
   Outcomes: {
     /** One outcome per request, in request order. */
     outcomes: Schemas["Outcome"][];
+    /** One result per read, in the same order. Absent if there were no reads. */
+    results?: Schemas["ReadResult"][];
   };
   /** A tenant's overdraft cap in one currency. */
   OverdraftCap: {
@@ -4210,6 +4214,34 @@ export interface Schemas {
    *   - `pay_off`: Nothing else.
    */
   QuotedOperation: "unspecified" | "pay" | "draw" | "repay" | "convert" | "settle" | "prepay" | "restructure" | "pay_off";
+  /** One read in a batch. It has exactly one of these members. */
+  Read: {
+    /** Like `GET /v1/accounts/{id}`. */
+    get_account?: Schemas["ReadTarget"] | null;
+    /** Like `GET /v1/envelopes/{id}`. */
+    get_envelope?: Schemas["ReadTarget"] | null;
+  };
+  /** The result of one read. */
+  ReadResult: {
+    /** The answer to `get_envelope`. */
+    envelope: Schemas["Envelope"];
+  } | {
+    /** The answer to `get_account`. */
+    account: Schemas["Account"];
+  } | {
+    /** The tenant has no such envelope or account. */
+    rejected: Schemas["Rejected"];
+  } | {
+    /** The read is invalid, or was not answered. */
+    failed: Schemas["Failed"];
+  };
+  /** What to read. */
+  ReadTarget: {
+    /** `envelopes/env_…`, `accounts/acc_…`, or the bare id. */
+    name: string;
+    /** Allow a stale read. By default the result reflects every write acknowledged before the request. */
+    stale_ok?: boolean;
+  };
   /** Records a complaint. */
   RecordComplaint: {
     /** The complaint's id in the tenant's systems. */
