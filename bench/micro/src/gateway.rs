@@ -1,5 +1,7 @@
 //! A gateway's work for a transfer: reading the client's frame, and writing the answer.
 
+mod crowd;
+
 use ledger::batch::put_record;
 use ledger::{Answer, Command, Posted, Request, TenantId, TransferId};
 use prost::Message;
@@ -24,6 +26,7 @@ pub(crate) fn read_and_answer() {
         assert_eq!(count(|| answer(&replies)), TRANSFERS_PER_BATCH);
     }
     end_part("answer");
+    crowd::count_all();
 }
 
 fn read(frame: &[u8]) -> Vec<u8> {
@@ -81,15 +84,18 @@ fn wanted(request: &Request) -> v1::request::Command {
         unreachable!("only transfers are made here")
     };
     let units_minor = i64::try_from(amount.minor()).expect("a small amount");
-    let digits = format!("{:032x}", request.key.to_u128());
-    let groups = [0..8, 8..12, 12..16, 16..20, 20..32].map(|group| digits.get(group).unwrap_or(""));
     v1::request::Command::Transfer(v1::TransferRequest {
-        idempotency_key: groups.join("-"),
+        idempotency_key: uuid_text(request.key.to_u128()),
         debit_account: account_name(*debit),
         credit_account: account_name(*credit),
         amount: Some(v1::Money { currency_code: "CNY".into(), units_minor }),
         ..Default::default()
     })
+}
+
+fn uuid_text(bits: u128) -> String {
+    let digits = format!("{bits:032x}");
+    [0..8, 8..12, 12..16, 16..20, 20..32].map(|group| digits.get(group).unwrap_or("")).join("-")
 }
 
 #[cfg(test)]
