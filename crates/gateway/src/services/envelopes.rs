@@ -3,8 +3,8 @@
 mod sending;
 
 use tonic::{Request, Response, Status};
+use wire::proto::gateway::envelopes_server::Envelopes;
 use wire::proto::v1;
-use wire::proto::v1::envelopes_server::Envelopes;
 
 use crate::api::Api;
 use crate::call::Caller;
@@ -29,7 +29,7 @@ impl Envelopes for Api {
     async fn get_envelope(
         &self,
         call: Request<v1::GetEnvelopeRequest>,
-    ) -> Result<Response<v1::Envelope>, Status> {
+    ) -> Result<Response<wire::EnvelopeView>, Status> {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
         self.reads.envelope(grant.context(), &call.into_inner(), deadline).await.map(Response::new)
     }

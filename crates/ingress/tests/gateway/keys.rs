@@ -55,7 +55,7 @@ async fn what_is_past_the_rate_is_refused_before_anything_is_proposed() {
     let key = ApiKey::random().unwrap();
     let (_source, keys) = watch::channel(ring(&key, Scope::Tenant, 100));
     let mut cluster = Cluster::start_with_keys(keys).await;
-    let batch = v1::SubmitBatchRequest { requests: requests(300, "b") };
+    let batch = v1::SubmitBatchRequest { requests: requests(300, "b"), reads: Vec::new() };
     let answer = cluster.client.submit_batch(shown(&key, batch)).await.unwrap().into_inner();
     let codes: Vec<_> = answer.outcomes.iter().map(said).collect();
     let passed = codes.iter().position(|code| *code == "RATE_LIMITED").unwrap();
@@ -121,6 +121,21 @@ async fn each_of_many_statements_counts_against_the_rate() {
 }
 
 #[tokio::test]
+async fn each_read_of_a_batch_counts_against_the_rate() {
+    let key = ApiKey::random().unwrap();
+    let (_source, keys) = watch::channel(ring(&key, Scope::Read, 100));
+    let mut cluster = Cluster::start_with_keys(keys).await;
+    let asked = v1::GetAccountRequest { name: format!("acc_{:032x}", 1), stale_ok: true };
+    let reads = vec![v1::Read { query: Some(v1::read::Query::GetAccount(asked)) }; 256];
+    let batch = v1::SubmitBatchRequest { requests: Vec::new(), reads };
+    let answer = cluster.client.submit_batch(shown(&key, batch)).await.unwrap().into_inner();
+    let passed = answer.results.iter().position(|it| {
+        matches!(&it.result, Some(v1::read_result::Result::Failed(no)) if no.code == "RATE_LIMITED")
+    });
+    assert!(passed >= Some(100), "{passed:?}");
+}
+
+#[tokio::test]
 async fn a_session_ends_when_its_key_does() {
     let key = ApiKey::random().unwrap();
     let (source, keys) = watch::channel(ring(&key, Scope::Tenant, 100));
@@ -130,7 +145,13 @@ async fn a_session_ends_when_its_key_does() {
     let mut answers = opened.await.unwrap().into_inner();
     let frame = |id, count| {
         let requests = requests(count, &format!("s{id}"));
-        v1::SessionRequest { id, requests, timeout_ms: 10_000, traceparent: None }
+        v1::SessionRequest {
+            id,
+            requests,
+            timeout_ms: 10_000,
+            traceparent: None,
+            reads: Vec::new(),
+        }
     };
     frames.send(frame(1, 300)).await.unwrap();
     let first = answers.message().await.unwrap().unwrap();

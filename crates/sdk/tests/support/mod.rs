@@ -107,7 +107,7 @@ impl Payments for Script {
         call: Request<v1::SubmitBatchRequest>,
     ) -> Result<Response<v1::SubmitBatchResponse>, Status> {
         let outcomes = self.outcomes(&call.get_ref().requests).ok_or_else(foreign)?;
-        Ok(Response::new(v1::SubmitBatchResponse { outcomes }))
+        Ok(Response::new(v1::SubmitBatchResponse { outcomes, results: Vec::new() }))
     }
 
     async fn session(
@@ -120,11 +120,21 @@ impl Payments for Script {
         let (answers, stream) = mpsc::unbounded_channel();
         tokio::spawn(async move {
             while let Ok(Some(frame)) = frames.message().await {
+                // Like a gateway that does not know reads.
+                if frame.requests.is_empty() {
+                    let empty = wire::convert::Refusal::BatchTooLarge(0);
+                    drop(answers.send(Err(wire::status::refusal(&empty))));
+                    return;
+                }
                 let Some(outcomes) = script.outcomes(&frame.requests) else {
                     drop(answers.send(Err(foreign())));
                     return;
                 };
-                drop(answers.send(Ok(v1::SessionResponse { id: frame.id, outcomes })));
+                drop(answers.send(Ok(v1::SessionResponse {
+                    id: frame.id,
+                    outcomes,
+                    results: Vec::new(),
+                })));
             }
         });
         Ok(Response::new(Box::pin(UnboundedReceiverStream::new(stream))))
