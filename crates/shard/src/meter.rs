@@ -33,6 +33,7 @@ const DURATION: &str = "paycore_operation_duration_seconds";
 const HITS: &str = "paycore_idempotency_hits_total";
 const CONFLICTS: &str = "paycore_idempotency_conflicts_total";
 const BATCH: &str = "paycore_batch_requests";
+const CROSS_GROUP: &str = "paycore_cross_group_batches_total";
 const MANUAL: &str = "paycore_manual_inquiries_total";
 const IGNORED: &str = "paycore_late_bank_answers_total";
 const ACTIVATIONS: &str = "paycore_account_activations_total";
@@ -53,6 +54,7 @@ pub const SERIES: &[(&str, &str)] = &[
     (HITS, "Requests answered with the outcome of an earlier one under the same key."),
     (CONFLICTS, "Requests refused because their key had been used for something else."),
     (BATCH, "Requests in one entry of the log."),
+    (CROSS_GROUP, "Batches of cross-shard records sent to other groups, including retries."),
     (MANUAL, "Bank inquiries about repayments that need manual resolution: one an hour for each."),
     (IGNORED, "Bank answers that were ignored because the payment was already final."),
     (ACTIVATIONS, "Account actors that were activated by a request."),
@@ -137,6 +139,7 @@ pub struct Meter {
     hits: Counter,
     conflicts: Counter,
     batch: Histogram,
+    cross_group: Counter,
     manual: Counter,
     ignored: Counter,
     activations: Counter,
@@ -166,6 +169,7 @@ impl Meter {
         let (hits, conflicts, batch, manual) = metrics::with_local_recorder(&recorder, || {
             (counter!(HITS), counter!(CONFLICTS), histogram!(BATCH), counter!(MANUAL))
         });
+        let cross_group = metrics::with_local_recorder(&recorder, || counter!(CROSS_GROUP));
         let ignored = metrics::with_local_recorder(&recorder, || counter!(IGNORED));
         let activations = metrics::with_local_recorder(&recorder, || counter!(ACTIVATIONS));
         let [seal_matches, seal_mismatches] = metrics::with_local_recorder(&recorder, || {
@@ -183,6 +187,7 @@ impl Meter {
             hits,
             conflicts,
             batch,
+            cross_group,
             manual,
             ignored,
             activations,
@@ -229,6 +234,10 @@ impl Meter {
 
     pub(crate) fn proposed(&self, requests: u32) {
         self.batch.record(f64::from(requests));
+    }
+
+    pub(crate) fn sent_to_group(&self) {
+        self.cross_group.increment(1);
     }
 
     pub(crate) fn inquired_after_manual(&self) {

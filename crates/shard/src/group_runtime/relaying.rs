@@ -80,6 +80,7 @@ impl<A: AccountActor> GroupRuntime<A> {
         {
             let traffic = cross_shard_batch::traffic(&batch);
             traffic.reaches(Moment::Written);
+            self.meter.sent_to_group();
             let (transport, leader_term) = (self.outbound.transport.clone(), self.leader_terms);
             self.work(async move {
                 let receipt = transport.carry(trip.peer.first(), batch).await;
