@@ -4,14 +4,19 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::ValueEnum;
+use clap::builder::ArgPredicate;
 use serde::{Deserialize, Serialize};
 
 use super::chaos::FaultSeries;
+use super::rush::Lateness;
 use super::slo::Objective;
 use super::threads::THREADS_MAX;
 use app::config::Flag;
 use app::options::{Credentials, reach};
 use app::output::duration;
+
+/// Far more requests a second than one generator can send.
+pub(super) const RATE_MAX: u64 = 100_000_000;
 
 /// Run a load test and verify that no money was lost or doubled
 ///
@@ -22,6 +27,9 @@ use app::output::duration;
 pub struct Args {
     /// Workload to run
     pub(super) workload: Workload,
+    /// envelope-rush, spring-festival: a set of defaults, which other flags override
+    #[arg(long, value_enum)]
+    pub(super) preset: Option<Preset>,
     /// Number of local nodes to start, with one gateway; their data goes in the run directory [default: 3]
     #[arg(long, value_name = "NODES", value_parser = clap::value_parser!(u8).range(1..=128))]
     pub(super) spawn: Option<u8>,
@@ -34,6 +42,8 @@ pub struct Args {
     pub(super) alone: bool,
     /// Number of shards. With --cluster it is discovered
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=64))]
+    #[arg(default_value_if("cluster", ArgPredicate::IsPresent, "1"))]
+    #[arg(default_value_if("preset", "festival", "16"))]
     pub(super) shards: u16,
     /// Number of Raft groups that carry the shards at the start [default: one for each shard]
     #[arg(long, value_name = "N", conflicts_with = "cluster", value_parser = clap::value_parser!(u16).range(1..=64))]
@@ -44,6 +54,9 @@ pub struct Args {
     /// Worker threads of the gateway [default: the cores divided among the nodes and the gateway, at least 1]
     #[arg(long, value_name = "N", conflicts_with = "cluster", value_parser = clap::value_parser!(u16).range(1..=i64::from(THREADS_MAX)))]
     pub(super) gateway_threads: Option<u16>,
+    /// Threads of the load generator, at most one for each connection [default: a quarter of the cores, from 1 to 4]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=i64::from(THREADS_MAX)))]
+    pub(super) generator_threads: Option<u16>,
     /// Checkpoint store of the nodes that the bench starts
     #[arg(long, value_enum, default_value_t = Store::Sled)]
     pub(super) store: Store,
@@ -55,6 +68,7 @@ pub struct Args {
     pub(super) count: Option<u64>,
     /// Number of accounts
     #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u32).range(2..=100_000_000))]
+    #[arg(default_value_if("preset", "festival", "1000000"))]
     pub(super) accounts: u32,
     /// Maximum requests per frame [default: 8192; 1 for transfer-single, transfer-flood, marketplace, checkout, offer,
     /// repayment and wallet; 64 for envelope-rush and spring-festival]
@@ -70,11 +84,11 @@ pub struct Args {
     /// Requests per second, sent on schedule regardless of responses (open loop). Without a rate, each response
     /// triggers the next request (closed loop). For spring-festival this is the peak rate [default: 6000 for
     /// spring-festival; 5000 for midnight, credit-cycle and pay-score; 1000 for transfer-flood]
-    #[arg(long, value_name = "R", value_parser = clap::value_parser!(u64).range(1..=100_000_000))]
+    #[arg(long, value_name = "R", value_parser = clap::value_parser!(u64).range(1..=RATE_MAX))]
     pub(super) rate: Option<u64>,
     /// Requests per second during the middle three quarters of the run. The summary reports the phases before, during
     /// and after this surge
-    #[arg(long, value_name = "R", requires = "rate", conflicts_with = "count", value_parser = clap::value_parser!(u64).range(1..=100_000_000))]
+    #[arg(long, value_name = "R", requires = "rate", conflicts_with = "count", value_parser = clap::value_parser!(u64).range(1..=RATE_MAX))]
     pub(super) surge: Option<u64>,
     /// Do not retry requests that certainly had no effect, such as those refused with OVERLOADED
     #[arg(long)]
@@ -94,6 +108,14 @@ pub struct Args {
     /// envelope-rush, spring-festival: envelope reads per share paid
     #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u16).range(0..=1_000))]
     pub(super) views: u16,
+    /// envelope-rush, spring-festival: API to read envelopes through
+    #[arg(long, value_name = "API", value_enum, default_value_t = ViewApi::Unary)]
+    #[arg(default_value_if("preset", "festival", "session"))]
+    pub(super) view_api: ViewApi,
+    /// With --preset, how long claims and views go on after an envelope's last share, or a range such as `60s..65s`
+    /// [default: 1m]
+    #[arg(long, value_name = "TIME", requires = "preset")]
+    pub(super) late: Option<Lateness>,
     /// repayment, wallet: rate of each bank fault (dropped request, slow response, late payment, decline, and payment
     /// after a decline)
     #[arg(long, default_value = "5%", value_parser = percent)]
@@ -108,6 +130,7 @@ pub struct Args {
     pub(super) door: Option<Api>,
     /// Kind of idempotency keys
     #[arg(long, value_enum, default_value_t = KeyOrder::Ordered)]
+    #[arg(default_value_if("preset", "festival", "random"))]
     pub(super) keys: KeyOrder,
     /// Faults to inject, timed from the start, such as `leader-kill@10s,gateway-kill@20s`. Faults: leader-kill,
     /// node-kill, gateway-kill, all-kill, and bank-kill (repayment and wallet only). Killed processes restart after 2
@@ -134,6 +157,13 @@ pub struct Args {
     /// Objectives that the run must meet, such as `p99<=100ms,pause_max<=5s,posted_per_s>=150000`
     #[arg(long, value_name = "EXPR", value_delimiter = ',')]
     pub(super) slo: Vec<Objective>,
+    /// Search for the highest --rate that is sustained and meets --slo, in up to 12 runs of --duration each
+    #[arg(long, requires = "slo", conflicts_with_all = ["count", "surge"])]
+    pub(super) find_peak: bool,
+    /// With --cluster, open the accounts and then wait until this time, such as 2027-02-05T23:55:00+08:00. Several
+    /// generators then start together, and `paycore verify` merges their runs
+    #[arg(long, value_name = "TIME", requires = "cluster", conflicts_with_all = ["find_peak", "spawn"])]
+    pub(super) start_at: Option<jiff::Timestamp>,
     // Last, because its help heading applies to all flags after it.
     #[command(flatten)]
     pub(super) credentials: Credentials,
@@ -219,6 +249,22 @@ impl Workload {
     }
 }
 
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(super) enum Preset {
+    /// An assumed New Year's Eve: 2.6 shares an envelope with a long tail, 5% of envelopes unclaimed, and --late 1m
+    /// --shards 16 --groups 1 --accounts 1000000 --keys random --view-api session
+    Festival,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(super) enum ViewApi {
+    /// One gRPC call per view
+    Unary,
+    /// One gRPC stream per connection, with up to 256 views per frame
+    Session,
+}
+
 /// What nodes keep their checkpoints in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -291,6 +337,24 @@ mod tests {
             let is_less = faults(&["--cluster", "127.0.0.1:1"]) != faults(&[]);
             assert_eq!(workload.wants_own_cluster(), is_less, "{name}");
         }
+    }
+
+    #[test]
+    fn the_preset_changes_only_the_flags_that_are_not_given() {
+        let args =
+            |flags: &str| Line::try_parse_from(format!("bench {flags}").split(' ')).unwrap().args;
+        let plan = |flags| {
+            let plan = Plan::of(&args(flags), &Client::default()).ok()?;
+            Some((plan.shards, plan.groups?, plan.accounts, plan.keys, plan.view_api))
+        };
+        let released = Some((1, 1, 10_000, KeyOrder::Ordered, ViewApi::Unary));
+        assert_eq!(plan("envelope-rush"), released);
+        let preset = Some((16, 1, 1_000_000, KeyOrder::Random, ViewApi::Session));
+        assert_eq!(plan("spring-festival --preset festival"), preset);
+        let explicit = "envelope-rush --preset festival --shards 1 --accounts 10000 --keys ordered --view-api unary";
+        assert_eq!(plan(explicit), released);
+        assert_eq!(plan("checkout --preset festival"), None);
+        assert!(args("envelope-rush --preset festival --cluster 127.0.0.1:1").discovers_shards());
     }
 
     #[test]

@@ -25,8 +25,9 @@ const MEASURES: [&str; 9] = [
 ];
 
 /// Settings that must be equal for a fair comparison.
-const SETTINGS: [&str; 14] = [
+const SETTINGS: [&str; 15] = [
     "workload",
+    "mix",
     "nodes",
     "shards",
     "groups",

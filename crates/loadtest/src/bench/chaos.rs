@@ -155,7 +155,7 @@ pub(super) async fn strike(
     asked: &Notify,
 ) -> anyhow::Result<Vec<InjectedFault>> {
     let Some(cluster) = cluster else { return Ok(Vec::new()) };
-    let clock = load.borrow().clock;
+    let clock = load.lock().clock;
     let mut rng = StdRng::seed_from_u64(plan.seed);
     let mut struck = Vec::new();
     let mut fault_events = plan.chaos.iter().copied();
@@ -169,7 +169,7 @@ pub(super) async fn strike(
                 fault
             }
             () = asked.notified() => {
-                load.borrow_mut().steer(Press::Fault);
+                load.lock().steer(Press::Fault);
                 Fault::LeaderKill
             }
         };
@@ -180,9 +180,9 @@ pub(super) async fn strike(
         // Read the metrics first, because they are lost with the killed processes.
         stages::read(Some(cluster), seen).await;
         let roles = victims(fault, cluster, &mut rng).await;
-        load.borrow_mut().trouble(true);
+        load.lock().trouble(true);
         if fault == Fault::LeaderKill {
-            load.borrow_mut().failovers.killed(clock.now());
+            load.lock().failovers.killed(clock.now());
         }
         let mut killed = Vec::new();
         for role in &roles {
@@ -210,7 +210,7 @@ pub(super) async fn strike(
             }
         }
         blow.healed_ms = clock.now_ms();
-        load.borrow_mut().trouble(false);
+        load.lock().trouble(false);
         struck.push(blow);
     }
     Ok(struck)
@@ -222,12 +222,12 @@ async fn scale(
     load: &SharedLoad,
     seen: &RefCell<Seen>,
 ) -> InjectedFault {
-    let clock = load.borrow().clock;
+    let clock = load.lock().clock;
     let (fault, at_ms) = (Fault::Scale(groups), clock.now_ms());
     seen.borrow_mut().fault_events.push((at_ms, fault.to_string()));
-    load.borrow_mut().trouble(true);
+    load.lock().trouble(true);
     let error = Box::pin(scaling::scale(cluster, groups)).await.err().map(|why| format!("{why:#}"));
-    load.borrow_mut().trouble(false);
+    load.lock().trouble(false);
     let healed_ms = clock.now_ms();
     InjectedFault { fault, at_ms, healed_ms, failover_us: None, victims: Vec::new(), error }
 }

@@ -1,5 +1,7 @@
 //! `paycore bench`: makes a plan, runs it, and reports the result.
 
+use std::path::Path;
+
 use anyhow::Context;
 use tokio::task::LocalSet;
 
@@ -7,12 +9,14 @@ use super::args::{Args, flag};
 use super::baseline::Baseline;
 use super::browser;
 use super::files::Files;
+use super::peak;
 use super::plan::{Plan, Target, check_cross};
 use super::run::Stage;
 use super::statements::Reader;
 use super::status;
 use super::summary::Summary;
 use app::exit;
+use app::output::Screen;
 use app::{Invocation, block_on};
 
 /// The shell's conventional exit code for SIGINT.
@@ -34,7 +38,25 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), exit::Failure> {
         plan.groups = block_on(LocalSet::new().run_until(ask))?;
     }
     let stage = Stage { plan: &plan, files: &files, screen, program: &program, baseline };
-    perform(args, &stage).inspect_err(record)
+    let result = if args.find_peak { find_peak(args, &stage) } else { run_once(args, &stage) };
+    result.inspect_err(record)
+}
+
+fn run_once(args: &Args, stage: &Stage<'_>) -> Result<(), exit::Failure> {
+    let summary = perform(stage)?;
+    stage.screen.show(&summary)?;
+    show_report(args, stage.files.dir(), stage.screen);
+    summary.conclude()
+}
+
+fn find_peak(args: &Args, stage: &Stage<'_>) -> Result<(), exit::Failure> {
+    let (peak, summary) = peak::find(stage, perform)?;
+    stage.screen.show(&peak)?;
+    let Some((dir, summary)) = peak.run.zip(summary) else {
+        return Err(exit::Failure::slo_missed("no rate that was tried meets the objectives"));
+    };
+    show_report(args, &dir, stage.screen);
+    summary.conclude()
 }
 
 /// The shard count of the target. The audit of a running cluster has one part for each shard.
@@ -50,11 +72,10 @@ fn shard_count(args: &Args, target: &Target) -> Result<u16, exit::Failure> {
     Ok(shards)
 }
 
-fn perform(args: &Args, stage: &Stage<'_>) -> Result<(), exit::Failure> {
-    let Stage { files, screen, .. } = *stage;
+fn perform(stage: &Stage<'_>) -> Result<Summary, exit::Failure> {
     stage.announce();
     let local = LocalSet::new();
-    let summary = block_on(local.run_until(async {
+    block_on(local.run_until(async {
         let running = Box::pin(stage.run());
         // Dropping the run kills the processes that it started.
         tokio::select! {
@@ -64,23 +85,13 @@ fn perform(args: &Args, stage: &Stage<'_>) -> Result<(), exit::Failure> {
                 Err(exit::Failure::new(INTERRUPTED, "interrupted; nothing was measured"))
             }
         }
-    }))?;
-    screen.show(&summary)?;
-    let dir = files.dir().display();
-    screen.say(format_args!("report     {dir}/report.html\nagain      paycore verify {dir}"));
-    if args.open {
-        browser::open(&files.dir().join("report.html"), screen);
-    }
-    conclude(args, &summary)
+    }))
 }
 
-/// A failed verdict takes precedence over a missed objective.
-fn conclude(args: &Args, summary: &Summary) -> Result<(), exit::Failure> {
-    crate::verify::conclude(&summary.verdict)?;
-    let missed: Vec<String> =
-        args.slo.iter().filter_map(|objective| objective.missed(summary)).collect();
-    if missed.is_empty() {
-        return Ok(());
+fn show_report(args: &Args, run: &Path, screen: Screen) {
+    let dir = run.display();
+    screen.say(format_args!("report     {dir}/report.html\nagain      paycore verify {dir}"));
+    if args.open {
+        browser::open(&run.join("report.html"), screen);
     }
-    Err(exit::Failure::slo_missed(missed.join("; ")))
 }

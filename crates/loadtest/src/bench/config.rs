@@ -1,9 +1,9 @@
 //! `config.toml`: a run's settings, with all defaults filled in. The keys are named after the
 //! flags.
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use super::args::{Api, KeyOrder, Store, Workload};
+use super::args::{Api, KeyOrder, Store, ViewApi, Workload};
 use super::chaos::Fault;
 use super::plan::{Plan, Target, Until};
 
@@ -22,6 +22,7 @@ struct Config<'a> {
     groups: Option<u16>,
     node_threads: Option<u16>,
     gateway_threads: Option<u16>,
+    generator_threads: usize,
     duration_s: Option<f64>,
     count: Option<u64>,
     rate: Option<u64>,
@@ -35,11 +36,35 @@ struct Config<'a> {
     trace: bool,
     hot_percent: u8,
     cross_percent: Option<u8>,
-    shares: Option<u16>,
-    claims: Option<u16>,
-    views: Option<u16>,
+    #[serde(flatten)]
+    mix: Option<Mix>,
     due: Option<u32>,
     chaos: Vec<Chaos>,
+}
+
+/// The settings of an envelope workload.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Mix {
+    preset: Option<String>,
+    /// `None` for the preset's sizes.
+    shares: Option<u16>,
+    claims: u16,
+    views: u16,
+    view_api: ViewApi,
+    late: Option<String>,
+}
+
+impl Mix {
+    pub(super) fn of(plan: &Plan) -> Option<Self> {
+        plan.rush.map(|rush| Self {
+            preset: rush.festival.map(|_| "festival".to_owned()),
+            shares: rush.festival.map_or(Some(rush.shares), |festival| festival.shares),
+            claims: rush.claims,
+            views: rush.views,
+            view_api: plan.view_api,
+            late: rush.festival.map(|festival| festival.late.to_string()),
+        })
+    }
 }
 
 #[derive(Serialize)]
@@ -75,6 +100,7 @@ pub(super) fn write(plan: &Plan) -> anyhow::Result<String> {
         groups: plan.groups,
         node_threads: plan.threads().map(|threads| threads.node),
         gateway_threads: plan.threads().map(|threads| threads.gateway),
+        generator_threads: plan.generator_threads,
         duration_s,
         count,
         rate: plan.rate,
@@ -88,9 +114,7 @@ pub(super) fn write(plan: &Plan) -> anyhow::Result<String> {
         trace: plan.is_traced,
         hot_percent: plan.hot,
         cross_percent: plan.cross,
-        shares: plan.rush.map(|rush| rush.shares),
-        claims: plan.rush.map(|rush| rush.claims),
-        views: plan.rush.map(|rush| rush.views),
+        mix: Mix::of(plan),
         due: plan.due.or(plan.mass.map(|mass| mass.due)),
         chaos: chaos.collect(),
     })?)

@@ -43,6 +43,11 @@ impl Files {
         Ok(files)
     }
 
+    /// Creates the directory of a run inside this one.
+    pub(super) fn within(&self, name: &str) -> Result<Self, exit::Failure> {
+        Self::create(Some(&self.dir.join(name)), name)
+    }
+
     /// Opens the directory of a finished run. `last` means the newest in `runs`.
     pub(crate) fn open(dir: &Path) -> Result<Self, exit::Failure> {
         let is_last = dir == Path::new(LAST) && !dir.exists();
@@ -98,6 +103,18 @@ impl Files {
             .with_context(|| format!("reading {}", path.display()))?;
         serde_json::from_str(&text)
             .with_context(|| format!("{} is not a bench run", path.display()))
+    }
+
+    pub(super) fn read_json<T: serde::de::DeserializeOwned>(
+        &self,
+        name: &str,
+    ) -> Result<T, exit::Failure> {
+        let path = self.dir.join(name);
+        let text = app::input::read_generated(&path);
+        text.and_then(|text| Ok(serde_json::from_str(&text)?)).map_err(|why| {
+            exit::Failure::io(path.display(), &why)
+                .with_hint("name a run that this release of paycore has finished")
+        })
     }
 
     /// Creates the transcript of the run's output. The file stays open until the process exits.

@@ -85,14 +85,14 @@ pub(super) async fn listen(keyboard: Option<Keyboard>, load: &SharedLoad, fault:
     loop {
         tokio::time::sleep(LOOK_AFTER).await;
         for press in keyboard.pressed() {
-            if load.borrow().gives_up().is_some() {
+            if load.lock().gives_up().is_some() {
                 // No new requests are sent, so there is nothing left to steer.
                 break;
             }
             if press == Press::Fault {
                 fault.notify_waiters();
             } else {
-                load.borrow_mut().steer(press);
+                load.lock().steer(press);
             }
         }
     }

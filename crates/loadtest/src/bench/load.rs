@@ -9,15 +9,11 @@
 //! The measurement ends when no request is open. Requests that are still open [`LIVENESS`] after
 //! the last new one are given up, and stay unknown.
 
-use std::cell::RefCell;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::num::NonZeroU64;
-use std::rc::Rc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
-
-use wire::convert::EnvelopeId;
-use wire::proto::v1;
 
 use super::answers::AttemptResult;
 use super::codes::Codes;
@@ -28,10 +24,11 @@ use super::intents::Intents;
 use super::keys::Keys;
 use super::pauses::Pauses;
 use super::plan::Until;
+use super::reads::EnvelopeAnswer;
 use super::rhythm::{Part, RateSchedule};
-use super::rush::{Envelopes, Rush};
+use super::rush::{self, Envelopes, Rush, View};
 use super::steering::{Press, Steering};
-use super::tally::{Slow, Tally, Took};
+use super::tally::{Second, Slow, Tally, Took};
 use super::template::{Claim, Template, Transfer};
 use super::trace::TraceId;
 use crate::verify::{Ending, Wanted};
@@ -50,8 +47,8 @@ const ON_TIME_NS: u64 = 5_000_000;
 /// The polling interval for a claim whose envelope is not ready.
 const CLAIM_AFTER_NS: u64 = 1_000_000;
 
-/// Viewers pick their envelope from this many of the most recent claims.
-const VIEWED_NEAR: u64 = 64;
+/// Late claims are numbered from here, so that their keys differ from those of stored requests.
+const FIRST_LATE: u64 = 1_000_000_000_000;
 
 /// Measures the time since the run started.
 #[derive(Clone, Copy, Debug)]
@@ -99,6 +96,8 @@ pub(super) struct Item {
     pub(super) traced_in: Option<NonZeroU64>,
     /// The shard that receives it.
     home: u16,
+    /// The envelope of a late claim, whose outcome is not stored.
+    late: Option<u32>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -151,8 +150,25 @@ pub(super) struct Load {
     heals: bool,
 }
 
-/// Shared by the tasks of one thread.
-pub(super) type SharedLoad = Rc<RefCell<Load>>;
+/// Shared by all connections, on all threads.
+#[derive(Clone, Debug)]
+pub(super) struct SharedLoad(Arc<Mutex<Load>>);
+
+impl SharedLoad {
+    pub(super) fn new(load: Load) -> Self {
+        Self(Arc::new(Mutex::new(load)))
+    }
+
+    pub(super) fn lock(&self) -> MutexGuard<'_, Load> {
+        // A thread that panics fails the run anyway.
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// `None` while it is still shared.
+    pub(super) fn into_inner(self) -> Option<Load> {
+        Arc::into_inner(self.0)?.into_inner().ok()
+    }
+}
 
 impl Load {
     pub(super) fn new(
@@ -257,7 +273,7 @@ impl Load {
         if self.gives_up.is_some() {
             return Turn::Over;
         }
-        let next = self.count();
+        let next = self.requests();
         let planned = self.pace.rhythm.as_ref();
         let start = planned.map_or(now, |planned| self.steering.start(planned, next, now));
         let over = match self.pace.until {
@@ -276,7 +292,7 @@ impl Load {
         // never end.
         let is_dead = !self.steering.is_paused() && now.saturating_sub(self.last_final) > liveness;
         if !over && !is_dead {
-            let may_begin = self.intents.rush.is_none_or(|rush| self.may_claim(rush, next));
+            let may_begin = self.intents.rush.is_none_or(|rush| self.may_claim(rush));
             return Turn::Wait(if may_begin { start } else { now.saturating_add(CLAIM_AFTER_NS) });
         }
         self.gives_up = Some(if is_dead { now } else { now.saturating_add(liveness) });
@@ -285,9 +301,10 @@ impl Load {
 
     /// Whether the claim's envelope has been sent. In a closed loop, the viewers must also have
     /// caught up.
-    fn may_claim(&self, rush: Rush, n: u64) -> bool {
-        let envelope = rush.claim(n, self.intents.accounts).envelope;
-        let is_there = self.envelopes.get(envelope).is_some();
+    fn may_claim(&self, rush: Rush) -> bool {
+        let envelope = || rush.claim(self.count(), self.intents.accounts).envelope;
+        let is_there =
+            self.envelopes.is_late_claim_due(rush) || self.envelopes.get(envelope()).is_some();
         let is_on_time = self.pace.rhythm.is_some();
         is_there && (is_on_time || !self.envelopes.are_looked_at_too_late(rush, self.tally.posted))
     }
@@ -315,6 +332,24 @@ impl Load {
         if self.heals && is_on_time {
             self.end_trouble(now);
         }
+        let late = self.envelopes.take_late_claim(&self.intents);
+        let (n, home) = match late.zip(self.intents.rush) {
+            Some((envelope, rush)) => (
+                FIRST_LATE.saturating_add(self.envelopes.late_claims),
+                self.intents.shard(rush.sender(envelope, self.intents.accounts)),
+            ),
+            None => {
+                let n = self.store_next(now);
+                (n, self.intents.home(n))
+            }
+        };
+        self.pauses.begun(home, start);
+        self.open = self.open.saturating_add(1);
+        Item { n, start, may_be_done: false, traced_in: None, home, late }
+    }
+
+    /// Makes room for the next request's outcome, and returns its number.
+    fn store_next(&mut self, now: u64) -> u64 {
         let n = self.count();
         let now_ms = self.intents.began_ms.saturating_add(now / 1_000_000);
         self.keys.sent(n, now_ms);
@@ -323,17 +358,17 @@ impl Load {
         if self.intents.rush.is_some() {
             self.envelopes.claimed();
         }
-        let home = self.intents.home(n);
-        self.pauses.begun(home, start);
-        self.open = self.open.saturating_add(1);
-        Item { n, start, may_be_done: false, traced_in: None, home }
+        n
     }
 
     pub(super) fn answered(&mut self, item: Item, heard: &AttemptResult, now: u64) {
         self.tally.attempts = self.tally.attempts.saturating_add(1);
+        if let Some(envelope) = item.late {
+            self.envelopes.check_late_claim(envelope, heard);
+        }
         match heard {
             AttemptResult::Posted { transfer, share, .. } => {
-                self.envelopes.told(item.n, *share);
+                self.envelopes.told(&self.intents, item.n, *share, now);
                 self.tally.shared = self.tally.shared.saturating_add((*share).into());
                 self.tally.posted = self.tally.posted.saturating_add(1);
                 self.failovers.posted(item.home, item.start, now);
@@ -371,8 +406,10 @@ impl Load {
         self.open = self.open.saturating_sub(1);
         self.calls.end(item.n, ending, now);
         self.pauses.ended(item.home, now);
-        let told = usize::try_from(item.n).ok().and_then(|n| self.told.get_mut(n));
-        *told.expect("the request has started") = ending.to_u64();
+        if item.late.is_none() {
+            let told = usize::try_from(item.n).ok().and_then(|n| self.told.get_mut(n));
+            *told.expect("the request has started") = ending.to_u64();
+        }
         match ending {
             Ending::Posted(_) | Ending::Rejected(_) => {
                 self.last_final = now;
@@ -418,7 +455,7 @@ impl Load {
             // Nothing was sent during the pause, so it must not count as an unresponsive cluster.
             self.last_final = now;
         }
-        let next = self.count();
+        let next = self.requests();
         self.steering.take(press, planned, next, now);
         if press == Press::Stop {
             self.pace.until = Until::Time(Duration::from_nanos(now));
@@ -471,6 +508,29 @@ impl Load {
         self.tally.pause_max_us = self.pauses.longest() / 1_000;
     }
 
+    /// Closes the current second.
+    pub(super) fn tick(&mut self) -> Second {
+        let now = self.clock.now();
+        self.tally.offered = self.offered(now);
+        self.tally.tick(now / 1_000_000)
+    }
+
+    /// The requests that were due by `now`. A closed loop offers only what it sends.
+    fn offered(&self, now: u64) -> u64 {
+        let due_by = |ns| self.steering.due_by(self.pace.rhythm.as_ref()?, ns);
+        let due = match self.pace.until {
+            Until::Time(length) => due_by(now.min(u64::try_from(length.as_nanos()).unwrap_or(now))),
+            Until::Count(count) => due_by(now).min(Some(count)),
+        };
+        due.unwrap_or(0).max(self.requests())
+    }
+
+    /// All requests that have started.
+    pub(super) fn requests(&self) -> u64 {
+        self.count().saturating_add(self.envelopes.late_claims)
+    }
+
+    /// The requests whose outcomes are stored: all but the preset's late claims.
     pub(super) fn count(&self) -> u64 {
         u64::try_from(self.told.len()).expect("a count fits 64 bits")
     }
@@ -494,9 +554,16 @@ impl Load {
         &self.told
     }
 
-    /// Appends the encoded request `n` to `to`.
-    pub(super) fn put(&self, n: u64, template: &Template, to: &mut Vec<u8>) {
-        match self.claim(n) {
+    /// Appends the encoded request to `to`.
+    pub(super) fn put(&self, &Item { n, late, .. }: &Item, template: &Template, to: &mut Vec<u8>) {
+        let claim = match late.zip(self.intents.rush) {
+            Some((envelope, rush)) => self.with_ids(
+                n,
+                rush.late_claim(envelope, self.intents.mark(n), self.intents.accounts),
+            ),
+            None => self.claim(n),
+        };
+        match claim {
             Some(claim) => template.put_claim(&claim, to),
             None => template.put(&self.transfer(n), to),
         }
@@ -504,30 +571,41 @@ impl Load {
 
     /// The claim of request `n`, in an envelope workload.
     pub(super) fn claim(&self, n: u64) -> Option<Claim> {
-        let claim = self.intents.rush?.claim(n, self.intents.accounts);
-        let receiver = self.intents.account(claim.receiver);
+        self.with_ids(n, self.intents.rush?.claim(n, self.intents.accounts))
+    }
+
+    fn with_ids(&self, n: u64, claim: rush::Claim) -> Option<Claim> {
         Some(Claim {
             key: self.keys.of(n),
             envelope: self.envelopes.get(claim.envelope)?,
-            receiver,
+            receiver: self.intents.account(claim.receiver),
         })
     }
 
-    /// The envelope to read next, if a view is due.
-    pub(super) fn take_view(&mut self, rush: Rush) -> Option<EnvelopeId> {
+    /// Fills `views` up to `max` with those that are due. Returns whether any are left to send, now
+    /// or later.
+    pub(super) fn take_views(&mut self, max: usize, views: &mut Vec<View>) -> bool {
         if self.is_given_up(self.clock.now()) {
-            return None;
+            return false;
         }
-        let view = self.envelopes.take_view(rush, self.tally.posted)?;
-        // Pick one of the envelopes that are being claimed.
-        let near = self.count().saturating_sub(view.checked_rem(VIEWED_NEAR).unwrap_or(0));
-        self.envelopes.get(rush.claim(near.saturating_sub(1), self.intents.accounts).envelope)
+        let due = std::iter::from_fn(|| self.envelopes.take_view(&self.intents));
+        views.extend(due.take(max.saturating_sub(views.len())));
+        !views.is_empty() || !self.is_over()
     }
 
-    /// Records a view. Views count towards the run's duration.
-    pub(super) fn viewed(&mut self, envelope: &v1::Envelope) {
-        self.envelopes.saw(envelope);
-        self.tally.ended_at = self.clock.now();
+    /// Records answered views, which count towards the run's duration. Failed ones are not retried.
+    pub(super) fn viewed<'a>(
+        &mut self,
+        views: impl IntoIterator<Item = (View, &'a EnvelopeAnswer)>,
+    ) {
+        let now = self.clock.now();
+        for (View { envelope, start }, seen) in views {
+            self.envelopes.saw(envelope, seen);
+            self.tally.ended_at = now;
+            if !self.is_troubled(start, now) {
+                self.tally.latency_views.saturating_record(now.saturating_sub(start) / 1_000);
+            }
+        }
     }
 
     pub(super) fn transfer(&self, n: u64) -> Transfer {
@@ -627,6 +705,7 @@ mod tests {
                 load.begin(start, now);
             }
             assert_eq!(load.count(), due);
+            assert_eq!(load.offered(9 * NS_PER_S), 3_000);
         }
     }
 

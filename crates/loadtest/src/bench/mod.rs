@@ -6,8 +6,9 @@
 //! outcomes that callers received. Every measurement is reported with that verdict.
 //!
 //! - Request `n` is a function of the run's seed ([`intents`]), so requests need not be stored.
-//! - The load generator is one thread on the `h2` crate ([`grpc`]). A full gRPC client would cost
-//!   more CPU than the gateway under test.
+//! - The [`connections`] run on a few threads, directly on the `h2` crate ([`grpc`]). A full gRPC
+//!   client would cost more CPU than the gateway under test.
+//! - [`peak`] repeats a run at other rates.
 //! - [`rush`] has the envelope workloads, [`flow`] the checkouts, offers and repayments, and
 //!   [`marketplace`] the transactions.
 //! - An open loop follows a [`rhythm`]. `spring-festival` has a [`live`] view with keyboard
@@ -30,6 +31,7 @@ mod coalescing;
 mod codes;
 mod command;
 mod config;
+mod connections;
 mod counters;
 mod coverage;
 mod environment;
@@ -53,7 +55,9 @@ mod mass;
 mod midnight;
 mod page;
 mod pauses;
+mod peak;
 mod plan;
+mod reads;
 mod record;
 mod replays;
 mod replicas;
@@ -73,11 +77,13 @@ mod template;
 #[cfg(test)]
 mod tests;
 mod threads;
+mod timings;
 mod trace;
 mod trial;
 mod unary;
 mod usage;
 mod watch;
+mod work;
 
 pub use args::{Args, Workload};
 pub use command::run;
@@ -87,3 +93,4 @@ pub(crate) use record::RunRecord;
 pub(crate) use rush::Claim;
 #[cfg(test)]
 pub(crate) use rush::Rush;
+pub(crate) use summary::merge::merge;

@@ -4,7 +4,8 @@ use serde::Serialize;
 
 use super::environment::Environment;
 use super::summary::Summary;
-use super::tally::{Second, Tally};
+use super::tally::Second;
+use super::timings::Timings;
 use super::watch::Applied;
 
 /// The page's template. Its script draws the embedded data.
@@ -28,11 +29,11 @@ const POINTS_PER_HALF: u32 = 4;
 
 pub(super) fn write(
     summary: &Summary,
-    tally: &Tally,
+    timings: &Timings,
     applied: &[Applied],
     environment: &Environment,
 ) -> anyhow::Result<String> {
-    let (seconds, latency) = (tally.seconds(), &tally.latency);
+    let (seconds, latency) = (&timings.seconds, timings.all.histogram());
     let points = latency.iter_quantiles(POINTS_PER_HALF);
     let percentiles = points.map(|at| (at.quantile_iterated_to(), at.value_iterated_to()));
     let percentiles = percentiles.collect();
@@ -49,9 +50,7 @@ mod tests {
     #[test]
     fn the_page_embeds_its_data_and_loads_nothing() {
         let environment = Environment::gather(std::path::Path::new("."));
-        let mut tally = Tally::new(0);
-        tally.tick(1_000);
-        let page = write(&Summary::default(), &tally, &[], &environment).unwrap();
+        let page = write(&Summary::default(), &Timings::default(), &[], &environment).unwrap();
         assert!(page.contains("\"posted_per_s\":0") && !page.contains(DATA));
         for outside in ["http://", "https://", "src=", "@import", "url("] {
             let allowed = page.replace("http://www.w3.org/2000/svg", "");

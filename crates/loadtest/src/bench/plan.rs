@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::args::{Api, Args, KeyOrder, Store, Workload};
+use super::args::{Api, Args, KeyOrder, Store, ViewApi, Workload};
 use super::chaos::{Fault, FaultSeries, ScheduledFault};
 use super::flow::{Flow, wallet};
 use super::gate::GatewayAddress;
@@ -10,8 +10,9 @@ use super::history::CALLS_MAX;
 use super::marketplace;
 use super::mass::{MassKind, MassPlan};
 use super::rhythm::RateSchedule;
-use super::rush::{self, Rush};
-use super::threads::Threads;
+use super::rush::{self, Festival, Lateness, Rush};
+use super::slo::Objective;
+use super::threads::{self, Threads};
 use app::config::settings::Client;
 use app::exit;
 
@@ -63,6 +64,11 @@ pub(super) struct Plan {
     /// Set for `credit-cycle` and `pay-score`.
     pub(super) mass: Option<MassPlan>,
     pub(super) api: Api,
+    pub(super) view_api: ViewApi,
+    /// From 1 to the number of connections.
+    pub(super) generator_threads: usize,
+    pub(super) start_at: Option<jiff::Timestamp>,
+    pub(super) slo: Vec<Objective>,
     pub(super) keys: KeyOrder,
     /// Whether every frame is traced.
     pub(super) is_traced: bool,
@@ -106,16 +112,7 @@ impl Plan {
         let single = is_single || is_flood || is_flow;
         let api = args.door.unwrap_or(if single { Api::Unary } else { Api::Session });
         let one_each = single || api != Api::Session;
-        if one_each && args.batch.is_some_and(|batch| batch != 1) {
-            return Err(exit::Failure::usage(
-                "--batch must be 1 when each request is its own call; omit --batch",
-            ));
-        }
-        if api == Api::Http && (args.inflight != 1 || args.cluster.is_some()) {
-            return Err(exit::Failure::usage(
-                "--api http supports neither --cluster nor --inflight above 1; omit them",
-            ));
-        }
+        check_api(args, api, one_each)?;
         let is_rush = is_rush(args);
         let (batch, connections) = match (is_rush, one_each) {
             (true, _) => (64, 50),
@@ -134,12 +131,12 @@ impl Plan {
         if !args.discovers_shards() {
             check_cross(args, args.shards)?;
         }
-        let rush = rush(args, api)?;
+        let groups = args.groups.or(args.preset.map(|_| 1)).unwrap_or(args.shards);
         Ok(Self {
             workload: args.workload,
             target: target(args, settings)?,
             shards: args.shards,
-            groups: args.cluster.is_none().then_some(args.groups.unwrap_or(args.shards)),
+            groups: args.cluster.is_none().then_some(groups),
             until,
             accounts: args.accounts.saturating_add(is_flood.into()),
             batch: usize::from(batch),
@@ -150,16 +147,21 @@ impl Plan {
             retries: !args.no_retries,
             hot: if args.workload == Workload::TransferHot { args.hot } else { 0 },
             cross: args.cross,
-            rush,
+            rush: rush(args, api)?,
             flow,
             due: (args.workload == Workload::Midnight).then_some(args.due),
             mass,
             api,
+            view_api: args.view_api,
+            generator_threads: threads::of_generator(args).min(connections.into()),
+            start_at: args.start_at,
+            slo: args.slo.clone(),
             keys: args.keys,
             is_traced: is_traced(args, api)?,
             chaos,
             seed: args.seed.unwrap_or_else(|| rand::random::<u64>() >> SEED_SPARE_BITS),
-            calls_max: CALLS_MAX,
+            // A history would lack the late claims, which are not stored.
+            calls_max: if args.preset.is_some() { 0 } else { CALLS_MAX },
         })
     }
 
@@ -340,6 +342,10 @@ const fn is_rush(args: &Args) -> bool {
 /// twice, or claims its own.
 fn rush(args: &Args, api: Api) -> Result<Option<Rush>, exit::Failure> {
     if !is_rush(args) {
+        if args.preset.is_some() || args.view_api != ViewApi::Unary {
+            let why = "--preset and --view-api need envelope-rush or spring-festival";
+            return Err(exit::Failure::usage(why));
+        }
         return Ok(None);
     }
     if api != Api::Session || args.cross.is_some() {
@@ -351,11 +357,14 @@ fn rush(args: &Args, api: Api) -> Result<Option<Rush>, exit::Failure> {
     // even rate.
     let is_festival = args.workload == Workload::SpringFestival;
     let (shares, together) = if is_festival { (10, 8) } else { (100, rush::TOGETHER) };
+    let late = args.late.unwrap_or(Lateness::MINUTE);
+    let festival = args.preset.map(|_| Festival::new(args.shares, args.claims, late));
     let rush = Rush {
-        shares: args.shares.unwrap_or(shares),
+        shares: args.shares.or(festival.map(|_| rush::LARGEST)).unwrap_or(shares),
         claims: args.claims,
         views: args.views,
         together,
+        festival,
     };
     if rush.claims_each() >= args.accounts {
         let claims = rush.claims_each();
@@ -371,6 +380,20 @@ fn is_traced(args: &Args, api: Api) -> Result<bool, exit::Failure> {
         return Err(exit::Failure::usage("--trace needs --api session").with_hint(hint));
     }
     Ok(args.trace)
+}
+
+fn check_api(args: &Args, api: Api, one_each: bool) -> Result<(), exit::Failure> {
+    if one_each && args.batch.is_some_and(|batch| batch != 1) {
+        return Err(exit::Failure::usage(
+            "--batch must be 1 when each request is its own call; omit --batch",
+        ));
+    }
+    if api == Api::Http && (args.inflight != 1 || args.cluster.is_some()) {
+        return Err(exit::Failure::usage(
+            "--api http supports neither --cluster nor --inflight above 1; omit them",
+        ));
+    }
+    Ok(())
 }
 
 fn check_bank(args: &Args) -> Result<(), exit::Failure> {

@@ -51,10 +51,7 @@ impl RateSchedule {
     /// Starts a new phase at the same rate, with the first request that is due at or after `ns`.
     pub(super) fn split(&mut self, name: &'static str, ns: u64) {
         let Some(&last) = self.0.last() else { return };
-        let since = u128::from(ns.saturating_sub(last.begins));
-        let first = last
-            .first
-            .saturating_add(whole(since.saturating_mul(last.rate.into()).div_ceil(NS_PER_S)));
+        let first = self.due_by(ns.max(last.begins));
         self.0.push(Part { name, begins: self.start(first), first, ..last });
     }
 
@@ -143,6 +140,13 @@ impl RateSchedule {
         let after = u128::from(n.saturating_sub(part.first)).saturating_mul(NS_PER_S);
         let after = after.checked_div(part.rate.into()).unwrap_or(u128::MAX);
         part.begins.saturating_add(whole(after))
+    }
+
+    /// The number of requests that start before a time.
+    pub(super) fn due_by(&self, ns: u64) -> u64 {
+        let Some(part) = self.0.get(self.part_at(ns)) else { return 0 };
+        let since = u128::from(ns.saturating_sub(part.begins));
+        part.first.saturating_add(whole(since.saturating_mul(part.rate.into()).div_ceil(NS_PER_S)))
     }
 
     /// The index of the phase that contains a time.

@@ -4,63 +4,55 @@ mod judging;
 
 use std::cell::RefCell;
 use std::path::Path;
-use std::rc::Rc;
+use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use anyhow::Context;
-use futures::future::{OptionFuture, join_all};
+use futures::future::OptionFuture;
 use hdrhistogram::serialization::V2DeflateSerializer;
 use hdrhistogram::serialization::interval_log::IntervalLogWriterBuilder;
 use tokio::sync::Notify;
 
 use super::accounts;
-use super::args::{Api, Workload, flag};
+use super::args::{ViewApi, Workload, flag};
 use super::baseline::Baseline;
 use super::books;
 use super::chaos;
 use super::cluster::{Cluster, Layout};
 use super::config;
+use super::connections::Connections;
 use super::coverage;
 use super::environment::Environment;
 use super::events;
 use super::files::Files;
-use super::flood::Traffic;
-use super::flow::Customer;
-use super::flow::wallet::{Holder, Wallets};
+use super::flow::wallet::Wallets;
 use super::gate::GatewayAddress;
-use super::grpc::MethodHead;
 use super::history::Calls;
-use super::http::HttpCaller;
 use super::intents::Intents;
 use super::keyboard::{self, Keyboard};
 use super::keys::Keys;
 use super::lane::Lane;
 use super::live::Live;
 use super::load::{Clock, Load, Pace, SharedLoad};
-use super::marketplace::Buyer;
 use super::mass::{CLOCK_START, MassEvent};
 use super::midnight::Midnight;
 use super::page;
 use super::plan::{Plan, Target};
 use super::replicas;
-use super::rush::{Envelopes, Rush, Sender, Viewer};
-use super::session::{self, SendMode};
+use super::rush::{Envelopes, Sender};
 use super::stages;
 use super::statements::Reader;
 use super::status;
 use super::steering;
 use super::summary::{Cost, LOADER, Summary};
 use super::tally::Tally;
+use super::timings::Timings;
 use super::trial::Before;
-use super::unary::{self, GrpcCaller};
-use super::usage::Usage;
+use super::usage::{self, Usage};
 use super::watch::{self, Seen};
 use crate::verify::{Check, Verdict};
 use app::exit::Failure;
 use app::output::Screen;
-
-/// Envelope viewers per connection.
-const VIEWERS: usize = 16;
 
 pub(super) struct Stage<'a> {
     pub(super) plan: &'a Plan,
@@ -81,15 +73,15 @@ impl Stage<'_> {
         let scene = self.scene(&gate).await?;
         let performance =
             self.perform(cluster.as_ref(), &gate, midnight.as_ref(), mass.as_ref()).await?;
-        let Performance { load, seen, struck, cost, wallets } = performance;
+        let Performance { load, seen, struck, cost, wallets, started_ms } = performance;
         let mut summary = Summary::of(self.plan, &load, &cost, &seen);
+        summary.started_ms = started_ms;
         summary.steered = load.steering.steered().to_vec();
         if self.plan.is_flood() {
             summary = summary.of_flood(&load.tally.latency_flood);
         }
-        if load.intents.rush.is_some() {
-            let (envelopes, views) = load.envelopes.counts();
-            summary = summary.of_rush(envelopes, views);
+        if let Some(rush) = load.intents.rush {
+            summary = summary.of_rush(rush, &load);
         }
 
         self.screen.say(format_args!("reading the ledger's record …"));
@@ -130,7 +122,8 @@ impl Stage<'_> {
             Box::pin(check_cluster(cluster, &struck, &mut verdict)).await;
             cluster.stop_all().await?;
         }
-        let summary = summary.with(struck, verdict.closed()).beside(self.baseline)?;
+        let summary =
+            summary.with(struck, verdict.closed()).judged(&self.plan.slo).beside(self.baseline)?;
         if let (Some(cluster), true) = (&cluster, summary.verdict.ok) {
             // The data of runs that passed is not needed, and would soon fill the disk.
             cluster.remove_data()?;
@@ -138,7 +131,9 @@ impl Stage<'_> {
 
         self.files.write_json("summary.json", &summary)?;
         self.files.write("latency.hdr", &latency_log(&load.tally)?)?;
-        let page = page::write(&summary, &load.tally, &seen.applied, &environment)?;
+        let timings = Timings::of(&load.tally);
+        self.files.write_json("timings.json", &timings)?;
+        let page = page::write(&summary, &timings, &seen.applied, &environment)?;
         self.files.write("report.html", page.as_bytes())?;
         Ok(summary)
     }
@@ -231,14 +226,8 @@ impl Stage<'_> {
     ) -> anyhow::Result<Performance> {
         let intents = self.intents()?;
         let wallets = self.open_accounts(gate, cluster, intents).await?;
-        let sender =
-            intents.rush.map(|rush| Sender::to(gate, intents, rush, self.plan.count_max()));
-        let sender = sender.transpose()?;
-        let envelopes = match &sender {
-            Some(sender) => sender.first().await.context("sending the first envelopes")?,
-            None => Envelopes::none(),
-        };
-
+        let (sender, envelopes) = Box::pin(self.first_envelopes(gate, intents)).await?;
+        self.wait_for_start().await;
         if let Some(midnight) = midnight {
             midnight.begins().await?;
         }
@@ -246,21 +235,26 @@ impl Stage<'_> {
         let seen = RefCell::new(Seen::default());
         stages::begin(cluster, &seen).await;
         let before = cost(cluster);
-        let clock = Clock::start();
+        let (clock, started_ms) = (Clock::start(), unix_ms()?);
         let keys = Keys::new(self.plan.keys, intents);
         let Plan { until, retries, .. } = *self.plan;
         let pace = Pace { until, rhythm: self.plan.rhythm(), retries };
         let calls = Calls::up_to(self.plan.calls_max);
-        let load = Rc::new(RefCell::new(Load::new(intents, envelopes, keys, pace, calls, clock)));
+        let load = SharedLoad::new(Load::new(intents, envelopes, keys, pace, calls, clock));
         let (over, asked) = (Notify::new(), Notify::new());
 
-        let mut workers = self.workers(&load, gate, cluster, wallets.as_ref())?;
-        if let Some((sender, rush)) = sender.zip(intents.rush) {
-            workers.extend(self.others_in_rush(&load, gate, sender, rush)?);
-        }
+        let connections = Connections {
+            plan: self.plan.clone(),
+            load: load.clone(),
+            gate: gate.clone(),
+            http: cluster.map(|cluster| cluster.http().to_owned()),
+            wallets: wallets.clone(),
+        };
+        let sends = OptionFuture::from(sender.map(|it| Box::pin(it.keep_ahead(load.clone()))));
         let working = async {
-            join_all(workers).await;
+            let (worked, _) = tokio::join!(Box::pin(connections.run()), sends);
             over.notify_one();
+            worked
         };
         let strike = chaos::strike(self.plan, cluster, &load, &seen, &over, &asked);
         let is_live = self.plan.is_festival() && self.screen.progress_is_live();
@@ -270,34 +264,34 @@ impl Stage<'_> {
         let keyboard = is_live.then(Keyboard::open).flatten();
         let live = is_live.then(|| Live::new(keyboard.is_some(), cluster.is_some()));
         let presses = keyboard::listen(keyboard, &load, &asked);
-        let seconds = watch::seconds(Rc::clone(&load), &seen, self.screen, live);
+        let seconds = watch::seconds(load.clone(), &seen, self.screen, live);
         let event = OptionFuture::from(mass.map(|mass| Box::pin(mass.run(&load))));
         // The run ends with its requests, but killed processes are still restarted.
         let requests = async { tokio::join!(working, strike, event) };
-        let ((), struck, event) = tokio::select! {
+        let (worked, struck, event) = tokio::select! {
             done = requests => done,
             () = nodes => unreachable!("runs until it is dropped"),
             () = audits => unreachable!("runs until it is dropped"),
             () = seconds => unreachable!("runs until it is dropped"),
             () = presses => unreachable!("runs until it is dropped"),
         };
-        event.transpose()?;
+        worked.and(event.transpose())?;
         let struck = struck.context("the faults")?;
-        let by_hand = steering::faults(load.borrow().steering.steered());
+        let by_hand = steering::faults(load.lock().steering.steered());
         let missed = self.plan.chaos.len().saturating_add(by_hand).saturating_sub(struck.len());
         if cluster.is_some() && missed > 0 {
             self.screen.warn(format_args!("the run ended before {missed} of its faults"));
         }
 
-        load.borrow_mut().close();
-        load.borrow_mut().tally.tick(clock.now_ms());
+        load.lock().close();
+        load.lock().tick();
         let cost = cost(cluster).since(&before);
         let lines = lines_before.zip(self.statement_lines(cluster).await);
         stages::read(cluster, &seen).await;
         let mut seen = seen.into_inner();
         seen.history_indexed = lines.and_then(|(before, now)| status::lines_since(&before, &now));
-        let load = Rc::try_unwrap(load).ok().context("a worker outlived the run")?.into_inner();
-        Ok(Performance { load, seen, struck, cost, wallets })
+        let load = load.into_inner().context("a worker outlived the run")?;
+        Ok(Performance { load, seen, struck, cost, wallets, started_ms })
     }
 
     /// Opens the accounts, and binds cards to them for the `wallet` workload.
@@ -306,13 +300,13 @@ impl Stage<'_> {
         gate: &GatewayAddress,
         cluster: Option<&Cluster>,
         intents: Intents,
-    ) -> anyhow::Result<Option<Rc<Wallets>>> {
+    ) -> anyhow::Result<Option<Arc<Wallets>>> {
         self.screen.say(format_args!("opening {} accounts …", intents.accounts));
         accounts::open(&Lane::to(gate), intents).await.context("opening the accounts")?;
         let Some(cluster) = cluster.filter(|_| intents.is_wallet) else { return Ok(None) };
         self.screen.say(format_args!("binding two cards to each account …"));
         let wallets = Wallets::fill(cluster.gateway(), intents).await;
-        Ok(Some(Rc::new(wallets.context("binding their cards")?)))
+        Ok(Some(Arc::new(wallets.context("binding their cards")?)))
     }
 
     /// The nodes' counts of statement lines. `None` with faults, because a restart resets them.
@@ -321,86 +315,33 @@ impl Stage<'_> {
         status::statement_lines(cluster, self.plan.shards).await
     }
 
-    fn workers(
+    /// Sends the envelopes that the first claims need, in an envelope workload.
+    async fn first_envelopes(
         &self,
-        load: &SharedLoad,
         gate: &GatewayAddress,
-        cluster: Option<&Cluster>,
-        wallets: Option<&Rc<Wallets>>,
-    ) -> anyhow::Result<Vec<Worker>> {
-        let mut workers: Vec<Worker> = Vec::new();
-        let method = Rc::new(MethodHead::new(gate, unary::PATH)?);
-        let intents = load.borrow().intents;
-        if let Some(flow) = self.plan.flow {
-            return self.callers(load, || Customer::at(&Lane::to(gate), (flow, intents)));
+        intents: Intents,
+    ) -> anyhow::Result<(Option<Sender>, Envelopes)> {
+        let Some(rush) = intents.rush else { return Ok((None, Envelopes::none())) };
+        if rush.views > 0 && self.plan.view_api == ViewApi::Session {
+            Reader::to(gate)?.balances(&[intents.account(0)]).await.map_err(|why| {
+                Failure::usage(format!("--view-api session: a batch of reads failed: {why}"))
+                    .with_hint("a gateway before 0.4.0 needs --view-api unary")
+            })?;
         }
-        if intents.is_marketplace {
-            return self.callers(load, || Buyer::at(&Lane::to(gate), intents));
-        }
-        if let Some(wallets) = wallets {
-            return self.callers(load, || Holder::at(&Lane::to(gate), (wallets, intents)));
-        }
-        let kinds =
-            [Traffic::Ordinary].into_iter().chain(intents.flood_from.map(|_| Traffic::Flood));
-        for traffic in kinds.flat_map(|kind| std::iter::repeat_n(kind, self.plan.connections)) {
-            match self.plan.api {
-                Api::Session => {
-                    let send_mode = SendMode {
-                        gate: gate.clone(),
-                        batch: self.plan.batch,
-                        inflight: self.plan.inflight,
-                        is_traced: self.plan.is_traced,
-                    };
-                    workers.push(Box::pin(session::run(Rc::clone(load), send_mode)));
-                }
-                Api::Unary => {
-                    let lane = Lane::to(gate);
-                    for _ in 0..self.plan.inflight {
-                        let caller = GrpcCaller::on(&lane, &method);
-                        workers.push(Box::pin(unary::run(Rc::clone(load), traffic, caller)));
-                    }
-                }
-                Api::Http => {
-                    let address = cluster.context("HTTP needs a spawned cluster")?.http();
-                    let caller = HttpCaller::to(address.into());
-                    workers.push(Box::pin(unary::run(Rc::clone(load), traffic, caller)));
-                }
-            }
-        }
-        Ok(workers)
+        let sender = Sender::to(gate, intents, rush, self.plan.count_max())?;
+        let envelopes = sender.first().await.context("sending the first envelopes")?;
+        Ok((Some(sender), envelopes))
     }
 
-    /// Creates `inflight` callers for each connection that `connect` makes.
-    fn callers<C: unary::Caller + Clone + 'static>(
-        &self,
-        load: &SharedLoad,
-        connect: impl Fn() -> anyhow::Result<C>,
-    ) -> anyhow::Result<Vec<Worker>> {
-        let mut workers: Vec<Worker> = Vec::new();
-        for _ in 0..self.plan.connections {
-            for caller in std::iter::repeat_n(connect()?, self.plan.inflight) {
-                workers.push(Box::pin(unary::run(Rc::clone(load), Traffic::Ordinary, caller)));
+    async fn wait_for_start(&self) {
+        let Some(start) = self.plan.start_at else { return };
+        match start.duration_since(jiff::Timestamp::now()).try_into() {
+            Ok(wait) => {
+                self.screen.say(format_args!("waiting until {start} …"));
+                tokio::time::sleep(wait).await;
             }
+            Err(_) => self.screen.warn(format_args!("--start-at {start} has passed; starting now")),
         }
-        Ok(workers)
-    }
-
-    /// The tasks that send and view the envelopes of an envelope workload.
-    fn others_in_rush(
-        &self,
-        load: &SharedLoad,
-        gate: &GatewayAddress,
-        sender: Sender,
-        rush: Rush,
-    ) -> anyhow::Result<Vec<Worker>> {
-        let mut others: Vec<Worker> = vec![Box::pin(sender.keep_ahead(Rc::clone(load)))];
-        let connections = if rush.views == 0 { 0 } else { self.plan.connections };
-        for _ in 0..connections {
-            for viewer in Viewer::several(&Lane::to(gate), VIEWERS)? {
-                others.push(Box::pin(viewer.run(Rc::clone(load), rush)));
-            }
-        }
-        Ok(others)
     }
 
     /// Prints a one-line description of the run.
@@ -421,15 +362,14 @@ impl Stage<'_> {
     }
 }
 
-type Worker = std::pin::Pin<Box<dyn Future<Output = ()>>>;
-
 /// The raw results of a run, before verification.
 struct Performance {
     load: Load,
     seen: Seen,
     struck: Vec<chaos::InjectedFault>,
     cost: Cost,
-    wallets: Option<Rc<Wallets>>,
+    started_ms: u64,
+    wallets: Option<Arc<Wallets>>,
 }
 
 /// The cluster's state before the run.
@@ -473,6 +413,7 @@ fn cost(cluster: Option<&Cluster>) -> Cost {
     if let Some(cluster) = cluster {
         cost.usage = cluster.usage();
         cost.disk_bytes = cluster.disk_bytes();
+        cost.loopback_bytes = usage::loopback_bytes();
     }
     cost.usage.insert(LOADER.to_owned(), Usage::of_self());
     cost

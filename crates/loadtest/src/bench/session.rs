@@ -18,7 +18,7 @@ use super::template::Template;
 use super::trace::TraceId;
 use super::unary::MESSAGE_BYTES;
 
-const PATH: &str = "/paycore.v1.Payments/Session";
+pub(super) const PATH: &str = "/paycore.v1.Payments/Session";
 
 /// As [`ANSWER_TIMEOUT`], on the run's clock.
 const ANSWER_TIMEOUT_NS: u64 = ANSWER_TIMEOUT.as_secs() * 1_000_000_000;
@@ -43,7 +43,7 @@ pub(super) async fn run(load: SharedLoad, send_mode: SendMode) {
                 return;
             }
         }
-        if load.borrow_mut().is_over() {
+        if load.lock().is_over() {
             return;
         }
         tokio::time::sleep(RECONNECT_AFTER).await;
@@ -102,7 +102,7 @@ impl<'a> Session<'a> {
                 return Ok(End::Over);
             }
             let (clock, gives_up) = {
-                let load = self.load.borrow();
+                let load = self.load.lock();
                 (load.clock, load.gives_up())
             };
             let wake = self.wake(turn, gives_up);
@@ -114,7 +114,7 @@ impl<'a> Session<'a> {
                 }
                 () = clock.sleep_until(wake) => {
                     let now = clock.now();
-                    if self.load.borrow().gives_up().is_some_and(|gives_up| now >= gives_up) {
+                    if self.load.lock().gives_up().is_some_and(|gives_up| now >= gives_up) {
                         return Ok(End::GivenUp);
                     }
                     if self.oldest().is_some_and(|sent| now >= sent.saturating_add(ANSWER_TIMEOUT_NS)) {
@@ -130,8 +130,8 @@ impl<'a> Session<'a> {
         let mut bytes = Vec::new();
         let mut turn = Turn::Send;
         while self.open.len() < self.send_mode.inflight {
-            let mut items = Vec::with_capacity(self.send_mode.batch);
-            let mut load = self.load.borrow_mut();
+            let mut items = Vec::new();
+            let mut load = self.load.lock();
             turn = load.take(self.send_mode.batch, &mut items);
             if turn != Turn::Send {
                 break;
@@ -146,7 +146,7 @@ impl<'a> Session<'a> {
                     prost::encoding::string::encode(4, &trace.parent(), to);
                 }
                 for item in &items {
-                    load.put(item.n, &self.template, to);
+                    load.put(item, &self.template, to);
                 }
             });
             self.sent.push_back((id, load.clock.now()));
@@ -168,16 +168,17 @@ impl<'a> Session<'a> {
             self.open.insert(id, items);
             return Err(CallError::Nonsense("wrong number of outcomes"));
         }
-        let mut load = self.load.borrow_mut();
-        let now = load.clock.now();
         // A refused frame repeats one outcome thousands of times, just when CPU is scarce, so equal
-        // outcomes are decoded once.
+        // outcomes are decoded once. Decoding does not hold the scheduler's lock.
+        let decoded: Vec<_> = outcomes
+            .chunk_by(PartialEq::eq)
+            .filter_map(|same| Some((AttemptResult::outcome(same.first()?), same.len())))
+            .collect();
+        let mut load = self.load.lock();
+        let now = load.clock.now();
         let mut items = items.into_iter();
-        for same in outcomes.chunk_by(PartialEq::eq) {
-            let heard = same
-                .first()
-                .map_or_else(AttemptResult::nonsense, |first| AttemptResult::outcome(first));
-            items.by_ref().take(same.len()).for_each(|item| load.answered(item, &heard, now));
+        for (heard, count) in &decoded {
+            items.by_ref().take(*count).for_each(|item| load.answered(item, heard, now));
         }
         Ok(())
     }
@@ -205,7 +206,7 @@ impl<'a> Session<'a> {
 
     /// Hands all open requests back with an unknown outcome.
     fn hand_back(&mut self) {
-        let mut load = self.load.borrow_mut();
+        let mut load = self.load.lock();
         let now = load.clock.now();
         for item in self.open.drain().flat_map(|(_, items)| items) {
             load.answered(item, &AttemptResult::nothing(), now);

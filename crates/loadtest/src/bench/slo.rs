@@ -23,6 +23,7 @@ enum Measure {
     P999,
     Max,
     CalmP99,
+    ViewP99,
     FailoverP99,
     MidnightP99Percent,
     DuringP99Percent,
@@ -31,6 +32,7 @@ enum Measure {
     PostedPerS,
     AttemptsPerS,
     Unknown,
+    Unsent,
     Retries,
 }
 
@@ -42,9 +44,13 @@ enum Comparison {
     Above,
 }
 
-const MEASURES: &str = "p50, p90, p99, p999, max, calm_p99, failover_p99, midnight_p99_percent, during_p99_percent, idle_bytes, pause_max, posted_per_s, attempts_per_s, unknown, retries";
+const MEASURES: &str = "p50, p90, p99, p999, max, calm_p99, view_p99, failover_p99, midnight_p99_percent, during_p99_percent, idle_bytes, pause_max, posted_per_s, attempts_per_s, unknown, unsent, retries";
 
 impl Objective {
+    pub(super) const fn is_upper_bound(&self) -> bool {
+        matches!(self.comparison, Comparison::AtMost | Comparison::Below)
+    }
+
     /// A message with the measured value, if the objective was missed. A steered run misses every
     /// objective, because pauses distort its latencies.
     pub(super) fn missed(&self, summary: &Summary) -> Option<String> {
@@ -52,6 +58,11 @@ impl Objective {
             return Some(format!("objective {self} cannot be judged: the run was steered by hand"));
         }
         let reached = self.measure.of(summary);
+        if reached == 0 && self.measure.is_latency() && self.measure != Measure::PauseMax {
+            return Some(format!(
+                "objective {self} cannot be judged: no such request was answered"
+            ));
+        }
         let met = match self.comparison {
             Comparison::AtMost => reached <= self.bound,
             Comparison::AtLeast => reached >= self.bound,
@@ -119,6 +130,7 @@ impl Measure {
             "p999" => Self::P999,
             "max" => Self::Max,
             "calm_p99" => Self::CalmP99,
+            "view_p99" => Self::ViewP99,
             "failover_p99" => Self::FailoverP99,
             "midnight_p99_percent" => Self::MidnightP99Percent,
             "during_p99_percent" => Self::DuringP99Percent,
@@ -127,6 +139,7 @@ impl Measure {
             "posted_per_s" => Self::PostedPerS,
             "attempts_per_s" => Self::AttemptsPerS,
             "unknown" => Self::Unknown,
+            "unsent" => Self::Unsent,
             "retries" => Self::Retries,
             _ => return None,
         })
@@ -140,6 +153,7 @@ impl Measure {
             | Self::P999
             | Self::Max
             | Self::CalmP99
+            | Self::ViewP99
             | Self::FailoverP99
             | Self::PauseMax => true,
             Self::MidnightP99Percent
@@ -148,6 +162,7 @@ impl Measure {
             | Self::PostedPerS
             | Self::AttemptsPerS
             | Self::Unknown
+            | Self::Unsent
             | Self::Retries => false,
         }
     }
@@ -160,6 +175,7 @@ impl Measure {
             Self::P999 => summary.latency_us.p999,
             Self::Max => summary.latency_us.max,
             Self::CalmP99 => summary.latency_us_calm.unwrap_or(summary.latency_us).p99,
+            Self::ViewP99 => summary.latency_us_views.unwrap_or_default().p99,
             Self::FailoverP99 => summary.failover_us.map_or(u64::MAX, |failover| failover.p99),
             // A run without that phase misses the objective.
             Self::MidnightP99Percent => summary.p99_percent("midnight").unwrap_or(u64::MAX),
@@ -169,6 +185,7 @@ impl Measure {
             Self::PostedPerS => summary.posted_per_s,
             Self::AttemptsPerS => summary.attempts_per_s,
             Self::Unknown => summary.unknown,
+            Self::Unsent => summary.unsent,
             Self::Retries => summary.retries,
         }
     }
@@ -195,6 +212,7 @@ mod tests {
         assert!(missed("pause_max<=5s").is_some() && missed("pause_max<=5001ms").is_none());
         assert!(missed("midnight_p99_percent<=500").is_some(), "there was none");
         assert!(missed("failover_p99<=500ms").is_some(), "no leader was killed");
+        assert!(missed("view_p99<=1s").unwrap().contains("cannot be judged"));
         for wrong in
             ["p99", "p99=1s", "p98<1s", "p99<100", "posted_per_s>1s", "p99<=", "unknown<=-1"]
         {

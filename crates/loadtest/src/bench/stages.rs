@@ -16,6 +16,7 @@ use tokio::net::TcpStream;
 
 use super::cluster::Cluster;
 use super::watch::Seen;
+use super::work::{Counters, Work};
 
 /// The scrape timeout. It is longer than a process waits for one of its busy serving threads.
 const ASK_MAX: Duration = Duration::from_secs(5);
@@ -86,6 +87,7 @@ pub(super) struct Histograms {
     /// The values before the run. `None` unless all processes responded.
     before: Option<Numbers>,
     now: Numbers,
+    counters: Counters,
 }
 
 /// Takes the baseline before the run, if the run started the cluster.
@@ -148,13 +150,19 @@ impl Histograms {
         self.stage("fsync")?.p99_within_us
     }
 
+    pub(super) fn work(&self) -> Option<Work> {
+        self.before.as_ref().map(|_| self.counters.work())
+    }
+
     /// Makes the values so far the baseline.
     pub(super) fn begin(&mut self) {
         self.before = Some(self.now.clone());
+        self.counters.begin();
     }
 
     /// Records a process's metrics page.
     pub(super) fn take(&mut self, pid: u32, page: &str) {
+        self.counters.take(pid, page);
         let mut said = Numbers::new();
         for (stage, number, value) in page.lines().filter_map(parse) {
             let sum = said.entry((pid, stage, number)).or_default();

@@ -19,6 +19,7 @@ use wire::limits::PAGE_SIZE_MAX;
 use wire::proto::v1;
 use wire::status::Said;
 
+use super::accounts::BATCH_PATH;
 use super::answers::read_transfer;
 use super::batches;
 use super::gate::GatewayAddress;
@@ -27,6 +28,7 @@ use super::history::Books;
 use super::intents::{Intents, OPENING};
 use super::lane::{Lane, RECONNECT_AFTER};
 use super::load::LIVENESS;
+use super::reads::{AccountAnswer, BATCH_READS_MAX, BatchResults, MinorAnswer};
 use super::trial::{self, Before};
 use crate::verify::{
     Balances, Chain, Check, Kept, Legs, Line, Once, Requests, StatementWriter, TransferIndex,
@@ -86,20 +88,6 @@ struct PostingAnswer {
     counter_account: String,
     #[prost(int32, tag = "8")]
     kind: i32,
-}
-
-/// A subset of `Account`.
-#[derive(Clone, PartialEq, Message)]
-struct AccountAnswer {
-    #[prost(message, optional, tag = "4")]
-    posted: Option<MinorAnswer>,
-}
-
-/// `Money` without the currency, of which a run has only one.
-#[derive(Clone, Copy, PartialEq, Message)]
-struct MinorAnswer {
-    #[prost(int64, tag = "2")]
-    units_minor: i64,
 }
 
 /// Where the statements are stored.
@@ -360,9 +348,19 @@ pub(super) async fn balances(
     intents: Intents,
     expected: &[i64],
 ) -> Vec<Option<i64>> {
+    let ids: Vec<_> = (0..).take(expected.len()).map(|account| intents.account(account)).collect();
+    // What a batch does not confirm is read again alone. A gateway before 0.4.0 confirms nothing.
+    let batches = ids.chunks(BATCH_READS_MAX).map(|ids| async move {
+        let mut found = reader.balances(ids).await.unwrap_or_default();
+        found.resize(ids.len(), None);
+        found
+    });
+    let first = stream::iter(batches).buffered(batches::CONCURRENT).concat().await;
     let began = Instant::now();
-    let reading = (0..).zip(expected).map(|(account, expected)| async move {
-        let id = intents.account(account);
+    let reading = ids.iter().zip(first).zip(expected).map(|((&id, first), expected)| async move {
+        if first == Some(*expected) {
+            return first;
+        }
         loop {
             let balance = reader.balance(id).await;
             let is_there = balance.as_ref().is_ok_and(|has| has.as_ref() == Some(expected));
@@ -384,6 +382,7 @@ pub(super) struct Reader {
     postings: MethodHead,
     batch: MethodHead,
     account: MethodHead,
+    reads: MethodHead,
     audit: MethodHead,
     envelope: MethodHead,
     charge: MethodHead,
@@ -401,6 +400,7 @@ impl Reader {
             postings: MethodHead::new(gate, "/paycore.v1.Payments/ListPostings")?,
             batch: MethodHead::new(gate, "/paycore.v1.Payments/BatchListPostings")?,
             account: MethodHead::new(gate, "/paycore.v1.Payments/GetAccount")?,
+            reads: MethodHead::new(gate, BATCH_PATH)?,
             audit: MethodHead::new(gate, "/paycore.v1.Admin/Audit")?,
             envelope: MethodHead::new(gate, ENVELOPE_PATH)?,
             charge: MethodHead::new(gate, "/paycore.v1.Charges/GetCharge")?,
@@ -440,7 +440,19 @@ impl Reader {
     pub(super) async fn balance(&self, id: AccountId) -> anyhow::Result<Option<i64>> {
         let question = v1::GetAccountRequest { name: id.to_string(), stale_ok: false };
         let answer: Option<AccountAnswer> = self.ask(&self.account, &question).await?;
-        Ok(answer.map(|answer| answer.posted.map_or(0, |money| money.units_minor)))
+        Ok(answer.map(|answer| answer.posted.units_minor))
+    }
+
+    /// Reads balances in one batch. One that could not be read is `None`.
+    pub(super) async fn balances(&self, ids: &[AccountId]) -> anyhow::Result<Vec<Option<i64>>> {
+        let reads = ids.iter().map(|id| {
+            let question = v1::GetAccountRequest { name: id.to_string(), stale_ok: false };
+            v1::Read { query: Some(v1::read::Query::GetAccount(question)) }
+        });
+        let batch = v1::SubmitBatchRequest { reads: reads.collect(), requests: Vec::new() };
+        let BatchResults { results } = self.ask(&self.reads, &batch).await?.unwrap_or_default();
+        ensure!(results.len() == ids.len(), "wrong number of results");
+        Ok(results.into_iter().map(|result| Some(result.account?.posted.units_minor)).collect())
     }
 
     pub(super) async fn envelope(&self, id: EnvelopeId) -> anyhow::Result<Option<v1::Envelope>> {

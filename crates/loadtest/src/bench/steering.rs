@@ -5,7 +5,7 @@
 //! been due in it are skipped, as is any backlog when the rate changes. A steered run's numbers are
 //! therefore not comparable, and its summary notes that.
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::rhythm::RateSchedule;
 
@@ -18,7 +18,7 @@ const PERCENT_MAX: u64 = 400;
 /// not count as latency.
 const LOOK_AFTER_NS: u64 = 10_000_000;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(super) enum Press {
     /// Kill the leader of shard 0.
@@ -32,7 +32,7 @@ pub(super) enum Press {
 }
 
 /// The record of a key press.
-#[derive(Clone, Copy, Debug, Serialize)]
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(super) struct Steered {
     /// Milliseconds after the start of the run.
     at_ms: u64,
@@ -79,6 +79,11 @@ impl Steering {
             return now.saturating_add(LOOK_AFTER_NS);
         }
         self.rhythm.as_ref().unwrap_or(planned).start(n)
+    }
+
+    /// The number of requests that start before a time. `None` during a pause.
+    pub(super) fn due_by(&self, planned: &RateSchedule, ns: u64) -> Option<u64> {
+        (!self.is_paused).then(|| self.rhythm.as_ref().unwrap_or(planned).due_by(ns))
     }
 
     pub(super) const fn is_paused(&self) -> bool {

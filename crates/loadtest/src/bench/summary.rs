@@ -1,47 +1,69 @@
 //! `summary.json`: a run's measurements and verdict.
 
+pub(super) mod merge;
+
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use hdrhistogram::Histogram;
 use ledger::Currency;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::args::flag;
 use super::baseline::{Baseline, Comparison};
 use super::books::Conserved;
 use super::chaos::{Fault, InjectedFault};
+use super::config::Mix;
 use super::load::Load;
 use super::mass::MassReport;
 use super::plan::{Plan, Target, Until};
 use super::rhythm::Part;
-use super::rush::Expiry;
+use super::rush::{Expiry, Rush};
+use super::slo::Objective;
 use super::stages::StageLatency;
 use super::steering::{self, Steered};
 use super::tally::{Slow, per_second};
 use super::usage::Usage;
 use super::watch::{Leader, Seen, ms};
+use super::work::Work;
 use crate::verify::Verdict;
+use app::exit::Failure;
 use app::output::{Paint, Show, money};
 
 const SCHEMA: u32 = 1;
 
-/// Fields may be added, but never renamed.
-#[derive(Clone, Debug, Default, Serialize)]
+/// A run has kept up if it ends within this time of its plan, and leaves out at most one request in
+/// [`LEFT_OUT_ONE_IN`]. Even an idle cluster misses those that are due in the last moment.
+const OVERRUN_MAX_MS: u64 = 1_000;
+const LEFT_OUT_ONE_IN: u64 = 100;
+
+/// Fields may be added, but never renamed. Only those that can be merged are read back.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
 pub(super) struct Summary {
     schema: u32,
     workload: String,
     seed: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    mix: Option<Mix>,
+    /// The directories of the runs that were merged into this one.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    generators: Vec<String>,
+    /// When the load started, as Unix time.
+    pub(super) started_ms: u64,
     duration_s: f64,
     /// The planned duration. Absent with `--count`.
     #[serde(skip_serializing_if = "Option::is_none")]
     planned_s: Option<f64>,
+    /// How long after its planned end an open loop got its last answer.
+    overrun_ms: u64,
     nodes: Option<u8>,
     shards: u16,
     /// The number of groups at the start.
     groups: Option<u16>,
     node_threads: Option<u16>,
     gateway_threads: Option<u16>,
+    generator_threads: usize,
     batch: usize,
     connections: usize,
     inflight: usize,
@@ -50,9 +72,14 @@ pub(super) struct Summary {
     keys: String,
     hot_percent: u8,
     /// `open` or `closed`.
-    r#loop: &'static str,
+    r#loop: String,
     rate: Option<u64>,
+    #[serde(skip_deserializing)]
     sync: Option<&'static str>,
+    /// Requests that were due: `requests` and `unsent`.
+    offered: u64,
+    /// Requests that still waited in the generator at the end. No latency includes them.
+    pub(super) unsent: u64,
     /// Each request ended as posted, rejected, not done or unknown.
     requests: u64,
     /// All attempts, including retries and those without a response.
@@ -72,19 +99,24 @@ pub(super) struct Summary {
     /// The latency of requests that no fault delayed. Absent without faults.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) latency_us_calm: Option<Latency>,
+    /// The number of requests that no fault delayed.
+    calm_requests: u64,
+    /// The latency of envelope views that no fault delayed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) latency_us_views: Option<Latency>,
     /// The run's phases, if it has several. Those of a mass event exclude requests that a fault
     /// delayed.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     phases: Vec<Phase>,
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none", skip_deserializing)]
     pub(super) mass_event: Option<MassReport>,
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none", skip_deserializing)]
     flood: Option<Flood>,
     /// Latency by stage, from the metrics of a cluster that the run started.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(skip_serializing_if = "Vec::is_empty", skip_deserializing)]
     stages: Vec<StageLatency>,
     /// The nodes' waits of over 250 ms, by cause.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(skip_serializing_if = "Vec::is_empty", skip_deserializing)]
     stalls: Vec<StageLatency>,
     /// The slowest requests, slowest first.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -94,9 +126,15 @@ pub(super) struct Summary {
     /// Envelopes sent.
     #[serde(skip_serializing_if = "Option::is_none")]
     envelopes: Option<u64>,
+    /// Those of them that were sent after the clock started.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    envelopes_timed: Option<u64>,
     /// Envelope reads.
     #[serde(skip_serializing_if = "Option::is_none")]
     views: Option<u64>,
+    /// Views that were due, and failed or were never sent.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    views_unanswered: Option<u64>,
     /// The histogram of share sizes, in tenths of the mean share.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) share_sizes: Vec<u64>,
@@ -107,16 +145,24 @@ pub(super) struct Summary {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) expiry: Option<Expiry>,
     /// Where the money of the whole cluster was at the end, by currency.
+    #[serde(skip_deserializing)]
     pub(super) conservation: Vec<Conserved>,
     /// The number of checkouts, offers, repayments or wallet operations by final state.
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    #[serde(skip_serializing_if = "BTreeMap::is_empty", skip_deserializing)]
     ended: BTreeMap<&'static str, u64>,
     rss_bytes_max: BTreeMap<String, u64>,
     disk_bytes: BTreeMap<String, u64>,
     cpu_s: BTreeMap<String, f64>,
+    #[serde(skip_serializing_if = "Option::is_none", skip_deserializing)]
+    node_work: Option<Work>,
+    /// The traffic of the whole machine, if the run started the cluster.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    loopback_bytes: Option<u64>,
     checkpoints: Option<u64>,
     history_indexed: Option<u64>,
+    #[serde(skip_deserializing)]
     leaders: Vec<Leader>,
+    #[serde(skip_deserializing)]
     faults: Vec<InjectedFault>,
     /// From a leader kill to the next success on its shard. Absent unless there was a kill, and a success after each.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -125,8 +171,15 @@ pub(super) struct Summary {
     /// plan.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) steered: Vec<Steered>,
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none", skip_deserializing)]
     baseline: Option<Comparison>,
+    /// The ways in which the offered load was not served.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) shortfalls: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    slo: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    slo_missed: Vec<String>,
     pub(super) verdict: Verdict,
     #[serde(skip)]
     calm: Latency,
@@ -144,20 +197,22 @@ struct Flood {
     during_p99_percent: Option<u64>,
 }
 
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 struct Phase {
-    name: &'static str,
+    name: String,
     /// The start, in milliseconds after the start of the run.
     at_ms: u64,
     /// The scheduled requests per second.
     rate: u64,
     /// Requests that had a final outcome.
     ended: u64,
+    /// Requests that were due in it, and never sent.
+    unsent: u64,
     latency_us: Latency,
 }
 
 /// Percentiles of the time from a request's scheduled start to its final outcome, in microseconds.
-#[derive(Clone, Copy, Debug, Default, Serialize)]
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Latency {
     pub(super) p50: u64,
     pub(super) p90: u64,
@@ -171,6 +226,7 @@ pub(super) struct Latency {
 pub(super) struct Cost {
     pub(super) usage: BTreeMap<String, Usage>,
     pub(super) disk_bytes: BTreeMap<String, u64>,
+    pub(super) loopback_bytes: Option<u64>,
 }
 
 impl Cost {
@@ -178,8 +234,10 @@ impl Cost {
         self.usage.iter().map(|(name, usage)| (name.clone(), of(usage))).collect()
     }
 
-    /// Subtracts the CPU time of an earlier sample. Peak memory remains the all-time peak.
+    /// Subtracts the CPU time and traffic of an earlier sample. Memory remains the all-time peak.
     pub(super) fn since(mut self, before: &Self) -> Self {
+        self.loopback_bytes =
+            self.loopback_bytes.and_then(|now| now.checked_sub(before.loopback_bytes?));
         for (name, usage) in &mut self.usage {
             let earlier = before.usage.get(name).copied().unwrap_or_default();
             usage.cpu_ms = usage.cpu_ms.saturating_sub(earlier.cpu_ms);
@@ -192,23 +250,17 @@ impl Cost {
 pub(super) const LOADER: &str = "bench";
 
 impl Summary {
-    /// Builds the summary. The verdict is added later.
-    pub(super) fn of(plan: &Plan, load: &Load, cost: &Cost, seen: &Seen) -> Self {
-        let (requests, tally) = (load.count(), &load.tally);
+    fn planned(plan: &Plan) -> Self {
         let spawned = match &plan.target {
             Target::Spawn { nodes, .. } => Some(*nodes),
             Target::Cluster { .. } => None,
         };
-        let length = Duration::from_nanos(tally.ended_at);
-        let length_ms = u64::try_from(length.as_millis()).unwrap_or(u64::MAX);
-        let mut rss_bytes_max = cost.by_process(|usage| usage.rss_max);
-        rss_bytes_max.remove(LOADER);
-        let cpu_s = cost.by_process(|usage| usage.cpu_ms).into_iter();
         Self {
             schema: SCHEMA,
             workload: flag(&plan.workload),
             seed: plan.seed,
-            duration_s: length.as_secs_f64(),
+            mix: Mix::of(plan),
+            generator_threads: plan.generator_threads,
             planned_s: match plan.until {
                 Until::Time(planned) => Some(planned.as_secs_f64()),
                 Until::Count(_) => None,
@@ -225,11 +277,34 @@ impl Summary {
             door: flag(&plan.api),
             keys: flag(&plan.keys),
             hot_percent: plan.hot,
-            r#loop: if plan.is_open_loop() { "open" } else { "closed" },
+            r#loop: if plan.is_open_loop() { "open" } else { "closed" }.to_owned(),
             rate: plan.rate,
             // An existing cluster's sync setting is unknown. Nodes that the run starts sync every
             // append.
             sync: spawned.map(|_| "fdatasync"),
+            ..Self::default()
+        }
+    }
+
+    /// Builds the summary. The verdict is added later.
+    pub(super) fn of(plan: &Plan, load: &Load, cost: &Cost, seen: &Seen) -> Self {
+        let (requests, tally) = (load.requests(), &load.tally);
+        let planned = Self::planned(plan);
+        let length = Duration::from_nanos(tally.ended_at);
+        let length_ms = u64::try_from(length.as_millis()).unwrap_or(u64::MAX);
+        let mut rss_bytes_max = cost.by_process(|usage| usage.rss_max);
+        rss_bytes_max.remove(LOADER);
+        let cpu_s = cost.by_process(|usage| usage.cpu_ms).into_iter();
+        Self {
+            overrun_ms: match plan.until {
+                Until::Time(planned) if plan.is_open_loop() && plan.mass.is_none() => {
+                    u64::try_from(length.saturating_sub(planned).as_millis()).unwrap_or(u64::MAX)
+                }
+                Until::Time(_) | Until::Count(_) => 0,
+            },
+            duration_s: length.as_secs_f64(),
+            offered: tally.offered,
+            unsent: tally.offered.saturating_sub(requests),
             requests,
             attempts: tally.attempts,
             posted: tally.posted,
@@ -241,8 +316,7 @@ impl Summary {
             posted_per_s: per_second(tally.posted, length_ms),
             attempts_per_s: per_second(tally.attempts, length_ms),
             latency_us: Latency::of(&tally.latency),
-            latency_us_beside: (!tally.latency_beside.is_empty())
-                .then(|| Latency::of(&tally.latency_beside)),
+            latency_us_beside: Latency::of_any(&tally.latency_beside),
             pause_max_us: tally.pause_max_us,
             slowest: tally.slowest.clone(),
             phases: phases(plan, load),
@@ -253,12 +327,15 @@ impl Summary {
             cpu_s: cpu_s
                 .map(|(name, ms)| (name, Duration::from_millis(ms).as_secs_f64()))
                 .collect(),
-            checkpoints: spawned.map(|_| seen.checkpoints),
+            checkpoints: planned.nodes.map(|_| seen.checkpoints),
+            node_work: seen.histograms.work(),
+            loopback_bytes: cost.loopback_bytes,
+            calm_requests: tally.latency_calm.len(),
             history_indexed: seen.history_indexed,
             leaders: seen.leaders.clone(),
             calm: Latency::of(&tally.latency_calm),
             failovers: load.failovers.times_us(),
-            ..Self::default()
+            ..planned
         }
     }
 
@@ -271,9 +348,52 @@ impl Summary {
         self
     }
 
-    pub(super) fn of_rush(mut self, envelopes: u64, views: u64) -> Self {
-        (self.envelopes, self.views) = (Some(envelopes), Some(views));
+    pub(super) fn of_rush(mut self, rush: Rush, load: &Load) -> Self {
+        let (views, due) =
+            (load.envelopes.views().facts, self.posted.saturating_mul(rush.views.into()));
+        (self.envelopes, self.envelopes_timed) = Some(load.envelopes.counts()).unzip();
+        (self.views, self.views_unanswered) = (Some(views), Some(due.saturating_sub(views)));
+        self.latency_us_views = Latency::of_any(&load.tally.latency_views);
         self
+    }
+
+    /// Notes the objectives that were missed, and the load that was not served.
+    pub(super) fn judged(mut self, slo: &[Objective]) -> Self {
+        self.slo = slo.iter().map(Objective::to_string).collect();
+        self.slo_missed = slo.iter().filter_map(|objective| objective.missed(&self)).collect();
+        let unanswered = self.views_unanswered.unwrap_or(0);
+        let views = self.views.unwrap_or(0).saturating_add(unanswered);
+        let left_out = [
+            (self.unsent, self.offered, "offered requests were never sent"),
+            (self.not_done, self.offered, "offered requests failed"),
+            (unanswered, views, "views were not answered"),
+        ];
+        self.shortfalls = left_out
+            .into_iter()
+            .filter(|(count, of, _)| *count > of.div_ceil(LEFT_OUT_ONE_IN))
+            .map(|(count, of, what)| format!("{count} of {of} {what}"))
+            .collect();
+        if self.overrun_ms > OVERRUN_MAX_MS {
+            self.shortfalls
+                .push(format!("the last answer came {} ms after the end", self.overrun_ms));
+        }
+        if self.posted == 0 {
+            self.shortfalls.push("nothing was posted".to_owned());
+        }
+        self
+    }
+
+    /// The command's result. A failed verdict takes precedence over a missed objective.
+    pub(super) fn conclude(&self) -> Result<(), Failure> {
+        crate::verify::conclude(&self.verdict)?;
+        if self.slo_missed.is_empty() {
+            return Ok(());
+        }
+        Err(Failure::slo_missed(self.slo_missed.join("; ")))
+    }
+
+    fn length(&self) -> Duration {
+        Duration::try_from_secs_f64(self.duration_s).unwrap_or_default()
     }
 
     pub(super) fn of_flow(mut self, ended: BTreeMap<&'static str, u64>) -> Self {
@@ -322,25 +442,33 @@ impl Summary {
 
 fn phases(plan: &Plan, load: &Load) -> Vec<Phase> {
     let (_, parts @ [_, _, ..]) = load.evening() else { return Vec::new() };
+    // Requests are sent in order, so the unsent ones are the last. Steering renumbers them.
+    let offered = if load.steering.steered().is_empty() { load.tally.offered } else { 0 };
+    let ends = parts.iter().skip(1).map(|next| next.first.min(offered)).chain([offered]);
     let parts = parts.iter().zip(if plan.mass.is_some() {
         &load.tally.calm_parts
     } else {
         &load.tally.parts
     });
-    let phase = |(part, latency): (&Part, &Histogram<u64>)| Phase {
-        name: part.name,
+    let phase = |((part, latency), end): ((&Part, &Histogram<u64>), u64)| Phase {
+        name: part.name.to_owned(),
         at_ms: part.begins / 1_000_000,
         rate: part.rate,
+        unsent: end.saturating_sub(part.first.max(load.requests())),
         ended: latency.len(),
         latency_us: Latency::of(latency),
     };
-    parts.map(phase).collect()
+    parts.zip(ends).map(phase).collect()
 }
 
 impl Latency {
     pub(super) fn of(latency: &Histogram<u64>) -> Self {
         let at = |quantile| latency.value_at_quantile(quantile);
         Self { p50: at(0.5), p90: at(0.9), p99: at(0.99), p999: at(0.999), max: latency.max() }
+    }
+
+    fn of_any(latency: &Histogram<u64>) -> Option<Self> {
+        (!latency.is_empty()).then(|| Self::of(latency))
     }
 
     /// Exact percentiles by nearest rank. `None` if there are no values.
@@ -355,6 +483,9 @@ impl Latency {
     }
 
     pub(super) fn text(&self) -> String {
+        if self.max == 0 {
+            return "no answers".to_owned();
+        }
         let [p50, p90, p99, p999, max] =
             [self.p50, self.p90, self.p99, self.p999, self.max].map(ms);
         format!("p50 {p50}  p90 {p90}  p99 {p99}  p99.9 {p999}  max {max} ms")
@@ -383,6 +514,27 @@ impl Summary {
         let known =
             counts.into_iter().filter_map(|(name, count)| Some(format!("{name} {}", count?)));
         format!("cluster    {}", known.collect::<Vec<_>>().join(", "))
+    }
+
+    /// A line for each part of the load that is measured apart.
+    fn latency_lines(&self) -> Vec<String> {
+        let mut lines = Vec::new();
+        if self.rate.is_some() {
+            lines.push(format!("offered    {:>12}  {} never sent", self.offered, self.unsent));
+        }
+        lines.extend(self.latency_us_beside.map(|it| format!("not hot    {}", it.text())));
+        if let Some(calm) = self.latency_us_calm {
+            lines.push(format!("no faults  {}  ({} requests)", calm.text(), self.calm_requests));
+        }
+        lines.extend(self.latency_us_views.map(|it| format!("views      {}", it.text())));
+        for Phase { name, rate, ended, unsent, latency_us, .. } in &self.phases {
+            let unsent = if *unsent > 0 { format!("  {unsent} never sent") } else { String::new() };
+            lines.push(format!(
+                "{name:<10} {ended:>12}  {rate:>9}/s  {}{unsent}",
+                latency_us.text()
+            ));
+        }
+        lines
     }
 
     /// A line for each fault, and one for the failovers.
@@ -424,15 +576,7 @@ impl Show for Summary {
             format!("pause      at most {} ms on any shard", ms(self.pause_max_us)),
         ];
         lines.extend(self.stalls.iter().map(|stall| format!("stall      {}", stall.text())));
-        if let Some(beside) = self.latency_us_beside {
-            lines.push(format!("not hot    {}", beside.text()));
-        }
-        if let Some(calm) = self.latency_us_calm {
-            lines.push(format!("no faults  {}", calm.text()));
-        }
-        for Phase { name, rate, ended, latency_us, .. } in &self.phases {
-            lines.push(format!("{name:<10} {ended:>12}  {rate:>9}/s  {}", latency_us.text()));
-        }
+        lines.extend(self.latency_lines());
         lines.extend(self.flood.map(Flood::text));
         lines.extend(self.mass_event.iter().flat_map(MassReport::lines));
         if let (Some(envelopes), Some(views)) = (self.envelopes, self.views) {
@@ -472,6 +616,7 @@ impl Show for Summary {
             };
             lines.push(painted);
         }
+        lines.extend(self.shortfalls.iter().map(|why| paint.bad(&format!("NOT SUSTAINED: {why}"))));
         lines.join("\n")
     }
 }

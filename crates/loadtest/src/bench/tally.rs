@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use hdrhistogram::Histogram;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::trace::TraceId;
 
@@ -14,11 +14,13 @@ use super::trace::TraceId;
 const LATENCY_MAX_US: u64 = 3_600_000_000;
 
 /// The number of slowest requests to report.
-const SLOWEST: usize = 10;
+pub(super) const SLOWEST: usize = 10;
 
 /// Counters and latencies, in total and per second.
 #[derive(Debug)]
 pub(super) struct Tally {
+    /// Requests that were due at the last tick, whether or not they were sent.
+    pub(super) offered: u64,
     /// Completed attempts, including failed ones.
     pub(super) attempts: u64,
     /// Requests that moved money.
@@ -42,6 +44,8 @@ pub(super) struct Tally {
     pub(super) latency_flood: Histogram<u64>,
     /// The latency of requests that no fault delayed.
     pub(super) latency_calm: Histogram<u64>,
+    /// The latency of envelope views that no fault delayed.
+    pub(super) latency_views: Histogram<u64>,
     /// The latency in each phase of an open loop.
     pub(super) parts: Vec<Histogram<u64>>,
     /// The latency in each phase, of requests that no fault delayed.
@@ -57,7 +61,7 @@ pub(super) struct Tally {
     now_latency: Histogram<u64>,
 }
 
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Slow {
     /// Its number, from which the request and its key can be regenerated with `run.json`.
     pub(super) request: u64,
@@ -66,16 +70,17 @@ pub(super) struct Slow {
     /// From the scheduled start to the final outcome.
     pub(super) took_us: u64,
     /// The trace of the last attempt, if frames were traced.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(skip_deserializing, skip_serializing_if = "Option::is_none")]
     pub(super) trace: Option<TraceId>,
 }
 
 /// One second of a run.
-#[derive(Clone, Copy, Debug, Default, Serialize)]
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Second {
     /// The end of the interval, in milliseconds after the start of the run.
     pub(super) at_ms: u64,
     pub(super) length_ms: u64,
+    pub(super) offered: u64,
     pub(super) attempts: u64,
     pub(super) posted: u64,
     pub(super) rejected: u64,
@@ -100,11 +105,8 @@ pub(super) struct Took {
 impl Tally {
     /// `parts` is the number of phases.
     pub(super) fn new(parts: usize) -> Self {
-        let histogram = |digits| {
-            Histogram::new_with_bounds(1, LATENCY_MAX_US, digits)
-                .expect("bounds and digits are allowed")
-        };
         Self {
+            offered: 0,
             attempts: 0,
             posted: 0,
             retries: 0,
@@ -116,6 +118,7 @@ impl Tally {
             latency_beside: histogram(3),
             latency_flood: histogram(3),
             latency_calm: histogram(3),
+            latency_views: histogram(3),
             parts: vec![histogram(3); parts],
             calm_parts: vec![histogram(3); parts],
             slowest: Vec::with_capacity(SLOWEST.saturating_add(1)),
@@ -197,6 +200,7 @@ impl Tally {
         let second = Second {
             at_ms: now_ms,
             length_ms: now_ms.saturating_sub(before),
+            offered: self.offered.saturating_sub(sum(|second| second.offered, &self.seconds)),
             attempts: self.attempts.saturating_sub(sum(|second| second.attempts, &self.seconds)),
             posted: self.posted.saturating_sub(sum(|second| second.posted, &self.seconds)),
             p50_us: self.now_latency.value_at_quantile(0.5),
@@ -209,6 +213,10 @@ impl Tally {
         self.seconds.push(second);
         second
     }
+}
+
+pub(super) fn histogram(digits: u8) -> Histogram<u64> {
+    Histogram::new_with_bounds(1, LATENCY_MAX_US, digits).expect("bounds and digits are allowed")
 }
 
 fn count(codes: &mut BTreeMap<String, u64>, code: &str) {

@@ -14,7 +14,7 @@ use super::keys::KEY_BYTES;
 
 pub(super) const CURRENCY: &str = "CNY";
 
-const ID_DIGITS: usize = 32;
+pub(super) const ID_DIGITS: usize = 32;
 
 /// Amounts from this value on take two bytes.
 const SHORT_AMOUNT_END: u64 = 128;
@@ -116,7 +116,7 @@ impl Template {
     }
 }
 
-fn put_digits(id: u128, to: &mut Vec<u8>) {
+pub(super) fn put_digits(id: u128, to: &mut Vec<u8>) {
     let mut digits = [0; ID_DIGITS];
     Uuid::from_u128(id).simple().encode_lower(&mut digits);
     to.extend_from_slice(&digits);
@@ -165,7 +165,7 @@ impl EncodedClaim {
 }
 
 /// The bytes before and after `field`.
-fn cut<'a>(model: &'a [u8], field: &[u8]) -> (Vec<u8>, &'a [u8]) {
+pub(super) fn cut<'a>(model: &'a [u8], field: &[u8]) -> (Vec<u8>, &'a [u8]) {
     let at = model.windows(field.len()).position(|window| window == field);
     let (before, rest) = model.split_at(at.expect("the model has the field"));
     (before.to_vec(), rest.strip_prefix(field).expect("the field starts here"))

@@ -4,17 +4,23 @@
 mod fake_gateway;
 
 use std::path::Path;
+use std::time::Duration;
 
 use fake_gateway::{FakeGateway, PlantedBug};
 use tokio::task::LocalSet;
 
-use super::args::{Api, KeyOrder, Workload};
+use super::args::{Api, KeyOrder, ViewApi, Workload};
 use super::files::Files;
 use super::gate::GatewayAddress;
 use super::plan::{Plan, Target, Until};
 use super::run::Stage;
 use super::summary::Summary;
-use app::output::{Color, Format, Screen, Streams};
+use app::output::{Color, Format, Screen, Show, Streams};
+
+fn screen() -> Screen {
+    let streams = Streams { out_is_tty: false, err_is_tty: false, no_color: true };
+    Screen::new(Format::Table, Color::Never, true, streams)
+}
 
 fn plan(address: &str) -> Plan {
     Plan {
@@ -37,6 +43,10 @@ fn plan(address: &str) -> Plan {
         rush: None,
         flow: None,
         api: Api::Session,
+        view_api: ViewApi::Unary,
+        generator_threads: 2,
+        start_at: None,
+        slo: Vec::new(),
         keys: KeyOrder::Ordered,
         is_traced: false,
         chaos: Vec::new(),
@@ -56,8 +66,7 @@ fn run(
     let gateway = FakeGateway::open(lie);
     let mut plan = plan(gateway.address());
     change(&mut plan);
-    let streams = Streams { out_is_tty: false, err_is_tty: false, no_color: true };
-    let screen = Screen::new(Format::Table, Color::Never, true, streams);
+    let screen = screen();
     let stage =
         Stage { plan: &plan, files: &files, screen, program: Path::new("unused"), baseline: None };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
@@ -223,4 +232,45 @@ fn an_account_that_is_gone_is_seen_and_its_lines_are_not_called_lost() {
 #[test]
 fn books_that_do_not_add_up_by_their_own_audit_are_seen() {
     assert_eq!(verdict_of(PlantedBug::BadBooks)["broken_books"], 1);
+}
+
+#[test]
+fn an_overloaded_run_counts_what_it_never_sent() {
+    let (summary, json, _dir) = run(PlantedBug::None, |plan| {
+        plan.until = Until::Time(Duration::from_millis(400));
+        (plan.rate, plan.surge, plan.batch) = (Some(1_000), Some(100_000_000), 1);
+    });
+    assert_eq!(json["offered"], 30_000_100);
+    assert_eq!(json["requests"], 30_000_100 - summary.unsent);
+    let text = summary.text(screen().paint());
+    for wanted in ["no answers  50 never sent", "NOT SUSTAINED", "SKIP  no refused request"] {
+        assert!(text.contains(wanted), "{wanted}: {text}");
+    }
+}
+
+#[test]
+fn merged_runs_add_up_and_fail_if_one_of_them_does() {
+    let runs = [PlantedBug::None, PlantedBug::BadBooks].map(|bug| run(bug, |_| {}));
+    let out = tempfile::tempdir().unwrap();
+    let merge = |starts: [u64; 2]| {
+        let checked = runs.iter().zip(starts).map(|((summary, _, dir), started_ms)| {
+            let (mut summary, files) = (summary.clone(), Files::open(dir.path()).unwrap());
+            summary.started_ms = started_ms;
+            files.write_json("summary.json", &summary).unwrap();
+            (files.clone(), crate::verify::check(&files).unwrap())
+        });
+        let merged = super::summary::merge::write(checked.collect(), Some(out.path()));
+        merged.and_then(|(summary, _)| summary.conclude()).unwrap_err()
+    };
+    assert!(merge([0, 0]).message().contains("name each run once"));
+    assert!(merge([3_600_000, 0]).message().contains("did not run at the same time"));
+    assert!(merge([0, 1]).message().contains("violated"));
+
+    let merged: serde_json::Value =
+        Files::open(out.path()).unwrap().read_json("summary.json").unwrap();
+    assert_eq!(merged["posted"], 10_000);
+    assert_eq!(merged["verdict"]["checks"][0]["facts"], 10_000);
+    assert_eq!(merged["verdict"]["ok"], false);
+    let slowest = runs.iter().map(|(summary, ..)| summary.latency_us.max).max();
+    assert_eq!(merged["latency_us"]["max"].as_u64(), slowest);
 }

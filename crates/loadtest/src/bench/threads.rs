@@ -1,4 +1,4 @@
-//! The worker threads of the processes that a run starts.
+//! The threads of the load generator, and of the processes that a run starts.
 
 use std::num::NonZeroUsize;
 
@@ -16,13 +16,21 @@ pub(super) struct Threads {
 impl Threads {
     /// The flags' values, or else an equal share of this machine's cores.
     pub(super) fn of(args: &Args, nodes: u8) -> Self {
-        let cores = std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
-        let each = share(cores, nodes);
+        let each = share(cores(), nodes);
         Self {
             node: args.node_threads.unwrap_or(each),
             gateway: args.gateway_threads.unwrap_or(each),
         }
     }
+}
+
+/// The generator's threads share one scheduler, so the default stays small.
+pub(super) fn of_generator(args: &Args) -> usize {
+    args.generator_threads.map_or((cores() / 4).clamp(1, 4), usize::from)
+}
+
+fn cores() -> usize {
+    std::thread::available_parallelism().map_or(1, NonZeroUsize::get)
 }
 
 fn share(cores: usize, nodes: u8) -> u16 {

@@ -25,16 +25,16 @@ pub(super) trait Caller {
 
 /// Makes calls until the run ends.
 pub(super) async fn run(load: SharedLoad, traffic: Traffic, mut caller: impl Caller) {
-    let clock = load.borrow().clock;
+    let clock = load.lock().clock;
     loop {
-        let turn = load.borrow_mut().take_for(traffic);
+        let turn = load.lock().take_for(traffic);
         match turn {
             Ok(item) => {
                 clock.sleep_until_later(item.start).await;
-                let transfer = load.borrow().transfer(item.n);
+                let transfer = load.lock().transfer(item.n);
                 let heard = caller.call(&transfer).await;
                 let failed = matches!(heard, AttemptResult::Failed { .. });
-                load.borrow_mut().answered(item, &heard, clock.now());
+                load.lock().answered(item, &heard, clock.now());
                 if failed {
                     // Back off from a gateway that refuses or is down.
                     tokio::time::sleep(RECONNECT_AFTER).await;
@@ -42,7 +42,7 @@ pub(super) async fn run(load: SharedLoad, traffic: Traffic, mut caller: impl Cal
             }
             Err(Turn::Wait(then)) => clock.sleep_until(then).await,
             Err(Turn::Send | Turn::Over) => {
-                if load.borrow_mut().is_over() {
+                if load.lock().is_over() {
                     return;
                 }
                 // Other callers still have open requests, which may be handed back for a retry.
@@ -52,7 +52,7 @@ pub(super) async fn run(load: SharedLoad, traffic: Traffic, mut caller: impl Cal
     }
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct GrpcCaller {
     lane: Rc<Lane>,
     method: Rc<MethodHead>,

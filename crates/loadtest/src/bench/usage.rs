@@ -1,4 +1,4 @@
-//! The CPU time and memory that a process has used.
+//! The CPU time and memory that a process has used, and the traffic between local processes.
 
 /// The unit of CPU times in `/proc`: `USER_HZ` is 100 on all current Linux systems.
 const TICK_MS: u64 = 10;
@@ -30,6 +30,13 @@ impl Usage {
             rss_max: self.rss_max.max(other.rss_max),
         }
     }
+}
+
+/// The bytes that all processes of this machine have sent over loopback, with their headers.
+pub(super) fn loopback_bytes() -> Option<u64> {
+    let devices = std::fs::read_to_string("/proc/net/dev").ok()?;
+    let counters = devices.lines().find_map(|line| line.trim_start().strip_prefix("lo:"))?;
+    counters.split_whitespace().next()?.parse().ok()
 }
 
 /// User plus system time, from fields 14 and 15. Field 2 is the name, which may contain anything,

@@ -89,9 +89,8 @@ pub(super) async fn seconds(
     every.tick().await;
     loop {
         every.tick().await;
-        let mut load = load.borrow_mut();
-        let now_ms = load.clock.now_ms();
-        let second = load.tally.tick(now_ms);
+        let mut load = load.lock();
+        let second = load.tick();
         let seen = seen.borrow();
         let line = line(&second, load.open(), seen.leaders.last().map(|leader| leader.node));
         match &mut live {

@@ -17,26 +17,39 @@ use super::once::Once;
 use super::shares::Shares;
 use super::transfer_index::TransferIndex;
 use super::verdict::{Check, Verdict};
-use crate::bench::{Files, RunRecord};
+use crate::bench::{Files, RunRecord, merge};
 use app::Invocation;
 use app::exit;
 use app::output::{Paint, Show};
 
 /// Verify a saved bench run offline
 ///
-/// Checks that no payment was lost or doubled and that the books balance.
+/// Checks that no payment was lost or doubled and that the books balance. Given the runs of several generators on one
+/// cluster, it merges them into one report and one verdict.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore verify last")]
 pub struct Args {
     /// Run directory, or `last` for the latest run started from the current directory
     dir: PathBuf,
+    /// Runs of other generators that loaded the same cluster at the same time
+    others: Vec<PathBuf>,
+    /// Directory for the merged report [default: a new directory under `runs`]
+    #[arg(long, value_name = "DIR", requires = "others")]
+    out: Option<PathBuf>,
 }
 
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), exit::Failure> {
-    let files = Files::open(&args.dir)?;
     let crashed =
         |why: anyhow::Error| exit::Failure::verdict(exit::Verdict::Crashed, format!("{why:#}"));
-    let verdict = check(&files).map_err(crashed)?;
+    let checked = |dir: &PathBuf| {
+        let files = Files::open(dir)?;
+        check(&files).map(|verdict| (files, verdict)).map_err(crashed)
+    };
+    if !args.others.is_empty() {
+        let runs = std::iter::once(&args.dir).chain(&args.others).map(checked);
+        return merge(runs.collect::<Result<_, _>>()?, args.out.as_deref(), invocation.screen);
+    }
+    let (files, verdict) = checked(&args.dir)?;
     invocation.screen.show(&Report { run: files.dir(), verdict: &verdict })?;
     conclude(&verdict)
 }

@@ -65,22 +65,23 @@ impl<'a> Shares<'a> {
         let number = u32::try_from(self.emptied.len()).expect("fewer than four billion envelopes");
         let account = self.intents.accounts.saturating_add(number);
         let sender = rush.sender(number, self.intents.accounts);
-        move_money(balances, sender, account, rush.total());
+        move_money(balances, sender, account, rush.total(number));
 
-        let mut rest = rush.total();
+        let mut rest = rush.total(number);
         for (receiver, amount) in envelope.shares.iter().copied() {
             rest = rest.saturating_sub(amount);
             move_money(balances, account, receiver, amount);
             self.share(Claim { envelope: number, receiver }, amount);
         }
         self.whole.looked_at(1);
-        let is_emptied = envelope.shares.len() == usize::from(rush.shares);
+        let is_emptied = envelope.shares.len() == usize::from(rush.shares_of(number));
         if rest != envelope.remaining || is_emptied != (rest == 0) {
-            self.whole.broken(|| format!("envelope {number} of {}: {envelope:?}", rush.total()));
+            self.whole
+                .broken(|| format!("envelope {number} of {}: {envelope:?}", rush.total(number)));
         }
         self.bounded.looked_at(1);
         let are_sound = envelope.shares.iter().all(|(_, amount)| (1..=SHARE_MAX).contains(amount));
-        if !are_sound || envelope.shares.len() > usize::from(rush.shares) {
+        if !are_sound || envelope.shares.len() > usize::from(rush.shares_of(number)) {
             self.bounded.broken(|| format!("envelope {number}: {envelope:?}"));
         }
         balances.stands(account, i128::from(envelope.remaining));

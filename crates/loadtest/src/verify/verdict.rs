@@ -1,24 +1,26 @@
 //! The results of a run's checks.
 
-use serde::Serialize;
+use std::borrow::Cow;
+
+use serde::{Deserialize, Serialize};
 
 /// Maximum examples per check: enough to start an investigation.
 const EXAMPLES_MAX: usize = 10;
 
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Check {
     /// The property that holds if it passes.
-    pub(crate) claim: &'static str,
+    pub(crate) claim: Cow<'static, str>,
     pub(crate) facts: u64,
     pub(crate) violations: u64,
     /// Descriptions of the first few violations.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) examples: Vec<String>,
 }
 
 impl Check {
     pub(crate) fn of(claim: &'static str) -> Self {
-        Self { claim, ..Self::default() }
+        Self { claim: claim.into(), ..Self::default() }
     }
 
     /// Counts checked facts.
@@ -35,7 +37,7 @@ impl Check {
     }
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Verdict {
     /// The difference from the opening total, in minor units.
     pub(crate) imbalance: u64,
@@ -70,6 +72,35 @@ impl Verdict {
         self.checks.push(check);
     }
 
+    /// Adds the verdict on another run's accounts.
+    pub(crate) fn merge(&mut self, other: Self) {
+        for (sum, more) in [
+            (&mut self.imbalance, other.imbalance),
+            (&mut self.lost, other.lost),
+            (&mut self.doubled, other.doubled),
+            (&mut self.wrong, other.wrong),
+            (&mut self.refused_applied, other.refused_applied),
+            (&mut self.unexplained, other.unexplained),
+            (&mut self.negative, other.negative),
+            (&mut self.broken_books, other.broken_books),
+            (&mut self.crashed, other.crashed),
+            (&mut self.undecided, other.undecided),
+        ] {
+            *sum = sum.saturating_add(more);
+        }
+        self.ok &= other.ok;
+        for check in std::mem::take(&mut self.checks).into_iter().chain(other.checks) {
+            let Some(sum) = self.checks.iter_mut().find(|sum| sum.claim == check.claim) else {
+                self.checks.push(check);
+                continue;
+            };
+            sum.looked_at(check.facts);
+            sum.violations = sum.violations.saturating_add(check.violations);
+            sum.examples.extend(check.examples);
+            sum.examples.truncate(EXAMPLES_MAX);
+        }
+    }
+
     /// Whether there is a definite violation.
     pub(crate) const fn is_violated(&self) -> bool {
         self.imbalance > 0
@@ -94,7 +125,9 @@ impl Verdict {
         let mut lines = Vec::new();
         for check in &self.checks {
             let Check { claim, facts, violations, examples } = check;
-            if *violations == 0 {
+            if *violations == 0 && *facts == 0 {
+                lines.push(format!("SKIP  {claim} (nothing to check)"));
+            } else if *violations == 0 {
                 lines.push(format!("PASS  {claim} ({facts} checked)"));
             } else {
                 lines.push(format!("FAIL  {claim}: {violations} of {facts} failed"));

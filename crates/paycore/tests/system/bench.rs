@@ -204,6 +204,27 @@ fn a_ledger_that_pays_a_second_share_is_detected() {
 }
 
 #[test]
+fn the_festival_preset_keeps_its_mix_and_stores_no_late_claim() {
+    let home = tempfile::tempdir().unwrap();
+    let out = home.path().join("run");
+    let dir = out.to_str().unwrap();
+    let load = "bench envelope-rush --preset festival --spawn 1 --shards 2 --groups 2 --accounts 300 \
+                --count 10400 --connections 2 --generator-threads 2 -o json --out";
+    let output = run(home.path(), &load.split(' ').chain([dir]).collect::<Vec<_>>());
+    assert_eq!(output.status.code(), Some(0), "{}", errors(&output));
+
+    let summary: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let number = |path: &str| summary.pointer(path).and_then(Value::as_u64).expect(path);
+    assert_eq!(["/posted", "/rejected/ENVELOPE_EMPTY", "/views"].map(number), [520, 9_880, 5_200]);
+    assert_eq!(facts(&summary, "every claim on an emptied envelope"), 18 * 520);
+    assert_eq!(out.join("told.bin").metadata().unwrap().len(), 2 * 520 * 8);
+    for counter in ["/node_work/entries", "/node_work/lane_batches", "/loopback_bytes"] {
+        assert!(number(counter) > 0, "{counter}");
+    }
+    assert_eq!(run(home.path(), &["verify", dir]).status.code(), Some(0));
+}
+
+#[test]
 fn a_flood_is_measured_apart_and_judged_with_the_other_transfers() {
     let home = tempfile::tempdir().unwrap();
     let out = home.path().join("run");

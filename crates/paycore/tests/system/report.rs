@@ -32,6 +32,8 @@ fn the_report_has_titled_charts_round_ticks_and_readable_units() {
     for unwanted in ["µs", "_us", "minor units", "NaN", "undefined"] {
         assert!(!page.contains(unwanted), "{unwanted}: {page}");
     }
+    let top = ["<strong>OK", "<svg", "<table"].map(|part| page.find(part).expect(part));
+    assert!(top.is_sorted(), "the verdict and a chart come first");
     assert!(page.matches("<svg").count() >= 4);
     assert_eq!(page.matches("</h2><svg").count(), page.matches("<svg").count());
     let ticks: Vec<_> = page.split(r#"class="tick">"#).skip(1).collect();

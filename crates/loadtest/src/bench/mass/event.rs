@@ -122,18 +122,18 @@ impl<'a> MassEvent<'a> {
 
     /// Triggers the event at its time, and keeps the transfers going until it has finished.
     pub(in crate::bench) async fn run(&self, load: &SharedLoad) -> anyhow::Result<()> {
-        let clock = load.borrow().clock;
+        let clock = load.lock().clock;
         clock.sleep_until(self.plan.begins.as_nanos().try_into()?).await;
         let began_ms = clock.now_ms();
-        load.borrow_mut().begin_part("during");
-        load.borrow_mut().is_prolonged = true;
+        load.lock().begin_part("during");
+        load.lock().is_prolonged = true;
         let advanced = tokio::select! {
             advanced = self.advance() => advanced,
             () = self.watch_memory() => unreachable!("runs until it is dropped"),
         };
         self.report.borrow_mut().took_ms = clock.now_ms().saturating_sub(began_ms);
-        load.borrow_mut().begin_part("after");
-        load.borrow_mut().is_prolonged = false;
+        load.lock().begin_part("after");
+        load.lock().is_prolonged = false;
         advanced
     }
 

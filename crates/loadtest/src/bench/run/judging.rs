@@ -1,7 +1,7 @@
 //! Verifies a run: compares the outcomes that callers received with the ledger.
 
 use std::collections::BTreeMap;
-use std::rc::Rc;
+use std::sync::Arc;
 
 use anyhow::Context;
 
@@ -34,7 +34,7 @@ impl Stage<'_> {
         load: &Load,
         scene: &Scene<'_>,
         cluster: Option<&Cluster>,
-        wallets: Option<Rc<Wallets>>,
+        wallets: Option<Arc<Wallets>>,
     ) -> anyhow::Result<Option<flow::Judged>> {
         let Intents { flow, is_wallet, .. } = load.intents;
         let Some(cluster) = cluster.filter(|_| flow.is_some() || is_wallet) else {
@@ -145,7 +145,7 @@ impl Stage<'_> {
     /// With `--no-retries`, a request that certainly had no effect also counts as finished.
     fn all_ended(&self, load: &Load) -> Check {
         let mut answered = Check::of("every request got a final outcome during the run");
-        answered.looked_at(load.count());
+        answered.looked_at(load.requests());
         let not_done = if self.plan.retries { load.tally.not_done } else { 0 };
         answered.violations = load.tally.unknown.saturating_add(not_done);
         answered

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, anyhow, bail, ensure};
 use futures::future::join_all;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use wire::convert::{EnvelopeId, envelope_name};
 use wire::proto::v1;
 use wire::status::Said;
@@ -44,7 +44,7 @@ const OPEN_S: i64 = 2;
 const LOOK_EVERY: Duration = Duration::from_millis(250);
 
 /// The totals of the expired envelopes. Amounts are in minor units.
-#[derive(Clone, Copy, Debug, Default, Serialize)]
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub(in crate::bench) struct Expiry {
     pub(in crate::bench) envelopes: u64,
     /// Claimed before the expiry.

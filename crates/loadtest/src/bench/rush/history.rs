@@ -16,8 +16,8 @@ pub(in crate::bench) fn grab(Claim { envelope, receiver }: Claim) -> Grab {
 pub(in crate::bench) fn sent(rush: Rush, intents: Intents, count: usize) -> BTreeMap<String, Sent> {
     let sent = |envelope| Sent {
         from: name(rush.sender(envelope, intents.accounts)),
-        total: rush.total(),
-        count: rush.shares,
+        total: rush.total(envelope),
+        count: rush.shares_of(envelope),
     };
     (0..).take(count).map(|envelope| (id(envelope), sent(envelope))).collect()
 }
@@ -39,7 +39,7 @@ pub(in crate::bench) fn ended(
             id: id(number),
             from: name(rush.sender(number, intents.accounts)),
             to: account.clone(),
-            amount: rush.total(),
+            amount: rush.total(number),
         });
         journal.extend(envelope.shares.iter().map(|(receiver, amount)| {
             let share = grab(Claim { envelope: number, receiver: *receiver });

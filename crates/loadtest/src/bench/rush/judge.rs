@@ -49,6 +49,9 @@ pub(in crate::bench) async fn check(
     }
     verdict.add(readable, |verdict| &mut verdict.undecided);
     verdict.add(envelopes.views().clone(), |verdict| &mut verdict.broken_books);
+    if intents.rush.is_some_and(|rush| rush.festival.is_some()) {
+        verdict.add(envelopes.refused.clone(), |verdict| &mut verdict.wrong);
+    }
     shares.report(verdict);
 
     let totals = read_accounts(whose.reader, intents, &mut balances, &mut record).await;

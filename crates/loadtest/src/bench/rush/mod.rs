@@ -5,11 +5,15 @@
 //! Envelopes are [sent](send) during the run, ahead of their claims. [Viewers](view) keep pace with
 //! the shares paid. At the end, every envelope and account is [read back](judge) and compared with
 //! the claims' outcomes. `spring-festival` then also tests [expiry].
+//!
+//! The [festival] preset has envelopes of many sizes, and claims and views that come [late].
 
 mod envelopes;
 mod expiry;
+mod festival;
 mod history;
 mod judge;
+mod late;
 mod send;
 mod sizes;
 mod view;
@@ -18,11 +22,13 @@ use serde::{Deserialize, Serialize};
 
 pub(super) use envelopes::Envelopes;
 pub(super) use expiry::{Expiry, expire};
+pub(super) use festival::{Festival, LARGEST};
 pub(super) use history::{ended, grab, sent};
 pub(super) use judge::{Judge, check, reported};
+pub(super) use late::Lateness;
 pub(super) use send::Sender;
 pub(super) use sizes::{sizes, sizes_expected};
-pub(super) use view::Viewer;
+pub(super) use view::{View, view_by_calls, view_in_session};
 
 /// The default number of envelopes that are claimed concurrently: enough to keep every shard busy.
 pub(super) const TOGETHER: u16 = 64;
@@ -36,7 +42,7 @@ pub(crate) const EACH: u64 = 1_000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Rush {
-    /// Shares in each envelope: 1 to 100.
+    /// Shares in the largest envelope: 1 to 100.
     pub shares: u16,
     /// Claims per share, at least 1.
     pub(crate) claims: u16,
@@ -45,6 +51,8 @@ pub(crate) struct Rush {
     /// Envelopes that are claimed concurrently, round-robin; at least 1. With fewer, shares are
     /// paid at a more even rate.
     pub(crate) together: u16,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) festival: Option<Festival>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,14 +63,21 @@ pub(crate) struct Claim {
 }
 
 impl Rush {
-    /// Claims per envelope. The run must have more accounts than that.
+    /// The receivers that an envelope needs. The run must have more accounts than that.
     pub(super) fn claims_each(self) -> u32 {
-        u32::from(self.shares).saturating_mul(u32::from(self.claims)).max(1)
+        let claims = self.festival.map_or(self.claims, |festival| festival.racing);
+        let numbered = u32::from(self.shares).saturating_mul(claims.into()).max(1);
+        // Late claims need an account that cannot have a share.
+        numbered.saturating_add(self.festival.is_some().into())
+    }
+
+    pub(crate) fn shares_of(self, envelope: u32) -> u16 {
+        self.festival.map_or(self.shares, |festival| festival.shares_of(envelope))
     }
 
     /// An envelope's total, in minor units.
-    pub(crate) fn total(self) -> u64 {
-        u64::from(self.shares).saturating_mul(EACH)
+    pub(crate) fn total(self, envelope: u32) -> u64 {
+        u64::from(self.shares_of(envelope)).saturating_mul(EACH)
     }
 
     pub(crate) fn sender(self, envelope: u32, accounts: u32) -> u32 {
@@ -73,12 +88,34 @@ impl Rush {
     /// envelope, and no account claims an envelope twice. The lanes replace their envelopes at
     /// staggered times, so that shares are paid continuously.
     pub(crate) fn claim(self, n: u64, accounts: u32) -> Claim {
+        if let Some((envelope, turn)) = self.festival.map(|festival| festival.turn(n)) {
+            return self.claim_at(envelope, turn, accounts);
+        }
         let (turns, lane) = divided(n, self.together.into());
         let (round, turn) = divided(turns.saturating_add(self.ahead(lane)), self.claims_each());
         let envelope = number(round.saturating_mul(self.together.into()).saturating_add(lane));
-        let steps =
-            u64::from(self.sender(envelope, accounts)).saturating_add(turn).saturating_add(1);
-        Claim { envelope, receiver: number(divided(steps, accounts).1) }
+        self.claim_at(envelope, turn, accounts)
+    }
+
+    /// A claim by an account that none of the envelope's numbered claims names.
+    pub(super) fn late_claim(self, envelope: u32, random: u64, accounts: u32) -> Claim {
+        let (_, further) = divided(random, accounts.saturating_sub(self.claims_each()));
+        let first = self.claims_each().saturating_sub(1);
+        self.claim_at(envelope, further.saturating_add(first.into()), accounts)
+    }
+
+    /// The late claims that accompany `claims` numbered ones.
+    fn late_claims(self, claims: u64) -> u64 {
+        let Some(Festival { racing, .. }) = self.festival else { return 0 };
+        divided(claims, racing.into()).0.saturating_mul(self.claims.saturating_sub(racing).into())
+    }
+
+    fn claim_at(self, envelope: u32, turn: u64, accounts: u32) -> Claim {
+        let others = accounts.saturating_sub(1);
+        let distance = self.festival.map_or(0, |_| festival::distance(envelope, others));
+        let steps = divided(turn.saturating_add(distance), others).1.saturating_add(1);
+        let receiver = steps.saturating_add(self.sender(envelope, accounts).into());
+        Claim { envelope, receiver: number(divided(receiver, accounts).1) }
     }
 
     /// How many claims earlier this lane replaces its envelope than the first lane does.
@@ -91,6 +128,11 @@ impl Rush {
         let sender = u64::from(self.sender(envelope, accounts));
         let steps = u64::from(receiver).saturating_add(u64::from(accounts)).saturating_sub(sender);
         let turn = divided(steps, accounts).1.checked_sub(1)?;
+        if let Some(mix) = self.festival {
+            let others = accounts.saturating_sub(1);
+            let back = u64::from(others).saturating_sub(festival::distance(envelope, others));
+            return mix.request(envelope, divided(turn.saturating_add(back), others).1);
+        }
         let each = u64::from(self.claims_each());
         let (round, lane) = divided(u64::from(envelope), self.together.into());
         let turns = round.checked_mul(each)?.checked_add(turn)?.checked_sub(self.ahead(lane))?;
@@ -100,6 +142,9 @@ impl Rush {
 
     /// The envelopes that must be sent before `claims` claims can be made, in whole rounds.
     pub(super) fn envelopes_for(self, claims: u64) -> u32 {
+        if let Some(festival) = self.festival {
+            return festival.envelopes_for(claims);
+        }
         let a_round = u64::from(self.claims_each().saturating_mul(self.together.into()));
         let rounds = claims.div_ceil(a_round).saturating_add(1);
         number(rounds.saturating_mul(u64::from(self.together)))
@@ -127,7 +172,7 @@ mod tests {
         for (shares, claims, accounts) in
             [(100, 20, 10_000), (1, 1, 2), (3, 5, 16), (1, 999, 1_000)]
         {
-            let rush = Rush { shares, claims, views: 0, together: TOGETHER };
+            let rush = Rush { shares, claims, views: 0, together: TOGETHER, festival: None };
             let mut seen = HashSet::new();
             for n in 0..200_000 {
                 let claim = rush.claim(n, accounts);
@@ -143,7 +188,7 @@ mod tests {
 
     #[test]
     fn many_envelopes_are_claimed_at_the_same_time() {
-        let rush = Rush { shares: 10, claims: 2, views: 0, together: TOGETHER };
+        let rush = Rush { shares: 10, claims: 2, views: 0, together: TOGETHER, festival: None };
         let together: HashSet<_> = (0..64).map(|n| rush.claim(n, 1_000).envelope).collect();
         assert_eq!(together.len(), 64);
         assert_eq!(

@@ -24,6 +24,9 @@ pub(super) const PATH: &str = "/paycore.v1.Envelopes/CreateEnvelope";
 /// Envelopes in flight.
 const CONCURRENT: usize = 64;
 
+/// The same for the preset, whose claims soon wait if sends fall behind.
+const FESTIVAL_CONCURRENT: usize = 512;
+
 /// How often to check whether more envelopes are needed.
 const LOOK_AFTER: Duration = Duration::from_millis(5);
 
@@ -63,10 +66,11 @@ impl Sender {
     pub(in crate::bench) async fn keep_ahead(self, load: SharedLoad) {
         let mut next = Envelopes::wanted(self.rush, 0, self.claims_max);
         let mut sending = FuturesOrdered::new();
+        let concurrent = self.rush.festival.map_or(CONCURRENT, |_| FESTIVAL_CONCURRENT);
         loop {
-            let is_over = load.borrow_mut().is_over();
-            let wanted = Envelopes::wanted(self.rush, load.borrow().count(), self.claims_max);
-            while !is_over && next < wanted && sending.len() < CONCURRENT {
+            let is_over = load.lock().is_over();
+            let wanted = Envelopes::wanted(self.rush, load.lock().count(), self.claims_max);
+            while !is_over && next < wanted && sending.len() < concurrent {
                 sending.push_back(self.send(next));
                 next = next.saturating_add(1);
             }
@@ -75,7 +79,7 @@ impl Sender {
             }
             tokio::select! {
                 Some(sent) = sending.next() => match sent {
-                    Ok(envelope) => load.borrow_mut().envelopes.push(envelope),
+                    Ok(envelope) => load.lock().envelopes.push(envelope),
                     Err(_) => return,
                 },
                 () = tokio::time::sleep(LOOK_AFTER) => {}
@@ -92,12 +96,12 @@ impl Sender {
 
     fn request(&self, envelope: u32) -> anyhow::Result<v1::CreateEnvelopeRequest> {
         let sender = self.rush.sender(envelope, self.intents.accounts);
-        let units_minor = i64::try_from(self.rush.total())?;
+        let units_minor = i64::try_from(self.rush.total(envelope))?;
         Ok(v1::CreateEnvelopeRequest {
             idempotency_key: format!("envelope {envelope}"),
             sender_account: self.intents.account(sender).to_string(),
             amount: Some(v1::Money { currency_code: CURRENCY.to_owned(), units_minor }),
-            share_count: u32::from(self.rush.shares),
+            share_count: u32::from(self.rush.shares_of(envelope)),
             split: v1::EnvelopeSplit::Lucky.into(),
             receivers: Vec::new(),
             from_card: String::new(),

@@ -17,13 +17,16 @@ pub(in crate::bench) fn sizes(record: &RushRecord) -> Vec<u64> {
 /// The histogram of the same number of shares, drawn locally by the same rule. It differs from the
 /// actual one only by chance, unless the ledger's draws are biased.
 pub(in crate::bench) fn sizes_expected(rush: Rush, record: &RushRecord) -> Vec<u64> {
-    counted(record.envelopes.iter().flat_map(|envelope| drawn(rush).take(envelope.shares.len())))
+    let envelopes = (0..).zip(&record.envelopes);
+    counted(
+        envelopes.flat_map(|(number, envelope)| drawn(rush, number).take(envelope.shares.len())),
+    )
 }
 
 /// The shares of one envelope.
-fn drawn(rush: Rush) -> impl Iterator<Item = u64> {
-    let mut left = rush.total();
-    (1..=u64::from(rush.shares)).rev().map(move |shares| {
+fn drawn(rush: Rush, envelope: u32) -> impl Iterator<Item = u64> {
+    let mut left = rush.total(envelope);
+    (1..=u64::from(rush.shares_of(envelope))).rev().map(move |shares| {
         let share = lucky_share(left, shares, SHARE_MAX, rand::random::<u64>());
         left = left.saturating_sub(share);
         share
@@ -48,8 +51,8 @@ mod tests {
 
     #[test]
     fn as_many_shares_are_expected_as_were_paid_out() {
-        let rush = Rush { shares: 10, claims: 1, views: 0, together: 1 };
-        assert_eq!(drawn(rush).sum::<u64>(), rush.total());
+        let rush = Rush { shares: 10, claims: 1, views: 0, together: 1, festival: None };
+        assert_eq!(drawn(rush, 0).sum::<u64>(), rush.total(0));
         let envelope = Envelope { remaining: 3_901, shares: vec![(1, 99), (2, 1_000), (3, 5_000)] };
         let record =
             RushRecord { envelopes: vec![envelope, Envelope::default()], balances: Vec::new() };

@@ -6,7 +6,7 @@ use crate::verify::TransferNumber;
 
 const ACCOUNTS: u32 = 10;
 
-const RUSH: Rush = Rush { shares: 2, claims: 2, views: 0, together: 64 };
+const RUSH: Rush = Rush { shares: 2, claims: 2, views: 0, together: 64, festival: None };
 
 /// A claim's outcome: a share, a rejection because the envelope is empty, or unknown.
 #[derive(Clone, Copy)]

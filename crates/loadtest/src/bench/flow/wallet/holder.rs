@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
+use std::sync::{Arc, PoisonError};
 
 use prost::Message;
 use wire::convert::CODE;
@@ -53,18 +54,18 @@ const METHODS: [&str; 12] = [
 pub(in crate::bench) struct Holder {
     lane: Rc<Lane>,
     methods: Rc<BTreeMap<&'static str, MethodHead>>,
-    wallets: Rc<Wallets>,
+    wallets: Arc<Wallets>,
     intents: Intents,
 }
 
 impl Holder {
     pub(in crate::bench) fn at(
         lane: &Rc<Lane>,
-        (wallets, intents): (&Rc<Wallets>, Intents),
+        (wallets, intents): (&Arc<Wallets>, Intents),
     ) -> anyhow::Result<Self> {
         let method = |name| Ok((name, lane.method(&format!("/paycore.v1.{name}"))?));
         let methods = Rc::new(METHODS.into_iter().map(method).collect::<anyhow::Result<_>>()?);
-        Ok(Self { lane: Rc::clone(lane), methods, wallets: Rc::clone(wallets), intents })
+        Ok(Self { lane: Rc::clone(lane), methods, wallets: Arc::clone(wallets), intents })
     }
 
     async fn act(&self, transfer: &Transfer) -> Result<Made, AttemptResult> {
@@ -162,13 +163,14 @@ impl Holder {
     /// Two codes issued to one payer in the same millisecond are identical and pay only once, so a
     /// duplicate is retried.
     async fn payment_code(&self, payer: u32, key: &str) -> Result<String, AttemptResult> {
-        if let Some(code) = self.wallets.codes.borrow().by_key.get(key) {
+        let codes = || self.wallets.codes.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(code) = codes().by_key.get(key) {
             return Ok(code.clone());
         }
         let asked =
             v1::CreatePaymentCodeRequest { account: self.account(payer), ..Default::default() };
         let v1::PaymentCode { code, .. } = self.ask(SHOW_CODE, &asked).await?;
-        let mut shown = self.wallets.codes.borrow_mut();
+        let mut shown = codes();
         if !shown.all.insert(code.clone()) {
             let code = "SAME_CODE".to_owned();
             return Err(AttemptResult::Failed { code, unknown: false, retryable: true });

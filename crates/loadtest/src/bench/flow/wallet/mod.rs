@@ -12,8 +12,8 @@ mod judge;
 mod limits;
 mod operation;
 
-use std::cell::RefCell;
 use std::collections::{HashMap, HashSet};
+use std::sync::Mutex;
 use std::time::Duration;
 
 use anyhow::Context;
@@ -36,7 +36,7 @@ const CALL_MAX: Duration = Duration::from_secs(60);
 pub(in crate::bench) struct Wallets {
     /// Indexed by account number.
     cards: Vec<Cards>,
-    codes: RefCell<Shown>,
+    codes: Mutex<Shown>,
 }
 
 /// The names of a customer's cards.
@@ -76,6 +76,6 @@ impl Wallets {
         let mut cards: Vec<(u32, Cards)> = filling.try_collect().await?;
         cards.sort_unstable_by_key(|(number, _)| *number);
         let cards = cards.into_iter().map(|(_, cards)| cards).collect();
-        Ok(Self { cards, codes: RefCell::default() })
+        Ok(Self { cards, codes: Mutex::default() })
     }
 }
