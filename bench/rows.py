@@ -1,7 +1,8 @@
 """The rows: what we do, and what the peers do beside it.
 
 `ours` are the arguments of `paycore bench`. Rows of one `group` take turns with each other too; `base` is the row of ours
-that a row is held against. A row runs by its own name or its group's. Its ratios compare rates, or the latency that `figure` names.
+that a row is held against. A row runs by its own name or its group's. Its ratios compare rates, or what `figure` names:
+a latency, or the bytes of `history`. `counts_shares` counts only the claims that paid.
 """
 
 ACCOUNTS = 10_000
@@ -114,6 +115,26 @@ ROWS = [
 ]
 
 
+def _festival(name: str, title: str, flags: str, **more: object) -> dict:
+    return {"name": f"festival-{name}", "group": "festival-envelopes", "title": title, "counts_shares": True,
+            "ours": ["envelope-rush", *SPAWN, "--shards", "16", *flags.split()], "peers": {}, **more}
+
+
+ROWS += [
+    _festival("preset", "shares of the festival preset", "--preset festival",
+              peers={"redis": _redis(driver="redis_festival", accounts=1_000_000)}),
+    _festival("sessions", "3 shares, 20 claims and 10 views for each, views in sessions", "--groups 1 --shares 3 --view-api session",
+              peers={"redis": _redis(driver="redis_festival", shares=3)}),
+    _festival("calls", "3 shares, 20 claims and 10 views for each, views as single calls", "--groups 1 --shares 3"),
+    _festival("3", "3 shares, paying claims only", "--groups 1 --shares 3 --claims 1 --views 0"),
+    _festival("100", "100 shares, paying claims only", "--groups 1 --claims 1 --views 0"),
+    _festival("16-groups", "100 shares, paying claims only, 16 groups", "--groups 16 --claims 1 --views 0", base="festival-100"),
+    *({"name": f"disk-{name}", "group": "disk", "title": f"disk for a {name}, one replica", "figure": "history", "peers": {},
+       "ours": [*words.split(), "--spawn", "1", *SHARDED, "--count", "2000000"]}
+      for name, words in (("claim", "envelope-rush --claims 1 --views 0"), ("transfer", "transfer-uniform"))),
+]
+
+
 def _series(group, title, values, arguments, base):
     for value, words in values:
         name = f"{group}-{words}"
@@ -148,11 +169,13 @@ assert len(BY_NAME) == len(ROWS) and all(row.get("base", row["name"]) in BY_NAME
 
 # The rows that have a speed target. `bench/run targets` selects them.
 TARGETS = ["full-uniform", "sharded-full", "sharded-envelopes", "sharded-3-groups", "sharded-http", "sharded-checkout"]
+SETS = {"targets": TARGETS,
+        "festival": ["festival-envelopes", "disk", "sharded-full", "sharded-single", "sharded-16-groups", "sharded-one-at-a-time"]}
 
 
 def chosen(names):
     """The rows of these names and groups, in the order of the list."""
-    names = [each for name in names for each in (TARGETS if name == "targets" else [name])]
+    names = [each for name in names for each in SETS.get(name, [name])]
     unknown = [name for name in names if not any(name in (row["name"], row.get("group")) for row in ROWS)]
     if unknown:
         raise SystemExit(f"no row is named {', '.join(unknown)}; bench/run --list names all")

@@ -9,8 +9,8 @@ import xml.etree.ElementTree
 from pathlib import Path
 
 import rows
-from frame import environment, ours, plot, proc, steady, table, unchecked
-from peers import common, etcd, postgres, redis, tigerbeetle
+from frame import environment, fit, ours, plot, proc, steady, table, unchecked
+from peers import common, etcd, postgres, redis, redis_festival, tigerbeetle
 
 SAMPLES = Path(__file__).resolve().parents[1] / "samples"
 
@@ -183,7 +183,7 @@ class Tables(unittest.TestCase):
             rows.chosen(["nothing"])
 
     def test_an_earlier_release_runs_the_same_shards_without_groups(self):
-        self.assertEqual(ours.without_groups([*rows.SHARDED, "--batch", "1"]), ["--shards", "16", "--batch", "1"])
+        self.assertEqual(ours.without([*rows.SHARDED, "--batch", "1"], {"--groups"}), ["--shards", "16", "--batch", "1"])
 
     def test_our_flags_are_known(self):
         flags, _ = ours.parse_flags(sample("help.txt"))
@@ -225,8 +225,33 @@ class LongRuns(unittest.TestCase):
         self.assertIsNone(steady.parse_second("opening 10000 accounts …"))
 
 
+class Festival(unittest.TestCase):
+    def test_redis_gets_the_mix(self) -> None:
+        sent = list(redis_festival.requests(redis_festival.PRESET, 100, "send", "claim"))
+        self.assertEqual([sum(kind in words for words in sent) for kind in ("send", "claim", "HGETALL")], [100, 5_200, 2_600])
+
+    def test_ratios_are_for_a_share_and_without_the_generator(self) -> None:
+        def runs(posted: int, bench: int) -> list[dict]:
+            counts = {"workload": "envelope-rush", "posted": posted, "attempts": 1_000, "cpu_s": {"n1": 1, "bench": bench}}
+            return in_rounds([ours.parse_summary(json.loads(sample("summary.json")) | counts, counts_shares=True)])
+
+        text = table.held_against(table.ratio(runs(50, 3), runs(10, 1), "per_s"))
+        self.assertEqual(text, "5.00 × (5.00 to 5.00), CPU 0.40 ×, servers' CPU 0.20 ×")
+
+    def test_costs_are_fitted_apart_and_never_negative(self) -> None:
+        counts = [{"share": share, "entry": entry} for share, entry in ((1e6, 1e3), (2e5, 9e3), (5e5, 5e3))]
+
+        def fitted(entry: float, runs: list[fit.Counts]) -> fit.Counts:
+            return fit.fit([(run, 20 * run["share"] + entry * run["entry"]) for run in runs], ("share", "entry"))
+
+        self.assertEqual([round(cost, 3) for cost in fitted(300, counts).values()], [20, 300])
+        self.assertEqual(fitted(-10, counts)["entry"], 0)
+        with self.assertRaises(ValueError):
+            fitted(300, counts[:1] * 3)
+
+
 def main():
-    suite = unittest.TestSuite(unittest.defaultTestLoader.loadTestsFromTestCase(case) for case in (Parsers, Tables, LongRuns))
+    suite = unittest.TestSuite(unittest.defaultTestLoader.loadTestsFromTestCase(case) for case in (Parsers, Tables, LongRuns, Festival))
     result = unittest.TextTestRunner(verbosity=1).run(suite)
     failed = len(result.failures) + len(result.errors)
     print(f"{result.testsRun - failed} passed, {failed} failed")

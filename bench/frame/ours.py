@@ -36,8 +36,8 @@ def arguments_for(arguments, binary=BINARY):
     if f"- {arguments[0]}:" not in done.stdout:
         raise Unable(f"this paycore has no workload {arguments[0]}")
     known, doors = parse_flags(done.stdout)
-    if binary == RELEASED and "--groups" not in known:
-        arguments = without_groups(arguments)
+    if binary == RELEASED:
+        arguments = without(arguments, {"--groups", "--view-api"} - known)
     for name, value in zip(arguments, [*arguments[1:], ""]):
         if name.startswith("--") and name not in known:
             raise Unable(f"this paycore has no {name}")
@@ -46,12 +46,12 @@ def arguments_for(arguments, binary=BINARY):
     return arguments
 
 
-def without_groups(arguments: list[str]) -> list[str]:
-    """The arguments for a release that has no --groups, where each shard is its own group."""
-    return [word for before, word in zip(["", *arguments], arguments) if "--groups" not in (before, word)]
+def without(arguments: list[str], flags: set[str]) -> list[str]:
+    """Drops flags that an earlier release lacks. There each shard is its own group, or each view a single call."""
+    return [word for before, word in zip(["", *arguments], arguments) if not flags & {before, word}]
 
 
-def parse_summary(summary):
+def parse_summary(summary, counts_shares: bool = False):
     """A run of ours in the form that the peers' have too."""
     verdict = summary["verdict"]
     if not verdict["ok"]:
@@ -64,7 +64,7 @@ def parse_summary(summary):
         raise RuntimeError(f"{summary['posted']} were posted, and {indexed} lines of statements are indexed")
     # Where hardly anybody gets a share, it is the answers that count.
     done = summary["posted"]
-    if is_rush and summary["attempts"] > 2 * done:
+    if is_rush and not counts_shares and summary["attempts"] > 2 * done:
         done = summary["attempts"]
     # A run with a fault is compared by the requests that the fault did not delay.
     latency = summary.get("latency_us_calm", summary["latency_us"])
@@ -77,6 +77,7 @@ def parse_summary(summary):
         "cpu_s": summary["cpu_s"],
         "rss_bytes_max": summary["rss_bytes_max"],
         "stalls": summary.get("stalls"),
+        "work": {name: summary.get(name) for name in ("envelopes_timed", "rejected", "views", "node_work", "loopback_bytes")},
         "settings": {name: summary[name] for name in
                      ("nodes", "shards", "batch", "connections", "inflight", "door", "keys", "accounts", "sync", "seed")}
                     | {name: summary.get(name) for name in ("groups", "node_threads", "gateway_threads")},
@@ -121,7 +122,7 @@ def run(row, folder, seconds, binary=BINARY, is_checked: bool = True):
         profile = json.loads((folder / "env.json").read_text(encoding="utf-8"))["profile"]
         if profile != "release":
             raise RuntimeError(f"{binary} is a {profile} build")
-        outcome = outcome or parse_summary(json.loads((folder / "summary.json").read_text(encoding="utf-8")))
+        outcome = outcome or parse_summary(json.loads((folder / "summary.json").read_text(encoding="utf-8")), "counts_shares" in row)
         outcome["written"] = None if ended is None else watch.between(ended - outcome["seconds"], ended)
         outcome["history_files"] = history_files
         outcome["command"] = " ".join(["paycore", "bench", *row["ours"], "--duration", f"{seconds:g}s"])

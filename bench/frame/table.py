@@ -12,6 +12,11 @@ def spread(values):
     return {"min": min(known), "median": median(known), "max": max(known)} if known else None
 
 
+def servers_cpu(run: dict) -> float:
+    """CPU seconds for each transfer, without the load generator's."""
+    return sum(used for name, used in run["cpu_s"].items() if name not in ("bench", "client")) / run["posted"]
+
+
 def digest(runs):
     """One side's runs in numbers."""
     processes = sorted({name for run in runs for name in run["cpu_s"]})
@@ -22,6 +27,7 @@ def digest(runs):
             name: spread([run["cpu_s"].get(name, 0) * 1e6 / run["posted"] for run in runs]) for name in processes
         } | {"all": spread([sum(run["cpu_s"].values()) * 1e6 / run["posted"] for run in runs])},
         "written": spread([None if run["written"] is None else run["written"] / run["posted"] for run in runs]),
+        "history": spread([run.get("history") for run in runs]),
         "latency_us": {at: spread([run["latency_us"].get(at) for run in runs]) for at in ("p50", "p99", "p999")},
     }
 
@@ -49,8 +55,9 @@ def ratio(mine, others, figure):
 
     return {
         "figure": figure,
-        "times": each(lambda run: run["per_s"] if figure == "per_s" else run["latency_us"][figure]),
+        "times": each(lambda run: run[figure] if figure in run else run["latency_us"][figure]),
         "cpu": each(lambda run: sum(run["cpu_s"].values()) / run["posted"]),
+        "servers_cpu": each(servers_cpu),
     }
 
 
@@ -76,6 +83,8 @@ def held_against(held, what=""):
     if not held or not held["times"]:
         return ""
     cpu = "" if held["cpu"] is None else f", CPU {held['cpu']['median']:.2f} ×"
+    if held["servers_cpu"] not in (None, held["cpu"]):
+        cpu += f", servers' CPU {held['servers_cpu']['median']:.2f} ×"
     figure, times = "" if held["figure"] == "per_s" else f"{held['figure']} ", held["times"]
     return f"{figure}{times['median']:.2f} ×{what} ({times['min']:.2f} to {times['max']:.2f}){cpu}"
 
@@ -89,9 +98,10 @@ def row_lines(row, names):
         )
         times = held_against(row["to_base"], f" {row.get('base')}") if who == "ours" else held_against(row["ratios"].get(who))
         total = middle(side["cpu_us"]["all"])
+        size = f"{middle(side['history'])} of history" if side["history"] else middle(side["written"])
         yield (f"| {'' if index else row['title']} | {f'**{names[who]}**' if who == 'ours' else names.get(who, who)} "
                f"| {three(side['per_s'])} | {times} | {total}{f' ({cpu})' if cpu else ''} "
-               f"| {middle(side['written'])} | {latency} |")
+               f"| {size} | {latency} |")
 
 
 def markdown(result):
@@ -104,7 +114,8 @@ def markdown(result):
         f"{result['rounds']} rounds of {result['seconds']:g} s each, in turn. Every commit is synced.",
         "",
         "The ratio is ours to the other side's, or to another row of ours, as the median and range of the rounds' ratios: transfers "
-        "a second (more is better) or p99 where it says so, and CPU for each (less is better). CPU is user and system "
+        "a second (more is better) or p99 or bytes of history where it says so, and CPU for each (less is better). "
+        "Servers' CPU leaves out the load generator. CPU is user and system "
         "time of every process, in µs a transfer; bytes are the whole disk's, a transfer; latency is p50 / p99 / p99.9 in ms, "
         "of a request: of a batch where transfers go in batches.",
         "",
