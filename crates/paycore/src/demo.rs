@@ -438,6 +438,7 @@ async fn status(address: &str, group: u16) -> Option<ReplicaStatus> {
         | Answer::IsSettled(_)
         | Answer::Children(_)
         | Answer::List(_)
+        | Answer::Batch(_)
         | Answer::Statements(_) => None,
     }
 }
