@@ -175,9 +175,8 @@ fn kill_leaders(cluster: &mut Cluster) {
     }
 }
 
-/// The envelopes are on both shards, and their sender on one.
 #[test]
-fn a_sender_gets_one_event_for_each_envelope_on_any_shard() {
+fn a_sender_gets_one_event_for_each_envelope_across_a_leader_change() {
     let mut cluster = cluster();
     cluster.introduced();
     let Shop { bank, merchant, customer } = Shop::open(&cluster);
@@ -192,9 +191,7 @@ fn a_sender_gets_one_event_for_each_envelope_on_any_shard() {
         bank.runtime.block_on(bank.client.send(&claim)).unwrap();
         sent.insert(made.envelope.unwrap());
     }
-    let shards = ledger::Shards::new(2).unwrap();
-    let homes = sent.iter().map(|envelope| shards.shard(envelope.order().slot()));
-    assert_eq!(homes.collect::<BTreeSet<_>>().len(), 2, "the envelopes are on both shards");
+    assert!(sent.iter().all(|envelope| envelope.order().slot() == customer.slot()));
     let reports = (EventFilter::WithoutPostings, 1_000);
     let told = until("the sender has every event", || {
         let events = bank.client.events_of(customer, None, reports);
