@@ -48,7 +48,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ),
     ("sim", "access client consensus gateway ledger products runtime shard storage wire"),
     ("jepsen-tests", "client launcher"),
-    ("micro", "ledger products storage wire"),
+    ("micro", "ledger products storage wire shard"),
 ];
 
 /// Dependencies that each crate must never have, even transitively. For example, the ledger does no
