@@ -74,6 +74,10 @@ impl EventRules for WithDebts {
         Business.received(order, payout)
     }
 
+    fn derives_received(&self, order: OrderId) -> bool {
+        Business.derives_received(order)
+    }
+
     fn not_received(&self, order: OrderId, payout: Payout) -> Option<Report> {
         Business.not_received(order, payout)
     }
