@@ -74,12 +74,20 @@ export async function open(alias, opening) {
   return resource;
 }
 
+// Below the ephemeral range, where any outgoing connection could take a port before its process listens, and above the Rust tests' ports.
+const [PORT_FIRST, PORT_COUNT] = [32_000, 768];
+let portsTried = process.pid * 16;
+
 export async function freeAddress() {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address();
-  await once(server.close(), 'close');
-  return `127.0.0.1:${port}`;
+  for (let left = PORT_COUNT; left > 0; left--) {
+    const port = PORT_FIRST + (portsTried++ % PORT_COUNT);
+    const server = createServer().listen(port, '127.0.0.1');
+    if (await once(server, 'listening').catch(() => false)) {
+      await once(server.close(), 'close');
+      return `127.0.0.1:${port}`;
+    }
+  }
+  throw new Error('no port is free');
 }
 
 /** Starts a gateway with keys in front of the demo's nodes. Its `env` points the command line at it, as the operator. */

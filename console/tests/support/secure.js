@@ -55,7 +55,7 @@ async function startCluster() {
   await startGateway();
   const quota = fileURLToPath(new URL('../../../examples/cards-quota.json', import.meta.url));
   await shell(`paycore tables publish cards --effective 1970-01-01T00:00:00Z --file '${quota}' --timeout 60s`, env);
-  bankProcess = (await start(['bank-sim', '--listen', bank, '--secret', 'secure/bank.secret', '--test-clock'], 'stderr', /127\.0\.0\.1/, env)).child;
+  bankProcess = (await start(['bank-sim', '--listen', bank, '--secret', 'secure/bank.secret', '--test-clock'], 'stderr', /"listening"/, env)).child;
 }
 
 /** Calls the gateway as the operator, for the tenant. A call with a body is a POST. The first call starts the cluster. */
