@@ -1,4 +1,5 @@
 # Alerts, the most severe first. `job` is the scrape job of paycore's processes.
+# A fault of a Raft group raises one alert, however many shards it carries. Its `shard` label is the group's first shard.
 groups:
   - name: paycore-money
     rules:
@@ -8,12 +9,17 @@ groups:
         annotations:
           summary: "shard {{ $labels.shard }}: debits and credits in {{ $labels.currency }} differ by {{ $value }} minor units"
           action: "A bug or data corruption has created or lost money. Stop the gateways, leave every node's data untouched, and compare the replicas' digests."
+      # Each replica's group, for the rules below. Nodes before 0.3.0 export none, and have a group for each shard.
+      - record: paycore:shard_group:info
+        expr: >-
+          group by (job, instance, shard, group) (paycore_shard_group_info
+          or on (job, instance, shard) label_replace(paycore_raft_term, "group", "$1", "shard", "(.*)"))
       - alert: PaycoreReplicasDiverged
-        expr: paycore_replicas_diverged == 1
-        labels: {severity: critical}
+        expr: max by (job, group) (paycore_replicas_diverged * on (job, instance, shard) group_left (group) paycore:shard_group:info) == 1
+        labels: {severity: critical, shard: "{{ $labels.group }}"}
         annotations:
-          summary: "shard {{ $labels.shard }}: no majority of replicas agrees on the ledger"
-          action: "The shard has stopped accepting writes. Before any restart, compare digests and checkpoints to find the correct replica."
+          summary: "group {{ $labels.group }}: no majority of replicas agrees on the ledger"
+          action: "The group has stopped accepting writes. Before any restart, compare digests and checkpoints to find the correct replica."
       - alert: PaycoreSealMismatch
         expr: paycore_seal_checks_total{result="mismatch"} > 0
         labels: {severity: critical}
@@ -30,24 +36,25 @@ groups:
   - name: paycore-writes
     rules:
       - alert: PaycoreNoLeader
-        expr: sum by (job, shard) (paycore_raft_leader) == 0
+        expr: max by (job, group) (paycore:shard_group:info and on (job, shard) sum by (job, shard) (paycore_raft_leader) == 0)
         for: 30s
-        labels: {severity: critical}
+        labels: {severity: critical, shard: "{{ $labels.group }}"}
         annotations:
-          summary: "shard {{ $labels.shard }} has no leader"
+          summary: "group {{ $labels.group }} has no leader"
           action: "Writes are refused with NO_LEADER. Check that a majority of the nodes is up, that they can reach each other, and that their clocks are correct."
       - alert: PaycoreGatewayWithoutLeader
-        expr: paycore_gateway_leader_known == 0
+        # One alert for each gateway: only nodes export the groups, and they may all be down.
+        expr: count by (job, instance) (paycore_gateway_leader_known == 0)
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "gateway {{ $labels.instance }} cannot reach the leader of shard {{ $labels.shard }}"
+          summary: "gateway {{ $labels.instance }} cannot reach a leader for {{ $value }} of the shards"
           action: "If PaycoreNoLeader is not firing, check the network between this gateway and the nodes."
       - alert: PaycoreMoneyInTransit
-        expr: max by (job, shard) (paycore_in_transit_age_seconds) > 60
-        labels: {severity: critical}
+        expr: max by (job, group) (paycore_in_transit_age_seconds * on (job, instance, shard) group_left (group) paycore:shard_group:info) > 60
+        labels: {severity: critical, shard: "{{ $labels.group }}"}
         annotations:
-          summary: "a payment from shard {{ $labels.shard }} has been in transit to another shard for {{ $value | humanizeDuration }}"
+          summary: "a payment from group {{ $labels.group }} has been in transit to another shard for {{ $value | humanizeDuration }}"
           action: "The payer is debited, but the payee may not be credited yet. Check that every group has a leader, and that the nodes can reach each other."
       - alert: PaycoreDiskFull
         expr: paycore_disk_has_room == 0
@@ -117,18 +124,18 @@ groups:
   - name: paycore-health
     rules:
       - alert: PaycoreReplicaBehind
-        expr: max by (job, shard, peer) (paycore_raft_replication_lag) > 10000
+        expr: max by (job, group, peer) (paycore_raft_replication_lag * on (job, instance, shard) group_left (group) paycore:shard_group:info) > 10000
         for: 5m
-        labels: {severity: warning}
+        labels: {severity: warning, shard: "{{ $labels.group }}"}
         annotations:
-          summary: "node {{ $labels.peer }} is {{ $value }} entries behind on shard {{ $labels.shard }}"
+          summary: "node {{ $labels.peer }} is {{ $value }} entries behind on group {{ $labels.group }}"
           action: "Until it catches up, the group tolerates one failure fewer. Check the node's disk, network and log."
       - alert: PaycoreOutboxLag
-        expr: max by (job, shard) (paycore_outbox_lag_records) > 20000
+        expr: max by (job, group) (paycore_outbox_lag_records * on (job, instance, shard) group_left (group) paycore:shard_group:info) > 20000
         for: 5m
-        labels: {severity: warning}
+        labels: {severity: warning, shard: "{{ $labels.group }}"}
         annotations:
-          summary: "shard {{ $labels.shard }} has {{ $value }} messages that other shards have not applied"
+          summary: "a shard of group {{ $labels.group }} has {{ $value }} messages that other shards have not applied"
           action: "Cross-shard payments are delayed, and are refused with PEER_BEHIND once the outbox is full. Check that the other shards have leaders, and that the nodes can reach each other."
       - alert: PaycoreBackupBehind
         # A node forgets the lag when it restarts, so this also fires if the metric existed in the last week and is now absent.
@@ -140,6 +147,17 @@ groups:
         annotations:
           summary: "the continuous backup is more than a minute behind"
           action: "Losing the cluster's disks would lose the payments that are not backed up. Check that `paycore cluster backup --follow` runs, and read its output."
+      - alert: PaycoreBackupCheckFailed
+        # The Helm chart's CronJob, as kube-state-metrics reports it.
+        expr: >-
+          kube_cronjob_status_last_schedule_time{cronjob="paycore-backup-check"}
+          unless kube_cronjob_status_last_successful_time >= kube_cronjob_status_last_schedule_time
+          unless kube_cronjob_status_active > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "the last scheduled check of the continuous backup in {{ $labels.namespace }} failed"
+          action: "The backup may not restore. Read `kubectl logs --all-containers --ignore-errors -l app.kubernetes.io/component=backup-check`."
       - alert: PaycoreCertificateExpires
         expr: paycore_certificate_expiry_timestamp_seconds - time() < 30 * 86400
         labels: {severity: warning}
@@ -147,17 +165,19 @@ groups:
           summary: "the `{{ $labels.certificate }}` certificate of {{ $labels.instance }} expires within 30 days, or has expired"
           action: "New connections fail once it has expired. Renew it, for example with `paycore config cert`."
       - alert: PaycoreDirectorySilent
-        expr: time() - max by (job, shard) (paycore_directory_told_timestamp_seconds) > 1800
+        expr: >-
+          time() - min by (job, group) (max by (job, group, shard) (
+          paycore_directory_told_timestamp_seconds * on (job, instance, shard) group_left (group) paycore:shard_group:info)) > 1800
         for: 5m
-        labels: {severity: warning}
+        labels: {severity: warning, shard: "{{ $labels.group }}"}
         annotations:
-          summary: "shard {{ $labels.shard }} has had no update from the meta group for {{ $value | humanizeDuration }}"
+          summary: "a shard of group {{ $labels.group }} has had no update from the meta group for {{ $value | humanizeDuration }}"
           action: "After an hour, the shard refuses requests that need a table (TABLES_STALE). Check that the meta group has a leader. `paycore directory show` lists each shard's last update."
       - alert: PaycoreLeaderChanges
-        expr: max by (job, shard) (changes(paycore_raft_term[15m])) > 4
-        labels: {severity: warning}
+        expr: max by (job, group) (changes(paycore_raft_term[15m]) * on (job, instance, shard) group_left (group) paycore:shard_group:info) > 4
+        labels: {severity: warning, shard: "{{ $labels.group }}"}
         annotations:
-          summary: "shard {{ $labels.shard }} changes its leader frequently"
+          summary: "group {{ $labels.group }} changes its leader frequently"
           action: "Look for lost packets, slow syncs, and processes that are paused."
       - alert: PaycoreSlowSync
         expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(paycore_fsync_duration_seconds_bucket[5m]))) > 0.1
@@ -188,11 +208,11 @@ groups:
           summary: "node {{ $labels.instance }} will run out of disk within a day"
           action: "Add disk space before the node starts to refuse writes."
       - alert: PaycoreCheckpointLate
-        expr: paycore_raft_log_bytes > 8 * 1024 * 1024 * 1024
+        expr: max by (job, instance, group) (paycore_raft_log_bytes * on (job, instance, shard) group_left (group) paycore:shard_group:info) > 8 * 1024 * 1024 * 1024
         for: 30m
-        labels: {severity: warning}
+        labels: {severity: warning, shard: "{{ $labels.group }}"}
         annotations:
-          summary: "node {{ $labels.instance }} keeps {{ $value | humanize1024 }}B of log for shard {{ $labels.shard }}"
+          summary: "node {{ $labels.instance }} keeps {{ $value | humanize1024 }}B of log for group {{ $labels.group }}"
           action: "No checkpoint is being written, so a restart would be slow. Check the node's log for the cause."
       - alert: PaycoreRepaymentManual
         expr: increase(paycore_manual_inquiries_total[2h]) > 0

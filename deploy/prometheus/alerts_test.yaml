@@ -9,6 +9,7 @@ tests:
       - {series: 'paycore_ledger_imbalance_minor{job="paycore",instance="n1",shard="0",currency="CNY"}', values: '0 0 0 0 -1 -1'}
       - {series: 'paycore_ledger_imbalance_minor{job="paycore",instance="n1",shard="0",currency="JPY"}', values: '0x6'}
       - {series: 'paycore_replicas_diverged{job="paycore",instance="n1",shard="0"}', values: '0 0 0 0 1 1'}
+      - {series: 'paycore_shard_group_info{job="paycore",instance="n1",shard="0",group="0"}', values: '1x6'}
     alert_rule_test:
       - {eval_time: 45s, alertname: PaycoreLedgerImbalance, exp_alerts: []}
       - eval_time: 1m
@@ -21,10 +22,10 @@ tests:
       - eval_time: 1m
         alertname: PaycoreReplicasDiverged
         exp_alerts:
-          - exp_labels: {severity: critical, job: paycore, instance: n1, shard: "0"}
+          - exp_labels: {severity: critical, job: paycore, group: "0", shard: "0"}
             exp_annotations:
-              summary: "shard 0: no majority of replicas agrees on the ledger"
-              action: "The shard has stopped accepting writes. Before any restart, compare digests and checkpoints to find the correct replica."
+              summary: "group 0: no majority of replicas agrees on the ledger"
+              action: "The group has stopped accepting writes. Before any restart, compare digests and checkpoints to find the correct replica."
 
   - name: a replica disagrees with a seal
     interval: 15s
@@ -41,13 +42,15 @@ tests:
               summary: "n1: a replica's hash of a day differs from the seal"
               action: "Keep a copy of every node's data. Run `paycore cluster seals` to see which replicas differ."
 
-  - name: an election does not fire, but a shard without a leader does
+  - name: an election does not fire, but a group without a leader does
     interval: 15s
     input_series:
       - {series: 'paycore_raft_leader{job="paycore",instance="n1",shard="0"}', values: '1 0 0 0 0 0 0'}
       - {series: 'paycore_raft_leader{job="paycore",instance="n2",shard="0"}', values: '0 0 0 0 0 0 0'}
       - {series: 'paycore_raft_leader{job="paycore",instance="n1",shard="1"}', values: '1 0 0 0 0 0 0'}
       - {series: 'paycore_raft_leader{job="paycore",instance="n2",shard="1"}', values: '0 0 1 1 1 1 1'}
+      - {series: 'paycore_shard_group_info{job="paycore",instance="n1",shard="0",group="0"}', values: '1x6'}
+      - {series: 'paycore_shard_group_info{job="paycore",instance="n1",shard="1",group="1"}', values: '1x6'}
     promql_expr_test:
       - expr: count(ALERTS{alertname="PaycoreNoLeader",alertstate="firing"})
         eval_time: 30s
@@ -55,9 +58,69 @@ tests:
       - expr: ALERTS{alertname="PaycoreNoLeader",alertstate="firing"}
         eval_time: 75s
         exp_samples:
-          - {labels: 'ALERTS{alertname="PaycoreNoLeader",alertstate="firing",job="paycore",severity="critical",shard="0"}', value: 1}
+          - {labels: 'ALERTS{alertname="PaycoreNoLeader",alertstate="firing",group="0",job="paycore",severity="critical",shard="0"}', value: 1}
 
-  - name: each other alert fires on its condition
+  - name: a fault of a group is one alert, not one for each of its shards
+    interval: 1m
+    input_series:
+      - {series: 'paycore_shard_group_info{job="paycore",instance="n1",shard="0",group="0"}', values: '1x35'}
+      - {series: 'paycore_gateway_leader_known{job="paycore",instance="g1",shard="0"}', values: '0x35'}
+      - {series: 'paycore_raft_replication_lag{job="paycore",instance="n1",shard="0",peer="2"}', values: '20000x35'}
+      - {series: 'paycore_raft_leader{job="paycore",instance="n1",shard="0"}', values: '0x35'}
+      - {series: 'paycore_raft_term{job="paycore",instance="n1",shard="0"}', values: '1+1x35'}
+      - {series: 'paycore_raft_log_bytes{job="paycore",instance="n1",shard="0"}', values: '9000000000x35'}
+      - {series: 'paycore_replicas_diverged{job="paycore",instance="n1",shard="0"}', values: '1x35'}
+      - {series: 'paycore_in_transit_age_seconds{job="paycore",instance="n1",shard="0"}', values: '90x35'}
+      - {series: 'paycore_outbox_lag_records{job="paycore",instance="n1",shard="0"}', values: '30000x35'}
+      - {series: 'paycore_directory_told_timestamp_seconds{job="paycore",instance="n1",shard="0"}', values: '-1800x35'}
+      - {series: 'paycore_shard_group_info{job="paycore",instance="n1",shard="1",group="0"}', values: '1x35'}
+      - {series: 'paycore_gateway_leader_known{job="paycore",instance="g1",shard="1"}', values: '0x35'}
+      - {series: 'paycore_raft_replication_lag{job="paycore",instance="n1",shard="1",peer="2"}', values: '20000x35'}
+      - {series: 'paycore_raft_leader{job="paycore",instance="n1",shard="1"}', values: '0x35'}
+      - {series: 'paycore_raft_term{job="paycore",instance="n1",shard="1"}', values: '1+1x35'}
+      - {series: 'paycore_raft_log_bytes{job="paycore",instance="n1",shard="1"}', values: '9000000000x35'}
+      - {series: 'paycore_replicas_diverged{job="paycore",instance="n1",shard="1"}', values: '1x35'}
+      - {series: 'paycore_in_transit_age_seconds{job="paycore",instance="n1",shard="1"}', values: '90x35'}
+      - {series: 'paycore_outbox_lag_records{job="paycore",instance="n1",shard="1"}', values: '30000x35'}
+      - {series: 'paycore_directory_told_timestamp_seconds{job="paycore",instance="n1",shard="1"}', values: '-1800x35'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 35m
+        exp_samples:
+          - {labels: '{alertname="PaycoreCheckpointLate"}', value: 1}
+          - {labels: '{alertname="PaycoreDirectorySilent"}', value: 1}
+          - {labels: '{alertname="PaycoreGatewayWithoutLeader"}', value: 1}
+          - {labels: '{alertname="PaycoreLeaderChanges"}', value: 1}
+          - {labels: '{alertname="PaycoreMoneyInTransit"}', value: 1}
+          - {labels: '{alertname="PaycoreNoLeader"}', value: 1}
+          - {labels: '{alertname="PaycoreOutboxLag"}', value: 1}
+          - {labels: '{alertname="PaycoreReplicaBehind"}', value: 1}
+          - {labels: '{alertname="PaycoreReplicasDiverged"}', value: 1}
+
+  - name: a node that has missed a merge does not make its old group leaderless
+    interval: 1m
+    input_series:
+      - {series: 'paycore_shard_group_info{job="paycore",instance="n1",shard="1",group="0"}', values: '1x3'}
+      - {series: 'paycore_shard_group_info{job="paycore",instance="n2",shard="1",group="1"}', values: '1x3'}
+      - {series: 'paycore_raft_leader{job="paycore",instance="n1",shard="1"}', values: '1x3'}
+      - {series: 'paycore_raft_leader{job="paycore",instance="n2",shard="1"}', values: '0x3'}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 3m, exp_samples: []}
+
+  - name: a backup check fires from its failure until one succeeds, but not while it runs
+    interval: 1m
+    input_series:
+      - {series: 'kube_cronjob_status_last_schedule_time{cronjob="paycore-backup-check"}', values: '1x25'}
+      - {series: 'kube_cronjob_status_active{cronjob="paycore-backup-check"}', values: '1x9 0x15'}
+      - {series: 'kube_cronjob_status_last_successful_time{cronjob="paycore-backup-check"}', values: '_x20 1200x5'}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 8m, exp_samples: []}
+      - expr: count(ALERTS{alertname="PaycoreBackupCheckFailed",alertstate="firing"})
+        eval_time: 18m
+        exp_samples: [{labels: '{}', value: 1}]
+      - {expr: ALERTS, eval_time: 22m, exp_samples: []}
+
+  - name: each other alert fires on its condition, also for nodes that export no groups
     interval: 1m
     input_series:
       - {series: 'up{job="paycore-node",instance="n1"}', values: '0x45'}

@@ -429,7 +429,7 @@ fn alerts_and_dashboards_name_existing_series() {
     );
     let tests = text("prometheus/alerts_test.yaml");
     for rule in groups.iter().flat_map(|group| group["rules"].as_array().unwrap()) {
-        let name = rule["alert"].as_str().unwrap();
+        let Some(name) = rule["alert"].as_str() else { continue };
         assert!(rule["labels"]["severity"].is_string(), "{name}");
         assert!(rule["annotations"]["summary"].is_string(), "{name}");
         assert!(rule["annotations"]["action"].is_string(), "{name}: no action");
