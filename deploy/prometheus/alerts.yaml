@@ -36,7 +36,10 @@ groups:
   - name: paycore-writes
     rules:
       - alert: PaycoreNoLeader
-        expr: max by (job, group) (paycore:shard_group:info and on (job, shard) sum by (job, shard) (paycore_raft_leader) == 0)
+        # A leader that has lost its majority still reports that it leads.
+        expr: >-
+          max by (job, group) (paycore:shard_group:info
+          unless on (job, shard) (paycore_raft_leader == 1 unless paycore_raft_leader_known == 0))
         for: 30s
         labels: {severity: critical, shard: "{{ $labels.group }}"}
         annotations:

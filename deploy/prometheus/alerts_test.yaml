@@ -97,6 +97,18 @@ tests:
           - {labels: '{alertname="PaycoreReplicaBehind"}', value: 1}
           - {labels: '{alertname="PaycoreReplicasDiverged"}', value: 1}
 
+  - name: a leader without a majority does not count
+    interval: 1m
+    input_series:
+      - {series: 'paycore_shard_group_info{job="paycore",instance="n1",shard="0",group="0"}', values: '1x3'}
+      - {series: 'paycore_raft_leader{job="paycore",instance="n1",shard="0"}', values: '1x3'}
+      - {series: 'paycore_raft_leader_known{job="paycore",instance="n1",shard="0"}', values: '1 1 0 0'}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 1m, exp_samples: []}
+      - expr: count(ALERTS{alertname="PaycoreNoLeader",alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{labels: '{}', value: 1}]
+
   - name: a node that has missed a merge does not make its old group leaderless
     interval: 1m
     input_series:
@@ -140,6 +152,7 @@ tests:
       - {series: 'paycore_raft_replication_lag{job="paycore",instance="n1",shard="0",peer="2"}', values: '20000x45'}
       - {series: 'paycore_raft_replication_lag{job="paycore",instance="n2",shard="0",peer="2"}', values: '0x45'}
       - {series: 'paycore_raft_term{job="paycore",instance="n1",shard="0"}', values: '1+1x45'}
+      - {series: 'paycore_raft_leader{job="paycore",instance="n1",shard="0"}', values: '1x45'}
       - {series: 'paycore_fsync_duration_seconds_bucket{job="paycore",instance="n1",le="0.1"}', values: '0+10x45'}
       - {series: 'paycore_fsync_duration_seconds_bucket{job="paycore",instance="n1",le="0.25"}', values: '0+100x45'}
       - {series: 'paycore_fsync_duration_seconds_bucket{job="paycore",instance="n1",le="+Inf"}', values: '0+100x45'}
