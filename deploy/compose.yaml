@@ -1,5 +1,5 @@
 # Three nodes, a gateway and a simulated bank on one machine, for evaluation. See docs/deployment.md.
-# There is no TLS and there are no API keys, so ports are published on loopback only.
+# Without compose/tls.yaml there is no TLS and there are no API keys, so ports are published on loopback only.
 name: paycore
 
 x-process: &process
@@ -78,6 +78,14 @@ services:
     volumes: ["bank:/var/lib/paycore"]
     secrets: [bank-sim]
 
+  # The continuous backup. It is off by default, because it grows until it is pruned. A restored cluster needs a new location.
+  backup:
+    <<: *process
+    profiles: [backup]
+    command: [cluster, backup, "${BACKUP_LOCATION:-/backup/live}", --follow, --plaintext]
+    volumes: ["backup:/backup"]
+    secrets: []
+
   # The command line: `docker compose run --rm cli cluster status --plaintext`.
   cli:
     <<: *process
@@ -86,6 +94,8 @@ services:
     environment:
       PAYCORE__CLUSTER__TOPOLOGY: /etc/paycore/cluster.toml
       PAYCORE__CLIENT__ENDPOINT: http://gateway:7100
+      # `check-backup` replays a continuous backup here, since /tmp is read-only.
+      TMPDIR: /var/lib/paycore
     volumes: ["cli:/var/lib/paycore", "backup:/backup"]
     secrets: [bank-sim]
 
