@@ -159,7 +159,7 @@ fn every_file_has_its_line() {
         for entry in std::fs::read_dir(folder).unwrap() {
             let path = entry.unwrap().path();
             // docs/deployment.md tells the operator to create these here.
-            if ["secrets", "certs", "cluster.toml", "keys.toml", "keys.lock"]
+            if ["secrets", "certs", "cluster.toml", "keys.toml", "keys.lock", "values.yaml"]
                 .map(deploy)
                 .contains(&path)
             {
@@ -287,7 +287,9 @@ fn units_use_existing_commands_and_flags() {
 #[ignore = "needs systemd-analyze; run by `make ignored`"]
 fn systemd_accepts_the_units() {
     let dir = tempfile::tempdir().unwrap();
-    for unit in UNITS {
+    let backup =
+        ["paycore-backup.service", "paycore-backup-check.service", "paycore-backup-check.timer"];
+    for unit in UNITS.into_iter().chain(backup) {
         let here = dir.path().join(unit.replace('@', "@1"));
         let file = text(&format!("systemd/{unit}"));
         std::fs::write(&here, file.replace("/usr/bin/paycore", BINARY)).unwrap();

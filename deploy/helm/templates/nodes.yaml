@@ -1,0 +1,149 @@
+apiVersion: v1
+kind: Service
+metadata:
+  name: paycore-node
+  labels: {{ include "paycore.labels" "node" }}
+spec:
+  # Nodes find one another by name before any of them is ready: a majority must meet first.
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {{ include "paycore.labels" "node" }}
+  ports:
+    - {name: grpc, port: 7100, targetPort: grpc, appProtocol: https}
+    - {name: admin, port: 7400, targetPort: admin}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: paycore-node
+  labels: {{ include "paycore.labels" "node" }}
+spec:
+  maxUnavailable: 1
+  # A node that is not ready may be evicted, or a drain would wait for ever for the one that is broken.
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels: {{ include "paycore.labels" "node" }}
+{{- $ids := list }}
+{{- range .Values.nodes }}
+{{- $id := int .id }}
+{{- if has $id $ids }}{{ fail (printf "nodes: the id %d is listed twice; give each node its own" $id) }}{{ end }}
+{{- $ids = append $ids $id }}
+---
+# Each node is a StatefulSet of its own, so that it mounts only its own key and can be
+# replaced under a new id: an id belongs to one volume for life.
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: paycore-node-{{ $id }}
+  labels: {app.kubernetes.io/name: paycore, app.kubernetes.io/component: node, paycore/node: "{{ $id }}"}
+spec:
+  serviceName: paycore-node
+  replicas: 1
+  # Applying a change must not restart all nodes at once. Delete the pods one at a time.
+  updateStrategy: {type: OnDelete}
+  persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
+  selector:
+    matchLabels: {app.kubernetes.io/name: paycore, app.kubernetes.io/component: node, paycore/node: "{{ $id }}"}
+  template:
+    metadata:
+      labels: {app.kubernetes.io/name: paycore, app.kubernetes.io/component: node, paycore/node: "{{ $id }}"}
+    spec:
+      {{- include "paycore.restrictedPod" . | nindent 6 }}
+      # SIGTERM hands the leadership over, flushes, and ends within 30 seconds.
+      terminationGracePeriodSeconds: 40
+      {{- with .zone }}
+      nodeSelector: {topology.kubernetes.io/zone: {{ quote . }}}
+      {{- end }}
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: {{ include "paycore.labels" "node" }}
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {{ include "paycore.labels" "node" }}
+      containers:
+        - name: node
+          image: {{ quote $.Values.images.nodes }}
+          env:
+            - {name: PAYCORE__LOG__FORMAT, value: json}
+          ports:
+            - {name: grpc, containerPort: 7100}
+            - {name: admin, containerPort: 7400}
+          {{- if $.Values.idle }}
+          command: [sh, -c, "trap exit TERM; sleep infinity & wait"]
+          envFrom: [{secretRef: {name: paycore-backup, optional: true}}]
+          {{- else }}
+          args:
+            - node
+            - --topology
+            - /etc/paycore/cluster.toml
+            - --id
+            - "{{ $id }}"
+            - --data
+            - /var/lib/paycore/node
+            - --listen
+            - 0.0.0.0:7100
+            - --admin
+            - 0.0.0.0:7400
+            {{- if .join }}
+            - --join
+            {{- end }}
+          # The admin port answers while the node reads its disk, which can take minutes.
+          startupProbe:
+            httpGet: {path: /livez, port: admin}
+            periodSeconds: 2
+            failureThreshold: 60
+            timeoutSeconds: 3
+          # Checks the serving thread only. A restart does not help a node that has lost its peers.
+          livenessProbe:
+            httpGet: {path: /livez, port: admin}
+            periodSeconds: 10
+            failureThreshold: 6
+            timeoutSeconds: 3
+          {{- end }}
+          readinessProbe:
+            httpGet: {path: /readyz, port: admin}
+            periodSeconds: 2
+            failureThreshold: 2
+            timeoutSeconds: 3
+          lifecycle:
+            preStop:
+              # Gives endpoints time to update before SIGTERM hands leadership over.
+              sleep: {seconds: 2}
+          resources: {{ toJson $.Values.resources.node }}
+          {{- include "paycore.restrictedContainer" . | nindent 10 }}
+          volumeMounts:
+            - {name: cluster, mountPath: /etc/paycore, readOnly: true}
+            - {name: tls, mountPath: /run/paycore/tls, readOnly: true}
+            - {name: callbacks, mountPath: /run/paycore/callbacks, readOnly: true}
+            - {name: banks, mountPath: /run/paycore/banks, readOnly: true}
+            {{- if $.Values.idle }}
+            - {name: identity, mountPath: /run/paycore/backup, readOnly: true}
+            {{- end }}
+            - {name: data, mountPath: /var/lib/paycore}
+      volumes:
+        {{- include "paycore.clusterVolumes" (list $ (printf "node-%d" $id)) | nindent 8 }}
+        - name: callbacks
+          secret: {secretName: paycore-callbacks, defaultMode: 0440}
+        - name: banks
+          secret: {secretName: paycore-banks, defaultMode: 0440, optional: true}
+        {{- if $.Values.idle }}
+        - name: identity
+          secret: {secretName: paycore-backup-identity, defaultMode: 0440, optional: true}
+        {{- end }}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+        labels: {{ include "paycore.labels" "node" }}
+      spec:
+        accessModes: [ReadWriteOncePod]
+        resources: {requests: {storage: {{ quote $.Values.storage.node }}}}
+        {{- with $.Values.storage.class }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+{{- end }}
