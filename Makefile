@@ -1,5 +1,5 @@
 # `cargo test --workspace` is the everyday test. These targets are what it leaves out; docs/testing.md describes them.
-.PHONY: fix lint format clippy shipped lint-scripts ignored failpoints simulator seeds sim loom planted jepsen-short chaos console sdks \
+.PHONY: fix lint format clippy shipped lint-scripts ignored failpoints simulator seeds sim loom planted jepsen-short chaos console sdks chart compose \
 	full doc release dist packages matrix-short next-level released upgrade membership instructions deny jepsen bench
 
 # Builds pass `--workspace`, so they share their dependencies with `cargo test --workspace`.
@@ -93,6 +93,15 @@ chaos: planted
 console sdks: planted
 	PAYCORE=$(CURDIR)/target/planted/paycore $@/check
 
+# The Helm chart on a real Kubernetes API server. Needs root, and .ci/install.
+chart: planted
+	PAYCORE=target/planted/paycore deploy/tests/chart
+
+# The image and the Compose files under podman: a payment over TLS, a killed leader and a restore. Needs root.
+compose: release
+	.ci/install-compose
+	PAYCORE=target/release/paycore deploy/tests/compose
+
 # What is too long for CI. Run it before a release; it takes hours.
 full:
 	$(MAKE) clippy
@@ -101,6 +110,7 @@ full:
 	PAYCORE_FULL=1 $(MAKE) seeds
 	$(MAKE) doc
 	$(MAKE) release
+	$(MAKE) compose
 	$(MAKE) dist
 	PAYCORE_TEST_PACKAGE=$$(ls -t $(CURDIR)/target/packages/*.deb | head -n 1) $(MAKE) ignored TESTS=from_the_debian_package
 	$(MAKE) packages VERIFY=1
