@@ -1,4 +1,4 @@
-//! Every secret is replaced in the three steps of `docs/secrets.md`, and certificates are renewed before they expire.
+//! Every secret is replaced in the three steps of `docs/tls.md`, and certificates are renewed before they expire.
 
 #![allow(
     clippy::unwrap_used,

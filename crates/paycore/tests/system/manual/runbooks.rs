@@ -1,4 +1,4 @@
-//! Runs the section "Try it on one machine" of the pages on backups, as written. Only the topologies' ports differ.
+//! Runs the "Try" sections of the pages on backups, as written. Only the topologies' ports differ.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -8,9 +8,9 @@ use super::page::{Page, root};
 use super::shell;
 use crate::support::free;
 
-fn run(name: &str) {
+fn run(name: &str, heading: &str) {
     let mut page = Page::read(name);
-    let section = page.text.split("\n## ").find(|text| text.starts_with("Try it on one machine"));
+    let section = page.text.split("\n## ").find(|text| text.starts_with(heading));
     page.text = section.unwrap().to_owned();
     let blocks = page.split().1.into_iter().filter(|block| block.info == "sh");
     let script: Vec<_> = blocks.flat_map(|block| block.lines).map(checked).collect();
@@ -31,15 +31,15 @@ fn run(name: &str) {
 
 #[test]
 fn a_backup_is_restored() {
-    run("docs/backup.md");
+    run("docs/backup.md", "Try it on one machine");
 }
 
 #[test]
 fn a_continuous_backup_is_restored_to_a_time() {
-    run("docs/continuous-backup.md");
+    run("docs/continuous-backup.md", "Try it on one machine");
 }
 
 #[test]
 fn a_cluster_is_recovered_from_one_disk() {
-    run("docs/recovery.md");
+    run("docs/backup.md", "Try a recovery");
 }
