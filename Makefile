@@ -1,6 +1,6 @@
 # `cargo test --workspace` is the everyday test. These targets are what it leaves out; docs/testing.md describes them.
 .PHONY: fix lint format clippy shipped lint-scripts ignored failpoints simulator seeds sim loom planted jepsen-short chaos console sdks chart compose \
-	full doc release dist packages matrix-short next-level released upgrade membership instructions deny jepsen bench
+	full doc book release dist packages matrix-short next-level released upgrade membership instructions deny jepsen bench
 
 # Builds pass `--workspace`, so they share their dependencies with `cargo test --workspace`.
 TEST = cargo test --workspace
@@ -123,6 +123,11 @@ full:
 
 doc:
 	RUSTDOCFLAGS="-D warnings -A rustdoc::private_intra_doc_links" cargo doc --workspace --no-deps
+
+# The manual with search, in target/book. It fails if a generated page is stale.
+book:
+	book/generate --check
+	book/build
 
 release:
 	cargo build --release --workspace --bin paycore --bin jepsen
