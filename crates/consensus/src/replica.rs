@@ -79,6 +79,11 @@ impl Replica {
     /// Like [`Self::may_be_cold`], for any record.
     #[must_use]
     pub fn may_be_stored(&self, name: &ColdName) -> bool {
+        if let ColdName::Outcome(scoped) = name
+            && scoped.key.time().is_some()
+        {
+            return self.may_be_cold(scoped);
+        }
         self.shard.checkpoints.cold().maybe(cold::filter_of_name(name))
     }
 

@@ -11,7 +11,7 @@
 use std::sync::{Arc, PoisonError, RwLock};
 
 use super::current::Manifest;
-use super::volume::Sweep;
+use super::volume::{Probe, Sweep};
 use super::{LogIndex, MadeMs, Page, Sought, StoreError, Stretch, Volume};
 
 #[derive(Debug, Default)]
@@ -25,6 +25,7 @@ struct List {
     volumes: Arc<[Arc<Volume>]>,
     /// How many of them, from the first on, the newest checkpoint names.
     named: usize,
+    newest: Option<MadeMs>,
 }
 
 impl Cold {
@@ -54,14 +55,15 @@ impl Cold {
     /// certainly absent.
     #[must_use]
     pub fn maybe(&self, sought: Sought) -> bool {
-        candidates(&self.volumes(), sought).next().is_some()
+        let list = self.list.read().unwrap_or_else(PoisonError::into_inner);
+        candidates(&list.volumes, sought).next().is_some()
     }
 
     /// The latest creation time among the volumes' timestamped keys. A newer key is certainly
     /// absent.
     #[must_use]
     pub fn newest(&self) -> Option<MadeMs> {
-        self.volumes().iter().filter_map(|volume| volume.facts().newest).max()
+        self.list.read().unwrap_or_else(PoisonError::into_inner).newest
     }
 
     /// Up to `limit` records in `lower..upper`, in descending order. With `sought`, which all of
@@ -145,7 +147,7 @@ impl Cold {
 
     /// The volumes that the newest checkpoint names, and those spilled since.
     pub(super) fn named_and_spilled(&self) -> (Vec<Arc<Volume>>, Vec<Arc<Volume>>) {
-        let List { volumes, named } =
+        let List { volumes, named, .. } =
             self.list.read().unwrap_or_else(PoisonError::into_inner).clone();
         let (named, spilled) = volumes.split_at(named);
         (named.to_vec(), spilled.to_vec())
@@ -158,12 +160,14 @@ impl Cold {
     /// Replaces the list. The newest checkpoint of `manifest` names a prefix of it.
     pub(super) fn set(&self, volumes: Vec<Arc<Volume>>, manifest: &Manifest) {
         let named = manifest.newest().map_or(0, |newest| newest.volumes.len());
-        let list = List { volumes: volumes.into(), named };
+        let newest = volumes.iter().filter_map(|volume| volume.facts().newest).max();
+        let list = List { volumes: volumes.into(), named, newest };
         *self.list.write().unwrap_or_else(PoisonError::into_inner) = list;
     }
 }
 
 /// The volumes that may hold what is sought, newest first.
 fn candidates(volumes: &[Arc<Volume>], sought: Sought) -> impl Iterator<Item = &Arc<Volume>> {
-    volumes.iter().rev().filter(move |volume| volume.may_contain(sought))
+    let probe = Probe::of(sought.item);
+    volumes.iter().rev().filter(move |volume| volume.matches(sought, &probe))
 }

@@ -42,6 +42,25 @@ pub(super) struct Filter {
     bits: Vec<u8>,
 }
 
+/// An item's block and bits, computed once for any number of filters.
+#[derive(Debug)]
+pub(crate) struct Probe {
+    high: u64,
+    bits: [u64; BLOCK_LEN / 8],
+}
+
+impl Probe {
+    pub(crate) fn of(item: FilterItem) -> Self {
+        let ((high, low), mut bits) = (halves(item), [0; BLOCK_LEN / 8]);
+        for (byte, bit) in probes(low) {
+            if let Some(word) = bits.get_mut(byte / 8) {
+                *word |= u64::from(bit) << ((byte % 8) << 3);
+            }
+        }
+        Self { high, bits }
+    }
+}
+
 /// A filter being built.
 #[derive(Debug)]
 pub(super) struct FilterBuilder {
@@ -62,12 +81,14 @@ impl Filter {
         bits.len().is_multiple_of(BLOCK_LEN).then_some(Self { bits })
     }
 
-    /// `false` means that the item was never added.
-    pub(super) fn may_contain(&self, item: FilterItem) -> bool {
-        let (high, low) = halves(item);
-        let block = self.bits.chunks_exact(BLOCK_LEN).nth(block_of(high, self.blocks()));
+    /// `false` means that the item was never added. It has one branch, which is predictable, so
+    /// the cache misses of several filters overlap.
+    #[inline]
+    pub(super) fn may_contain(&self, Probe { high, bits }: &Probe) -> bool {
+        let block = self.bits.as_chunks::<BLOCK_LEN>().0.get(block_of(*high, self.blocks()));
         block.is_some_and(|block| {
-            probes(low).all(|(byte, bit)| block.get(byte).is_some_and(|byte| byte & bit != 0))
+            let words = block.as_chunks().0.iter().map(|word| u64::from_le_bytes(*word));
+            words.zip(bits).fold(0, |missing, (word, bits)| missing | bits & !word) == 0
         })
     }
 

@@ -39,6 +39,7 @@ mod writer;
 mod tests;
 
 pub use block::{Run, Runs, Unpack};
+pub(super) use filter::Probe;
 pub(super) use format::PREFIX;
 pub use format::{
     FilterItem, FilterOf, Format, Interval, LogIndex, LogTimeMs, MadeMs, Sought, VolumeFacts,

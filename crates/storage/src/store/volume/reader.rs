@@ -14,7 +14,7 @@ use super::block::{Entries, Runs};
 use super::{Format, compression};
 use super::{
     Range, RangeRev, Sought, VolumeFacts,
-    filter::Filter,
+    filter::{Filter, Probe},
     format::{self, FOOTER, Footer, Index, Section, TAIL_LEN, corrupt},
 };
 use crate::store::{FileReader, Files, Pace, StoreError, encoding, encoding::Magic, files};
@@ -76,8 +76,14 @@ impl Volume {
     /// Whether the volume may have the record. It does no IO, and `false` is certain.
     #[must_use]
     pub fn may_contain(&self, sought: Sought) -> bool {
+        self.matches(sought, &Probe::of(sought.item))
+    }
+
+    /// [`Self::may_contain`], with the probe of what is sought.
+    #[inline]
+    pub(crate) fn matches(&self, sought: Sought, probe: &Probe) -> bool {
         let is_younger = sought.made.is_some_and(|made| self.facts.newest < Some(made));
-        !is_younger && self.filter.may_contain(sought.item)
+        !is_younger && self.filter.may_contain(probe)
     }
 
     /// The value of a key. It does not consult the filter.

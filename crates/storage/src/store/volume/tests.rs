@@ -296,21 +296,29 @@ fn an_absent_key_seldom_costs_a_read_and_more_seldom_in_a_small_volume() {
             "{bits} bits an item"
         );
         let filter = super::filter::Filter::from_bytes(bytes).expect("well formed");
-        assert!((0..count).all(|n| filter.may_contain(FilterItem(n))), "none is missed");
+        assert!(
+            (0..count).all(|n| filter.may_contain(&super::Probe::of(FilterItem(n)))),
+            "none is missed"
+        );
         let asked = 100_000;
-        let passed =
-            (0..asked).filter(|n| filter.may_contain(FilterItem(n << 32 | 1 << 63))).count();
+        let passed = (0..asked)
+            .filter(|n| filter.may_contain(&super::Probe::of(FilterItem(n << 32 | 1 << 63))))
+            .count();
         assert!(passed as u64 * once_in <= asked, "{passed} of {asked} at {count} items");
     }
     let mut crowded = super::filter::FilterBuilder::new(0);
     (0..5000).for_each(|n| crowded.add(FilterItem(n)));
     let crowded = super::filter::Filter::from_bytes(crowded.finish()).expect("well formed");
     assert!(
-        (0..5000).all(|n| crowded.may_contain(FilterItem(n))),
+        (0..5000).all(|n| crowded.may_contain(&super::Probe::of(FilterItem(n)))),
         "a wrong bound causes no false negative"
     );
     let none = super::filter::FilterBuilder::new(1000).finish();
-    assert!(!super::filter::Filter::from_bytes(none).expect("empty").may_contain(FilterItem(1)));
+    assert!(
+        !super::filter::Filter::from_bytes(none)
+            .expect("empty")
+            .may_contain(&super::Probe::of(FilterItem(1)))
+    );
 }
 
 #[test]
