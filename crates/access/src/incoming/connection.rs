@@ -24,6 +24,7 @@ pub struct Connection {
     port: Port,
     preface_left: usize,
     is_write_pending: bool,
+    has_written: bool,
 }
 
 /// The identity in a peer's certificate.
@@ -45,7 +46,14 @@ pub(crate) enum Carrier {
 
 impl Connection {
     pub(super) const fn new(stream: Carrier, entry: Entry, port: Port) -> Self {
-        Self { stream, entry, port, preface_left: PREFACE_BYTES, is_write_pending: false }
+        Self {
+            stream,
+            entry,
+            port,
+            preface_left: PREFACE_BYTES,
+            is_write_pending: false,
+            has_written: false,
+        }
     }
 
     #[must_use]
@@ -69,6 +77,7 @@ impl Connection {
         self.is_write_pending = polled.is_pending();
         self.entry.slot().set_blocked(self.is_write_pending);
         if polled.is_ready() {
+            self.has_written = true;
             self.entry.slot().note_write();
         }
         polled
@@ -146,10 +155,10 @@ impl AsyncWrite for Connection {
         self.note_flush(polled)
     }
 
+    /// `h2` asks before its first write. If the answer is yes, it gives each message of 256 bytes
+    /// or more a system call of its own; otherwise it joins messages of up to 1 KiB. It asks again
+    /// for each write, so larger messages are still not copied.
     fn is_write_vectored(&self) -> bool {
-        match &self.stream {
-            Carrier::Plain(stream) => stream.is_write_vectored(),
-            Carrier::Tls(stream) => stream.is_write_vectored(),
-        }
+        self.has_written
     }
 }

@@ -24,6 +24,10 @@ use crate::dial::Dial;
 /// This also bounds the queue, which is emptied each time.
 const WAIT_MAX: Duration = Duration::from_millis(10);
 
+/// The pause after a call with several stale views, which lets the next call carry more. A shared
+/// view may be ten times as old anyway.
+const CROWD_PAUSE: Duration = Duration::from_millis(2);
+
 /// What the reads of one call have in common, besides their node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Class {
@@ -84,12 +88,19 @@ impl Batcher {
 
     async fn run(self: Arc<Self>, class: Class) {
         while let Some(batches) = self.take(class) {
+            let is_crowd = class.stale_ok && batches.iter().any(Batch::has_several_views);
             let calls = batches.into_iter().map(|batch| batch.send(Arc::clone(&self.nodes)));
             let mut calls = join_all(calls);
             if runtime::timeout(WAIT_MAX, &mut calls).await.is_err() {
                 let _goes_on = runtime::spawn(calls);
+            } else if is_crowd && !self.has_full_batch(class) {
+                runtime::sleep(CROWD_PAUSE).await;
             }
         }
+    }
+
+    fn has_full_batch(&self, class: Class) -> bool {
+        self.lock().get(&class).is_some_and(|queue| !queue.iter().all(Batch::has_room))
     }
 
     /// Empties a queue. `None` if it was empty, and its task must end.
@@ -108,6 +119,11 @@ impl Batcher {
 impl Batch {
     const fn has_room(&self) -> bool {
         self.reads.len() < BATCH_READS_MAX
+    }
+
+    fn has_several_views(&self) -> bool {
+        let is_view = |read: &&ReadRequest| matches!(read.question, Some(Question::Order(_)));
+        self.reads.iter().filter(is_view).nth(1).is_some()
     }
 
     async fn send(self, nodes: Arc<dyn Dial>) {
