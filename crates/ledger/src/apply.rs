@@ -10,6 +10,7 @@
 //! failed attempts such as wrong passwords.
 
 pub(crate) mod joint_step;
+mod lookahead;
 
 use std::collections::BTreeSet;
 
@@ -17,7 +18,7 @@ use crate::accounts::account::Account;
 use crate::accounts::funding::Funding;
 use crate::accounts::hold::{Hold, HoldState};
 use crate::accounts::protection::Approval;
-use crate::collections::index::Place;
+use crate::apply::lookahead::Lookahead;
 use crate::cross_shard::dispatch::Dispatch;
 use crate::directory::LevelUnknown;
 use crate::feature::Feature;
@@ -34,17 +35,9 @@ use crate::orders::mailbox::Round;
 use crate::orders::product::Input;
 use crate::plant::Plant;
 use crate::protocol::batch::{Batch, Command, Leg, Request};
-use crate::protocol::message::Message;
 use crate::protocol::outcome::{Answer, Decided, Posted, Said};
 use crate::protocol::rejection::Rejection;
 use crate::snapshot::cuts::Extent;
-
-/// The number of requests whose keys and accounts are prefetched together. It is sized to fit the
-/// CPU's inner caches.
-pub(crate) const PREFETCHED: usize = 128;
-
-/// Prefetching does not pay off for fewer requests.
-pub(crate) const PREFETCHED_MIN: usize = 4;
 
 /// The state that `begin_step` passes to `end_step`.
 pub(crate) struct OpenStep {
@@ -84,11 +77,9 @@ impl Ledger {
     ) -> Result<Decided, LevelUnknown> {
         let step = self.begin_step(index, batch, fetched)?;
         let mut answers = Vec::with_capacity(step.requests);
+        let lookahead = Lookahead::of(batch.requests(), self);
         for ((request, fingerprint), position) in batch.items().zip(0_u16..) {
-            let done = usize::from(position);
-            if done.is_multiple_of(PREFETCHED) {
-                self.prefetch(batch.requests().iter().skip(done).take(PREFETCHED));
-            }
+            lookahead.prefetch(position, |_| Some(self));
             answers.push(self.apply_once(position, request, fingerprint, fetched, None));
             self.unknown_level.map_or(Ok(()), Err)?;
         }
@@ -165,8 +156,9 @@ impl Ledger {
         {
             panic!("entry {}: {violation}", self.index);
         }
-        let sent_to = self.channels.take_sent_to();
-        std::mem::take(&mut self.output).into_decided(sent_to, settled)
+        self.live_index.flush();
+        let (sent_to, can_wait) = self.channels.take_sent_to();
+        std::mem::take(&mut self.output).into_decided(sent_to, can_wait, settled)
     }
 
     /// Calls `ask` for every record that the batch needs and that is not in memory. The caller
@@ -267,44 +259,6 @@ impl Ledger {
         }
     }
 
-    /// Loads the requests' keys and accounts into the CPU cache ahead of their use.
-    pub(crate) fn prefetch<'a>(&self, requests: impl ExactSizeIterator<Item = &'a Request>) {
-        if requests.len() < PREFETCHED_MIN {
-            return;
-        }
-        let mut keys = Vec::with_capacity(requests.len());
-        let mut accounts = Vec::with_capacity(requests.len().saturating_mul(2));
-        let mut oldest = Some(Time(u64::MAX));
-        for request in requests {
-            let command = request.command.bare();
-            if let Command::Deliver { message, .. } = command {
-                if let Some((_, Message::Pay(payment))) = message {
-                    accounts.push(Place::of(&payment.credit));
-                }
-                continue;
-            }
-            keys.push(Place::of(&request.scoped_key()));
-            oldest = oldest.min(request.key.time());
-            if let Command::Transfer { debit, credit, .. } | Command::Hold { debit, credit, .. } =
-                command
-            {
-                accounts.push(Place::of(debit));
-                if self.is_here(credit) {
-                    accounts.push(Place::of(credit));
-                }
-            } else if let Command::Open { account, .. } = command {
-                // Opening looks the account up too, to check that it does not exist.
-                accounts.push(Place::of(account));
-            } else if let Command::Transaction { action, .. } = command {
-                let named = action.legs().iter().flat_map(|leg| [&leg.debit, &leg.credit]);
-                accounts.extend(named.filter(|it| self.is_here(it)).map(Place::of));
-            }
-        }
-        self.recent.prefetch(&keys, oldest);
-        self.channels.waiting().prefetch(&keys);
-        self.accounts.prefetch(&accounts);
-    }
-
     /// Executes a request the first time its key is seen, and replays the outcome afterwards.
     /// `neighbour` is the payee's ledger, if it may be paid directly.
     pub(crate) fn apply_once(
@@ -313,7 +267,7 @@ impl Ledger {
         request: &Request,
         fingerprint: u128,
         fetched: &Fetched,
-        neighbour: Option<&mut Self>,
+        mut neighbour: Option<&mut Self>,
     ) -> Said {
         if let Some(answer) = self.apply_keyless(position, request, fetched) {
             return Said::Now(answer);
@@ -348,7 +302,11 @@ impl Ledger {
                     return now(Err(too_old));
                 }
                 self.mark_key(request);
-                let executed = self.execute_annotated(position, request, fetched);
+                let executed =
+                    match neighbour.take_if(|to| self.claim(position, request, fetched, to)) {
+                        Some(_) => Ok(None),
+                        None => self.execute_annotated(position, request, fetched),
+                    };
                 if may_be_audited(&request.command) && executed.is_ok() {
                     self.audit_request(position, request, fetched);
                 }

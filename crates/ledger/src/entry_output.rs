@@ -38,11 +38,12 @@ pub(crate) struct EntryOutput {
 }
 
 impl EntryOutput {
-    pub(crate) fn into_decided(self, sent_to: PeerSet, settled: u16) -> Decided {
+    pub(crate) fn into_decided(self, sent_to: PeerSet, can_wait: PeerSet, settled: u16) -> Decided {
         Decided {
             answers: Vec::new(),
             finals: self.finals,
             sent_to,
+            can_wait,
             shares: self.shares,
             ended_envelopes: self.ended_envelopes,
             settled,

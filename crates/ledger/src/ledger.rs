@@ -7,6 +7,7 @@ use crate::accounts::account::Account;
 use crate::accounts::active_holds::Holds;
 use crate::accounts::hold::Hold;
 use crate::accounts::protection::DebitId;
+use crate::accounts::system_rows::SystemRows;
 use crate::accounts::total_changes::TotalChanges;
 use crate::collections::table::{Record, Table};
 use crate::cross_shard::channels::Channels;
@@ -80,6 +81,7 @@ pub struct Ledger {
     pub(crate) now: Time,
     pub(crate) retention: Retention,
     pub(crate) accounts: Table<StoredAccount>,
+    pub(crate) system_rows: SystemRows,
     pub(crate) holds: Holds,
     pub(crate) limits: Limits,
     pub(crate) account_index: AccountIndex,
@@ -133,6 +135,7 @@ impl Ledger {
             now: Time(0),
             retention: Retention::default(),
             accounts: Table::new(),
+            system_rows: SystemRows::default(),
             holds: Holds::new(),
             limits: Limits::default(),
             account_index: AccountIndex::default(),
@@ -332,9 +335,10 @@ impl Ledger {
     /// Writes an account, and returns the location of its previous newest line. `line`, if given,
     /// becomes the newest.
     pub(crate) fn write_account(&mut self, account: Account, line: Option<LinePlace>) -> LinePlace {
-        let Self { accounts, accounts_digest, .. } = self;
+        let Self { accounts, accounts_digest, system_rows, .. } = self;
         let mut line_before = LinePlace::NOWHERE;
-        accounts.change(account.id, |before| {
+        let near = account.kind.is_system().then(|| system_rows.get(account.kind));
+        let row = accounts.change_near(near, account.id, |before| {
             if let Some(before) = before {
                 line_before = before.last_line;
                 *accounts_digest = accounts_digest.wrapping_sub(before.part.into());
@@ -343,6 +347,9 @@ impl Ledger {
             *accounts_digest = accounts_digest.wrapping_add(part.into());
             StoredAccount { account, last_line: line.unwrap_or(line_before), part }
         });
+        if near.is_some_and(|near| near != row) {
+            system_rows.set(account.kind, row);
+        }
         line_before
     }
 

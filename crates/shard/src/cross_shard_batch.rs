@@ -93,6 +93,11 @@ impl Writer {
         if is_full { 0 } else { BATCH_REQUESTS_MAX.saturating_sub(self.count) }
     }
 
+    /// Whether it has several messages, and room for more.
+    pub(crate) fn is_partly_filled(&self) -> bool {
+        self.count > 1 && self.room() > 0
+    }
+
     /// Adds up to `max` of a ledger's messages to a peer, and returns how many. Moves `after` to the last of them.
     pub(crate) fn add(&mut self, ledger: &Ledger, to: u16, after: &mut u64, max: usize) -> usize {
         let before = self.count;

@@ -438,8 +438,9 @@ impl<A: AccountActor> GroupRuntime<A> {
 
     /// Starts the relaying and the external calls that an applied entry requires.
     fn follow(&mut self, applied: &Applied) {
-        for ShardEffects { shard, sent_to, external_calls, reported } in &applied.effects {
-            self.relay.written(*shard, *sent_to);
+        for ShardEffects { shard, sent_to, urgent, external_calls, reported } in &applied.effects {
+            self.relay.written(*shard, *urgent);
+            self.relay.written_unawaited(*shard, sent_to.without(*urgent));
             self.take_external_calls(*shard, external_calls);
             self.take_reports(*shard, reported);
         }

@@ -8,13 +8,18 @@
 //! covers all channels between the two groups. Messages that are added meanwhile go with the next
 //! batch, so batches grow with the load, and an idle channel sends at once.
 //!
+//! The number of lanes grows with the square of the groups, so their batches stay small. But no
+//! caller waits for an envelope's share to arrive. A lane that has just carried several such
+//! messages, and no other, therefore *gathers* until the next multiple of [`GATHER_MS`]. A node's
+//! lanes then send together, and share their receivers' log entries. Any urgent message ends the wait.
+//!
 //! The relay treats each peer shard as a separate group until a receipt names its actual group. It
 //! does so again after a failure, because the group may have been split, and a part that is down
 //! must not block the rest. Two lanes may then carry the same message, which is still applied once.
 //!
 //! Invariants:
-//! - Every channel with unconfirmed messages has a lane that is sending, or is in a bounded backoff
-//!   after a failure.
+//! - Every channel with unconfirmed messages has a lane that is sending, gathering, or in a bounded
+//!   backoff after a failure.
 //! - The relay never removes a message from a channel. Only an applied log entry does.
 
 use std::collections::btree_map::Entry;
@@ -35,11 +40,24 @@ mod tests;
 const PAUSE_MIN_MS: u64 = 10;
 const PAUSE_MAX_MS: u64 = 160;
 
-/// A lane that has a batch in flight, or is backing off.
+/// Short enough that a customer who turns from a claim to the balance finds the share there.
+const GATHER_MS: u64 = 200;
+
+/// The most urgent message that a lane has been given since its last batch.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+enum News {
+    #[default]
+    Nothing,
+    Unawaited,
+    Urgent,
+}
+
+/// A lane that has a batch in flight, is gathering, or is backing off.
 #[derive(Clone, Copy, Debug, Default)]
 struct Lane {
     rests_until_ms: Option<u64>,
     failures: u32,
+    news: News,
     /// Rotates the channel that is written first.
     batches: usize,
 }
@@ -50,6 +68,8 @@ pub(crate) struct Trip {
     pub(crate) peer: GroupId,
     /// In the order of the receipt's cursors.
     channels: Vec<Channel>,
+    /// Whether its lane may gather afterwards.
+    may_gather: bool,
 }
 
 /// The lanes of one leader term.
@@ -60,6 +80,9 @@ pub(crate) struct Relay {
     lanes: BTreeMap<GroupId, Lane>,
     /// The lanes that can send their next batch.
     ready: BTreeSet<GroupId>,
+    gathering: BTreeSet<GroupId>,
+    /// The time of the last tick, in units of [`GATHER_MS`].
+    period: u64,
     /// The channels that may have unconfirmed messages.
     due: BTreeSet<Channel>,
     /// The last message that each channel's receiver has confirmed.
@@ -69,9 +92,24 @@ pub(crate) struct Relay {
 impl Relay {
     /// Records that shard `from` has new messages for these shards of other groups.
     pub(crate) fn written(&mut self, from: u16, peers: PeerSet) {
+        self.add(from, peers, News::Urgent);
+    }
+
+    /// Like [`Self::written`], for messages that no caller waits for.
+    pub(crate) fn written_unawaited(&mut self, from: u16, peers: PeerSet) {
+        self.add(from, peers, News::Unawaited);
+    }
+
+    fn add(&mut self, from: u16, peers: PeerSet, news: News) {
         for to in peers.iter() {
             if self.due.insert(Channel { to, from }) {
                 self.wake(to);
+            }
+            let peer = self.group_of(to);
+            let Some(lane) = self.lanes.get_mut(&peer) else { continue };
+            lane.news = lane.news.max(news);
+            if news == News::Urgent && self.gathering.remove(&peer) {
+                self.ready.insert(peer);
             }
         }
     }
@@ -96,8 +134,13 @@ impl Relay {
             let confirmed = self.confirmed.entry(*channel).or_default();
             *confirmed = (*confirmed).max(*applied);
         }
-        self.lanes.entry(trip.peer).or_default().failures = 0;
-        self.ready.insert(trip.peer);
+        let lane = self.lanes.entry(trip.peer).or_default();
+        lane.failures = 0;
+        if trip.may_gather && lane.news != News::Urgent {
+            self.gathering.insert(trip.peer);
+        } else {
+            self.ready.insert(trip.peer);
+        }
         // Accept even an older group. If it has ended, the next receipt or failure corrects that.
         if self.group_of(receipt.group.first()) != receipt.group {
             self.groups.retain(|known| !known.overlaps(receipt.group));
@@ -124,8 +167,11 @@ impl Relay {
         }
     }
 
-    /// Resumes the lanes whose backoff has ended.
+    /// Resumes the lanes whose backoff or gathering has ended.
     pub(crate) fn tick(&mut self, now_ms: u64) {
+        if std::mem::replace(&mut self.period, now_ms / GATHER_MS) != self.period {
+            self.ready.append(&mut self.gathering);
+        }
         for (peer, lane) in &mut self.lanes {
             if lane.rests_until_ms.take_if(|until_ms| *until_ms <= now_ms).is_some() {
                 self.ready.insert(*peer);
@@ -163,6 +209,7 @@ impl Relay {
         let first = lane.batches.checked_rem(open.len())?;
         lane.batches = lane.batches.wrapping_add(1);
         open.rotate_left(first);
+        let news = std::mem::take(&mut lane.news);
 
         let mut writer = Writer::default();
         while !open.is_empty() {
@@ -181,8 +228,9 @@ impl Relay {
                 added == share
             });
         }
+        let may_gather = news == News::Unawaited && writer.is_partly_filled();
         let (channels, batch) = writer.finish()?;
-        Some((Trip { peer, channels }, batch))
+        Some((Trip { peer, channels, may_gather }, batch))
     }
 }
 

@@ -60,6 +60,8 @@ pub struct ShardEffects {
     pub shard: u16,
     /// The shards of other groups for which this shard has new messages.
     pub sent_to: PeerSet,
+    /// Those of them whose new messages a caller may be waiting for.
+    pub urgent: PeerSet,
     /// The orders whose external calls are due.
     pub external_calls: Vec<OrderId>,
     /// The accounts with new events.
@@ -288,6 +290,7 @@ impl Applier {
             output.effects.push(ShardEffects {
                 shard: shard.number,
                 sent_to,
+                urgent: sent_to.without(decided.can_wait),
                 external_calls,
                 reported,
             });

@@ -125,7 +125,7 @@ impl Ledger {
         }
         let Hold { debit, credit, currency, .. } = hold;
         let origin = hold.agreed_at.and_then(|at| self.origin_in(tenant, Some(at), currency));
-        let away = vec![RemoteLeg { leg: 0, debit, credit, amount }];
+        let away = [RemoteLeg { leg: 0, debit, credit, amount }].into();
         Ok(Some(Dispatch {
             currency,
             kind,

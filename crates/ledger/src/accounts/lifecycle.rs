@@ -175,6 +175,8 @@ impl Ledger {
         let slot = self.books.shards.first_slot(self.books.shard);
         let id = kind.system_id(currency, slot);
         let begun = || Account::new(id, TenantId(0), currency, kind, self.now);
-        self.accounts.get(&id).map_or_else(begun, |stored| stored.account)
+        self.accounts
+            .get_near(self.system_rows.get(kind), &id)
+            .map_or_else(begun, |stored| stored.account)
     }
 }

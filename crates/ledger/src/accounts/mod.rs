@@ -22,5 +22,6 @@ pub(crate) mod owner;
 pub(crate) mod payment_meter;
 pub(crate) mod protection;
 mod reverse;
+pub(crate) mod system_rows;
 pub(crate) mod total_changes;
 pub(crate) mod transfer;

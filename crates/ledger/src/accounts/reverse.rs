@@ -114,7 +114,7 @@ impl Ledger {
 
         let (kind, legs, reverses) = (JournalKind::Reversal, [leg], Some(transfer));
         self.write(position, &Journal { kind, legs: &legs, reverses });
-        let away = vec![RemoteLeg { leg: 0, debit: credit, credit: payer, amount }];
+        let away = [RemoteLeg { leg: 0, debit: credit, credit: payer, amount }].into();
         Ok(Dispatch {
             currency,
             kind,

@@ -1,5 +1,7 @@
 //! Gathers a step's changes to the running totals. A shard has two totals for each peer, and searching them for every leg is slow.
 
+use crate::accounts::system_rows::number_of;
+use crate::collections::prefetch::prefetch;
 use crate::ledger::Totals;
 use crate::model::account_kind::AccountKind;
 use crate::model::amount::Currency;
@@ -9,7 +11,7 @@ type Total = (Currency, AccountKind);
 /// Empty between steps.
 #[derive(Debug, Default)]
 pub(crate) struct TotalChanges {
-    /// One for the wallets, one for each due account, and one that the other kinds share.
+    /// By [`number_of`].
     slots: Vec<Option<(Total, i128)>>,
     used: Vec<usize>,
     has_others: bool,
@@ -18,12 +20,8 @@ pub(crate) struct TotalChanges {
 impl TotalChanges {
     #[inline]
     pub(crate) fn add(&mut self, total @ (_, kind): Total, change: i128, totals: &mut Totals) {
-        let number = if let AccountKind::DueTo(peer) | AccountKind::DueFrom(peer) = kind {
-            usize::from(peer).wrapping_add(1) << 1 | usize::from(kind == AccountKind::DueTo(peer))
-        } else {
-            self.has_others |= kind.is_system();
-            kind.is_system().into()
-        };
+        let number = number_of(kind);
+        self.has_others |= number == number_of(AccountKind::Envelope);
         if self.slots.len() <= number {
             self.slots.resize(number.saturating_add(1), None);
         }
@@ -34,6 +32,11 @@ impl TotalChanges {
                 None => self.used.push(number),
             },
         }
+    }
+
+    #[inline]
+    pub(crate) fn prefetch(&self, kind: AccountKind) {
+        prefetch(self.slots.as_ptr().wrapping_add(number_of(kind)));
     }
 
     /// Brings the totals up to date: at the end of a step, and before a cut within one.

@@ -1,5 +1,7 @@
 //! Single-leg and multi-leg transfers.
 
+use smallvec::SmallVec;
+
 use crate::accounts::account::Account;
 use crate::accounts::protection::Approval;
 use crate::cross_shard::dispatch::{Dispatch, RemoteLeg};
@@ -82,7 +84,7 @@ impl Ledger {
             JournalKind::Transfer
         };
         self.write(position, &Journal::new(kind, &legs));
-        let away = vec![RemoteLeg { leg: 0, debit: payer.id, credit, amount }];
+        let away = [RemoteLeg { leg: 0, debit: payer.id, credit, amount }].into();
         Ok(Dispatch {
             currency,
             kind,
@@ -116,7 +118,7 @@ impl Ledger {
         let origin = self.origin_in(tenant, None, currency);
         let mut draft = Draft { ledger: self, accounts: Vec::new() };
         let mut posted = Vec::with_capacity(legs.len());
-        let mut away = Vec::new();
+        let mut away = SmallVec::new();
         for (Leg { debit, credit, amount }, leg) in legs.iter().zip(0_u8..) {
             if debit == credit {
                 return Err(Rejection::SameAccount);

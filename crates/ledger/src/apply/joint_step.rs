@@ -3,7 +3,7 @@
 //! Each shard begins a step of its own. The requests then run in the order of the entry, each on its shard and at its position in the
 //! entry. No other request has that position, so the payee's shard can use it for a [direct payment](super::direct).
 
-use crate::apply::{PREFETCHED, PREFETCHED_MIN};
+use crate::apply::lookahead::{Lookahead, Need};
 use crate::collections::index::Place;
 use crate::collections::prefetch::prefetch;
 use crate::directory::LevelUnknown;
@@ -24,13 +24,14 @@ pub struct GroupEntry {
     parts: Vec<Part>,
     /// One for each request, in the order of the entry.
     routes: Vec<Route>,
+    lookahead: Lookahead,
 }
 
 #[derive(Debug)]
 struct Part {
     batch: Batch,
-    /// The shard's accounts that other shards may pay directly or name in a transaction.
-    payees: Vec<Place>,
+    /// How often other shards may pay it directly, or name its accounts in a transaction.
+    payees: usize,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -45,37 +46,22 @@ struct Route {
 pub struct Participant<'a> {
     ledger: &'a mut Ledger,
     fetched: &'a Fetched,
-    /// How many of its requests and payees have been processed.
+    /// How many of its requests have been applied.
     requests: usize,
-    payees: usize,
 }
 
 impl<'a> Participant<'a> {
     /// A ledger with the records that its [batch](GroupEntry::batch) needs.
     pub const fn new(ledger: &'a mut Ledger, fetched: &'a Fetched) -> Self {
-        Self { ledger, fetched, requests: 0, payees: 0 }
+        Self { ledger, fetched, requests: 0 }
     }
 
-    /// Takes the shard's next request, and prefetches what later ones need.
     #[inline]
-    fn next_request<'b>(&mut self, part: &'b Part, ahead: usize) -> (&'b Request, u128) {
-        let requests = part.batch.requests();
-        if let Some(next) = upcoming(requests, self.requests, ahead) {
-            self.ledger.prefetch(next.iter());
-        }
-        prefetch(requests.as_ptr().wrapping_add(self.requests).wrapping_add(ahead));
+    fn next_request<'b>(&mut self, part: &'b Part) -> (&'b Request, u128) {
         let request = part.batch.item(self.requests).expect("each route has its request");
         self.requests = self.requests.saturating_add(1);
+        prefetch(part.batch.requests().as_ptr().wrapping_add(self.requests));
         request
-    }
-
-    /// Advances past the shard's next payee, and prefetches later ones.
-    #[inline]
-    fn next_payee(&mut self, part: &Part, ahead: usize) {
-        if let Some(next) = upcoming(&part.payees, self.payees, ahead) {
-            self.ledger.accounts.prefetch(next);
-        }
-        self.payees = self.payees.saturating_add(1);
     }
 }
 
@@ -84,46 +70,61 @@ const TAKES_PART: &str = "every shard with work takes part";
 impl GroupEntry {
     #[must_use]
     pub fn new(group: GroupId) -> Self {
-        let part = |_| Part { batch: Batch::empty(Time(0)), payees: Vec::new() };
-        Self { group, parts: group.shards().map(part).collect(), routes: Vec::new() }
+        let part = |_| Part { batch: Batch::empty(Time(0)), payees: 0 };
+        Self {
+            group,
+            parts: group.shards().map(part).collect(),
+            routes: Vec::new(),
+            lookahead: Lookahead::default(),
+        }
     }
 
     /// Reads the next entry. `any` is one of the group's ledgers, and supplies the products and the
     /// number of shards. A request that names no shard of the group, such as an operator's audit
     /// record, goes to the first.
     pub fn read(&mut self, bytes: &[u8], any: &Ledger) -> Result<(), BatchError> {
-        let Self { group, parts, routes } = self;
+        let Self { group, parts, routes, lookahead } = self;
+        let shard_of = |id: u128| any.books.shards.shard(Slot::of(id));
         let place_of = |id: u128| {
-            let shard = any.books.shards.shard(Slot::of(id));
+            let shard = shard_of(id);
             group.has(shard).then(|| usize::from(shard.wrapping_sub(group.first())))
         };
         let (at, count, records) = Batch::decode_head(bytes)?;
         routes.clear();
+        lookahead.clear();
         for part in parts.iter_mut() {
             part.batch.reset(at);
-            part.payees.clear();
+            part.payees = 0;
         }
         Batch::decode_records(records, count, |request, fingerprint| {
-            let own = place_of(request.command.subject()).unwrap_or(0);
+            let subject = request.command.subject();
+            let own = place_of(subject).unwrap_or(0);
             let mut route = Route { own, payee: None, is_transaction: false };
-            if parts.len() > 1
-                && let Some(payee) = any.direct_payee(&request.command)
-            {
-                route.payee = place_of(payee.to_u128()).filter(|place| *place != route.own);
-                if let Some(part) = route.payee.and_then(|place| parts.get_mut(place)) {
-                    part.payees.push(Place::of(&payee));
+            Need::each_of(&request, |need| lookahead.add(own, need));
+            let mut count_payee = |place: usize| {
+                let part = parts.get_mut(place).filter(|_| place != own)?;
+                part.payees = part.payees.saturating_add(1);
+                Some(place)
+            };
+            if let Some(payee) = any.direct_payee(&request.command) {
+                if let Some(place) = place_of(payee.to_u128()) {
+                    let is_share = matches!(request.command, Command::Act { .. });
+                    let need = if is_share { Need::Receiver } else { Need::Account };
+                    lookahead.add(place, need(Place::of(&payee)));
+                    route.payee = count_payee(place);
                 }
-            } else if parts.len() > 1
-                && named_accounts(&request.command).all(|it| place_of(it.to_u128()).is_some())
-            {
+                if let Some(place) = route.payee {
+                    lookahead.add(own, Need::DueTo(any.shard_of(&payee)));
+                    lookahead.add(place, Need::DueFrom(shard_of(subject)));
+                }
+            } else if named_accounts(&request.command).all(|it| place_of(it.to_u128()).is_some()) {
                 for account in named_accounts(&request.command) {
-                    let place = place_of(account.to_u128()).filter(|place| *place != own);
-                    if let Some(part) = place.and_then(|place| parts.get_mut(place)) {
-                        part.payees.push(Place::of(&account));
-                        route.is_transaction = true;
-                    }
+                    let place = place_of(account.to_u128()).unwrap_or(own);
+                    lookahead.add(place, Need::Account(Place::of(&account)));
+                    route.is_transaction |= count_payee(place).is_some();
                 }
             }
+            lookahead.end_request();
             parts
                 .get_mut(route.own)
                 .expect("a place in the group")
@@ -148,7 +149,7 @@ impl GroupEntry {
     #[must_use]
     pub fn work(&self, place: usize) -> usize {
         let Part { batch, payees } = self.part(place);
-        batch.requests().len().saturating_add(payees.len())
+        batch.requests().len().saturating_add(*payees)
     }
 
     fn part(&self, place: usize) -> &Part {
@@ -178,6 +179,7 @@ impl GroupEntry {
         }
         let mut answers = Vec::with_capacity(self.routes.len());
         for (route, position) in self.routes.iter().zip(0..) {
+            self.lookahead.prefetch(position, |place| Some(&*shards.get(place)?.as_ref()?.ledger));
             answers.push(self.apply_request(position, *route, shards)?);
         }
         let ended = shards
@@ -195,22 +197,19 @@ impl GroupEntry {
         route: Route,
         shards: &mut [Option<Participant<'_>>],
     ) -> Result<Said, LevelUnknown> {
-        // The shards share the CPU caches, so each prefetches less.
-        let ahead = if self.parts.len() > 1 { PREFETCHED / 16 } else { PREFETCHED };
         let (own, neighbour) = match route.payee {
             None if route.is_transaction => {
-                return Ok(self.apply_transaction(position, route.own, shards, ahead));
+                return Ok(self.apply_transaction(position, route.own, shards));
             }
             None => (shards.get_mut(route.own).expect(TAKES_PART), None),
             Some(place) => {
                 let [own, payee] = shards.get_disjoint_mut([route.own, place]).expect(TAKES_PART);
                 let payee = payee.as_mut().expect(TAKES_PART);
-                payee.next_payee(self.part(place), ahead);
                 (own, Some(&mut *payee.ledger))
             }
         };
         let own = own.as_mut().expect(TAKES_PART);
-        let (request, fingerprint) = own.next_request(self.part(route.own), ahead);
+        let (request, fingerprint) = own.next_request(self.part(route.own));
         let neighbour = neighbour.filter(|other| own.ledger.is_settled_with(other));
         let said = own.ledger.apply_once(position, request, fingerprint, own.fetched, neighbour);
         own.ledger.unknown_level.map_or(Ok(said), Err)
@@ -223,20 +222,10 @@ impl GroupEntry {
         position: u16,
         place: usize,
         shards: &mut [Option<Participant<'_>>],
-        ahead: usize,
     ) -> Said {
         let own = shards.get_mut(place).and_then(Option::as_mut).expect(TAKES_PART);
-        let (request, fingerprint) = own.next_request(self.part(place), ahead);
-        let (books, fetched) = (own.ledger.books, own.fetched);
-        let coordinator = books.shard;
-        for account in named_accounts(&request.command) {
-            let shard = books.shards.shard(account.slot());
-            if shard != coordinator {
-                let place = usize::from(shard.wrapping_sub(self.group.first()));
-                let other = shards.get_mut(place).and_then(Option::as_mut).expect(TAKES_PART);
-                other.next_payee(self.part(place), ahead);
-            }
-        }
+        let (request, fingerprint) = own.next_request(self.part(place));
+        let (coordinator, fetched) = (own.ledger.books.shard, own.fetched);
         let mut group = Group { first: self.group.first(), shards };
         let own = group.get(coordinator);
         let peers = named_accounts(&request.command).map(|account| own.shard_of(&account));
@@ -273,12 +262,4 @@ fn named_accounts(command: &Command) -> impl Iterator<Item = AccountId> {
     let legs =
         if let Command::Transaction { action, .. } = command.bare() { action.legs() } else { &[] };
     legs.iter().flat_map(|leg| [leg.debit, leg.credit])
-}
-
-/// The next items to prefetch, once those before them are done. `ahead` is a power of two.
-fn upcoming<T>(items: &[T], done: usize, ahead: usize) -> Option<&[T]> {
-    let rest = items
-        .get(done..)
-        .filter(|rest| done & ahead.wrapping_sub(1) == 0 && rest.len() >= PREFETCHED_MIN)?;
-    rest.chunks(ahead).next()
 }

@@ -83,6 +83,7 @@ impl Index {
         Self { small: Part::with_slots(0), parts: slots.map(Part::with_slots).collect() }
     }
 
+    #[inline]
     pub(crate) fn prefetch(&self, places: &[Place]) {
         for place in places {
             let part = self.part(*place);

@@ -65,6 +65,20 @@ impl<T> List<T> {
         }
     }
 
+    pub(crate) fn get_mut(&mut self, number: usize) -> Option<&mut T> {
+        let in_full = self.full.len().wrapping_mul(Self::SEGMENT_ROWS);
+        match self.full.get_mut(number.checked_div(Self::SEGMENT_ROWS)?) {
+            Some(rows) => rows.get_mut(number.checked_rem(Self::SEGMENT_ROWS)?),
+            None => self.open.get_mut(number.wrapping_sub(in_full)),
+        }
+    }
+
+    /// Prefetches the place of the next row.
+    #[inline]
+    pub(crate) fn prefetch_end(&self) {
+        prefetch(self.open.as_ptr_range().end);
+    }
+
     pub(crate) fn last(&self) -> Option<&T> {
         self.open.last()
     }

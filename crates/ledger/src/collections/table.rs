@@ -8,7 +8,7 @@ use std::hash::Hash;
 use std::sync::Arc;
 
 use crate::collections::index::{Index, Place};
-use crate::collections::prefetch::prefetch;
+use crate::collections::prefetch::{Depth, prefetch};
 
 mod leaf;
 
@@ -57,14 +57,32 @@ impl<V: Record> Table<V> {
         self.find(id).map(|(_, record)| record)
     }
 
-    /// Prefetches the records of some ids. Their index slots are loaded first, because those locate
-    /// the rows.
-    pub(crate) fn prefetch(&self, ids: &[Place]) {
-        self.index.prefetch(ids);
-        for (page, row) in ids.iter().filter_map(|id| self.index.find(*id, |_| true)).map(place) {
-            if let Some(cell) = self.pages.get(page).and_then(|page| page.cell(row)) {
-                prefetch(cell);
-            }
+    /// Like [`Self::get`], and faster if the record is in this row.
+    #[inline]
+    pub(crate) fn get_near(&self, row: u32, id: &V::Id) -> Option<&V> {
+        self.in_row(row).filter(|it| it.id() == *id).or_else(|| self.get(id))
+    }
+
+    /// The row that most likely has an id, found without reading it.
+    #[inline]
+    pub(crate) fn likely_row(&self, id: Place) -> Option<u32> {
+        self.index.find(id, |_| true)
+    }
+
+    #[inline(always)]
+    pub(crate) fn prefetch(&self, id: Place, depth: Depth) {
+        match depth {
+            Depth::Slot => self.index.prefetch(&[id]),
+            Depth::Row => self.likely_row(id).into_iter().for_each(|row| self.prefetch_row(row)),
+            Depth::Behind => {}
+        }
+    }
+
+    #[inline]
+    pub(crate) fn prefetch_row(&self, row: u32) {
+        let (page, inside) = place(row);
+        if let Some(cell) = self.pages.get(page).and_then(|page| page.cell(inside)) {
+            prefetch(cell);
         }
     }
 
@@ -101,7 +119,18 @@ impl<V: Record> Table<V> {
     /// # Panics
     /// At 2^32 records.
     pub(crate) fn change(&mut self, id: V::Id, becomes: impl FnOnce(Option<&V>) -> V) {
-        let row = self.row(&id).unwrap_or_else(|| {
+        self.change_near(None, id, becomes);
+    }
+
+    /// Like [`Self::change`], and faster if the record is in the given row. Returns its row.
+    pub(crate) fn change_near(
+        &mut self,
+        row: Option<u32>,
+        id: V::Id,
+        becomes: impl FnOnce(Option<&V>) -> V,
+    ) -> u32 {
+        let row = row.filter(|row| self.in_row(*row).is_some_and(|it| it.id() == id));
+        let row = row.or_else(|| self.row(&id)).unwrap_or_else(|| {
             let row = self.free_row();
             self.index.insert(Place::of(&id), row);
             self.len = self.len.saturating_add(1);
@@ -109,6 +138,7 @@ impl<V: Record> Table<V> {
         });
         let cell = self.cell(row);
         *cell = Some(becomes(cell.as_ref()));
+        row
     }
 
     /// The caller must not change the record's id.

@@ -24,6 +24,7 @@ use bincode::{Decode, Encode};
 use hashbrown::HashMap;
 use hashbrown::hash_map::Entry;
 
+use crate::collections::prefetch::prefetch;
 use crate::cross_shard::waiting::Waiting;
 use crate::hash::{self, Fixed};
 use crate::model::id::{AccountId, OrderId, TransferId};
@@ -245,6 +246,15 @@ impl Channel {
         self.drop_done();
     }
 
+    /// Counts a payment as sent and settled, and returns its number. The peer must have read
+    /// everything before it, and no payment may be unsettled.
+    pub(crate) fn pass(&mut self) -> u64 {
+        let number = self.last().saturating_add(1);
+        self.settle(number, 0);
+        self.cursors.dropped = number;
+        number
+    }
+
     pub(crate) fn unsettled(&self) -> impl Iterator<Item = (u64, &Payment)> {
         let numbers = self.cursors.dropped.saturating_add(1)..;
         let settled = self.cursors.settled;
@@ -370,6 +380,8 @@ pub(crate) struct Channels {
     undoing: BTreeMap<TransferId, TransferId>,
     /// The peers that were sent a message since the last `take_sent_to`.
     sent_to: PeerSet,
+    /// The peers with which an urgent message was exchanged since then.
+    urgent: PeerSet,
     /// The message to send ahead of the current request's first message to each peer, and the peers
     /// that already have it. Always `None` between requests.
     preface: Option<(Message, PeerSet)>,
@@ -386,6 +398,11 @@ impl Channels {
 
     pub(crate) fn get(&self, peer: u16) -> Option<&Channel> {
         self.peers.get(usize::from(peer))?.as_ref()
+    }
+
+    #[inline]
+    pub(crate) fn prefetch(&self, peer: u16) {
+        prefetch(self.peers.as_ptr().wrapping_add(peer.into()));
     }
 
     pub(crate) fn peers(&self) -> impl Iterator<Item = (u16, &Channel)> {
@@ -454,11 +471,21 @@ impl Channels {
             self.send_preface(peer);
         }
         self.sent_to.insert(peer);
+        self.note_urgency(peer, &message);
         self.peer(peer).send(message);
     }
 
-    pub(crate) fn take_sent_to(&mut self) -> PeerSet {
-        std::mem::take(&mut self.sent_to)
+    #[inline]
+    pub(crate) fn note_urgency(&mut self, peer: u16, message: &Message) {
+        if message.is_urgent() {
+            self.urgent.insert(peer);
+        }
+    }
+
+    /// The peers with new messages, and those of them whose messages can wait.
+    pub(crate) fn take_sent_to(&mut self) -> (PeerSet, PeerSet) {
+        let sent_to = std::mem::take(&mut self.sent_to);
+        (sent_to, sent_to.without(std::mem::take(&mut self.urgent)))
     }
 
     fn count_payer(&mut self, payer: AccountId) {

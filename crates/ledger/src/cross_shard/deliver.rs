@@ -55,6 +55,7 @@ impl Ledger {
             MessageOrdering::Duplicate => return Answer { replayed: true, ..taken },
             MessageOrdering::Next => {}
         }
+        self.channels.note_urgency(from, message);
         match message {
             Message::Pay(payment) => {
                 let refusal = self.payment_arrived(position, from, payment);
@@ -176,7 +177,7 @@ impl Ledger {
         if let Some((_, first)) = payments.first() {
             let keys = self.channels.waiting().keys_from(&first.transfer, payments.len());
             self.channels.waiting().prefetch(&keys);
-            self.recent.prefetch(&keys, None);
+            self.recent.prefetch(&keys, false);
         }
         let (mut returned, mut posts) = (Vec::new(), Vec::new());
         let mut refused = refused.iter().peekable();

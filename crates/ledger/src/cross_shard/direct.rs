@@ -16,6 +16,7 @@ use crate::model::id::{AccountId, OrderId};
 use crate::model::posting::JournalKind;
 use crate::orders::product::Input;
 use crate::protocol::batch::Command;
+use crate::protocol::message::payment::Payment;
 use crate::protocol::message::{Message, Numbered};
 use crate::protocol::rejection::Rejection;
 
@@ -67,6 +68,17 @@ impl Ledger {
         let payment = dispatch.payment(self.transfer_at(position), self.sending_day(), away);
         // The request's annotation may have been sent first.
         to.has_read_all(self) && to.take_payment(position, self.books.shard, &payment).is_ok()
+    }
+
+    /// Credits an order's payout. Unless it is refused, both ledgers end as if it had gone through
+    /// the channel and [`Self::deliver_payout`].
+    pub(crate) fn hand_payout(&mut self, position: u16, payment: &Payment, to: &mut Self) -> bool {
+        let (own, peer) = (self.books.shard, to.books.shard);
+        let is_taken = to.take_payment(position, own, payment).is_ok();
+        if is_taken {
+            to.channels.peer(own).applied(self.channels.peer(peer).pass());
+        }
+        is_taken
     }
 
     /// An order's payout is in the channel already, perhaps with a report behind it.

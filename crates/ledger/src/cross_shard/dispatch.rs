@@ -1,6 +1,8 @@
 //! Outgoing cross-shard payments. The payer is debited, and the key stays pending until the payee's
 //! shard answers.
 
+use smallvec::SmallVec;
+
 use crate::accounts::account::Account;
 use crate::cross_shard::channels::{Pending, SpentBy};
 use crate::history::journal::{PostedLeg, Remote};
@@ -22,7 +24,7 @@ pub(crate) struct Dispatch {
     pub(crate) kind: JournalKind,
     /// How many legs the request has, those on this shard included.
     pub(crate) legs: usize,
-    pub(crate) away: Vec<RemoteLeg>,
+    pub(crate) away: SmallVec<[RemoteLeg; 1]>,
     /// The transfer that they reverse, by its id on the payees' shard.
     pub(crate) reverses: Option<TransferId>,
     pub(crate) spent_by: Option<Box<SpentBy>>,
@@ -67,7 +69,7 @@ impl Dispatch {
 
     /// Sends no payment. The key waits for [`crate::Effect::Answer`].
     pub(crate) fn until_answered(currency: Currency) -> Self {
-        let (kind, away) = (JournalKind::Order, Vec::new());
+        let (kind, away) = (JournalKind::Order, SmallVec::new());
         Self {
             currency,
             kind,

@@ -95,7 +95,7 @@ impl Ledger {
     }
 
     #[inline(never)]
-    fn annotation_of(
+    pub(crate) fn annotation_of(
         &mut self,
         position: u16,
         request: &Request,

@@ -18,8 +18,10 @@ use hashbrown::HashMap;
 use crate::accounts::hold::Hold;
 use crate::collections::index::{Index, Place};
 use crate::collections::list::List;
+use crate::collections::prefetch::{Depth, prefetch};
 use crate::collections::series::Series;
 use crate::collections::small_bytes::SmallBytes;
+use crate::collections::table::Table;
 use crate::hash::{self, Fixed};
 use crate::history::children::{Child, ChildScan, Direction};
 use crate::history::cold::{
@@ -214,7 +216,7 @@ pub(crate) struct Chunk {
     pub(crate) whole_rows: usize,
     reverses: HashMap<(u64, u16), TransferId, Fixed>,
     pub(crate) holds: HashMap<HoldId, Hold, Fixed>,
-    pub(crate) orders: HashMap<OrderId, Order, Fixed>,
+    pub(crate) orders: Table<Order>,
     pub(crate) reversals: HashMap<TransferId, TransferId, Fixed>,
     /// `None` is a reference.
     pub(crate) events: Series<AccountId, EventPlace, Option<Event>>,
@@ -239,7 +241,7 @@ impl Chunk {
             whole_rows: 0,
             reverses: HashMap::with_hasher(Fixed),
             holds: HashMap::with_hasher(Fixed),
-            orders: HashMap::with_hasher(Fixed),
+            orders: Table::new(),
             reversals: HashMap::with_hasher(Fixed),
             events: Series::new(),
             children: Series::new(),
@@ -261,7 +263,7 @@ impl Chunk {
             (self.incoming.len(), size_of::<(TransferId, Incoming)>()),
             (self.outcomes.rows.len(), size_of::<(OutcomeRow, [u64; 2])>()),
             (self.holds.len(), size_of::<[(HoldId, Hold); 2]>()),
-            (self.orders.len(), size_of::<[(OrderId, Order); 2]>()),
+            (self.orders.len(), size_of::<(Order, [u64; 4])>()),
             (self.reversals.len(), size_of::<[TransferId; 8]>()),
         ];
         let bytes = records.into_iter().map(|(count, each)| count.saturating_mul(each));
@@ -336,7 +338,7 @@ impl Chunk {
         self.outcomes.rows.len() == 0
             && self.rows.len() == 0
             && self.holds.is_empty()
-            && self.orders.is_empty()
+            && self.orders.len() == 0
             && self.reversals.is_empty()
             && self.events.len() == 0
             && self.children.len() == 0
@@ -358,13 +360,11 @@ impl Chunk {
             }
             !is_forgotten
         });
-        self.orders.retain(|_, order| {
-            let is_forgotten = order.ended_at.is_some_and(|at| retention.forgets(at));
-            if is_forgotten {
-                digest = digest.wrapping_add(order_part(order));
-            }
-            !is_forgotten
-        });
+        let is_forgotten = |order: &&Order| order.ended_at.is_some_and(|at| retention.forgets(at));
+        let ids: Vec<_> = self.orders.values().filter(is_forgotten).map(|it| it.id).collect();
+        for order in ids.iter().filter_map(|id| self.orders.remove(id)) {
+            digest = digest.wrapping_add(order_part(&order));
+        }
         self.digest = self.digest.wrapping_sub(digest);
         digest
     }
@@ -398,12 +398,27 @@ impl Recent {
         self.chunks().find_map(|chunk| chunk.outcomes.get(scoped, place))
     }
 
-    /// Prefetches the index slots of some keys. `oldest` is their earliest timestamp, or `None` if
-    /// any has none.
-    pub(crate) fn prefetch(&self, keys: &[Place], oldest: Option<Time>) {
+    /// Prefetches the index slots of some keys. Those with a timestamp rarely need a frozen chunk.
+    #[inline]
+    pub(crate) fn prefetch(&self, keys: &[Place], have_times: bool) {
         self.open.outcomes.index.prefetch(keys);
-        for chunk in self.frozen.iter().filter(|chunk| chunk.outcomes.may_have(oldest)) {
-            chunk.outcomes.index.prefetch(keys);
+        if !have_times {
+            self.frozen.iter().for_each(|chunk| chunk.outcomes.index.prefetch(keys));
+        }
+    }
+
+    #[inline(always)]
+    pub(crate) fn prefetch_events(&self, account: Place, depth: Depth) {
+        self.open.events.prefetch(account, depth);
+    }
+
+    #[inline(always)]
+    pub(crate) fn prefetch_arrivals(&self, from: u16, depth: Depth) {
+        let Some(arrivals) = self.open.incoming.in_order.get(usize::from(from)) else { return };
+        match depth {
+            Depth::Slot => {}
+            Depth::Row => prefetch(arrivals),
+            Depth::Behind => arrivals.rows.prefetch_end(),
         }
     }
 
@@ -537,7 +552,7 @@ impl Recent {
     pub(crate) fn keep_order(&mut self, at: Time, order: Order) {
         self.open.count(at, order_part(&order));
         self.open.value_bytes = self.open.value_bytes.saturating_add(order.body.len());
-        self.open.orders.insert(order.id, order);
+        self.open.orders.put(order);
     }
 
     pub(crate) fn keep_reversal(&mut self, at: Time, transfer: TransferId, by: TransferId) {

@@ -16,6 +16,11 @@ impl PeerSet {
         self.0 == 0
     }
 
+    #[must_use]
+    pub const fn without(self, other: Self) -> Self {
+        Self(self.0 & !other.0)
+    }
+
     /// The peers in ascending order.
     pub fn iter(self) -> impl Iterator<Item = u16> {
         let mut rest = self.0;

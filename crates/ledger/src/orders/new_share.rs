@@ -1,5 +1,7 @@
 //! The step of a claim, in a form that needs no list of effects.
 
+use std::sync::Arc;
+
 use crate::model::id::Time;
 use crate::orders::movement::{Movement, Payout};
 use crate::orders::order::Order;
@@ -11,7 +13,7 @@ pub struct NewShare {
     pub payout: Payout,
     /// As in [`Movement::agreed_at`].
     pub agreed_at: Time,
-    pub body: Vec<u8>,
+    pub body: Arc<[u8]>,
     /// The event with which the order ends, if this share empties it.
     pub last: Option<Report>,
 }
@@ -21,7 +23,8 @@ impl NewShare {
     #[must_use]
     pub fn step(self, order: &Order) -> Step {
         let (movement, minor) = (Movement::pay([self.payout]), self.minor());
-        let step = Step::new(self.body, order.due).post(movement.agreed_at(self.agreed_at));
+        let step =
+            Step::new(self.body.to_vec(), order.due).post(movement.agreed_at(self.agreed_at));
         let step = step.with(Effect::Share(minor));
         if self.last.is_some() { step.report(self.last).end() } else { step }
     }

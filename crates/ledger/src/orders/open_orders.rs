@@ -10,6 +10,8 @@ use hashbrown::{HashMap, HashSet};
 
 use crate::accounts::account::Account;
 use crate::accounts::buckets::Unsettled;
+use crate::collections::index::Place;
+use crate::collections::prefetch::{Depth, prefetch_start};
 use crate::collections::table::{Page, Record, Table};
 use crate::hash::{self, Fixed};
 use crate::model::account_kind::AccountKind;
@@ -242,6 +244,16 @@ impl Orders {
 
     pub(crate) fn get(&self, id: &OrderId) -> Option<&Order> {
         self.open.get(id).map(|kept| &kept.order)
+    }
+
+    #[inline(always)]
+    pub(crate) fn prefetch(&self, id: Place, depth: Depth) {
+        self.open.prefetch(id, depth);
+        if depth == Depth::Behind
+            && let Some(kept) = self.open.likely_row(id).and_then(|row| self.open.in_row(row))
+        {
+            prefetch_start(&kept.order.body);
+        }
     }
 
     pub(crate) fn values(&self) -> impl Iterator<Item = &Order> {

@@ -23,6 +23,7 @@ use std::sync::Arc;
 
 use xxhash_rust::xxh3::xxh3_64;
 
+use crate::collections::table::Record;
 use crate::model::account_kind::AccountKind;
 use crate::model::amount::Currency;
 use crate::model::extended::extended;
@@ -63,6 +64,14 @@ impl Hash for Order {
         if let Some(debt) = debt {
             debt.hash(state);
         }
+    }
+}
+
+impl Record for Order {
+    type Id = OrderId;
+
+    fn id(&self) -> OrderId {
+        self.id
     }
 }
 

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use bincode::{Decode, Encode};
 
+use crate::model::account_kind::AccountKind;
 use crate::model::amount::Currency;
 use crate::model::annotation::Annotation;
 use crate::model::event::Notice;
@@ -88,6 +89,16 @@ impl Message {
                 | Self::Treasury(_)
                 | Self::Transaction(_)
         )
+    }
+
+    /// Whether a caller may be waiting for it. A claim is answered before its share arrives. An
+    /// answer or an annotation is only as urgent as the message that it belongs to.
+    pub(crate) fn is_urgent(&self) -> bool {
+        if let Self::Pay(payment) = self {
+            let order = OrderId::of_payee(payment.debit);
+            return order.is_none_or(|it| it.kind() != Some(AccountKind::Envelope));
+        }
+        !matches!(self, Self::Settled { .. } | Self::Annotation(_))
     }
 
     pub(crate) const fn is_for_order(&self) -> bool {

@@ -44,6 +44,8 @@ pub struct Decided {
     pub finals: Vec<(ScopedKey, Outcome)>,
     /// The peers that have new messages to be relayed.
     pub sent_to: PeerSet,
+    /// Those of them whose new messages no caller waits for.
+    pub can_wait: PeerSet,
     /// The envelope shares that were claimed: the request's position in the batch, and the amount
     /// in minor units.
     pub shares: Vec<(u16, u32)>,

@@ -80,7 +80,7 @@ impl Ledger {
             }
         }
         self.write(position, &Journal::new(JournalKind::Order, &legs));
-        let away = vec![RemoteLeg { leg: 0, debit: debit.id, credit: payee, amount }];
+        let away = [RemoteLeg { leg: 0, debit: debit.id, credit: payee, amount }].into();
         Ok((!is_here).then(|| Dispatch { legs: 1, away, ..Dispatch::until_answered(currency) }))
     }
 

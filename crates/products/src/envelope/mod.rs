@@ -156,7 +156,7 @@ impl Envelope {
         assert!(self.opened.len() < self.shares, "I5: an envelope has no more shares than it had");
         let left = self.left.checked_sub(share.amount.minor());
         self.left = left.expect("I5: an envelope has no more than its total");
-        opened::append(share, &mut self.opened.0);
+        self.opened.0.extend(opened::bytes(share));
     }
 
     /// The refund due to the sender: what is left once the envelope has expired.

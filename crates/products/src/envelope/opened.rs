@@ -32,9 +32,12 @@ impl<Bytes: AsRef<[u8]>> Opened<Bytes> {
     }
 }
 
-pub(super) fn append(Share { receiver, amount }: Share, to: &mut Vec<u8>) {
-    to.extend_from_slice(&receiver.to_u128().to_le_bytes());
-    to.extend_from_slice(&amount.minor().to_le_bytes());
+pub(super) fn bytes(share: Share) -> [u8; SHARE_BYTES] {
+    let mut bytes = [0; SHARE_BYTES];
+    let (receiver, amount) = bytes.split_at_mut(RECEIVER_BYTES);
+    receiver.copy_from_slice(&share.receiver.to_u128().to_le_bytes());
+    amount.copy_from_slice(&share.amount.minor().to_le_bytes());
+    bytes
 }
 
 fn read(share: &[u8; SHARE_BYTES]) -> Share {

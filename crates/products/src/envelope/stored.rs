@@ -1,5 +1,8 @@
 //! The bytes of an envelope and of its terms.
 
+use std::iter::repeat_n;
+use std::sync::Arc;
+
 use ledger::codec;
 
 use super::opened::{self, Opened, SHARE_BYTES};
@@ -57,17 +60,17 @@ impl<'a> InPlace<'a> {
     }
 
     /// The body's bytes with one more share, after which `left` minor units remain.
-    pub(super) fn with_share(&self, share: Share, left: u64) -> Vec<u8> {
-        let length = self.opened.0.len().saturating_add(SHARE_BYTES);
-        let parts = [self.fixed.len(), size_of::<[u64; 2]>(), length, self.sections.len()];
-        let mut bytes = Vec::with_capacity(parts.iter().sum::<usize>().next_power_of_two());
-        bytes.extend_from_slice(self.fixed);
-        bytes.extend_from_slice(&left.to_le_bytes());
-        bytes.extend_from_slice(&(length as u64).to_le_bytes());
-        bytes.extend_from_slice(self.opened.0);
-        opened::append(share, &mut bytes);
-        bytes.extend_from_slice(self.sections);
-        bytes
+    pub(super) fn with_share(&self, share: Share, left: u64) -> Arc<[u8]> {
+        let length = self.opened.0.len().saturating_add(SHARE_BYTES) as u64;
+        let (numbers, share) = ([left, length].map(u64::to_le_bytes), opened::bytes(share));
+        let parts = [self.fixed, numbers.as_flattened(), self.opened.0, &share, self.sections];
+        // Going through a `Vec` would allocate and copy twice.
+        let mut body: Arc<[u8]> = repeat_n(0, parts.iter().map(|it| it.len()).sum()).collect();
+        let mut rest = Arc::get_mut(&mut body).expect("it is new");
+        for part in parts {
+            rest.split_off_mut(..part.len()).expect("it has room for all").copy_from_slice(part);
+        }
+        body
     }
 }
 

@@ -10,7 +10,7 @@
     reason = "a panic fails the test"
 )]
 
-mod short_path;
+pub(crate) mod short_path;
 
 use std::collections::BTreeMap;
 

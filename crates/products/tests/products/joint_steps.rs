@@ -11,13 +11,14 @@ use std::collections::BTreeMap;
 
 use ledger::{
     AccountId, AccountKind, Amount, Authority, Batch, Books, Command, Currency, FreezeScope,
-    GroupEntry, GroupId, LEVEL_MAX, Ledger, OrderId, Participant, Rejection, Request, Said, Shards,
-    compare,
+    GroupEntry, GroupId, LEVEL_MAX, Ledger, OrderId, Participant, Products, Rejection, Request,
+    Said, Shards, compare,
 };
 use products::Business;
 use products::envelope::{Action, Split, Terms};
 use proptest::prelude::*;
 
+use crate::envelopes::short_path::General;
 use crate::properties::sampled;
 use crate::world::{START, request};
 
@@ -71,11 +72,14 @@ struct Group {
 }
 
 impl Group {
-    /// Account 0 has paid for an envelope with five shares of 10.
     fn new() -> Self {
+        Self::with(&Business)
+    }
+
+    /// Account 0 has paid for an envelope with five shares of 10.
+    fn with(products: &'static dyn Products) -> Self {
         let ledger = |shard| {
-            let mut ledger =
-                Ledger::new(Books { shard, shards: shards() }).with_products(&Business);
+            let mut ledger = Ledger::new(Books { shard, shards: shards() }).with_products(products);
             ledger.start_at_level(LEVEL_MAX).unwrap();
             ledger
         };
@@ -172,6 +176,23 @@ fn a_cut_adds_up_when_its_shard_is_paid_right_after_it() {
     assert_cut_adds_up(&group);
 }
 
+#[test]
+fn only_shares_and_their_answers_can_wait() {
+    for (commands, can_wait) in
+        [(vec![claim(1)], true), (vec![claim(1), pay(0, account(1), 5)], false)]
+    {
+        let requests = (100..).zip(commands).map(|(key, command)| request(key, command)).collect();
+        let mut batch = Batch::new(START, requests).unwrap();
+        for (mut ledger, peer) in Group::new().ledgers.into_iter().zip([1, 0]) {
+            let decided = ledger.apply(ledger.index() + 1, &batch, &ledger.begin_fetch());
+            assert!(decided.sent_to.iter().eq([peer]));
+            assert!(decided.can_wait.iter().eq(can_wait.then_some(peer)));
+            batch = Batch::empty(START);
+            batch.add_deliveries(ledger.deliveries(peer, 0));
+        }
+    }
+}
+
 fn assert_cut_adds_up(group: &Group) {
     let parts =
         group.ledgers.iter().filter_map(|it| Some((it.books().shard, it.cut_of(1)?.clone())));
@@ -191,6 +212,23 @@ fn commands() -> impl Strategy<Value = Command> {
 
 proptest! {
     #![proptest_config(sampled(400))]
+
+    #[test]
+    fn a_share_that_skips_the_channel_leaves_the_same_state(
+        entries in prop::collection::vec((commands(), 0..=ACCOUNTS, any::<bool>()), 1..12),
+    ) {
+        let mut groups = [Group::new(), Group::with(&General)];
+        for (command, receiver, settles) in entries {
+            let [short, general] = groups.each_mut().map(|group| {
+                let answers = group.apply([command.clone(), claim(receiver)]);
+                if settles {
+                    group.settle();
+                }
+                (answers, group.ledgers.iter().map(Ledger::digest).collect::<Vec<_>>())
+            });
+            prop_assert_eq!(short, general);
+        }
+    }
 
     #[test]
     fn balances_follow_the_outcomes_and_cuts_add_up(

@@ -77,6 +77,34 @@ fn one_full_batch_carries_every_channel_however_busy_one_is() {
 }
 
 #[test]
+fn a_lane_of_unawaited_messages_gathers_until_its_time_or_an_urgent_message() {
+    let (mut sender, peer) = (Sender::informed(3), PeerSet::from_iter([2]));
+    let send_unawaited = |sender: &mut Sender| {
+        sender.relay.written_unawaited(0, peer);
+        let [(trip, _)] = sender.batches();
+        trip
+    };
+    let trip = send_unawaited(&mut sender);
+    sender.answer(&trip, trip.peer, &[1]);
+    sender.relay.tick(GATHER_MS - 1);
+    sender.batches::<0>();
+    sender.relay.tick(GATHER_MS);
+
+    let trip = send_unawaited(&mut sender);
+    sender.answer(&trip, trip.peer, &[1]);
+    sender.batches::<0>();
+    sender.relay.written(0, peer);
+    let trip = send_unawaited(&mut sender);
+    sender.answer(&trip, trip.peer, &[1]);
+
+    // An urgent message that comes while a batch is in flight does not wait either.
+    let trip = send_unawaited(&mut sender);
+    sender.relay.written(0, peer);
+    sender.answer(&trip, trip.peer, &[1]);
+    sender.batches::<1>();
+}
+
+#[test]
 fn an_answer_from_a_part_of_a_group_splits_its_lane() {
     let mut sender = Sender::informed(3);
     let [(trip, batch)] = sender.batches();

@@ -26,6 +26,9 @@ use crate::protocol::batch::Leg;
 /// An account, a place, and the event there unless it is a reference.
 type EventRow<'a> = (&'a AccountId, &'a EventPlace, &'a Option<Event>);
 
+/// Events lie in log order and are stored by account, so they are prefetched this far ahead.
+const EVENTS_AHEAD: usize = 16;
+
 fn write_event((&account, &place, event): EventRow<'_>, to: &mut ColdRecord) {
     let key = EventKey { account, place };
     match event {
@@ -143,7 +146,15 @@ impl History {
         packer: &mut Packer<impl FnMut(Stored<'_>) -> Result<(), E>>,
     ) -> Result<(), E> {
         let mut references = Vec::with_capacity(PAGE_RECORDS);
-        for row @ (&account, &place, event) in self.events() {
+        let events = self.events();
+        let mut later = events.iter().skip(EVENTS_AHEAD);
+        for &row in &events {
+            if let Some(&(account, place, event)) = later.next() {
+                prefetch(account);
+                prefetch(place);
+                prefetch(event);
+            }
+            let (&account, &place, event) = row;
             if event.is_some() || references.len() == PAGE_RECORDS {
                 packer.pack(&references)?;
                 references.clear();
@@ -167,7 +178,7 @@ impl History {
     fn ended_orders(&self) -> impl Iterator<Item = Single<'_>> {
         let mut orders: Vec<&Order> =
             self.chunks.iter().flat_map(|chunk| chunk.orders.values()).collect();
-        orders.sort_unstable_by_key(|order| order.id);
+        orders.sort_by_cached_key(|order| order.id);
         orders.into_iter().map(Single::Order)
     }
 

@@ -122,7 +122,7 @@ impl Ledger {
         action: &[u8],
         fetched: &Fetched,
     ) -> Result<Option<Dispatch>, Rejection> {
-        if self.pay_share(position, *tenant, id, action) {
+        if self.pay_share(position, *tenant, id, action, None).is_some() {
             return Ok(None);
         }
         let order = self.any_order(&id, fetched).filter(|order| order.tenant == *tenant);

@@ -90,7 +90,7 @@ impl Draft<'_> {
             let due = self.system(AccountKind::DueTo(ledger.shard_of(&payee)), currency);
             legs.push(ledger.remote_leg(debit, &due, amount, payee)?);
             financed.dispatch = Some(Dispatch {
-                away: vec![RemoteLeg { leg, debit: own, credit: payee, amount }],
+                away: [RemoteLeg { leg, debit: own, credit: payee, amount }].into(),
                 spent_by: Some(Box::new((line.id, note.clone()))),
                 origin,
                 financing,

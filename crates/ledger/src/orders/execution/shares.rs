@@ -4,6 +4,7 @@
 //! Whatever is unusual, such as a receiver that cannot be credited, is left to the general path.
 
 use crate::cross_shard::deliver::credited;
+use crate::history::fetched::Fetched;
 use crate::history::journal::{Journal, PostedLeg, Remote};
 use crate::ledger::Ledger;
 use crate::model::account_kind::{AccountKind, Side};
@@ -13,32 +14,41 @@ use crate::orders::movement::Payout;
 use crate::orders::new_share::NewShare;
 use crate::orders::order::Order;
 use crate::orders::step::Step;
+use crate::protocol::batch::{Command, Request};
 use crate::protocol::message::payment::{Origin, Payment};
 
 const KIND: JournalKind = JournalKind::Order;
 
 impl Ledger {
-    /// Returns whether the action took a share. If not, nothing has changed.
+    /// Pays a claim whose receiver is on a neighbour that is settled with this ledger. Returns
+    /// whether it did. If not, nothing has changed.
+    #[inline]
+    pub(crate) fn claim(
+        &mut self,
+        position: u16,
+        request: &Request,
+        fetched: &Fetched,
+        neighbour: &mut Self,
+    ) -> bool {
+        let Command::Act { order, action } = &request.command else { return false };
+        // An annotation must reach the receiver's shard ahead of the money.
+        self.annotation_of(position, request, fetched).is_none()
+            && self.pay_share(position, request.tenant, *order, action, Some(neighbour)).is_some()
+    }
+
+    /// `None` if the action took no share. Nothing has changed then.
     pub(super) fn pay_share(
         &mut self,
         position: u16,
         tenant: TenantId,
         id: OrderId,
         action: &[u8],
-    ) -> bool {
-        // During the migration of lists, any step may have to list its order.
-        id.kind() == Some(AccountKind::Envelope)
-            && !self.is_migrating()
-            && self.try_share(position, tenant, id, action).is_some()
-    }
-
-    fn try_share(
-        &mut self,
-        position: u16,
-        tenant: TenantId,
-        id: OrderId,
-        action: &[u8],
+        neighbour: Option<&mut Self>,
     ) -> Option<()> {
+        // During the migration of lists, any step may have to list its order.
+        if id.kind() != Some(AccountKind::Envelope) || self.is_migrating() {
+            return None;
+        }
         let order = self.orders.get(&id).filter(|order| order.tenant == tenant)?;
         let product = self.products.product(AccountKind::Envelope.into())?;
         let share = product.new_share(order, action, self.now)?;
@@ -55,11 +65,15 @@ impl Ledger {
             self.report_received(id, payout);
         } else {
             let payment = Payment { origin, ..self.remote_payout(position, id, currency, payout) };
-            self.channels.pay(self.shard_of(&payout.receiver), payment);
+            if !neighbour.is_some_and(|to| self.hand_payout(position, &payment, to)) {
+                self.channels.pay(self.shard_of(&payout.receiver), payment);
+            }
         }
         match emptied {
-            Some(order) => self.write_order(order, &Step::new(body, None).report(last).end()),
-            None => self.orders.pay_out(&id, payout.amount, body.into()),
+            Some(order) => {
+                self.write_order(order, &Step::new(body.to_vec(), None).report(last).end());
+            }
+            None => self.orders.pay_out(&id, payout.amount, body),
         }
         self.output.shares.push((position, minor));
         Some(())

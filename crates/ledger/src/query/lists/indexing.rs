@@ -113,7 +113,7 @@ impl Ledger {
         if entry.listing.state.is_final() {
             self.write_to_disk(entry);
         } else {
-            self.live_index.insert(entry);
+            self.live_index.insert_in_step(entry);
         }
     }
 

@@ -46,6 +46,9 @@ pub(crate) struct LiveIndex {
     entries: Table<LiveEntry>,
     /// Keyed by the scope's hash to save memory. Readers check each object, so a collision is harmless.
     by_scope: BTreeMap<(u64, Sequence), u128>,
+    /// A new object that is not in `by_scope` yet, because it often changes its state within the
+    /// request that creates it. `None` between steps.
+    newest: Option<LiveEntry>,
     digest: u128,
     /// The last scope of a whole tenant that was named. A name costs a SHA-256.
     named: Option<(Scope, Parent)>,
@@ -53,7 +56,13 @@ pub(crate) struct LiveIndex {
 
 impl LiveIndex {
     pub(crate) fn new() -> Self {
-        Self { entries: Table::new(), by_scope: BTreeMap::new(), digest: 0, named: None }
+        Self {
+            entries: Table::new(),
+            by_scope: BTreeMap::new(),
+            newest: None,
+            digest: 0,
+            named: None,
+        }
     }
 
     /// [`Scope::parent`], from the cache if possible.
@@ -71,14 +80,29 @@ impl LiveIndex {
 
     /// Adds an object that has no entry.
     pub(crate) fn insert(&mut self, entry: LiveEntry) {
-        self.by_scope.extend(entry.keys().map(|key| (key, entry.id)));
+        self.insert_in_step(entry);
+        self.flush();
+    }
+
+    /// Like [`Self::insert`], but scans miss the entry until the next [`Self::flush`].
+    pub(super) fn insert_in_step(&mut self, entry: LiveEntry) {
+        self.flush();
+        self.newest = Some(entry);
         self.digest = self.digest.wrapping_add(hash::part(&entry));
         self.entries.put(entry);
     }
 
+    pub(crate) fn flush(&mut self) {
+        if let Some(entry) = self.newest.take() {
+            self.by_scope.extend(entry.keys().map(|key| (key, entry.id)));
+        }
+    }
+
     pub(super) fn remove(&mut self, entry: &LiveEntry) {
-        for key in entry.keys() {
-            self.by_scope.remove(&key);
+        if self.newest.take_if(|newest| newest.id() == entry.id()).is_none() {
+            for key in entry.keys() {
+                self.by_scope.remove(&key);
+            }
         }
         self.digest = self.digest.wrapping_sub(hash::part(entry));
         self.entries.remove(&entry.id());

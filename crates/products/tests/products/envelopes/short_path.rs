@@ -2,8 +2,8 @@
 
 use ledger::lists::Listing;
 use ledger::{
-    AccountKind, Command, EventRules, Input, Order, OrderId, OrderKind, Payout, Posted, Present,
-    Product, Products, Rejection, Report, Step, Trigger,
+    AccountId, AccountKind, Command, EventRules, Input, Order, OrderId, OrderKind, Payout, Posted,
+    Present, Product, Products, Rejection, Report, Step, Trigger,
 };
 use products::Business;
 
@@ -11,7 +11,7 @@ use crate::world::World;
 
 /// Envelopes without [`Product::new_share`].
 #[derive(Debug)]
-struct General;
+pub(crate) struct General;
 
 fn envelopes() -> &'static dyn Product {
     Business.product(AccountKind::Envelope.into()).unwrap()
@@ -24,6 +24,10 @@ impl Product for General {
 
     fn level(&self, input: Input<'_>) -> u32 {
         envelopes().level(input)
+    }
+
+    fn recipients(&self, input: Input<'_>, each: &mut dyn FnMut(AccountId)) {
+        envelopes().recipients(input, each);
     }
 
     fn listing(&self, order: &Order) -> Option<Listing> {
