@@ -35,7 +35,7 @@ use std::time::Duration;
 use clap::Subcommand;
 use jiff::Timestamp;
 
-use crate::backup::store::{Location, recipients};
+use crate::backup::store::{is_store, locate, recipients};
 use admin_client::AdminClient;
 use app::config::Topology;
 use app::exit::Failure;
@@ -128,10 +128,10 @@ struct BackupKind {
 impl BackupKind {
     /// The plan for a continuous backup, or `None` for a single full backup.
     fn continuous(&self, dir: &Path, timeout: Duration) -> Result<Option<follow::Plan>, Failure> {
-        let location = Location::of(dir)?;
+        let location = locate(dir)?;
         let recipients = recipients(&self.encrypt_to)?;
         let is_continuous =
-            self.incremental || self.follow || location.is_store() || !recipients.is_empty();
+            self.incremental || self.follow || is_store(&location) || !recipients.is_empty();
         let timeout = (!self.follow).then_some(timeout);
         Ok(is_continuous.then_some(follow::Plan {
             location,
@@ -518,7 +518,7 @@ fn load(topology: Option<&PathBuf>, invocation: &Invocation) -> Result<Topology,
 fn offline(command: &Command, invocation: &Invocation) -> Result<(), Failure> {
     match command {
         Command::Backup { dir, kind, around } => {
-            if Location::of(dir)?.is_store() {
+            if is_store(&locate(dir)?) {
                 return Err(Failure::usage(format!(
                     "--data: {} is a continuous backup; name a new directory",
                     dir.display()

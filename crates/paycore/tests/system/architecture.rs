@@ -22,6 +22,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("transcode", "ledger wire"),
     ("runtime", ""),
     ("storage", ""),
+    ("objects", ""),
     ("consensus", "ledger runtime storage"),
     ("shard", "books consensus group-commit ledger products runtime wire"),
     ("client", "ledger runtime wire"),
@@ -32,14 +33,17 @@ const ALLOWED: &[(&str, &str)] = &[
     ("app", "access client ledger products runtime wire"),
     ("spreadsheet", "app ledger"),
     ("bank", "app client ledger products runtime spreadsheet wire"),
-    ("server", "access app bank consensus gateway ingress ledger products shard transcode wire"),
+    (
+        "server",
+        "access app bank consensus gateway ingress ledger objects products shard transcode wire",
+    ),
     ("import", "app client ledger spreadsheet wire"),
     ("wechatpay", "app client products wire"),
     ("launcher", ""),
     ("sandbox", "access app client launcher wire"),
     (
         "cli",
-        "access app bank books client consensus import ledger products spreadsheet storage transcode wire",
+        "access app bank books client consensus import ledger objects products spreadsheet storage transcode wire",
     ),
     ("loadtest", "app bank client launcher ledger products wire"),
     (

@@ -6,11 +6,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Read, Write};
 use std::path::Path;
+use std::time::Duration;
 
 use app::exit::Failure;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use bytes::Bytes;
+use objects::{Location, Objects};
 use prost::Message as _;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -19,7 +21,10 @@ use wire::proto::cluster::LogPage;
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::encryption::{Identities, encrypt};
-use super::objects::{Location, Objects};
+use super::location::{damaged, failed, failure};
+
+/// How long a request to the store may go without progress.
+const PATIENCE: Duration = Duration::from_secs(10);
 
 /// The store format. A release reads its own format and all earlier ones.
 const FORMAT: u32 = 1;
@@ -137,7 +142,7 @@ pub(crate) struct Store {
 
 impl Store {
     pub(crate) fn open(location: &Location) -> Result<Self, Failure> {
-        let objects = Objects::open(location)?;
+        let objects = Objects::open(location, PATIENCE).map_err(failure)?;
         let missing = || {
             Failure::coded(
                 "BACKUP_UNFINISHED",
@@ -147,7 +152,7 @@ impl Store {
         };
         let (document, _) = read::<About>(&objects, ABOUT_NAME)?.ok_or_else(missing)?;
         if document.content.format > FORMAT {
-            return Err(objects.damaged(ABOUT_NAME, "it was made by a later release"));
+            return Err(damaged(objects.location(), ABOUT_NAME, "it was made by a later release"));
         }
         Ok(Self { objects, about: document.content })
     }
@@ -159,9 +164,14 @@ impl Store {
         shards: u16,
         recipients: &[String],
     ) -> Result<Self, Failure> {
-        let objects = Objects::open(location)?;
-        if objects.read(ABOUT_NAME)?.is_none() {
-            if objects.list("", "")?.iter().any(|(name, _)| !name.starts_with(".tmp")) {
+        let objects = Objects::open(location, PATIENCE).map_err(failure)?;
+        if objects.read(ABOUT_NAME).map_err(failure)?.is_none() {
+            if objects
+                .list("", "")
+                .map_err(failure)?
+                .iter()
+                .any(|(name, _)| !name.starts_with(".tmp"))
+            {
                 let what = format!("{location} is not empty, and is not a continuous backup");
                 return Err(Failure::coded("DIRECTORY_NOT_EMPTY", what));
             }
@@ -192,7 +202,7 @@ impl Store {
     }
 
     pub(crate) const fn location(&self) -> &Location {
-        &self.objects.location
+        self.objects.location()
     }
 
     pub(crate) fn identities(&self, file: Option<&Path>) -> Result<Identities, Failure> {
@@ -201,7 +211,13 @@ impl Store {
 
     /// The numbers of the bases, oldest first.
     pub(crate) fn base_numbers(&self) -> Result<Vec<u64>, Failure> {
-        Ok(self.objects.list("bases", "")?.iter().filter_map(|(name, _)| number_of(name)).collect())
+        Ok(self
+            .objects
+            .list("bases", "")
+            .map_err(failure)?
+            .iter()
+            .filter_map(|(name, _)| number_of(name))
+            .collect())
     }
 
     pub(crate) fn base(&self, number: u64) -> Result<Base, Failure> {
@@ -212,7 +228,10 @@ impl Store {
     pub(crate) fn newest(&self) -> Result<(Option<Base>, Option<Segment>), Failure> {
         let base = self.base_numbers()?.pop().map(|number| self.base(number)).transpose()?;
         let first = base.as_ref().map(|base| base.number);
-        let listed = self.objects.list("log", &first.map(segment_name).unwrap_or_default())?;
+        let listed = self
+            .objects
+            .list("log", &first.map(segment_name).unwrap_or_default())
+            .map_err(failure)?;
         let last = listed.iter().filter_map(|(name, _)| number_of(name)).chain(first).max();
         Ok((base, last.map(|last| self.segment(last)).transpose()?))
     }
@@ -239,13 +258,13 @@ impl Store {
         let mut plain = Vec::new();
         let mut reader = keys
             .decrypt(io::Cursor::new(payload))
-            .map_err(|why| self.objects.damaged(&name, why))?;
-        reader.read_to_end(&mut plain).map_err(|why| self.objects.damaged(&name, why))?;
+            .map_err(|why| damaged(self.location(), &name, why))?;
+        reader.read_to_end(&mut plain).map_err(|why| damaged(self.location(), &name, why))?;
         let (mut plain, mut pages) = (Bytes::from(plain), Vec::new());
         while !plain.is_empty() {
             pages.push(
                 LogPage::decode_length_delimited(&mut plain)
-                    .map_err(|why| self.objects.damaged(&name, why))?,
+                    .map_err(|why| damaged(self.location(), &name, why))?,
             );
         }
         Ok((segment, pages))
@@ -258,7 +277,7 @@ impl Store {
             pages.iter().try_for_each(|page| out.write_all(&page.encode_length_delimited_to_vec()))
         };
         encrypt(&self.about.recipients, &mut payload, fill)
-            .map_err(|why| self.objects.failed(&name, why))?;
+            .map_err(|why| failed(self.location(), &name, why))?;
         self.create(&name, segment, &payload)
     }
 
@@ -275,7 +294,9 @@ impl Store {
         fill: impl FnOnce(&mut dyn Write) -> io::Result<()>,
     ) -> Result<String, Failure> {
         let name = format!("files/{base:012}/{digest:032x}");
-        self.objects.write(&name, |out| encrypt(&self.about.recipients, out, fill))?;
+        self.objects
+            .write(&name, |out| encrypt(&self.about.recipients, out, fill))
+            .map_err(failure)?;
         Ok(name)
     }
 
@@ -286,14 +307,14 @@ impl Store {
         let covered = [&json[..], b"\n", payload].concat();
         let bytes = [checksum_line(&covered).as_bytes(), &covered].concat();
         let len = bytes.len() as u64;
-        self.objects.create(name, bytes).map(|()| len)
+        self.objects.create(name, bytes).map(|()| len).map_err(failure)
     }
 
     fn document<T: DeserializeOwned>(&self, name: &str) -> Result<(T, Vec<u8>), Failure> {
         let (document, payload) = read(&self.objects, name)?
-            .ok_or_else(|| self.objects.damaged(name, "it is missing"))?;
+            .ok_or_else(|| damaged(self.location(), name, "it is missing"))?;
         if document.store != self.about.id {
-            return Err(self.objects.damaged(name, "it belongs to another backup"));
+            return Err(damaged(self.location(), name, "it belongs to another backup"));
         }
         Ok((document.content, payload))
     }
@@ -309,21 +330,25 @@ fn read<T: DeserializeOwned>(
     objects: &Objects,
     name: &str,
 ) -> Result<Option<WithPayload<T>>, Failure> {
-    let Some((download, _)) = objects.read(name)? else { return Ok(None) };
+    let Some((download, _)) = objects.read(name).map_err(failure)? else { return Ok(None) };
     let mut bytes = Vec::new();
     download
         .take(DOCUMENT_BYTES_MAX)
         .read_to_end(&mut bytes)
-        .map_err(|why| objects.failed(name, why))?;
+        .map_err(|why| failed(objects.location(), name, why))?;
     let (checksum, covered) = bytes.split_at_checked(checksum_line(&[]).len()).unwrap_or_default();
     if checksum != checksum_line(covered).as_bytes() {
-        return Err(objects.damaged(name, "its checksum differs"));
+        return Err(damaged(objects.location(), name, "its checksum differs"));
     }
     let mut parts = covered.splitn(2, |byte| *byte == b'\n');
     let document: Document<T> = serde_json::from_slice(parts.next().unwrap_or_default())
-        .map_err(|why| objects.damaged(name, why))?;
+        .map_err(|why| damaged(objects.location(), name, why))?;
     if document.name != name {
-        return Err(objects.damaged(name, format!("it is a copy of {}", document.name)));
+        return Err(damaged(
+            objects.location(),
+            name,
+            format!("it is a copy of {}", document.name),
+        ));
     }
     Ok(Some((document, parts.next().unwrap_or_default().to_vec())))
 }

@@ -11,6 +11,7 @@ use xxhash_rust::xxh3::Xxh3;
 
 use super::catalog::{Base, Segment, Store, base_name};
 use super::encryption::Identities;
+use super::location::{damaged, failed, failure};
 use crate::backup::{self, Manifest, time_text};
 
 /// The limit on entries buffered while they wait for another group's log. Beyond it, that log is
@@ -36,7 +37,7 @@ impl Store {
         let (base, end, until_ms) = self.choose(until_ms)?;
         let name = base_name(base.number);
         let shards = Shards::new(self.about.shards)
-            .ok_or_else(|| self.objects.damaged("store", "its shard count is out of range"))?;
+            .ok_or_else(|| damaged(self.location(), "store", "its shard count is out of range"))?;
         let work = backup::work_in(dir)?;
         for (shard, stored) in (0..).zip(base.shards()) {
             self.download(
@@ -50,7 +51,7 @@ impl Store {
         let groups: Vec<_> = base.groups.iter().map(|group| GroupId::from_bits(group.id)).collect();
         let replay =
             Replay::open(work.path(), shards, &groups, &products::Business, Time(until_ms));
-        let mut replay = replay.map_err(|why| self.objects.damaged(&name, why))?;
+        let mut replay = replay.map_err(|why| damaged(self.location(), &name, why))?;
 
         let mut last = Segment::default();
         for number in base.number..=end {
@@ -64,9 +65,9 @@ impl Store {
                     .zip(page.entries)
                     .for_each(|(index, entry)| replay.add(group, index, entry));
             }
-            replay
-                .advance()
-                .map_err(|why| self.objects.failed(&super::catalog::segment_name(number), why))?;
+            replay.advance().map_err(|why| {
+                failed(self.location(), &super::catalog::segment_name(number), why)
+            })?;
             last = segment;
             if last.complete_ms >= until_ms
                 || last.at_ms == until_ms
@@ -153,7 +154,7 @@ impl Store {
             let object = self
                 .objects
                 .read(name)
-                .map_err(|why| io::Error::other(unreadable.insert(why).to_string()))?;
+                .map_err(|why| io::Error::other(unreadable.insert(failure(why)).to_string()))?;
             let (download, _) = object.ok_or_else(|| io::Error::other("it is missing"))?;
             let input = keys.decrypt(download).map_err(io::Error::other)?;
             // The pages' digest is over their content, and is checked at the end.
@@ -169,9 +170,9 @@ impl Store {
                 Failure::new(app::exit::IO, why.to_string())
             }
             (None, ReplayError::Store(why)) => {
-                self.objects.damaged(names.first().map_or("", String::as_str), why)
+                damaged(self.location(), names.first().map_or("", String::as_str), why)
             }
-            (None, why) => self.objects.damaged(current, why),
+            (None, why) => damaged(self.location(), current, why),
         })
     }
 }

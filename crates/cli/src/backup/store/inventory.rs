@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use app::exit::Failure;
 
 use super::catalog::{Base, Store, number_of, segment_name};
+use super::location::failure;
 
 /// The lengths of a store's files and segments, by name.
 pub(crate) struct Inventory(pub(super) BTreeMap<String, u64>);
@@ -13,7 +14,10 @@ impl Store {
     /// Lists what is stored. Call this after reading the bases, so that no base is newer than the
     /// listing.
     pub(crate) fn inventory(&self) -> Result<Inventory, Failure> {
-        let (log, files) = (self.objects.list("log", "")?, self.objects.list("files", "")?);
+        let (log, files) = (
+            self.objects.list("log", "").map_err(failure)?,
+            self.objects.list("files", "").map_err(failure)?,
+        );
         Ok(Inventory(log.into_iter().chain(files).collect()))
     }
 }

@@ -19,10 +19,11 @@ mod catalog;
 mod encryption;
 mod extract;
 mod inventory;
-mod objects;
+mod location;
 mod prune;
 
 pub(crate) use catalog::{Base, BaseGroup, BaseShard, Segment, Store};
 pub(crate) use encryption::recipients;
+pub(crate) use location::{is_store, locate};
 pub(crate) use objects::Location;
 pub(crate) use prune::Pruned;

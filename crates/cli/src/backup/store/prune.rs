@@ -7,6 +7,7 @@ use app::exit::Failure;
 use serde::Serialize;
 
 use super::catalog::{Store, base_name, number_of};
+use super::location::{damaged, failure};
 
 /// What was deleted, or would be.
 #[derive(Debug, Default, Serialize)]
@@ -35,7 +36,7 @@ impl Store {
         let inventory = self.inventory()?;
         for base in &kept {
             if let Some(name) = inventory.lacks(base, inventory.last_segment())? {
-                let refused = self.objects.damaged(&name, "it is missing or cut short");
+                let refused = damaged(self.location(), &name, "it is missing or cut short");
                 return Err(refused.with_hint(
                     "nothing was deleted, since older bases may be all that restores; start a new location",
                 ));
@@ -54,8 +55,10 @@ impl Store {
             Pruned { bases: old.len(), objects: unused.len().saturating_add(old.len()), bytes };
         if !is_dry_run {
             // The bases go first, so that none is ever listed without its files.
-            self.objects.delete(old.into_iter().map(base_name).collect())?;
-            self.objects.delete(unused.into_iter().map(|(name, _)| name).collect())?;
+            self.objects.delete(old.into_iter().map(base_name).collect()).map_err(failure)?;
+            self.objects
+                .delete(unused.into_iter().map(|(name, _)| name).collect())
+                .map_err(failure)?;
         }
         Ok(pruned)
     }

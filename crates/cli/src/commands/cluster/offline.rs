@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use serde::Serialize;
 use tempfile::TempDir;
 
-use crate::backup::store::{Location, Store};
+use crate::backup::store::{Store, is_store, locate};
 use crate::backup::{self, Manifest, time_text};
 use app::Invocation;
 use app::config::{StoreKind, Topology};
@@ -41,8 +41,8 @@ impl Source {
     /// Opens a backup. A store is first replayed in a temporary directory under `scratch`, and
     /// verified.
     fn open(path: &Path, point: &Point, scratch: &Path) -> Result<Self, Failure> {
-        let location = Location::of(path)?;
-        if !location.is_store() {
+        let location = locate(path)?;
+        if !is_store(&location) {
             let manifest = backup::read(path)?;
             if point.until.is_some() {
                 return Err(Failure::usage(format!(
@@ -178,7 +178,7 @@ pub(super) fn restore(
         return Err(not_restored(&RestoreError::NotEmpty(order.data.to_owned())));
     }
     check_restore_id(order, &config, invocation)?;
-    if order.birth.is_some() && order.point.until.is_none() && Location::of(order.dir)?.is_store() {
+    if order.birth.is_some() && order.point.until.is_none() && is_store(&locate(order.dir)?) {
         return Err(Failure::usage(
             "--until is missing, so this node could be restored to a different time",
         )
@@ -224,7 +224,7 @@ pub(super) fn restore(
 /// The directory for replaying a store. The data directory has room, and may be the only writable
 /// one.
 fn scratch(order: &RestoreRequest<'_>) -> Result<PathBuf, Failure> {
-    if Location::of(order.dir)?.is_store() {
+    if is_store(&locate(order.dir)?) {
         let failed = |why| Failure::io(order.data.display(), &why);
         std::fs::create_dir_all(order.data).map_err(failed)?;
         for left in std::fs::read_dir(order.data)

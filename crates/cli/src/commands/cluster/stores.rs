@@ -8,7 +8,7 @@ use app::exit::Failure;
 use app::output::{Paint, Show};
 use serde::Serialize;
 
-use crate::backup::store::{Location, Pruned, Store};
+use crate::backup::store::{Pruned, Store, locate};
 use crate::backup::time_text;
 
 #[derive(Debug, Serialize)]
@@ -55,7 +55,7 @@ impl Show for Listed {
 }
 
 pub(super) fn list(path: &Path, invocation: &Invocation) -> Result<(), Failure> {
-    let store = Store::open(&Location::of(path)?)?;
+    let store = Store::open(&locate(path)?)?;
     let numbers = store.base_numbers()?;
     let (mut bases, mut end) = (Vec::new(), store.newest()?.1.unwrap_or_default());
     let inventory = store.inventory()?;
@@ -105,7 +105,7 @@ pub(super) fn prune(
     dry_run: bool,
     invocation: &Invocation,
 ) -> Result<(), Failure> {
-    let store = Store::open(&Location::of(path)?)?;
+    let store = Store::open(&locate(path)?)?;
     // Counted from the store's end and not from now, so that a backup that has stopped is not pruned away.
     let end = Duration::from_millis(store.newest()?.1.map_or(0, |last| last.at_ms));
     let keep_from_ms = u64::try_from(end.saturating_sub(keep).as_millis()).unwrap_or(0);

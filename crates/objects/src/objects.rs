@@ -3,11 +3,11 @@
 use std::fmt;
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
-use std::path::{Path, PathBuf};
+use std::ops::Range;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use app::exit::{Failure, IO};
 use bytes::{Buf as _, Bytes};
 use futures::stream::{BoxStream, StreamExt as _, TryStreamExt as _};
 use object_store::aws::AmazonS3Builder;
@@ -17,10 +17,9 @@ use object_store::path::Path as Key;
 use object_store::prefix::PrefixStore;
 use object_store::{ObjectStore, ObjectStoreExt as _, PutMode, RetryConfig};
 use tokio::io::AsyncWriteExt as _;
-use tokio::runtime::Runtime;
 
-/// How long a failed request to a bucket is retried.
-const RETRY_FOR: Duration = Duration::from_secs(10);
+use crate::driver::Driver;
+use crate::{Error, Location};
 
 /// One of these variables must be set. Otherwise the library would silently query the machine's
 /// metadata service for credentials.
@@ -32,65 +31,18 @@ const CREDENTIALS: [&str; 5] = [
     "AWS_METADATA_ENDPOINT",
 ];
 
-#[derive(Clone, Debug)]
-pub(crate) enum Location {
-    Folder(PathBuf),
-    Bucket { bucket: String, prefix: String },
-}
-
-impl Location {
-    /// Reads a path, or `s3://BUCKET/PREFIX`.
-    pub(crate) fn of(path: &Path) -> Result<Self, Failure> {
-        match path.to_str().and_then(|text| text.split_once("://")) {
-            None => Ok(Self::Folder(path.to_owned())),
-            Some(("s3", rest)) if !rest.is_empty() && !rest.starts_with('/') => {
-                let (bucket, prefix) = rest.split_once('/').unwrap_or((rest, ""));
-                Ok(Self::Bucket {
-                    bucket: bucket.to_owned(),
-                    prefix: prefix.trim_matches('/').to_owned(),
-                })
-            }
-            Some(_) => Err(Failure::usage(format!(
-                "{}: write a directory, or s3://BUCKET/PREFIX",
-                path.display()
-            ))),
-        }
-    }
-
-    /// Whether the location is a continuous backup and not a single backup's folder.
-    pub(crate) fn is_store(&self) -> bool {
-        match self {
-            Self::Folder(dir) => {
-                ["store", "bases", "log"].iter().any(|name| dir.join(name).exists())
-                    && !dir.join("ROSTER").exists()
-            }
-            Self::Bucket { .. } => true,
-        }
-    }
-}
-
-impl fmt::Display for Location {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Folder(dir) => write!(f, "{}", dir.display()),
-            Self::Bucket { bucket, prefix } if prefix.is_empty() => write!(f, "s3://{bucket}"),
-            Self::Bucket { bucket, prefix } => write!(f, "s3://{bucket}/{prefix}"),
-        }
-    }
-}
-
-pub(super) struct Objects {
-    pub(super) location: Location,
+pub struct Objects {
+    location: Location,
     store: Arc<dyn ObjectStore>,
-    runtime: Arc<Runtime>,
+    runtime: Arc<Driver>,
 }
 
 impl Objects {
-    pub(super) fn open(location: &Location) -> Result<Self, Failure> {
-        let unusable = |why: &dyn fmt::Display| Failure::config(format!("{location}: {why}"));
+    pub fn open(location: &Location, patience: Duration) -> Result<Self, Error> {
+        let unusable = |why: &dyn fmt::Display| Error::Config(format!("{location}: {why}"));
         let store: Arc<dyn ObjectStore> = match location {
             Location::Folder(dir) => {
-                fs::metadata(dir).map_err(|why| Failure::io(dir.display(), &why))?;
+                fs::metadata(dir).map_err(|why| Error::Failed(format!("{location}: {why}")))?;
                 let store = LocalFileSystem::new_with_prefix(dir).map_err(|why| unusable(&why))?;
                 Arc::new(store.with_automatic_cleanup(true))
             }
@@ -101,7 +53,7 @@ impl Objects {
                     ));
                 }
                 let retry = RetryConfig {
-                    retry_timeout: RETRY_FOR,
+                    retry_timeout: patience,
                     max_retries: 4,
                     ..RetryConfig::default()
                 };
@@ -110,27 +62,32 @@ impl Objects {
                 Arc::new(PrefixStore::new(store.map_err(|why| unusable(&why))?, prefix.as_str()))
             }
         };
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-        let runtime = Arc::new(runtime.map_err(|why| Failure::io("cannot start a runtime", &why))?);
+        let runtime = Arc::new(Driver::start().map_err(|why| unusable(&why))?);
         Ok(Self { location: location.clone(), store, runtime })
     }
 
-    pub(super) fn failed(&self, name: &str, why: impl fmt::Display) -> Failure {
-        Failure::new(IO, format!("{}/{name}: {why}", self.location))
+    pub const fn location(&self) -> &Location {
+        &self.location
     }
 
-    pub(super) fn damaged(&self, name: &str, why: impl fmt::Display) -> Failure {
-        Failure::coded("BACKUP_DAMAGED", format!("{}/{name}: {why}", self.location)).with_hint(
-            "an earlier --until may not need it; if it is the last object in log/, you can delete it",
-        )
+    fn failed(&self, name: &str, why: impl fmt::Display) -> Error {
+        Error::Failed(format!("{}/{name}: {why}", self.location))
     }
 
-    fn taken(&self, name: &str) -> Failure {
-        self.failed(name, "it exists already; is another process writing this backup?")
+    fn taken(&self, name: &str) -> Error {
+        Error::Taken(format!("{}/{name}", self.location))
+    }
+
+    /// Reads a part of an object, or `None` if the object is missing.
+    pub fn read_range(&self, name: &str, range: Range<u64>) -> Result<Option<Bytes>, Error> {
+        match self.runtime.block_on(self.store.get_range(&name.into(), range)) {
+            Err(object_store::Error::NotFound { .. }) => Ok(None),
+            read => read.map(Some).map_err(|why| self.failed(name, why)),
+        }
     }
 
     /// The names and lengths of the objects below a prefix and after a name, sorted.
-    pub(super) fn list(&self, prefix: &str, after: &str) -> Result<Vec<(String, u64)>, Failure> {
+    pub fn list(&self, prefix: &str, after: &str) -> Result<Vec<(String, u64)>, Error> {
         let key = Key::from(prefix);
         let listed = if after.is_empty() {
             self.store.list(Some(&key))
@@ -146,7 +103,7 @@ impl Objects {
     }
 
     /// Opens an object and returns it with its length, or `None` if it is missing.
-    pub(super) fn read(&self, name: &str) -> Result<Option<(Download, u64)>, Failure> {
+    pub fn read(&self, name: &str) -> Result<Option<(Download, u64)>, Error> {
         match self.runtime.block_on(self.store.get(&name.into())) {
             Ok(object) => {
                 let (len, runtime) = (object.meta.size, Arc::clone(&self.runtime));
@@ -161,7 +118,7 @@ impl Objects {
     }
 
     /// Stores a small object durably. It fails if the name is taken, so two writers cannot overwrite each other.
-    pub(super) fn create(&self, name: &str, bytes: Vec<u8>) -> Result<(), Failure> {
+    pub fn create(&self, name: &str, bytes: Vec<u8>) -> Result<(), Error> {
         if let Location::Folder(dir) = &self.location {
             let written = write_file(&dir.join(name), false, |file| file.write_all(&bytes));
             let is_taken = |why: &io::Error| why.kind() == io::ErrorKind::AlreadyExists;
@@ -178,11 +135,11 @@ impl Objects {
     }
 
     /// Stores an object of any length durably, with what `fill` writes.
-    pub(super) fn write(
+    pub fn write(
         &self,
         name: &str,
         fill: impl FnOnce(&mut dyn Write) -> io::Result<()>,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), Error> {
         let written = match &self.location {
             Location::Folder(dir) => write_file(&dir.join(name), true, fill),
             Location::Bucket { .. } => {
@@ -201,7 +158,7 @@ impl Objects {
         written.map_err(|why| self.failed(name, why))
     }
 
-    pub(super) fn delete(&self, names: Vec<String>) -> Result<(), Failure> {
+    pub fn delete(&self, names: Vec<String>) -> Result<(), Error> {
         let keys = futures::stream::iter(names.into_iter().map(|name| Ok(Key::from(name))));
         let deleted = self.store.delete_stream(keys.boxed()).try_for_each(|_| async { Ok(()) });
         self.runtime.block_on(deleted).map_err(|why| self.failed("", why))
@@ -228,10 +185,10 @@ fn write_file(
     dir.ancestors().take(new_dirs.saturating_add(1)).try_for_each(|dir| File::open(dir)?.sync_all())
 }
 
-pub(super) struct Download {
+pub struct Download {
     pieces: BoxStream<'static, object_store::Result<Bytes>>,
     piece: Bytes,
-    runtime: Arc<Runtime>,
+    runtime: Arc<Driver>,
 }
 
 impl Read for Download {
@@ -246,7 +203,7 @@ impl Read for Download {
 
 struct Upload<'a> {
     parts: BufWriter,
-    runtime: &'a Runtime,
+    runtime: &'a Driver,
 }
 
 impl Write for Upload<'_> {

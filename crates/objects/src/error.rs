@@ -1,0 +1,13 @@
+/// Why a store cannot be used. Each message names the location or the object.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Error {
+    /// The location or the credentials are not set up correctly.
+    #[error("{0}")]
+    Config(String),
+    /// Another object has the name that was to be created.
+    #[error("{0}: it exists already; is another process writing here?")]
+    Taken(String),
+    /// The store failed, refused or stayed silent. A write may have taken effect.
+    #[error("{0}")]
+    Failed(String),
+}
