@@ -47,9 +47,9 @@ ifeq ($(PAYCORE_TEST_DATA),)
 endif
 	$(IGNORED) $(addprefix --skip ,$(NOT_IN_CI) $(if $(PAYCORE_TEST_DATA),,real_data)) $(TESTS)
 
-# Kills a process at every step of a cross-shard payment, and of every cluster operation.
+# Kills a process at every step of a cross-shard payment, of every cluster operation, and of archiving.
 failpoints:
-	PAYCORE_FULL=1 $(TEST) --test system -- --ignored failpoints::
+	PAYCORE_FULL=1 $(TEST) --test system -- --ignored failpoints:: archive::
 
 simulator:
 	$(TEST) $(SIMULATED) --test seeds --test planted --no-run

@@ -8,7 +8,7 @@ SECOND = re.compile(r" *(\d+) s +posted +(\d+)/s .* p50 +([\d.]+) ms +p99 +([\d.
 # The last minute is compared with the second, because memory still fills in the first.
 RATE_KEPT_MIN = 0.95
 P99_GROWTH_MAX = 1.5
-# Filters and indexes of volumes stay in memory, some bytes a transfer: nothing else may grow.
+# The filters of keys and the volumes' cache grow to their bounds: nothing else may grow.
 MEMORY_GROWTH_MAX = 1.25
 DISK_BYTES_MAX = 300
 WAIT_US_MAX = 500_000

@@ -167,6 +167,20 @@ groups:
         annotations:
           summary: "the `{{ $labels.certificate }}` certificate of {{ $labels.instance }} expires within 30 days, or has expired"
           action: "New connections fail once it has expired. Renew it, for example with `paycore config cert`."
+      - alert: PaycoreArchiveBehind
+        expr: max by (job, instance) (paycore_archive_lag_seconds) > 86400
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "history on {{ $labels.instance }} has been due for the archive for {{ $value | humanizeDuration }}"
+          action: "The node's disk keeps filling. `paycore cluster status` shows the last error. Archiving needs feature level 4, the store, and free disk."
+      - alert: PaycoreArchiveErrors
+        expr: sum by (job, instance) (increase(paycore_archive_errors_total[5m])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use the archive"
+          action: "Payments go on, but old history may be unreadable. `paycore cluster status` names the object. Check the store, and put back what it has lost."
       - alert: PaycoreDirectorySilent
         expr: >-
           time() - min by (job, group) (max by (job, group, shard) (
@@ -216,7 +230,7 @@ groups:
         labels: {severity: warning, shard: "{{ $labels.group }}"}
         annotations:
           summary: "node {{ $labels.instance }} keeps {{ $value | humanize1024 }}B of log for group {{ $labels.group }}"
-          action: "No checkpoint is being written, so a restart would be slow. Check the node's log for the cause."
+          action: "No checkpoint is being written, so a restart would be slow. Check the node's log for the cause. With over 70 million accounts on a node, raise this alert's bound."
       - alert: PaycoreRepaymentManual
         expr: increase(paycore_manual_inquiries_total[2h]) > 0
         labels: {severity: warning}

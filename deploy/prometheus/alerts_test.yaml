@@ -164,12 +164,16 @@ tests:
       - {series: 'paycore_outbox_lag_records{job="paycore",instance="n1",shard="0"}', values: '30000x45'}
       - {series: 'paycore_directory_told_timestamp_seconds{job="paycore",instance="n1",shard="0"}', values: '1x45'}
       - {series: 'paycore_in_transit_age_seconds{job="paycore",instance="n1",shard="0"}', values: '0+60x45'}
+      - {series: 'paycore_archive_lag_seconds{job="paycore",instance="n1",shard="0"}', values: '90000x45'}
+      - {series: 'paycore_archive_errors_total{job="paycore",instance="n1",shard="0"}', values: '1+1x45'}
       - {series: 'paycore_backup_lag_seconds{job="paycore",instance="n1"}', values: '1+60x45'}
       - {series: 'paycore_certificate_expiry_timestamp_seconds{job="paycore",instance="n1",certificate="cert"}', values: '2000000x45'}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 40m
         exp_samples:
+          - {labels: '{alertname="PaycoreArchiveBehind"}', value: 1}
+          - {labels: '{alertname="PaycoreArchiveErrors"}', value: 1}
           - {labels: '{alertname="PaycoreBackupBehind"}', value: 1}
           - {labels: '{alertname="PaycoreCertificateExpires"}', value: 1}
           - {labels: '{alertname="PaycoreCheckpointLate"}', value: 1}

@@ -155,7 +155,7 @@ impl Kept {
         let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).expect("a directory");
         let files: Arc<dyn Files> = Arc::new(RealFiles);
         let store = Arc::new(DiskStore::new(Arc::clone(&files), Backend::Sled));
-        let parts = Parts { files, store, filter_of, runs: RUNS };
+        let parts = Parts::new(files, store, filter_of, RUNS);
         let opened = Checkpoints::open(&dir.path().join("shard"), parts, |_, _| Ok(()));
         let (ledger, index) = bank();
         let checkpoints = opened.expect("a new directory").0;

@@ -22,7 +22,7 @@ pub(crate) fn spill(ledger: &mut Ledger) -> u64 {
     let dir = tempfile::tempdir().expect("a temporary directory");
     // The store holds only checkpoint images, so a spill never uses it.
     let store = Arc::new(MemoryStore::default());
-    let parts = Parts { files: Arc::new(RealFiles), store, filter_of, runs: RUNS };
+    let parts = Parts::new(Arc::new(RealFiles), store, filter_of, RUNS);
     let opened = Checkpoints::open(&dir.path().join("shard"), parts, |_, _| Ok(()));
     let (checkpoints, _) = opened.expect("a new directory");
     count(|| {
@@ -62,8 +62,16 @@ pub fn filter_of(key: &[u8], _value: &[u8]) -> Option<Sought> {
     let history = key.strip_prefix(b"p").or_else(|| key.strip_prefix(b"e"));
     if let Some(account) = history.and_then(|rest| rest.first_chunk()) {
         let account = AccountId::from_u128(u128::from_be_bytes(*account));
-        return Some(Sought { item: FilterItem(posting_filter(account)), made: None });
+        return Some(Sought {
+            item: FilterItem(posting_filter(account)),
+            made: None,
+            is_archivable: true,
+        });
     }
     let key = parent_key(key).unwrap_or(key);
-    Some(Sought { item: FilterItem(xxh3_64(key)), made: made_at(key).map(|made| MadeMs(made.0)) })
+    Some(Sought {
+        item: FilterItem(xxh3_64(key)),
+        made: made_at(key).map(|made| MadeMs(made.0)),
+        is_archivable: ledger::archive::is_archivable(key),
+    })
 }

@@ -2,13 +2,17 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
+use std::num::NonZeroU64;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use ledger::{Products, Shards, Time};
 use storage::log;
-use storage::store::{Backend, DiskStore, Files, MemoryStore, StateStore};
+use storage::store::{
+    Backend, DiskStore, Files, LogTimeMs, MemoryStore, ObjectStore, Periods, StateStore,
+    VolumeFacts,
+};
 
 use crate::meter::Meter;
 use crate::transport::PeerTls;
@@ -43,6 +47,9 @@ pub struct NodeConfig {
     pub test_clock: Option<Time>,
     pub store: StoreKind,
     pub checkpoint: CheckpointOptions,
+    /// Memory for pages of volumes and of the archive.
+    pub cache_bytes: u64,
+    pub archive: Option<ArchiveOptions>,
     pub log: log::Options,
     /// The maximum number of bytes queued for the log's writer.
     pub log_queue_bytes: u64,
@@ -81,6 +88,8 @@ impl NodeConfig {
             test_clock: None,
             store: StoreKind::default(),
             checkpoint: CheckpointOptions::default(),
+            cache_bytes: 64 << 20,
+            archive: None,
             log: log::Options::default(),
             log_queue_bytes: log::WriterOptions::default().queue_bytes_max,
             space: SpaceOptions::default(),
@@ -92,13 +101,38 @@ impl NodeConfig {
         }
     }
 
-    /// Divides a memory budget into twelfths: eight for recent history, and one each for the log's
-    /// cache, the log's queue and the leaders' queues. The last twelfth is left for sorting a
-    /// spill.
+    /// Divides a memory budget: half for recent history, an eighth for the filters of keys, and a
+    /// twelfth each for the volumes' cache, the log's cache, the log's queue and the leaders'
+    /// queues. The rest is left for sorting.
     pub const fn set_memory(&mut self, bytes: u64) {
-        let twelfth = bytes / 12;
-        self.checkpoint.history_bytes_max = twelfth.saturating_mul(8);
-        (self.log.cache_bytes, self.log_queue_bytes) = (twelfth, twelfth);
+        self.checkpoint.history_bytes_max = bytes / 2;
+        [self.cache_bytes, self.log.cache_bytes, self.log_queue_bytes] = [bytes / 12; 3];
+    }
+}
+
+/// Where old history goes, and when.
+#[derive(Clone, Debug)]
+pub struct ArchiveOptions {
+    pub store: Arc<dyn ObjectStore>,
+    /// History is archived once it is this old, in log time.
+    pub after_ms: NonZeroU64,
+}
+
+impl ArchiveOptions {
+    /// Longer periods make fewer objects for a statement to read, and keep more history on disk.
+    const PERIOD_MS_MAX: NonZeroU64 = NonZeroU64::new(30 * 86_400_000).expect("it is not zero");
+
+    /// A period of whole days begins with a business day.
+    pub(crate) fn periods(&self) -> Periods {
+        let origin = LogTimeMs(ledger::days::Date::at(Time(86_400_000)).start().0);
+        Periods { len_ms: self.after_ms.min(Self::PERIOD_MS_MAX), origin }
+    }
+
+    /// When all of a volume's period is old enough.
+    pub(crate) fn due(&self, volume: &VolumeFacts) -> Time {
+        let periods = self.periods();
+        let start = Time(periods.of(volume.interval.last_ms).0);
+        start.plus_ms(periods.len_ms.get()).plus_ms(self.after_ms.get())
     }
 }
 
@@ -108,15 +142,12 @@ pub struct CheckpointOptions {
     /// The minimum size of the batches between two checkpoints. Default 256 MiB: half a second of
     /// writing saves several seconds of replay.
     pub log_bytes_min: u64,
-    /// The batches must also reach this multiple of the last image's size, so that a large shard is
-    /// not rewritten too often.
+    /// The batches must also reach this multiple of the last image's size. A store writes about 1.5
+    /// bytes for each byte of an image, so with 2 the checkpoints cost less than the log.
     pub image_factor: u64,
-    /// Caps the threshold from `image_factor`, unless half the image is larger. A restart replays
-    /// these bytes, at about 100 MB in three seconds.
-    pub replay_bytes_max: u64,
     /// A checkpoint is always due when the group's oldest entry keeps this many bytes of the node's
-    /// log from being removed.
-    pub log_held_bytes_max: u64,
+    /// log from being removed. `None` lets the bound follow the size of the node's images.
+    pub log_held_bytes_max: Option<u64>,
     /// Bounds the replay at a restart. The leader refuses proposals while the batches since the
     /// last image exceed both this and twice the checkpoint threshold.
     pub gathered_bytes_max: u64,
@@ -138,8 +169,7 @@ impl Default for CheckpointOptions {
         Self {
             log_bytes_min: 256 << 20,
             image_factor: 2,
-            replay_bytes_max: 320 << 20,
-            log_held_bytes_max: 1 << 30,
+            log_held_bytes_max: None,
             gathered_bytes_max: 1 << 30,
             spill_bytes: 32 << 20,
             spill_bytes_max: 40 << 20,

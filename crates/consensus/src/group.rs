@@ -10,10 +10,12 @@
 //! | `digest`, `committed` | Checks that replicas agree |
 
 pub(crate) mod apply;
+pub(crate) mod archiver;
 pub(crate) mod checkpoint;
 pub(crate) mod committed;
 pub(crate) mod digest;
 mod events;
+pub(crate) mod indexer;
 pub(crate) mod keeper;
 pub(crate) mod leadership;
 pub(crate) mod machine;
@@ -76,6 +78,7 @@ pub struct Group {
     pub(crate) unreachable_leader: AtomicU64,
     /// Set to true to stop the group's tasks.
     pub(crate) ends: watch::Sender<bool>,
+    pub(crate) archive: Option<crate::ArchiveOptions>,
 }
 
 impl std::fmt::Debug for Group {

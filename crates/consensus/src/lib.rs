@@ -70,7 +70,7 @@
 //! | --- | --- |
 //! | `shard` | A ledger and its files, independent of Raft |
 //! | `raft` | openraft's types made concrete, their encoding, and its log store |
-//! | `group` | One group's replica: proposals, apply, reads, checkpoints and snapshots |
+//! | `group` | One group's replica: proposals, apply, reads, checkpoints, snapshots and archiving |
 //! | `replica` | Queries of one shard |
 //! | `peers`, `transport` | What a node knows of the other nodes, the peer protocol, and its connections |
 //! | `node`, `placement` | Opens, starts, moves, splits and merges the groups of one process; places those of a new cluster |
@@ -121,7 +121,9 @@ mod workers;
 pub use clock::{
     Clock, ClockAlarm, ClusterClock, Jump, OtherJump, Reading, SystemClocks, TimeSource,
 };
-pub use config::{CheckpointOptions, NodeConfig, ScrubOptions, SpaceOptions, StoreKind, Timing};
+pub use config::{
+    ArchiveOptions, CheckpointOptions, NodeConfig, ScrubOptions, SpaceOptions, StoreKind, Timing,
+};
 pub use group::Group;
 pub use group::apply::ShardEffects;
 pub use group::leadership::Leadership;
@@ -138,6 +140,8 @@ pub use peers::shard_lane::{BatchHandler, ShardLane, ShardLaneError};
 pub use peers::witness::Forgotten;
 pub use raft::DiskId;
 pub use replica::Replica;
+pub use replica::archive::HistoryStatus;
 pub use stop::StopReason;
+pub use storage::store::{Fill, ObjectStore};
 pub use transport::{Certified, PeerService, PeerTls, Roads, tune};
 pub use workers::Worker;

@@ -84,12 +84,18 @@ struct Turns {
     /// One permit for each worker, since apply waits for a late spill.
     spill: Arc<Semaphore>,
     merge: Arc<Semaphore>,
+    archive: Arc<Semaphore>,
 }
 
 impl Turns {
     fn new(workers: usize) -> Self {
         let one = || Arc::new(Semaphore::new(1));
-        Self { checkpoint: one(), spill: Arc::new(Semaphore::new(workers.max(1))), merge: one() }
+        Self {
+            checkpoint: one(),
+            spill: Arc::new(Semaphore::new(workers.max(1))),
+            merge: one(),
+            archive: one(),
+        }
     }
 }
 

@@ -44,6 +44,19 @@ impl Offload {
         ended.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
     }
 
+    /// Like [`Self::run_on_own_thread`], but a process that ends does not wait for the work.
+    pub(crate) async fn run_detached<T: Send + 'static>(
+        self,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> T {
+        if self == Self::Inline {
+            return self.run(work).await;
+        }
+        let (done, result) = tokio::sync::oneshot::channel();
+        thread::spawn(move || drop(done.send(work())));
+        result.await.expect("the work does not panic")
+    }
+
     /// Runs blocking work, and awaits it. The work continues if the future is dropped.
     ///
     /// # Panics
@@ -53,6 +66,9 @@ impl Offload {
         work: impl FnOnce() -> T + Send + 'static,
     ) -> T {
         match self {
+            #[cfg(feature = "simulated")]
+            Self::Inline => crate::simulated::after_stall(work()).await,
+            #[cfg(not(feature = "simulated"))]
             Self::Inline => work(),
             Self::Threads => match tokio::task::spawn_blocking(work).await {
                 Ok(done) => done,

@@ -1,7 +1,10 @@
 //! Queries of one shard, over its ledger in memory and its volumes.
+//!
+//! A volume that cannot be read stops the node. An archive that cannot be read only fails the query.
 
 mod account_postings;
 mod annotations;
+pub(crate) mod archive;
 mod backfill;
 mod children;
 mod events;
@@ -103,7 +106,8 @@ impl Replica {
     ) -> Result<Vec<(ColdName, ColdValue)>, ReadError> {
         let shard = &self.shard;
         let cold = shard.checkpoints.cold();
-        let found = shard.offload.run(move || cold::look_up(&cold, names)).await;
+        let found =
+            shard.offload.run(move || cold::look_up(&cold, names, cold::Reach::Archive)).await;
         let found = found.map_err(|error| self.failed(error))?;
         let read = |(name, value): (ColdName, Vec<u8>)| Ok((name, ColdValue::read(&name, &value)?));
         found.into_iter().map(read).collect::<Result<_, _>>().map_err(|error| self.corrupt(error))
@@ -130,7 +134,9 @@ impl Replica {
         let shard = &self.shard;
         let cold = shard.checkpoints.cold();
         let sought = Some(of_account(account));
-        let scanned = shard.offload.run(move || cold.scan_rev(&upper, &lower, sought, left)).await;
+        let steps = 0..=oldest.map_or(u64::MAX, |oldest| oldest.index);
+        let scan = move || cold.scan_rev_within(&lower..&upper, steps, sought, left);
+        let scanned = shard.offload.run(scan).await;
         postings.extend(self.read_postings(&scanned.map_err(|error| self.failed(error))?).await?);
         Ok(postings)
     }
@@ -176,6 +182,10 @@ impl Replica {
     }
 
     pub(crate) fn failed(&self, error: StoreError) -> ReadError {
+        if let StoreError::Archive { cause, .. } = &error {
+            self.archive_failed(error.to_string(), cause.as_ref());
+            return ReadError::Archive;
+        }
         let _stopping = self.shard.store_failed(error);
         ReadError::Stopped
     }
@@ -197,6 +207,9 @@ fn first_at(cold: &Cold, account: AccountId, at: Time) -> Result<Option<u64>, St
     };
     let interval = volume.facts().interval;
     let (mut low, mut high) = (interval.first.0, interval.last.0.saturating_add(1));
+    if at.0 <= interval.first_ms.0 {
+        return Ok(Some(low));
+    }
     while low < high {
         let middle = low.midpoint(high);
         let from = PostingKey { account, index: middle, position: 0, line: 0 };

@@ -7,11 +7,11 @@ pub(crate) mod cold;
 pub(crate) mod image;
 pub(crate) mod spill;
 pub(crate) mod state;
-mod step;
+pub(crate) mod step;
 
 use std::fmt::Debug;
 use std::io;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 use ledger::{Ledger, Products};
 use storage::store::{Checkpoints, StoreError};
@@ -32,6 +32,17 @@ pub(crate) struct Shard {
     /// Held while a checkpoint is written or installed, so that checkpoints are published in log
     /// order, even across groups.
     pub(crate) publishing: Arc<tokio::sync::Mutex<()>>,
+    pub(crate) archiving: Arc<Mutex<Archiving>>,
+}
+
+/// What the archiver leaves for the leader to propose, and for the node to report.
+#[derive(Debug, Default)]
+pub(crate) struct Archiving {
+    pub(crate) to_propose: Option<ledger::archive::ArchivedRange>,
+    pub(crate) has_object_to_drop: bool,
+    /// The last error, and the node's uptime when it was logged.
+    pub(crate) error: Option<(String, u64)>,
+    pub(crate) errors: u64,
 }
 
 impl Shard {
@@ -46,7 +57,16 @@ impl Shard {
         let state = Arc::new(State::new(ledger, products));
         state.set_image_bytes(checkpoints.newest().map_or(0, |newest| newest.pages.stream_len));
         let (checkpoints, publishing) = (Arc::new(checkpoints), Arc::default());
-        Self { number: books.shard, books, state, checkpoints, offload, stop, publishing }
+        Self {
+            number: books.shard,
+            books,
+            state,
+            checkpoints,
+            offload,
+            stop,
+            publishing,
+            archiving: Arc::default(),
+        }
     }
 
     /// The estimated size of its next checkpoint on disk.

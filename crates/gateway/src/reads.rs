@@ -778,6 +778,7 @@ impl Reads {
                 | Failure::BankSilent
                 | Failure::RiskChallenged
                 | Failure::ListsNotReady
+                | Failure::ArchiveUnavailable
                 | Failure::RiskHeld
                 | Failure::InvalidRecord,
             ) => Err(Miss::Final(Box::new(status))),

@@ -213,7 +213,9 @@ impl Ledger {
                 Command::Reverse { credit, transfer } => {
                     self.missing_transfer(*credit, *transfer, &mut ask);
                     self.missing_value_date(*transfer, &mut ask);
+                    self.missing_range(&mut ask);
                 }
+                Command::Audit { .. } => self.missing_range(&mut ask),
                 Command::Transaction { action, .. } => {
                     self.missing_for_transaction(action, &mut ask);
                 }
@@ -227,7 +229,6 @@ impl Ledger {
                 | Command::ForgetKeys { .. }
                 | Command::Deliver { .. }
                 | Command::Cut { .. }
-                | Command::Audit { .. }
                 | Command::Backfill { .. }
                 | Command::Report { .. }
                 | Command::WholeCut { .. }
@@ -297,6 +298,7 @@ impl Ledger {
                 Said::Now(Answer { outcome: kept.outcome, replayed: true })
             }
             Some(_) => now(Err(Rejection::KeyReused)),
+            None if self.needs_original(request, fetched) => Said::NeedsOriginal,
             None => {
                 if let Err(too_old) = self.check_key(request.key) {
                     return now(Err(too_old));
@@ -450,7 +452,7 @@ impl Ledger {
             Command::Post { .. } => return self.post_hold(position, *tenant, command, fetched),
             Command::Void { hold } => self.void_hold(*tenant, *hold, fetched)?,
             Command::Reverse { credit, transfer } => {
-                return self.reverse(position, *tenant, *credit, *transfer, fetched);
+                return self.reverse(position, request, *credit, *transfer, fetched);
             }
             Command::Transaction { subject, action } => {
                 return self.transact(position, *tenant, *subject, action, fetched);
@@ -468,7 +470,7 @@ impl Ledger {
                 return self.run_action(position, request, *order, action, fetched);
             }
             Command::Backfill { .. } => return Err(Rejection::InvalidCommand),
-            Command::Audit { entry, .. } => self.write_audit_entry(*tenant, entry)?,
+            Command::Audit { entry, .. } => self.write_audit_entry(*tenant, entry, fetched)?,
             Command::Deny { subject, .. } => {
                 self.index_denial(*tenant, *subject, request.key);
                 return Err(Rejection::RiskDenied);

@@ -207,6 +207,8 @@ features! {
         PackedJournals,
         /// The envelopes' control account and the due accounts store whole postings, not references.
         DerivedPostings,
+        /// All history stays on the nodes' disks.
+        Archive,
         /// The event of an envelope's share is stored whole, not as a reference.
         DerivedEvents,
 

@@ -35,6 +35,7 @@ use crate::orders::open_orders::Orders;
 use crate::orders::product::{NoProducts, Products};
 use crate::orders::sent::Sent;
 use crate::plant::Plant;
+use crate::protocol::archive::Original;
 use crate::protocol::child::Parent;
 use crate::protocol::rejection::Rejection;
 use crate::query::lists::{AccountIndex, LiveIndex, Migration};
@@ -447,28 +448,13 @@ impl Ledger {
         if self.has(Feature::Transactions) {
             self.missing_newest(Parent::reversals_of(transfer), ask);
         }
-        if !is_local {
-            if self.recent.incoming(&transfer).is_none() {
-                ask(ColdName::Incoming(transfer));
-            }
-            if self.recent.reversal(&transfer).is_none() {
-                ask(ColdName::Reversal(transfer));
-            }
-            return;
-        }
         if self.recent.reversal(&transfer).is_none() {
             ask(ColdName::Reversal(transfer));
         }
-        if self.recent.legs(&transfer).is_empty() {
-            ask(ColdName::Legs(transfer));
-            ask(ColdName::Posting(single_credit(credit, transfer)));
+        if self.recent_original(transfer).is_none() {
+            Original::names(self.books.shard, credit, transfer).into_iter().for_each(ask);
         }
     }
-}
-
-/// The key of the credit posting of a single-leg transfer.
-pub(crate) const fn single_credit(account: AccountId, transfer: TransferId) -> PostingKey {
-    PostingKey { account, index: transfer.index, position: transfer.position, line: 1 }
 }
 
 /// Bounds the timer work that one batch does in addition to its requests.

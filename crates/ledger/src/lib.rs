@@ -77,7 +77,7 @@ mod transactions;
 mod treasury;
 pub mod value_dates;
 
-pub use history::{days, runs};
+pub use history::{archive, days, runs};
 pub use orders::unclaimed;
 pub use protocol::batch;
 pub use query::lists;

@@ -104,10 +104,16 @@ pub enum Plant {
     CloseWhilePrepared,
     /// A shard that has waited 200 ms for a transaction's decision releases its part.
     AbortAlone,
+    /// An archive object is logged without being read back.
+    TrustUpload,
+    /// A block that the archive does not give counts as empty.
+    SkipUnreadable,
+    /// An original that the archive does not give counts as absent.
+    MissOriginal,
 }
 
 impl Plant {
-    pub const ALL: [Self; 46] = [
+    pub const ALL: [Self; 49] = [
         Self::SkipSync,
         Self::AcknowledgeUnwritten,
         Self::VoteUnwritten,
@@ -154,6 +160,9 @@ impl Plant {
         Self::PrepareWithoutHold,
         Self::CloseWhilePrepared,
         Self::AbortAlone,
+        Self::TrustUpload,
+        Self::SkipUnreadable,
+        Self::MissOriginal,
     ];
 
     /// Its name in `PAYCORE_PLANT`.
@@ -206,6 +215,9 @@ impl Plant {
             Self::PrepareWithoutHold => "prepare-without-hold",
             Self::CloseWhilePrepared => "close-while-prepared",
             Self::AbortAlone => "abort-alone",
+            Self::TrustUpload => "trust-upload",
+            Self::SkipUnreadable => "skip-unreadable",
+            Self::MissOriginal => "miss-original",
         }
     }
 

@@ -190,7 +190,12 @@ fn read_replica(
     let of = |name, value| Reading::new(name, value).with("shard", &replica.shard());
     let leads = replica.group().leadership().borrow().leads;
     let behind = status.applied.saturating_sub(status.checkpoint.unwrap_or(0));
+    let history = replica.history_status();
     readings.extend([
+        of(series::HISTORY, float(history.local_bytes)).with("place", &"local"),
+        of(series::HISTORY, float(history.archived_bytes)).with("place", &"archive"),
+        of(series::ARCHIVE_LAG, float(history.lag_ms.unwrap_or(0) / 1_000)),
+        of(series::ARCHIVE_ERRORS, float(history.errors)),
         of(series::GROUP, 1.0).with("group", &status.group.first()),
         of(series::TERM, float(status.term)),
         of(series::LEADER, flag(leads)),

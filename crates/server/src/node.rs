@@ -6,6 +6,7 @@
 //! thread between the socket and the log.
 
 mod actors;
+mod archive;
 mod callers;
 mod command;
 mod plan;
@@ -76,7 +77,8 @@ async fn serve_until(
     crate::damage::recall(&plan.data, &life);
     // Open the admin port first, because reading the disk can take long.
     let _admin = life.open_admin(&plan.ports, &metrics, &supervisor, workers.runtimes())?;
-    let config = NodeConfig { workers: workers.runtimes(), ..plan.config(&metrics, tls) };
+    let archive = archive::options(&plan.topology)?;
+    let config = NodeConfig { workers: workers.runtimes(), archive, ..plan.config(&metrics, tls) };
     let node = Arc::new(Node::open(config).await.map_err(|why| not_opened(&why))?);
     let settings = crate::fixed_settings::open(&plan.data, &plan.topology)?;
     let external_calls = external_calls.filter(|_| may_call_out(&*settings));

@@ -10,6 +10,7 @@
 //! - It decides only by the group's clock.
 //! - At most one ledger is locked at a time.
 
+mod archive;
 mod backfill;
 mod batching;
 mod claims;
@@ -40,7 +41,7 @@ pub use self::external_calls::ExternalCalls;
 use crate::account::{AccountActor, AccountState, Activity};
 use crate::cross_shard_batch::Receipt;
 use crate::frames::Answered;
-use crate::leader_state::{Effect, FrameIn, LeaderState, SessionId, refuse};
+use crate::leader_state::{Effect, FrameIn, LeaderState, Reversal, SessionId, refuse};
 use crate::meter::{Meter, Passage, WebhookBacklog};
 use crate::outgoing::WholeBooks;
 use crate::proposer::Entry;
@@ -72,6 +73,11 @@ enum End {
         leader_term: u64,
         /// `None` if a volume could not be read.
         found: Option<Vec<(ColdName, ColdValue)>>,
+    },
+    LookedUp {
+        leader_term: u64,
+        reversal: Box<Reversal>,
+        original: Result<ledger::archive::OriginalLookup, Failure>,
     },
     Carried {
         trip: Trip,
@@ -277,6 +283,7 @@ impl<A: AccountActor> GroupRuntime<A> {
         self.relay.tick(now_ms);
         for shard in self.group.id().shards() {
             self.continue_backfill(shard);
+            self.propose_archived(shard);
             self.continue_webhook_sweep(shard, now_ms);
         }
         if idle && !self.ticking && !self.draining {
@@ -296,6 +303,9 @@ impl<A: AccountActor> GroupRuntime<A> {
             End::RoundBegan => self.round_began(),
             End::Gathered => self.is_gathering = false,
             End::Searched { leader_term, found } => self.searched(leader_term, found),
+            End::LookedUp { leader_term, reversal, original } => {
+                self.looked_up(leader_term, *reversal, original);
+            }
             End::Carried { trip, receipt, leader_term } => {
                 self.carried(&trip, receipt.as_ref(), leader_term);
             }
@@ -312,6 +322,7 @@ impl<A: AccountActor> GroupRuntime<A> {
     /// Ends a step, and returns the works that it began.
     fn finish_step(&mut self) -> Vec<Work> {
         self.continue_claims();
+        self.continue_reversals();
         self.carry();
         self.propose_waiting();
         std::mem::take(&mut self.works)

@@ -12,8 +12,8 @@
 //!
 //! Invariants:
 //! - Every record of every frame is answered exactly once, with an outcome or a failure.
-//! - A record that may be in the log can fail only with `OUTCOME_UNKNOWN`. Any other failure means
-//!   that it was never proposed.
+//! - A record that may be executed can fail only with `OUTCOME_UNKNOWN`. Any other failure means
+//!   that it was never proposed, or that apply left it unexecuted.
 //! - Every queue is bounded (A11), and a record that does not fit is refused as `OVERLOADED`.
 
 use std::time::Instant;
@@ -29,6 +29,8 @@ use ledger::{
 use wire::{Failure, Reply};
 
 use self::claims::{Claim, Crowd, Target};
+pub(crate) use self::reversals::Reversal;
+use self::reversals::Reversals;
 use crate::account::{AccountActor, AccountState, Accounts, Activity, Admission, QueuedRequest};
 use crate::cross_shard_batch::CrossShardBatch;
 use crate::frames::{Answered, FrameNo, Frames, Waiter};
@@ -39,6 +41,7 @@ use crate::run::{CrossShardBatchNo, Gathering, Load, Requests, Run};
 use crate::tally::Tally;
 
 mod claims;
+mod reversals;
 #[cfg(test)]
 mod tests;
 
@@ -97,6 +100,7 @@ pub struct LeaderState<A = AccountState> {
     /// The requests that account actors have released during this step.
     released: Vec<QueuedRequest>,
     crowd: Crowd,
+    reversals: Reversals,
     pending: Pending,
     outgoing: Outgoing,
     effects: Vec<Effect>,
@@ -117,6 +121,7 @@ impl<A: AccountActor> LeaderState<A> {
             accounts: Accounts::default(),
             released: Vec::new(),
             crowd: Crowd::new(group_id, 0),
+            reversals: Reversals::default(),
             pending: Pending::default(),
             outgoing: Outgoing::default(),
             effects: Vec::new(),
@@ -234,7 +239,9 @@ impl<A: AccountActor> LeaderState<A> {
         let mut answers = result.map(said);
         for run in entry.sealed.items {
             match (&mut answers, run.load) {
-                (Ok(answers), Load::Requests(requests)) => self.requests_landed(requests, answers),
+                (Ok(answers), Load::Requests(requests)) => {
+                    self.requests_landed(requests, &run.records, answers);
+                }
                 (Ok(answers), Load::CrossShardBatch(cross_shard_batch)) => {
                     self.cross_shard_batch_landed(answers.by_ref().take(run.count));
                     self.effects.push(Effect::Delivered { cross_shard_batch, result: Ok(()) });
@@ -275,13 +282,15 @@ impl<A: AccountActor> LeaderState<A> {
     fn requests_landed(
         &mut self,
         requests: Requests,
+        run: &[u8],
         answers: &mut impl Iterator<Item = (Said, u32)>,
     ) {
         self.outgoing.end(&requests.away);
-        for (key, waiter) in requests.keys.iter().zip(requests.waiters) {
+        for (place, (key, waiter)) in requests.keys.iter().zip(requests.waiters).enumerate() {
             match answers.next().expect("one answer for each request") {
                 (Said::Now(answer), share) => self.land(key, waiter, Reply::of(answer, share)),
                 (Said::Later { replayed }, _) => self.wait(key, (waiter, replayed)),
+                (Said::NeedsOriginal, _) => self.await_original(waiter, run, place),
             }
         }
     }

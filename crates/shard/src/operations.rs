@@ -610,6 +610,7 @@ fn replica_state(replica: &Replica) -> ReplicaState {
         matched_index: matched(*node),
     });
     let refusal = replica.group().write_refusal().filter(|_| status.is_leader);
+    let history = replica.history_status();
     ReplicaState {
         shard: replica.shard().into(),
         role: role.into(),
@@ -628,6 +629,13 @@ fn replica_state(replica: &Replica) -> ReplicaState {
         group_id: Some(status.group.to_bits()),
         is_sealed: status.is_sealed,
         is_settling: status.is_settling,
+        history: Some(wire::proto::cluster::HistoryState {
+            local_bytes: history.local_bytes,
+            archived_bytes: history.archived_bytes,
+            archived_until_ms: history.archived_until.unwrap_or_default().0,
+            lag_ms: history.lag_ms,
+            error: history.error.unwrap_or_default(),
+        }),
         write_refusal: refusal.map(|why| why.to_string()).unwrap_or_default(),
     }
 }

@@ -414,10 +414,11 @@ fn hold_bytes(hold: &Hold) -> Bytes {
     bytes.into()
 }
 
-fn failure(error: ReadError) -> Failure {
+pub(crate) fn failure(error: ReadError) -> Failure {
     match error {
         ReadError::NotLeader { .. } | ReadError::NoQuorum | ReadError::Stopped => Failure::NoLeader,
         ReadError::Overloaded => Failure::Overloaded,
+        ReadError::Archive => Failure::ArchiveUnavailable,
     }
 }
 

@@ -93,6 +93,10 @@ impl ShardRpc for ShardService {
         let read = handles.replica.group().worker().run(Box::pin(read));
         match tokio::time::timeout(limit, read).await {
             Ok(Ok(reply)) => Ok(Response::new(reply)),
+            Ok(Err(failure @ Failure::ArchiveUnavailable)) => {
+                let cause = handles.replica.history_status().error.unwrap_or_default();
+                Err(wire::status::failure_because(failure, &cause))
+            }
             Ok(Err(failure)) => Err(failed(failure)),
             Err(_) => Err(failed(Failure::DeadlinePassed)),
         }

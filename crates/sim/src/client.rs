@@ -402,7 +402,8 @@ impl Client {
 
     /// Reverses a transfer. One time in five, two keys race, and only one may succeed.
     async fn reverse(&mut self) {
-        let posted = self.oracle().posted(UNDONE_OF);
+        let posted =
+            self.oracle().posted(if self.draw.archive_ms > 0 { usize::MAX } else { UNDONE_OF });
         let places: Vec<usize> = (0..posted.len()).collect();
         let drawn = self.session.rng.pick(&places).and_then(|at| posted.get(at));
         let Some((command, posted)) = drawn else { return };

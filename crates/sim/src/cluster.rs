@@ -7,6 +7,7 @@ use consensus::simulated::SimNetwork;
 use consensus::{OpenError, Replica};
 use ledger::Shards;
 
+use crate::archive::Store;
 use crate::bank::Bank;
 use crate::draw::Draw;
 use crate::driver::Inbox;
@@ -63,6 +64,7 @@ impl Cluster {
             leader_terms,
             outside,
             calendar,
+            archive: draw.archive_ms.try_into().ok().map(|ms| (Arc::new(Store::new(seed)), ms)),
         };
         let (clock_registry, places) = (ClockRegistry::default(), Arc::default());
         let wires = Wires::new(Rng::of(seed, "wires"));

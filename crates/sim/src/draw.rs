@@ -52,6 +52,8 @@ pub struct Draw {
     /// Whether the run is set in 2018, when card repayments had a free quota. Otherwise it is set
     /// in 2026.
     pub has_quota: bool,
+    /// History is archived after this many milliseconds. With 0 there is no archive.
+    pub archive_ms: u64,
     /// The relative weight of each workload.
     pub work: BTreeMap<Work, u64>,
     pub faults: BTreeSet<Fault>,
@@ -132,6 +134,7 @@ impl Draw {
             work,
             faults,
             lasting: None,
+            archive_ms: 0,
         }
     }
 
@@ -141,6 +144,18 @@ impl Draw {
     pub fn with_transactions(mut self) -> Self {
         self.work.remove(&Work::Credit);
         self.work.insert(Work::Transaction, self.work.values().sum());
+        self
+    }
+
+    /// Archives history after a second, and reverses old transfers. The run is longer, so that most
+    /// faults meet archived history.
+    #[must_use]
+    pub fn with_archive(mut self) -> Self {
+        self.archive_ms = 1_000;
+        if !self.has(Work::Credit) {
+            self.work.insert(Work::Reverse, self.work.values().sum::<u64>().div_ceil(5));
+            self.harm_ms = self.harm_ms.saturating_mul(2);
+        }
         self
     }
 
@@ -203,6 +218,7 @@ impl fmt::Display for Draw {
             work,
             faults,
             lasting,
+            archive_ms,
         } = self;
         let work: Vec<_> = work.iter().map(|(kind, weight)| format!("{kind}:{weight}")).collect();
         let faults: Vec<_> = faults.iter().map(|fault| fault.name()).collect();
@@ -218,6 +234,9 @@ impl fmt::Display for Draw {
         }
         if let Some(lasting) = lasting {
             write!(f, "lasting={lasting} ")?;
+        }
+        if *archive_ms > 0 {
+            write!(f, "archive={archive_ms} ")?;
         }
         if *has_quota {
             write!(f, "year=2018 ")?;
@@ -284,6 +303,7 @@ impl FromStr for Draw {
             has_quota,
             work,
             faults,
+            archive_ms: perhaps("archive")?,
             lasting: fields.get("lasting").map(|it| it.parse()).transpose().map_err(|_| bad())?,
         })
     }

@@ -1,17 +1,21 @@
 //! A node's process on a simulated machine, from its start to its crash.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::num::NonZeroU64;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use consensus::simulated::SimNetwork;
-use consensus::{BatchHandler, Node, NodeConfig, OpenError, Replica, Replicas, StopReason};
+use consensus::{
+    ArchiveOptions, BatchHandler, Node, NodeConfig, OpenError, Replica, Replicas, StopReason,
+};
 use futures::FutureExt;
 use ledger::Shards;
 use runtime::simulated::{self, Life};
 use shard::{GroupRuntime, Outbound, ShardTransport};
 use tokio::sync::oneshot;
 
+use crate::archive::Store;
 use crate::driver::{Ask, Inbox, drive};
 use crate::leader_terms::LeaderTerms;
 use crate::machine::{Calendar, Machine, data_dir};
@@ -22,6 +26,7 @@ use crate::trace::Trace;
 pub(crate) const SEGMENT_BYTES: u64 = 64 << 10;
 const CHECKPOINT_BYTES: u64 = 24 << 10;
 const HISTORY_BYTES: u64 = 192 << 10;
+const CACHE_BYTES: u64 = 48 << 10;
 const LOG_HELD_BYTES: u64 = 256 << 10;
 
 type Inboxes = Arc<Mutex<BTreeMap<u16, Inbox>>>;
@@ -48,6 +53,8 @@ pub(crate) struct Plan {
     /// The simulated bank and webhook receiver.
     pub(crate) outside: Outside,
     pub(crate) calendar: Calendar,
+    /// The store, and the age at which history goes there.
+    pub(crate) archive: Option<(Arc<Store>, NonZeroU64)>,
 }
 
 pub(crate) fn address(node: u64) -> String {
@@ -72,7 +79,10 @@ impl Plan {
         config.checkpoint.spill_bytes_max = CHECKPOINT_BYTES / 2;
         config.checkpoint.history_bytes_max = HISTORY_BYTES;
         config.checkpoint.image_factor = 1;
-        config.checkpoint.log_held_bytes_max = LOG_HELD_BYTES;
+        config.checkpoint.log_held_bytes_max = Some(LOG_HELD_BYTES);
+        config.cache_bytes = CACHE_BYTES;
+        config.archive =
+            self.archive.clone().map(|(store, after_ms)| ArchiveOptions { store, after_ms });
         config
     }
 }

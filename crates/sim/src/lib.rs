@@ -41,6 +41,7 @@
 #![cfg(feature = "run")]
 
 mod accounts;
+mod archive;
 mod bank;
 mod client;
 mod cluster;

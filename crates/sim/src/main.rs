@@ -36,6 +36,9 @@ struct Flags {
     /// Add transactions to the work that each seed chooses
     #[arg(long, conflicts_with_all = ["draw", "lasting"])]
     transactions: bool,
+    /// Archive history in a store with faults
+    #[arg(long, conflicts_with_all = ["draw", "lasting", "regrouping"])]
+    archive: bool,
     /// Number of seeds to run
     #[arg(long, default_value_t = 50, conflicts_with = "within")]
     seeds: u64,
@@ -62,6 +65,7 @@ impl Flags {
             return Lasting::while_regrouping(seed);
         }
         let draw = self.lasting.map_or_else(|| Draw::of(seed), Lasting::draw);
+        let draw = if self.archive { draw.with_archive() } else { draw };
         if self.transactions { draw.with_transactions() } else { draw }
     }
 }

@@ -12,7 +12,6 @@ use ledger::{
 };
 
 use crate::accounts::is_spare;
-use crate::work::Work;
 
 /// The maximum number of violations kept. Only the first few are useful.
 const BROKEN_MAX: usize = 64;
@@ -213,7 +212,7 @@ impl Oracle {
     }
 
     /// Counts an ending of a workload that the model cannot derive.
-    pub(crate) fn ended(&self, work: Work, how: &str) {
+    pub(crate) fn ended(&self, work: impl std::fmt::Display, how: &str) {
         let mut state = self.lock();
         let count = state.ends.entry(format!("{work}:{how}")).or_default();
         *count = count.saturating_add(1);

@@ -12,6 +12,7 @@ use runtime::simulated;
 use tracing::subscriber::NoSubscriber;
 
 use crate::accounts;
+use crate::archive::Reads;
 use crate::client::Client;
 use crate::cluster::Cluster;
 use crate::draw::Draw;
@@ -82,9 +83,9 @@ async fn live(seed: u64, draw: Draw, prints: bool) -> Report {
     let mut clients: Vec<Client> =
         (0..draw.clients).map(|number| client(number, &gateways.ids())).collect();
     let working = join_all(clients.iter_mut().map(|client| client.work(until)));
+    let reads = try_archive(seed, &cluster, &oracle, &accounts, until);
     if finish(harm(nemesis, &draw, until), working).await {
-        come_to_rest(&cluster, &oracle, &operator, &mut first).await;
-        look_at_nodes(&cluster, &oracle);
+        come_to_rest(&cluster, &oracle, &operator, &mut first, reads).await;
     } else {
         oracle.report_violation("liveness: clients still wait for outcomes".to_owned());
     }
@@ -126,6 +127,21 @@ async fn live(seed: u64, draw: Draw, prints: bool) -> Report {
         elapsed: simulated::elapsed(),
         longest_payment: clients.iter().map(|it| it.longest_payment).max().unwrap_or_default(),
     }
+}
+
+/// If the run has an archive, starts the store's faults and the reads through it.
+fn try_archive(
+    seed: u64,
+    cluster: &Cluster,
+    oracle: &Oracle,
+    accounts: &[AccountId],
+    until: Duration,
+) -> Option<Reads> {
+    let ((store, _), reads) =
+        (cluster.plan.archive.clone()?, Reads::new(cluster, oracle, accounts));
+    simulated::spawn(async move { store.harm(until).await });
+    simulated::spawn(reads.clone().work(seed, until));
+    Some(reads)
 }
 
 /// Injects the run's faults.
@@ -229,7 +245,13 @@ async fn finish(
 }
 
 /// Repeats every request, stops the webhooks, and waits for quiescence.
-async fn come_to_rest(cluster: &Cluster, oracle: &Oracle, operator: &Operator, first: &mut Client) {
+async fn come_to_rest(
+    cluster: &Cluster,
+    oracle: &Oracle,
+    operator: &Operator,
+    first: &mut Client,
+    archive_reads: Option<Reads>,
+) {
     if simulated::timeout(LIVENESS, first.ask_again()).await.is_none() {
         oracle.report_violation("liveness: repeated requests get no outcome".to_owned());
     }
@@ -243,8 +265,12 @@ async fn come_to_rest(cluster: &Cluster, oracle: &Oracle, operator: &Operator, f
     if simulated::timeout(LIVENESS, first.look_for_given_up()).await.is_none() {
         oracle.report_violation("liveness: a request's outcome cannot be read".to_owned());
     }
+    if let Some(reads) = archive_reads {
+        reads.check_all().await;
+    }
     // A leader may have changed meanwhile, and its first entry must reach all replicas.
     rest(cluster, oracle, operator).await;
+    look_at_nodes(cluster, oracle);
 }
 
 /// Waits until the cluster is quiescent and the operator's plan is complete.

@@ -371,6 +371,9 @@ impl Session {
             // A shard's clock may skip days before the shard learns that the meta group's clock has
             // skipped too.
             Failure::TablesStale if self.cluster.plan.calendar.skips => {}
+            Failure::ArchiveUnavailable if self.cluster.plan.archive.is_some() => {
+                self.oracle.ended("archive", "reversal-refused");
+            }
             Failure::NoLeader
             | Failure::Draining
             | Failure::Overloaded
@@ -386,6 +389,7 @@ impl Session {
             | Failure::BankSilent
             | Failure::RiskChallenged
             | Failure::ListsNotReady
+            | Failure::ArchiveUnavailable
             | Failure::RiskHeld => {
                 self.oracle.report_violation(format!("a client got {failure:?}"));
             }

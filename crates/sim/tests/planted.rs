@@ -14,7 +14,7 @@ use ledger::Plant;
 
 /// Each bug, and a seed that catches it. If that seed no longer does, the test tries others and
 /// prints the first that does.
-const CAUGHT: [(Plant, u64); 46] = [
+const CAUGHT: [(Plant, u64); 49] = [
     (Plant::SkipSync, 2),
     (Plant::AcknowledgeUnwritten, 2),
     (Plant::VoteUnwritten, 2),
@@ -61,6 +61,9 @@ const CAUGHT: [(Plant, u64); 46] = [
     (Plant::PrepareWithoutHold, 1),
     (Plant::CloseWhilePrepared, 1),
     (Plant::AbortAlone, 1),
+    (Plant::TrustUpload, 1),
+    (Plant::SkipUnreadable, 1),
+    (Plant::MissOriginal, 1),
 ];
 
 /// The draw for [`Plant::PlainRead`], which needs many reads and deposed leaders. Only one ordinary
@@ -107,6 +110,10 @@ const CUT_MERGE: &str = "nodes=3 shards=3 replicas=3 clients=4 gateways=1 sessio
 /// The draw for the bugs in transactions, which no seed chooses by itself.
 const TRANSACTIONS: &str =
     "nodes=3 shards=3 replicas=3 clients=16 harm=4000 work=transaction:1 faults=kill,lead";
+
+/// The draw for the bugs in archiving.
+const ARCHIVE: &str = "nodes=3 shards=2 replicas=3 clients=8 archive=1000 harm=15000 \
+                       work=transfer:2,reverse:1 faults=lead,regroup";
 
 /// A bug counts as missed after this many seeds.
 const SEEDS_MAX: u64 = 100;
@@ -161,6 +168,7 @@ fn special_draw(plant: Plant) -> Option<&'static str> {
         Plant::PrepareWithoutHold | Plant::CloseWhilePrepared | Plant::AbortAlone => {
             Some(TRANSACTIONS)
         }
+        Plant::TrustUpload | Plant::SkipUnreadable | Plant::MissOriginal => Some(ARCHIVE),
         _ => None,
     }
 }

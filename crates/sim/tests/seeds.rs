@@ -162,6 +162,14 @@ fn payments_go_on_while_a_fault_lasts_through_splits_and_merges() {
 }
 
 #[test]
+fn history_reads_the_same_from_an_archive_with_faults() {
+    let runs = (101..=140).map(|seed| (seed, Draw::of(seed).with_archive()));
+    for report in run_all(&sample::choose(2, runs)) {
+        assert!(report.broken.is_empty() && report.ends.contains_key("archive:read"), "{report}");
+    }
+}
+
+#[test]
 fn later_work_is_done_and_holds() {
     let draw = |options: &str, work: &str| -> Draw {
         let cluster = "nodes=3 shards=2 replicas=3 clients=24 harm=7000";

@@ -14,6 +14,18 @@ pub enum Failpoint {
     SnapshotInstalled,
     /// `CURRENT` refers to the snapshot, but the call has not returned.
     SnapshotNamed,
+    /// Planted bug: an object is not read back after its upload.
+    TrustUpload,
+    /// Planted bug: a block that the archive does not give counts as empty.
+    SkipUnreadable,
+    /// An object is ready, but not uploaded.
+    ArchiveMerged,
+    /// An object is uploaded, but not read back.
+    ArchiveUploaded,
+    /// An object is downloaded, but not compared.
+    ArchiveDownloaded,
+    /// The archived volume is written, but `CURRENT` does not refer to it.
+    ArchiveCompared,
 }
 
 #[cfg(feature = "planted")]

@@ -73,11 +73,14 @@ pub enum Failure {
     /// Retry later. The list would be incomplete.
     #[error("the data of feature level 1 is still being indexed")]
     ListsNotReady,
+    /// Retry later. The request needs archived history.
+    #[error("the request needs old history, and the archive cannot be read")]
+    ArchiveUnavailable,
 }
 
 impl Failure {
     /// Every failure, in the order of their numbers.
-    pub const ALL: [Self; 17] = [
+    pub const ALL: [Self; 18] = [
         Self::NoLeader,
         Self::Overloaded,
         Self::DiskFull,
@@ -95,6 +98,7 @@ impl Failure {
         Self::RiskChallenged,
         Self::RiskHeld,
         Self::ListsNotReady,
+        Self::ArchiveUnavailable,
     ];
 
     /// The public error code, which is stable for ever.
@@ -118,6 +122,7 @@ impl Failure {
             Self::RiskChallenged => "RISK_CHALLENGED",
             Self::RiskHeld => "RISK_HELD",
             Self::ListsNotReady => "LISTS_NOT_READY",
+            Self::ArchiveUnavailable => "ARCHIVE_UNAVAILABLE",
         }
     }
 
@@ -142,6 +147,7 @@ impl Failure {
             | Self::BankSilent
             | Self::RiskChallenged
             | Self::ListsNotReady
+            | Self::ArchiveUnavailable
             | Self::RiskHeld => false,
         }
     }
@@ -173,6 +179,7 @@ impl Failure {
             Self::RiskChallenged => 14,
             Self::RiskHeld => 15,
             Self::ListsNotReady => 16,
+            Self::ArchiveUnavailable => 17,
         }
     }
 

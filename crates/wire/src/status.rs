@@ -81,6 +81,12 @@ pub fn failure(failure: Failure, leader: Option<&Leader>) -> Status {
     coded(failure.entry(), failure.to_string(), metadata.unwrap_or_default(), &[])
 }
 
+/// A failure, with its cause added to the message.
+#[must_use]
+pub fn failure_because(failure: Failure, cause: &str) -> Status {
+    coded(failure.entry(), format!("{failure}: {cause}"), HashMap::new(), &[])
+}
+
 /// A refusal as a status. One that is too large for gRPC's trailers is shortened, and keeps the
 /// whole refusal as its source for the HTTP API, which has no such limit.
 #[must_use]

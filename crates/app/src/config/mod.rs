@@ -15,6 +15,7 @@
 //! `ToSchema`. A path needs `#[schema(value_type = String)]`, and `#[serde(default = "f")]` needs
 //! `#[schema(default = f)]` beside it.
 
+mod archive;
 mod banks;
 mod callbacks;
 mod charges;

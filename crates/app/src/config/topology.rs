@@ -19,6 +19,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use wire::convert::{Banks, ChargeTariff};
 
+use super::archive::ArchiveSpec;
 use super::banks::{self, BankSpec};
 use super::callbacks::{CallbackSpec, WebhookTransport};
 use super::charges::Charges;
@@ -81,6 +82,9 @@ pub struct Topology {
     /// Log and checkpoint storage.
     #[serde(default)]
     pub store: Store,
+    /// The archive for old history. All history stays on the nodes' disks without this section.
+    #[serde(default)]
+    pub archive: Option<ArchiveSpec>,
     /// TLS certificates. Set either `plaintext`, or all of `ca`, `cert` and `key`.
     #[serde(default)]
     pub tls: Tls,
@@ -168,14 +172,15 @@ impl Default for Consensus {
 pub struct Store {
     /// Checkpoint store. A node can switch between `sled` and `redb` at any restart. `memory` is for tests only.
     pub kind: StoreKind,
-    /// A node's memory for recent history, caches and queues, whatever its number of shards; at least 64 MiB. Accounts and open orders
+    /// A node's memory for recent history, filters, caches and queues, whatever its number of shards; at least 64 MiB. Accounts and open orders
     /// come on top.
     pub memory_bytes: u64,
     /// Checkpoint a shard when its log has grown by this many bytes, or by twice the size of its state if that is more.
     /// History moves from memory to disk after each eighth of this size, or earlier to stay within `memory_bytes`.
     pub checkpoint_log_bytes: u64,
-    /// Also checkpoint a shard when its oldest entry is this many bytes behind the end of the node's log.
-    pub checkpoint_behind_bytes: u64,
+    /// Also checkpoint a shard when its oldest entry is this many bytes behind the end of the node's log. If unset, 1 GiB,
+    /// or six times the size of the node's state if that is more.
+    pub checkpoint_behind_bytes: Option<u64>,
     /// Full size of a log segment in bytes, from 1 MiB to 1 GiB.
     pub log_segment_bytes: u64,
     /// A node refuses writes with `DISK_FULL` when fewer bytes than this are free. Backups, audits and freezes may use half of them.
@@ -194,7 +199,7 @@ impl Default for Store {
             kind: StoreKind::Sled,
             memory_bytes: 640 << 20,
             checkpoint_log_bytes: 256 << 20,
-            checkpoint_behind_bytes: 1 << 30,
+            checkpoint_behind_bytes: None,
             log_segment_bytes: 64 << 20,
             free_bytes_min: 1 << 30,
             free_percent_min: 5,
@@ -359,6 +364,7 @@ impl Topology {
         if let Some(groups) = self.groups.filter(|groups| !(1..=self.shards).contains(groups)) {
             wrong.push(format!("`groups` is {groups}; use 1 to `shards` ({})", self.shards));
         }
+        wrong.extend(self.archive.as_ref().and_then(ArchiveSpec::wrong));
         wrong.extend(self.risk.as_ref().and_then(RiskSpec::wrong));
         wrong.extend(self.callbacks.as_ref().and_then(CallbackSpec::wrong));
         wrong.extend(self.test_clock.as_ref().and_then(|spec| spec.start().err()));
@@ -372,7 +378,7 @@ impl Topology {
         for (key, bytes, min) in [
             ("memory_bytes", self.store.memory_bytes, MEMORY_BYTES_MIN),
             ("checkpoint_log_bytes", self.store.checkpoint_log_bytes, 1),
-            ("checkpoint_behind_bytes", self.store.checkpoint_behind_bytes, 1),
+            ("checkpoint_behind_bytes", self.store.checkpoint_behind_bytes.unwrap_or(1), 1),
         ] {
             wrong.extend(
                 (bytes < min).then(|| format!("`store.{key}` is {bytes}; use at least {min}")),

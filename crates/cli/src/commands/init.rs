@@ -56,6 +56,9 @@ pub struct Args {
     /// port is its gRPC port plus 300
     #[arg(long, value_name = "PORT", default_value_t = 7_100, value_parser = clap::value_parser!(u16).range(1..=65_000))]
     base_port: u16,
+    /// Archive history that is older than 90 days in s3://BUCKET/PREFIX, or in a folder that all nodes share
+    #[arg(long, value_name = "LOCATION")]
+    archive: Option<String>,
 }
 
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {

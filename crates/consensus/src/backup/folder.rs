@@ -302,7 +302,8 @@ impl Folder {
             records = records.saturating_add(1);
             digest = digest.wrapping_add(part);
         }
-        if (records, digest) != (facts.records, facts.digest) {
+        // The digest of an archived volume also covers the records in its object.
+        if records != facts.records || (digest != facts.digest && !volume.is_archived()) {
             return Err(corrupt("its records do not add up to its digest"));
         }
         Ok(())

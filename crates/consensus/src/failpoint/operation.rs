@@ -117,6 +117,20 @@ steps! {
     RegroupCheckpointed = "regroup.checkpointed",
     /// The roster file marks the predecessors as retired, but their logs are not purged.
     RegroupRetired = "regroup.retired",
+    /// The leader has made an archive object, but has not uploaded it.
+    ArchiveMerged = "archive.merged",
+    /// The object is uploaded, but not read back.
+    ArchiveUploaded = "archive.uploaded",
+    /// The object is read back, but not proposed.
+    ArchiveChecked = "archive.checked",
+    /// The object's entry is applied here, but the object is not downloaded.
+    ArchiveLogged = "archive.logged",
+    /// The object is downloaded, but not compared with this replica's volumes.
+    ArchiveDownloaded = "archive.downloaded",
+    /// The archived volume is written, but `CURRENT` does not refer to it.
+    ArchiveCompared = "archive.compared",
+    /// The newest checkpoint names the archived volume, and the older one may keep the old files.
+    ArchiveDropped = "archive.dropped",
     /// The node has received a drain request, but has not persisted it.
     DrainAsked = "drain.asked",
     /// The drain is persisted, but not in effect.

@@ -23,17 +23,21 @@ static ORDERS: LazyLock<Option<(PathBuf, String)>> = LazyLock::new(|| {
 /// Turns on the bug that `PAYCORE_PLANT` names, if any, and connects the failpoints of `storage`. Call it first in `main`.
 pub fn arm() {
     Plant::choose();
+    fn reach(step: Operation) -> bool {
+        step.reached();
+        false
+    }
     storage::failpoint::set_hook(|failpoint| match failpoint {
         Failpoint::SkipSync => Plant::SkipSync.is_on(),
         Failpoint::CutCorruptMiddle => Plant::CutCorruptMiddle.is_on(),
-        Failpoint::SnapshotInstalled => {
-            Operation::SnapshotInstalled.reached();
-            false
-        }
-        Failpoint::SnapshotNamed => {
-            Operation::SnapshotNamed.reached();
-            false
-        }
+        Failpoint::TrustUpload => Plant::TrustUpload.is_on(),
+        Failpoint::SkipUnreadable => Plant::SkipUnreadable.is_on(),
+        Failpoint::SnapshotInstalled => reach(Operation::SnapshotInstalled),
+        Failpoint::SnapshotNamed => reach(Operation::SnapshotNamed),
+        Failpoint::ArchiveMerged => reach(Operation::ArchiveMerged),
+        Failpoint::ArchiveUploaded => reach(Operation::ArchiveUploaded),
+        Failpoint::ArchiveDownloaded => reach(Operation::ArchiveDownloaded),
+        Failpoint::ArchiveCompared => reach(Operation::ArchiveCompared),
     });
 }
 

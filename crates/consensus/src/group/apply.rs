@@ -28,6 +28,7 @@ use crate::failpoint::{Observed, Plant, ShardStep};
 use crate::group::memory::GroupMemory;
 use crate::group::state::GroupState;
 use crate::shard::Shard;
+use crate::shard::step::fetch_together;
 use crate::stop::StopReason;
 
 /// Enough rounds for a payment that passes through three orders on different shards. Remaining
@@ -114,6 +115,7 @@ impl Applier {
             |error| first.fail(StopReason::Entry { shard: first.number, index, error });
         if state.id.epoch() == 0 {
             let batch = Batch::decode(bytes).map_err(unreadable)?;
+            self.memory.before_entry(batch.at()).await;
             self.observe(first, index, &batch);
             let mut decided = first.step(index, &batch, &state.meter).await?;
             output.decided.answers = std::mem::take(&mut decided.answers);
@@ -122,6 +124,7 @@ impl Applier {
             return Ok(output);
         }
         self.entry.read(bytes, &first.state.ledger()).map_err(unreadable)?;
+        self.memory.before_entry(self.entry.batch(0).at()).await;
         let steps = self.joint_step(index, bytes.len(), &mut output).await?;
         for _ in 0..ROUNDS_MAX {
             if !self.round(&mut output).await? {
@@ -144,16 +147,18 @@ impl Applier {
     ) -> io::Result<Vec<Option<u64>>> {
         let state = Arc::clone(&self.state);
         let steps: Vec<_> = state.shards.iter().map(|shard| self.next_step(shard)).collect();
-        let mut fetched = Vec::with_capacity(steps.len());
+        let (mut fetched, mut missing) = (Vec::with_capacity(steps.len()), Vec::new());
         for (place, (shard, step)) in state.shards.iter().zip(&steps).enumerate() {
             let batch = self.entry.batch(place);
-            fetched.push(match step {
-                Some(step) => {
-                    self.observe(shard, *step, batch);
-                    Some(shard.fetch(batch, &state.meter).await?)
-                }
-                None => None,
-            });
+            fetched.push(step.map(|step| {
+                self.observe(shard, step, batch);
+                let (fetched, names) = shard.begin_fetch(batch);
+                missing.extend((!names.is_empty()).then_some((place, shard, names)));
+                fetched
+            }));
+        }
+        if !missing.is_empty() {
+            Box::pin(fetch_together(missing, &mut fetched, &state.meter)).await?;
         }
         let (answers, results) = state.first().guarded(index, &state.meter, || {
             // This cannot deadlock: no other code holds one of the group's ledgers while it locks

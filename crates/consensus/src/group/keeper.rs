@@ -9,6 +9,7 @@ use tokio::sync::{Notify, Semaphore, watch};
 
 use crate::config::CheckpointOptions;
 use crate::group::machine::Machine;
+use crate::group::memory::HistoryBudget;
 use crate::group::state::GroupState;
 use crate::raft::Raft;
 use crate::raft::log_store::LogStore;
@@ -24,6 +25,9 @@ const SAY_AGAIN_AFTER: u32 = 240;
 /// equally busy groups, none reaches that.
 const LOG_FREED_PER_BYTE: u64 = 128;
 
+/// With small images, a node keeps about this much log.
+const LOG_HELD_BYTES_MIN: u64 = 1 << 30;
+
 pub(crate) struct Keeper {
     pub(crate) state: Arc<GroupState>,
     pub(crate) raft: Raft,
@@ -32,6 +36,7 @@ pub(crate) struct Keeper {
     /// One permit per node, so that its groups take turns.
     pub(crate) turns: Arc<Semaphore>,
     pub(crate) room: Room,
+    pub(crate) budget: Arc<HistoryBudget>,
     /// Wakes the volume merger after each checkpoint, and when the keeper stops.
     pub(crate) merges: Notify,
 }
@@ -68,10 +73,17 @@ impl Keeper {
 
     /// How many bytes of batches make the next checkpoint due.
     fn enough(&self) -> u64 {
-        let image_bytes = self.image_bytes();
-        let by_image = image_bytes.saturating_mul(self.options.image_factor);
-        let most = self.options.replay_bytes_max.max(image_bytes / 2);
-        by_image.min(most).max(self.options.log_bytes_min)
+        self.image_bytes().saturating_mul(self.options.image_factor).max(self.options.log_bytes_min)
+    }
+
+    /// How much of the node's log the group may keep from being removed. A group keeps the log of
+    /// two checkpoints, and of the time that a third takes, and the node's groups share that log.
+    fn held_bytes_max(&self) -> u64 {
+        self.options.log_held_bytes_max.unwrap_or_else(|| {
+            let images = self.budget.for_all_shards(self.image_bytes(), self.state.shards.len());
+            let interval = images.saturating_mul(self.options.image_factor);
+            interval.saturating_mul(3).max(LOG_HELD_BYTES_MIN)
+        })
     }
 
     /// Whether so much was logged since the last image that proposals must be refused.
@@ -94,7 +106,7 @@ impl Keeper {
         // An idle group still pins the segments that other groups have filled since.
         let cost = image::disk_bytes(self.image_bytes(), state.bytes_since_image());
         let worth = cost.saturating_mul(LOG_FREED_PER_BYTE).max(self.options.log_bytes_min);
-        let holds_too_much = self.log.bytes_held() >= worth.min(self.options.log_held_bytes_max);
+        let holds_too_much = self.log.bytes_held() >= worth.min(self.held_bytes_max());
         let purge_upto = mark.and_then(|mark| mark.purge_upto);
         let could_let_go = purge_upto < Some(state.applied_index());
         state.bytes_since_image() >= enough || (holds_too_much && could_let_go)

@@ -37,9 +37,20 @@ impl HistoryBudget {
         self.shards.store(shards as u64, Ordering::Relaxed);
     }
 
-    /// A leader's queue gets an eighth as much as its history: see [`crate::NodeConfig::set_memory`].
+    /// A leader's queue gets a sixth as much as its history: see [`crate::NodeConfig::set_memory`].
     pub(crate) fn queue_share(&self, shards: usize) -> u64 {
-        (self.share(shards) / 8).max(QUEUE_BYTES_MIN)
+        (self.share(shards) / 6).max(QUEUE_BYTES_MIN)
+    }
+
+    /// The filter of a shard's keys gets a quarter as much as its history.
+    pub(crate) fn key_filter_share(&self) -> u64 {
+        self.share(1) / 4
+    }
+
+    /// Extrapolates the bytes of some shards to all shards of the node.
+    pub(crate) fn for_all_shards(&self, bytes: u64, shards: usize) -> u64 {
+        let each = bytes.checked_div(shards as u64).unwrap_or(0);
+        each.saturating_mul(self.shards.load(Ordering::Relaxed)).max(bytes)
     }
 
     fn share(&self, shards: usize) -> u64 {
@@ -60,6 +71,15 @@ pub(crate) struct GroupMemory {
 impl GroupMemory {
     pub(crate) const fn new(budget: Arc<HistoryBudget>, spillers: Vec<Spiller>) -> Self {
         Self { budget, spillers, bytes_until_check: 0 }
+    }
+
+    /// Call it before an entry of this time is applied.
+    pub(crate) async fn before_entry(&mut self, at: ledger::Time) {
+        for spiller in &mut self.spillers {
+            if spiller.ends_period(at) {
+                Box::pin(spiller.spill_now()).await;
+            }
+        }
     }
 
     /// Call it after each step of the shard at `place`. It waits only if memory is full.

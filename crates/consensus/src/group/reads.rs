@@ -34,6 +34,9 @@ pub enum ReadError {
     Overloaded,
     #[error("the shard is stopping")]
     Stopped,
+    /// Retry later. [`crate::HistoryStatus::error`] names the object.
+    #[error("the archive cannot be read")]
+    Archive,
 }
 
 type Told = oneshot::Sender<Result<(), ReadError>>;

@@ -5,14 +5,15 @@ use std::sync::{Arc, Mutex};
 
 use futures::future::BoxFuture;
 use ledger::GroupId;
+use ledger::archive::ARCHIVABLE;
 use rand::RngExt;
 use storage::log::{DiskId, Log, LogWriter, RealDisk, Recovered, Wal, WriterOptions};
-use storage::store::{Files, Parts, RealFiles, StateStore};
+use storage::store::{Files, Parts, RealFiles, StateStore, Tiers};
 use tokio::sync::watch;
 
 use super::{Found, Node, OpenError, Site, Turns};
 use crate::clock::{Clock, ClusterClock, SystemClocks, TimeSource};
-use crate::config::NodeConfig;
+use crate::config::{ArchiveOptions, NodeConfig};
 use crate::group::memory::HistoryBudget;
 use crate::group::open::Folders;
 use crate::offload::Offload;
@@ -47,7 +48,8 @@ pub struct Ground {
 impl Ground {
     #[must_use]
     pub fn parts(files: Arc<dyn Files>, store: Arc<dyn StateStore>) -> Parts {
-        Parts { files, store, filter_of: cold::filter_of, runs: cold::RUNS }
+        let tiers = Tiers::new(Tiers::OFFLINE_CACHE_BYTES, ARCHIVABLE, None);
+        Parts { tiers, ..Parts::new(files, store, cold::filter_of, cold::RUNS) }
     }
 }
 
@@ -74,7 +76,7 @@ impl Node {
             return Err(OpenError::NotAPeer(config.node_id));
         }
         let Ground { log, is_new_log, disk_id, parts, clocks, roads, offload, has_room } = ground;
-        let stop = StopSwitch::new();
+        let (parts, stop) = (with_tiers(parts, &config), StopSwitch::new());
         let watching = stop.clone();
         log.on_failure(Box::new(move |error| drop(watching.stop(StopReason::Log(error.clone())))));
 
@@ -134,6 +136,13 @@ impl Node {
             calls: Mutex::new(Some(calls)),
         })))
     }
+}
+
+/// Gives the store the node's cache and archive.
+fn with_tiers(parts: Parts, NodeConfig { cache_bytes, archive, .. }: &NodeConfig) -> Parts {
+    let store = archive.as_ref().map(|archive| Arc::clone(&archive.store));
+    let periods = archive.as_ref().map(ArchiveOptions::periods);
+    Parts { tiers: Tiers::new(*cache_bytes, ARCHIVABLE, store), periods, ..parts }
 }
 
 fn roster(config: &NodeConfig, disk: DiskId, known: Known) -> Arc<Roster> {

@@ -17,6 +17,8 @@ use crate::backup::await_mark;
 use crate::config::NodeConfig;
 use crate::failpoint::Operation;
 use crate::group::Group;
+use crate::group::archiver::Archiver;
+use crate::group::indexer;
 use crate::group::keeper::Keeper;
 use crate::group::leadership::{self, Leadership};
 use crate::group::machine::Machine;
@@ -273,6 +275,7 @@ impl Site {
                 Arc::clone(&self.turns.spill),
                 self.room(),
                 self.config.meter.clone(),
+                self.parts.periods,
             )
         };
         let spillers = state.shards.iter().map(spiller).collect();
@@ -319,6 +322,7 @@ impl Site {
             options: self.config.checkpoint,
             turns: Arc::clone(&self.turns.checkpoint),
             room: self.room(),
+            budget: Arc::clone(&self.history_budget),
             merges: Notify::new(),
         });
         let (shown, leadership) = watch::channel(Leadership::default());
@@ -341,11 +345,16 @@ impl Site {
             is_cut_off: AtomicBool::new(false),
             unreachable_leader: AtomicU64::new(0),
             ends: watch::Sender::new(false),
+            archive: self.config.archive.clone(),
         });
         self.responder.open(Arc::clone(&group));
         runtime::spawn(leadership::follow(Arc::clone(&group), shown, Arc::clone(&self.regrouping)));
         let (turns, ends) = (Arc::clone(&self.turns.merge), group.ends.subscribe());
         runtime::spawn(Merger { keeper: Arc::clone(&keeper), turns, ends }.run());
+        runtime::spawn(indexer::run(Arc::clone(&keeper), group.ends.subscribe()));
+        if let Some(options) = group.archive.clone() {
+            runtime::spawn(Archiver::new(&group, options, Arc::clone(&self.turns.archive)).run());
+        }
         runtime::spawn(keeper.run(group.ends.subscribe()));
         group
     }

@@ -1,9 +1,8 @@
 //! Scans of child records, over memory and the volumes.
 
 use std::fmt::Debug;
-use std::sync::Arc;
 
-use ledger::{Child, ChildScan, ColdName, Corrupt, Direction, Parent};
+use ledger::{Child, ChildScan, ColdName, Corrupt, Direction, Parent, Time};
 use storage::store::{Cold, Interval, StoreError, Volume};
 
 use crate::group::reads::ReadError;
@@ -29,13 +28,19 @@ impl Replica {
             .with_ledger(|ledger| scans.iter().map(|scan| ledger.recent_children(scan)).collect());
         let shard = &self.shard;
         let cold = shard.checkpoints.cold();
-        if scans.iter().all(|scan| volumes_for(&cold, scan).is_empty()) {
+        let backfilled = self.with_ledger(|ledger| ledger.backfill().map(|backfill| backfill.at));
+        let may_be_stored = |(scan, found): (&ChildScan, &Vec<Child>)| {
+            let (rest, volumes) = (scan.narrowed(found), cold.volumes());
+            cold.maybe(filter_of_name(&ColdName::Newest(scan.parent)))
+                && volumes.iter().rev().any(|volume| overlaps(volume, &rest))
+        };
+        if !scans.iter().zip(&results).any(may_be_stored) {
             return Ok(results);
         }
         let scans = scans.to_vec();
         let read = shard.offload.run(move || {
             for (scan, found) in scans.iter().zip(&mut results) {
-                scan_volumes(&cold, scan, found)?;
+                scan_volumes(&cold, scan, backfilled, found)?;
             }
             Ok(results)
         });
@@ -44,13 +49,6 @@ impl Replica {
             ScanError::Record(error) => self.corrupt(error),
         })
     }
-}
-
-/// The volumes that may have children for a scan, oldest first. Reads no disk.
-fn volumes_for(cold: &Cold, scan: &ChildScan) -> Vec<Arc<Volume>> {
-    let sought = filter_of_name(&ColdName::Newest(scan.parent));
-    let may_have = |volume: &&Arc<Volume>| overlaps(volume, scan) && volume.may_contain(sought);
-    cold.volumes().iter().filter(may_have).cloned().collect()
 }
 
 /// A child can be backdated, so a volume's times bound its children only from above.
@@ -63,14 +61,31 @@ fn overlaps(volume: &Volume, scan: &ChildScan) -> bool {
         && (has_steps || scan.parent != Parent::JOURNAL)
 }
 
-fn scan_volumes(cold: &Cold, scan: &ChildScan, found: &mut Vec<Child>) -> Result<(), ScanError> {
-    let mut volumes = volumes_for(cold, scan);
-    if scan.direction == Direction::NewestFirst {
+/// Whether a scan ends before an archivable family's first child in a volume. Those children have
+/// the time of their entry, except the journal's and those that the backfill wrote.
+fn ends_before(scan: &ChildScan, volume: &Volume, backfilled: Option<Time>) -> bool {
+    scan.parent.family != Parent::JOURNAL.family
+        && backfilled < Some(scan.after.at)
+        && scan.before.at.0 < volume.facts().interval.first_ms.0
+}
+
+fn scan_volumes(
+    cold: &Cold,
+    scan: &ChildScan,
+    backfilled: Option<Time>,
+    found: &mut Vec<Child>,
+) -> Result<(), ScanError> {
+    let sought = filter_of_name(&ColdName::Newest(scan.parent));
+    let mut volumes = cold.candidates(sought)?;
+    if scan.direction == Direction::OldestFirst {
         volumes.reverse();
     }
     for volume in volumes {
         let rest = scan.narrowed(found);
-        if !overlaps(&volume, &rest) {
+        if !overlaps(&volume, &rest)
+            || sought.is_archivable
+                && (ends_before(&rest, &volume, backfilled) || !volume.may_contain(sought)?)
+        {
             continue;
         }
         let ((lower, upper), limit) = (rest.key_range(), usize::from(scan.limit));

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use ledger::{AccountId, Event, EventFilter, EventId, EventPlace, Time, event_ranges};
-use storage::store::{LogIndex, Volume};
+use storage::store::Volume;
 
 use crate::group::reads::ReadError;
 use crate::replica::Replica;
@@ -35,7 +35,7 @@ impl Replica {
         let shard = &self.shard;
         let cold = shard.checkpoints.cold();
         let scan = move |(lower, upper): (Vec<u8>, Vec<u8>)| {
-            cold.scan((&lower, &upper), LogIndex(after.index), (of_account(account), limit))
+            cold.scan(&lower..&upper, after.index..=before.index, of_account(account), limit)
         };
         let scan_all = move || ranges.into_iter().map(scan).collect::<Result<Vec<_>, _>>();
         let scanned = shard.offload.run(scan_all).await.map_err(|error| self.failed(error))?;

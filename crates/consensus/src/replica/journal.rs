@@ -4,7 +4,7 @@ mod tenant;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ledger::{BookedJournal, ChildScan, JournalBlock, Ledger, Time, TransferId};
+use ledger::{BookedJournal, ChildScan, JournalBlock, Ledger, TransferId};
 
 use crate::group::reads::ReadError;
 use crate::replica::Replica;
@@ -52,22 +52,6 @@ impl Replica {
                 }
             }
         }
-    }
-
-    /// The log index and position from which all blocks are at or after a log time.
-    ///
-    /// # Errors
-    /// When a volume cannot be read; the node then stops.
-    pub async fn journal_place_at(&self, at: Time) -> Result<(u64, u16), ReadError> {
-        let (mut low, mut high) = (0, self.with_ledger(Ledger::index).saturating_add(1));
-        while low < high {
-            let middle = u64::midpoint(low, high);
-            match self.journal_blocks((middle, 0), 1).await?.first().filter(|block| block.at < at) {
-                Some(earlier) => low = earlier.index.saturating_add(1),
-                None => high = middle,
-            }
-        }
-        Ok((low, 0))
     }
 
     /// Looks up this shard's journals by name. Journals from feature level 1 are found only after

@@ -7,7 +7,7 @@ use ledger::{
     AccountId, ColdName, ColdValue, Corrupt, Event, EventKey, EventPlace, Posting, PostingKey,
     TransferId,
 };
-use storage::store::{Cold, LogIndex, Page, StoreError};
+use storage::store::{Cold, Page, StoreError};
 
 use crate::group::reads::ReadError;
 use crate::replica::Replica;
@@ -93,12 +93,13 @@ fn postings_of(
     let key_of = |event: &EventKey| ColdName::Posting(event.posting()).key();
     let mut upper = references.last().map(key_of).unwrap_or_default();
     upper.push(0);
+    let last = references.last().map_or(0, |event| event.place.index);
     let (mut found, mut ahead) = (Vec::new(), Vec::<Page>::new().into_iter());
     for event in references {
         let wanted = key_of(event);
         if ahead.as_slice().last().is_none_or(|(last, _)| *last < wanted) {
-            let (index, sought) = (LogIndex(event.place.index), of_account(event.account));
-            ahead = cold.scan((&wanted, &upper), index, (sought, POSTINGS_AT_ONCE))?.into_iter();
+            let (steps, sought) = (event.place.index..=last, of_account(event.account));
+            ahead = cold.scan(&wanted..&upper, steps, sought, POSTINGS_AT_ONCE)?.into_iter();
         }
         found.push((*event, ahead.find(|(key, _)| *key == wanted)));
     }

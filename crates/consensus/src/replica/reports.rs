@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 
 use ledger::lists::{Slice, Window, event_index};
 use ledger::{AccountId, ColdName, ColdValue, Direction, Event, EventKey, EventPlace, TenantId};
-use storage::store::LogIndex;
 
 use crate::group::reads::ReadError;
 use crate::replica::Replica;
@@ -78,12 +77,12 @@ impl Replica {
         let (lower, mut upper) = (ColdName::Event(first).key(), ColdName::Event(last).key());
         upper.push(0);
         let (shard, sought, limit) = (&self.shard, of_account(account), window.limit.into());
-        let cold = shard.checkpoints.cold();
+        let (cold, steps) = (shard.checkpoints.cold(), first.place.index..=last.place.index);
         let scanned = shard.offload.run(move || match window.direction {
-            Direction::OldestFirst => {
-                cold.scan((&lower, &upper), LogIndex(first.place.index), (sought, limit))
+            Direction::OldestFirst => cold.scan(&lower..&upper, steps, sought, limit),
+            Direction::NewestFirst => {
+                cold.scan_rev_within(&lower..&upper, steps, Some(sought), limit)
             }
-            Direction::NewestFirst => cold.scan_rev(&upper, &lower, Some(sought), limit),
         });
         let records = scanned.await.map_err(|error| self.failed(error))?;
         let older = self.read_reports(&records).await?.into_iter();

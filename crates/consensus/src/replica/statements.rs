@@ -1,7 +1,7 @@
 //! Reads statements oldest first, and the newest postings of many accounts at once.
 
 use ledger::{AccountId, ColdName, Posting, PostingKey, posting_range};
-use storage::store::{LogIndex, Stretch};
+use storage::store::Stretch;
 
 use crate::group::reads::ReadError;
 use crate::replica::Replica;
@@ -23,7 +23,7 @@ impl Replica {
         let upper = recent.first().map_or(past_all, |oldest| ColdName::Posting(oldest.key).key());
         let shard = &self.shard;
         let (cold, sought) = (shard.checkpoints.cold(), of_account(first.account));
-        let scan = move || cold.scan((&lower, &upper), LogIndex(first.index), (sought, limit));
+        let scan = move || cold.scan(&lower..&upper, first.index..=u64::MAX, sought, limit);
         let older = shard.offload.run(scan).await.map_err(|error| self.failed(error))?;
         Ok(self.read_postings(&older).await?.into_iter().chain(recent).take(limit).collect())
     }

@@ -1,8 +1,9 @@
-//! Finds records that have left memory. Each volume's filter rules out most look-ups.
+//! Finds records that have left memory. Filters rule out most look-ups.
 
+use ledger::archive::is_archivable;
 use ledger::{AccountId, ChildScan, ColdName, ColdValue, ScopedKey, made_at, posting_filter};
 use storage::store::Runs;
-use storage::store::{Cold, FilterItem, MadeMs, Sought, StoreError};
+use storage::store::{Cold, FilterItem, MadeMs, Sought, StoreError, Volume};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::failpoint::Plant;
@@ -28,7 +29,11 @@ pub(crate) fn filter_of(key: &[u8], value: &[u8]) -> Option<Sought> {
 
 /// The filter item of a record that is looked up by its whole key.
 fn by_name(key: &[u8]) -> Sought {
-    Sought { item: FilterItem(xxh3_64(key)), made: made_at(key).map(|made| MadeMs(made.0)) }
+    Sought {
+        item: FilterItem(xxh3_64(key)),
+        made: made_at(key).map(|made| MadeMs(made.0)),
+        is_archivable: is_archivable(key),
+    }
 }
 
 /// For a planted bug: the time at which a key was used, instead of the time at which it was
@@ -50,7 +55,7 @@ fn executed_at(key: &[u8], value: &[u8]) -> Option<MadeMs> {
 
 /// The filter item of all postings and events of an account.
 pub(crate) fn of_account(account: AccountId) -> Sought {
-    Sought { item: FilterItem(posting_filter(account)), made: None }
+    Sought { item: FilterItem(posting_filter(account)), made: None, is_archivable: true }
 }
 
 /// Like [`filter_of`], from a record's name.
@@ -77,21 +82,42 @@ pub(crate) fn may_have_outcome(cold: &Cold, newest: Option<MadeMs>, scoped: &Sco
     !is_younger && cold.maybe(filter_of_name(&ColdName::Outcome(*scoped)))
 }
 
+/// Where a lookup may read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Reach {
+    /// Archived records count as absent. Apply ignores them anyway, and must not wait for them.
+    Disk,
+    Archive,
+}
+
+pub(crate) type Found = Result<Vec<(ColdName, Vec<u8>)>, StoreError>;
+
 /// Reads records; those that do not exist are left out.
-pub(crate) fn look_up(
-    cold: &Cold,
-    names: Vec<ColdName>,
-) -> Result<Vec<(ColdName, Vec<u8>)>, StoreError> {
-    let mut found = Vec::with_capacity(names.len());
+pub(crate) fn look_up(cold: &Cold, names: Vec<ColdName>, reach: Reach) -> Found {
+    let mut found = Vec::new();
     for name in names {
-        let sought = filter_of_name(&name);
-        let value = if let ColdName::Newest(parent) = name {
-            let (lower, upper) = ChildScan::newest(parent).key_range();
-            cold.last(&upper, &lower, sought)?
-        } else {
-            cold.get(&name.key(), sought)?
+        let (sought, step) = (filter_of_name(&name), step_of(&name));
+        let is_wanted = |volume: &Volume| {
+            let steps = volume.facts().interval.first.0..=volume.facts().interval.last.0;
+            step.is_none_or(|step| steps.contains(&step))
+                && (reach == Reach::Archive || !(sought.is_archivable && volume.is_archived()))
         };
+        let value = cold.find(sought, is_wanted, |volume| {
+            let ColdName::Newest(parent) = name else { return volume.get(&name.key()) };
+            let (lower, upper) = ChildScan::newest(parent).key_range();
+            Ok(volume.range_rev(&upper, &lower).next().transpose()?.map(|(_, value)| value))
+        })?;
         found.extend(value.map(|value| (name, value)));
     }
     Ok(found)
+}
+
+/// The step that wrote a record, if its name tells.
+const fn step_of(name: &ColdName) -> Option<u64> {
+    match name {
+        ColdName::Posting(posting) => Some(posting.index),
+        ColdName::Event(event) => Some(event.place.index),
+        ColdName::Legs(transfer) => Some(transfer.index),
+        _ => None,
+    }
 }

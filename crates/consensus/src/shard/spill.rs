@@ -17,7 +17,7 @@ use std::time::Instant;
 use ledger::runs::Stored;
 use ledger::{History, HistoryBytes};
 use storage::store::{Checkpoints, Earlier, Interval, Left, LogIndex, LogTimeMs, StoreError};
-use storage::store::{Format, Run};
+use storage::store::{Format, Page, Periods, Run, VolumeWriter};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::config::CheckpointOptions;
@@ -40,6 +40,9 @@ pub(crate) struct Spiller {
     idle: Arc<Semaphore>,
     /// A volume from before the restart ends at a later step, and is worth waiting for.
     is_replaying: bool,
+    /// The archive's periods, and the latest that an entry had.
+    periods: Option<Periods>,
+    period: LogTimeMs,
 }
 
 /// The memory of a shard's history, in bytes.
@@ -57,7 +60,7 @@ struct Frozen {
     /// A volume from before the restart that may have the same content.
     left: Option<Box<Left>>,
     writing: Writing,
-    turn: OwnedSemaphorePermit,
+    turn: Option<OwnedSemaphorePermit>,
 }
 
 impl Spiller {
@@ -67,7 +70,9 @@ impl Spiller {
         turns: Arc<Semaphore>,
         room: Room,
         meter: Meter,
+        periods: Option<Periods>,
     ) -> Self {
+        let now = LogTimeMs(shard.state.ledger().now().0);
         Self {
             shard,
             options,
@@ -76,6 +81,8 @@ impl Spiller {
             meter,
             idle: Arc::new(Semaphore::new(1)),
             is_replaying: false,
+            periods,
+            period: periods.map_or(now, |periods| periods.of(now)),
         }
     }
 
@@ -89,6 +96,23 @@ impl Spiller {
             Box::pin(self.catch_up(None)).await;
         } else if self.has_gathered(self.options.spill_bytes) {
             self.begin_unless_busy();
+        }
+    }
+
+    /// Whether an entry is the first of a period of the archive.
+    pub(crate) fn ends_period(&mut self, at: ledger::Time) -> bool {
+        let period = self.periods.map(|periods| periods.of(LogTimeMs(at.0)));
+        period.filter(|it| *it > self.period).inspect(|it| self.period = *it).is_some()
+    }
+
+    /// Begins a spill out of turn, so that a period's records do not share a volume with the next
+    /// period's. It waits only for a spill that is running.
+    pub(crate) async fn spill_now(&self) {
+        self.until_evicted().await;
+        self.shard.state.put_history_first();
+        if let Some(frozen) = self.freeze(None, 0, None).await {
+            let spiller = self.clone();
+            runtime::spawn(async move { spiller.spill(frozen).await });
         }
     }
 
@@ -126,7 +150,7 @@ impl Spiller {
         let (spiller, gathered) = (self.clone(), self.shard.state.bytes_since_history());
         runtime::spawn(async move {
             if let Ok(turn) = Arc::clone(&spiller.turns).acquire_owned().await
-                && let Some(frozen) = spiller.freeze(turn, gathered, None).await
+                && let Some(frozen) = spiller.freeze(Some(turn), gathered, None).await
             {
                 spiller.spill(frozen).await;
             }
@@ -145,7 +169,7 @@ impl Spiller {
         state.until_history_is_written().await;
         state.evict();
         state.put_history_first();
-        if let Some(frozen) = self.freeze(turn, gathered, left).await {
+        if let Some(frozen) = self.freeze(Some(turn), gathered, left).await {
             let spiller = self.clone();
             runtime::spawn(async move { spiller.spill(frozen).await });
         }
@@ -154,7 +178,7 @@ impl Spiller {
 
     async fn freeze(
         &self,
-        turn: OwnedSemaphorePermit,
+        turn: Option<OwnedSemaphorePermit>,
         gathered: u64,
         left: Option<Box<Left>>,
     ) -> Option<Frozen> {
@@ -210,12 +234,22 @@ pub(crate) fn write(
     }
     let format = if history.is_packed() { Format::Packed } else { Format::Plain };
     checkpoints.spill(interval, format, history.filter_items_max(), |volume| {
-        history.store(|stored| match stored {
-            Stored::Record(record) => volume.add(&record.key, &record.value),
-            Stored::Run { first, last, records, packed, keys } => {
-                volume.add_run_with_keys(Run { first, last, records, packed }, keys)
-            }
-        })?;
+        history.store(|stored| add(volume, stored))?;
         Ok(history.digest())
     })
+}
+
+/// Adds records that were read from other volumes.
+pub(crate) fn repack(records: &[Page], volume: &mut VolumeWriter) -> Result<(), StoreError> {
+    ledger::runs::repack(records, |stored| add(volume, stored))
+}
+
+#[inline]
+fn add(volume: &mut VolumeWriter, stored: Stored<'_>) -> Result<(), StoreError> {
+    match stored {
+        Stored::Record(record) => volume.add(&record.key, &record.value),
+        Stored::Run { first, last, records, packed, keys } => {
+            volume.add_run_with_keys(Run { first, last, records, packed }, keys)
+        }
+    }
 }

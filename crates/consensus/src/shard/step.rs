@@ -8,14 +8,19 @@ use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Instant;
 
+use futures::future::join_all;
 use ledger::{Batch, ColdName, Decided, Fetched, LevelUnknown, ScopedKey};
 
 use crate::backup::StateImage;
 use crate::meter::Meter;
 use crate::shard::Shard;
-use crate::shard::cold::{filter_of_name, look_up, may_have_outcome};
+use crate::shard::cold::{Found, Reach, filter_of_name, look_up, may_have_outcome};
 use crate::stall::Cause;
 use crate::stop::StopReason;
+
+/// Shards share a thread until they have this many names. Handing work to a thread costs as much as
+/// several reads from the page cache, but reads from a disk should overlap.
+const NAMES_PER_THREAD: usize = 32;
 
 impl Shard {
     /// Applies a batch as step `index`.
@@ -25,7 +30,13 @@ impl Shard {
         batch: &Batch,
         meter: &Meter,
     ) -> io::Result<Decided> {
-        let fetched = self.fetch(batch, meter).await?;
+        let (mut fetched, names) = self.begin_fetch(batch);
+        if !names.is_empty() {
+            let (cold, begun) = (self.checkpoints.cold(), Instant::now());
+            let found = self.offload.run(move || look_up(&cold, names, Reach::Disk)).await;
+            meter.waited(Cause::Fetch, Some(self.number), begun.elapsed());
+            self.put(found, &mut fetched)?;
+        }
         let decided =
             self.guarded(index, meter, || self.state.ledger().try_apply(index, batch, &fetched))?;
         self.end_step(&decided);
@@ -81,38 +92,60 @@ impl Shard {
         }
     }
 
-    /// Reads the records that a batch needs and that are not in memory. Most batches need none, and
-    /// do not wait.
-    pub(crate) async fn fetch(&self, batch: &Batch, meter: &Meter) -> io::Result<Fetched> {
+    /// Names the records that a batch needs and that may be on disk.
+    pub(crate) fn begin_fetch(&self, batch: &Batch) -> (Fetched, Vec<ColdName>) {
         self.state.evict();
         let cold = self.checkpoints.cold();
         let maybe = |name: &ColdName| cold.maybe(filter_of_name(name));
         let newest = cold.newest();
         let may_be_cold = |scoped: &ScopedKey| may_have_outcome(&cold, newest, scoped);
         let mut names = Vec::new();
-        let mut fetched = {
-            let ledger = self.state.ledger();
-            ledger.missing_among(batch, may_be_cold, |name| {
-                if maybe(&name) {
-                    names.push(name);
-                }
-            });
-            ledger.begin_fetch()
-        };
-        if names.is_empty() {
-            return Ok(fetched);
-        }
-        let begun = Instant::now();
-        let found = self.offload.run(move || look_up(&cold, names)).await;
-        meter.waited(Cause::Fetch, Some(self.number), begun.elapsed());
+        let ledger = self.state.ledger();
+        ledger.missing_among(batch, may_be_cold, |name| {
+            // The ledger has already asked the filters about each key.
+            if matches!(name, ColdName::Outcome(_)) || maybe(&name) {
+                names.push(name);
+            }
+        });
+        (ledger.begin_fetch(), names)
+    }
+
+    fn put(&self, found: Found, fetched: &mut Fetched) -> io::Result<()> {
         for (name, value) in found.map_err(|error| self.store_failed(error))? {
             let shard = self.number;
             fetched
                 .put(name, &value)
                 .map_err(|error| self.fail(StopReason::Record { shard, error }))?;
         }
-        Ok(fetched)
+        Ok(())
     }
+}
+
+/// Reads the missing records of several shards at once. Each shard comes with its place in `fetched`.
+pub(crate) async fn fetch_together(
+    mut missing: Vec<(usize, &Shard, Vec<ColdName>)>,
+    fetched: &mut [Option<Fetched>],
+    meter: &Meter,
+) -> io::Result<()> {
+    let (mut reads, mut batch, mut len) = (Vec::new(), Vec::new(), 0_usize);
+    let (last, begun) = (missing.last().map(|(_, shard, _)| shard.number), Instant::now());
+    for (_, shard, names) in &mut missing {
+        len = len.saturating_add(names.len());
+        batch.push((shard.checkpoints.cold(), std::mem::take(names)));
+        if len >= NAMES_PER_THREAD || Some(shard.number) == last {
+            let found = std::mem::take(&mut batch).into_iter();
+            reads.push(shard.offload.run(|| {
+                found.map(|(cold, names)| look_up(&cold, names, Reach::Disk)).collect::<Vec<_>>()
+            }));
+            len = 0;
+        }
+    }
+    let found = join_all(reads).await.into_iter().flatten();
+    meter.waited(Cause::Fetch, last, begun.elapsed());
+    missing.into_iter().zip(found).try_for_each(|((place, shard, _), found)| {
+        let fetched = fetched.get_mut(place).and_then(Option::as_mut);
+        shard.put(found, fetched.expect("a shard that misses a record takes a step"))
+    })
 }
 
 /// A panic's message.

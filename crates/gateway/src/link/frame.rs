@@ -91,6 +91,7 @@ const fn is_transient(failure: Failure) -> bool {
         | Failure::BankSilent
         | Failure::RiskChallenged
         | Failure::ListsNotReady
+        | Failure::ArchiveUnavailable
         | Failure::RiskHeld
         | Failure::DeadlinePassed
         | Failure::InvalidRecord => false,

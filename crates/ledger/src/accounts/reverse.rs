@@ -4,22 +4,16 @@
 use crate::accounts::protection::Approval;
 use crate::accounts::transfer::Draft;
 use crate::cross_shard::dispatch::{Dispatch, RemoteLeg};
-use crate::history::cold::{ColdName, ColdValue, Incoming};
 use crate::history::fetched::Fetched;
-use crate::history::journal::{Journal, PostedLeg, Row};
-use crate::ledger::{Ledger, single_credit};
+use crate::history::journal::{Journal, PostedLeg};
+use crate::ledger::Ledger;
 use crate::model::account_kind::{AccountKind, Side};
-use crate::model::id::{AccountId, TenantId, Time, TransferId};
+use crate::model::id::{AccountId, TenantId, TransferId};
 use crate::model::key::RETENTION_MS;
 use crate::model::posting::JournalKind;
-use crate::protocol::batch::Leg;
+use crate::protocol::archive::Original;
+use crate::protocol::batch::{Leg, Request};
 use crate::protocol::rejection::Rejection;
-
-struct Undo {
-    legs: Vec<Leg>,
-    at: Time,
-    kind: JournalKind,
-}
 
 impl Ledger {
     /// Runs on the shard of an account that the transfer credited. The payees pay back in reverse
@@ -27,19 +21,21 @@ impl Ledger {
     pub(crate) fn reverse(
         &mut self,
         position: u16,
-        tenant: TenantId,
+        request: &Request,
         credit: AccountId,
         transfer: TransferId,
         fetched: &Fetched,
     ) -> Result<Option<Dispatch>, Rejection> {
+        let tenant = request.tenant;
         self.owned(&credit, tenant)?;
+        let original = self.original(request, credit, transfer, fetched).and_then(|it| it.0);
         if transfer.shard != self.books.shard {
-            return self.reverse_incoming(position, credit, transfer, fetched).map(Some);
+            return self.reverse_incoming(position, credit, transfer, original, fetched).map(Some);
         }
         if self.retention.forgets_index(transfer.index) {
             return Err(Rejection::TransferTooOld);
         }
-        let undo = self.undo(credit, transfer, fetched).ok_or(Rejection::TransferNotFound)?;
+        let undo = original.ok_or(Rejection::TransferNotFound)?;
         if !undo.legs.iter().any(|leg| leg.credit == credit) {
             return Err(Rejection::TransferNotFound);
         }
@@ -85,15 +81,15 @@ impl Ledger {
         position: u16,
         credit: AccountId,
         transfer: TransferId,
+        original: Option<Original>,
         fetched: &Fetched,
     ) -> Result<Dispatch, Rejection> {
-        let incoming = self.recent.incoming(&transfer).or_else(|| fetched.incoming(&transfer));
         // A record past retention may or may not still be in a volume. Both cases must give the
         // same result.
-        let is_known = |incoming: &&Incoming| {
-            incoming.credit == credit && !self.retention.forgets(incoming.at)
-        };
-        let incoming = *incoming.filter(is_known).ok_or(Rejection::TransferNotFound)?;
+        let known = original.filter(|original| !self.retention.forgets(original.at));
+        let Original { legs, at, .. } = known.ok_or(Rejection::TransferNotFound)?;
+        let leg = legs.first().filter(|leg| leg.credit == credit);
+        let Leg { debit: payer, amount, .. } = *leg.ok_or(Rejection::TransferNotFound)?;
         let is_reversed = self.recent.reversal(&transfer).is_some()
             || fetched.has_reversal(&transfer)
             || self.channels.is_undoing(&transfer)
@@ -101,7 +97,6 @@ impl Ledger {
         if is_reversed {
             return Err(Rejection::AlreadyReversed);
         }
-        let Incoming { debit: payer, amount, at, .. } = incoming;
         if at.plus_ms(RETENTION_MS) <= self.now {
             return Err(Rejection::TransferTooOld);
         }
@@ -142,35 +137,4 @@ impl Ledger {
         }
         Ok(posted)
     }
-
-    fn undo(&self, credit: AccountId, transfer: TransferId, fetched: &Fetched) -> Option<Undo> {
-        let rows = self.recent.legs(&transfer);
-        if let Some(first) = rows.first() {
-            let (at, kind) = (first.at, first.kind);
-            return Some(Undo { legs: rows.iter().map(leg_of).collect(), at, kind });
-        }
-        if let Some(ColdValue::Legs(legs, at, kind)) = fetched.get(&ColdName::Legs(transfer)) {
-            return Some(Undo { legs: legs.clone(), at: *at, kind: *kind });
-        }
-        match fetched.get(&ColdName::Posting(single_credit(credit, transfer)))? {
-            ColdValue::Posting(posting) => {
-                let amount = crate::model::amount::Amount::from_minor(posting.amount).ok()?;
-                let leg = Leg { debit: posting.counter, credit, amount };
-                Some(Undo { legs: vec![leg], at: posting.at, kind: posting.kind })
-            }
-            ColdValue::Outcome(_)
-            | ColdValue::Hold(_)
-            | ColdValue::Reversal(_)
-            | ColdValue::Incoming(_)
-            | ColdValue::Order(_)
-            | ColdValue::Child(_)
-            | ColdValue::Event(_)
-            | ColdValue::Reference
-            | ColdValue::Legs(..) => None,
-        }
-    }
-}
-
-const fn leg_of(row: &Row) -> Leg {
-    Leg { debit: row.debit, credit: row.credit, amount: row.amount }
 }

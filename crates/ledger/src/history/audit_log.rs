@@ -107,12 +107,14 @@ impl Ledger {
         &mut self,
         tenant: TenantId,
         entry: &AuditEntry,
+        fetched: &Fetched,
     ) -> Result<(), Rejection> {
         if tenant != TenantId(0) || !self.has(Feature::AuditLog) {
             return Err(Rejection::InvalidCommand);
         }
         match entry.clone() {
             AuditEntry::Action(what, by) => self.record(&AuditRecord { tenant, what, by }),
+            AuditEntry::Archived(range) => self.keep_range(&range, fetched)?,
             AuditEntry::Seal(seal) => self.keep_seal(&seal)?,
             AuditEntry::Progress { number, state } => self.keep_progress(number, state)?,
             AuditEntry::OperatorWrite(_) if !self.has(Feature::OperatorWrites) => {

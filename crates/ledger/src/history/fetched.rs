@@ -5,7 +5,7 @@ use hashbrown::HashMap;
 
 use crate::accounts::hold::Hold;
 use crate::hash::Fixed;
-use crate::history::cold::{ColdName, ColdValue, Corrupt, Incoming, KeptOutcome};
+use crate::history::cold::{ColdName, ColdValue, Corrupt, KeptOutcome};
 use crate::model::id::{HoldId, OrderId, TransferId};
 use crate::model::key::ScopedKey;
 use crate::orders::order::Order;
@@ -61,12 +61,6 @@ impl Fetched {
 
     pub(crate) fn has_reversal(&self, transfer: &TransferId) -> bool {
         self.found.contains_key(&ColdName::Reversal(*transfer))
-    }
-
-    pub(crate) fn incoming(&self, transfer: &TransferId) -> Option<&Incoming> {
-        let value = self.found.get(&ColdName::Incoming(*transfer))?;
-        let ColdValue::Incoming(incoming) = value else { unreachable!("{READ_BY_NAME}") };
-        Some(incoming)
     }
 
     pub(crate) fn get(&self, name: &ColdName) -> Option<&ColdValue> {

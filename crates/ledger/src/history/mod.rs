@@ -10,6 +10,7 @@
 
 mod annotate;
 pub(crate) mod annotated;
+pub mod archive;
 pub(crate) mod audit_log;
 pub(crate) mod backfill;
 pub(crate) mod children;

@@ -12,12 +12,14 @@ mod fields;
 mod journal;
 mod keys;
 mod kinds;
+mod repack;
 
 use self::fields::Reader;
 use self::journal::Context;
 use self::keys::ShortChild;
 pub(super) use self::kinds::Packed;
 use self::kinds::{Arrival, KeyedOutcome};
+pub use self::repack::repack;
 use crate::codec::Short;
 use crate::collections::small_bytes::SmallBytes;
 use crate::history::cold::{ColdName, ColdRecord};

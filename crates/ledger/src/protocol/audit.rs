@@ -5,6 +5,7 @@ use bincode::{Decode, Encode};
 use crate::model::date::Date;
 use crate::model::id::{AccountId, TenantId};
 use crate::model::key::Key;
+use crate::protocol::archive::ArchivedRange;
 use crate::protocol::batch::{Command, Request};
 use crate::protocol::child::{Family, Parent};
 
@@ -141,6 +142,8 @@ pub enum AuditEntry {
     },
     /// An operator's call for a tenant that is not a ledger command. Needs feature level 3.
     OperatorWrite(AuditRecord),
+    /// Needs feature level 4.
+    Archived(ArchivedRange),
 }
 
 impl AuditEntry {

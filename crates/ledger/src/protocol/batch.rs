@@ -364,7 +364,9 @@ impl Command {
             | Self::PayIncome { .. }
             | Self::Transaction { .. }
             | Self::OperatorFreeze { .. } => false,
-            Self::Attached(attached) => attached.command.is_internal(),
+            Self::Attached(attached) => {
+                attached.attachments.original.is_some() || attached.command.is_internal()
+            }
             // The risk engine judges only these operations.
             Self::Deny { operation, .. } => {
                 !matches!(operation, Operation::Transfer | Operation::Hold | Operation::Act)

@@ -7,6 +7,7 @@
 //! These values are stored in logs and volumes, which every later release must read (A10). An enum
 //! therefore grows only at its end, and a struct only in ways that keep its old bytes.
 
+pub(crate) mod archive;
 pub(crate) mod audit;
 pub(crate) mod backfill;
 pub mod batch;

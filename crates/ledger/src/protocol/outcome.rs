@@ -78,15 +78,17 @@ pub enum Said {
         /// Whether the request was already pending.
         replayed: bool,
     },
+    /// A reversal was not executed, because its original may be [archived](crate::archive).
+    NeedsOriginal,
 }
 
 impl Said {
-    /// `None` if the request is pending.
+    /// `None` if the request has no outcome yet.
     #[must_use]
     pub const fn now(&self) -> Option<Answer> {
         match self {
             Self::Now(answer) => Some(*answer),
-            Self::Later { .. } => None,
+            Self::Later { .. } | Self::NeedsOriginal => None,
         }
     }
 }

@@ -7,6 +7,7 @@
 //! that this level added, and the groups are merged and split before it.
 
 pub(crate) mod api;
+mod archive;
 mod backfill;
 mod cursors;
 pub(crate) mod deployment;

@@ -60,6 +60,20 @@ impl Cluster {
         groups.map(|group| group["shards"].as_str().unwrap().to_owned()).collect()
     }
 
+    /// Whether a node has archived some history of each of its shards, and has no more that is due.
+    pub(crate) fn has_archived(&self, id: u64) -> bool {
+        let Some((200, metrics)) = self.ask(&format!("n{id}"), "/metrics") else { return false };
+        let values = |name: &str, label: &str| -> Vec<bool> {
+            let lines =
+                metrics.lines().filter(|line| line.starts_with(name) && line.contains(label));
+            lines.map(|line| line.ends_with(" 0")).collect()
+        };
+        let is_empty = values("paycore_history_bytes", "archive");
+        !is_empty.is_empty()
+            && !is_empty.contains(&true)
+            && !values("paycore_archive_lag_seconds", "").contains(&false)
+    }
+
     /// Waits for a leader of shard 0.
     pub(crate) fn leader(&self) -> u64 {
         self.leader_of(0)

@@ -5,6 +5,7 @@ mod allowed_hosts;
 mod amounts;
 mod annotations;
 mod architecture;
+mod archive;
 mod audit;
 mod backup;
 mod bad_days;

@@ -26,6 +26,9 @@ series! {
     LAG = "paycore_raft_replication_lag", "On the shard's leader: entries that the peer is not known to have; 0 elsewhere.";
     CHECKPOINT_LAG = "paycore_raft_checkpoint_lag", "Entries that a restart would have to apply again.";
     SHARD_LOG = "paycore_raft_log_bytes", "Bytes of the node's log that the shard's oldest entry keeps from being removed.";
+    HISTORY = "paycore_history_bytes", "Bytes of the shard's history, by place: on this node's disk, or in the archive.";
+    ARCHIVE_LAG = "paycore_archive_lag_seconds", "For how long the replica's oldest local history has been due for the archive; 0 without an archive.";
+    ARCHIVE_ERRORS = "paycore_archive_errors_total", "Failed reads and writes of the archive since the shard was opened.";
     DISPUTED = "paycore_replicas_diverged", "1 when no majority of the shard's replicas agrees on the ledger, which stops its writes.";
     LOG_FRAMES = "paycore_log_frames_total", "Frames of the log written and synced since the process began.";
     LOG_BYTES = "paycore_log_written_bytes_total", "Bytes of the log written and synced since the process began.";

@@ -5,6 +5,7 @@ mod a4_outcomes;
 mod a5_money;
 mod a7_time;
 mod appeals;
+mod archive;
 mod books;
 mod callbacks;
 mod i11_coverage;
@@ -101,6 +102,7 @@ pub(crate) fn broken(view: &View<'_>) -> Vec<String> {
         i13_settings::check,
         i14_frozen::check,
         i15_replicas::check,
+        archive::check,
         books::check,
         callbacks::check,
         reads::check,
@@ -114,6 +116,7 @@ pub(crate) fn broken(view: &View<'_>) -> Vec<String> {
 pub(crate) fn is_at_rest(cluster: &Cluster, keepers: &Keepers) -> bool {
     i15_replicas::are_level(cluster, keepers)
         && i17_owners::are_settled(cluster)
+        && archive::has_caught_up(cluster)
         && i3_channels::are_empty(cluster)
         && i7_repayments::are_over(cluster)
         && i18_transactions::are_over(cluster)

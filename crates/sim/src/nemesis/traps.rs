@@ -1,4 +1,4 @@
-//! Crashes at the failpoints of a split, a merge or a group's checkpoint. These moments are too short for a random crash to hit.
+//! Crashes at the failpoints of a split, a merge, a group's checkpoint or archiving. These moments are too short for a random crash to hit.
 
 use std::sync::{MutexGuard, PoisonError};
 use std::time::Duration;
@@ -27,6 +27,17 @@ const STEPS: [Operation; 9] = [
     Operation::RegroupRetired,
 ];
 
+/// The failpoints of archiving, in their order.
+const ARCHIVE_STEPS: [Operation; 7] = [
+    Operation::ArchiveMerged,
+    Operation::ArchiveUploaded,
+    Operation::ArchiveChecked,
+    Operation::ArchiveLogged,
+    Operation::ArchiveDownloaded,
+    Operation::ArchiveCompared,
+    Operation::ArchiveDropped,
+];
+
 /// The nodes that crash when the failpoint is reached.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Victims {
@@ -50,7 +61,9 @@ pub(super) struct Trap {
 
 impl Nemesis {
     pub(super) async fn crash_in_regrouping(&mut self) {
-        let Some(step) = self.rng.pick(&STEPS) else { return };
+        let is_archiving = self.cluster.plan.archive.is_some() && self.rng.happens(500);
+        let steps: &[Operation] = if is_archiving { &ARCHIVE_STEPS } else { &STEPS };
+        let Some(step) = self.rng.pick(steps) else { return };
         self.crash_at(step, Fault::RegroupCrash).await;
     }
 
@@ -97,7 +110,7 @@ impl Nemesis {
     /// Called when the running node reaches a failpoint. If the node crashes here, the rest of its
     /// task's current poll affects neither disk nor network.
     pub(crate) fn reached(&self, step: Operation) {
-        if !STEPS.contains(&step) {
+        if !STEPS.contains(&step) && !ARCHIVE_STEPS.contains(&step) {
             return;
         }
         let ids = self.cluster.ids();

@@ -4,6 +4,7 @@
 //! CURRENT                 the manifest: names the last two checkpoints, see `current.rs`
 //! gen-000017/             a generation: one checkpoint's pages, in the state store
 //! vol-<first>-<last>-<n>  history between two log indexes; the newest may not be named yet, see `spill.rs`
+//! keys-000009             a file of the key index, which `CURRENT` does not name, see `key_index.rs`
 //! incoming/               a snapshot being received, see `install.rs`
 //! bad/                    damaged files, kept for analysis, see `aside.rs`
 //! ```
@@ -30,7 +31,7 @@ use std::{
     sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, Weak},
 };
 
-use super::Runs;
+use super::key_index::{self, KeyIndex};
 use super::{
     Checkpoint, Cold, Files, FilterOf, Left, LogIndex, Pages, StateStore, StoreError, Volume,
     VolumeFacts, aside,
@@ -39,6 +40,7 @@ use super::{
     spill,
     sweep::{sweep, sweep_below},
 };
+use super::{Periods, Runs, Tiers};
 
 /// The store's dependencies.
 #[derive(Clone, Debug)]
@@ -49,6 +51,30 @@ pub struct Parts {
     /// Maps a volume's record to its filter item.
     pub filter_of: FilterOf,
     pub runs: Runs,
+    pub tiers: Arc<Tiers>,
+    /// `None` without an archive.
+    pub periods: Option<Periods>,
+}
+
+impl Parts {
+    /// Parts without an archive.
+    #[must_use]
+    pub fn new(
+        files: Arc<dyn Files>,
+        store: Arc<dyn StateStore>,
+        filter_of: FilterOf,
+        runs: Runs,
+    ) -> Self {
+        Self { files, store, filter_of, runs, tiers: Tiers::local(), periods: None }
+    }
+
+    pub(super) fn open_volume(
+        &self,
+        dir: &Path,
+        facts: &VolumeFacts,
+    ) -> Result<Arc<Volume>, StoreError> {
+        Volume::open_with(&*self.files, dir, facts, self.runs, &self.tiers).map(Arc::new)
+    }
 }
 
 /// One shard's directory.
@@ -159,7 +185,7 @@ impl Checkpoints {
             Some((checkpoint, image, volumes)) => (Some((checkpoint, image)), volumes),
             None => (None, Vec::new()),
         };
-        let checkpoints = Self { left, ..Self::new(dir, parts, manifest) };
+        let checkpoints = Self { left, ..Self::new(dir, parts, manifest)? };
         if passed_over.is_empty() && !is_older_gone {
             checkpoints.cold.set(volumes, &checkpoints.state().manifest);
         } else {
@@ -188,7 +214,7 @@ impl Checkpoints {
         let names = names.chain(parts.store.list(dir)?);
         let last = names.filter_map(|name| current::number_of(&name)).max();
         let next_number = last.unwrap_or(0).saturating_add(1);
-        let checkpoints = Self::new(dir, parts, Manifest { next_number, checkpoints: Vec::new() });
+        let checkpoints = Self::new(dir, parts, Manifest { next_number, checkpoints: Vec::new() })?;
         checkpoints.state().leftovers_below = Some(next_number);
         Ok(checkpoints)
     }
@@ -197,7 +223,11 @@ impl Checkpoints {
     /// If it cannot be moved, the damage is found again.
     pub fn disown(&self, error: &StoreError) {
         let StoreError::Corrupt { path, .. } = error else { return };
-        let is_known = |name: &str| current::number_of(name).is_some() || name == current::NAME;
+        let is_known = |name: &str| {
+            current::number_of(name).is_some()
+                || name == current::NAME
+                || name.starts_with(key_index::PREFIX)
+        };
         let inside = path.strip_prefix(&self.dir).ok().and_then(|rest| rest.components().next());
         if !inside.is_some_and(|name| is_known(&name.as_os_str().to_string_lossy())) {
             return;
@@ -207,7 +237,8 @@ impl Checkpoints {
         }
     }
 
-    fn new(dir: &Path, parts: Parts, manifest: Manifest) -> Self {
+    fn new(dir: &Path, parts: Parts, manifest: Manifest) -> Result<Self, StoreError> {
+        let cold = Arc::new(Cold::new(KeyIndex::open(&*parts.files, dir)?));
         let state = State {
             next_number: manifest.next_number,
             manifest,
@@ -218,9 +249,9 @@ impl Checkpoints {
             is_closed: false,
             leftovers_below: None,
         };
-        let (dir, cold, state) = (dir.to_path_buf(), Arc::default(), Mutex::new(state));
+        let (dir, state) = (dir.to_path_buf(), Mutex::new(state));
         let (open, left) = Default::default();
-        Self { dir, parts, cold, state, turn_ended: Condvar::new(), open, left }
+        Ok(Self { dir, parts, cold, state, turn_ended: Condvar::new(), open, left })
     }
 
     /// Refuses new work, aborts a merge, and waits for running writes and installations. Open files
@@ -254,6 +285,15 @@ impl Checkpoints {
     #[must_use]
     pub fn purge_upto(&self) -> Option<LogIndex> {
         purge_upto(&self.state().manifest)
+    }
+
+    /// Whether the older checkpoint keeps files whose history the newest has in the archive.
+    #[must_use]
+    pub fn holds_archived_files(&self) -> bool {
+        let (state, volumes) = (self.state(), self.cold.volumes());
+        let last = volumes.iter().rfind(|volume| volume.is_archived());
+        let older = state.manifest.checkpoints.first();
+        last.zip(older).is_some_and(|(last, older)| !older.volumes.contains(last.facts()))
     }
 
     pub(super) fn state(&self) -> MutexGuard<'_, State> {
@@ -405,6 +445,7 @@ impl StoreError {
             | Self::Stopped
             | Self::GivenUp
             | Self::Rebuild { .. }
+            | Self::Archive { .. }
             | Self::Behind { .. } => false,
         }
     }
@@ -420,10 +461,7 @@ fn open_volumes(
     dir: &Path,
     facts: &[VolumeFacts],
 ) -> Result<Vec<Arc<Volume>>, StoreError> {
-    facts
-        .iter()
-        .map(|facts| Ok(Arc::new(Volume::open(&*parts.files, dir, facts, parts.runs)?)))
-        .collect()
+    facts.iter().map(|facts| parts.open_volume(dir, facts)).collect()
 }
 
 fn load<T>(

@@ -5,58 +5,117 @@
 //! and then reads without one. A checkpoint or a merge swaps the list. A reader's list keeps its
 //! files readable after they are unlinked.
 //!
-//! Lookups try the newest volume first. A key is in only one volume, so the order affects speed but
-//! not the result.
+//! The [key index](super::key_index) covers all but the newest few volumes, whose filters are in
+//! memory. Lookups try the newest volume first. A key is in only one volume, so the order affects
+//! speed but not the result.
 
+use std::cmp::Ordering;
+use std::ops::{Range, RangeInclusive};
 use std::sync::{Arc, PoisonError, RwLock};
 
+use super::cache::Pin;
 use super::current::Manifest;
-use super::volume::{Probe, Sweep};
-use super::{LogIndex, MadeMs, Page, Sought, StoreError, Stretch, Volume};
+use super::key_index::KeyIndex;
+use super::volume::{Filter, Probe, Sweep, within};
+use super::{MadeMs, Page, Sought, StoreError, Stretch, Volume};
 
 #[derive(Debug, Default)]
 pub struct Cold {
-    list: RwLock<List>,
+    list: RwLock<Arc<List>>,
 }
 
-#[derive(Clone, Debug, Default)]
+#[derive(Debug, Default)]
 struct List {
     /// Oldest first.
     volumes: Arc<[Arc<Volume>]>,
     /// How many of them, from the first on, the newest checkpoint names.
     named: usize,
     newest: Option<MadeMs>,
+    index: Arc<KeyIndex>,
+    /// How many of them, from the first on, the index covers.
+    indexed: usize,
+    /// The others, newest first.
+    unindexed: Vec<Unindexed>,
+}
+
+#[derive(Debug)]
+struct Unindexed {
+    volume: Arc<Volume>,
+    /// `None` if the cache has no room for it.
+    filter: Option<Arc<(Filter, Pin)>>,
+}
+
+impl Unindexed {
+    /// What the filter says, if that is known without reading the disk.
+    #[inline]
+    fn matches(&self, sought: Sought, probe: &Probe) -> Option<bool> {
+        if sought.is_archivable && self.volume.is_archived() {
+            return None;
+        }
+        Some(!self.volume.is_older(sought) && self.filter.as_ref()?.0.may_contain(probe))
+    }
 }
 
 impl Cold {
-    /// The value of a key. An error must stop the node, and must never be treated as an absent key.
+    pub(super) fn new(index: KeyIndex) -> Self {
+        Self { list: Arc::new(List { index: index.into(), ..List::default() }).into() }
+    }
+
+    fn list(&self) -> Arc<List> {
+        self.list.read().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// The value of a key. An error must never be treated as an absent key.
     pub fn get(&self, key: &[u8], sought: Sought) -> Result<Option<Vec<u8>>, StoreError> {
-        for volume in candidates(&self.volumes(), sought) {
-            if let Some(value) = volume.get(key)? {
-                return Ok(Some(value));
+        self.find(sought, |_| true, |volume| volume.get(key))
+    }
+
+    /// The first result of `read`, from the wanted volumes that may have what is sought, newest first.
+    pub fn find<T>(
+        &self,
+        sought: Sought,
+        is_wanted: impl Fn(&Volume) -> bool,
+        mut read: impl FnMut(&Arc<Volume>) -> Result<Option<T>, StoreError>,
+    ) -> Result<Option<T>, StoreError> {
+        let (list, probe) = (self.list(), Probe::of(sought.item));
+        let mut read = |volume: &Arc<Volume>, matches: Option<bool>| {
+            let may_contain = || matches.map_or_else(|| volume.may_contain(sought), Ok);
+            if is_wanted(volume) && may_contain()? { read(volume) } else { Ok(None) }
+        };
+        for newer in &list.unindexed {
+            if let Some(found) = read(&newer.volume, newer.matches(sought, &probe))? {
+                return Ok(Some(found));
             }
         }
-        Ok(None)
+        let older = list.volumes.get(..list.indexed).unwrap_or_default();
+        if sought.is_archivable {
+            return older.iter().rev().find_map(|it| read(it, None).transpose()).transpose();
+        }
+        let located = list.index.locate(sought.item, older)?;
+        located.into_iter().find_map(|it| read(it, Some(true)).transpose()).transpose()
     }
 
-    /// The last value in `lower..upper`, from the newest volume that has one.
-    pub fn last(
-        &self,
-        upper: &[u8],
-        lower: &[u8],
-        sought: Sought,
-    ) -> Result<Option<Vec<u8>>, StoreError> {
-        let volumes = self.volumes();
-        let last = candidates(&volumes, sought).find_map(|it| it.range_rev(upper, lower).next());
-        Ok(last.transpose()?.map(|(_, value)| value))
+    /// The volumes that may have what is sought, newest first. Their filters may rule out more.
+    pub fn candidates(&self, sought: Sought) -> Result<Vec<Arc<Volume>>, StoreError> {
+        if sought.is_archivable {
+            return Ok(self.volumes().iter().rev().cloned().collect());
+        }
+        let mut all = Vec::new();
+        let add = |volume: &Arc<Volume>| {
+            all.push(volume.clone());
+            Ok(None::<()>)
+        };
+        self.find(sought, |_| true, add).map(|_| all)
     }
 
-    /// Whether [`Cold::get`] would have to read the disk. `false` means that the record is
+    /// Whether [`Cold::find`] would have to read the disk. `false` means that the record is
     /// certainly absent.
     #[must_use]
     pub fn maybe(&self, sought: Sought) -> bool {
         let list = self.list.read().unwrap_or_else(PoisonError::into_inner);
-        candidates(&list.volumes, sought).next().is_some()
+        let probe = Probe::of(sought.item);
+        list.indexed > 0 && (sought.is_archivable || list.index.may_contain(sought.item))
+            || list.unindexed.iter().any(|it| it.matches(sought, &probe) != Some(false))
     }
 
     /// The latest creation time among the volumes' timestamped keys. A newer key is certainly
@@ -79,22 +138,19 @@ impl Cold {
         sought: Option<Sought>,
         limit: usize,
     ) -> Result<Vec<Page>, StoreError> {
-        let mut found: Vec<Page> = Vec::new();
-        let volumes = self.volumes();
-        let may_have = |volume: &&Arc<Volume>| sought.is_none_or(|it| volume.may_contain(it));
-        for volume in volumes.iter().rev().filter(may_have) {
-            for record in volume.range_rev(upper, lower) {
-                if found.len() >= limit {
-                    return Ok(found);
-                }
-                let record = record?;
-                if found.last().is_some_and(|(key, _)| *key <= record.0) {
-                    return Err(volume.unsorted());
-                }
-                found.push(record);
-            }
-        }
-        Ok(found)
+        self.scan_rev_within(lower..upper, 0..=u64::MAX, sought, limit)
+    }
+
+    /// Like [`Self::scan_rev`], for records that were written in some steps.
+    pub fn scan_rev_within(
+        &self,
+        keys: Range<&[u8]>,
+        steps: RangeInclusive<u64>,
+        sought: Option<Sought>,
+        limit: usize,
+    ) -> Result<Vec<Page>, StoreError> {
+        let read = |volume: &Arc<Volume>| volume.range_rev(keys.end, keys.start);
+        gather(within(&self.volumes(), steps).iter().rev(), sought, limit, Ordering::Less, read)
     }
 
     /// Like [`Self::scan_rev`] for many ranges, reading no block twice.
@@ -104,8 +160,9 @@ impl Cold {
     pub fn scan_rev_each(&self, stretches: &[Stretch]) -> Result<Vec<Vec<Page>>, StoreError> {
         assert!(stretches.is_sorted_by(|one, next| one.upper <= next.lower), "stretches rise");
         let mut found = vec![Vec::new(); stretches.len()];
+        let Some(first) = stretches.first() else { return Ok(found) };
         for volume in self.volumes().iter().rev() {
-            let mut sweep = Sweep::above(volume);
+            let mut sweep = Sweep::above(volume, &first.lower);
             for (stretch, found) in stretches.iter().zip(&mut found).rev() {
                 sweep.take(stretch, found)?;
             }
@@ -113,43 +170,35 @@ impl Cold {
         Ok(found)
     }
 
-    /// Up to `limit` records in `lower..upper`, in ascending order, from the volumes that end at or
-    /// after `after`. The keys must meet the condition of [`Self::scan_rev`].
+    /// Like [`Self::scan_rev_within`], in ascending order.
     pub fn scan(
         &self,
-        (lower, upper): (&[u8], &[u8]),
-        after: LogIndex,
-        (sought, limit): (Sought, usize),
+        keys: Range<&[u8]>,
+        steps: RangeInclusive<u64>,
+        sought: Sought,
+        limit: usize,
     ) -> Result<Vec<Page>, StoreError> {
-        let mut found: Vec<Page> = Vec::new();
-        let volumes = self.volumes();
-        let later = volumes.iter().filter(|volume| volume.facts().interval.last >= after);
-        for volume in later.filter(|volume| volume.may_contain(sought)) {
-            for record in volume.range(lower, upper) {
-                if found.len() >= limit {
-                    return Ok(found);
-                }
-                let record = record?;
-                if found.last().is_some_and(|(key, _)| *key >= record.0) {
-                    return Err(volume.unsorted());
-                }
-                found.push(record);
-            }
-        }
-        Ok(found)
+        let read = |volume: &Arc<Volume>| volume.range(keys.start, keys.end);
+        gather(within(&self.volumes(), steps).iter(), Some(sought), limit, Ordering::Greater, read)
+    }
+
+    /// The approximate size of the volumes and the key index on disk.
+    #[must_use]
+    pub fn bytes(&self) -> u64 {
+        let list = self.list();
+        list.volumes.iter().map(|it| it.facts().len).fold(list.index.bytes(), u64::saturating_add)
     }
 
     /// The volumes as they are now, oldest first.
     #[must_use]
     pub fn volumes(&self) -> Arc<[Arc<Volume>]> {
-        self.list.read().unwrap_or_else(PoisonError::into_inner).volumes.clone()
+        self.list().volumes.clone()
     }
 
     /// The volumes that the newest checkpoint names, and those spilled since.
     pub(super) fn named_and_spilled(&self) -> (Vec<Arc<Volume>>, Vec<Arc<Volume>>) {
-        let List { volumes, named, .. } =
-            self.list.read().unwrap_or_else(PoisonError::into_inner).clone();
-        let (named, spilled) = volumes.split_at(named);
+        let list = self.list();
+        let (named, spilled) = list.volumes.split_at(list.named);
         (named.to_vec(), spilled.to_vec())
     }
 
@@ -157,17 +206,85 @@ impl Cold {
         self.named_and_spilled().0
     }
 
-    /// Replaces the list. The newest checkpoint of `manifest` names a prefix of it.
+    /// A merge stops at the end of the index, or its result would have to be indexed again.
+    pub(super) fn mergeable(&self) -> Vec<Arc<Volume>> {
+        let list = self.list();
+        let end = if list.indexed == 0 { list.named } else { list.named.min(list.indexed) };
+        list.volumes.iter().take(end).filter(|it| !it.is_archived()).cloned().collect()
+    }
+
+    /// The key index, and the volumes that it does not cover.
+    pub(super) fn key_index(&self) -> (Arc<KeyIndex>, Backlog) {
+        let list = self.list();
+        let items = list.unindexed.iter().map(|it| it.volume.facts().filter_items);
+        let backlog = Backlog {
+            volumes: list.unindexed.len(),
+            items: items.fold(0, u64::saturating_add),
+            has_all_filters: list.unindexed.iter().all(|it| it.filter.is_some()),
+        };
+        (list.index.clone(), backlog)
+    }
+
+    /// Replaces the volumes. The newest checkpoint of `manifest` names a prefix of them. The caller
+    /// holds the directory's lock.
     pub(super) fn set(&self, volumes: Vec<Arc<Volume>>, manifest: &Manifest) {
         let named = manifest.newest().map_or(0, |newest| newest.volumes.len());
+        self.replace(volumes.into(), named, self.list().index.clone());
+    }
+
+    /// The caller holds the directory's lock.
+    pub(super) fn set_index(&self, index: KeyIndex) {
+        let list = self.list();
+        self.replace(list.volumes.clone(), list.named, index.into());
+    }
+
+    fn replace(&self, volumes: Arc<[Arc<Volume>]>, named: usize, index: Arc<KeyIndex>) {
+        let (before, indexed) = (self.list(), index.covers(&volumes));
+        let unindexed = volumes.iter().skip(indexed).rev().map(|volume| {
+            let known = before.unindexed.iter().find(|it| Arc::ptr_eq(&it.volume, volume));
+            let filter = known.and_then(|it| it.filter.clone());
+            let filter = filter.or_else(|| volume.pin_filter().map(Arc::new));
+            Unindexed { volume: volume.clone(), filter }
+        });
+        let unindexed = unindexed.collect();
         let newest = volumes.iter().filter_map(|volume| volume.facts().newest).max();
-        let list = List { volumes: volumes.into(), named, newest };
-        *self.list.write().unwrap_or_else(PoisonError::into_inner) = list;
+        let list = List { volumes, named, newest, index, indexed, unindexed };
+        *self.list.write().unwrap_or_else(PoisonError::into_inner) = list.into();
     }
 }
 
-/// The volumes that may hold what is sought, newest first.
-fn candidates(volumes: &[Arc<Volume>], sought: Sought) -> impl Iterator<Item = &Arc<Volume>> {
-    let probe = Probe::of(sought.item);
-    volumes.iter().rev().filter(move |volume| volume.matches(sought, &probe))
+/// The volumes that the key index does not cover yet.
+pub(super) struct Backlog {
+    pub(super) volumes: usize,
+    pub(super) items: u64,
+    pub(super) has_all_filters: bool,
+}
+
+/// Takes records from one volume after another. It reads no further than the limit, because the
+/// next block may be in the archive.
+fn gather<'a, R: Iterator<Item = Result<Page, StoreError>>>(
+    volumes: impl Iterator<Item = &'a Arc<Volume>>,
+    sought: Option<Sought>,
+    limit: usize,
+    order: Ordering,
+    read: impl Fn(&Arc<Volume>) -> R,
+) -> Result<Vec<Page>, StoreError> {
+    let mut found: Vec<Page> = Vec::new();
+    for volume in volumes {
+        let left = limit.saturating_sub(found.len());
+        if left == 0 {
+            break;
+        }
+        if !sought.map_or(Ok(true), |sought| volume.may_contain(sought))? {
+            continue;
+        }
+        for record in read(volume).take(left) {
+            let record = record?;
+            if found.last().is_some_and(|(key, _)| record.0.cmp(key) != order) {
+                return Err(volume.unsorted());
+            }
+            found.push(record);
+        }
+    }
+    Ok(found)
 }

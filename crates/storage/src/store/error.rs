@@ -1,6 +1,6 @@
 //! The store's errors, with advice for the operator.
 //!
-//! None of them ever becomes a request's outcome. A read error stops a running node. At startup, a
+//! None of them ever becomes a request's outcome. A read error of the disk stops a running node. At startup, a
 //! damaged checkpoint falls back to the previous one.
 
 use std::{
@@ -84,9 +84,22 @@ pub enum StoreError {
         checkpoint: Option<u64>,
         purged: u64,
     },
+    /// The archive failed. The node goes on, and the read or the archiving can be tried again.
+    #[error("archive object {object} {what}")]
+    Archive {
+        object: String,
+        what: &'static str,
+        /// Only for operators, because it may name the store's address.
+        #[source]
+        cause: Option<io::Error>,
+    },
 }
 
 impl StoreError {
+    pub(super) fn archive(object: &str, what: &'static str) -> Self {
+        Self::Archive { object: object.to_owned(), what, cause: None }
+    }
+
     #[must_use]
     pub fn path(&self) -> Option<&Path> {
         match self {
@@ -117,6 +130,9 @@ impl StoreError {
             | Self::Behind { .. } => {
                 "start the node again: it sets the bad file aside and recovers the state from its log or its peers; if this \
                  happens again, replace the disk"
+            }
+            Self::Archive { .. } => {
+                "check the archive's store, and put back any object that it has lost"
             }
             Self::Version { .. } => "start the release that wrote it",
             Self::Newer { .. } => ADVICE_NEWER,

@@ -182,6 +182,12 @@ impl FileReader for RealFile {
 /// The buffer size for reading a whole file.
 const READ_LEN: usize = 1 << 20;
 
+/// The offset and length of each piece of a file.
+pub(super) fn pieces(file_len: u64, piece_len: usize) -> impl Iterator<Item = (u64, usize)> {
+    let rest = move |offset| usize::try_from(file_len.saturating_sub(offset)).unwrap_or(piece_len);
+    (0..file_len).step_by(piece_len).map(move |offset| (offset, rest(offset).min(piece_len)))
+}
+
 /// Passes a whole file to `visit` in pieces, and returns its length.
 pub fn read_through(file: &dyn FileReader, visit: impl FnMut(&[u8])) -> Result<u64, StoreError> {
     read_at_pace(file, None, visit)
@@ -195,16 +201,13 @@ pub(super) fn read_at_pace(
 ) -> Result<u64, StoreError> {
     let len = file.file_len()?;
     let mut buffer = Vec::new();
-    let mut offset = 0;
-    while offset < len {
-        let want = usize::try_from(len.saturating_sub(offset)).unwrap_or(READ_LEN).min(READ_LEN);
+    for (offset, want) in pieces(len, READ_LEN) {
         buffer.resize(want, 0);
         if pace.is_some() {
             file.forget(offset, want as u64);
         }
         file.read_at(&mut buffer, offset)?;
         visit(&buffer);
-        offset = offset.saturating_add(want as u64);
         if pace.as_deref_mut().is_some_and(|pace| !pace(want as u64)) {
             return Err(StoreError::GivenUp);
         }

@@ -166,7 +166,7 @@ impl Install<'_> {
         let volumes = self.incoming.iter().skip(1).zip(&checkpoint.volumes);
         let open = |(incoming, facts): (&Incoming, &VolumeFacts)| match &incoming.held {
             Some(held) => Ok(held.clone()),
-            None => Ok(Arc::new(Volume::open(&*parts.files, dir, facts, parts.runs)?)),
+            None => parts.open_volume(dir, facts),
         };
         volumes.map(open).collect()
     }

@@ -6,7 +6,8 @@
 //! ```text
 //! Checkpoints ── CURRENT names ──▶ generations (a ledger's image, in a StateStore: sled, redb)
 //!      │                     └───▶ volumes     (history: sorted, immutable, merged in the background)
-//!      ├── Cold: lookups and scans over all volumes, from any thread
+//!      │                              └───▶ objects (the archived records of old volumes)
+//!      ├── Cold: lookups and scans over all volumes, from any thread, through the key index
 //!      └── Snapshot ─ chunks ─▶ Install: the same files, on another replica
 //! ```
 //!
@@ -18,7 +19,9 @@
 //! All functions block, and the caller chooses the thread. All crash-sensitive IO passes through
 //! [`Files`], where tests cut the power.
 
+mod archive;
 mod aside;
+mod cache;
 mod checkpoint_writer;
 mod checkpoints;
 mod cold;
@@ -30,6 +33,7 @@ mod error;
 mod file_store;
 mod files;
 mod install;
+mod key_index;
 mod memory;
 mod merging;
 mod pages;
@@ -41,6 +45,7 @@ mod spill;
 mod state_store;
 mod sums;
 mod sweep;
+mod tiers;
 mod volume;
 
 #[cfg(test)]
@@ -59,6 +64,7 @@ mod sample;
 )]
 mod sim_files;
 
+pub use archive::{Object, Periods};
 pub use checkpoint_writer::{CheckpointWriter, Summary};
 pub use checkpoints::{Checkpoints, Opened, Parts, PassedOver, Published};
 pub use cold::Cold;
@@ -84,7 +90,9 @@ pub use spill::Earlier;
 pub use state_store::{
     BATCH_LEN_MAX, GenerationReader, GenerationWriter, PAGE_LEN_MAX, Page, StateStore,
 };
+pub use tiers::{Fill, ObjectStore, Tiers};
 pub use volume::{
-    FilterItem, FilterOf, Format, Interval, Left, LogIndex, LogTimeMs, MadeMs, Range, RangeRev,
-    Run, Runs, Sought, Stretch, Unpack, Volume, VolumeFacts, VolumePlan, VolumeWriter, at_once,
+    FilterItem, FilterOf, Format, Interval, Left, LogIndex, LogTimeMs, MadeMs, Pack, Range,
+    RangeRev, Run, Runs, Sought, Stretch, Unpack, Volume, VolumeFacts, VolumePlan, VolumeWriter,
+    at_once,
 };

@@ -64,7 +64,7 @@ pub(super) fn filter_of(key: &[u8], _: &[u8]) -> Option<Sought> {
 
 pub(super) fn item(key: &[u8]) -> Sought {
     let index = key.last_chunk().map(|index| MadeMs(u64::from_be_bytes(*index)));
-    Sought { item: FilterItem(xxh3_64(key)), made: index }
+    Sought { item: FilterItem(xxh3_64(key)), made: index, is_archivable: false }
 }
 
 pub(super) fn dir() -> PathBuf {
@@ -73,7 +73,7 @@ pub(super) fn dir() -> PathBuf {
 
 pub(super) fn sim_parts(disk: &SimFiles) -> Parts {
     let files: Arc<SimFiles> = Arc::new(disk.clone());
-    Parts { store: Arc::new(FileStore(disk.clone())), files, filter_of, runs: super::Runs::NONE }
+    Parts::new(files, Arc::new(FileStore(disk.clone())), filter_of, super::Runs::NONE)
 }
 
 pub(super) fn memory_parts(disk: &SimFiles, store: &MemoryStore) -> Parts {

@@ -42,7 +42,7 @@ impl Checkpoints {
             }
             self.scrub_generation(checkpoint, pace)?;
         }
-        Ok(())
+        self.cold.key_index().0.check(pace)
     }
 
     fn scrub_volume(&self, facts: &VolumeFacts, pace: &mut Pace<'_>) -> Result<(), StoreError> {

@@ -10,13 +10,12 @@
 
 use std::collections::VecDeque;
 use std::path::Path;
-use std::sync::{Arc, PoisonError};
+use std::sync::PoisonError;
 
 use super::Format;
 use super::current::{self, Manifest};
 use super::{
-    Checkpoints, Files, Interval, Left, LogIndex, StoreError, Volume, VolumeFacts, VolumePlan,
-    VolumeWriter,
+    Checkpoints, Files, Interval, Left, LogIndex, StoreError, VolumeFacts, VolumePlan, VolumeWriter,
 };
 
 /// The maximum number of volumes from before a restart that are kept open: twice as many as a
@@ -126,7 +125,7 @@ impl Checkpoints {
             let mut state = self.state();
             (state.take_number(), state.installs)
         };
-        let open = |facts| Volume::open(&*self.parts.files, &self.dir, &facts, self.parts.runs);
+        let open = |facts| self.parts.open_volume(&self.dir, &facts);
         let Some(written) = write(number).transpose().map(|facts| facts.and_then(open)) else {
             self.discard(&interval.file_name(number));
             return Ok(false);
@@ -140,7 +139,7 @@ impl Checkpoints {
         match written.and_then(|volume| is_wanted.then_some(volume).ok_or(StoreError::Superseded)) {
             Ok(volume) => {
                 let mut volumes = self.cold.volumes().to_vec();
-                volumes.push(Arc::new(volume));
+                volumes.push(volume);
                 self.cold.set(volumes, &state.manifest);
                 Ok(true)
             }

@@ -67,6 +67,7 @@ fn every_code_has_an_enum_variant() {
             | Failure::TablesStale
             | Failure::BankSilent
             | Failure::ListsNotReady
+            | Failure::ArchiveUnavailable
             | Failure::RiskHeld => Kind::NotProposed,
         };
         assert_eq!(entry.kind, kind, "{}", entry.code);

@@ -1,5 +1,7 @@
 //! The output of `paycore cluster status`, as tables and as JSON.
 
+mod history;
+
 use std::fmt::Write as _;
 
 use access::tls::Expiry;
@@ -7,6 +9,7 @@ use jiff::Timestamp;
 use serde::Serialize;
 use wire::proto::cluster::{NodeStatus, ReplicaState, Role};
 
+use self::history::History;
 use super::view::{Seen, ShardView, View};
 use super::zones::{self, Zones};
 use super::{causes, lock};
@@ -59,6 +62,7 @@ struct NodeLine {
     total_bytes: Option<u64>,
     /// The earliest expiry time among the node's certificates, in RFC 3339.
     certificate_expires: Option<String>,
+    history: Option<History>,
 }
 
 #[derive(Debug, Serialize)]
@@ -157,6 +161,7 @@ impl NodeLine {
             disk,
             free_bytes: bytes(|status| status.free_bytes),
             total_bytes: bytes(|status| status.total_bytes),
+            history: status.and_then(History::of),
             certificate_expires: status.and_then(certificate_expiry).map(|at| at.to_string()),
         }
     }
@@ -176,7 +181,12 @@ fn warnings(view: &View, status: &NodeStatus) -> Vec<String> {
     let expiry = expiry.map(|at| format!("a certificate expires at {at}; renew it"));
     let changed = view.changed_setting(*node_id).map(|changed| changed.to_string());
     let disk = causes::full_disk(status).map(|full| format!("{full}; add disk space or a node"));
-    disk.into_iter().chain(links).chain(changed).chain(expiry).collect()
+    disk.into_iter()
+        .chain(links)
+        .chain(changed)
+        .chain(expiry)
+        .chain(history::warning(status))
+        .collect()
 }
 
 fn certificate_expiry(status: &NodeStatus) -> Option<Timestamp> {
@@ -259,6 +269,7 @@ impl Show for Status {
             }));
         }
         let mut text = format!("{}\n\n{}", aligned(&nodes, paint), aligned(&shards, paint));
+        text.extend(history_table(&self.nodes, paint));
         if let Some(meta) = self.shards.iter().find(|shard| shard.meta) {
             let _ = write!(
                 text,
@@ -304,6 +315,12 @@ impl Show for Status {
         }
         text
     }
+}
+
+fn history_table(nodes: &[NodeLine], paint: Paint) -> Option<String> {
+    let rows = nodes.iter().filter_map(|node| node.history.as_ref()?.row(node.node));
+    let rows: Vec<_> = std::iter::once(row(History::HEADS)).chain(rows).collect();
+    (rows.len() > 1).then(|| format!("\n\n{}", aligned(&rows, paint)))
 }
 
 fn node_rows(lines: &[NodeLine]) -> Vec<Vec<String>> {

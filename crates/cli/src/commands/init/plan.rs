@@ -88,6 +88,7 @@ pub(super) struct Plan {
     replicas: u8,
     nodes: Vec<Process>,
     gateways: Vec<Process>,
+    archive: Option<String>,
 }
 
 impl Plan {
@@ -114,7 +115,12 @@ impl Plan {
         let nodes = nodes.into_iter().zip(1..).map(&mut place).collect();
         let name = args.name.as_deref().unwrap_or(if args.local { LOCAL } else { "prod" }).into();
         let (is_local, shards, replicas) = (args.local, args.shards, args.replicas);
-        Ok(Self { name, is_local, shards, replicas, nodes, gateways })
+        // A relative path in the topology would start from the new folder.
+        let archive = args.archive.as_ref().map(|location| match std::path::absolute(location) {
+            Ok(folder) if !location.contains("://") => folder.display().to_string(),
+            _ => location.clone(),
+        });
+        Ok(Self { name, is_local, shards, replicas, nodes, gateways, archive })
     }
 
     /// The hosts that get a folder. A local cluster has none, because it runs from the operator's
@@ -162,6 +168,12 @@ impl Plan {
         let processes: String = nodes.chain(gateways).collect();
         let private = "# Allows receivers on this machine, and without TLS.\nprivate = true\n";
         let private = if self.is_local { private } else { "" };
+        let archive = match self.archive.as_deref().map(toml::Value::from) {
+            Some(location) => format!("[archive]\nlocation = {location}\nafter_days = 90"),
+            None => {
+                "# [archive]\n# location = \"s3://BUCKET/PREFIX\"\n# after_days = 90".to_owned()
+            }
+        };
         format!(
             r#"# The same file is on every host. The `admin` ports have no TLS and no authentication: firewall them.
 name = {name}
@@ -175,6 +187,9 @@ replicas = {replicas}
 ca = "{CERTS}/ca.pem"
 cert = "{CERTS}/{{id}}.pem"
 key = "{CERTS}/{{id}}.key"
+
+# Moves old history off the nodes' disks. Backups then need the archive too.
+{archive}
 
 # The keys of webhooks are derived from this secret.
 [callbacks]

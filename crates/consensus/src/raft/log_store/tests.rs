@@ -51,7 +51,7 @@ impl StoreBuilder<Types, LogStore, Machine, Guard> for Builder {
         let store = self.1.on(&files);
         let shards = Shards::new(1).unwrap();
         let books = Books { shard: 0, shards };
-        let parts = Parts { files, store, filter_of: cold::filter_of, runs: cold::RUNS };
+        let parts = Parts::new(files, store, cold::filter_of, cold::RUNS);
         let (checkpoints, _new) = image::open(&dir.path().join("shard"), parts, books).unwrap();
         let shard = Shard::new(
             Ledger::new(books),

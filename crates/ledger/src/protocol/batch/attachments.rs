@@ -17,6 +17,7 @@ use crate::model::extended::extended;
 use crate::model::id::AccountId;
 use crate::model::key::Operation;
 use crate::model::value_date::ValueDate;
+use crate::protocol::archive::OriginalLookup;
 use crate::protocol::audit::{Attribution, AuditRecord};
 use crate::protocol::batch::{Command, Creation, Request};
 use crate::{codec, hash};
@@ -44,9 +45,11 @@ pub struct Attachments {
     pub credential: Option<CredentialKind>,
     /// The envelope to create before the command pays it, from feature level 4 on.
     pub creation: Option<Box<Creation>>,
+    /// A reversal's archived original, from feature level 4 on. Only a leader attaches it.
+    pub original: Option<Box<OriginalLookup>>,
 }
 
-extended!(codec Attachments { annotation, batch, protected; attribution + operator_write + value_date + owner + credential + creation });
+extended!(codec Attachments { annotation, batch, protected; attribution + operator_write + value_date + owner + credential + creation + original });
 
 impl Attachments {
     /// The feature level that a shard needs for them.

@@ -49,6 +49,7 @@ proptest! {
         let settled = |said: &Said| match said {
             Said::Now(answer) => answer.replayed || answer.outcome.is_err(),
             Said::Later { replayed } => *replayed,
+            Said::NeedsOriginal => false,
         };
         prop_assert!(world.decide(requests).answers.iter().all(settled));
         world.checkpoint();

@@ -27,6 +27,8 @@ pub(super) fn real_parts(writes: Backend) -> Parts {
         files,
         filter_of,
         runs: crate::store::Runs::NONE,
+        tiers: crate::store::Tiers::local(),
+        periods: None,
     }
 }
 

@@ -266,6 +266,8 @@ fn a_generation_of_sled_arrives_in_another_backend() {
         store,
         filter_of: sample::filter_of,
         runs: crate::store::Runs::NONE,
+        tiers: crate::store::Tiers::local(),
+        periods: None,
     };
     let sender = sample::open(parts, &root.path().join("shard")).expect("new").0;
     (1..=3).for_each(|step| drop(write(&sender, step).expect("the disk works")));

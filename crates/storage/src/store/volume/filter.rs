@@ -4,7 +4,7 @@
 //! chooses the bits in it. At twelve bits per item the false-positive rate is about 0.41 %. A plain
 //! Bloom filter has 0.31 %, but touches one cache line per probe.
 //!
-//! A lookup checks every volume, and each false positive makes apply wait for the disk. Most
+//! A lookup may check many volumes, and each false positive makes apply wait for the disk. Most
 //! volumes are small, and most items are in the few large ones. So a small filter gets more bits
 //! per item, which costs little (Dayan, Athanassoulis and Idreos, "Monkey", 2017).
 //!
@@ -28,7 +28,11 @@ const EXTRA_BITS_MAX: u64 = 4 << 20;
 /// The optimal number of probes at this size, given the Poisson distribution of items over blocks.
 const PROBES: usize = 7;
 
+/// The part of a filter that is read from disk at once.
+pub(super) const PAGE_LEN: usize = 8 << 10;
+
 const BLOCK_LEN: usize = 64;
+const PAGE_BLOCKS: usize = PAGE_LEN / BLOCK_LEN;
 const BLOCK_BITS: u64 = 512;
 
 /// Four foldings are possible, so a bound may be sixteen times too high before bits are wasted.
@@ -38,7 +42,7 @@ const BLOCKS_MULTIPLE: u64 = 16;
 const ITEMS_MAX: u64 = 1 << 29;
 
 #[derive(Debug)]
-pub(super) struct Filter {
+pub(crate) struct Filter {
     bits: Vec<u8>,
 }
 
@@ -58,6 +62,21 @@ impl Probe {
             }
         }
         Self { high, bits }
+    }
+
+    /// Its page in a filter of `len` bytes, and its block in that page.
+    pub(super) fn place(&self, len: u64) -> (usize, usize) {
+        let block = block_of(self.high, len.saturating_mul(8) / BLOCK_BITS);
+        (block / PAGE_BLOCKS, block % PAGE_BLOCKS)
+    }
+
+    /// It has one branch, which is predictable, so the cache misses of several filters overlap.
+    #[inline]
+    pub(super) fn is_in(&self, blocks: &[u8], block: usize) -> bool {
+        blocks.as_chunks::<BLOCK_LEN>().0.get(block).is_some_and(|block| {
+            let words = block.as_chunks().0.iter().map(|word| u64::from_le_bytes(*word));
+            words.zip(&self.bits).fold(0, |missing, (word, bits)| missing | bits & !word) == 0
+        })
     }
 }
 
@@ -81,15 +100,10 @@ impl Filter {
         bits.len().is_multiple_of(BLOCK_LEN).then_some(Self { bits })
     }
 
-    /// `false` means that the item was never added. It has one branch, which is predictable, so
-    /// the cache misses of several filters overlap.
+    /// `false` means that the item was never added.
     #[inline]
-    pub(super) fn may_contain(&self, Probe { high, bits }: &Probe) -> bool {
-        let block = self.bits.as_chunks::<BLOCK_LEN>().0.get(block_of(*high, self.blocks()));
-        block.is_some_and(|block| {
-            let words = block.as_chunks().0.iter().map(|word| u64::from_le_bytes(*word));
-            words.zip(bits).fold(0, |missing, (word, bits)| missing | bits & !word) == 0
-        })
+    pub(crate) fn may_contain(&self, probe: &Probe) -> bool {
+        probe.is_in(&self.bits, block_of(probe.high, self.blocks()))
     }
 
     fn blocks(&self) -> u64 {

@@ -4,10 +4,7 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use crate::store::{
-    StoreError,
-    encoding::{self, Magic},
-};
+use crate::store::{StoreError, encoding::Magic};
 
 /// A position in the shard's log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -32,6 +29,8 @@ pub struct Sought {
     /// The key's creation time, if it encodes one. A volume whose keys are all older is skipped.
     /// That matters because nearly every new key is looked up and not found.
     pub made: Option<MadeMs>,
+    /// Whether the key has one of the [archivable prefixes](crate::store::Tiers::new).
+    pub is_archivable: bool,
 }
 
 /// Maps a record's key and value to its filter item. With `None`, the record can be found only by a
@@ -69,8 +68,9 @@ pub struct VolumeFacts {
     /// The unique number in the file's name.
     pub number: u64,
     pub interval: Interval,
+    /// The records in the file.
     pub records: u64,
-    /// The caller's digest over its records, which adds up (wrapping) when volumes are merged.
+    /// The caller's digest over its records, including archived ones. It adds up (wrapping) when volumes are merged.
     pub digest: u128,
     /// The store's checksum of the records and runs as stored.
     pub sum: u128,
@@ -107,12 +107,14 @@ pub(super) const BLOCK_LEN_MAX: usize = 16 << 10;
 pub(in crate::store) const RECORD_LEN_MAX: usize = 1 << 20;
 
 /// How a volume's blocks are stored.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Format {
     /// Record by record. Every release reads it.
     Plain,
     /// With [runs](super::Run) and compression. Releases before feature level 3 cannot read it.
     Packed,
+    /// Like [`Self::Packed`], with its archivable records in an object. Needs feature level 4.
+    Archived,
 }
 
 /// Bytes before the first block.
@@ -124,6 +126,7 @@ impl Format {
         match self {
             Self::Plain => *b"PAYVOL\0\x02",
             Self::Packed => *b"PAYVOL\0\x03",
+            Self::Archived => *b"PAYVOL\0\x04",
         }
     }
 
@@ -132,6 +135,7 @@ impl Format {
         match self {
             Self::Plain => *b"\x02LOVYAP\0",
             Self::Packed => *b"\x03LOVYAP\0",
+            Self::Archived => *b"\x04LOVYAP\0",
         }
     }
 }
@@ -162,124 +166,16 @@ pub(super) struct Footer {
     pub(super) index: Section,
 }
 
-/// One block's entry in the index. Its first key ends at `key_end` in the index's shared key
-/// buffer.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct BlockAt {
-    pub(super) key_end: usize,
-    pub(super) offset: u64,
-    pub(super) len: usize,
-    pub(super) crc: u32,
-}
-
-/// Each block's position and first key, and the volume's last key.
-#[derive(Debug, Default)]
-pub(super) struct Index {
-    keys: Vec<u8>,
-    pub(super) blocks: Vec<BlockAt>,
-    pub(super) last_key: Vec<u8>,
-}
-
-impl Index {
-    /// Decodes an index whose checksum was verified.
-    pub(super) fn decode(mut bytes: &[u8]) -> Option<Self> {
-        let mut index = Self::with_room_for(bytes)?;
-        let mut key = Vec::new();
-        let mut offset = HEAD_LEN as u64;
-        let count = encoding::take_varint(&mut bytes)?;
-        for _ in 0..count {
-            take_key(&mut bytes, &mut key)?;
-            let len = encoding::take_varint(&mut bytes)?;
-            let crc = encoding::take(&mut bytes, 4)?.try_into().ok()?;
-            index.keys.extend_from_slice(&key);
-            let crc = u32::from_le_bytes(crc);
-            index.blocks.push(BlockAt { key_end: index.keys.len(), offset, len, crc });
-            offset = offset.checked_add(len as u64)?;
-        }
-        take_key(&mut bytes, &mut key)?;
-        index.last_key = key;
-        bytes.is_empty().then_some(index)
-    }
-
-    /// An empty index with exactly the room that its bytes need. It stays in memory as long as its
-    /// volume, and vectors that grow by doubling would take up to twice as much.
-    fn with_room_for(mut bytes: &[u8]) -> Option<Self> {
-        let count = encoding::take_varint(&mut bytes)?;
-        let (mut key, mut keys_len) = (Vec::new(), 0_usize);
-        for _ in 0..count {
-            take_key(&mut bytes, &mut key)?;
-            encoding::take_varint(&mut bytes)?;
-            encoding::take(&mut bytes, 4)?;
-            keys_len = keys_len.checked_add(key.len())?;
-        }
-        let (keys, blocks) = (Vec::with_capacity(keys_len), Vec::with_capacity(count));
-        Some(Self { keys, blocks, last_key: Vec::new() })
-    }
-
-    pub(super) fn first_key(&self, block: usize) -> &[u8] {
-        let start = block.checked_sub(1).and_then(|before| self.blocks.get(before));
-        let end = self.blocks.get(block).map_or(0, |at| at.key_end);
-        self.keys.get(start.map_or(0, |at| at.key_end)..end).unwrap_or_default()
-    }
-
-    /// The number of blocks whose first key is below `key`, or also equal to it if `or_at`.
-    pub(super) fn blocks_below(&self, key: &[u8], or_at: bool) -> usize {
-        let (mut low, mut high) = (0, self.blocks.len());
-        while low < high {
-            let middle = low.midpoint(high);
-            let first = self.first_key(middle);
-            if first < key || (or_at && first == key) {
-                low = middle.saturating_add(1);
-            } else {
-                high = middle;
-            }
-        }
-        low
-    }
-}
-
-/// Builds the index's bytes while the volume is written.
-#[derive(Default)]
-pub(super) struct IndexBuilder {
-    bytes: Vec<u8>,
-    key_before: Vec<u8>,
-    blocks: u64,
-}
-
-impl IndexBuilder {
-    pub(super) fn add(&mut self, first_key: &[u8], block: &[u8], crc: u32) {
-        self.put_key(first_key);
-        encoding::put_varint(&mut self.bytes, block.len() as u64);
-        self.bytes.extend_from_slice(&crc.to_le_bytes());
-        self.blocks = self.blocks.saturating_add(1);
-    }
-
-    pub(super) fn finish(mut self, last_key: &[u8]) -> Vec<u8> {
-        self.put_key(last_key);
-        let mut bytes = Vec::new();
-        encoding::put_varint(&mut bytes, self.blocks);
-        bytes.append(&mut self.bytes);
-        bytes
-    }
-
-    fn put_key(&mut self, key: &[u8]) {
-        let shared = encoding::shared_len(&self.key_before, key);
-        let rest = key.get(shared..).unwrap_or_default();
-        encoding::put_varint(&mut self.bytes, shared as u64);
-        encoding::put_varint(&mut self.bytes, rest.len() as u64);
-        self.bytes.extend_from_slice(rest);
-        self.key_before.clear();
-        self.key_before.extend_from_slice(key);
-    }
-}
-
-fn take_key(bytes: &mut &[u8], key: &mut Vec<u8>) -> Option<()> {
-    let shared = encoding::take_varint(bytes)?;
-    let len = encoding::take_varint(bytes)?;
-    let rest = encoding::take(bytes, len)?;
-    key.truncate(shared);
-    key.extend_from_slice(rest);
-    Some(())
+/// The second part of an archived volume's footer: how to read the records that are in the archive.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Reference {
+    pub(super) object: String,
+    pub(super) object_len: u64,
+    pub(super) format: Format,
+    /// The filter of those records, in the local file.
+    pub(super) filter: Section,
+    /// A copy of the object's index, in the local file.
+    pub(super) index: Section,
 }
 
 /// A block's checksum. It includes the offset, so that a misdirected read is detected.

@@ -9,11 +9,12 @@ use std::{
 };
 
 use super::Format;
-use super::reader::read_format;
+use super::sections::read_format;
 use super::{
     Interval, VolumeFacts,
-    format::{FOOTER, Footer, Index},
-    reader::{read_block, read_footer, read_section},
+    format::{FOOTER, Footer},
+    index::Blocks,
+    sections::{read_block, read_footer, read_section},
     writer::Out,
 };
 use crate::store::{FileReader, Files, StoreError};
@@ -68,13 +69,13 @@ impl Left {
         else {
             return Ok(None);
         };
-        let Some(Index { blocks, .. }) = Index::decode(&index) else { return Ok(None) };
-        for at in &blocks {
-            let Ok(block) = read_block(&**file, path, at) else { return Ok(None) };
+        let Some((blocks, count)) = Blocks::of_index(&index) else { return Ok(None) };
+        for at in blocks.take(count) {
+            let Ok(block) = read_block(&**file, path, &at) else { return Ok(None) };
             out.write(&block)?;
         }
         file.forget(0, footer.filter.offset);
         let (filter, index) = (out.section(&filter)?, out.section(&index)?);
-        out.finish(number, &Footer { filter, index, ..*footer }).map(Some)
+        out.finish(number, &Footer { filter, index, ..*footer }, None).map(Some)
     }
 }

@@ -42,7 +42,7 @@ const MERGED_ONCE_LEN: u64 = 512 << 20;
 /// to be left alone.
 const RUSH_RUN_LEN_MIN: usize = 16;
 
-/// With this many volumes no merge is deferred, because a free-form key is looked up in all of
+/// With this many volumes no merge is deferred, because a statement may read all of
 /// them. A rush at full speed takes over half an hour to get there.
 const VOLUMES_PUT_OFF_MAX: usize = 64;
 
@@ -131,7 +131,7 @@ fn add_all(
 ) -> Result<(), StoreError> {
     let mut cursors = Vec::with_capacity(run.len());
     for volume in run {
-        let mut cursor = Cursor::before(volume.clone(), &[]);
+        let mut cursor = Cursor::new(volume.clone());
         if cursor.advance()? {
             cursors.push(cursor);
         }

@@ -14,6 +14,9 @@
 //! tail      length of the footer, magic
 //! ```
 //!
+//! An *archived* volume has only the records that stay on a node's disk. After its index come a
+//! filter and an index for the others, whose blocks are in an object of the archive.
+//!
 //! A chain of checksums covers every byte. `CURRENT` has the facts that the footer repeats, the
 //! footer verifies the filter and the index, and the index verifies each block on every read.
 //!
@@ -27,10 +30,14 @@ mod block;
 mod compression;
 mod filter;
 mod format;
+mod index;
+mod items;
 mod left;
 mod merge;
 mod range;
 mod reader;
+mod sections;
+mod subtract;
 mod sweep;
 mod writer;
 
@@ -39,16 +46,20 @@ mod writer;
 mod tests;
 
 pub use block::{Run, Runs, Unpack};
-pub(super) use filter::Probe;
+pub(super) use filter::{Filter, Probe};
 pub(super) use format::PREFIX;
 pub use format::{
     FilterItem, FilterOf, Format, Interval, LogIndex, LogTimeMs, MadeMs, Sought, VolumeFacts,
 };
+pub(super) use items::Items;
 pub use left::Left;
 pub use merge::at_once;
 pub(super) use merge::{due, merge};
 pub use range::{Range, RangeRev};
 pub use reader::Volume;
+pub(super) use reader::within;
+pub use subtract::Pack;
+pub(super) use subtract::Subtraction;
 pub use sweep::Stretch;
 pub(super) use sweep::Sweep;
 pub use writer::{VolumePlan, VolumeWriter};

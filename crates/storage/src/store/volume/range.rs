@@ -19,17 +19,34 @@ pub(super) struct Cursor {
 }
 
 impl Cursor {
-    /// A cursor at the start of the block that would hold `from`.
-    pub(super) fn before(volume: Arc<Volume>, from: &[u8]) -> Self {
-        let next_block = volume.index().blocks_below(from, true).saturating_sub(1);
-        Self { volume, next_block, entries: Entries::default(), forgotten: 0 }
+    /// A cursor before the first entry.
+    pub(super) fn new(volume: Arc<Volume>) -> Self {
+        Self { volume, next_block: 0, entries: Entries::default(), forgotten: 0 }
+    }
+
+    /// Goes to the start of the block that would hold `key`, if that is a later block.
+    pub(super) fn skip_to(&mut self, key: &[u8]) -> Result<(), StoreError> {
+        let block = self.volume.blocks_below(key, true)?.saturating_sub(1);
+        if block >= self.next_block {
+            (self.next_block, self.entries) = (block, Entries::default());
+        }
+        Ok(())
+    }
+
+    /// Like [`Self::advance`], but unpacks runs.
+    pub(super) fn next_record(&mut self) -> Result<bool, StoreError> {
+        let has_more = self.advance()?;
+        if has_more && self.entries.run().is_some() {
+            self.unpack(|_, _| {})?;
+        }
+        Ok(has_more)
     }
 
     /// Steps to the next entry; `false` at the end.
     #[inline]
     pub(super) fn advance(&mut self) -> Result<bool, StoreError> {
         while self.entries.is_at_end() {
-            if self.next_block >= self.volume.index().blocks.len() {
+            if self.next_block >= self.volume.index.blocks {
                 return Ok(false);
             }
             self.entries = self.volume.block(self.next_block)?;
@@ -44,13 +61,13 @@ impl Cursor {
         self.entries.unpack(self.volume.runs, each).ok_or_else(|| self.undecodable())
     }
 
-    fn undecodable(&self) -> StoreError {
+    pub(super) fn undecodable(&self) -> StoreError {
         self.volume.undecodable(self.next_block.saturating_sub(1))
     }
 
     /// Evicts the blocks already passed from the page cache, once there are enough.
     pub(super) fn forget_behind(&mut self) {
-        let at = self.volume.index().blocks.get(self.next_block).map_or(0, |block| block.offset);
+        let at = self.volume.block_at(self.next_block).map_or(0, |(block, _)| block.offset);
         let behind = at.saturating_sub(self.forgotten);
         if behind >= FORGET_LEN {
             self.volume.forget(self.forgotten, behind);
@@ -77,11 +94,14 @@ pub struct Range {
 
 impl Range {
     pub(super) fn new(volume: Arc<Volume>, from: &[u8], to: &[u8]) -> Self {
-        let cursor = Cursor::before(volume, from);
+        let cursor = Cursor::new(volume);
         Self { cursor, from: from.to_vec(), to: to.to_vec(), is_over: from >= to }
     }
 
     fn step(&mut self) -> Result<Option<Page>, StoreError> {
+        if self.cursor.next_block == 0 {
+            self.cursor.skip_to(&self.from)?;
+        }
         while self.cursor.advance()? {
             if self.cursor.key() >= self.to.as_slice() {
                 return Ok(None);
@@ -117,6 +137,7 @@ pub struct RangeRev {
     upper: Vec<u8>,
     /// Blocks below this one are still to be read.
     blocks: usize,
+    has_begun: bool,
     /// Whether no further block has keys of the range.
     is_over: bool,
     /// The remaining entries of the current block, with the next one last.
@@ -132,10 +153,9 @@ enum Entry {
 
 impl RangeRev {
     pub(super) fn new(volume: Arc<Volume>, upper: &[u8], lower: &[u8]) -> Self {
-        let blocks = if lower < upper { volume.index().blocks_below(upper, false) } else { 0 };
-        let is_above = lower > volume.index().last_key.as_slice();
+        let is_over = lower >= upper || lower > volume.index.last_key.as_slice();
         let (lower, upper) = (lower.to_vec(), upper.to_vec());
-        Self { volume, lower, upper, blocks, is_over: is_above || blocks == 0, entries: Vec::new() }
+        Self { volume, lower, upper, blocks: 0, has_begun: false, is_over, entries: Vec::new() }
     }
 
     fn step(&mut self) -> Result<Option<Page>, StoreError> {
@@ -144,15 +164,18 @@ impl RangeRev {
                 Some(Entry::Record(record)) => return Ok(Some(record)),
                 Some(Entry::Run((first, packed))) => self.unpack(&first, &packed)?,
                 None if self.is_over => return Ok(None),
-                None => self.read_block()?,
+                None if self.has_begun => self.read_block()?,
+                None => {
+                    self.blocks = self.volume.blocks_below(&self.upper, false)?;
+                    (self.has_begun, self.is_over) = (true, self.blocks == 0);
+                }
             }
         }
     }
 
     fn read_block(&mut self) -> Result<(), StoreError> {
         self.blocks = self.blocks.saturating_sub(1);
-        self.is_over =
-            self.blocks == 0 || self.volume.index().first_key(self.blocks) <= self.lower.as_slice();
+        self.is_over = self.blocks == 0 || self.volume.block_at(self.blocks)?.1 <= self.lower;
         let mut block = self.volume.block(self.blocks)?;
         while !block.is_at_end() {
             block.advance().ok_or_else(|| self.volume.undecodable(self.blocks))?;

@@ -1,36 +1,59 @@
-//! Reads a volume. The index and the filter are in memory, and each lookup reads one block from
-//! disk.
+//! Reads a volume. Its index and its filter are read through the cache, and each lookup reads one
+//! block from disk.
+//!
+//! An archived volume has a second *part*, which is a [`Volume`] too. That part's index and filter
+//! are in the local file and its blocks are in the archive, so a lookup takes one request.
 
 use std::{
     fmt,
+    ops::RangeInclusive,
     path::{Path, PathBuf},
     sync::Arc,
 };
 
-use serde::de::DeserializeOwned;
-use xxhash_rust::xxh3::{Xxh3, xxh3_64};
+use xxhash_rust::xxh3::Xxh3;
 
 use super::block::{Entries, Runs};
-use super::{Format, compression};
-use super::{
-    Range, RangeRev, Sought, VolumeFacts,
-    filter::{Filter, Probe},
-    format::{self, FOOTER, Footer, Index, Section, TAIL_LEN, corrupt},
-};
-use crate::store::{FileReader, Files, Pace, StoreError, encoding, encoding::Magic, files};
+use super::filter::{self, Filter, Probe};
+use super::format::{FOOTER, Footer, Reference, Section, block_crc, corrupt};
+use super::index::{BlockAt, Blocks, Outline, PAGE_BLOCKS};
+use super::sections::{filter_checksums, read_block, read_footer, read_format, read_section};
+use super::{Format, Range, RangeRev, Sought, VolumeFacts, compression};
+use crate::failpoint::Failpoint;
+use crate::store::cache::Pin;
+use crate::store::{FileReader, Files, Pace, StoreError, Tiers, files};
 
-/// An upper bound on the footer's size.
-const FOOTER_LEN_MAX: u64 = 4096;
+/// The blocks of one request to the archive: at most 256 KiB, or several pages of a statement.
+const REQUEST_BLOCKS: usize = 16;
+
+const _: () = assert!(PAGE_BLOCKS.is_multiple_of(REQUEST_BLOCKS));
 
 /// An open volume. It may be read from many threads, and stays readable after its file is removed.
 pub struct Volume {
     path: PathBuf,
-    file: Box<dyn FileReader>,
+    file: Arc<dyn FileReader>,
+    /// Names the file's pages in the cache.
+    file_id: u64,
     facts: VolumeFacts,
-    index: Index,
-    filter: Filter,
+    index_at: Section,
+    pub(super) index: Outline,
+    filter_at: Section,
+    filter_checksums: Box<[u32]>,
     pub(super) format: Format,
     pub(super) runs: Runs,
+    pub(super) tiers: Arc<Tiers>,
+    blocks_in: Place,
+}
+
+enum Place {
+    File,
+    /// Those of the archivable records are in this part.
+    FileAnd(Arc<Volume>),
+    Object {
+        name: String,
+        len: u64,
+        file_id: u64,
+    },
 }
 
 impl fmt::Debug for Volume {
@@ -40,32 +63,64 @@ impl fmt::Debug for Volume {
 }
 
 impl Volume {
-    /// Opens the volume that `facts` describe, and checks all of it but the blocks, which are checked
-    /// each time they are read.
+    /// Opens a volume by itself. Only the records in its file can be read.
     pub fn open(
         files: &dyn Files,
         dir: &Path,
         facts: &VolumeFacts,
         runs: Runs,
     ) -> Result<Self, StoreError> {
+        Self::open_with(files, dir, facts, runs, &Tiers::local())
+    }
+
+    /// Opens the volume that `facts` describe, and checks all of it but the blocks, which are checked
+    /// each time they are read. It does not contact the archive.
+    pub(in crate::store) fn open_with(
+        files: &dyn Files,
+        dir: &Path,
+        facts: &VolumeFacts,
+        runs: Runs,
+        tiers: &Arc<Tiers>,
+    ) -> Result<Self, StoreError> {
         let path = &dir.join(facts.file_name());
-        let file = files.open(path)?;
+        let file: Arc<dyn FileReader> = files.open(path)?.into();
         let len = file.file_len()?;
         if len != facts.len {
             return Err(corrupt(path, len, "the length is not that of the checkpoint"));
         }
         let format = read_format(&*file, path)?;
-        let footer: Footer = read_footer(&*file, path, len, FOOTER)?;
+        let (footer, reference): (Footer, Option<Reference>) = match format {
+            Format::Plain | Format::Packed => (read_footer(&*file, path, len, FOOTER)?, None),
+            Format::Archived => read_footer(&*file, path, len, FOOTER)?,
+        };
         if !footer.tells(facts) {
             return Err(corrupt(path, len, "the footer is not that of the checkpoint"));
         }
-        let filter = read_section(&*file, path, footer.filter)?;
-        let filter = Filter::from_bytes(filter)
-            .ok_or_else(|| corrupt(path, footer.filter.offset, "the filter has an odd length"))?;
-        let index = read_section(&*file, path, footer.index)?;
-        let index = Index::decode(&index)
-            .ok_or_else(|| corrupt(path, footer.index.offset, "the index does not decode"))?;
-        Ok(Self { path: path.clone(), file, facts: *facts, index, filter, format, runs })
+        let part = |format, filter_at, index_at: Section, blocks_in| {
+            let index = Outline::of(&read_section(&*file, path, index_at)?, index_at.offset);
+            Ok::<_, StoreError>(Self {
+                path: path.clone(),
+                file: Arc::clone(&file),
+                file_id: tiers.cache.new_file(),
+                facts: *facts,
+                index_at,
+                index: index.ok_or_else(|| corrupt(path, index_at.offset, BAD_INDEX))?,
+                filter_at,
+                filter_checksums: filter_checksums(&*file, path, filter_at)?,
+                format,
+                runs,
+                tiers: Arc::clone(tiers),
+                blocks_in,
+            })
+        };
+        let place = match reference {
+            None => Place::File,
+            Some(Reference { object: name, object_len: len, format, filter, index }) => {
+                let object = Place::Object { name, len, file_id: tiers.cache.new_file() };
+                Place::FileAnd(Arc::new(part(format, filter, index, object)?))
+            }
+        };
+        part(format, footer.filter, footer.index, place)
     }
 
     #[must_use]
@@ -73,22 +128,67 @@ impl Volume {
         &self.facts
     }
 
-    /// Whether the volume may have the record. It does no IO, and `false` is certain.
     #[must_use]
-    pub fn may_contain(&self, sought: Sought) -> bool {
-        self.matches(sought, &Probe::of(sought.item))
+    pub fn is_archived(&self) -> bool {
+        self.object().is_some()
     }
 
-    /// [`Self::may_contain`], with the probe of what is sought.
+    /// The name and length of its object in the archive.
+    #[must_use]
+    pub fn object(&self) -> Option<(&str, u64)> {
+        match &self.blocks_in {
+            Place::File => None,
+            Place::FileAnd(part) => part.object(),
+            Place::Object { name, len, .. } => Some((name, *len)),
+        }
+    }
+
+    /// The archived part, if a key belongs there.
+    pub(super) fn archived_part(&self, key: &[u8]) -> Option<&Arc<Self>> {
+        let Place::FileAnd(part) = &self.blocks_in else { return None };
+        self.tiers.archivable_prefix(key).map(|_| part)
+    }
+
+    /// Whether the volume may have the record. `false` is certain. It may read one page of the
+    /// disk, but never the archive.
+    pub fn may_contain(&self, sought: Sought) -> Result<bool, StoreError> {
+        if let Place::FileAnd(part) = &self.blocks_in
+            && sought.is_archivable
+        {
+            return part.may_contain(sought);
+        }
+        let probe = Probe::of(sought.item);
+        let (page, within) = probe.place(self.filter_at.len);
+        let Some(&crc) = self.filter_checksums.get(page).filter(|_| !self.is_older(sought)) else {
+            return Ok(false);
+        };
+        let start = page.saturating_mul(filter::PAGE_LEN) as u64;
+        let rest = usize::try_from(self.filter_at.len.saturating_sub(start)).unwrap_or(usize::MAX);
+        let offset = self.filter_at.offset.saturating_add(start);
+        let page = self.page(&BlockAt { offset, len: rest.min(filter::PAGE_LEN), crc })?;
+        Ok(probe.is_in(&page, within))
+    }
+
+    /// Whether all of its keys were created before the one that is sought.
     #[inline]
-    pub(crate) fn matches(&self, sought: Sought, probe: &Probe) -> bool {
-        let is_younger = sought.made.is_some_and(|made| self.facts.newest < Some(made));
-        !is_younger && self.filter.may_contain(probe)
+    pub(in crate::store) fn is_older(&self, sought: Sought) -> bool {
+        sought.made.is_some_and(|made| self.facts.newest < Some(made))
+    }
+
+    /// The whole filter of the file's records, if the cache has room. An error is left for
+    /// [`Self::may_contain`] to report.
+    pub(in crate::store) fn pin_filter(&self) -> Option<(Filter, Pin)> {
+        let pin = self.tiers.cache.pin(self.filter_at.len)?;
+        let bits = read_section(&*self.file, &self.path, self.filter_at).ok()?;
+        Some((Filter::from_bytes(bits)?, pin))
     }
 
     /// The value of a key. It does not consult the filter.
     pub fn get(&self, wanted: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
-        let below = self.index.blocks_below(wanted, true);
+        if let Some(part) = self.archived_part(wanted) {
+            return part.get(wanted);
+        }
+        let below = self.blocks_below(wanted, true)?;
         if below == 0 || wanted > self.index.last_key.as_slice() {
             return Ok(None);
         }
@@ -99,16 +199,17 @@ impl Volume {
         Ok(found)
     }
 
-    /// The records in `from..to`, in ascending order.
+    /// The records in `from..to`, in ascending order. In an archived volume, `from` decides which
+    /// part is read.
     #[must_use]
     pub fn range(self: &Arc<Self>, from: &[u8], to: &[u8]) -> Range {
-        Range::new(self.clone(), from, to)
+        Range::new(self.archived_part(from).unwrap_or(self).clone(), from, to)
     }
 
-    /// The records in `lower..upper`, in descending order.
+    /// Like [`Self::range`], in descending order.
     #[must_use]
     pub fn range_rev(self: &Arc<Self>, upper: &[u8], lower: &[u8]) -> RangeRev {
-        RangeRev::new(self.clone(), upper, lower)
+        RangeRev::new(self.archived_part(lower).unwrap_or(self).clone(), upper, lower)
     }
 
     /// See [`FileReader::forget`].
@@ -128,12 +229,11 @@ impl Volume {
         if hash.digest128() == self.facts.file_digest {
             return Ok(());
         }
-        for number in 0..self.index.blocks.len() {
+        for number in 0..self.index.blocks {
             self.block(number)?;
         }
-        let last = self.index.blocks.last();
-        let behind = last.map_or(0, |last| last.offset.saturating_add(last.len as u64));
-        Err(corrupt(&self.path, behind, "filter, index or footer are not those that were written"))
+        let what = "filter, index or footer are not those that were written";
+        Err(corrupt(&self.path, self.filter_at.offset, what))
     }
 
     /// The error for keys that do not increase from volume to volume.
@@ -141,19 +241,80 @@ impl Volume {
         StoreError::Unsorted { path: self.path.clone() }
     }
 
-    pub(super) fn index(&self) -> &Index {
-        &self.index
+    pub(super) fn whole_index(&self) -> Result<Vec<u8>, StoreError> {
+        read_section(&*self.file, &self.path, self.index_at)
+    }
+
+    fn page(&self, at: &BlockAt) -> Result<Arc<[u8]>, StoreError> {
+        let read = || read_block(&*self.file, &self.path, at);
+        self.tiers.cache.page((self.file_id, at.offset), read)
+    }
+
+    /// Passes the index's entries from a block to the end of its page to `read`.
+    fn with_index<T>(
+        &self,
+        block: usize,
+        read: impl FnOnce(Blocks<'_>) -> Option<T>,
+    ) -> Result<T, StoreError> {
+        let bad = || corrupt(&self.path, self.index_at.offset, BAD_INDEX);
+        let page = self.index.pages.get(block / PAGE_BLOCKS).ok_or_else(bad)?;
+        let bytes = self.page(&page.at)?;
+        let mut blocks = page.blocks(&bytes);
+        blocks.by_ref().take(block % PAGE_BLOCKS).for_each(drop);
+        read(blocks).ok_or_else(bad)
+    }
+
+    /// A block's position and first key.
+    pub(super) fn block_at(&self, number: usize) -> Result<(BlockAt, Vec<u8>), StoreError> {
+        self.with_index(number, |mut blocks| Some((blocks.next()?, blocks.key)))
+    }
+
+    /// The number of blocks whose first key is below `key`, or also equal to it if `or_at`.
+    pub(super) fn blocks_below(&self, key: &[u8], or_at: bool) -> Result<usize, StoreError> {
+        let is_below = |first: &[u8]| first < key || (or_at && first == key);
+        let pages = self.index.pages.partition_point(|page| is_below(&page.first_key));
+        let Some(page) = pages.checked_sub(1) else { return Ok(0) };
+        let first = page.saturating_mul(PAGE_BLOCKS);
+        self.with_index(first, |mut blocks| {
+            (first..usize::MAX).find(|_| blocks.next().is_none() || !is_below(&blocks.key))
+        })
     }
 
     /// Reads a block, and refuses one whose checksum differs.
     pub(super) fn block(&self, number: usize) -> Result<Entries, StoreError> {
-        let Some(at) = self.index.blocks.get(number) else { return Ok(Entries::default()) };
-        let stored = read_block(&*self.file, &self.path, at)?;
+        let stored = match &self.blocks_in {
+            Place::Object { name, file_id, .. } => match self.fetch(name, *file_id, number) {
+                Err(_) if Failpoint::SkipUnreadable.hit() => return Ok(Entries::default()),
+                fetched => fetched?,
+            },
+            _ => read_block(&*self.file, &self.path, &self.block_at(number)?.0)?,
+        };
         let block = match self.format {
             Format::Plain => Some(stored),
-            Format::Packed => compression::expand(stored),
+            Format::Packed | Format::Archived => compression::expand(stored),
         };
         block.map(Entries::new).ok_or_else(|| self.undecodable(number))
+    }
+
+    /// Reads a block from the archive, and caches its neighbours.
+    fn fetch(&self, object: &str, file_id: u64, number: usize) -> Result<Vec<u8>, StoreError> {
+        let place = number % REQUEST_BLOCKS;
+        let (range, blocks) = self.with_index(number.saturating_sub(place), |blocks| {
+            let blocks: Vec<_> = blocks.take(REQUEST_BLOCKS).collect();
+            Some((blocks.first()?.offset..blocks.last()?.end(), blocks))
+        })?;
+        let within = |at: &BlockAt| {
+            let start = usize::try_from(at.offset.saturating_sub(range.start)).unwrap_or(0);
+            start..start.saturating_add(at.len)
+        };
+        let damaged = || StoreError::archive(object, "is damaged");
+        let bytes = self.tiers.cache.page((file_id, range.start), || {
+            let bytes = self.tiers.request(object, |store| store.read(object, range.clone()))?;
+            let crc = |at: &BlockAt| Some(block_crc(bytes.get(within(at))?, at.offset));
+            if blocks.iter().all(|at| crc(at) == Some(at.crc)) { Ok(bytes) } else { Err(damaged()) }
+        })?;
+        let block = blocks.get(place).and_then(|at| bytes.get(within(at)));
+        block.map(<[u8]>::to_vec).ok_or_else(damaged)
     }
 
     /// Passes a block's records within a key range to `each`, in ascending order.
@@ -188,10 +349,25 @@ impl Volume {
     }
 
     pub(super) fn undecodable(&self, block: usize) -> StoreError {
-        let offset = self.index.blocks.get(block).map_or(0, |block| block.offset);
+        if let Place::Object { name, .. } = &self.blocks_in {
+            return StoreError::archive(name, "is damaged");
+        }
+        let offset = self.block_at(block).map_or(0, |(at, _)| at.offset);
         corrupt(&self.path, offset, "a block does not decode")
     }
 }
+
+/// Those of a shard's volumes that have any of some steps.
+pub(in crate::store) fn within(
+    volumes: &[Arc<Volume>],
+    steps: RangeInclusive<u64>,
+) -> &[Arc<Volume>] {
+    let start = volumes.partition_point(|it| it.facts.interval.last.0 < *steps.start());
+    let end = volumes.partition_point(|it| it.facts.interval.first.0 <= *steps.end());
+    volumes.get(start..end).unwrap_or_default()
+}
+
+const BAD_INDEX: &str = "the index does not decode";
 
 impl Footer {
     fn tells(&self, facts: &VolumeFacts) -> bool {
@@ -200,62 +376,4 @@ impl Footer {
         let told = VolumeFacts { interval, records, digest, sum, filter_items, newest, ..*facts };
         told == *facts
     }
-}
-
-pub(super) fn read_format(file: &dyn FileReader, path: &Path) -> Result<Format, StoreError> {
-    let mut head = [0; format::HEAD_LEN];
-    file.read_at(&mut head, 0)?;
-    let format = [Format::Plain, Format::Packed].into_iter().find(|format| format.head() == head);
-    format.ok_or_else(|| corrupt(path, 0, "the head is not that of a volume"))
-}
-
-pub(super) fn read_block(
-    file: &dyn FileReader,
-    path: &Path,
-    at: &format::BlockAt,
-) -> Result<Vec<u8>, StoreError> {
-    let mut block = vec![0; at.len];
-    file.read_at(&mut block, at.offset)?;
-    if format::block_crc(&block, at.offset) != at.crc {
-        return Err(corrupt(path, at.offset, "the checksum of a block differs"));
-    }
-    Ok(block)
-}
-
-pub(super) fn read_footer<T: DeserializeOwned>(
-    file: &dyn FileReader,
-    path: &Path,
-    len: u64,
-    magic: Magic,
-) -> Result<T, StoreError> {
-    let no_tail = || corrupt(path, len, "the tail is not that of a volume");
-    let tail_at = len.checked_sub(TAIL_LEN).ok_or_else(no_tail)?;
-    let mut tail = [0; 12];
-    file.read_at(&mut tail, tail_at)?;
-    let (footer_len, mark) = tail.split_first_chunk::<4>().ok_or_else(no_tail)?;
-    let footer_len = u64::from(u32::from_le_bytes(*footer_len));
-    if mark != read_format(file, path)?.tail() || footer_len > FOOTER_LEN_MAX {
-        return Err(no_tail());
-    }
-    let offset = tail_at.checked_sub(footer_len).ok_or_else(no_tail)?;
-    let footer = read_at(file, offset, footer_len)?;
-    encoding::unseal(magic, &footer, path)
-}
-
-pub(super) fn read_section(
-    file: &dyn FileReader,
-    path: &Path,
-    section: Section,
-) -> Result<Vec<u8>, StoreError> {
-    let bytes = read_at(file, section.offset, section.len)?;
-    if xxh3_64(&bytes) != section.sum {
-        return Err(corrupt(path, section.offset, "the checksum of filter or index differs"));
-    }
-    Ok(bytes)
-}
-
-fn read_at(file: &dyn FileReader, offset: u64, len: u64) -> Result<Vec<u8>, StoreError> {
-    let mut bytes = vec![0; usize::try_from(len).unwrap_or(usize::MAX)];
-    file.read_at(&mut bytes, offset)?;
-    Ok(bytes)
 }

@@ -30,9 +30,10 @@ pub(in crate::store) struct Sweep<'a> {
 }
 
 impl<'a> Sweep<'a> {
-    /// A cursor after the last record.
-    pub(in crate::store) fn above(volume: &'a Volume) -> Self {
-        let blocks = volume.index().blocks.len();
+    /// A cursor after the last record, for ranges with keys like `key`.
+    pub(in crate::store) fn above(volume: &'a Volume, key: &[u8]) -> Self {
+        let volume = volume.archived_part(key).map_or(volume, |part| part);
+        let blocks = volume.index.blocks;
         Self { volume, blocks, bytes: Vec::new(), records: Vec::new() }
     }
 
@@ -70,11 +71,10 @@ impl<'a> Sweep<'a> {
     /// consulted only here, because searching a loaded block is cheaper than the filter's cache
     /// miss.
     fn descend(&mut self, stretch: &Stretch) -> Result<bool, StoreError> {
-        let index = self.volume.index();
-        if stretch.lower > index.last_key || !self.volume.may_contain(stretch.sought) {
+        if stretch.lower > self.volume.index.last_key || !self.volume.may_contain(stretch.sought)? {
             return Ok(false);
         }
-        let below = index.blocks_below(&stretch.upper, false).min(self.blocks);
+        let below = self.volume.blocks_below(&stretch.upper, false)?.min(self.blocks);
         let Some(number) = below.checked_sub(1) else { return Ok(false) };
         self.blocks = number;
         self.bytes.clear();

@@ -12,7 +12,7 @@ use crate::store::{Cold, Files, StoreError, Stretch, VolumeWriter, sim_files::Si
 type Model = BTreeMap<Vec<u8>, Vec<u8>>;
 
 fn item(key: &[u8]) -> Sought {
-    Sought { item: FilterItem(xxh3_64(key)), made: None }
+    Sought { item: FilterItem(xxh3_64(key)), made: None, is_archivable: false }
 }
 
 fn whole_key(key: &[u8], _: &[u8]) -> Option<Sought> {
@@ -141,7 +141,7 @@ proptest! {
         for key in asked.iter().chain(model.keys()) {
             prop_assert_eq!(volume.get(key).expect("readable"), model.get(key).cloned());
             let item = whole_key(key, &[]).expect("always some");
-            prop_assert!(volume.may_contain(item) || !model.contains_key(key));
+            prop_assert!(volume.may_contain(item).unwrap() || !model.contains_key(key));
         }
         for (low, high) in [(&low, &high), (&vec![], &high), (&low, &vec![0xff; 10])] {
             let inside = |key: &Vec<u8>| low <= key && key < high;
@@ -165,7 +165,7 @@ proptest! {
         ];
         let volumes = facts.map(|facts| open(&files, &facts));
         let merged = open(&files, &merge(&files, dir(), &volumes, 9, whole_key, &mut at_once).unwrap());
-        prop_assert!(model.keys().all(|key| merged.may_contain(item(key))));
+        prop_assert!(model.keys().all(|key| merged.may_contain(item(key)).unwrap()));
         prop_assert_eq!(up(&merged, &[], &[0xff; 10]), Vec::from_iter(model));
     }
 
@@ -187,7 +187,7 @@ proptest! {
         prop_assert_eq!(facts.interval, interval(1).until(interval(parts as u64)));
         prop_assert_eq!(up(&merged, &[], &[0xff; 10]), model.clone().into_iter().collect::<Vec<_>>());
         for key in model.keys() {
-            prop_assert!(merged.may_contain(whole_key(key, &[]).expect("always some")));
+            prop_assert!(merged.may_contain(whole_key(key, &[]).expect("always some")).unwrap());
         }
     }
 }
@@ -221,9 +221,9 @@ fn a_corrupt_block_is_named_by_file_and_offset_and_ends_a_walk() {
     let model = ledger_like(2000);
     let facts = write(&files, 1, &model);
     let volume = open(&files, &facts);
-    let at = volume.index().blocks[1].offset;
+    let at = volume.block_at(1).unwrap().0.offset;
     files.flip(&dir().join(facts.file_name()), usize::try_from(at).expect("small") + 100);
-    let key = volume.index().first_key(1).to_vec();
+    let key = volume.block_at(1).unwrap().1;
     let refused = volume.get(&key).expect_err("corrupt");
     assert!(matches!(refused, StoreError::Corrupt { offset, .. } if offset == at));
     let walks: [Box<dyn Iterator<Item = _>>; 2] =
@@ -272,7 +272,7 @@ fn a_long_record_has_a_block_of_its_own_and_a_longer_one_is_refused() {
     let volume = volume(&model);
     assert_eq!(up(&volume, &[], &[0xff; 9]), model.clone().into_iter().collect::<Vec<_>>());
     assert_eq!(volume.get(b"\x01long").expect("readable").map(|value| value.len()), Some(500_000));
-    let lens = volume.index().blocks.iter().map(|block| block.len);
+    let lens = (0..volume.index.blocks).map(|block| volume.block_at(block).unwrap().0.len);
     assert_eq!(lens.filter(|len| *len > super::format::BLOCK_LEN_MAX).count(), 1);
 
     let files = SimFiles::default();
@@ -339,7 +339,8 @@ fn filter_and_index_of_a_small_volume_cost_six_percent_of_its_records() {
     let files = SimFiles::default();
     let facts = write(&files, 1, &model);
     let volume = open(&files, &facts);
-    let records: usize = volume.index().blocks.iter().map(|block| block.len).sum();
+    let records: usize =
+        (0..volume.index.blocks).map(|block| volume.block_at(block).unwrap().0.len).sum();
     let plain: usize = model.iter().map(|(key, value)| key.len() + value.len()).sum();
     assert!(records < plain * 9 / 10, "prefixes are shared");
     let overhead = usize::try_from(facts.len).expect("small") - records;
@@ -443,4 +444,17 @@ fn many_stretches_at_once_are_found_as_each_alone() {
         assert_eq!(expected.iter().map(Vec::len).max(), Some(limit.min(750)));
         assert!(cold.scan_rev_each(&stretches).expect("readable") == expected, "{step} {limit}");
     }
+}
+
+#[test]
+fn keys_are_found_across_the_pages_of_index_and_filter() {
+    let record = |n: u32| ((n * 2).to_be_bytes().to_vec(), vec![7; 1_000]);
+    let model: Model = (0..9_000).map(record).collect();
+    let volume = volume(&model);
+    assert!(volume.index.pages.len() > 2);
+    for key in (0..18_001_u32).map(u32::to_be_bytes) {
+        let found = volume.may_contain(item(&key)).unwrap().then(|| volume.get(&key).unwrap());
+        assert_eq!(found.flatten().as_ref(), model.get(key.as_slice()));
+    }
+    assert!(down(&volume, &[0xff], &[]).into_iter().rev().eq(model));
 }

@@ -10,7 +10,8 @@ use super::compression::Compressor;
 use super::{
     FilterOf, Interval, MadeMs, Sought, VolumeFacts,
     filter::FilterBuilder,
-    format::{self, BLOCK_LEN_MAX, FOOTER, Footer, IndexBuilder, RECORD_LEN_MAX, Section},
+    format::{self, BLOCK_LEN_MAX, FOOTER, Footer, RECORD_LEN_MAX, Reference, Section},
+    index::IndexBuilder,
 };
 use crate::store::{FileWriter, Files, StoreError, encoding};
 
@@ -103,7 +104,7 @@ impl VolumeWriter {
     /// Like [`Self::add_run`], without unpacking the run for the filter. `keys` has the keys of
     /// [`Runs::filter_keys`] end to end, each as long as the run's first.
     pub fn add_run_with_keys(&mut self, run: Run<'_>, keys: &[u8]) -> Result<(), StoreError> {
-        assert_eq!(self.plan.format, Format::Packed, "only packed volumes have runs");
+        assert_ne!(self.plan.format, Format::Plain, "a plain volume has no runs");
         self.add_entry(run, |to, shared| block::put_run(to, shared, run))?;
         keys.chunks(run.first.len().max(1)).for_each(|key| self.add_to_filter(key, &[]));
         Ok(())
@@ -141,7 +142,7 @@ impl VolumeWriter {
     }
 
     fn add_to_filter(&mut self, key: &[u8], value: &[u8]) {
-        if let Some(Sought { item, made }) = (self.plan.filter_of)(key, value) {
+        if let Some(Sought { item, made, .. }) = (self.plan.filter_of)(key, value) {
             self.filter.add(item);
             self.newest = self.newest.max(made);
         }
@@ -149,7 +150,16 @@ impl VolumeWriter {
 
     /// Writes the filter, index and footer, and syncs the file. The caller must sync its name.
     /// `digest` is the caller's digest of all records.
-    pub fn finish(mut self, digest: u128) -> Result<VolumeFacts, StoreError> {
+    pub fn finish(self, digest: u128) -> Result<VolumeFacts, StoreError> {
+        self.finish_with(digest, |_| Ok(None))
+    }
+
+    /// `refer` writes the further sections of an archived volume.
+    pub(super) fn finish_with(
+        mut self,
+        digest: u128,
+        refer: impl FnOnce(&mut Out) -> Result<Option<Reference>, StoreError>,
+    ) -> Result<VolumeFacts, StoreError> {
         if !self.block.is_empty() {
             self.end_block()?;
         }
@@ -159,7 +169,8 @@ impl VolumeWriter {
         let (newest, records, sum) = (self.newest, self.records, self.sum);
         let VolumePlan { number, interval, .. } = self.plan;
         let footer = Footer { interval, records, digest, sum, filter_items, newest, filter, index };
-        self.out.finish(number, &footer)
+        let reference = refer(&mut self.out)?;
+        self.out.finish(number, &footer, reference.as_ref())
     }
 
     #[must_use]
@@ -174,7 +185,7 @@ impl VolumeWriter {
     }
 
     fn end_block(&mut self) -> Result<(), StoreError> {
-        if self.plan.format == Format::Packed {
+        if self.plan.format != Format::Plain {
             self.compressor.compress(&mut self.block);
         }
         let crc = format::block_crc(&self.block, self.out.len);
@@ -225,7 +236,7 @@ impl Out {
 
     pub(super) fn section(&mut self, bytes: &[u8]) -> Result<Section, StoreError> {
         let offset = self.len;
-        self.write(bytes)?;
+        bytes.chunks(WRITE_LEN).try_for_each(|piece| self.write(piece))?;
         Ok(Section { offset, len: bytes.len() as u64, sum: xxh3_64(bytes) })
     }
 
@@ -234,10 +245,14 @@ impl Out {
         mut self,
         number: u64,
         footer: &Footer,
+        reference: Option<&Reference>,
     ) -> Result<VolumeFacts, StoreError> {
-        let sealed = encoding::seal(FOOTER, footer);
+        let sealed = match reference {
+            None => encoding::seal(FOOTER, footer),
+            Some(_) => encoding::seal(FOOTER, &(footer, reference)),
+        };
         self.write(&sealed)?;
-        let sealed_len = u32::try_from(sealed.len()).expect("a footer has a fixed size");
+        let sealed_len = u32::try_from(sealed.len()).expect("a footer is short");
         self.write(&sealed_len.to_le_bytes())?;
         self.write(&self.format.tail())?;
         self.file.write(&self.gathered)?;

@@ -1,0 +1,56 @@
+//! After the level is raised, a release's history is archived and reads as before.
+
+use jiff::SignedDuration;
+use serde_json::json;
+
+use super::backfill::rows;
+use super::fixture::{Fixture, Source};
+use super::recording::assert_replayed;
+use super::release::Release;
+use super::{DAY, assert_nothing_lost};
+use crate::support::{sample, until};
+
+#[test]
+fn the_history_of_level_3_is_archived() {
+    archive(Release::V0_3);
+}
+
+#[test]
+fn the_history_of_earlier_levels_is_archived() {
+    sample::choose(1, [Release::V0_1, Release::V0_2]).into_iter().for_each(archive);
+}
+
+fn archive(release: Release) {
+    let mut fixture = Fixture::unpack(release);
+    fixture.set_clock(fixture.ended_at() + SignedDuration::from_secs(30));
+    let mut deployment = fixture.start(Source::DataDirectory);
+    fixture.manifest.recording.await_directory(&deployment.api);
+    deployment.raise_to_newest_level();
+    let events = rows(&deployment.api, "events?limit=100");
+    let transfers = rows(&deployment.api, "transfers?limit=100");
+
+    deployment.restart(|cluster| {
+        std::fs::create_dir(cluster.home.path().join("archive")).unwrap();
+        let section = "[archive]\nlocation = 'archive'\nafter_days = 1\n[tls]";
+        cluster.edit_topology("cluster.toml", &[("[tls]", section)]);
+        fixture.set_clock(fixture.now() + DAY * 3);
+    });
+    until("the history is archived", || {
+        if deployment.operate("status").contains("cluster accept-clock") {
+            deployment.operate("accept-clock --yes");
+        }
+        deployment.cluster.has_archived(1).then_some(())
+    });
+
+    let (api, recording) = (&deployment.api, &fixture.manifest.recording);
+    recording.await_directory(api);
+    assert_nothing_lost(&deployment, &fixture);
+    assert_replayed(api, recording.writes());
+    let now = rows(api, "events?limit=100&oldest_first=true");
+    assert_eq!(events.iter().find(|(id, event)| now.get(*id) != Some(event)), None);
+    let now = rows(api, "transfers?limit=100");
+    assert_eq!(transfers.keys().find(|name| !now.contains_key(*name)), None);
+    let old = &recording.rounds[0].names["remote transfer"];
+    let reversal = api.post(&format!("{old}:reverse"), json!({}));
+    assert_eq!(api.get(old)["reversed_by"], reversal["transfer"]);
+}

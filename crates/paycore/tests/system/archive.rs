@@ -1,0 +1,246 @@
+//! Old history in an archive: the same answers, a store that fails, and crashes while archiving.
+
+#![allow(
+    clippy::unwrap_used,
+    clippy::indexing_slicing,
+    clippy::arithmetic_side_effects,
+    reason = "a test that cannot go on has failed"
+)]
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+
+use consensus::failpoint::Operation;
+use serde_json::{Value, json};
+
+use crate::support::bucket::{Bucket, Fault, LOCATION};
+use crate::support::payments::{Payment, account_on_each};
+use crate::support::{Builder, Cluster, get, post, sample, until};
+
+const SHARDS: u16 = 2;
+const STATUS: &str = "cluster status --topology cluster.toml";
+
+pub(crate) fn steps() -> impl Iterator<Item = Operation> {
+    Operation::ALL.iter().copied().filter(|step| step.name().starts_with("archive."))
+}
+
+fn with_archive(location: &str) -> Builder {
+    let clock = "[test_clock]\nstart = '2027-03-01'\n";
+    let archive = format!("[archive]\nlocation = '{location}'\nafter_days = 1\n");
+    Cluster::builder().shards(SHARDS).groups(1).fast_elections().config(clock).config(&archive)
+}
+
+/// Payments within a shard and between shards.
+struct History {
+    accounts: Vec<String>,
+    /// Each with its transfer's name.
+    payments: Vec<(Payment, String)>,
+}
+
+impl History {
+    fn new(cluster: &Cluster) -> Self {
+        cluster.introduced();
+        let accounts = [(); 2].map(|()| account_on_each(cluster, SHARDS)).concat();
+        let mut history = Self { accounts, payments: Vec::new() };
+        history.pay(cluster, 12);
+        history
+    }
+
+    /// Payment `n` goes to account `n % 3 + 1`.
+    fn pay(&mut self, cluster: &Cluster, count: usize) {
+        for number in (self.payments.len()..).take(count) {
+            let payment = Payment::new(&format!("key-{number}"), &self.accounts, 0, number % 3 + 1);
+            let posted = until("a payment", || payment.try_at(&cluster.http));
+            self.payments.push((payment, posted["transfer"].as_str().unwrap().to_owned()));
+        }
+    }
+
+    fn statement(&self) -> String {
+        format!("/v1/{}/postings?limit=5", self.accounts[0])
+    }
+
+    /// Every page of the statements and lists, with its cursor.
+    fn pages(&self, cluster: &Cluster) -> Vec<Value> {
+        let events = format!("/v1/{}/events?limit=5", self.accounts[1]);
+        let lists = ["transfers?limit=5", "transfers?limit=5&oldest_first=true", "events?limit=9"];
+        let mut pages = Vec::new();
+        for list in
+            lists.map(|it| format!("/v1/{it}")).into_iter().chain([self.statement(), events])
+        {
+            let mut path = list.clone();
+            loop {
+                let (_, body) = until(&path, || get(&cluster.http, &path).filter(|it| it.0 == 200));
+                let mut page: Value = serde_json::from_str(&body).unwrap();
+                for row in page["data"].as_array_mut().unwrap() {
+                    row.as_object_mut().unwrap().remove("position");
+                }
+                pages.push(page["data"].take());
+                if page["has_more"] != true {
+                    break;
+                }
+                path = format!("{list}&cursor={}", page["next_cursor"].as_str().unwrap());
+                pages.extend((list == self.statement()).then(|| page["next_cursor"].take()));
+            }
+        }
+        pages
+    }
+
+    fn reverse(&self, cluster: &Cluster, number: usize, key: &str) -> (u16, String) {
+        let body = json!({ "credit_account": self.accounts[number % 3 + 1] }).to_string();
+        post(&cluster.http, &format!("/v1/{}:reverse", self.payments[number].1), key, &body)
+            .unwrap()
+    }
+
+    fn assert_reversed_once(&self, cluster: &Cluster, number: usize) {
+        let answer = |key: String| {
+            until("an outcome", || {
+                Some(self.reverse(cluster, number, &key)).filter(|it| it.0 < 500)
+            })
+        };
+        let (status, body) = answer(format!("undo-{number}"));
+        assert!(status < 300, "{body}");
+        assert!(answer(format!("again-{number}")).1.contains("ALREADY_REVERSED"));
+    }
+
+    fn assert_replayed(&self, cluster: &Cluster) {
+        assert!(self.payments.iter().all(|(payment, _)| payment.is_replayed_by(cluster)));
+    }
+}
+
+fn until_archived(cluster: &Cluster) {
+    until("all replicas have archived what is due", || {
+        let is_done = cluster.ids().into_iter().all(|id| cluster.has_archived(id));
+        let nodes = cluster.json(STATUS)["nodes"].take();
+        let sizes = nodes.as_array()?.iter().map(|node| node["history"]["archived_bytes"].as_u64());
+        (is_done && sizes.collect::<BTreeSet<_>>().len() == 1).then_some(())
+    });
+}
+
+#[test]
+fn archived_history_reads_the_same_on_a_new_replica_and_after_a_restore() {
+    let folder = tempfile::tempdir().unwrap();
+    let builder = || with_archive(folder.path().to_str().unwrap());
+    let mut cluster = builder().nodes(3).start();
+    let history = History::new(&cluster);
+    let export = |cluster: &Cluster| {
+        until("an export", || {
+            Some(cluster.run("audit export --to 2027-03-01")).filter(|it| it.0 == 0)
+        })
+        .1
+    };
+    cluster.json("clock advance 1d");
+    let before = (history.pages(&cluster), export(&cluster));
+    assert_eq!(folder.path().read_dir().unwrap().count(), 0, "nothing is old enough");
+    cluster.json("clock advance 2d");
+    until_archived(&cluster);
+    assert_eq!((history.pages(&cluster), export(&cluster)), before);
+    assert!(cluster.run(STATUS).1.contains("ARCHIVE LAG"));
+
+    // A replica that has lost its state gets it from a peer, without the archive.
+    let away = cluster.home.path().join("away");
+    std::fs::rename(folder.path(), &away).unwrap();
+    cluster.kill_node(3);
+    std::fs::remove_file(cluster.data(3).join("shard-00/CURRENT")).unwrap();
+    cluster.start_node(3);
+    until_archived(&cluster);
+    cluster.json("cluster backup backup --topology cluster.toml");
+    std::fs::rename(&away, folder.path()).unwrap();
+
+    let backup = cluster.home.path().join("backup");
+    let drill = builder().start_after(|new| {
+        let backup = backup.display();
+        new.json(&format!(
+            "cluster restore {backup} --topology cluster.toml --node 1 --data n1 --drill"
+        ));
+    });
+    assert_eq!((history.pages(&drill), export(&drill)), before);
+    // Both go on with other payments, and archive them in the same place.
+    for (cluster, first) in [(&cluster, 0), (&drill, 3)] {
+        history.assert_replayed(cluster);
+        (first..first + 2).for_each(|number| history.assert_reversed_once(cluster, number));
+        cluster.json(&format!("reverse {} --amount 0.01", history.payments[first + 2].1));
+        let before = history.pages(cluster);
+        cluster.json("clock advance 3d");
+        until_archived(cluster);
+        assert_eq!(history.pages(cluster), before);
+        cluster.json("audit");
+    }
+}
+
+#[test]
+fn payments_and_replays_go_on_while_the_store_fails_and_reads_say_why() {
+    let bucket = Bucket::start();
+    let mut cluster = with_archive(LOCATION).env(&bucket.environment()).start();
+    let mut history = History::new(&cluster);
+    cluster.json("clock advance 3d");
+    until_archived(&cluster);
+    history.assert_reversed_once(&cluster, 0);
+
+    bucket.script(|_| Some(Fault::Delay(Duration::from_secs(300))));
+    cluster.kill_node(1);
+    cluster.start_node(1);
+    history.pay(&cluster, 1);
+    history.assert_replayed(&cluster);
+    assert!(history.reverse(&cluster, 0, "undo-0").1.contains("\"replayed\":true"));
+    history.assert_reversed_once(&cluster, 12);
+    let (status, body) = history.reverse(&cluster, 1, "undo-1");
+    assert!(status == 503 && body.contains("ARCHIVE_UNAVAILABLE"), "{body}");
+
+    let is_first = |name: &&String| name.starts_with("shard-00/");
+    let name = bucket.state().objects.keys().find(is_first).unwrap().clone();
+    let assert_refused = |what: &str| {
+        let what = format!("archive object {name} {what}");
+        until(&what, || {
+            let (status, body) = get(&cluster.http, &history.statement())?;
+            assert!(status >= 503, "{body}");
+            (body.contains("ARCHIVE_UNAVAILABLE") && body.contains(&what)).then_some(())
+        });
+        assert!(cluster.run(STATUS).1.contains(&what));
+    };
+    assert_refused("cannot be reached");
+    let whole = bucket.state().objects.remove(&name).unwrap();
+    bucket.script(|_| None);
+    assert_refused("is missing");
+    let mut damaged = whole.to_vec();
+    damaged[20] ^= 1;
+    bucket.state().objects.insert(name.clone(), damaged.into());
+    assert_refused("is damaged");
+
+    bucket.state().objects.insert(name, whole);
+    let requests = Arc::new(AtomicUsize::new(0));
+    let counted = Arc::clone(&requests);
+    bucket.script(move |_| {
+        counted.fetch_add(1, Ordering::Relaxed);
+        None
+    });
+    until("a page", || get(&cluster.http, &history.statement()).filter(|it| it.0 == 200));
+    assert!((1..=5).contains(&requests.load(Ordering::Relaxed)));
+    history.assert_reversed_once(&cluster, 1);
+    cluster.json("audit");
+}
+
+#[test]
+#[ignore = "slow; run by `make failpoints`"]
+fn a_crash_at_any_step_of_archiving_loses_nothing() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut cluster = with_archive(folder.path().to_str().unwrap()).nodes(3).start();
+    let mut history = History::new(&cluster);
+    for step in sample::choose(2, steps()) {
+        history.pay(&cluster, 3);
+        let before = history.pages(&cluster);
+        std::fs::write(cluster.failpoints().join(step.name()), "").unwrap();
+        // The command may lose its node while it waits for the new day's work.
+        cluster.run("clock advance 3d");
+        let (id, status) = until(step.name(), || cluster.ended());
+        assert_eq!(status.code(), None, "{step}");
+        cluster.start_node(id);
+        until_archived(&cluster);
+        assert_eq!(history.pages(&cluster), before, "{step}");
+        history.assert_replayed(&cluster);
+        history.assert_reversed_once(&cluster, history.payments.len() - 1);
+        cluster.settled();
+    }
+    cluster.json("audit");
+}
