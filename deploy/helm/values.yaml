@@ -34,6 +34,7 @@ topology: |
   [passwords]
   secret = "/run/paycore/passwords/passwords.secret"
 
+  # Add [archive] to move old history into a bucket. The Secret paycore-archive holds its AWS_* variables.
   # Add a section for each bank. The files of the Secret paycore-banks are in /run/paycore/banks.
 
 gateways:

@@ -78,6 +78,7 @@ spec:
           command: [sh, -c, "trap exit TERM; sleep infinity & wait"]
           envFrom: [{secretRef: {name: paycore-backup, optional: true}}]
           {{- else }}
+          envFrom: [{secretRef: {name: paycore-archive, optional: true}}]
           args:
             - node
             - --topology

@@ -12,8 +12,7 @@ use super::{
 use crate::store::encoding::record_sum;
 use crate::store::{Files, Pace, StoreError};
 
-/// The minimum number of volumes per merge. A record is rewritten about once per eightfold growth,
-/// and 50 GB fits into two dozen volumes.
+/// The minimum number of volumes per merge.
 const RUN_LEN_MIN: usize = 8;
 
 /// The maximum number of volumes per merge. Each holds a block in memory.
@@ -22,6 +21,11 @@ const RUN_LEN_MAX: usize = 32;
 /// A run is merged when it is this many times as large as its largest volume. Sizes then need not
 /// be equal, and a record is rewritten only when its volume grows fourfold.
 const GROWTH_MIN: u64 = 4;
+
+/// Volumes from this size on wait for sixteenfold growth, or for half of [`MERGED_LEN_MAX`]. Each
+/// pass over a record costs about a fifth of its payment, and more volumes slow no lookup of a key.
+const LARGE_LEN: u64 = 16 << 20;
+const LARGE_GROWTH_MIN: u64 = 16;
 
 /// Volumes below this size count as equal, because rewriting them is cheap.
 const SMALL_LEN: u64 = 1 << 20;
@@ -72,7 +76,12 @@ pub(in crate::store) fn due(volumes: &[VolumeFacts]) -> Option<ops::Range<usize>
         let len = lens.fold(0, u64::saturating_add);
         let is_too_short = longest > SMALL_LEN && run.len() < RUSH_RUN_LEN_MIN;
         let can_wait = puts_off && (longest >= MERGED_ONCE_LEN || is_too_short);
-        !can_wait && (longest.saturating_mul(GROWTH_MIN)..=MERGED_LEN_MAX).contains(&len)
+        let is_worth_it = longest < LARGE_LEN
+            || run.len() == RUN_LEN_MAX
+            || len >= longest.saturating_mul(LARGE_GROWTH_MIN).min(MERGED_LEN_MAX / 2);
+        !can_wait
+            && is_worth_it
+            && (longest.saturating_mul(GROWTH_MIN)..=MERGED_LEN_MAX).contains(&len)
     })
 }
 

@@ -387,6 +387,7 @@ fn a_run_is_due_when_it_is_four_times_its_longest() {
     assert_eq!(due(&[1; 40]), Some(8..40));
     assert_eq!(due(&[64, 8, 8, 8, 8, 8, 8, 8]), None, "one outweighs the others");
     assert_eq!(due(&[64, 8, 8, 8, 8, 8, 8, 8, 8]), Some(1..9));
+    assert_eq!([due(&[64; 15]), due(&[64; 16])], [None, Some(0..16)], "large ones wait for more");
     assert_eq!(due(&[2 << 10; 8]), None, "too long together");
 }
 
@@ -406,8 +407,8 @@ fn many_checkpoints_leave_few_volumes_and_little_rewriting() {
         }
         most = most.max(volumes.len());
     }
-    assert!(most <= 30, "{most} volumes for {} GiB", added >> 30);
-    assert!(rewritten <= 3 * added, "{} GiB rewritten", rewritten >> 30);
+    assert!(most <= 48, "{most} volumes for {} GiB", added >> 30);
+    assert!(rewritten <= added * 5 / 2, "{} GiB rewritten", rewritten >> 30);
 }
 
 #[test]
