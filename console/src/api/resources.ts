@@ -43,6 +43,10 @@ export interface Account extends Annotated {
   state: string; posted: Money; held: Money; available: Money; create_time: string; freezes: Freeze[]; is_protected?: boolean;
   overdraft_limit?: Money;
 }
+export interface Closure {
+  state: string; unclaimed: Money; payout?: string; pending_payouts: number;
+  notice?: { cause?: string; close_time?: string; blockers?: string[]; objection?: string; review_time?: string };
+}
 export interface Posting {
   transfer: string; side: 'debit' | 'credit'; amount: Money; balance: Money; counter_account: string; post_time: string;
   kind: string; exact_kind?: string; counter_resource?: string; memo?: string;

@@ -21,6 +21,8 @@ const NUMBERED = { charges: 'out_trade_no', refunds: 'out_refund_no', 'service-o
 /** What has no id of its own is named below its account. */
 const NESTED = /^(?:accounts\/)?(acc_[\w.-]+\/(?:cards|credit-applications|credit-lines)\/\w[\w.-]*)/;
 const ORDER_NUMBER = /^[\w|*-]{1,64}$/;
+/** An account as the wallet and the console abbreviate it. */
+export const SHORT_ID = /^acc_(?:…|\.{3})([0-9a-f]{8})$/;
 const ALIAS = /^[\w.-]{1,64}$/;
 
 /** A term that a collection refuses as malformed is not in it. */
@@ -59,6 +61,11 @@ async function byNumber(number: string, merchant: string): Promise<Findings> {
 }
 
 export async function search(term: string, merchant: string): Promise<Findings> {
+  const end = SHORT_ID.exec(term)?.[1];
+  if (end) {
+    const { rows, isCut } = await scan<Found>('accounts', PAGES_MAX);
+    return { found: rows.filter(({ name }) => name.endsWith(end)).slice(0, FOUND_MAX), isCut };
+  }
   const nested = NESTED.exec(term)?.[1];
   if (nested) return { found: await read(`accounts/${nested}`), isCut: false };
   const found = await byId(/^[a-z:-]+\/([^/]+)/.exec(term)?.[1] ?? term);

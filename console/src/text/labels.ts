@@ -24,6 +24,7 @@ const CHINESE: Record<string, string> = {
   internal: '内部错误', unknown: '原因未知', unasked: '银行主动付款', clearing: '挂账清理', unlisted: '银行未列示', settlement: '银行结算',
   treasury: '资金管理', income_payout: '收入提取',
   operator_write: '运营方代操作', full: '全额', minimum: '最低还款额',
+  notified: '已通知', objected: '已提出异议', closing: '注销中', dormancy: '长期未使用',
   held: '已预留', voided: '已撤销', accepted: '已收款', customer_session: '用户会话', merchant_key: '商户密钥',
 };
 

@@ -7,6 +7,12 @@ import { api, fen, open, origin, shell } from '../support/demo.js';
 
 const idOf = (name) => name.split('/').at(-1);
 
+test('Support: a closed wallet shows its unclaimed money', async () => {
+  const wallet = await open('acc_leaver', 300_000);
+  await api(`${wallet}/closure:sweep`, {});
+  await visit(wallet, {}, (user) => user.sees(/Unclaimed\s*¥3,000\.00/, user.panel('Closure')));
+});
+
 test('Support: one search finds any id, alias or order number', async () => {
   const [buyer, seller] = [await open('acc_seeker', 100_000), await open('acc_seeker_stall')];
   const create = async (path, body) => (await api(path, body)).resource;
@@ -34,6 +40,7 @@ test('Support: one search finds any id, alias or order number', async () => {
     [idOf(await create('repayments', { payer_account: buyer, card, amount: fen(190) })), 'Bank payment', '¥1.90'],
     [`${buyer}/credit-lines/pay-later`, 'Credit line', '¥5,000.00'],
     [idOf(seller), 'Account', 'acc_seeker_stall'],
+    [`acc_…${seller.slice(-8)}`, 'Account', 'acc_seeker_stall'],
     ['seeker', 'Credit line', '¥5,000.00'],
   ];
 

@@ -16,6 +16,7 @@
   import Paged from '../../ui/Paged.svelte';
   import Panel from '../../ui/Panel.svelte';
   import Stats from '../../ui/Stats.svelte';
+  import Closure from './Closure.svelte';
   import Credentials from './Credentials.svelte';
   import Month from './Month.svelte';
   import Payee from './Payee.svelte';
@@ -41,6 +42,7 @@
         [t('Posted', '账面余额'), money(account.posted)],
       ]}
     />
+    <Closure {account} />
     <div class="columns">
       {#if today}<Month {account} {today} />{/if}
       <Security {account} />

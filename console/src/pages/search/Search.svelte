@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { search } from '../../api/search';
+  import { SHORT_ID, search } from '../../api/search';
   import { aliases } from '../../state/aliases.svelte';
   import { t } from '../../state/preferences.svelte';
   import { Query } from '../../state/query.svelte';
@@ -39,7 +39,9 @@
       {/each}
     {/snippet}
   </Loaded>
-  {#if findings.data?.isCut || merchant}
+  {#if findings.data?.isCut && SHORT_ID.test(term)}
+    <p class="box muted">{t('Only the newest 5,000 accounts were searched. The payment’s page in the wallet has the whole id.', '仅查找了最新的 5,000 个账户。钱包的交易详情页有完整账号。')}</p>
+  {:else if findings.data?.isCut || merchant}
     <form class="box filters" onsubmit={submit}>
       <p class="muted">
         {t(
