@@ -26,6 +26,11 @@ import './wallet/score.js';
 import './wallet/security.js';
 import './wallet/checkout.js';
 import './wallet/interrupted.js';
+import './wallet/offers.js';
+import './wallet/closing.js';
+import './wallet/reminders.js';
+import './wallet/servicing.js';
+import './wallet/states.js';
 import './wallet/signIn.js';
 import './pages/faults.js';
 

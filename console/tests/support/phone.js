@@ -105,6 +105,22 @@ export class Phone {
     await this.sheet.waitFor({ state: 'detached' });
   }
 
+  /** Runs a step whose write is carried out, but whose first answer is lost. */
+  async losingAnswer(url, step) {
+    await this.page.route(url, (route) => route.fetch().then(() => route.abort()), { times: 1 });
+    await Promise.all([this.page.waitForResponse(url), step()]);
+  }
+
+  /** Opens a screen whose first read of `url` fails, and waits until it has recovered. */
+  async openAfterOutage(name, url) {
+    const fail = (route) => route.abort();
+    await this.page.route(url, fail);
+    await this.tap(name);
+    await this.sees('There is no connection.');
+    await this.page.unroute(url, fail);
+    await this.main.getByRole('alert').waitFor({ state: 'detached' });
+  }
+
   async closeReceipt() {
     await this.sees('Successful', this.sheet);
     await this.control('Done', this.sheet).click();

@@ -16,7 +16,7 @@ const TENANT = '7';
 const folder = join(home, 'secure');
 const env = { PAYCORE__CLUSTER__TOPOLOGY: join(folder, 'cluster.toml'), PAYCORE__CLIENT__CA: join(folder, 'certs/ca.pem') };
 const gateways = [];
-let [started, origin, bank] = [];
+let [started, origin, bank, strictBank, strictStarted] = [];
 export let bankProcess;
 
 export async function startGateway() {
@@ -35,6 +35,7 @@ export const gatewayLog = () => gateways.map(({ output }) => output()).join('');
 async function startCluster() {
   const [node, grpc, http] = [await freeAddress(), await freeAddress(), await freeAddress()];
   [origin, bank, env.PAYCORE__CLIENT__ENDPOINT] = [`https://${http}`, await freeAddress(), `https://${grpc}`];
+  strictBank = await freeAddress();
   mkdirSync(folder);
   for (const name of ['bank', 'passwords']) writeFileSync(join(folder, `${name}.secret`), randomBytes(32).toString('hex'), { mode: 0o600 });
   writeFileSync(env.PAYCORE__CLUSTER__TOPOLOGY, `
@@ -44,7 +45,10 @@ async function startCluster() {
     replicas = 1
     nodes = [{ id = 1, grpc = "${node}" }]
     gateways = [{ grpc = "${grpc}", http = "${http}" }]
-    banks = [{ name = "sim", number = 1, address = "${bank}", secret = "bank.secret", plaintext = true }]
+    banks = [
+      { name = "sim", number = 1, address = "${bank}", secret = "bank.secret", plaintext = true },
+      { name = "strict", number = 2, address = "${strictBank}", secret = "bank.secret", plaintext = true },
+    ]
     tls = { ca = "certs/ca.pem", cert = "certs/{id}.pem", key = "certs/{id}.key" }
     passwords = { secret = "passwords.secret" }
     test_clock = { start = "2027-01-15T10:00:00+08:00" }
@@ -75,6 +79,23 @@ export const balanceOf = async (account) => (await api(account)).posted.amount;
 
 /** The code that the bank has sent to a card's holder. */
 export const cardCode = async (lastFour) => (await (await fetch(`http://${bank}/codes/${lastFour}`)).text()).trim();
+
+/** Binds a card whose bank declines every payment. */
+export async function bindDeclinedCard(account) {
+  await (strictStarted ??= start(['bank-sim', '--listen', strictBank, '--secret', 'secure/bank.secret', '--test-clock', '--decline', '100'], 'stderr', /"listening"/, env));
+  return (await api(`${account}/cards`, { bank: 'strict', number: '5555555555554444', label: 'Blocked' })).resource;
+}
+
+/** The business date some days after the test clock's. */
+export const dateIn = async (days) => new Date(Date.parse((await api('clock')).time) + (days * 24 + 8) * 3_600_000).toISOString().slice(0, 10);
+
+export const advanceTo = (date) => api('clock:advance', { to_time: `${date}T10:00:00+08:00` });
+
+export async function service(title, mode) {
+  const { resource } = await api('services', { merchant_account: await merchant(title), code: 's', mode, threshold: 500, risk_cap: fen(9900) });
+  await api(`${resource}:waive`, { to: 'live' });
+  return resource;
+}
 
 export async function merchant(display_name, return_url) {
   const { resource } = await api('accounts', { currency_code: 'CNY' });

@@ -67,7 +67,7 @@ test('Wallet checkout: a scanned code, a card, and charges that cannot be paid',
 
     await api(`${byCard.name}:refund`, { amount: fen(20_000) });
     await phone.goTo('/bills');
-    await phone.sees(/Out\s*¥600\.00\s*In\s*¥10,200\.00/);
+    await phone.sees(/Spending\s*¥600\.00\s*Income\s*¥200\.00/);
     await phone.sees('From card');
     await phone.sees('To card');
     await phone.goTo('/notices');

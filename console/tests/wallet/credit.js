@@ -19,7 +19,7 @@ test('Wallet credit: apply, compare plans, borrow, repay a bill and then everyth
     await phone.sees('Approved');
     await phone.tap('Done', 'Borrow');
     await phone.fill({ Amount: '1200' });
-    await phone.choose(/¥107\.50 × 12 months Costs ¥90\.00 14\.06% a year/);
+    await phone.choose(/¥107\.50 × 12 months Costs ¥90\.00 · 14\.06% a year/);
     await phone.audit('borrow');
     await phone.tap('Continue');
     await phone.pay(/¥1,200\.00 To Balance From Pay Later Plan 12 months First ¥107\.50, due 2027-02-09 Cost ¥90\.00 14\.06% a year/);

@@ -9,7 +9,7 @@ const idOf = (name) => name.split('/').pop();
 
 test('Wallet home: top up, withdraw, transfer, and read the notices and the month', async () => {
   const [me, friend] = [await customer('Lin'), await customer(MARKUP)];
-  await onPhone(await signedIn(me), { refusals: [/\/authorizations$/, /:pay$/] }, async (phone) => {
+  await onPhone(await signedIn(me), { refusals: [/\/authorizations$/] }, async (phone) => {
     await phone.sees('¥10,000.00');
     await phone.tap('Top up');
     await phone.fill({ Amount: '1.005' });
@@ -40,10 +40,8 @@ test('Wallet home: top up, withdraw, transfer, and read the notices and the mont
     await phone.tap('Continue');
     await phone.fill({ Amount: '20000' });
     await phone.tap('Continue');
-    await phone.type(/¥20,000\.00/);
-    await phone.submit();
-    await phone.sees('Only ¥10,299.80 is available', phone.sheet);
-    await phone.control('Back', phone.sheet).click();
+    await phone.sees('Only ¥10,299.80 is available');
+    assert.equal(await phone.sheet.count(), 0);
     await phone.fill({ Amount: '99.80' });
     await phone.audit('pay');
     await phone.tap('Continue');
@@ -58,12 +56,18 @@ test('Wallet home: top up, withdraw, transfer, and read the notices and the mont
     await phone.audit('notices');
     await phone.tap('Your withdrawal arrived');
     await phone.sees('With the bank');
+    await phone.sees('Salary (0005)');
     await phone.audit('progress');
     await phone.tap('Back');
-    await phone.sees(/Out\s*¥300\.00/);
+    await phone.sees(/Spending\s*¥99\.80\s*Income\s*¥0\.00/);
+    await phone.sees(/Other money in.*¥10,500\.00\s*Other money out.*¥200\.20/);
     await phone.page.getByRole('img', { name: 'Spending by day' }).waitFor();
     await phone.audit('bills');
-    await phone.tap('Previous month');
+    await phone.tap(MARKUP);
+    await phone.sees(idOf((await api(`${me}/postings`)).data[0].transfer));
+    await phone.sees(idOf(friend));
+    await phone.audit('posting');
+    await phone.tap('Back', 'Previous month');
     await phone.sees('Nothing in this month.');
 
     await phone.tap('Home', '中文');

@@ -3,20 +3,14 @@ import { test } from 'node:test';
 import { MARKUP } from '../support/browser.js';
 import { fen } from '../support/demo.js';
 import { onPhone, signedIn } from '../support/phone.js';
-import { api, balanceOf, customer, merchant } from '../support/secure.js';
+import { api, balanceOf, customer, dateIn, service } from '../support/secure.js';
 
-async function service(title, mode) {
-  const { resource } = await api('services', { merchant_account: await merchant(title), code: 's', mode, threshold: 500, risk_cap: fen(9900) });
-  await api(`${resource}:waive`, { to: 'live' });
-  return resource;
-}
-
-test('Wallet Pay Score: open it, confirm and pay orders, and appeal', async () => {
+test('Wallet Pay Score: open it, confirm and pay orders, appeal, and authorize a service', async () => {
   const me = await customer('Zhou');
   const order = async (body) => (await api('service-orders', { out_order_no: 'R-1', risk_fund: fen(9900), ...body })).resource;
   const rental = await order({ service: await service('Power banks', 'deposit_free'), description: MARKUP });
   const coat = await order({ service: await service('Boutique', 'use_first'), pay_later: true });
-  await onPhone(await signedIn(me, '/score'), { refusals: [/\/score$/] }, async (phone) => {
+  await onPhone(await signedIn(me, '/score'), { refusals: [/\/score$/, /:authorize$/] }, async (phone) => {
     await phone.fill({ 'Date of birth': '1990-05-17' });
     await phone.audit('open-score');
     await phone.tap('Open my Pay Score');
@@ -35,6 +29,8 @@ test('Wallet Pay Score: open it, confirm and pay orders, and appeal', async () =
     await phone.tap('Confirm the order');
     await phone.approve(/To Boutique/);
     await api(`${coat}:complete`, { items: [{ name: 'Scarf', amount_minor: 3900 }], total_minor: 3900 });
+    await phone.sees(new RegExp(`${await dateIn(7)} 00:00\\s*Until then, you can ask the merchant for a return`));
+    await phone.audit('pay-later-order');
     await phone.tap('Pay now');
     await phone.approve(/¥39\.00 To Boutique .* From Balance Fee Free/);
     await phone.sees('Finished');
@@ -51,5 +47,12 @@ test('Wallet Pay Score: open it, confirm and pay orders, and appeal', async () =
     await phone.tap('Submit the appeal');
     await phone.sees('Appeal: Submitted');
     assert.equal((await api(`${me}/score`)).incidents[0].appeal.statement, 'I returned it on time.');
+
+    await phone.tap('Power banks', 'Authorize this service');
+    await phone.fill({ 'At most each day': '150' });
+    await phone.audit('authorize');
+    await phone.tap('Authorize');
+    await phone.losingAnswer(/:authorize$/, () => phone.approve(/To Power banks .* Each day ¥150\.00 Valid for 90 days/));
+    await phone.sees('Pay Score service · ¥150.00 a day');
   });
 });

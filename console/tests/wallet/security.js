@@ -60,7 +60,7 @@ test('Wallet security: limits, mandates, devices, freezing and the password', as
 });
 
 test('Wallet security: a new wallet is sent to set a password before the keypad', async () => {
-  const [{ resource: me }, { resource: friend }] = [await api('accounts', { currency_code: 'CNY' }), await api('accounts', { currency_code: 'CNY' })];
+  const [{ resource: me }, { resource: friend }] = [await api('accounts', { currency_code: 'CNY', opening_balance: fen(100) }), await api('accounts', { currency_code: 'CNY' })];
   await api(`${me}:protect`, {});
   await onPhone(await signedIn(me, friend.replace('accounts', '/pay')), {}, async (phone) => {
     await phone.fill({ Amount: '1' });

@@ -3,7 +3,7 @@
 import type * as shared from '../../src/api/resources';
 import type { Money } from '../../src/api/resources';
 
-export type { Account, CardBill, Clock, Envelope, Incident, Money, Page, Schedule, ScoreChange } from '../../src/api/resources';
+export type { Account, CardBill, Clock, Closure, Envelope, Incident, Money, Page, Period, Schedule, ScoreChange } from '../../src/api/resources';
 
 export interface Settings { sign_in_url: string | null; banks?: string[] }
 export interface Credential { name: string; account: string; label: string; create_time: string; expire_time?: string }
@@ -17,31 +17,43 @@ export interface Posted {
   resource?: string; repayment?: Repayment; credit_activity?: CreditActivity; credit_application?: CreditApplication;
   service_order?: ServiceOrder;
 }
-export interface Posting extends shared.Posting { repayment_kind?: string }
-export interface Notice { id: string; type: string; subject: string; time: string; data: { amount?: Money } }
+export interface Posting extends shared.Posting { leg: number; repayment_kind?: string }
+export interface Notice { id: string; type: string; subject: string; time: string; data: { amount?: Money; due_date?: string } }
+export interface Offer { name: string; sender_account: string; receiver_account: string; amount: Money; state: string; expire_time: string }
 
-export interface Card extends shared.Card { is_others: boolean; autopay?: { day: number; part: string; amount?: Money; next_time: string } }
+export interface PlanEntry { due_time: string; amount: Money; state: string }
+export interface Card extends shared.Card {
+  is_others: boolean; remind_days: number; autopay?: { day: number; part: string; amount?: Money; next_time: string; last_end: string };
+  plan?: { entries: PlanEntry[]; from_card?: string };
+}
 export interface CardFee { fee: Money; free_quota: Money; free_left: Money }
-export interface Repayment extends shared.Repayment { payee?: string; from_card?: string; pay_time?: string; value_date?: string }
+export interface Repayment extends shared.Repayment { payee?: string; from_card?: string; pay_time?: string; value_date?: string; manual_time?: string }
 export interface Customer { cards: Card[]; card_verification?: { card: string; last_four: string } }
 
+export interface CreditRates {
+  annual_interest_ppm: number; daily_interest_ppm: number; daily_penalty_ppm: number; late_fee_ppm: number; late_fee_min?: Money; cost_cap_ppm: number;
+  instalment_fees: { periods: number; fee_ppm: number }[];
+}
 export interface CreditLine extends shared.CreditLine {
-  autopay: string; autopay_card?: string; rates: { annual_interest_ppm: number; instalment_fees: { periods: number }[] };
+  autopay: string; autopay_card?: string; rates: CreditRates; date: string; days_past_due: number; written_off: Money; pending: CreditActivity[];
+  disputed?: Money; disputes?: { purchase: string; amount: Money; decide_date: string }[]; restructuring_request?: { periods: number; decide_date: string };
 }
 export interface CreditBill extends shared.CreditBill { bill_date?: string }
 export interface CreditBillPart { kind: string; plan?: number; amount: Money }
-export interface CreditActivity extends shared.CreditActivity { name: string; kind: string; state: string; date: string; payee?: string; repayment?: string }
+export interface CreditActivity extends shared.CreditActivity { name: string; kind: string; state: string; date: string; payee?: string; repayment?: string; plan?: number }
+export interface CreditCase { date: string; kind: string; amount?: Money; reason?: string; purchase?: string; daily_interest_ppm?: number; bill_day?: number }
+export interface CreditMark { date: string; kind: string; amount?: Money; corrected_amount?: Money; days_past_due?: number; is_withdrawn: boolean; reason?: string }
 export interface CreditQuote { price: Money; receipt?: { interest: Money; fees: Money }; schedule?: shared.Schedule; withdrawal_fee?: Money }
-export interface CreditPlan { name: string; schedule: shared.Schedule; unbilled_periods: shared.Period[] }
+export interface CreditPlan { name: string; state: string; schedule: shared.Schedule; unbilled_periods: shared.Period[] }
 export interface CreditApplication { name: string; product: string; state: string; reasons: string[]; limit?: Money }
 
 export interface Score extends shared.Score { evidence: Record<'payments' | 'on_time' | 'defaults' | 'complaints', number> }
 export interface ServiceOrder extends shared.ServiceOrder {
   description?: string; risk_fund_kind: string; items: { name: string; amount_minor: bigint }[]; discounts: { name: string; amount_minor: bigint }[];
-  collection?: { in_progress: boolean };
+  pay_later: boolean; collection?: { in_progress: boolean; due_time: string; attempts: number; next_attempt_time?: string; overdue_day: number };
 }
 
-export interface Summary { lines: { side: string; amount: Money; repayment_kind?: string }[]; credit?: { kind: string; amount: Money }[] }
+export interface Summary { credit?: { kind: string; amount: Money }[] }
 export interface Limit { name: string; max: Money; left: Money }
 export interface StandingAuthorization { name: string; scope: string; payee?: string; payment_max?: Money; day_max?: Money; credit_line?: string }
 export interface Security {

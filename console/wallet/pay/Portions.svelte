@@ -5,9 +5,9 @@
   import { word } from '../text/words';
   import Amount from '../ui/Amount.svelte';
 
-  let { full, minimum, typed = $bindable() }: { full?: Money; minimum?: Money; typed: string } = $props();
-  const distinct = $derived(minimum?.amount === full?.amount ? { full } : { full, minimum });
-  const portions = $derived(Object.entries(distinct).flatMap(([portion, amount]) => (amount?.amount ? [{ portion, amount }] : [])));
+  let { overdue, full, minimum, typed = $bindable() }: { overdue?: Money; full?: Money; minimum?: Money; typed: string } = $props();
+  const all = $derived(Object.entries({ overdue, full, minimum }).flatMap(([portion, amount]) => (amount?.amount ? [{ portion, amount }] : [])));
+  const portions = $derived(all.filter((each) => each === all.find(({ amount }) => amount.amount === each.amount.amount)));
 </script>
 
 <Amount bind:value={typed} />

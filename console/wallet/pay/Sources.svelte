@@ -4,6 +4,7 @@
   import { t } from '../../src/state/preferences.svelte';
   import { query } from '../../src/state/query.svelte';
   import { money } from '../../src/text/money';
+  import { lends } from '../api/lines';
   import type { Account, CreditLine, Customer, Page } from '../api/resources';
   import { session } from '../state/session.svelte';
   import Choices from '../ui/Choices.svelte';
@@ -14,11 +15,11 @@
 
   const account = query<Account>(() => (hasBalance ? session.account : ''));
   const customer = query<Customer>(() => `${session.account}/customer`);
-  const lines = query<Page<CreditLine>>(() => (hasCredit ? `credit-lines?account=${session.account}&state=active` : ''));
+  const lines = query<Page<CreditLine>>(() => (hasCredit ? `credit-lines?account=${session.account}` : ''));
   const sources: Source[] = $derived([
     ...(hasBalance ? [{}] : []),
     ...(customer.data?.cards ?? []).filter((card) => !card.is_others && card.name !== except).map((card) => ({ card })),
-    ...(lines.data?.data ?? []).filter((line) => idOf(line.name) !== 'cash-loan').map((line) => ({ line })),
+    ...(lines.data?.data ?? []).filter((line, _, all) => lends(line, all) && idOf(line.name) !== 'cash-loan').map((line) => ({ line })),
   ]);
   const keyOf = (each?: Source) => (each?.card ?? each?.line)?.name ?? '';
   $effect(() => void (source ??= sources[0]));

@@ -40,8 +40,8 @@ export function instalments({ periods, total_cost, apr_simple_percent }: Schedul
   ];
 }
 
-export const quote = (line: string, operation: string, amount?: Money, periods = 0) =>
-  get<CreditQuote>(withQuery(`${line}/quote`, { operation, amount_minor: amount?.amount.toString(), currency_code: session.currency, periods: periods || null }));
+export const quote = (line: string, operation: string, amount?: Money, terms: { periods?: number; plan?: string; lower_payment?: boolean } = {}) =>
+  get<CreditQuote>(withQuery(`${line}/quote`, { operation, amount_minor: amount?.amount.toString(), currency_code: session.currency, ...terms }));
 
 /** The fee of a withdrawal, or of a repayment that another card funds. */
 export const cardFee = (kind: 'repayment' | 'withdrawal', amount?: Money) =>

@@ -4,21 +4,28 @@ import { t } from '../../src/state/preferences.svelte';
 import type { Money, Payee } from '../api/resources';
 import { newKey } from '../api/write';
 import { session } from '../state/session.svelte';
+import { Mistake } from '../text/problems';
+import { checkAllowed, checkBalance } from './checks';
 import type { Confirmation, Fact } from './confirmation';
 import { type Source, fee, from, instalments, quote, toPayee } from './facts';
 
 /** `payee` is what the API is sent, and `owner` who gets the money. */
 export async function purchase(payee: string, owner: Payee, amount: Money, source: Source, periods: number): Promise<Confirmation> {
+  if (payee === session.account) throw new Mistake(t('You cannot pay yourself.', '不能向自己付款。'));
   // Paying a printed code creates its charge, so the authorization names the payment's key.
   const key = payee.startsWith('paycore:accounts/') ? newKey() : undefined;
   const common = { title: t('Payment', '付款'), amount, key };
   const facts = [toPayee(owner), from(source)];
   const authorized = { payee, amount, order_key: key };
   const { card, line } = source;
-  if (!line) return { ...common, facts: [...facts, fee(amount)], authorized, path: `${session.account}:pay`, body: { payee, amount, from_card: card?.name } };
+  if (!line) {
+    if (!card) await checkBalance(amount);
+    await checkAllowed(key ? 'printed_code' : 'payment', amount);
+    return { ...common, facts: [...facts, fee(amount)], authorized, path: `${session.account}:pay`, body: { payee, amount, from_card: card?.name } };
+  }
 
   const terms = periods ? { periods } : undefined;
-  const { schedule } = await quote(line.name, 'pay', amount, periods);
+  const { schedule } = await quote(line.name, 'pay', amount, terms);
   const onTime: Fact = [t('Cost', '费用'), t('Free', '免息'), t('If you pay the bill on time', '按时全额还款免息')];
   return {
     ...common,

@@ -41,6 +41,16 @@ const TEXTS: Record<string, [english: string, chinese: string]> = {
   BORROWER_IN_ARREARS: ['Repay your overdue debt first.', '请先还清逾期欠款。'],
   BORROWER_SANCTIONED: ['Credit is paused while your Pay Score is frozen.', '支付分冻结期间不能使用信用额度。'],
   PURCHASE_FROM_SELF: ['Credit cannot pay your own accounts.', '信用额度不能向本人账户付款。'],
+  CREDIT_SUSPENDED: ['Repay your overdue debt first.', '请先还清逾期欠款。'],
+  NO_ELIGIBLE_DEBT: ['You have no debt that this applies to.', '没有可办理此业务的欠款。'],
+  NOT_DISPUTABLE: ['This purchase is refunded, or is older than 180 days.', '该消费已全额退款，或已超过 180 天。'],
+  ALREADY_DISPUTED: ['A purchase can be disputed only once.', '每笔消费只能提出一次争议。'],
+  TOO_MANY_DISPUTES: ['Wait until the lender has decided one of your disputes.', '处理中的争议过多，请等待授信方处理。'],
+  RESTRUCTURING_REQUESTED: ['The lender has yet to answer your last request.', '上一次申请仍在等待答复。'],
+  OFFER_ENDED: ['This transfer was already accepted or returned.', '该转账已被接收或退回。'],
+  PLAN_TIME_OUT_OF_RANGE: ['Choose a date within the next 400 days.', '请选择未来 400 天内的日期。'],
+  NO_CLOSURE_NOTICE: ['The notice is no longer in force.', '注销通知已失效。'],
+  ALREADY_OBJECTED: ['You have already objected to this notice.', '你已对此通知提出过异议。'],
   RISK_CHALLENGED: ['This needs a further check. Contact customer support.', '此操作需要进一步验证，请联系客服。'],
 };
 

@@ -5,11 +5,14 @@ import { t } from '../../src/state/preferences.svelte';
 import { label } from '../../src/text/labels';
 import type { Card } from '../api/resources';
 
-const WORDS: Record<string, [english: string, chinese: string]> = {
+export type Words = Record<string, [english: string, chinese: string]>;
+
+const WORDS: Words = {
   // Credit products and activities.
   'pay-later': ['Pay Later', '先用后付'], 'cash-loan': ['Cash Loan', '现金借款'],
-  purchase: ['Purchase', '消费'], draw: ['Borrowed', '借款'], cancellation: ['Loan returned', '撤销借款'], conversion: ['Instalments', '转分期'],
+  purchase: ['Purchase', '消费'], draw: ['Loan', '借款'], cancellation: ['Loan returned', '撤销借款'], conversion: ['Instalments', '转分期'],
   correction: ['Correction', '调整'], failed: ['Failed', '失败'], bounced: ['Bounced', '已退票'], disputed: ['Disputed', '争议中'],
+  merged: ['Moved to another bill', '已并入其他账单'], converted: ['Turned into instalments', '已转分期'], settled: ['Paid late', '逾期后已还清'],
   // Applications.
   assessing: ['Being assessed', '评估中'], referred: ['Under review', '人工审核中'], granted: ['Approved', '已通过'], refused: ['Declined', '未通过'],
   identity_not_verified: ['Your identity is not verified', '尚未完成实名认证'], under_age: ['You are too young', '年龄不符合要求'],
@@ -31,6 +34,7 @@ const WORDS: Record<string, [english: string, chinese: string]> = {
   charge: ['Payment', '付款'], envelope: ['Red envelope', '红包'], opening: ['Opening balance', '期初余额'], top_up: ['Top-up', '充值'],
   closure: ['Wallet closed', '注销钱包'], from_card: ['From card', '银行卡转入'], to_card: ['To card', '退回银行卡'],
   from_credit: ['From credit', '信用账户转入'], credit_repayment: ['Credit repayment', '信用还款'],
+  offer: ['Transfer to accept', '需确认的转账'], post: ['Held payment', '预授权完成'], transaction: ['Transfer', '转账'], unclaimed: ['Delayed payment', '延迟入账'],
   // Limits.
   own_day: ['Your own daily limit', '自设每日限额'], class_ever: ['Payments in total', '累计支付'], class_year: ['Payments this year', '本年支付'],
   top_up_ever: ['Top-ups in total', '累计充值'], top_up_year: ['Top-ups this year', '本年充值'], card_day: ['To cards today', '今日还款与提现'],
@@ -45,12 +49,21 @@ const WORDS: Record<string, [english: string, chinese: string]> = {
   charges: ['collections are not settled', '有收款未结算'], repayments: ['a bank has yet to answer', '有银行交易在处理中'],
   offers: ['transfers await your answer', '有转账待接收'], sent: ['red envelopes or transfers are still open', '有红包或转账未结束'],
   debt: ['credit is not repaid', '信用欠款未还清'], service_orders: ['Pay Score orders are open', '有支付分订单未完结'],
+  court_order: ['a court has frozen it', '已被司法冻结'],
 };
 
 export const word = (value: string) => (WORDS[value] ? t(...WORDS[value]) : label(value));
 
+/** For an enum whose values mean something else in another. */
+export const wordIn = (words: Words, value: string) => (words[value] ? t(...words[value]) : word(value));
+
 export const cardName = (card: Card) => `${card.label || word(card.brand)} (${card.last_four})`;
 
 export const productName = (line: string) => word(idOf(line));
+
+export const days = (count: number) => t(count === 1 ? '1 day' : `${count} days`, `${count} 天`);
+
+/** A daily rate needs all its decimals. */
+export const dailyRate = (ppm: number) => t(`${ppm / 10_000}% a day`, `日利率 ${ppm / 10_000}%`);
 
 export const percent = (ppm: number) => `${(ppm / 10_000).toFixed(2)}%`;

@@ -1,5 +1,5 @@
 <script lang="ts" generics="T extends string | number">
-  interface Props { title: string; choices: { value: T; title: string; note?: string; end?: string }[]; value: T }
+  interface Props { title: string; choices: { value: T; title: string; note?: string }[]; value: T }
   let { title, choices, value = $bindable() }: Props = $props();
   const name = $props.id();
 </script>
@@ -10,7 +10,6 @@
     {#each choices as choice (choice.value)}
       <label class="row">
         <span class="grow">{choice.title}{#if choice.note}<small>{choice.note}</small>{/if}</span>
-        {#if choice.end}<small class="end">{choice.end}</small>{/if}
         <input type="radio" {name} checked={choice.value === value} onchange={() => (value = choice.value)} />
       </label>
     {/each}

@@ -22,6 +22,7 @@
     close: 'M6 6l12 12M18 6L6 18',
     check: 'M5 12.5l4.5 4.5L19 7.5',
     alert: 'M12 6v8M12 18v0',
+    clock: 'M12 3a9 9 0 1 0 0 18 9 9 0 0 0 0-18zM12 7v5l3 2',
     erase: 'M9 5h12v14H9l-6-7zM12 9.5l5 5M17 9.5l-5 5',
   };
   export type IconName = keyof typeof PATHS;

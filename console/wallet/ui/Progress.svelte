@@ -1,5 +1,6 @@
 <!-- The stages that a payment to or from a card has reached. -->
 <script lang="ts">
+  import { t } from '../../src/state/preferences.svelte';
   import { time } from '../../src/text/time';
   import type { Repayment } from '../api/resources';
   import { word } from '../text/words';
@@ -9,7 +10,7 @@
 
 <ol>
   {#each stages as { stage, reach_time }, index (index)}
-    <li><span class="grow">{word(stage)}</span><small>{time(reach_time).slice(5)}</small></li>
+    <li class={{ failed: ['refunded', 'not_funded'].includes(stage) }}><span class="grow">{stage === 'refunded' ? t('Declined', '被拒绝') : word(stage)}</span><small>{time(reach_time).slice(5)}</small></li>
   {/each}
 </ol>
 
@@ -19,4 +20,5 @@
   li::before, li + li::after { content: ''; position: absolute; background: var(--jade); }
   li::before { left: 0; width: 10px; height: 10px; border-radius: 50%; }
   li + li::after { left: 4px; bottom: 50%; width: 2px; height: 2rem; }
+  .failed { --jade: var(--red); }
 </style>

@@ -11,13 +11,15 @@
     note?: string;
     end?: string;
     isIncome?: boolean;
+    /** The amount did not move, or no longer counts. */
+    isVoid?: boolean;
     icon?: IconName;
     href?: string;
     /** For long lists: no arrow, and texts are cut to one line. */
     isDense?: boolean;
     children?: Snippet;
   }
-  let { title, payee, note, end, isIncome, icon, href, isDense, children }: Props = $props();
+  let { title, payee, note, end, isIncome, isVoid, icon, href, isDense, children }: Props = $props();
 </script>
 
 <svelte:element this={href ? 'a' : 'div'} class="row" href={href && `#${href}`}>
@@ -26,13 +28,14 @@
     {#if payee}<Name of={payee} />{:else}{title}{/if}
     {#if note}<small>{note}</small>{/if}
   </span>
-  {#if end}<span class={['end', isIncome && 'income']}>{end}</span>{/if}
+  {#if end && isVoid}<s class="end">{end}</s>{:else if end}<span class={['end', isIncome && 'income']}>{end}</span>{/if}
   {@render children?.()}
   {#if href && !isDense}<span class="arrow"><Icon name="next" /></span>{/if}
 </svelte:element>
 
 <style>
   .dense, .dense small { overflow: hidden; text-overflow: ellipsis; white-space: nowrap; }
+  s.end { color: var(--muted); font-weight: 400; }
   .income { color: var(--jade); }
   .arrow { --icon: 1rem; display: flex; margin-left: -0.3rem; color: var(--muted); }
 </style>

@@ -1,11 +1,12 @@
 <script lang="ts">
   import Icon from './Icon.svelte';
 
-  let { tone, title, text }: { tone: 'good' | 'bad' | 'warn' | 'busy'; title: string; text?: string } = $props();
+  let { tone, title, text }: { tone: 'good' | 'bad' | 'warn' | 'wait' | 'busy'; title: string; text?: string } = $props();
+  const ICONS = { good: 'check', bad: 'close', warn: 'alert', wait: 'clock' } as const;
 </script>
 
 <div>
-  <span class={tone}>{#if tone !== 'busy'}<Icon name={tone === 'good' ? 'check' : tone === 'bad' ? 'close' : 'alert'} />{/if}</span>
+  <span class={tone}>{#if tone !== 'busy'}<Icon name={ICONS[tone]} />{/if}</span>
   <h2>{title}</h2>
   {#if text}<p class="note">{text}</p>{/if}
 </div>
@@ -17,6 +18,7 @@
   .good { background: var(--jade); }
   .bad { background: var(--red); }
   .warn { background: var(--amber); }
+  .wait { background: var(--warn-wash); color: var(--amber); }
   .busy { border: 4px solid var(--good-wash); border-top-color: var(--jade); animation: spin 0.9s linear infinite; }
   @keyframes spin { to { rotate: 1turn; } }
 </style>

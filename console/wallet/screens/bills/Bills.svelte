@@ -13,7 +13,7 @@
   import Row from '../../ui/Row.svelte';
   import Screen from '../../ui/Screen.svelte';
   import PostingRow from './PostingRow.svelte';
-  import { isPassing } from './passing';
+  import { isOwnMoney, isPassing } from './postings';
 
   const [PAGES_MAX, ROWS] = [3, 25];
   const clock = query<Clock>(() => 'clock');
@@ -34,6 +34,7 @@
   );
 
   const total = (all: { amount: Money }[]) => sum(all.map(({ amount }) => amount), session.currency);
+  const onSide = (all: Posting[], wanted: string) => all.filter(({ side }) => side === wanted);
   const onCredit = ({ credit = [] }: Summary, wanted: string) => total(credit.filter(({ kind }) => kind === wanted));
   const short = (value: number) => value.toLocaleString('en-US', { notation: 'compact' });
 
@@ -50,22 +51,29 @@
   {/snippet}
   <Loaded query={bill}>
     {#snippet children({ days, summary, postings })}
-      {const lines = $derived(summary.lines.filter((line) => !isPassing(line)))}
-      {const debits = $derived(postings.rows.filter((posting) => posting.side === 'debit' && !isPassing(posting)))}
+      {const counted = $derived(postings.rows.filter((posting) => !isOwnMoney(posting)))}
+      {const moved = $derived(postings.rows.filter((posting) => isOwnMoney(posting) && !isPassing(posting)))}
+      {const debits = $derived(onSide(counted, 'debit'))}
       {const spent = $derived(days.map((day) => total(debits.filter(({ post_time }) => date(post_time) === day))))}
       {const bought = $derived(onCredit(summary, 'purchase'))}
       {const refunded = $derived(onCredit(summary, 'refund'))}
       <div class="card stack">
         <div class="totals">
-          <p><small>{t('Out', '支出')}</small>{money(total(lines.filter(({ side }) => side === 'debit')))}</p>
-          <p class="in"><small>{t('In', '收入')}</small>{money(total(lines.filter(({ side }) => side === 'credit')))}</p>
+          <p><small>{t('Spending', '支出')}</small>{money(total(debits))}</p>
+          <p class="in"><small>{t('Income', '收入')}</small>{money(total(onSide(counted, 'credit')))}</p>
         </div>
         <Chart
           title={t('Spending by day', '每日支出')} shape="bars" height={130} format={short} series={[spent.map((amount) => Number(decimal(amount)))]}
           ticks={[days[0], days[14], days.at(-1)].map((day) => day?.slice(5) ?? '')} captions={spent.map((amount, day) => `${days[day]} ${money(amount)}`)}
         />
       </div>
-      {#if postings.isCut}<p class="warning">{t('The chart and the list have only the latest 3,000 lines.', '图表和列表仅含最近 3,000 笔。')}</p>{/if}
+      {#if postings.isCut}<p class="warning">{t('The totals, the chart and the list have only the latest 3,000 lines.', '合计、图表和列表仅含最近 3,000 笔。')}</p>{/if}
+      {#if moved.length}
+        <div class="list">
+          <Row title={t('Other money in', '其他转入')} note={t('Such as top-ups and loans', '充值、借款等，不计收入')} end={money(total(onSide(moved, 'credit')))} />
+          <Row title={t('Other money out', '其他转出')} note={t('Withdrawals, repayments', '提现、还款，不计支出')} end={money(total(onSide(moved, 'debit')))} />
+        </div>
+      {/if}
       {#if bought.amount || refunded.amount}
         <div class="list">
           <Row

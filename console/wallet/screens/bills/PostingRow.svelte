@@ -6,7 +6,7 @@
   import { word } from '../../text/words';
   import type { IconName } from '../../ui/Icon.svelte';
   import Row from '../../ui/Row.svelte';
-  import { isPassing } from './passing';
+  import { isOwnMoney, kindOf, otherOf, payeeOf, postingId } from './postings';
 
   let { posting }: { posting: Posting } = $props();
 
@@ -14,24 +14,16 @@
     envelope: 'envelope', charge: 'shop', payment: 'shop', repayment: 'card', top_up: 'in', withdrawal: 'out', service_order: 'score',
     from_card: 'card', to_card: 'card', from_credit: 'credit', credit_repayment: 'credit',
   };
-  const SCREENS: Record<string, string> = { envelopes: 'envelope', repayments: 'repayment', 'service-orders': 'order', 'credit-lines': 'line' };
-  /** The kinds whose other side is a person or a merchant. */
-  const NAMED = ['transfer', 'post', 'reversal', 'return', 'charge'];
+  const SCREENS: Record<string, string> = { envelopes: 'envelope', repayments: 'repayment', 'service-orders': 'order', offers: 'offer' };
 
   const isCredited = $derived(posting.side === 'credit');
-  const kind = $derived.by(() => {
-    if (isPassing(posting)) return isCredited ? 'from_card' : 'to_card';
-    if (posting.exact_kind === 'credit') return isCredited ? 'from_credit' : 'credit_repayment';
-    return posting.exact_kind ?? (posting.kind === 'refund' ? 'refund' : (posting.repayment_kind ?? posting.kind));
-  });
-  const other = $derived(posting.counter_resource ?? posting.counter_account);
-  const payee = $derived(NAMED.includes(kind) || other.startsWith('charges/') ? other : undefined);
+  const [kind, other, payee] = $derived([kindOf(posting), otherOf(posting), payeeOf(posting)]);
   const screen = $derived(SCREENS[other.split('/').at(-2) ?? '']);
-  const isIncome = $derived(isCredited && !isPassing(posting));
+  const isIncome = $derived(isCredited && !isOwnMoney(posting));
   const note = $derived([time(posting.post_time).slice(5, 16), payee && (kind === 'refund' || !posting.memo) && word(kind), posting.memo].filter(Boolean).join(' · '));
 </script>
 
 <Row
   icon={ICONS[kind] ?? 'transfer'} title={word(kind)} {payee} {note} end="{isCredited ? '+' : '−'}{money(posting.amount)}" {isIncome}
-  href={screen && `/${screen}/${idOf(other)}`} isDense
+  href={screen ? `/${screen}/${idOf(other)}` : `/posting/${postingId(posting)}`} isDense
 />

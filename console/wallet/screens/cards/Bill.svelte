@@ -12,7 +12,7 @@
   const cost = new Query(() => String(bill.amount.amount), () => cardFee('repayment', bill.amount.amount ? bill.amount : undefined));
 
   function costs({ fee, free_quota, free_left }: CardFee): Fact[] {
-    const charged: Fact = [t('Fee', '手续费'), t('Free from your balance', '余额还款免费'), t(`${money(fee)} from another card`, `银行卡还款 ${money(fee)}`)];
+    const charged: Fact = [t('Fee', '手续费'), t('Free from your balance', '余额还款免费'), bill.amount.amount ? t(`${money(fee)} from another card`, `银行卡还款 ${money(fee)}`) : undefined];
     const quota: Fact = [t('Free quota', '免费额度'), t(`${money(free_left)} left`, `剩余 ${money(free_left)}`), t(`of ${money(free_quota)} a month from cards`, `银行卡还款每月 ${money(free_quota)}`)];
     return free_quota.amount ? [charged, quota] : [charged];
   }

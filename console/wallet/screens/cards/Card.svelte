@@ -8,7 +8,7 @@
   import { write } from '../../api/write';
   import { replace } from '../../state/route.svelte';
   import { session } from '../../state/session.svelte';
-  import { word } from '../../text/words';
+  import { days, word } from '../../text/words';
   import Form from '../../ui/Form.svelte';
   import Loaded from '../../ui/Loaded.svelte';
   import Row from '../../ui/Row.svelte';
@@ -18,6 +18,7 @@
 
   let { id }: { id: string } = $props();
   const [PAGES_MAX, SHOWN_MAX] = [20, 10];
+  const REMIND_DAYS = 3;
   const name = $derived(`${session.account}/cards/${id}`);
   const card = query<Card>(() => name);
   const bill = query<CardBill>(() => `${name}/bill`);
@@ -35,13 +36,26 @@
 <Screen title={t('Card', '银行卡')} back="/cards">
   <Loaded query={card}>
     {#snippet children(current)}
-      {const { autopay } = $derived(current)}
+      {const { autopay, remind_days, plan } = $derived(current)}
+      {const planned = $derived(plan?.entries.find(({ state }) => state === 'scheduled'))}
       <Face card={current} />
       <section class="card stack" aria-label={t('Bill', '账单')}>
         <Loaded query={bill}>{#snippet children(due)}<Bill bill={due} />{/snippet}</Loaded>
         <a class="button primary" href="#/repay-card/{id}">{t('Repay', '立即还款')}</a>
       </section>
+      {#if autopay?.last_end === 'missed'}<p class="warning">{t('The last autopay failed.', '上一次自动还款失败。')}</p>{/if}
       <div class="list">
+        {#if remind_days}
+          <Row title={t('Reminder', '还款提醒')} note={t(`${days(remind_days)} before a bill is due`, `还款日前 ${days(remind_days)}`)} href="/reminder/{id}" />
+        {:else}
+          <Row title={t('Reminder', '还款提醒')} note={word('off')}>
+            <Form verb={t('Remind me', '提醒我')} look="small" run={() => write(`${name}:remind`, { remind_days: REMIND_DAYS })} />
+          </Row>
+        {/if}
+        <Row
+          title={t('Planned repayments', '预约还款')} href="/card-plan/{id}"
+          note={planned ? `${money(planned.amount)} · ${date(planned.due_time)}` : t('None to come', '暂无预约')}
+        />
         <Row
           title={t('Autopay', '自动还款')} href="/autopay/{id}"
           note={autopay ? `${word(autopay.part)} · ${t('next on', '下次')} ${date(autopay.next_time)}` : t('Off', '未开启')}
@@ -51,8 +65,8 @@
         <h2 class="heading">{t('History', '交易记录')}</h2>
         <div class="list">
           {#each history.data.rows.slice(-SHOWN_MAX).reverse() as { name: repayment, kind, state, amount, fee, pay_time } (repayment)}
-            {const notes = $derived([pay_time && date(pay_time), word(state), fee.amount && t(`Fee ${money(fee)}`, `手续费 ${money(fee)}`)])}
-            <Row title={word(kind)} note={notes.filter(Boolean).join(' · ')} end={money(amount)} href="/repayment/{idOf(repayment)}" />
+            {const notes = $derived([pay_time && date(pay_time), word(state === 'refunded' ? 'failed' : state), state !== 'refunded' && fee.amount && t(`Fee ${money(fee)}`, `手续费 ${money(fee)}`)])}
+            <Row title={word(kind)} note={notes.filter(Boolean).join(' · ')} end={money(amount)} isVoid={state === 'refunded'} href="/repayment/{idOf(repayment)}" />
           {/each}
         </div>
       {/if}

@@ -5,6 +5,7 @@
   import type { Card, CardBill } from '../../api/resources';
   import Portions from '../../pay/Portions.svelte';
   import Sources from '../../pay/Sources.svelte';
+  import { checkAllowed, checkBalance } from '../../pay/checks';
   import { type Source, amountOf, cardFee, fee, from, to } from '../../pay/facts';
   import { sheet } from '../../pay/sheet.svelte';
   import { session } from '../../state/session.svelte';
@@ -24,6 +25,8 @@
   async function repay(target: Card) {
     const [amount, funding] = [amountOf(typed), source?.card];
     const cost = funding && (await cardFee('repayment', amount)).fee;
+    if (!funding) await checkBalance(amount);
+    await checkAllowed(target.is_others ? 'others_card' : 'own_card', amount);
     const portion = amount.amount === bill.data?.amount.amount ? 'full' : amount.amount === bill.data?.minimum.amount ? 'minimum' : 'free';
     sheet.open({
       title, amount, facts: [to(cardName(target)), from({ card: funding }), fee(amount, cost)],

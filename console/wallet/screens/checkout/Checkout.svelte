@@ -69,12 +69,11 @@
   const awaitsBank = $derived(byCard && !FAILURES.includes(cardPayment.data?.state ?? ''));
 
   function factsOf({ memo, out_trade_no, state, expire_time }: Checkout): Fact[] {
-    const facts: Fact[] = [
+    return [
       [t('For', '商品'), memo ?? ''],
       [t('Order', '商户单号'), out_trade_no ?? ''],
       [t('Pay by', '支付截止'), state === 'unpaid' ? `${time(expire_time).slice(0, 16)} UTC+8` : ''],
     ];
-    return facts.filter(([, value]) => value);
   }
 
   async function pay({ charge, merchant, amount }: Checkout) {

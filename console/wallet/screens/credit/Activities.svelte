@@ -1,24 +1,23 @@
 <script lang="ts">
   import { idOf } from '../../../src/api/http';
-  import { t } from '../../../src/state/preferences.svelte';
   import { money } from '../../../src/text/money';
   import type { CreditActivity } from '../../api/resources';
+  import { FAILURES } from '../../pay/follow';
   import { word } from '../../text/words';
   import Row from '../../ui/Row.svelte';
+  import { activityAmount, activityTitle } from './activity';
 
-  let { activities }: { activities: CreditActivity[] } = $props();
+  let { activities, product }: { activities: CreditActivity[]; product: string } = $props();
   const LOWERS_DEBT = ['repayment', 'refund', 'cancellation', 'correction'];
 </script>
 
 <div class="list">
-  {#each activities as { name, kind, state, date, amount, payee, receipt } (name)}
-    {const isCredit = $derived(LOWERS_DEBT.includes(kind))}
-    {const excess = $derived(kind === 'repayment' ? (receipt?.excess.amount ?? 0n) : 0n)}
-    {const isAutopay = $derived(kind === 'repayment' && idOf(name).startsWith('autopay-'))}
+  {#each activities as activity, index (index)}
+    {const { name, kind, state, date, payee } = $derived(activity)}
+    {const isCredit = $derived(state === 'done' && LOWERS_DEBT.includes(kind))}
     <Row
-      title={isAutopay ? t('Repayment by autopay', '自动还款') : word(kind === 'repayment' ? 'credit_repayment' : kind)}
-      payee={kind === 'purchase' ? payee : undefined} note={state === 'done' ? date : `${date} · ${word(state)}`}
-      end="{isCredit ? '−' : ''}{money({ ...amount, amount: amount.amount - excess })}" isIncome={isCredit}
+      title={activityTitle(activity)} payee={kind === 'purchase' ? payee : undefined} note={state === 'done' ? date : `${date} · ${word(state)}`}
+      end="{isCredit ? '−' : ''}{money(activityAmount(activity))}" isIncome={isCredit} isVoid={FAILURES.includes(state)} href="/activity/{product}.{idOf(name)}"
     />
   {/each}
 </div>

@@ -31,6 +31,7 @@
       <Status tone={isGranted ? 'good' : answer.state === 'refused' ? 'bad' : 'warn'} title={word(answer.state)} text={answer.reasons.map(word).join(t('. ', '；'))} />
       {#if isGranted && answer.limit}<p class="figure center">{money(answer.limit)}</p>{/if}
     </div>
+    {#if isGranted}<a class="button" href="#/rates/{id}">{t('Rates and penalties', '利率与罚息')}</a>{/if}
     <a class="button primary" href={isGranted ? `#/line/${id}` : '#/credit'}>{t('Done', '完成')}</a>
   {:else}
     <Form verb={t('Apply', '提交申请')} {run}>

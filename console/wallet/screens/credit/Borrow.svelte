@@ -24,7 +24,7 @@
 
   async function borrow(line: CreditLine) {
     const [amount, card, terms] = [amountOf(typed), target?.card, periods ? { periods } : undefined];
-    const { schedule } = await quote(line.name, 'draw', amount, terms?.periods);
+    const { schedule } = await quote(line.name, 'draw', amount, terms);
     const rate = percent(line.rates.annual_interest_ppm);
     const daily: Fact = [t('Cost', '利息'), t(`${rate} a year`, `年化 ${rate}（单利）`), t('By the day, until you repay', '按日计息，直至还清')];
     sheet.open({
@@ -39,7 +39,7 @@
   <Loaded query={credit}>
     {#snippet children(line)}
       <Form look="primary pinned" verb={t('Continue', '下一步')} run={() => borrow(line)}>
-        <Amount bind:value={typed} note={t(`You can borrow up to ${money(line.available)}.`, `最多可借 ${money(line.available)}`)} />
+        <Amount bind:value={typed} note={line.state !== 'active' ? t('You cannot borrow now.', '当前不能借款。') : t(`You can borrow up to ${money(line.available)}.`, `最多可借 ${money(line.available)}`)} />
         <Plans {line} operation="draw" amount={readAmount(typed)} bind:periods />
         <Sources bind:source={target} title={t('Pay out to', '收款方式')} />
       </Form>

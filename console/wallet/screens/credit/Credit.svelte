@@ -2,13 +2,13 @@
   import { idOf } from '../../../src/api/http';
   import { t } from '../../../src/state/preferences.svelte';
   import { query } from '../../../src/state/query.svelte';
-  import { money } from '../../../src/text/money';
   import type { CreditApplication, CreditLine, Page } from '../../api/resources';
   import { session } from '../../state/session.svelte';
   import { word } from '../../text/words';
   import Loaded from '../../ui/Loaded.svelte';
   import Row from '../../ui/Row.svelte';
   import Screen from '../../ui/Screen.svelte';
+  import Due from './Due.svelte';
   import Limit from './Limit.svelte';
 
   const lines = query<Page<CreditLine>>(() => `credit-lines?account=${session.account}`);
@@ -22,19 +22,17 @@
 <Screen title={t('Credit', '信用')}>
   <Loaded query={lines}>
     {#snippet children({ data })}
-      {const open = $derived(data.filter(({ state }) => state !== 'closed'))}
+      {const open = $derived(data.filter(({ state, owed }) => state !== 'closed' || owed.amount))}
       {#each open as line (line.name)}
-        {const bill = $derived(line.open_bills.at(-1))}
-        <a href="#/line/{idOf(line.name)}"><Limit {line} /></a>
-        {#if bill?.unpaid.amount}
-          <div class="list">
-            <Row icon="bill" title={t('Bill to pay', '待还账单')} note={t(`Due on ${bill.due_date}`, `还款日 ${bill.due_date}`)} end={money(bill.unpaid)} href="/credit-bill/{idOf(line.name)}.{bill.number}" />
-          </div>
-        {/if}
+        <a href="#/line/{idOf(line.name)}"><Limit {line} all={data} /></a>
+        <Due {line} />
       {/each}
       <div class="list">
         {#each Object.entries(products).filter(([product]) => !open.some(({ name }) => idOf(name) === product)) as [product, note] (product)}
           <Row icon="credit" title={t(`Apply for ${word(product)}`, `申请${word(product)}`)} {note} href="/apply/{product}" />
+        {/each}
+        {#each data.filter((line) => !open.includes(line)) as { name } (name)}
+          <Row icon="bill" title={word(idOf(name))} note={t('Closed. See its bills and record.', '已关闭，可查看账单和记录')} href="/line/{idOf(name)}" />
         {/each}
       </div>
     {/snippet}

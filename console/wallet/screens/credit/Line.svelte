@@ -2,6 +2,7 @@
   import { t } from '../../../src/state/preferences.svelte';
   import { Query, query } from '../../../src/state/query.svelte';
   import { money } from '../../../src/text/money';
+  import { lends } from '../../api/lines';
   import type { CreditActivity, CreditBill, CreditLine, Page } from '../../api/resources';
   import { sheet } from '../../pay/sheet.svelte';
   import { session } from '../../state/session.svelte';
@@ -10,6 +11,7 @@
   import Row from '../../ui/Row.svelte';
   import Screen from '../../ui/Screen.svelte';
   import Activities from './Activities.svelte';
+  import Due from './Due.svelte';
   import Limit from './Limit.svelte';
   import PlanRow from './PlanRow.svelte';
   import { withRepayable } from './repayment';
@@ -17,6 +19,7 @@
   let { id }: { id: string } = $props();
   const name = $derived(`${session.account}/credit-lines/${id}`);
   const credit = new Query(() => name, withRepayable);
+  const lines = query<Page<CreditLine>>(() => `credit-lines?account=${session.account}`);
   const bills = query<Page<CreditBill>>(() => `${name}/bills?limit=12`);
   const activities = query<Page<CreditActivity>>(() => `${name}/activities?limit=15`);
 
@@ -35,10 +38,10 @@
 <Screen title={word(id)} back="/credit">
   <Loaded query={credit}>
     {#snippet children(line)}
-      <Limit {line} />
-      {#if line.past_due.amount}<p class="error">{t(`${money(line.past_due)} is overdue. Repay it to use your credit again.`, `已逾期 ${money(line.past_due)}，还清后可恢复使用。`)}</p>{/if}
+      <Limit {line} all={lines.data?.data} />
+      <Due {line} />
       <div class="pair">
-        {#if line.state === 'active'}<a class="button primary" href="#/borrow/{id}">{t('Borrow', '借款')}</a>{/if}
+        {#if lends(line, lines.data?.data)}<a class="button primary" href="#/borrow/{id}">{t('Borrow', '借款')}</a>{/if}
         {#if line.repayable.amount}<a class="button" href="#/repay-line/{id}">{t('Repay', '还款')}</a>{/if}
       </div>
       <div class="list">
@@ -56,18 +59,26 @@
       <h2 class="heading">{t('Bills', '账单')}</h2>
       <div class="list">
         {#each bills.data?.data ?? [] as bill (bill.number)}
-          <Row title={word(bill.state)} note={t(`Due on ${bill.due_date}`, `还款日 ${bill.due_date}`)} end={money(bill.total ?? bill.unpaid)} href="/credit-bill/{id}.{bill.number}" />
+          <Row title={word(bill.state)} note={t(`Issued on ${bill.bill_date}`, `账单日 ${bill.bill_date}`)} end={money(bill.total ?? bill.unpaid)} href="/credit-bill/{id}.{bill.number}" />
         {/each}
-        {#if line.next_bill_date}<Row title={t('Next bill', '下一账单日')} end={line.next_bill_date} />{/if}
+        {#if line.next_bill_date && line.state !== 'closed'}<Row title={t('Next bill', '下一账单日')} end={line.next_bill_date} />{/if}
       </div>
       {#if line.open_plans.length}
         <h2 class="heading">{t('Instalment plans', '分期')}</h2>
-        <div class="list">{#each line.open_plans as number (number)}<PlanRow name="{name}/plans/{number}" />{/each}</div>
+        <div class="list">{#each line.open_plans as number (number)}<PlanRow id="{id}.{number}" />{/each}</div>
       {/if}
-      {#if activities.data?.data.length}
+      {#if line.pending.length || activities.data?.data.length}
         <h2 class="heading">{t('Recent', '最近明细')}</h2>
-        <Activities activities={activities.data.data} />
+        <Activities activities={[...line.pending, ...(activities.data?.data ?? [])]} product={id} />
       {/if}
+      <div class="list">
+        <Row title={t('Rates and penalties', '利率与罚息')} href="/rates/{id}" />
+        <Row title={t('Disputes and decisions', '争议与处理结果')} note={line.disputes?.length ? t('A dispute is open', '有争议处理中') : undefined} href="/decisions/{id}" />
+        <Row title={t('Credit record', '信用记录')} href="/record/{id}" />
+        {#if line.owed.amount > line.written_off.amount}
+          <Row title={t('Trouble repaying?', '还款有困难？')} note={line.restructuring_request && t('Waiting for the lender', '等待授信方答复')} href="/restructure/{id}" />
+        {/if}
+      </div>
       {#if !line.state.startsWith('closed')}<button class="danger" onclick={() => close(line)}>{t('Close this service', '关闭服务')}</button>{/if}
     {/snippet}
   </Loaded>

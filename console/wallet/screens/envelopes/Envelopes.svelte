@@ -7,6 +7,7 @@
   import type { Envelope, Page } from '../../api/resources';
   import { newKey } from '../../api/write';
   import Sources from '../../pay/Sources.svelte';
+  import { checkAllowed, checkBalance } from '../../pay/checks';
   import { type Source, amountOf, fee, from, to } from '../../pay/facts';
   import { sheet } from '../../pay/sheet.svelte';
   import { session } from '../../state/session.svelte';
@@ -25,12 +26,14 @@
   let greeting = $state('');
   let source = $state.raw<Source>();
 
-  function run() {
+  async function run() {
     const [amount, key] = [amountOf(typed), newKey()];
     if (amount.amount < count || amount.amount > SHARE_MAX * BigInt(count)) {
       const [least, most] = [1n, SHARE_MAX].map((minor) => money({ ...amount, amount: minor }));
       throw new Mistake(t(`Each share must be ${least} to ${most}.`, `单个红包须在 ${least} 至 ${most} 之间。`));
     }
+    if (!source?.card) await checkBalance(amount);
+    await checkAllowed('payment', amount);
     sheet.open({
       title: t('Red envelope', '发红包'), amount, key,
       facts: [to(t('Whoever opens the link', '打开链接的人'), t(`Shares: ${count}`, `共 ${count} 个`)), from(source ?? {}), fee(amount)],

@@ -3,19 +3,22 @@
   import { query } from '../../../src/state/query.svelte';
   import { money } from '../../../src/text/money';
   import { displayName } from '../../api/payees';
-  import type { Account, Page, Posting } from '../../api/resources';
+  import type { Account, Closure, Page, Posting } from '../../api/resources';
   import { session } from '../../state/session.svelte';
   import Icon, { type IconName } from '../../ui/Icon.svelte';
   import Language from '../../ui/Language.svelte';
   import Loaded from '../../ui/Loaded.svelte';
   import Screen from '../../ui/Screen.svelte';
   import PostingRow from '../bills/PostingRow.svelte';
+  import ClosureStatus from '../security/ClosureStatus.svelte';
   import NoticeList from './NoticeList.svelte';
 
   const POLL_MS = 5000;
   const account = query<Account>(() => session.account, POLL_MS);
   const postings = query<Page<Posting>>(() => `${session.account}/postings?limit=3`, POLL_MS);
   const isClosed = $derived(account.data?.state === 'closed');
+  // A notice of a forced close always comes with a freeze.
+  const closure = query<Closure>(() => (isClosed || account.data?.freezes.length ? `${session.account}/closure` : ''), POLL_MS);
   let name = $state('');
   void displayName(session.account).then((known) => (name = known));
 
@@ -49,8 +52,11 @@
     {#if !isClosed}<div class="shortcuts">{@render shortcuts(first)}</div>{/if}
   </section>
   {#if !isClosed}<div class="card shortcuts">{@render shortcuts(second)}</div>{/if}
-  {#if isClosed}
-    <p class="card">{t('This wallet is closed.', '钱包已注销。')}</p>
+  {#if closure.data && closure.data.state !== 'open'}
+    <ClosureStatus closure={closure.data} />
+    {#if !isClosed}<a class="button" href="#/closing">{closure.data.notice?.objection ? t('Your objection', '查看异议') : t('Object', '提出异议')}</a>{/if}
+  {:else if isClosed}
+    <div class="card"><Loaded query={closure}>{t('This wallet is closed.', '钱包已注销。')}</Loaded></div>
   {:else if account.data?.freezes.length}
     <p class="warning">{t('Your wallet is frozen, and cannot pay. Contact customer support to unfreeze it.', '钱包已冻结，暂不能付款。如需解冻，请联系客服。')}</p>
   {/if}

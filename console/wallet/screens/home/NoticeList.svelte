@@ -6,7 +6,7 @@
   import { session } from '../../state/session.svelte';
   import Loaded from '../../ui/Loaded.svelte';
   import Row from '../../ui/Row.svelte';
-  import { describeNotice, readEvents } from './notices';
+  import { describeNotice, openOffersFirst, readEvents } from './notices';
 
   let { count }: { count: number } = $props();
   const POLL_MS = 15_000;
@@ -17,8 +17,10 @@
 <Loaded query={events}>
   {#snippet children(data)}
     <div class="list">
-      {#each data.filter(describeNotice).slice(0, count) as notice (notice.id)}
-        <Row {...describeNotice(notice)} note={[time(notice.time).slice(5, 16), notice.data.amount && money(notice.data.amount)].filter(Boolean).join(' · ')} />
+      {#each openOffersFirst(data).filter(describeNotice).slice(0, count) as notice (notice.id)}
+        {const { amount, due_date } = $derived(notice.data)}
+        {const notes = $derived([time(notice.time).slice(5, 16), amount?.amount && money(amount), due_date && t(`due ${due_date}`, `还款日 ${due_date}`)])}
+        <Row {...describeNotice(notice)} note={notes.filter(Boolean).join(' · ')} />
       {:else}
         <p class="empty">{t('No notices.', '暂无消息。')}</p>
       {/each}

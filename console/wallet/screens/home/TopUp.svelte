@@ -1,6 +1,7 @@
 <script lang="ts">
   import { t } from '../../../src/state/preferences.svelte';
   import Sources from '../../pay/Sources.svelte';
+  import { checkAllowed } from '../../pay/checks';
   import { type Source, amountOf, fee, from, to } from '../../pay/facts';
   import { sheet } from '../../pay/sheet.svelte';
   import Amount from '../../ui/Amount.svelte';
@@ -11,9 +12,10 @@
   let source = $state.raw<Source>();
   const title = $derived(t('Top up', '充值'));
 
-  function run() {
+  async function run() {
     const [amount, card] = [amountOf(typed), source?.card];
     if (!card) return;
+    await checkAllowed('top_up', amount);
     sheet.open({
       title, amount, facts: [to(t('Your balance', '我的余额')), from({ card }), fee(amount)],
       authorized: { payee: card.name, amount, kind: 'top_up' }, path: `${card.name}:top-up`, body: { amount }, next: '/',

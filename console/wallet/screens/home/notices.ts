@@ -4,16 +4,27 @@ import { get, idOf } from '../../../src/api/http';
 import { t } from '../../../src/state/preferences.svelte';
 import type { Notice, Page, Posting } from '../../api/resources';
 import type { IconName } from '../../ui/Icon.svelte';
+import { CASES } from '../credit/cases';
 
 /** By the event's type. A route that ends in a slash takes the subject's id. */
 const NOTICES: Record<string, [english: string, chinese: string, icon: IconName, route?: string]> = {
   'account.frozen': ['Your wallet was frozen', '钱包已冻结', 'lock'],
   'account.unfrozen': ['Your wallet was unfrozen', '钱包已解冻', 'lock'],
-  'closure.notified': ['Your wallet is to be closed', '钱包即将被注销', 'lock'],
+  'closure.notified': ['Your wallet is to be closed', '钱包即将被注销', 'lock', '/closing'],
+  'closure.objection_dismissed': ['Your objection was dismissed', '你的异议已被驳回', 'lock', '/closing'],
+  'closure.cancelled': ['The close was called off', '注销已取消', 'lock', '/closing'],
+  'unclaimed.kept': ['Money could not reach your wallet, and was kept for you', '有款项未能入账，已代为保管', 'in'],
+  'unclaimed.paid': ['Money that was kept has arrived', '代为保管的款项已入账', 'in', '/bills'],
+  'offer.paid': ['You were sent a transfer to accept', '收到一笔需确认的转账', 'transfer', '/offer/'],
+  'offer.accepted': ['A transfer was accepted', '转账已被接收', 'transfer', '/offer/'],
+  'offer.returned': ['A transfer was returned', '转账已退还', 'transfer', '/offer/'],
+  'offer.expired': ['A transfer expired and went back', '转账已过期退回', 'transfer', '/offer/'],
   'customer.password_changed': ['Your password was set', '支付密码已设置', 'shield', '/me'],
   'customer.password_locked': ['Your password was locked', '支付密码已锁定', 'shield', '/me'],
   'card.bound': ['A card was added', '已添加银行卡', 'card', '/cards'],
   'card.owes': ['A card bill is due', '信用卡账单待还', 'card', '/card/'],
+  'card.owes_shared': ['Someone else’s card bill is due', '他人共享的信用卡账单待还', 'bell'],
+  'card.plan_missed': ['A planned repayment failed', '预约还款失败', 'card', '/card-plan/'],
   'card.autopay_missed': ['A card’s autopay failed', '信用卡自动还款失败', 'card', '/card/'],
   'repayment.done': ['Your card was repaid', '信用卡还款到账', 'card', '/repayment/'],
   'repayment.refunded': ['A repayment came back', '信用卡还款已退回', 'card', '/repayment/'],
@@ -21,8 +32,10 @@ const NOTICES: Record<string, [english: string, chinese: string, icon: IconName,
   'top_up.done': ['Your top-up arrived', '充值到账', 'in', '/repayment/'],
   'top_up.not_funded': ['A top-up failed', '充值失败', 'in', '/repayment/'],
   'withdrawal.done': ['Your withdrawal arrived', '提现到账', 'out', '/repayment/'],
-  'withdrawal.refunded': ['A withdrawal came back', '提现已退回', 'out', '/repayment/'],
+  'withdrawal.refunded': ['A payout to your card failed', '转出到卡失败', 'out', '/repayment/'],
   'payment.refunded': ['A payment by card failed', '银行卡付款失败', 'card', '/repayment/'],
+  'payment.not_funded': ['Your card was declined', '银行卡扣款失败', 'card', '/repayment/'],
+  'card_refund.refunded': ['A refund did not reach your card', '退款未能退回银行卡', 'card', '/repayment/'],
   'refund.received': ['A merchant refunded you', '收到商户退款', 'shop', '/bills'],
   'card_refund.done': ['A refund reached your card', '退款已退回银行卡', 'card', '/repayment/'],
   'credit_refund.done': ['A merchant refunded to your credit', '商户退款已退回信用账户', 'credit', '/credit'],
@@ -31,6 +44,17 @@ const NOTICES: Record<string, [english: string, chinese: string, icon: IconName,
   'envelope.expired': ['Your envelope expired', '红包过期退款', 'envelope', '/envelope/'],
   'credit_line.opened': ['Your credit is ready', '信用额度已开通', 'credit', '/line/'],
   'credit_line.limit_set': ['Your credit limit changed', '信用额度已调整', 'credit', '/line/'],
+  'credit_line.frozen': ['The lender froze your credit', '信用额度已被冻结', 'credit', '/line/'],
+  'credit_line.reactivated': ['Your credit was restored', '信用额度已恢复', 'credit', '/line/'],
+  'credit_line.accelerated': ['All your instalments fell due', '全部分期已提前到期', 'credit', '/line/'],
+  'credit_line.written_off': ['The lender closed your credit', '授信方已终止信用服务', 'credit', '/line/'],
+  'credit_line.mark_amended': ['Your credit record was amended', '信用记录已更正', 'credit', '/record/'],
+  'credit_conversion.done': ['Debt became an instalment plan', '欠款已转为分期', 'credit', '/line/'],
+  'credit_draw.failed': ['A loan was not paid out', '借款发放失败', 'credit', '/line/'],
+  'credit_repayment.failed': ['A credit repayment failed', '信用还款失败', 'credit', '/line/'],
+  'credit_repayment.bounced': ['The bank took a repayment back', '还款被银行撤回', 'credit', '/line/'],
+  ...Object.fromEntries(Object.entries(CASES).map(([kind, texts]) => [`credit_case.${kind}`, [...texts, 'credit', '/decisions/']])),
+  'credit_application.referred': ['Your application went to review', '信用申请已转人工审核', 'credit', '/credit'],
   'credit_application.refused': ['Your application was declined', '信用申请未通过', 'credit', '/credit'],
   'credit_bill.issued': ['Your credit bill is ready', '信用账单已出', 'credit', '/line/'],
   'credit_bill.due_soon': ['Your credit bill is due soon', '信用账单即将到期', 'credit', '/line/'],
@@ -38,6 +62,10 @@ const NOTICES: Record<string, [english: string, chinese: string, icon: IconName,
   'credit_bill.autopay_missed': ['Your credit autopay failed', '信用自动还款失败', 'credit', '/line/'],
   'score.opened': ['Your Pay Score is ready', '支付分已开通', 'score', '/score'],
   'score.zone_changed': ['Your Pay Score changed zone', '支付分等级变化', 'score', '/score'],
+  'service_order.completed': ['A Pay Score order was billed', '支付分订单已结算', 'score', '/order/'],
+  'service_order.returned': ['Your return was recorded', '退货已登记', 'score', '/order/'],
+  'service_order.revoked': ['A Pay Score order was cancelled', '支付分订单已取消', 'score', '/order/'],
+  'service_order.defaulted': ['An unpaid order became a default', '支付分订单已记为违约', 'score', '/order/'],
   'service_order.paid': ['A Pay Score order was paid', '支付分订单已扣款', 'score', '/order/'],
   'service_order.collection_failed': ['A Pay Score order is unpaid', '支付分订单扣款失败', 'score', '/order/'],
   'service_order.overdue': ['A Pay Score order is overdue', '支付分订单已逾期', 'score', '/order/'],
@@ -53,6 +81,12 @@ export async function readEvents(account: string, limit: number): Promise<Notice
     id: posting.transfer, type: 'refund.received', subject: posting.counter_account, time: posting.post_time, data: { amount: posting.amount },
   }));
   return [...events.data, ...refunds].sort((one, other) => Date.parse(other.time) - Date.parse(one.time));
+}
+
+/** Moves open offers to the front, because they expire if they are overlooked. */
+export function openOffersFirst(newestFirst: Notice[]): Notice[] {
+  const isOpen = (event: Notice) => event.type === 'paycore.offer.paid.v1' && newestFirst.find(({ subject }) => subject === event.subject) === event;
+  return [...newestFirst.filter(isOpen), ...newestFirst.filter((event) => !isOpen(event))];
 }
 
 /** Undefined for an event that is no notice. */

@@ -3,6 +3,7 @@
   import { write } from '../../api/write';
   import { replace } from '../../state/route.svelte';
   import { session } from '../../state/session.svelte';
+  import { statementOf } from '../../text/statement';
   import Form from '../../ui/Form.svelte';
   import Screen from '../../ui/Screen.svelte';
 
@@ -10,7 +11,7 @@
   let statement = $state('');
 
   async function run() {
-    await write(`${session.account}/score/incidents/${id}:appeal`, { statement });
+    await write(`${session.account}/score/incidents/${id}:appeal`, { statement: statementOf(statement, 256) });
     replace('/score');
   }
 </script>

@@ -4,8 +4,10 @@
   import { t } from '../../../src/state/preferences.svelte';
   import { query } from '../../../src/state/query.svelte';
   import { money } from '../../../src/text/money';
+  import { time } from '../../../src/text/time';
   import type { Payee, ServiceOrder } from '../../api/resources';
   import Sources from '../../pay/Sources.svelte';
+  import { checkBalance } from '../../pay/checks';
   import type { Fact } from '../../pay/confirmation';
   import { type Source, fee, from, toPayee } from '../../pay/facts';
   import { sheet } from '../../pay/sheet.svelte';
@@ -14,6 +16,7 @@
   import Form from '../../ui/Form.svelte';
   import Loaded from '../../ui/Loaded.svelte';
   import Name from '../../ui/Name.svelte';
+  import Reference from '../../ui/Reference.svelte';
   import Row from '../../ui/Row.svelte';
   import Screen from '../../ui/Screen.svelte';
   import { orderState } from './orderState';
@@ -25,10 +28,21 @@
   let source = $state.raw<Source>();
   const merchantOf = async ({ merchant_account }: ServiceOrder) => toPayee(await get<Payee>(`${merchant_account}/payee`));
 
-  function fundOf({ risk_fund, confirm_time, deposit_paid }: ServiceOrder): Fact {
-    if (isEstimate) return [t('Estimated cost', '预估费用'), money(risk_fund), t('The final total may differ', '以实际结算为准')];
+  function fundOf({ state, total, risk_fund, confirm_time, deposit_paid }: ServiceOrder): Fact {
+    const isOver = state === 'revoked' || state === 'expired';
+    if (isEstimate) return [t('Estimated cost', '预估费用'), money(risk_fund), isOver || total ? undefined : t('The final total may differ', '以实际结算为准')];
+    if (isOver) return [t('Deposit', '押金'), money(risk_fund), deposit_paid ? t('Returned', '已退回') : t('Not taken', '未收取')];
     const settled = deposit_paid ? t('Paid from your balance', '已从余额支付') : t('Waived', '已免押金');
     return [t('Deposit', '押金'), money(risk_fund), confirm_time ? settled : t('Waived if your score qualifies, or else paid from your balance', '支付分达标即免押，否则从余额扣除')];
+  }
+
+  function collectionOf({ state, pay_later, collection }: ServiceOrder): Fact {
+    const label = t('Collection', '自动扣款');
+    if (pay_later && (state === 'created' || state === 'confirmed')) return [label, t('7 days after receipt', '确认收货 7 天后')];
+    if (state !== 'completed' || !collection || collection.in_progress) return [label, ''];
+    const next = time(collection.next_attempt_time ?? collection.due_time).slice(0, 16);
+    if (collection.attempts && Date.parse(collection.next_attempt_time ?? '') > Date.parse(collection.due_time)) return [label, next, t('The last attempt failed', '上次扣款失败')];
+    return [label, next, pay_later ? t('Until then, you can ask the merchant for a return', '此前可向商户申请退货') : undefined];
   }
 
   async function confirm(current: ServiceOrder) {
@@ -41,6 +55,7 @@
 
   async function pay(current: ServiceOrder) {
     const amount = current.total ?? current.risk_fund;
+    if (!source?.card) await checkBalance(amount);
     sheet.open({
       title: t('Payment', '付款'), amount, facts: [await merchantOf(current), from(source ?? {}), fee(amount)],
       path: `${current.name}:pay`, body: { source: source?.card ? idOf(source.card.name) : 'wallet' }, password: 'field', skipsReceipt: true, next: `/order/${id}`,
@@ -59,7 +74,7 @@
           {#if current.description}<p><bdi>{current.description}</bdi></p>{/if}
           {#if current.total}<p class="figure">{money(current.total)}</p>{/if}
         </div>
-        <Facts facts={[[t('State', '状态'), orderState(current)], fundOf(current), [t('Order', '商户单号'), current.out_order_no]]} />
+        <Facts facts={[[t('State', '状态'), orderState(current)], collectionOf(current), fundOf(current), [t('Order', '商户单号'), current.out_order_no]]} />
       </div>
       {#if current.items.length}
         <div class="list">
@@ -75,6 +90,10 @@
       {:else if current.state === 'completed'}
         <Form verb={t('Pay now', '立即支付')} run={() => pay(current)}><Sources bind:source /></Form>
       {/if}
+      {#if current.customer_account}
+        <div class="list"><Row icon="shield" title={t('Authorize this service', '授权此服务')} note={t('Order next time without confirming', '下次下单无需确认')} href="/authorize/{id}" /></div>
+      {/if}
+      <Reference of={id} />
     {/snippet}
   </Loaded>
 </Screen>

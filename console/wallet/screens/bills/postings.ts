@@ -1,0 +1,28 @@
+// What a posting means to the wallet's owner.
+
+import { idOf } from '../../../src/api/http';
+import type { Posting } from '../../api/resources';
+
+/** The kinds whose other side is a person or a merchant. */
+const NAMED = ['transfer', 'transaction', 'post', 'reversal', 'return', 'charge'];
+
+/** Whether it is the card's side of a payment by card, or of its refund. That money only passes through the balance. */
+export const isPassing = ({ repayment_kind }: Posting) => repayment_kind === 'payment' || repayment_kind === 'refund';
+
+export const otherOf = (posting: Posting) => posting.counter_resource ?? posting.counter_account;
+
+/** Whether it moves the customer's own or borrowed money, and so is neither income nor spending. */
+export const isOwnMoney = (posting: Posting) => posting.kind === 'opening' || /^repayments\/|\/credit-lines\/|\/closure$/.test(otherOf(posting));
+
+export function kindOf(posting: Posting): string {
+  const isCredited = posting.side === 'credit';
+  if (isPassing(posting)) return isCredited ? 'from_card' : 'to_card';
+  if (posting.exact_kind === 'credit') return isCredited ? 'from_credit' : 'credit_repayment';
+  return posting.exact_kind ?? (posting.kind === 'refund' ? 'refund' : (posting.repayment_kind ?? posting.kind));
+}
+
+/** The account or charge that names the other side, if that has a name. */
+export const payeeOf = (posting: Posting) => (NAMED.includes(kindOf(posting)) || otherOf(posting).startsWith('charges/') ? otherOf(posting) : undefined);
+
+/** Its id in a route. It starts with the time, by which the posting is found again. */
+export const postingId = ({ post_time, transfer, leg, side }: Posting) => `${Date.parse(post_time)}.${idOf(transfer)}.${leg}.${side}`;
