@@ -72,11 +72,13 @@ function interceptReads() {
 async function show({ route, pattern, waitMs, ...staged }) {
   const nextTask = () => new Promise((resume) => setTimeout(resume));
   window.staged = staged;
-  for (const hash of ['/nowhere', route]) {
-    history.replaceState(null, '', `#${hash}`);
+  if (location.hash !== `#${route}`) {
+    history.replaceState(null, '', `#${route}`);
     dispatchEvent(new Event('hashchange'));
-    await (hash === route ? nextTask() : Promise.resolve());
   }
+  // Taking the session up again rebuilds the screen, and costs the browser less than a navigation.
+  dispatchEvent(new StorageEvent('storage', { key: 'wallet.session' }));
+  await nextTask();
   for (const end = performance.now() + waitMs; ; await nextTask()) {
     const text = document.body.innerText.replace(/\s+/g, ' ').trim();
     if ((!document.querySelector('[aria-busy=true]') && new RegExp(pattern).test(text)) || performance.now() > end) return text;
