@@ -10,6 +10,7 @@
 )]
 
 pub(crate) mod bank;
+pub(crate) mod bucket;
 pub(crate) mod collector;
 pub(crate) mod mock_server;
 pub(crate) mod payments;

@@ -41,6 +41,7 @@ mod majority;
 mod manual;
 mod name_server;
 mod node_threads;
+mod object_store;
 mod onboarding;
 mod operations;
 mod operator_slips;

@@ -1,0 +1,119 @@
+//! Objects in an S3 bucket. `object_store` builds and signs the requests. Timeouts and retries are
+//! ours, because its own count from the start of a transfer.
+
+mod download;
+mod retry;
+mod settings;
+mod transport;
+mod upload;
+
+use std::io::{self, Read as _};
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::stream::{self, StreamExt as _, TryStreamExt as _};
+use object_store::aws::AmazonS3;
+use object_store::list::{PaginatedListOptions, PaginatedListStore as _};
+use object_store::path::Path as Key;
+use object_store::{ObjectStore as _, PutMode, RetryConfig};
+
+use crate::driver::Driver;
+use retry::Patience;
+use transport::Connector;
+
+/// S3's limit for one request.
+const DELETED_AT_ONCE: usize = 1_000;
+
+pub(crate) struct Bucket {
+    s3: AmazonS3,
+    /// Empty, or with a slash at its end.
+    prefix: String,
+    patience: Patience,
+    driver: Driver,
+}
+
+fn as_folder(key: &Key) -> String {
+    if key.as_ref().is_empty() { String::new() } else { format!("{key}/") }
+}
+
+impl Bucket {
+    pub(crate) fn open(
+        bucket: &str,
+        prefix: &str,
+        patience: Duration,
+        variables: impl IntoIterator<Item = (String, String)>,
+    ) -> io::Result<Self> {
+        let patience = Patience(patience);
+        let s3 = settings::read(variables)
+            .map_err(io::Error::other)?
+            .with_bucket_name(bucket)
+            .with_retry(RetryConfig { max_retries: 0, ..RetryConfig::default() })
+            .with_http_connector(Connector { silence_max: patience.silence_max() })
+            .build()?;
+        Ok(Self { s3, prefix: as_folder(&prefix.into()), patience, driver: Driver::start()? })
+    }
+
+    fn key(&self, name: &str) -> io::Result<Key> {
+        Key::parse(format!("{}{name}", self.prefix)).map_err(io::Error::other)
+    }
+
+    fn retry<T, F>(&self, request: impl FnMut() -> F) -> object_store::Result<T>
+    where
+        F: Future<Output = object_store::Result<T>>,
+    {
+        self.driver.block_on(self.patience.retry(request))
+    }
+
+    /// Each page is retried by itself. A page may be empty and still not be the last.
+    pub(crate) fn list(&self, folder: &str, after: &str) -> io::Result<Vec<(String, u64)>> {
+        let folder = as_folder(&self.key(folder)?);
+        let offset = (!after.is_empty()).then(|| format!("{}{after}", self.prefix));
+        let mut options = PaginatedListOptions { offset, ..PaginatedListOptions::default() };
+        let mut found = Vec::new();
+        loop {
+            let page = self.retry(|| self.s3.list_paginated(Some(&folder), options.clone()))?;
+            found.extend(page.result.objects.iter().filter(|it| it.size > 0).filter_map(|it| {
+                Some((it.location.as_ref().strip_prefix(&self.prefix)?.to_owned(), it.size))
+            }));
+            options.page_token = page.page_token.filter(|token| !token.is_empty());
+            if options.page_token.is_none() {
+                return Ok(found);
+            }
+        }
+    }
+
+    pub(crate) fn create(self: &Arc<Self>, name: &str, bytes: &Bytes) -> io::Result<()> {
+        let (key, mut attempts) = (self.key(name)?, 0_u32);
+        let put = self.retry(|| {
+            attempts = attempts.saturating_add(1);
+            self.s3.put_opts(&key, bytes.clone().into(), PutMode::Create.into())
+        });
+        match put {
+            Ok(_) => Ok(()),
+            Err(why @ object_store::Error::AlreadyExists { .. }) if !retry::is_transient(&why) => {
+                // An earlier attempt may have succeeded although it was answered with an error.
+                let is_ours = attempts > 1 && self.holds(name, bytes)?;
+                if is_ours { Ok(()) } else { Err(io::ErrorKind::AlreadyExists.into()) }
+            }
+            Err(why) => Err(io::Error::other(why)),
+        }
+    }
+
+    fn holds(self: &Arc<Self>, name: &str, bytes: &[u8]) -> io::Result<bool> {
+        let found = self.read(name, None)?.filter(|(_, len)| *len == bytes.len() as u64);
+        let Some((mut input, _)) = found else { return Ok(false) };
+        let mut stored = Vec::new();
+        input.read_to_end(&mut stored)?;
+        Ok(stored == bytes)
+    }
+
+    pub(crate) fn delete(&self, names: &[String]) -> io::Result<()> {
+        for names in names.chunks(DELETED_AT_ONCE) {
+            let keys = names.iter().map(|name| self.key(name)).collect::<io::Result<Vec<_>>>()?;
+            let keys = || stream::iter(keys.clone()).map(Ok).boxed();
+            self.retry(|| self.s3.delete_stream(keys()).try_collect::<Vec<_>>())?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,78 @@
+//! Which failures are retried, and for how long. Each attempt is signed anew, with current credentials.
+
+use std::error::Error as StdError;
+use std::time::{Duration, Instant};
+
+use object_store::client::{HttpError, HttpErrorKind};
+use object_store::{Error, RetryError};
+
+/// The pause grows with the length of the outage, between these bounds.
+const PAUSE_MIN: Duration = Duration::from_millis(50);
+const PAUSE_MAX: Duration = Duration::from_secs(2);
+
+/// S3's error codes that come with status 400 although the same request may succeed later.
+const TRANSIENT_CODES: [&str; 5] =
+    ["RequestTimeout", "ExpiredToken", "TokenRefreshRequired", "IncompleteBody", "BadDigest"];
+
+/// How long a call may go without progress.
+#[derive(Clone, Copy)]
+pub(super) struct Patience(pub(super) Duration);
+
+impl Patience {
+    /// Half of it, so that a dead connection leaves time for a new one.
+    pub(super) fn silence_max(self) -> Duration {
+        self.0.checked_div(2).unwrap_or_default()
+    }
+
+    pub(super) async fn retry<T, F>(self, mut request: impl FnMut() -> F) -> Result<T, Error>
+    where
+        F: Future<Output = Result<T, Error>>,
+    {
+        let mut failing_since = None;
+        loop {
+            let began = Instant::now();
+            let why = match request().await {
+                Ok(answer) => return Ok(answer),
+                Err(why) => why,
+            };
+            // An attempt that outlasted the silence limit was making progress until then.
+            let progressed = Instant::now().checked_sub(self.silence_max()).unwrap_or(began);
+            self.pause(*failing_since.get_or_insert(began.max(progressed)), why).await?;
+        }
+    }
+
+    /// Waits before the next attempt, or returns the error if there is to be none.
+    pub(super) async fn pause(self, failing_since: Instant, why: Error) -> Result<(), Error> {
+        let failing = failing_since.elapsed();
+        let pause = rand::random_range(PAUSE_MIN..=failing.clamp(PAUSE_MIN, PAUSE_MAX));
+        if !is_transient(&why) || failing.saturating_add(pause) >= self.0 {
+            return Err(why);
+        }
+        tokio::time::sleep(pause).await;
+        Ok(())
+    }
+}
+
+fn cause<T: StdError + 'static>(error: &Error) -> Option<&T> {
+    std::iter::successors(error.source(), |&why| why.source()).find_map(|why| why.downcast_ref())
+}
+
+fn has_code(error: &Error, code: &str) -> bool {
+    cause(error).and_then(RetryError::body).is_some_and(|body| body.contains(&format!(">{code}<")))
+}
+
+pub(super) fn is_transient(error: &Error) -> bool {
+    match cause(error).and_then(RetryError::status).map(|status| status.as_u16()) {
+        // A multipart upload can fail with 200. 409 is a conditional write that met another one.
+        Some(200 | 408 | 409 | 429 | 500 | 502..) => true,
+        Some(_) => TRANSIENT_CODES.iter().any(|code| has_code(error, code)),
+        None => {
+            cause::<HttpError>(error).is_some_and(|why| why.kind() != HttpErrorKind::InvalidRequest)
+        }
+    }
+}
+
+/// A missing bucket is answered with 404 too.
+pub(super) fn is_missing(error: &Error) -> bool {
+    matches!(error, Error::NotFound { .. }) && !has_code(error, "NoSuchBucket")
+}
