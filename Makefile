@@ -15,8 +15,8 @@ NEXT_LEVEL = RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/.ci/next-level
 # The released commits. Upgrades from each must always work.
 RELEASED = 314703a 05af7ef7 38957c62
 
-# Ignored tests that `make ignored` does not run: those of `make full`, recorders, and one that another test starts.
-NOT_IN_CI = operations:: upgrade:: stored::record:: store::sled::
+# Ignored tests that `make ignored` does not run: those of `make full`, recorders, a long measurement, and one that another test starts.
+NOT_IN_CI = operations:: upgrade:: stored::record:: store::sled:: slow_link::
 
 fix:
 	cargo fmt --all

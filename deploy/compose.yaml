@@ -86,6 +86,17 @@ services:
     volumes: ["backup:/backup"]
     secrets: []
 
+  # Restores the backup and audits it once a day, or after ten minutes if that fails.
+  backup-check:
+    <<: *process
+    profiles: [backup]
+    entrypoint: [sh, -c, 'rm -rf "$$TMPDIR"/.paycore-work-*; while :; do if paycore "$$@"; then sleep 1d; else sleep 10m; fi; done', sh]
+    command: [cluster, check-backup, "${BACKUP_LOCATION:-/backup/live}", --restore]
+    environment:
+      TMPDIR: /var/lib/paycore
+    volumes: ["backup-check:/var/lib/paycore", "backup:/backup"]
+    secrets: []
+
   # The command line: `docker compose run --rm cli cluster status --plaintext`.
   cli:
     <<: *process
@@ -107,6 +118,7 @@ volumes:
   bank:
   cli:
   backup:
+  backup-check:
 
 configs:
   cluster:

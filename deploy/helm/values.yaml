@@ -46,7 +46,7 @@ storage:
   # Empty for the default class.
   class: ""
   node: 100Gi
-  # For single backups, and for the replay of the continuous backup's check.
+  # For single backups, and for the continuous backup's check, which needs twice the data.
   backup: 200Gi
 
 resources:

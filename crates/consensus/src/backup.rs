@@ -14,7 +14,7 @@
 //!
 //! [`Replay`] can also build a folder from checkpoints and the log entries after them. These come
 //! from a continuous backup of running nodes (`source`), or from the disks of stopped nodes
-//! (`disks`).
+//! (`recovery`).
 //!
 //! - **Invariant:** the images of one state cut together form a consistent state of the whole
 //!   cluster ([`ledger::disagreements`]).
@@ -24,23 +24,27 @@
 mod disks;
 mod folder;
 mod image;
+mod left_out;
+mod recovery;
 mod replay;
 mod restore;
 mod restore_id;
+pub(crate) mod retention;
 mod source;
 
 use serde::{Deserialize, Serialize};
 
 use storage::store::{PagesFacts, VolumeFacts};
 
-pub use disks::{LeftOut, Recovery, recover};
 pub use folder::{Folder, FolderFile, FolderWriter};
 pub use image::StateImage;
+pub use left_out::LeftOut;
+pub use recovery::{Recovery, Survivors};
 pub use replay::{Replay, ReplayError, install};
-pub use restore::{RestoreError, Restored, WORK_PREFIX, restore_node};
+pub use restore::{RestoreError, Restored, WORK_PREFIX, open_restored, restore_node};
 pub(crate) use restore::{UNFINISHED_NAME, await_mark, is_unfinished};
 pub use restore_id::RestoreId;
-pub use source::{CheckpointHead, LogPage, OpenCheckpoint, ShardFiles, encode_stored};
+pub use source::{CheckpointHead, EntryKind, LogPage, OpenCheckpoint, ShardFiles, encode_stored};
 
 /// A part of a shard's state, as streamed into a backup folder. Pieces arrive in the order of the
 /// variants.

@@ -32,7 +32,7 @@ mod tenancy;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -42,10 +42,13 @@ use storage::log::Log;
 use storage::store::Parts;
 use tokio::sync::{Notify, Semaphore, mpsc, watch};
 
+use crate::backup::LogPage;
+use crate::backup::retention::{Retention, SealedLog};
 use crate::clock::{ClockAlarm, ClusterClock};
 use crate::config::NodeConfig;
 use crate::group::Group;
 use crate::group::memory::HistoryBudget;
+use crate::group::reads::ReadError;
 use crate::group::state::GroupState;
 use crate::offload::Offload;
 use crate::peers::register::Register;
@@ -121,8 +124,7 @@ pub(crate) struct Site {
     /// The checkpoints being sent to rebuilding peers, by group and peer. This node's own id stands
     /// for one that is being made.
     sending: Mutex<BTreeSet<(GroupId, u64)>>,
-    /// See [`Vitals::backup_lag`].
-    backed_up_ms: Arc<AtomicU64>,
+    retention: Arc<Retention>,
     /// The queue of requests from peers, held until the node starts and a task takes it.
     calls: Mutex<Option<mpsc::Receiver<Call>>>,
 }
@@ -158,7 +160,7 @@ pub struct Vitals {
     has_room: watch::Receiver<bool>,
     clock: Arc<ClusterClock>,
     responder: Arc<Responder>,
-    backed_up_ms: Arc<AtomicU64>,
+    retention: Arc<Retention>,
 }
 
 impl Vitals {
@@ -189,7 +191,7 @@ impl Vitals {
     /// How far the continuous backup is behind, if one has reported to this node since it started.
     #[must_use]
     pub fn backup_lag(&self) -> Option<Duration> {
-        let until_ms = self.backed_up_ms.load(Ordering::Relaxed);
+        let until_ms = self.retention.backed_up_ms.load(Ordering::Relaxed);
         (until_ms > 0).then(|| Duration::from_millis(self.clock.now().0.saturating_sub(until_ms)))
     }
 
@@ -274,13 +276,26 @@ impl Node {
             has_room: self.0.has_room.subscribe(),
             clock: Arc::clone(&self.0.clock),
             responder: Arc::clone(&self.0.responder),
-            backed_up_ms: Arc::clone(&self.0.backed_up_ms),
+            retention: Arc::clone(&self.0.retention),
         }
     }
 
     /// Records the time up to which the continuous backup is complete.
     pub fn note_backed_up(&self, until_ms: u64) {
-        self.0.backed_up_ms.fetch_max(until_ms, Ordering::Relaxed);
+        self.0.retention.backed_up_ms.fetch_max(until_ms, Ordering::Relaxed);
+    }
+
+    /// Reads a group's committed entries after an index, for a backup.
+    ///
+    /// # Errors
+    /// Unless this node leads the group, or has its log up to its seal.
+    pub async fn read_log(&self, id: GroupId, after: u64) -> Result<LogPage, ReadError> {
+        let group = self.0.responder.host(id);
+        match (group.as_deref().and_then(SealedLog::of).or(self.0.retention.get(id)), group) {
+            (Some(sealed), _) => sealed.read(after).await,
+            (None, Some(group)) => group.read_log(after).await,
+            (None, None) => Err(ReadError::NotLeader { leader: None }),
+        }
     }
 
     /// Receives the reason when the process must exit.

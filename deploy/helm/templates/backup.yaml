@@ -26,8 +26,8 @@ spec:
       containers:
         - name: backup
           {{- include "paycore.backupContainer" . | nindent 10 }}
-          # The backup reads its certificate only when it starts. A weekly restart picks up a renewed one.
-          command: [timeout, 7d, paycore]
+          # As process 1, the backup would ignore SIGTERM. `timeout 0` only passes signals on.
+          command: [timeout, "0", paycore]
           args:
             - cluster
             - backup
@@ -80,6 +80,7 @@ spec:
                 - cluster
                 - check-backup
                 - {{ quote $backup.location }}
+                - --restore
                 {{- if $backup.encryptTo }}
                 - --identity=/run/paycore/backup/identity
                 {{- end }}

@@ -14,6 +14,9 @@ use app::exit::Failure;
 const NAME: &str = "manifest.json";
 const NAME_NEW: &str = "manifest.json.new";
 
+/// The journals that a recovery from disks had to leave out.
+pub(crate) const LEFT_OUT_NAME: &str = "left-out.csv";
+
 /// The folder format. A release reads its own format and all earlier ones.
 const FORMAT: u32 = 1;
 
@@ -131,6 +134,7 @@ pub(crate) fn begin(dir: &Path) -> Result<(), Failure> {
     let is_begun = has(NAME_NEW) && !has(NAME);
     let is_ours = |name: &str| {
         name == NAME_NEW
+            || name == LEFT_OUT_NAME
             || name == "meta"
             || name.starts_with("shard-")
             || name.starts_with(consensus::backup::WORK_PREFIX)
@@ -143,7 +147,9 @@ pub(crate) fn begin(dir: &Path) -> Result<(), Failure> {
     }
     for entry in entries.iter().filter(|entry| entry.file_name() != *NAME_NEW) {
         let path = entry.path();
-        fs::remove_dir_all(&path).map_err(|why| Failure::io(path.display(), &why))?;
+        let removed =
+            if path.is_dir() { fs::remove_dir_all(&path) } else { fs::remove_file(&path) };
+        removed.map_err(|why| Failure::io(path.display(), &why))?;
     }
     let path = dir.join(NAME_NEW);
     let made = Disk::create(&path).and_then(|file| file.sync_all());

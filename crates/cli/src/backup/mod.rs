@@ -4,6 +4,7 @@
 //! ```text
 //! manifest.json       describes the backup, with each file's length and SHA-256; written last
 //! shard-00/ …, meta/  each group's state, as `consensus::backup` writes it
+//! left-out.csv        after a recovery from disks, a report for the operator; no part of the backup
 //! ```
 //!
 //! - **Invariant:** a folder is a backup only once `manifest.json` exists. That file is renamed
@@ -17,6 +18,8 @@ mod proof;
 pub(crate) mod store;
 mod work;
 
-pub(crate) use manifest::{Group, Manifest, begin, group_folder, hex, read, time_text};
-pub(crate) use proof::{Problem, Proof, check, complete};
+pub(crate) use manifest::{
+    Group, LEFT_OUT_NAME, Manifest, begin, group_folder, hex, read, time_text,
+};
+pub(crate) use proof::{Problem, Proof, audit, check, complete, shards_of};
 pub(crate) use work::{is_work, work_in};

@@ -12,7 +12,7 @@ use serde::Serialize;
 use sha2::{Digest, Sha256};
 use storage::store::StoreError;
 
-use super::manifest::{File, Group, Manifest, Sum, group_folder, hex};
+use super::manifest::{File, Group, LEFT_OUT_NAME, Manifest, Sum, group_folder, hex};
 use app::exit::Failure;
 
 const READ_LEN: usize = 1 << 20;
@@ -79,8 +79,7 @@ fn prove(dir: &Path, shards: Shards) -> Result<Proven, Failure> {
 /// # Errors
 /// Only if the manifest's shard count is out of range. Other problems are in the result.
 pub(crate) fn check(dir: &Path, manifest: &Manifest) -> Result<Proof, Failure> {
-    let shards = Shards::new(manifest.shards)
-        .ok_or_else(|| Failure::coded("BACKUP_DAMAGED", "its shard count is out of range"))?;
+    let shards = shards_of(manifest)?;
     let mut found = Found::new(dir, shards);
     let is_whole = manifest.groups.iter().map(|group| group.group).eq(shards.groups());
     if !is_whole {
@@ -99,13 +98,25 @@ pub(crate) fn check(dir: &Path, manifest: &Manifest) -> Result<Proof, Failure> {
             found.problem(&named.folder, "its state does not match the manifest");
         }
     }
-    if found.problems.is_empty() {
-        let sums = found.compare();
-        if sums != manifest.sums {
-            found.problem("manifest.json", "its totals do not match the ledger");
-        }
+    Ok(found.conclude(manifest))
+}
+
+/// Checks the ledgers of a node that was restored from a backup against each other and the manifest.
+pub(crate) fn audit(
+    dir: &Path,
+    manifest: &Manifest,
+    standings: BTreeMap<u16, Standing>,
+) -> Result<Proof, Failure> {
+    let mut found = Found::new(dir, shards_of(manifest)?);
+    for named in manifest.groups.iter().filter(|named| !standings.contains_key(&named.group)) {
+        found.problem(&named.folder, "the restored node cannot load it");
     }
-    Ok(Proof { problems: found.problems })
+    Ok(Found { standings, ..found }.conclude(manifest))
+}
+
+pub(crate) fn shards_of(manifest: &Manifest) -> Result<Shards, Failure> {
+    Shards::new(manifest.shards)
+        .ok_or_else(|| Failure::coded("BACKUP_DAMAGED", "its shard count is out of range"))
 }
 
 /// Collects problems and each group's standing during verification.
@@ -180,7 +191,7 @@ impl<'a> Found<'a> {
     fn check_unlisted_files(&mut self, manifest: &Manifest) {
         let files = manifest.groups.iter().flat_map(|group| &group.files);
         let mut named: BTreeSet<PathBuf> = files.map(|file| self.dir.join(&file.name)).collect();
-        named.insert(self.dir.join("manifest.json"));
+        named.extend(["manifest.json", LEFT_OUT_NAME].map(|name| self.dir.join(name)));
         match all_files(self.dir) {
             Ok(there) => {
                 for path in there.difference(&named) {
@@ -190,6 +201,13 @@ impl<'a> Found<'a> {
             }
             Err(why) => self.problem(".", why.to_string()),
         }
+    }
+
+    fn conclude(mut self, manifest: &Manifest) -> Proof {
+        if self.problems.is_empty() && self.compare() != manifest.sums {
+            self.problem("manifest.json", "its totals do not match the ledger");
+        }
+        Proof { problems: self.problems }
     }
 
     /// Checks the groups against each other, and totals their books.

@@ -120,7 +120,7 @@ struct BackupKind {
     /// Time between a continuous backup's bases, from which a restore replays the log
     #[arg(long, value_name = "TIME", value_parser = duration, default_value = "24h")]
     base_every: Duration,
-    /// Read this stopped node's data directory instead of the cluster; repeatable
+    /// Read this stopped node's data directory instead of the cluster; repeatable. One may be an earlier backup to fall back on
     #[arg(long, value_name = "NODE_DIR", conflicts_with_all = ["incremental", "follow", "encrypt_to"])]
     data: Vec<PathBuf>,
 }
@@ -377,6 +377,9 @@ enum Command {
         dir: PathBuf,
         #[command(flatten)]
         point: offline::Point,
+        /// Also restore it into the temporary directory, load it as a node does, and audit the books; needs twice the room
+        #[arg(long)]
+        restore: bool,
     },
     /// List the times to which a continuous backup can be restored
     #[command(after_help = "Example:\n  paycore cluster list-backups /backup/live")]
@@ -488,12 +491,15 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let reason = reason.as_deref().or(invocation.settings.client.reason.as_deref());
     let topology = load(topology.as_ref(), invocation)?;
     let files = app::config::tls::files(&topology, process, *plaintext)?;
-    let identity = files.map(|files| files.read()).transpose()?;
-    let admin = AdminClient::new(identity.map(|identity| identity.dialler()), reason)?;
+    let dial = || {
+        let identity = files.as_ref().map(|files| files.read()).transpose()?;
+        AdminClient::new(identity.map(|identity| identity.dialler()), reason)
+    };
+    let admin = dial()?;
     if let Command::Backup { dir, kind, .. } = &args.command
         && let Some(plan) = kind.continuous(dir, *timeout)?
     {
-        return follow::run(&plan, &topology, admin, invocation.screen).map_err(causes::advised);
+        return follow::run(&plan, &topology, &dial, invocation.screen).map_err(causes::advised);
     }
     let operator = Operator::new(topology.peers(), admin, invocation.screen, *timeout);
     let result = block_on(async {
@@ -528,7 +534,9 @@ fn offline(command: &Command, invocation: &Invocation) -> Result<(), Failure> {
                 around.topology.as_ref().map(|file| load(Some(file), invocation)).transpose()?;
             recover::run(dir, &kind.data, topology.as_ref(), invocation)
         }
-        Command::CheckBackup { dir, point } => offline::check(dir, point, invocation),
+        Command::CheckBackup { dir, point, restore } => {
+            offline::check(dir, point, *restore, invocation)
+        }
         Command::ListBackups { dir } => stores::list(dir, invocation),
         Command::PruneBackups { dir, keep, dry_run } => {
             stores::prune(dir, *keep, *dry_run, invocation)

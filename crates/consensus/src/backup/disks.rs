@@ -1,8 +1,6 @@
-//! Makes a backup from the disks of stopped nodes, when no majority is left to run the cluster.
+//! What the disks of stopped nodes hold: checkpoints to start from, and each group's log.
 //!
-//! Opening a log or a checkpoint writes to it, so both are copied first. Each group is taken from
-//! the disk with the most up-to-date log, as Raft defines it. It is [replayed](super::Replay) from
-//! that disk's *older* checkpoint, because another group's log may end before the newer one.
+//! Opening a log or a checkpoint writes to it, so both are copied first.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -11,46 +9,26 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use bytes::Bytes;
 use futures::executor::block_on;
-use ledger::{Batch, GroupId, Products, Request, Shards, Time};
-use openraft::EntryPayload;
+use ledger::{Books, GroupId, Shards};
 use storage::log::{DiskId, Log, LogWriter, RealDisk, Wal, WriterOptions};
 use storage::store::{self, Checkpoint, RealFiles};
 
-use super::replay::{Replay, ReplayError, Replayed};
+use super::replay::{ReplayError, work_dir};
 use crate::group::checkpoint::Meta;
 use crate::group::open::shard_dir;
 use crate::offload::Offload;
 use crate::peers::register::{self, Register};
 use crate::peers::roster::Known;
 use crate::raft::log_store::{LogStore, READ_BYTES_MAX};
-use crate::raft::{BatchBytes, LogId, codec};
+use crate::raft::{LogId, codec};
 
-/// The maximum number of omitted requests listed per shard. The rest are only counted.
-const LISTED_MAX: usize = 10_000;
-
-#[derive(Clone, Debug)]
-pub struct Recovery {
-    /// The meta group has the number after the last shard.
-    pub shard: u16,
-    pub from: PathBuf,
-    /// Every request with an earlier outcome is included.
-    pub complete_until: Time,
-    /// The number of included entries that no disk marks as committed.
-    pub unconfirmed_entries: u64,
-    /// Requests that are in the shard's log but not in the backup.
-    pub left_out: LeftOut,
-}
-
-/// Client requests that cannot be replayed, because they follow a message that is missing from its
-/// sender's log.
-#[derive(Clone, Debug, Default)]
-pub struct LeftOut {
-    /// The shard that sent the missing message.
-    pub waits_for: Option<u16>,
-    pub count: u64,
-    /// The first requests, with their log times.
-    pub requests: Vec<(Time, Request)>,
+pub(super) struct Disks {
+    disks: Vec<Disk>,
+    pub(super) logs: BTreeMap<GroupId, JoinedLog>,
+    /// Newest first.
+    pub(super) starts: Vec<Start>,
 }
 
 /// A stopped node's directory, with a copy of its log.
@@ -63,69 +41,63 @@ struct Disk {
     _lock: File,
 }
 
-/// One disk's replica of a group.
+/// A state from which a group can be replayed.
 #[derive(Clone)]
-struct Source<'a> {
-    dir: &'a Path,
-    log: LogStore,
-    last: Option<LogId>,
-    /// One per shard. Empty if the log reaches back to the group's first entry.
+pub(super) struct Start {
+    pub(super) group: GroupId,
+    pub(super) dir: PathBuf,
+    /// The first entry that it does not cover.
+    pub(super) next: u64,
+    /// One per shard. Empty for the state before a group's first entry.
     checkpoints: Vec<Checkpoint>,
 }
 
-/// Writes the shards' folders into `out`, and changes nothing in `dirs`. `work` must be empty, and needs room for one copy. Blocks.
-///
-/// # Errors
-/// When a node still runs, a file is damaged, the disks are of different clusters, or a shard is on none of them.
-pub fn recover(
-    dirs: &[PathBuf],
-    shards: Shards,
-    products: &'static dyn Products,
-    work: &Path,
-    out: &Path,
-) -> Result<Vec<Recovery>, ReplayError> {
-    let open = |(number, dir): (usize, &PathBuf)| {
-        let opened = Disk::open(dir, &work.join(format!("disk-{number}")));
-        opened.map_err(|why| ReplayError::Unusable(format!("{}: {why}", dir.display())))
-    };
-    let disks = dirs.iter().enumerate().map(open).collect::<Result<Vec<_>, _>>()?;
-    check_one_cluster(&disks)?;
-    let sources = best_sources(&disks, shards)?;
-    let groups = cover(&sources, 0, shards).map_err(|shard| {
-        ReplayError::Unusable(format!(
-            "no disk has a usable replica of shard {shard}; add the --data of a node that kept it"
-        ))
-    })?;
-    let sources: Vec<_> =
-        groups.iter().filter_map(|group| Some((*group, sources.get(group)?))).collect();
-    for (group, source) in &sources {
-        for (shard, checkpoint) in group.shards().zip(&source.checkpoints) {
-            copy_checkpoint(
-                checkpoint,
-                &shard_dir(source.dir, shards, shard),
-                &shard_dir(work, shards, shard),
-            )?;
+/// A group's replicas, the most up-to-date first, as Raft defines it.
+#[derive(Default)]
+pub(super) struct JoinedLog(Vec<ReplicaLog>);
+
+struct ReplicaLog {
+    dir: PathBuf,
+    log: LogStore,
+    purged: Option<LogId>,
+    committed: u64,
+    last: LogId,
+}
+
+impl Disks {
+    pub(super) fn open(dirs: &[PathBuf], shards: Shards, work: &Path) -> Result<Self, ReplayError> {
+        let open = |(number, dir): (usize, &PathBuf)| {
+            let opened = Disk::open(dir, &work.join(format!("disk-{number}")));
+            opened.map_err(|why| ReplayError::Unusable(format!("{}: {why}", dir.display())))
+        };
+        let disks = dirs.iter().enumerate().map(open).collect::<Result<Vec<_>, _>>()?;
+        check_one_cluster(&disks)?;
+
+        let (mut logs, mut starts) = (BTreeMap::<_, JoinedLog>::new(), Vec::new());
+        for disk in &disks {
+            for group in disk.log.groups().into_iter().map(GroupId::from_bits) {
+                starts.extend(disk.checkpoints(group, shards)?);
+                let Some(replica) = disk.replica(group)? else { continue };
+                if replica.purged.is_none() {
+                    starts.push(Start {
+                        group,
+                        dir: disk.dir.clone(),
+                        next: 0,
+                        checkpoints: Vec::new(),
+                    });
+                }
+                logs.entry(group).or_default().0.push(replica);
+            }
         }
+        logs.values_mut().for_each(|log| log.0.sort_by_key(|replica| Reverse(replica.last)));
+        starts.sort_by_key(|start| Reverse((start.group.epoch(), start.next)));
+        Ok(Self { disks, logs, starts })
     }
 
-    let mut replay = Replay::open(work, shards, &groups, products, Time(u64::MAX))?;
-    for (group, (_, source)) in replay.groups().iter_mut().zip(&sources) {
-        group.committed = source.log.committed()?.map_or(0, |committed| committed.index);
+    /// Whether a disk id is of this cluster.
+    pub(super) fn knows(&self, id: DiskId) -> bool {
+        self.disks.iter().any(|disk| disk.id == id || disk.known.owner_of(id).is_some())
     }
-    loop {
-        for (group, (_, source)) in replay.groups().iter_mut().zip(&sources) {
-            source.refill(group)?;
-        }
-        if !replay.advance()? {
-            break;
-        }
-    }
-    let mut recovered = Vec::new();
-    for (group, (_, source)) in replay.groups().iter_mut().zip(&sources) {
-        recovered.extend(source.report(group)?);
-    }
-    replay.finish(out)?;
-    Ok(recovered)
 }
 
 impl Disk {
@@ -146,26 +118,27 @@ impl Disk {
         Ok(Self { dir: dir.to_owned(), log, id: recovered.disk_id, known, _lock: lock })
     }
 
-    /// `None` if the disk has no state from which the group's log continues.
-    fn source(&self, group: GroupId, shards: Shards) -> io::Result<Option<Source<'_>>> {
+    fn replica(&self, group: GroupId) -> io::Result<Option<ReplicaLog>> {
         let log = LogStore::new(self.log.group(group.to_bits()), Offload::Inline);
         let (purged, last) = (log.purge_point()?, block_on(log.last_log_id())?);
-        let mut source = Source { dir: &self.dir, log, last, checkpoints: Vec::new() };
-        let Some(purged) = purged else { return Ok(last.map(|_| source)) };
+        let committed = log.committed()?.max(purged).map_or(0, |committed| committed.index);
+        Ok(last.map(|last| ReplicaLog { dir: self.dir.clone(), log, purged, committed, last }))
+    }
+
+    /// The checkpoints that all of a group's shards have.
+    fn checkpoints(&self, group: GroupId, shards: Shards) -> io::Result<Vec<Start>> {
         let named = |shard| store::named(&shard_dir(&self.dir, shards, shard)).unwrap_or_default();
         let named: Vec<Vec<Checkpoint>> = group.shards().map(named).collect();
+        let mut starts = Vec::new();
         for first in named.first().into_iter().flatten() {
             let meta = Meta::decode(&first.meta, group.first())?;
             let same = named.iter().map(|its| its.iter().find(|it| it.meta == first.meta).cloned());
-            if let Some(all) = same
-                .collect::<Option<_>>()
-                .filter(|_| meta.group == group && meta.index() >= purged.index)
-            {
-                source.checkpoints = all;
-                return Ok(Some(source));
+            if let Some(checkpoints) = same.collect::<Option<_>>().filter(|_| meta.group == group) {
+                let next = meta.index().saturating_add(1);
+                starts.push(Start { group, dir: self.dir.clone(), next, checkpoints });
             }
         }
-        Ok(None)
+        Ok(starts)
     }
 }
 
@@ -179,85 +152,64 @@ fn check_one_cluster(disks: &[Disk]) -> Result<(), ReplayError> {
     })
 }
 
-fn best_sources(disks: &[Disk], shards: Shards) -> io::Result<BTreeMap<GroupId, Source<'_>>> {
-    let mut best = BTreeMap::<GroupId, Source<'_>>::new();
-    for disk in disks {
-        for group in disk.log.groups().into_iter().map(GroupId::from_bits) {
-            if let Some(source) = disk.source(group, shards)?
-                && best.get(&group).is_none_or(|known| known.last < source.last)
+impl JoinedLog {
+    pub(super) fn committed(&self) -> u64 {
+        self.0.iter().map(|replica| replica.committed).max().unwrap_or(0)
+    }
+
+    /// The disk that an entry is read from.
+    pub(super) fn dir_of(&self, index: u64) -> Option<&Path> {
+        self.holding(index).next().map(|replica| replica.dir.as_path())
+    }
+
+    fn holding(&self, index: u64) -> impl Iterator<Item = &ReplicaLog> {
+        self.0.iter().filter(move |replica| (replica.first()..=replica.last.index).contains(&index))
+    }
+
+    /// Some entries from `next` on, or none if no disk has that one.
+    ///
+    /// A lagging replica fills in what the newest has purged, but its last entries may have been
+    /// overwritten elsewhere. They count if they are marked as committed, or if their leader also
+    /// wrote the purge point.
+    pub(super) fn read(&self, next: u64) -> io::Result<Vec<(u64, Bytes)>> {
+        let Some(newest) = self.0.first() else { return Ok(Vec::new()) };
+        for replica in self.holding(next) {
+            let precedes_purge = |id: LogId| {
+                newest.purged.is_some_and(|at| codec::term(at) == codec::term(id) && id <= at)
+            };
+            let mut bodies = block_on(replica.log.bodies(next..u64::MAX, READ_BYTES_MAX))?;
+            while let Some((index, body)) = bodies.last()
+                && replica.last != newest.last
+                && *index > replica.committed
+                && !precedes_purge(codec::decode_entry(*index, body)?.log_id)
             {
-                best.insert(group, source);
+                bodies.pop();
+            }
+            if !bodies.is_empty() {
+                return Ok(bodies);
             }
         }
+        Ok(Vec::new())
     }
-    Ok(best)
+
+    /// Where the log continues after an entry that no disk has.
+    pub(super) fn after_gap(&self, missing: u64) -> Option<u64> {
+        self.0.iter().map(ReplicaLog::first).filter(|first| *first > missing).min()
+    }
 }
 
-/// Picks groups that cover each shard from `first` on exactly once, preferring the newest epochs.
-/// The error is a missing shard.
-fn cover(
-    sources: &BTreeMap<GroupId, Source<'_>>,
-    first: u16,
-    shards: Shards,
-) -> Result<Vec<GroupId>, u16> {
-    if first > shards.meta() {
-        return Ok(Vec::new());
+impl ReplicaLog {
+    fn first(&self) -> u64 {
+        self.purged.map_or(0, |purged| purged.index.saturating_add(1))
     }
-    let mut groups: Vec<GroupId> =
-        sources.keys().copied().filter(|group| group.first() == first).collect();
-    groups.sort_by_key(|group| Reverse(group.epoch()));
-    let mut missing = first;
-    for group in groups {
-        match cover(sources, group.last().saturating_add(1), shards) {
-            Ok(rest) => return Ok([vec![group], rest].concat()),
-            Err(shard) => missing = missing.max(shard),
-        }
-    }
-    Err(missing)
 }
 
-impl Source<'_> {
-    /// Queues a group's next entries once it has applied the previous ones.
-    fn refill(&self, group: &mut Replayed) -> io::Result<()> {
-        if group.waiting.is_empty() && !group.is_over {
-            group.waiting.extend(block_on(self.log.bodies(group.next..u64::MAX, READ_BYTES_MAX))?);
-            group.next =
-                group.waiting.back().map_or(group.next, |(last, _)| last.saturating_add(1));
-        }
-        Ok(())
-    }
-
-    fn report(&self, group: &mut Replayed) -> io::Result<Vec<Recovery>> {
-        let applied =
-            group.waiting.front().map_or(group.next, |(index, _)| *index).saturating_sub(1);
-        let recovery = |shard| Recovery {
-            shard,
-            from: self.dir.to_owned(),
-            complete_until: group.complete_until,
-            unconfirmed_entries: applied.saturating_sub(group.committed),
-            left_out: LeftOut { waits_for: group.waits_for, ..LeftOut::default() },
-        };
-        let mut shards: Vec<Recovery> = group.state.id.shards().map(recovery).collect();
-        while let Some((index, body)) = group.waiting.pop_front() {
-            if let EntryPayload::Normal(BatchBytes(bytes)) =
-                codec::decode_entry(index, &body)?.payload
-                && let Ok(batch) = Batch::decode(&bytes)
-            {
-                for request in batch.requests().iter().filter(|it| !it.command.is_internal()) {
-                    let shard = group.shard_of(request);
-                    for Recovery { left_out, .. } in
-                        shards.iter_mut().filter(|it| it.shard == shard)
-                    {
-                        left_out.count = left_out.count.saturating_add(1);
-                        if left_out.requests.len() < LISTED_MAX {
-                            left_out.requests.push((batch.at(), request.clone()));
-                        }
-                    }
-                }
-            }
-            self.refill(group)?;
-        }
-        Ok(shards)
+impl Start {
+    pub(super) fn copy_to(&self, work: &Path, shards: Shards) -> Result<(), ReplayError> {
+        self.group.shards().zip(&self.checkpoints).try_for_each(|(shard, checkpoint)| {
+            let to = work_dir(work, self.group, Books { shard, shards });
+            copy_checkpoint(checkpoint, &shard_dir(&self.dir, shards, shard), &to)
+        })
     }
 }
 
@@ -274,7 +226,7 @@ fn copy_checkpoint(checkpoint: &Checkpoint, from: &Path, to: &Path) -> Result<()
     Ok(())
 }
 
-fn copy_tree(from: &Path, to: &Path) -> io::Result<()> {
+pub(super) fn copy_tree(from: &Path, to: &Path) -> io::Result<()> {
     let named = |why: io::Error| io::Error::new(why.kind(), format!("{}: {why}", from.display()));
     if !from.is_dir() {
         // Not `fs::copy`, which would keep a read-only mode.

@@ -6,18 +6,23 @@
 //! sent them, and the groups take turns until none can advance. Each remaining entry depends on one
 //! that is missing or later than the target time.
 //!
+//! At a seal, the successors take over the ledgers, as they do on a node. Checkpoints may come from
+//! both sides of a seal. A shard then belongs to its group of the highest epoch.
+//!
 //! **Invariant:** no step is undone, and no marker is needed. If the checkpoints depend only on
 //! entries that are in the logs, the result is a consistent cut: [`ledger::disagreements`] finds
 //! nothing in it.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
 use futures::executor::block_on;
-use ledger::{Batch, Books, Command, GroupId, Ledger, Products, Request, Shards, Slot, Time};
+use ledger::{
+    Batch, Books, Command, Disagreement, GroupId, Ledger, Products, Request, Shards, Slot, Time,
+};
 use openraft::EntryPayload;
 use storage::store::{
     CHUNK_LEN_MAX, Checkpoints, Chunk, Files, LogIndex, Offer, Opened, RealFiles, StoreError,
@@ -29,7 +34,7 @@ use crate::group::apply::Applier;
 use crate::group::checkpoint::Meta;
 use crate::group::memory::{GroupMemory, HistoryBudget};
 use crate::group::open::shard_dir;
-use crate::group::seal::Seal;
+use crate::group::seal::{Seal, Succession};
 use crate::group::state::GroupState;
 use crate::meter::Meter;
 use crate::node::Ground;
@@ -53,14 +58,22 @@ pub enum ReplayError {
     /// The inputs are incomplete or do not belong together.
     #[error("{0}")]
     Unusable(String),
+    /// The disks are intact, but hold no state in which all shards agree.
+    #[error("{0}")]
+    TooFarApart(String),
 }
 
 /// All ledgers of a cluster, in memory.
 pub struct Replay {
-    shards: Vec<Shard>,
-    groups: Vec<Replayed>,
-    work: PathBuf,
+    pub(super) shards: Vec<Shard>,
+    pub(super) groups: Vec<Replayed>,
+    /// The entries of successors that have not started yet.
+    early: BTreeMap<GroupId, Vec<(u64, Bytes)>>,
+    /// The folders that were opened, with their shards.
+    dirs: Vec<(u16, PathBuf)>,
     until: Time,
+    /// Without it, each group runs to the end of its own log, and the result is no consistent cut.
+    pub(super) awaits_senders: bool,
 }
 
 pub(super) struct Replayed {
@@ -77,12 +90,19 @@ pub(super) struct Replayed {
     pub(super) waits_for: Option<u16>,
     /// The group has reached its seal or the target time.
     pub(super) is_over: bool,
+    seal: Option<(u64, Seal)>,
 }
 
-fn open_shard(work: &Path, books: Books) -> Result<(Checkpoints, Opened<Ledger>), StoreError> {
+/// Where a replay keeps a group's checkpoint of a shard.
+pub(super) fn work_dir(work: &Path, group: GroupId, books: Books) -> PathBuf {
+    shard_dir(&work.join(format!("group-{}", group.to_bits())), books.shards, books.shard)
+}
+
+fn open_shard(dir: &Path, books: Books) -> Result<(Checkpoints, Opened<Ledger>), ReplayError> {
+    std::fs::create_dir_all(dir)?;
     let files: Arc<dyn Files> = Arc::new(RealFiles);
     let parts = Ground::parts(Arc::clone(&files), StoreKind::Sled.on(&files));
-    image::open(&shard_dir(work, books.shards, books.shard), parts, books)
+    Ok(image::open(dir, parts, books)?)
 }
 
 /// Puts a shard's checkpoint into a replay's working directory. `open` returns the pages for file
@@ -92,11 +112,12 @@ fn open_shard(work: &Path, books: Books) -> Result<(Checkpoints, Opened<Ledger>)
 /// If a file does not match the offer.
 pub fn install(
     work: &Path,
+    group: GroupId,
     books: Books,
     offer: Offer,
     mut open: impl FnMut(usize) -> io::Result<Box<dyn Read>>,
 ) -> Result<(), ReplayError> {
-    let (checkpoints, _nothing) = open_shard(work, books)?;
+    let (checkpoints, _nothing) = open_shard(&work_dir(work, group, books), books)?;
     let mut install = checkpoints.install(offer)?;
     while let Some(wanted) = install.wanted() {
         let mut file = open(usize::try_from(wanted.file.0).unwrap_or(usize::MAX))?;
@@ -123,71 +144,111 @@ impl Replay {
         products: &'static dyn Products,
         until: Time,
     ) -> Result<Self, ReplayError> {
-        let mut replay =
-            Self { shards: Vec::new(), groups: Vec::new(), work: work.to_owned(), until };
+        let mut replay = Self::new(until);
         for group in groups {
-            let (mut members, mut next) = (Vec::new(), 0);
-            for shard in group.shards() {
-                let books = Books { shard, shards };
-                let (checkpoints, opened) = open_shard(work, books)?;
-                let ledger = match opened.image {
-                    Some((checkpoint, mut ledger)) => {
-                        let meta = Meta::decode(&checkpoint.meta, shard)?;
-                        if meta.group != *group {
-                            return Err(ReplayError::Unusable(format!(
-                                "the checkpoint of shard {shard} is not of group {group}"
-                            )));
-                        }
-                        meta.resume(&mut ledger, &checkpoint);
-                        next = meta.index().saturating_add(1);
-                        ledger
-                    }
-                    None => Ledger::new(books),
-                };
-                members.push(Shard::new(
-                    ledger,
-                    checkpoints,
-                    products,
-                    Offload::Inline,
-                    StopSwitch::new(),
-                ));
-            }
-            replay.shards.extend(members.iter().cloned());
-            replay.groups.push(Replayed::new(
-                GroupState::new(*group, members, None, Meter::default()),
-                next,
-            ));
+            replay.load(work, shards, *group, products)?;
         }
         if !replay.shards.iter().map(|shard| shard.number).eq(shards.groups()) {
-            return Err(ReplayError::Unusable(
-                "the groups do not cover every shard once".to_owned(),
-            ));
+            return Err(ReplayError::Unusable("the groups do not cover every shard".to_owned()));
         }
         Ok(replay)
     }
 
+    pub(super) fn new(until: Time) -> Self {
+        let (shards, groups, early, dirs) = Default::default();
+        Self { shards, groups, early, dirs, until, awaits_senders: true }
+    }
+
+    pub(super) fn load(
+        &mut self,
+        work: &Path,
+        shards: Shards,
+        group: GroupId,
+        products: &'static dyn Products,
+    ) -> Result<(), ReplayError> {
+        let (mut members, mut next) = (Vec::new(), 0);
+        for shard in group.shards() {
+            let books = Books { shard, shards };
+            let dir = work_dir(work, group, books);
+            let (checkpoints, opened) = open_shard(&dir, books)?;
+            let ledger = match opened.image {
+                Some((checkpoint, mut ledger)) => {
+                    let meta = Meta::decode(&checkpoint.meta, shard)?;
+                    if meta.group != group {
+                        return Err(ReplayError::Unusable(format!(
+                            "the checkpoint of shard {shard} is not of group {group}"
+                        )));
+                    }
+                    meta.resume(&mut ledger, &checkpoint);
+                    next = meta.index().saturating_add(1);
+                    ledger
+                }
+                None => Ledger::new(books),
+            };
+            members.push(Shard::new(
+                ledger,
+                checkpoints,
+                products,
+                Offload::Inline,
+                StopSwitch::new(),
+            ));
+            self.dirs.push((shard, dir));
+        }
+        self.start(Replayed::new(GroupState::new(group, members, None, Meter::default()), next));
+        Ok(())
+    }
+
+    fn start(&mut self, group: Replayed) {
+        let id = group.state.id;
+        self.groups.push(group);
+        self.groups.sort_by_key(|group| group.state.id.epoch());
+        let mut newest = BTreeMap::new();
+        for shard in self.groups.iter().flat_map(|group| &group.state.shards) {
+            newest.insert(shard.number, shard.clone());
+        }
+        self.shards = newest.into_values().collect();
+        for (index, body) in self.early.remove(&id).unwrap_or_default() {
+            self.add(id, index, body);
+        }
+    }
+
+    /// The group that has a shard's newest state.
+    pub(super) fn owner(&self, shard: u16) -> Option<&Replayed> {
+        self.groups.iter().rfind(|group| group.state.id.has(shard))
+    }
+
+    /// Whether one of a group's shards has not reached that group yet.
+    fn is_ahead(&self, group: GroupId) -> bool {
+        group.shards().filter_map(|shard| self.owner(shard)).any(|it| group.supersedes(it.state.id))
+    }
+
     /// Adds an entry of a group, if it is the next one. Runs of entries may overlap.
-    pub fn add(&mut self, group: GroupId, index: u64, body: Bytes) {
-        let is_next = |it: &&mut Replayed| it.state.id == group && it.next == index && !it.is_over;
-        if let Some(group) = self.groups.iter_mut().find(is_next) {
-            group.waiting.push_back((index, body));
-            group.next = index.saturating_add(1);
+    pub fn add(&mut self, id: GroupId, index: u64, body: Bytes) {
+        if let Some(group) = self.groups.iter_mut().find(|group| group.state.id == id) {
+            if group.next == index && !group.is_over {
+                group.waiting.push_back((index, body));
+                group.next = index.saturating_add(1);
+            }
+        } else if self.is_ahead(id) {
+            self.early.entry(id).or_default().push((index, body));
         }
     }
 
     /// The size of the entries that are blocked on another group.
     #[must_use]
     pub fn waiting_bytes(&self) -> usize {
-        self.groups.iter().flat_map(|group| &group.waiting).map(|(_, body)| body.len()).sum()
+        let waiting = self.groups.iter().flat_map(|group| &group.waiting);
+        waiting.chain(self.early.values().flatten()).map(|(_, body)| body.len()).sum()
     }
 
     /// Applies every entry that can be applied, and returns whether there was any. Blocks.
     pub fn advance(&mut self) -> Result<bool, ReplayError> {
         let mut has_moved = false;
         loop {
-            let mut moves = false;
+            let mut moves = self.hand_over();
+            let senders = if self.awaits_senders { &self.shards[..] } else { &[] };
             for group in &mut self.groups {
-                while group.step(&self.shards, self.until)? {
+                while group.step(senders, self.until)? {
                     moves = true;
                 }
             }
@@ -198,8 +259,38 @@ impl Replay {
         }
     }
 
-    pub(super) fn groups(&mut self) -> &mut [Replayed] {
-        &mut self.groups
+    /// Completes one split or merge whose groups are all sealed. Returns whether there was one.
+    fn hand_over(&mut self) -> bool {
+        let is_sealed =
+            |id: &GroupId| self.groups.iter().any(|it| it.state.id == *id && it.seal.is_some());
+        let ready = self.groups.iter().find_map(|group| match &group.seal {
+            Some((index, Seal::Replace(next))) if next.donors.iter().all(is_sealed) => {
+                Some((group.state.id, next.origin_index(*index), next.clone()))
+            }
+            _ => None,
+        });
+        let Some((sealed, origin, Succession { donors, mut successors, .. })) = ready else {
+            return false;
+        };
+        successors.retain(|successor| self.is_ahead(*successor));
+        let has_ended = |it: &mut Replayed| it.state.id == sealed || donors.contains(&it.state.id);
+        let ended: Vec<_> = self.groups.extract_if(.., has_ended).collect();
+        for id in successors {
+            let shards = ended.iter().flat_map(|group| &group.state.shards);
+            let mut shards: Vec<_> = shards.filter(|it| id.has(it.number)).cloned().collect();
+            shards.sort_by_key(|shard| shard.number);
+            let state = GroupState::new(id, shards, None, Meter::default());
+            self.start(Replayed {
+                complete_until: ended.iter().map(|it| it.complete_until).min().unwrap_or_default(),
+                ..Replayed::new(state, origin.saturating_add(1))
+            });
+        }
+        true
+    }
+
+    pub(super) fn disagreements(&self) -> Vec<Disagreement> {
+        let standings = self.shards.iter().map(|it| (it.number, it.state.ledger().standing()));
+        ledger::disagreements(&standings.collect())
     }
 
     /// Writes each shard's folder into `dir`, and empties the working directory as it goes. Blocks.
@@ -220,7 +311,9 @@ impl Replay {
             })?;
             written?;
             writer.finish()?;
-            std::fs::remove_dir_all(shard_dir(&self.work, shard.books.shards, shard.number))?;
+            for (_, dir) in self.dirs.iter().filter(|(of, _)| *of == shard.number) {
+                std::fs::remove_dir_all(dir)?;
+            }
         }
         Ok(())
     }
@@ -238,6 +331,7 @@ impl Replayed {
             committed: u64::MAX,
             waits_for: None,
             is_over: false,
+            seal: None,
         }
     }
 
@@ -253,20 +347,27 @@ impl Replayed {
             }
             EntryPayload::Blank | EntryPayload::Membership(_) => {}
             EntryPayload::Normal(BatchBytes(bytes)) => {
-                let batch = Seal::decode(&bytes).is_none().then(|| Batch::decode(&bytes));
-                let batch = batch.transpose().map_err(io::Error::other)?;
-                let Some(batch) = batch.filter(|batch| batch.at() <= until) else {
-                    self.is_over = true;
-                    self.waiting.clear();
+                if let Some(seal) = Seal::decode(&bytes) {
+                    if self.state.id.epoch() == 0 {
+                        // As in `Machine::seal`: the successors' step numbers depend on it.
+                        self.state.first().state.ledger().skip_to(index);
+                    }
+                    self.seal = Some((index, seal));
+                    self.end_before(index.saturating_add(1));
+                    return Ok(true);
+                }
+                let batch = Batch::decode(&bytes).map_err(io::Error::other)?;
+                if batch.at() > until {
+                    self.end_before(index);
                     return Ok(false);
-                };
+                }
                 self.waits_for =
                     batch.requests().iter().find_map(|request| self.missing_sender(request, all));
                 if self.waits_for.is_some() {
                     return Ok(false);
                 }
                 block_on(self.applier.apply(index, &bytes))?;
-                self.spill(all.len())?;
+                self.spill()?;
                 if index <= self.committed {
                     self.complete_until = self.complete_until.max(batch.at());
                 }
@@ -279,17 +380,23 @@ impl Replayed {
     /// The sender of the request's message, if the replay of that shard has not sent it yet.
     fn missing_sender(&self, request: &Request, all: &[Shard]) -> Option<u16> {
         let Command::Deliver { from, acked, message, .. } = &request.command else { return None };
-        let (sender, to) = (all.get(usize::from(*from))?, self.shard_of(request));
+        let sender = all.get(usize::from(*from))?;
+        let to = shard_of(request, self.state.id, sender.books.shards);
         (!sender.state.ledger().vouches_for(to, *acked, message.as_ref())).then_some(*from)
     }
 
-    /// The shard that applies a request of this group's log.
-    pub(super) fn shard_of(&self, request: &Request) -> u16 {
-        let shard = self.state.first().books.shards.shard(Slot::of(request.command.subject()));
-        if self.state.id.has(shard) { shard } else { self.state.id.first() }
+    fn end_before(&mut self, index: u64) {
+        (self.is_over, self.next) = (true, index);
+        self.waiting.clear();
     }
 
-    fn spill(&self, shards: usize) -> Result<(), StoreError> {
+    /// The first entry that was not applied.
+    pub(super) fn unapplied(&self) -> u64 {
+        self.waiting.front().map_or(self.next, |(index, _)| *index)
+    }
+
+    fn spill(&self) -> Result<(), StoreError> {
+        let shards = self.state.first().books.shards.groups().count();
         let share = HISTORY_BYTES.checked_div(shards as u64).unwrap_or(0);
         for shard in self.state.shards.iter().filter(|it| it.state.bytes_since_history() >= share) {
             if let Some((history, step, writing)) = shard.state.freeze_history() {
@@ -300,4 +407,10 @@ impl Replayed {
         }
         Ok(())
     }
+}
+
+/// The shard that applies a request of a group's log.
+pub(super) fn shard_of(request: &Request, group: GroupId, shards: Shards) -> u16 {
+    let shard = shards.shard(Slot::of(request.command.subject()));
+    if group.has(shard) { shard } else { group.first() }
 }

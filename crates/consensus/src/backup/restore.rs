@@ -20,20 +20,23 @@ use std::sync::Arc;
 
 use ledger::Feature;
 use ledger::directory::{NodeRecord, Placement};
-use ledger::{Books, GroupId, Ledger};
-use storage::log::{DiskId, LogError, RealDisk, Wal};
+use ledger::{Books, GroupId, Ledger, Standing};
+use storage::log::{DiskId, LogError, LogWriter, RealDisk, Wal, WriterOptions};
 use storage::store::{Checkpoints, Files, LogIndex, RealFiles, StoreError};
 
 use super::{Folder, RestoreId};
 use crate::config::{NodeConfig, StoreKind};
 use crate::group::checkpoint::Meta;
-use crate::group::open::shard_dir;
-use crate::node::{Ground, enclosing_data_dir, shard_count};
+use crate::group::open::{Folders, shard_dir};
+use crate::node::{Ground, OpenError, enclosing_data_dir, shard_count};
+use crate::offload::Offload;
 use crate::peers::register::Register;
 use crate::peers::roster::{Known, Roster};
 use crate::placement::voters;
+use crate::raft::log_store::LogStore;
 use crate::raft::{LogId, Member, Membership, codec, log_id};
 use crate::shard::image;
+use crate::stop::StopSwitch;
 
 /// A marker file for a data directory whose restore has not finished.
 pub(crate) const UNFINISHED_NAME: &str = "RESTORING";
@@ -141,6 +144,26 @@ pub fn restore_node(
         RealFiles.sync_dir(above)?;
     }
     Ok(restored)
+}
+
+/// Loads a restored directory's groups one by one, as a starting node does, which audits each
+/// ledger. A group without a usable checkpoint is missing from the result. Blocks.
+pub fn open_restored(config: &NodeConfig) -> Result<BTreeMap<u16, Standing>, OpenError> {
+    let disk = RealDisk::new(config.data_dir.join("log"))?;
+    let (wal, _recovered) = Wal::open(disk, config.log, DiskId::default())?;
+    let (log, _writes_nothing) = LogWriter::inline(wal, WriterOptions::default());
+    let files: Arc<dyn Files> = Arc::new(RealFiles);
+    let (parts, offload) =
+        (Ground::parts(Arc::clone(&files), config.store.on(&files)), Offload::Inline);
+    let folders = Folders { config: config.clone(), parts, offload, stop: StopSwitch::new() };
+    let mut standings = BTreeMap::new();
+    for group in log.groups() {
+        let log = LogStore::new(log.group(group), offload);
+        let state = folders.open(GroupId::from_bits(group), &log, false)?;
+        let loaded = state.shards.iter().filter(|_| state.mark().is_some());
+        standings.extend(loaded.map(|shard| (shard.number, shard.state.ledger().standing())));
+    }
+    Ok(standings)
 }
 
 pub(crate) fn is_unfinished(data_dir: &Path) -> bool {

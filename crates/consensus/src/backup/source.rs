@@ -1,8 +1,8 @@
 //! Serves a continuous backup from a running replica: the committed log, and occasional
 //! checkpoints.
 //!
-//! The node retains nothing for the backup. If the log is purged past the backup's position, the
-//! backup needs a new checkpoint.
+//! A running group retains nothing for the backup. If its log is purged past the backup's position,
+//! the backup needs a new checkpoint.
 
 use std::io;
 use std::sync::Arc;
@@ -10,15 +10,20 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
-use ledger::Time;
+use ledger::{GroupId, Time};
+use openraft::EntryPayload;
 use serde::{Deserialize, Serialize};
 use storage::store::{
     CHUNK_LEN_MAX, Checkpoint, FileNumber, Offer, Snapshot, StoreError, VolumeFacts,
 };
 
+use super::retention::SealedLog;
 use crate::group::Group;
 use crate::group::checkpoint::Meta;
 use crate::group::reads::ReadError;
+use crate::group::seal::Seal;
+use crate::raft::log_store::LogStore;
+use crate::raft::{BatchBytes, codec};
 use crate::runtime;
 
 /// The maximum size of a page's entries, unless a single entry is larger.
@@ -38,8 +43,8 @@ pub struct LogPage {
     pub entries: Option<Vec<Bytes>>,
     /// Everything that was acknowledged before `asked_at` is at or before this index.
     pub last_index: u64,
-    /// Cluster time when the page was requested.
-    pub asked_at: Time,
+    /// Cluster time when the page was requested. `None` for a sealed group.
+    pub asked_at: Option<Time>,
     /// No entry of the page has a later time.
     pub log_time: Time,
 }
@@ -93,23 +98,64 @@ impl CheckpointHead {
     }
 }
 
+/// What a reader of the log needs to know of an entry.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum EntryKind {
+    /// It holds its leader's time, so no other history has the same bytes.
+    Batch,
+    /// It ends the group. Each successor's log begins after the index beside it.
+    Seal(Vec<(GroupId, u64)>),
+    Other,
+}
+
+impl EntryKind {
+    #[must_use]
+    pub fn of(index: u64, body: &Bytes) -> Self {
+        let payload = codec::decode_entry(index, body).map(|entry| entry.payload);
+        let Ok(EntryPayload::Normal(BatchBytes(bytes))) = payload else { return Self::Other };
+        match Seal::decode(&bytes) {
+            None => Self::Batch,
+            Some(Seal::Yield { .. }) => Self::Seal(Vec::new()),
+            Some(Seal::Replace(next)) => Self::Seal(
+                next.successors.iter().map(|id| (*id, next.origin_index(index))).collect(),
+            ),
+        }
+    }
+}
+
+async fn entries(log: &LogStore, after: u64, last: u64) -> Result<Option<Vec<Bytes>>, ReadError> {
+    let first = after.saturating_add(1);
+    let read = log.bodies(first..last.saturating_add(1).max(first), PAGE_BYTES).await;
+    let bodies = read.map_err(|_| ReadError::Stopped)?;
+    let follows = bodies.first().map_or(after == last, |(index, _)| *index == first);
+    Ok(follows.then(|| bodies.into_iter().map(|(_, body)| body).collect()))
+}
+
+impl SealedLog {
+    /// Needs no leader, since nothing follows a seal. It vouches for no time, because the
+    /// successors may have acknowledged more.
+    pub(crate) async fn read(&self, after: u64) -> Result<LogPage, ReadError> {
+        if after >= self.seal_index {
+            return Err(ReadError::NotLeader { leader: None });
+        }
+        let entries = entries(&self.log, after, self.seal_index).await?;
+        Ok(LogPage { entries, last_index: self.seal_index, asked_at: None, log_time: self.at })
+    }
+}
+
 impl Group {
     /// Reads the committed entries after an index. Requires the leader, which alone knows that
     /// there are no more.
     ///
     /// # Errors
     /// As [`Self::read_index`].
-    pub fn read_log(&self, after: u64) -> BoxFuture<'_, Result<LogPage, ReadError>> {
+    pub(crate) fn read_log(&self, after: u64) -> BoxFuture<'_, Result<LogPage, ReadError>> {
         Box::pin(async move {
-            let asked_at = self.clock.now();
+            let asked_at = Some(self.clock.now());
             self.read_index().await?;
-            let (first, last_index) = (after.saturating_add(1), self.state.applied_index());
+            let last_index = self.state.applied_index();
             let log_time = self.state.log_time().unwrap_or_default();
-            let read =
-                self.log.bodies(first..last_index.saturating_add(1).max(first), PAGE_BYTES).await;
-            let bodies = read.map_err(|_| ReadError::Stopped)?;
-            let follows = bodies.first().map_or(after == last_index, |(index, _)| *index == first);
-            let entries = follows.then(|| bodies.into_iter().map(|(_, body)| body).collect());
+            let entries = entries(&self.log, after, last_index).await?;
             Ok(LogPage { entries, last_index, asked_at, log_time })
         })
     }

@@ -91,9 +91,14 @@ impl fmt::Display for Seal {
 }
 
 impl Succession {
+    /// The index after which the successors' logs begin.
+    pub(crate) fn origin_index(&self, seal_index: u64) -> u64 {
+        seal_index.max(self.donors_index).saturating_add(INDEX_GAP)
+    }
+
     /// Where each successor begins.
     pub(crate) fn origins(&self, sealed: &Sealed) -> Vec<Meta> {
-        let index = sealed.index.max(self.donors_index).saturating_add(INDEX_GAP);
+        let index = self.origin_index(sealed.index);
         let origin = |group: &GroupId| Meta {
             boundary: if self.successors.last() == Some(group) {
                 self.boundary

@@ -8,7 +8,7 @@
 //!    background. A restart before that replays the predecessors up to their seals, and starts the
 //!    successors again.
 //! 3. **Retire.** The roster records the new epoch, and the predecessors and their logs are
-//!    removed.
+//!    removed. A backup may [hold the logs](crate::backup::retention) a little longer.
 //!
 //! A replica that missed a seal learns of the successor from its peers' heartbeats. It retires its
 //! old groups, and gets a snapshot.
@@ -85,6 +85,10 @@ pub(super) async fn run(site: Arc<Site>) -> Result<(), StopReason> {
             (donors_until, claim_at) = (None, None);
         }
         site.retire_stalled(&mut lagging).await?;
+        let has_room = *site.has_room.borrow();
+        if site.retention.release(|| site.clock.now(), has_room) {
+            site.purge_retired().await?;
+        }
         tokio::select! {
             biased;
             _ = going_down.changed() => {}
@@ -198,6 +202,7 @@ impl Site {
         self.keep_roster().await?;
         Operation::RegroupRetired.reached();
         for source in sources {
+            self.retention.keep(source);
             source.shut_down().await;
             self.responder.close(source.id());
         }
@@ -252,6 +257,7 @@ impl Site {
         let mut retired: Vec<GroupId> =
             self.log.groups().into_iter().map(GroupId::from_bits).collect();
         retired.retain(|group| !roster.has_group(*group) && self.responder.host(*group).is_none());
+        retired.retain(|group| self.retention.get(*group).is_none());
         self.keep_roster().await?;
         self.responder.witness.retain(|group| roster.has_group(group));
         for group in retired {

@@ -130,7 +130,7 @@ impl Node {
             replicas: watch::Sender::default(),
             found: Mutex::new(found),
             sending: Mutex::default(),
-            backed_up_ms: Arc::default(),
+            retention: Arc::default(),
             calls: Mutex::new(Some(calls)),
         })))
     }

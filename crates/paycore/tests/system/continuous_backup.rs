@@ -7,10 +7,14 @@
     reason = "a test that cannot go on has failed"
 )]
 
+mod bad_store;
+mod cluster_changes;
 mod disks;
 mod drill;
 mod refusals;
 mod s3;
+mod seeded;
+mod slow_link;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -101,6 +105,40 @@ fn absolute(cluster: &Cluster, name: &str) -> String {
     cluster.home.path().join(name).display().to_string()
 }
 
+/// Runs an incremental backup.
+fn back_up(cluster: &Cluster, store: &str, flags: &str) -> Value {
+    cluster.json(&format!(
+        "cluster backup {store} --incremental --topology cluster.toml --timeout 90s {flags}"
+    ))
+}
+
+/// Makes `count` payments around the accounts.
+fn pay(cluster: &Cluster, accounts: &[String], name: &str, count: usize) -> Vec<Payment> {
+    let payment = |n: usize| {
+        Payment::new(&format!("{name}-{n}"), accounts, n % accounts.len(), (n + 1) % accounts.len())
+    };
+    (0..count).map(payment).inspect(|payment| _ = payment.is_replayed_by(cluster)).collect()
+}
+
+fn assert_restores(builder: Builder, source: &str, payments: &[Payment]) -> Cluster {
+    let (new, _) = restore(builder, source, "");
+    for payment in payments {
+        assert!(payment.is_replayed_by(&new), "{payment:?} is lost");
+    }
+    new
+}
+
+fn copy_dir(cluster: &Cluster, from: &str, to: &str) {
+    let mut copy = std::process::Command::new("cp");
+    assert!(copy.args(["-a", from, to]).current_dir(&cluster.home).status().unwrap().success());
+}
+
+/// The content of a base or of a segment's header.
+fn document(bytes: &[u8]) -> Value {
+    let line = bytes.split(|byte| *byte == b'\n').nth(1).unwrap();
+    serde_json::from_slice::<Value>(line).unwrap()["content"].take()
+}
+
 /// Every file below a directory, with its content.
 fn files(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     let mut found = BTreeMap::new();
@@ -182,9 +220,7 @@ fn a_backup_adds_what_is_new_restores_to_a_time_and_is_pruned() {
     let accounts = account_on_each(&old, SHARDS);
     old.load(5_000, "load");
     let store = absolute(&old, "store");
-    let back_up = |flags: &str| {
-        old.json(&format!("cluster backup {store} --incremental --topology cluster.toml {flags}"))
-    };
+    let back_up = |flags: &str| back_up(&old, &store, flags);
     let first = back_up("");
     let [early, late] = ["early", "late"].map(|key| Payment::new(key, &accounts, 0, 3));
     assert!(!early.is_replayed_by(&old));

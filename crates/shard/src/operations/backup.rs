@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use consensus::Group;
+use ledger::GroupId;
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
@@ -14,8 +15,9 @@ use wire::status::failure;
 
 use super::{Operations, PIECES_WAITING_MAX};
 
-/// A reader that stalls this long is dropped, because it keeps the checkpoint's files on disk.
-const READER_PATIENCE: Duration = Duration::from_secs(60);
+/// A reader that stalls this long is dropped, because it keeps the checkpoint's files on disk. On a
+/// slow link, one part of an upload can take minutes.
+const READER_PATIENCE: Duration = Duration::from_secs(600);
 
 pub(super) type Pieces = ReceiverStream<Result<CheckpointPiece, Status>>;
 
@@ -28,7 +30,7 @@ impl Operations {
     pub(super) async fn log_page(&self, request: ReadLogRequest) -> Result<LogPage, Status> {
         let ReadLogRequest { group_id, after, backed_up_ms } = request;
         self.node.note_backed_up(backed_up_ms);
-        let page = self.group(group_id)?.read_log(after).await;
+        let page = self.node.read_log(GroupId::from_bits(group_id), after).await;
         let page = page.map_err(|_| failure(Failure::NoLeader, None))?;
         Ok(LogPage {
             group_id,
@@ -36,7 +38,7 @@ impl Operations {
             is_gone: page.entries.is_none(),
             entries: page.entries.unwrap_or_default(),
             last_index: page.last_index,
-            asked_ms: page.asked_at.0,
+            asked_ms: page.asked_at.map_or(backed_up_ms, |at| at.0),
             log_time_ms: page.log_time.0,
         })
     }

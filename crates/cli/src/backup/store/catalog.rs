@@ -18,13 +18,13 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use storage::store::Offer;
 use wire::proto::cluster::LogPage;
-use xxhash_rust::xxh3::xxh3_128;
+use xxhash_rust::xxh3::{xxh3_64_with_seed, xxh3_128};
 
 use super::encryption::{Identities, encrypt};
-use super::location::{damaged, failed, failure};
+use super::location::{damaged, failed, failure, unless_damaged};
 
 /// How long a request to the store may go without progress.
-const PATIENCE: Duration = Duration::from_secs(10);
+const PATIENCE: Duration = Duration::from_secs(60);
 
 /// The store format. A release reads its own format and all earlier ones.
 const FORMAT: u32 = 1;
@@ -88,12 +88,30 @@ pub(crate) struct Segment {
     pub(crate) complete_ms: u64,
     /// The index of the last stored entry, by group.
     pub(crate) cursors: BTreeMap<u32, u64>,
+    /// The entries that end at each cursor. Release 0.3.0 stored none.
+    #[serde(default)]
+    pub(crate) tails: BTreeMap<u32, Tail>,
     /// Bytes of entries in all segments so far.
     pub(crate) log_bytes: u64,
     /// The ids of the nodes' data directories, by which the cluster is recognised.
     pub(crate) disks: BTreeSet<String>,
     /// The topology settings that the data depends on.
     pub(crate) settings: BTreeMap<String, String>,
+}
+
+/// A hash of a log's last entries, by which its history is recognised. An index and a term are not
+/// enough, because a cluster whose disks were rolled back uses both again.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Tail {
+    pub(crate) entries: usize,
+    hash: u64,
+}
+
+impl Tail {
+    pub(crate) fn of(entries: &[Bytes]) -> Self {
+        let hash = entries.iter().fold(0, |hash, entry| xxh3_64_with_seed(entry, hash));
+        Self { entries: entries.len(), hash }
+    }
 }
 
 #[derive(Serialize, Deserialize)]
@@ -128,6 +146,10 @@ pub(super) fn base_name(number: u64) -> String {
 
 pub(super) fn segment_name(number: u64) -> String {
     format!("log/{number:012}")
+}
+
+pub(crate) fn file_name(base: u64, digest: u128) -> String {
+    format!("files/{base:012}/{digest:032x}")
 }
 
 /// The number in the name of a base, a segment or a file.
@@ -201,6 +223,28 @@ impl Store {
         Ok(store)
     }
 
+    /// Checks that the location still holds this backup. A disk may have been unmounted, or another mounted.
+    pub(crate) fn check_identity(&self) -> Result<(), Failure> {
+        let what = match read::<About>(&self.objects, ABOUT_NAME)? {
+            Some((found, _)) if found.store == self.about.id => return Ok(()),
+            Some(_) => "it is of another backup than the one that this process began with",
+            // Our own log shows that only this object was lost.
+            None if self.newest_intact()?.1.at_ms > 0 => {
+                return self.create(ABOUT_NAME, &self.about, &[]).map(drop);
+            }
+            None => "it is missing; is the backup's disk mounted?",
+        };
+        Err(failed(self.location(), ABOUT_NAME, what))
+    }
+
+    /// A bucket cannot be swapped like a disk, so it is spared the request.
+    fn check_before_write(&self) -> Result<(), Failure> {
+        match self.location() {
+            Location::Folder(_) => self.check_identity(),
+            Location::Bucket { .. } => Ok(()),
+        }
+    }
+
     pub(crate) const fn location(&self) -> &Location {
         self.objects.location()
     }
@@ -236,6 +280,29 @@ impl Store {
         Ok((base, last.map(|last| self.segment(last)).transpose()?))
     }
 
+    /// Where a writer continues. If the store's end is damaged, the segment has no cursors, so a
+    /// new chain begins after it.
+    pub(crate) fn newest_intact(&self) -> Result<(Option<Base>, Segment), Failure> {
+        if let Some((base, last)) = unless_damaged(self.newest())? {
+            return Ok((base, last.unwrap_or_default()));
+        }
+        let (newest, log) = (self.base_numbers()?.pop(), self.segment_lengths(0)?);
+        let base = newest.map(|number| unless_damaged(self.base(number))).transpose()?.flatten();
+        let mut intact =
+            log.keys().rev().filter_map(|it| unless_damaged(self.segment(*it)).transpose());
+        let mut last = intact.next().transpose()?.unwrap_or_default();
+        last.number = log.into_keys().chain(newest).max().unwrap_or(0);
+        last.cursors.clear();
+        Ok((base, last))
+    }
+
+    /// The lengths of the segments from `first` on, by number.
+    pub(super) fn segment_lengths(&self, first: u64) -> Result<BTreeMap<u64, u64>, Failure> {
+        let listed = self.objects.list("log", &segment_name(first.saturating_sub(1)));
+        let listed = listed.map_err(failure)?.into_iter();
+        Ok(listed.filter_map(|(name, len)| Some((number_of(&name)?, len))).collect())
+    }
+
     pub(super) fn segment(&self, number: u64) -> Result<Segment, Failure> {
         Ok(self.document(&segment_name(number))?.0)
     }
@@ -243,7 +310,15 @@ impl Store {
     /// The last segment of a chain, searched backwards from a later one.
     pub(crate) fn end_of_chain(&self, chain: u64, mut later: Segment) -> Result<Segment, Failure> {
         while later.chain > chain {
-            later = self.segment(later.chain.saturating_sub(1))?;
+            // A chain may have ended because its last segments were damaged.
+            let mut earlier = (chain..later.chain).rev();
+            let intact =
+                earlier.find_map(|number| unless_damaged(self.segment(number)).transpose());
+            later = intact.transpose()?.unwrap_or(Segment {
+                number: chain,
+                chain,
+                ..Segment::default()
+            });
         }
         Ok(later)
     }
@@ -278,26 +353,23 @@ impl Store {
         };
         encrypt(&self.about.recipients, &mut payload, fill)
             .map_err(|why| failed(self.location(), &name, why))?;
+        self.check_before_write()?;
         self.create(&name, segment, &payload)
     }
 
     /// Publishes a base whose files are already stored. Returns the document's length.
     pub(crate) fn add_base(&self, base: &Base) -> Result<u64, Failure> {
+        self.check_before_write()?;
         self.create(&base_name(base.number), base, &[])
     }
 
-    /// Stores a file of a base, and returns its name.
     pub(crate) fn add_file(
         &self,
-        base: u64,
-        digest: u128,
+        name: &str,
         fill: impl FnOnce(&mut dyn Write) -> io::Result<()>,
-    ) -> Result<String, Failure> {
-        let name = format!("files/{base:012}/{digest:032x}");
-        self.objects
-            .write(&name, |out| encrypt(&self.about.recipients, out, fill))
-            .map_err(failure)?;
-        Ok(name)
+    ) -> Result<(), Failure> {
+        self.check_before_write()?;
+        self.objects.write(name, |out| encrypt(&self.about.recipients, out, fill)).map_err(failure)
     }
 
     fn create(&self, name: &str, content: &impl Serialize, payload: &[u8]) -> Result<u64, Failure> {
@@ -335,7 +407,7 @@ fn read<T: DeserializeOwned>(
     download
         .take(DOCUMENT_BYTES_MAX)
         .read_to_end(&mut bytes)
-        .map_err(|why| failed(objects.location(), name, why))?;
+        .map_err(|why| Failure::new(app::exit::IO, why.to_string()))?;
     let (checksum, covered) = bytes.split_at_checked(checksum_line(&[]).len()).unwrap_or_default();
     if checksum != checksum_line(covered).as_bytes() {
         return Err(damaged(objects.location(), name, "its checksum differs"));

@@ -16,7 +16,7 @@ fn public_key(text: &str) -> Option<Box<dyn Recipient>> {
 }
 
 /// Parses a private key of either kind, and returns it with its public key.
-fn private_key(text: &str) -> Option<(Box<dyn Identity>, String)> {
+fn private_key(text: &str) -> Option<(Box<dyn Identity + Sync>, String)> {
     if let Ok(key) = text.parse::<pq::Identity>() {
         let public = key.to_public().to_string();
         return Some((Box::new(key), public));
@@ -63,7 +63,7 @@ pub(super) fn encrypt(
 }
 
 /// The private keys that read a store; none if it is not encrypted.
-pub(crate) struct Identities(Vec<Box<dyn Identity>>);
+pub(crate) struct Identities(Vec<Box<dyn Identity + Sync>>);
 
 impl Identities {
     /// Reads a file as `age-keygen` writes it, and checks that it fits one of the store's recipients.
@@ -101,6 +101,8 @@ impl Identities {
         if self.0.is_empty() {
             return Ok(Box::new(input));
         }
-        Ok(Box::new(Decryptor::new(input)?.decrypt(self.0.iter().map(AsRef::as_ref))?))
+        Ok(Box::new(
+            Decryptor::new(input)?.decrypt(self.0.iter().map(|key| &**key as &dyn Identity))?,
+        ))
     }
 }

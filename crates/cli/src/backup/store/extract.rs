@@ -1,22 +1,24 @@
 //! Makes an ordinary backup folder from a store, as of some time.
 
-use std::io::{self, Read};
 use std::path::Path;
 
 use app::exit::Failure;
-use consensus::backup::{Replay, ReplayError, install};
-use ledger::{Books, GroupId, Shards, Time};
-use storage::store::Offer;
-use xxhash_rust::xxh3::Xxh3;
+use consensus::backup::Replay;
+use ledger::{GroupId, Shards, Time};
+use wire::proto::cluster::LogPage;
 
-use super::catalog::{Base, Segment, Store, base_name};
+use super::catalog::{Base, Segment, Store, base_name, segment_name};
 use super::encryption::Identities;
-use super::location::{damaged, failed, failure};
+use super::location::{damaged, failed, unless_damaged};
+use super::prefetch::prefetch;
 use crate::backup::{self, Manifest, time_text};
 
 /// The limit on entries buffered while they wait for another group's log. Beyond it, that log is
 /// treated as ended.
 const WAITING_BYTES_MAX: usize = 1 << 30;
+
+/// A busy day has 86,400 segments. At 100 ms for a request, they take about two minutes.
+const SEGMENTS_AT_ONCE: usize = 64;
 
 pub(crate) struct Extracted {
     pub(crate) manifest: Manifest,
@@ -35,47 +37,24 @@ impl Store {
         dir: &Path,
     ) -> Result<Extracted, Failure> {
         let (base, end, until_ms) = self.choose(until_ms)?;
+        let base = self.with_all_files(base)?;
         let name = base_name(base.number);
         let shards = Shards::new(self.about.shards)
             .ok_or_else(|| damaged(self.location(), "store", "its shard count is out of range"))?;
         let work = backup::work_in(dir)?;
-        for (shard, stored) in (0..).zip(base.shards()) {
-            self.download(
-                work.path(),
-                Books { shard, shards },
-                stored.offer()?,
-                &stored.files,
-                keys,
-            )?;
-        }
+        self.download(&base, shards, keys, work.path())?;
         let groups: Vec<_> = base.groups.iter().map(|group| GroupId::from_bits(group.id)).collect();
         let replay =
             Replay::open(work.path(), shards, &groups, &products::Business, Time(until_ms));
         let mut replay = replay.map_err(|why| damaged(self.location(), &name, why))?;
 
-        let mut last = Segment::default();
-        for number in base.number..=end {
-            let (segment, pages) = self.read_segment(number, keys)?;
-            if segment.chain != base.chain {
-                break;
-            }
-            for page in pages {
-                let group = GroupId::from_bits(page.group_id);
-                (page.first_index..)
-                    .zip(page.entries)
-                    .for_each(|(index, entry)| replay.add(group, index, entry));
-            }
-            replay.advance().map_err(|why| {
-                failed(self.location(), &super::catalog::segment_name(number), why)
-            })?;
-            last = segment;
-            if last.complete_ms >= until_ms
-                || last.at_ms == until_ms
-                || replay.waiting_bytes() > WAITING_BYTES_MAX
-            {
-                break;
-            }
-        }
+        let lengths = self.segment_lengths(base.number)?;
+        let numbers = (base.number..=end).map(|it| (it, lengths.get(&it).copied().unwrap_or(0)));
+        let last = std::thread::scope(|scope| {
+            let segments =
+                prefetch(scope, SEGMENTS_AT_ONCE, numbers, |it| self.read_segment(it, keys));
+            self.replay_chain(&mut replay, base.chain, until_ms, segments)
+        })?;
         if last.at_ms < until_ms && replay.waiting_bytes() <= WAITING_BYTES_MAX {
             return Err(self.not_covered(until_ms, last.at_ms));
         }
@@ -89,6 +68,57 @@ impl Store {
             last.settings,
         )?;
         Ok(Extracted { manifest, until_ms, complete_ms: last.complete_ms.min(until_ms) })
+    }
+
+    /// Returns the last segment that was needed.
+    fn replay_chain(
+        &self,
+        replay: &mut Replay,
+        chain: u64,
+        until_ms: u64,
+        segments: impl Iterator<Item = Result<(Segment, Vec<LogPage>), Failure>>,
+    ) -> Result<Segment, Failure> {
+        let mut last = Segment::default();
+        for read in segments {
+            let (segment, pages) = read?;
+            if segment.chain != chain {
+                break;
+            }
+            for page in pages {
+                let group = GroupId::from_bits(page.group_id);
+                (page.first_index..)
+                    .zip(page.entries)
+                    .for_each(|(index, entry)| replay.add(group, index, entry));
+            }
+            last = segment;
+            replay
+                .advance()
+                .map_err(|why| failed(self.location(), &segment_name(last.number), why))?;
+            if last.complete_ms >= until_ms
+                || last.at_ms == until_ms
+                || replay.waiting_bytes() > WAITING_BYTES_MAX
+            {
+                break;
+            }
+        }
+        Ok(last)
+    }
+
+    /// If the base has lost a file, an older one of its chain gives the same state from more log.
+    fn with_all_files(&self, base: Base) -> Result<Base, Failure> {
+        if self.inventory_from(base.number)?.lacks(&base, base.number)?.is_none() {
+            return Ok(base);
+        }
+        let (numbers, inventory) = (self.base_numbers()?, self.inventory_from(base.chain)?);
+        for number in numbers.into_iter().rev().filter(|it| (base.chain..base.number).contains(it))
+        {
+            if let Some(older) = unless_damaged(self.base(number))?
+                && inventory.lacks(&older, base.number)?.is_none()
+            {
+                return Ok(older);
+            }
+        }
+        Ok(base)
     }
 
     /// Returns the newest base that can restore the time, the last segment that it may need, and
@@ -135,72 +165,9 @@ impl Store {
             "{location} does not cover {asked}; the last time before that is {reached}"
         ))
     }
-
-    /// Installs one shard's checkpoint. A failure names the object that caused it.
-    fn download(
-        &self,
-        work: &Path,
-        books: Books,
-        offer: Offer,
-        names: &[String],
-        keys: &Identities,
-    ) -> Result<(), Failure> {
-        let offered: Vec<_> = offer.files().collect();
-        let (mut current, mut unreadable) = ("", None);
-        let open = |place: usize| -> io::Result<Box<dyn Read>> {
-            let (name, file) =
-                names.get(place).zip(offered.get(place)).ok_or(io::ErrorKind::InvalidData)?;
-            current = name;
-            let object = self
-                .objects
-                .read(name)
-                .map_err(|why| io::Error::other(unreadable.insert(failure(why)).to_string()))?;
-            let (download, _) = object.ok_or_else(|| io::Error::other("it is missing"))?;
-            let input = keys.decrypt(download).map_err(io::Error::other)?;
-            // The pages' digest is over their content, and is checked at the end.
-            Ok(if place == 0 {
-                input
-            } else {
-                Box::new(Checked { input, left: file.len, digest: file.digest, hash: Xxh3::new() })
-            })
-        };
-        install(work, books, offer, open).map_err(|why| match (unreadable, why) {
-            (Some(unreadable), _) => unreadable,
-            (None, ReplayError::Store(why @ storage::store::StoreError::Io { .. })) => {
-                Failure::new(app::exit::IO, why.to_string())
-            }
-            (None, ReplayError::Store(why)) => {
-                damaged(self.location(), names.first().map_or("", String::as_str), why)
-            }
-            (None, why) => damaged(self.location(), current, why),
-        })
-    }
 }
 
 fn out_of_range(what: &str) -> Failure {
     Failure::usage(format!("--until: {what}"))
         .with_hint("`paycore cluster list-backups` shows the times that can be restored")
-}
-
-/// A reader that fails at the end of the file if the digest does not match.
-struct Checked {
-    input: Box<dyn Read>,
-    left: u64,
-    digest: u128,
-    hash: Xxh3,
-}
-
-impl Read for Checked {
-    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
-        let len = self.input.read(into)?;
-        self.hash.update(into.get(..len).unwrap_or_default());
-        self.left = self.left.saturating_sub(len as u64);
-        if len == 0 && self.left > 0 {
-            return Err(io::Error::other("it ends too early"));
-        }
-        if self.left == 0 && self.hash.digest128() != self.digest {
-            return Err(io::Error::other("its checksum differs"));
-        }
-        Ok(len)
-    }
 }

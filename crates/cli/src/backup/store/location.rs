@@ -35,3 +35,11 @@ pub(super) fn damaged(location: &Location, name: &str, why: impl Display) -> Fai
         "an earlier --until may not need it; if it is the last object in log/, you can delete it",
     )
 }
+
+/// `None` for an object that is missing or damaged. A store that fails is still an error.
+pub(super) fn unless_damaged<T>(read: Result<T, Failure>) -> Result<Option<T>, Failure> {
+    match read {
+        Err(why) if why.code() == Some("BACKUP_DAMAGED") => Ok(None),
+        read => read.map(Some),
+    }
+}

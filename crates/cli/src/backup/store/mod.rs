@@ -8,22 +8,25 @@
 //! ```
 //!
 //! A restore replays the segments on top of a base (`consensus::backup::Replay`). Segments that follow each other without a gap form a
-//! *chain*. A chain ends when groups are split or merged, or when a node has purged entries that the store lacks. The next one needs a
-//! new base.
+//! *chain*. It runs through splits and merges. It ends when the nodes have purged entries that the store lacks, or have another
+//! history. The next one needs a new base.
 //!
-//! - **Invariant:** an object is written once and never changed. A writer that is killed at any point leaves a usable store.
+//! - **Invariant:** an object's content never changes. A writer that is killed at any point leaves a usable store.
 //! - **Invariant:** a base is listed only after its files, and enough log to make its checkpoints agree, are stored.
 //! - **Invariant:** customers' data is only in files and in the segments' payloads. So all but a restore work without the private key.
 
 mod catalog;
+mod download;
 mod encryption;
 mod extract;
 mod inventory;
 mod location;
+mod prefetch;
 mod prune;
 
-pub(crate) use catalog::{Base, BaseGroup, BaseShard, Segment, Store};
+pub(crate) use catalog::{Base, BaseGroup, BaseShard, Segment, Store, Tail, file_name};
 pub(crate) use encryption::recipients;
+pub(crate) use inventory::Inventory;
 pub(crate) use location::{is_store, locate};
 pub(crate) use objects::Location;
 pub(crate) use prune::Pruned;

@@ -18,28 +18,25 @@ pub(crate) struct Pruned {
 }
 
 impl Store {
-    /// Keeps the newest base that reaches back to `keep_from_ms`, and all after it.
+    /// Keeps the newest whole base that reaches back to `keep_from_ms`, and all after it.
     pub(crate) fn prune(&self, keep_from_ms: u64, is_dry_run: bool) -> Result<Pruned, Failure> {
         let mut old = self.base_numbers()?;
         let Some(newest) = old.last().copied() else { return Ok(Pruned::default()) };
-        let (mut needed, mut kept, mut oldest) = (BTreeSet::new(), Vec::new(), newest);
+        let inventory = self.inventory()?;
+        let (mut needed, mut oldest, mut end) = (BTreeSet::new(), newest, inventory.last_segment());
         while let Some(number) = old.pop() {
             let base = self.base(number)?;
             needed.extend(base.shards().flat_map(|shard| shard.files.clone()));
             oldest = number;
-            let is_enough = base.from_ms <= keep_from_ms;
-            kept.push(base);
-            if is_enough {
-                break;
-            }
-        }
-        let inventory = self.inventory()?;
-        for base in &kept {
-            if let Some(name) = inventory.lacks(base, inventory.last_segment())? {
-                let refused = damaged(self.location(), &name, "it is missing or cut short");
-                return Err(refused.with_hint(
-                    "nothing was deleted, since older bases may be all that restores; start a new location",
-                ));
+            match inventory.lacks(&base, end)? {
+                Some(name) if number == newest => {
+                    let refused = damaged(self.location(), &name, "it is missing or cut short");
+                    return Err(refused.with_hint(
+"nothing was deleted, since older bases may be all that restores; `cluster backup` repairs the store",
+));
+                }
+                None if base.from_ms <= keep_from_ms => break,
+                _ => end = number,
             }
         }
         // Files with a later number belong to a base that is being written.

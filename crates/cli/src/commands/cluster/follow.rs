@@ -5,11 +5,17 @@
 //! one segment. Another thread uploads a base meanwhile, because nodes do not retain their logs for
 //! a backup. The command keeps no state: after any store failure, it reads the last segment and
 //! resumes from there.
+//!
+//! **Invariant:** the backup is called complete only after the store was seen to hold the base and
+//! its log, and only while every group continues the history that is stored.
 
 mod base;
+mod checkpoint;
 mod nodes;
+mod round;
+mod watch;
+mod writer;
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -18,11 +24,11 @@ use app::exit::{Failure, IO, TEMPORARY};
 use app::output::{Paint, Screen, Show};
 use serde::Serialize;
 
-use super::admin_client::AdminClient;
-use crate::backup::store::{Base, Location, Segment, Store};
-use crate::backup::{hex, time_text};
-use base::{Progress, Upload};
-use nodes::Nodes;
+use crate::backup::store::{Location, Store};
+use crate::backup::time_text;
+use nodes::{Dial, Nodes};
+use round::Round;
+use writer::Writer;
 
 const ROUND_EVERY: Duration = Duration::from_secs(1);
 
@@ -32,12 +38,15 @@ const RETRY_AFTER: Duration = Duration::from_millis(300);
 /// An idle cluster gets an empty segment this often, which extends the times that can be restored.
 const IDLE_SEGMENT_MS: u64 = 30_000;
 
-/// A new base is due after this much log, which a restore would have to replay: about 100 million
-/// transfers.
-const LOG_BYTES_PER_BASE: u64 = 8 << 30;
+/// How long a group's log is looked for after another group has taken its shards.
+const LOST_GROUP_WAIT: Duration = Duration::from_secs(3);
 
-/// A failed base is retried after this time, unless the store has no other base.
-const BASE_RETRY_AFTER: Duration = Duration::from_secs(60);
+/// After the whole cluster was out of sight, its disks may have been rolled back. For this long,
+/// nothing is stored unless every group has shown that it continues the backup.
+const ALL_GROUPS_WAIT: Duration = Duration::from_secs(10);
+
+/// What the nodes are told while nothing can be restored. Its lag raises the alert; 0 would mean no backup.
+const NEVER_MS: u64 = 1;
 
 /// A persistent failure is reported this often.
 const WARN_EVERY: Duration = Duration::from_secs(30);
@@ -74,7 +83,13 @@ impl Show for CaughtUp {
 struct Follower<'a> {
     plan: &'a Plan,
     topology: &'a Topology,
-    nodes: Nodes,
+    nodes: Nodes<'a>,
+    store: Option<Arc<Store>>,
+    /// The time up to which the store can restore everything.
+    safe_ms: u64,
+    /// When no group last answered, unless all have answered since.
+    unseen_at: Option<Instant>,
+    lacks_group_since: Option<Instant>,
     screen: Screen,
     began: Instant,
     warned: Option<Instant>,
@@ -84,34 +99,26 @@ struct Follower<'a> {
     is_current: bool,
 }
 
-/// A store as this process last wrote it.
-struct Writer {
-    store: Arc<Store>,
-    base: Option<Base>,
-    /// The last segment, with the changes that the next one will store.
-    last: Segment,
-    upload: Option<Upload>,
-    no_base_before: Instant,
-    /// The time up to which the store can restore everything.
-    safe_ms: u64,
-}
-
 /// Brings the store up to date. Without a timeout, keeps following the cluster.
 pub(super) fn run(
     plan: &Plan,
     topology: &Topology,
-    admin: AdminClient,
+    dial: Dial<'_>,
     screen: Screen,
 ) -> Result<(), Failure> {
     app::private_files::restrict_new();
     if let Location::Folder(dir) = &plan.location {
         std::fs::create_dir_all(dir).map_err(|why| Failure::io(dir.display(), &why))?;
     }
-    let nodes = Nodes::new(topology.peers(), admin)?;
+    let nodes = Nodes::new(topology.peers(), dial)?;
     let mut follower = Follower {
         plan,
         topology,
         nodes,
+        store: None,
+        safe_ms: NEVER_MS,
+        unseen_at: None,
+        lacks_group_since: None,
         screen,
         began: Instant::now(),
         warned: None,
@@ -136,22 +143,10 @@ pub(super) fn run(
 impl Follower<'_> {
     /// Runs rounds until the store fails, or a single backup is complete.
     fn session(&mut self) -> Result<(), Failure> {
-        let (location, shards) = (&self.plan.location, self.nodes.look()?);
-        let store =
-            Store::open_or_create(location, &self.topology.name, shards, &self.plan.recipients)?;
-        let (base, last) = store.newest()?;
-        let mut writer = Writer {
-            store: Arc::new(store),
-            base,
-            last: last.unwrap_or_default(),
-            upload: None,
-            no_base_before: Instant::now(),
-            safe_ms: 0,
-        };
+        let shards = self.nodes.look(self.reported_ms())?;
+        let mut writer = Writer::resume(self.open_store(shards)?)?;
         self.check_cluster(&writer)?;
-        if !writer.has_base() {
-            writer.begin_chain();
-        }
+        self.unseen_at = Some(Instant::now());
         loop {
             let began = Instant::now();
             let pause = self.round(&mut writer)?;
@@ -166,14 +161,25 @@ impl Follower<'_> {
         }
     }
 
-    fn disks(&self) -> BTreeSet<String> {
-        self.nodes.statuses().map(|status| hex(&status.disk)).collect()
+    /// Only the first call may create a backup. From then on the process is bound to it and to its keys.
+    fn open_store(&mut self, shards: u16) -> Result<Arc<Store>, Failure> {
+        if let Some(store) = &self.store {
+            return store.check_identity().map(|()| Arc::clone(store));
+        }
+        let Plan { location, recipients, .. } = self.plan;
+        let store = Store::open_or_create(location, &self.topology.name, shards, recipients)?;
+        Ok(Arc::clone(self.store.insert(Arc::new(store))))
+    }
+
+    /// A backup that ends by itself reports nothing, or the alert would fire afterwards.
+    const fn reported_ms(&self) -> u64 {
+        if self.plan.timeout.is_none() { self.safe_ms } else { 0 }
     }
 
     /// Refuses the store of another cluster, whose log would otherwise be continued with this
     /// cluster's entries.
     fn check_cluster(&self, Writer { store, last, .. }: &Writer) -> Result<(), Failure> {
-        let is_known = last.disks.is_empty() || !last.disks.is_disjoint(&self.disks());
+        let is_known = last.disks.is_empty() || !last.disks.is_disjoint(&self.nodes.disks());
         if is_known
             && self.nodes.statuses().all(|status| status.shards == u32::from(store.about.shards))
         {
@@ -191,52 +197,32 @@ impl Follower<'_> {
     /// Stores the new entries. Returns how long to pause.
     fn round(&mut self, writer: &mut Writer) -> Result<Duration, Failure> {
         if self.nodes.is_stale() {
-            self.nodes.look()?;
+            self.nodes.look(self.reported_ms())?;
             self.check_cluster(writer)?;
         }
-        let is_uploaded = self.tend_base(writer)?;
-        let reported_ms = if self.plan.timeout.is_none() { writer.safe_ms } else { 0 };
-        let round = self.nodes.read_logs(&writer.last.cursors, reported_ms);
-        if round.is_gone {
-            self.screen.say(format_args!(
-                "the nodes no longer have the log that the backup needs; taking a new base"
-            ));
-            writer.begin_chain();
-            return Ok(Duration::ZERO);
-        }
-        let complete_ms = round.complete_ms.filter(|_| is_uploaded || writer.has_base());
-        let ends_base = is_uploaded && complete_ms.is_some();
-        let is_due = |ms: u64| {
-            ends_base || !self.is_current || ms >= writer.last.at_ms.saturating_add(IDLE_SEGMENT_MS)
-        };
-        if !round.pages.is_empty() || complete_ms.is_some_and(is_due) {
-            let mut next =
-                Segment { number: writer.last.number.saturating_add(1), ..writer.last.clone() };
-            next.at_ms = round.at_ms.max(next.at_ms.saturating_add(1));
-            next.complete_ms = complete_ms.unwrap_or(next.complete_ms);
-            for page in &round.pages {
-                next.cursors.insert(page.group_id, nodes::end_of(page));
-                next.log_bytes = next.log_bytes.saturating_add(nodes::bytes_of(page));
+        self.watch_store(writer)?;
+        match writer.poll_upload() {
+            Err(why) if self.plan.timeout.is_some() && why.exit() == IO => return Err(why),
+            Err(why) => {
+                self.warn(&why);
+                self.nodes.doubt();
             }
-            next.disks.extend(self.disks());
-            next.settings.extend(self.nodes.fixed_settings());
-            self.count(writer.store.add_segment(&next, &round.pages)?);
-            writer.last = next;
+            Ok(()) => {}
         }
-        if let Some(upload) = writer.upload.take_if(|_| ends_base) {
-            let base = upload.into_base(writer.last.chain, writer.last.at_ms);
-            self.count(writer.store.add_base(&base)?);
-            (writer.base, self.new_bases) = (Some(base), self.new_bases.saturating_add(1));
-        }
-        if let Some(why) = &round.failure {
-            self.warn(why);
-        }
-        writer.safe_ms = complete_ms.unwrap_or(writer.safe_ms);
-        if complete_ms.is_some()
-            && !self.is_current
-            && (writer.upload.is_none() || self.plan.timeout.is_none())
-        {
-            self.caught_up(writer)?;
+        let Some(round) = self.read(writer) else { return Ok(RETRY_AFTER) };
+        let before = writer.last.clone();
+        self.store(writer, &round)?;
+        // A base begins after the round, because its checkpoints let the nodes purge log. It begins
+        // from the cursors before the round, which a healthy replica has passed by now.
+        let needs_no_more = self.plan.timeout.is_some() && self.new_bases > 0;
+        let every = if needs_no_more { Duration::MAX } else { self.plan.base_every };
+        writer.begin_base_if_due(&self.nodes, &before, every);
+
+        if let Some(complete_ms) = round.complete_ms.filter(|_| writer.is_restorable()) {
+            self.safe_ms = complete_ms;
+            if !self.is_current && (!writer.is_uploading() || self.plan.timeout.is_none()) {
+                self.caught_up()?;
+            }
         }
         Ok(match (round.is_behind, self.is_current) {
             (true, _) => Duration::ZERO,
@@ -245,56 +231,65 @@ impl Follower<'_> {
         })
     }
 
-    /// Starts a base if one is due, and polls its upload. Returns whether all its files are stored.
-    fn tend_base(&mut self, writer: &mut Writer) -> Result<bool, Failure> {
-        let groups = self.nodes.groups();
-        let chain_groups = writer.upload.as_ref().map(|upload| upload.groups.clone());
-        let chain_groups = chain_groups
-            .or_else(|| writer.has_base().then(|| writer.last.cursors.keys().copied().collect()));
-        if groups.as_ref().zip(chain_groups).is_some_and(|(now, then)| *now != then) {
-            self.screen.say(format_args!("groups were split or merged; taking a new base"));
-            writer.begin_chain();
+    fn watch_store(&mut self, writer: &mut Writer) -> Result<(), Failure> {
+        if let Some(name) = writer.find_lost()? {
+            let location = &self.plan.location;
+            self.screen.warn(format_args!("{location} has lost {name}; taking a new base"));
+            self.is_current = false;
         }
-        if let Some(groups) =
-            groups.filter(|_| writer.upload.is_none() && writer.is_base_due(self.plan.base_every))
-        {
-            writer.upload = Some(Upload::begin(
-                &writer.store,
-                &self.nodes,
-                groups,
-                writer.base.as_ref(),
-                &writer.last,
-            )?);
-        }
-        while let Some(progress) = writer.upload.as_mut().and_then(Upload::progress) {
-            match progress {
-                Progress::Opened { group, index } => {
-                    writer
-                        .last
-                        .cursors
-                        .entry(group)
-                        .and_modify(|last| *last = index.min(*last))
-                        .or_insert(index);
-                }
-                Progress::Stored { bytes } => self.count(bytes),
-                Progress::Failed(why) if self.plan.timeout.is_some() && why.exit() == IO => {
-                    return Err(why);
-                }
-                Progress::Failed(why) => {
-                    self.warn(&why);
-                    self.nodes.doubt();
-                    writer.drop_upload();
-                }
-            }
-        }
-        Ok(writer.upload.as_ref().is_some_and(Upload::is_stored))
+        Ok(())
     }
 
-    fn caught_up(&mut self, writer: &Writer) -> Result<(), Failure> {
+    /// Reads the logs. `None` if there is nothing that may be added to the chain.
+    fn read(&mut self, writer: &mut Writer) -> Option<Round> {
+        if writer.last.cursors.is_empty() {
+            writer.begin_chain(self.nodes.applied()?);
+        }
+        let reported_ms = self.reported_ms();
+        let round = Round::read(&mut self.nodes, &writer.last, reported_ms);
+        self.lacks_group_since =
+            round.lacks_group.then(|| self.lacks_group_since.unwrap_or_else(Instant::now));
+        let lost_group = self.lacks_group_since.take_if(|since| since.elapsed() >= LOST_GROUP_WAIT);
+        if let Some(why) = round.broken.or(lost_group.map(|_| round::REGROUPED)) {
+            self.screen.say(format_args!("{why}; taking a new base"));
+            self.is_current = false;
+            self.nodes.doubt();
+            writer.end_chain();
+            return None;
+        }
+        match &round.failure {
+            Some(why) => self.warn(why),
+            None => self.unseen_at = None,
+        }
+        if round.at_ms == 0 {
+            self.unseen_at = Some(Instant::now());
+        }
+        self.unseen_at.is_none_or(|at| at.elapsed() >= ALL_GROUPS_WAIT).then_some(round)
+    }
+
+    fn store(&mut self, writer: &mut Writer, round: &Round) -> Result<(), Failure> {
+        let is_due = |ms: u64| {
+            writer.can_publish()
+                || (writer.is_restorable() && !self.is_current)
+                || ms >= writer.last.at_ms.saturating_add(IDLE_SEGMENT_MS)
+        };
+        if !round.pages.is_empty() || round.complete_ms.is_some_and(is_due) {
+            self.count(writer.add_segment(round, &self.nodes)?);
+        }
+        if round.complete_ms.is_some()
+            && let Some(bytes) = writer.publish()?
+        {
+            self.count(bytes);
+            self.new_bases = self.new_bases.saturating_add(1);
+        }
+        Ok(())
+    }
+
+    fn caught_up(&mut self) -> Result<(), Failure> {
         (self.is_current, self.warned) = (true, None);
         let (uploaded_bytes, new_bases) =
             (std::mem::take(&mut self.uploaded_bytes), std::mem::take(&mut self.new_bases));
-        let (store, complete_until) = (self.plan.location.to_string(), time_text(writer.safe_ms));
+        let (store, complete_until) = (self.plan.location.to_string(), time_text(self.safe_ms));
         let record = CaughtUp { store, complete_until, uploaded_bytes, new_bases };
         match self.plan.timeout {
             Some(_) => self.screen.show(&record),
@@ -311,37 +306,6 @@ impl Follower<'_> {
         if self.warned.is_none_or(|at| at.elapsed() >= WARN_EVERY) {
             self.warned = Some(Instant::now());
             self.screen.warn(format_args!("the backup is behind, and keeps trying: {why}"));
-        }
-    }
-}
-
-impl Writer {
-    /// Whether the chain can be restored.
-    fn has_base(&self) -> bool {
-        self.base.as_ref().is_some_and(|base| base.chain == self.last.chain)
-    }
-
-    fn is_base_due(&self, every: Duration) -> bool {
-        let is_old = |base: &Base| {
-            Duration::from_millis(self.last.at_ms.saturating_sub(base.from_ms)) >= every
-                || self.last.log_bytes.saturating_sub(base.log_bytes) >= LOG_BYTES_PER_BASE
-        };
-        !self.has_base()
-            || (self.base.as_ref().is_some_and(is_old) && Instant::now() >= self.no_base_before)
-    }
-
-    fn begin_chain(&mut self) {
-        self.upload = None;
-        self.last.chain = self.last.number.saturating_add(1);
-        self.last.cursors.clear();
-    }
-
-    fn drop_upload(&mut self) {
-        self.upload = None;
-        self.no_base_before =
-            Instant::now().checked_add(BASE_RETRY_AFTER).unwrap_or_else(Instant::now);
-        if !self.has_base() {
-            self.begin_chain();
         }
     }
 }

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use consensus::NodeConfig;
-use consensus::backup::{Folder, RestoreError, RestoreId, restore_node};
+use consensus::backup::{Folder, RestoreError, RestoreId, open_restored, restore_node};
 use jiff::Timestamp;
 use serde::Serialize;
 use tempfile::TempDir;
@@ -72,6 +72,8 @@ impl Source {
 struct Checked {
     folder: PathBuf,
     sound: bool,
+    /// Whether a node was restored from it and audited.
+    restored: bool,
     problems: Vec<Line>,
     manifest: Manifest,
 }
@@ -88,8 +90,9 @@ impl Show for Checked {
         if self.sound {
             let bytes = self.manifest.bytes();
             let groups = groups.len();
+            let restored = if self.restored { " · restored and audited" } else { "" };
             return format!(
-                "{} {} · taken at {taken_at} · cut {cut} · {groups} ledgers · {bytes} bytes",
+                "{} {} · taken at {taken_at} · cut {cut} · {groups} ledgers · {bytes} bytes{restored}",
                 paint.good("SOUND"),
                 self.folder.display(),
             );
@@ -99,17 +102,42 @@ impl Show for Checked {
     }
 }
 
-pub(super) fn check(dir: &Path, point: &Point, invocation: &Invocation) -> Result<(), Failure> {
+pub(super) fn check(
+    dir: &Path,
+    point: &Point,
+    restores: bool,
+    invocation: &Invocation,
+) -> Result<(), Failure> {
     app::private_files::restrict_new();
-    let Source { manifest, times, .. } = Source::open(dir, point, &std::env::temp_dir())?;
-    let backup::Proof { problems } =
+    let Source { dir: folder, manifest, times, _temporary } =
+        Source::open(dir, point, &std::env::temp_dir())?;
+    let backup::Proof { mut problems } =
         if times.is_some() { backup::Proof::default() } else { backup::check(dir, &manifest)? };
+    let restored = restores && problems.is_empty();
+    if restored {
+        problems = restore_and_audit(&folder, &manifest)?.problems;
+    }
     let line = |problem: backup::Problem| Line { file: problem.file, what: problem.what };
     let problems: Vec<Line> = problems.into_iter().map(line).collect();
     let first = problems.first().map(|line| format!("{}: {}", line.file, line.what));
     let (folder, sound) = (dir.to_path_buf(), problems.is_empty());
-    invocation.screen.show(&Checked { folder, sound, problems, manifest })?;
+    invocation.screen.show(&Checked { folder, sound, restored, problems, manifest })?;
     first.map_or(Ok(()), |first| Err(Failure::coded("BACKUP_DAMAGED", first)))
+}
+
+/// Restores a cluster of one node, which is loaded but never started.
+fn restore_and_audit(dir: &Path, manifest: &Manifest) -> Result<backup::Proof, Failure> {
+    let (shards, scratch) = (backup::shards_of(manifest)?, backup::work_in(&std::env::temp_dir())?);
+    let peers = [(1, "unused:0".to_owned())].into();
+    let config =
+        NodeConfig::new(1, scratch.path().join("node"), peers, shards, &products::Business);
+    let id = new_restore_id(&config, true);
+    restore_node(&config, id, &folders(dir, manifest)?, || Ok(()))
+        .map_err(|why| not_restored(&why))?;
+    let standings = open_restored(&config).map_err(|why| {
+        Failure::new(app::exit::IO, format!("the restored node does not open: {why}"))
+    })?;
+    backup::audit(dir, manifest, standings)
 }
 
 #[derive(Clone, Debug)]
@@ -194,7 +222,7 @@ pub(super) fn restore(
         return Err(Failure::coded("BACKUP_MISMATCH", what));
     }
     let folders = folders(dir, manifest)?;
-    let birth = order.birth.unwrap_or_else(|| new_restore_id(order, &config));
+    let birth = order.birth.unwrap_or_else(|| new_restore_id(&config, order.is_drill));
     let settings = settings(manifest, topology)?.with_drill(birth.is_drill());
     // Recorded before the node can start, or an interrupted drill could call banks.
     let record = || {
@@ -238,14 +266,14 @@ fn scratch(order: &RestoreRequest<'_>) -> Result<PathBuf, Failure> {
     Ok(order.data.to_owned())
 }
 
-fn new_restore_id(order: &RestoreRequest<'_>, config: &NodeConfig) -> RestoreId {
+fn new_restore_id(config: &NodeConfig, is_drill: bool) -> RestoreId {
     let now_ms = u64::try_from(Timestamp::now().as_millisecond()).unwrap_or(0);
     let place = config
         .peers
         .keys()
-        .position(|node| *node == order.node)
+        .position(|node| *node == config.node_id)
         .and_then(|place| u16::try_from(place).ok());
-    RestoreId::new(now_ms, place.unwrap_or(0), order.is_drill, rand::random())
+    RestoreId::new(now_ms, place.unwrap_or(0), is_drill, rand::random())
 }
 
 /// Refuses a restore id that would start a second cluster.

@@ -30,7 +30,7 @@ fn start(home: &Path, addresses: &[String; 8]) -> Running {
         "-ip.bind=127.0.0.1",
         "-master.telemetry=false",
     ]);
-    weed.args(["-master.volumeSizeLimitMB=64", "-volume.max=32", "-volume.minFreeSpace=0"]);
+    weed.args(["-master.volumeSizeLimitMB=64", "-volume.max=64", "-volume.minFreeSpace=0"]);
     weed.args(["-s3", "-s3.config=s3.json", "-s3.port.iceberg=0"]);
     for (flag, address) in PORTS.iter().zip(addresses) {
         weed.arg(format!("-{flag}={}", address.rsplit(':').next().unwrap()));
@@ -41,28 +41,37 @@ fn start(home: &Path, addresses: &[String; 8]) -> Running {
     weed
 }
 
-#[test]
-#[ignore = "needs SeaweedFS's `weed`; run by `make ignored`"]
-fn a_bucket_has_what_was_acknowledged_seconds_before_all_disks_were_lost() {
-    let home = tempfile::tempdir().unwrap();
+/// Starts a server with the bucket `backups`. The first address is that of S3.
+pub(super) fn start_with_bucket(home: &Path) -> (Running, [String; 8]) {
     let credentials = json!([{ "accessKey": "backup", "secretKey": "not-a-secret" }]);
     let user = json!({ "name": "backup", "credentials": credentials, "actions": ["Admin"] });
-    std::fs::write(home.path().join("s3.json"), json!({ "identities": [user] }).to_string())
-        .unwrap();
+    std::fs::write(home.join("s3.json"), json!({ "identities": [user] }).to_string()).unwrap();
     let addresses = PORTS.map(|_| free());
-    let mut weed = Some(start(home.path(), &addresses));
+    let weed = start(home, &addresses);
     let filer = &addresses[6];
     until("the bucket exists", || {
         crate::support::ask(filer, "POST /buckets/backups/ HTTP/1.1\r\nContent-Length: 0\r\n", "")
             .filter(|(status, _)| *status < 300)
     });
-    let environment = [
+    (weed, addresses)
+}
+
+pub(super) fn environment(endpoint: &str) -> [(&str, &str); 4] {
+    [
         ("AWS_ACCESS_KEY_ID", "backup"),
         ("AWS_SECRET_ACCESS_KEY", "not-a-secret"),
-        ("AWS_ENDPOINT", &format!("http://{}", addresses[0])),
+        ("AWS_ENDPOINT", endpoint),
         ("AWS_ALLOW_HTTP", "true"),
-    ];
-    lose_everything("s3://backups/prod", &environment, |meanwhile| {
+    ]
+}
+
+#[test]
+#[ignore = "needs SeaweedFS's `weed`; run by `make ignored`"]
+fn a_bucket_has_what_was_acknowledged_seconds_before_all_disks_were_lost() {
+    let home = tempfile::tempdir().unwrap();
+    let (weed, addresses) = start_with_bucket(home.path());
+    let (mut weed, endpoint) = (Some(weed), format!("http://{}", addresses[0]));
+    lose_everything("s3://backups/prod", &environment(&endpoint), |meanwhile| {
         drop(weed.take());
         meanwhile();
         weed = Some(start(home.path(), &addresses));

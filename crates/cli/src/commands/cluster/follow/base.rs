@@ -1,220 +1,236 @@
-//! Uploads a base on its own thread, one group's checkpoint at a time. Volumes that the store
-//! already has are skipped.
+//! Uploads a base on its own thread, one group's checkpoint at a time. Files that the store already
+//! has are skipped, so a base that fails leaves less to do for the next.
+//!
+//! **Invariant:** no checkpoint is older than the backup's cursor when the base began, so the
+//! segments from then on continue it.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::io;
-use std::sync::Arc;
-use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
+use std::collections::{BTreeMap, VecDeque};
+use std::io::{self, Write};
+use std::panic::resume_unwind;
+use std::sync::{Arc, Weak};
+use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use app::exit::Failure;
-use bytes::Bytes;
 use consensus::backup::{CheckpointHead, ShardFiles, encode_stored};
 use ledger::GroupId;
 use storage::store::{OfferedFile, VolumeFacts};
-use tokio::runtime::Runtime;
-use tonic::Streaming;
-use wire::proto::cluster::{CheckpointPiece, ReadCheckpointRequest};
-use xxhash_rust::xxh3::Xxh3;
+use tokio::runtime::Handle;
+use wire::proto::cluster::ReadCheckpointRequest;
 
-use super::super::admin_client::{AdminClient, failure};
+use super::super::admin_client::AdminClient;
 use super::super::backup::sources;
-use super::nodes::{Nodes, runtime};
-use crate::backup::store::{Base, BaseGroup, BaseShard, Segment, Store};
+use super::super::view::View;
+use super::checkpoint::{self, Files, unreadable};
+use super::nodes::Nodes;
+use crate::backup::store::{Base, BaseGroup, BaseShard, Inventory, Segment, Store, file_name};
 
-/// How long a node may take to write a checkpoint, and then for each piece of it.
-const CHECKPOINT_WAIT_MAX: Duration = Duration::from_secs(300);
-const PIECE_WAIT_MAX: Duration = Duration::from_secs(30);
+/// Files up to this size wait in memory and go up side by side. Of a larger one, the parts do.
+const SMALL_FILE_BYTES: u64 = 8 << 20;
+const FILES_AT_ONCE: usize = 8;
+
+/// A replica gets a moment to catch up, because a change of source may send all history again.
+const ATTEMPTS_PER_NODE: u32 = 3;
+const ATTEMPT_PAUSE: Duration = Duration::from_millis(300);
 
 /// A base upload in progress. Dropping it ends its thread at the next piece.
 pub(super) struct Upload {
-    pub(super) groups: BTreeSet<u32>,
-    number: u64,
-    log_bytes: u64,
-    stored: Vec<BaseGroup>,
-    reports: Receiver<Report>,
+    thread: JoinHandle<Result<Uploaded, Unfinished>>,
+    _wanted: Arc<()>,
 }
 
-/// Events that the upload reports to the log writer.
-pub(super) enum Progress {
-    /// The group's log is needed after this entry.
-    Opened {
-        group: u32,
-        index: u64,
-    },
-    Stored {
-        bytes: u64,
-    },
-    Failed(Failure),
+/// A base whose files are stored. Its `from_ms` is set when it is published.
+pub(super) struct Uploaded {
+    pub(super) base: Base,
+    pub(super) bytes: u64,
 }
 
-enum Report {
-    Progress(Progress),
-    Group(BaseGroup),
+pub(super) struct Unfinished {
+    pub(super) why: Box<Failure>,
+    /// Earlier cursors from which a base could begin, if a leader has no room for a new checkpoint.
+    pub(super) earlier: Option<BTreeMap<u32, u64>>,
+}
+
+impl From<Failure> for Unfinished {
+    fn from(why: Failure) -> Self {
+        Self { why: Box::new(why), earlier: None }
+    }
 }
 
 struct Uploader {
     store: Arc<Store>,
-    number: u64,
     admin: AdminClient,
-    runtime: Runtime,
-    /// The volumes already in the store, by shard. `names` maps their digests to object names.
-    volumes: Vec<Vec<VolumeFacts>>,
+    runtime: Handle,
+    view: View,
+    before: Option<Arc<Base>>,
+    /// The segment after which the base's log starts.
+    last: Segment,
+    wanted: Weak<()>,
+    /// The names that files have or had, by digest. A lost file returns under its name, which also
+    /// repairs the older bases.
     names: BTreeMap<u128, String>,
-    reports: Sender<Report>,
+    sending: VecDeque<JoinHandle<Result<(), Failure>>>,
+    bytes: u64,
+}
+
+fn join<T>(thread: JoinHandle<T>) -> T {
+    thread.join().unwrap_or_else(|panic| resume_unwind(panic))
 }
 
 impl Upload {
-    /// Begins a base whose log starts with the segment after `last`.
     pub(super) fn begin(
         store: &Arc<Store>,
-        nodes: &Nodes,
-        groups: BTreeSet<u32>,
-        before: Option<&Base>,
+        nodes: &Nodes<'_>,
+        before: Option<Arc<Base>>,
         last: &Segment,
-    ) -> Result<Self, Failure> {
-        let (mut volumes, mut names) = (Vec::new(), BTreeMap::new());
-        for shard in before.iter().flat_map(|base| base.shards()) {
-            let offer = shard.offer()?;
-            names.extend(offer.files().map(|file| file.digest).zip(shard.files.iter().cloned()));
-            volumes.push(offer.checkpoint.volumes);
-        }
-        let source = |group: GroupId| {
-            let mut earlier = before.iter().flat_map(|base| &base.groups);
-            let earlier =
-                earlier.find(|it| GroupId::from_bits(it.id).has(group.first())).map(|it| it.node);
-            let up = sources(&nodes.view, group.first());
-            let node = earlier.filter(|node| up.contains(node)).or(up.first().copied())?;
-            Some((group, node, nodes.view.nodes.get(&node)?.address.clone()))
+    ) -> Self {
+        let wanted = Arc::new(());
+        let mut uploader = Uploader {
+            store: Arc::clone(store),
+            admin: nodes.admin.clone(),
+            runtime: nodes.runtime.clone(),
+            view: nodes.view.clone(),
+            before,
+            last: last.clone(),
+            wanted: Arc::downgrade(&wanted),
+            names: BTreeMap::new(),
+            sending: VecDeque::new(),
+            bytes: 0,
         };
-        let sources =
-            nodes.view.shards.values().map(|group| source(group.id)).collect::<Option<Vec<_>>>();
-        let sources = sources.ok_or_else(|| {
-            Failure::coded("NODE_UNREACHABLE", "a group has no replica that answers")
-        })?;
-
-        let (number, (sender, reports)) = (last.number.saturating_add(1), channel());
-        let (store, admin) = (Arc::clone(store), nodes.admin.clone());
-        let uploader =
-            Uploader { store, number, admin, runtime: runtime()?, volumes, names, reports: sender };
-        std::thread::spawn(move || {
-            if let Err(why) = sources
-                .iter()
-                .try_for_each(|(group, node, address)| uploader.group(*group, *node, address))
-            {
-                let _dropped = uploader.tell(Progress::Failed(why));
-            }
+        let thread = thread::spawn(move || {
+            let base = uploader.base();
+            let sent: Vec<_> = uploader.sending.into_iter().map(join).collect();
+            sent.into_iter().collect::<Result<(), _>>()?;
+            Ok(Uploaded { base: base?, bytes: uploader.bytes })
         });
-        Ok(Self { groups, number, log_bytes: last.log_bytes, stored: Vec::new(), reports })
+        Self { thread, _wanted: wanted }
     }
 
-    pub(super) fn progress(&mut self) -> Option<Progress> {
-        loop {
-            match self.reports.try_recv() {
-                Ok(Report::Progress(progress)) => return Some(progress),
-                Ok(Report::Group(group)) => self.stored.push(group),
-                Err(TryRecvError::Disconnected) if !self.is_stored() => {
-                    return Some(Progress::Failed(Failure::internal(
-                        "the upload of a base has ended",
-                    )));
-                }
-                Err(_) => return None,
-            }
-        }
+    pub(super) fn has_ended(&self) -> bool {
+        self.thread.is_finished()
     }
 
-    pub(super) fn is_stored(&self) -> bool {
-        self.stored.len() == self.groups.len()
-    }
-
-    pub(super) fn into_base(self, chain: u64, from_ms: u64) -> Base {
-        Base { number: self.number, chain, from_ms, log_bytes: self.log_bytes, groups: self.stored }
+    pub(super) fn result(self) -> Result<Uploaded, Unfinished> {
+        join(self.thread)
     }
 }
 
 impl Uploader {
-    fn tell(&self, progress: Progress) -> io::Result<()> {
-        self.reports
-            .send(Report::Progress(progress))
-            .map_err(|_| io::Error::other("the base was abandoned"))
+    fn base(&mut self) -> Result<Base, Unfinished> {
+        let number = self.last.number.saturating_add(1);
+        let inventory = self.store.inventory_from(number)?;
+        let volumes = self.find_stored(&inventory)?;
+        let mut groups = Vec::new();
+        for group in self.view.shards.values().map(|group| group.id).collect::<Vec<_>>() {
+            let (node, head, mut source) = self.open(group, &volumes)?;
+            let mut shards = Vec::new();
+            for ShardFiles { offer, is_sent } in head.shards {
+                let mut names = Vec::new();
+                for (file, is_sent) in offer.files().zip(std::iter::once(true).chain(is_sent)) {
+                    let name = self.names.get(&file.digest).cloned();
+                    let name = name.unwrap_or_else(|| file_name(number, file.digest));
+                    if is_sent && inventory.has(&name, file.len.max(1)) {
+                        self.copy(file, &mut source, &mut io::sink())
+                            .map_err(|why| unreadable(self.address(node), why))?;
+                    } else if is_sent {
+                        self.send(file, name.clone(), &mut source, node)?;
+                    }
+                    names.push(name);
+                }
+                shards.push(BaseShard::new(&offer, names));
+            }
+            groups.push(BaseGroup { id: group.to_bits(), node, shards });
+        }
+        let Segment { chain, log_bytes, .. } = self.last;
+        Ok(Base { number, chain, from_ms: 0, log_bytes, groups })
     }
 
-    fn group(&self, group: GroupId, node: u64, address: &str) -> Result<(), Failure> {
-        let broken = |why: &dyn std::fmt::Display| {
-            Failure::coded(
-                "NODE_UNREACHABLE",
-                format!("the checkpoint of group {group} on node {node}: {why}"),
-            )
-        };
+    /// Learns the files' names, and returns the last base's volumes that are still stored, by shard.
+    fn find_stored(&mut self, inventory: &Inventory) -> Result<Vec<Vec<VolumeFacts>>, Failure> {
+        self.names
+            .extend(inventory.files_after(self.before.as_ref().map_or(0, |base| base.number)));
+        let mut volumes = Vec::new();
+        for shard in self.before.iter().flat_map(|base| base.shards()) {
+            let offer = shard.offer()?;
+            self.names.extend(offer.files().map(|file| file.digest).zip(shard.files.clone()));
+            let named = offer.checkpoint.volumes.into_iter().zip(shard.files.iter().skip(1));
+            let stored = named.filter(|(volume, name)| inventory.has(name, volume.len));
+            volumes.push(stored.map(|(volume, _)| volume).collect());
+        }
+        Ok(volumes)
+    }
+
+    /// Tries the last base's node first, and passes over replicas that are cut off or far behind.
+    fn open(
+        &self,
+        group: GroupId,
+        volumes: &[Vec<VolumeFacts>],
+    ) -> Result<(u64, CheckpointHead, Files), Unfinished> {
         let stored = group
             .shards()
-            .map(|shard| self.volumes.get(usize::from(shard)).map_or(&[][..], Vec::as_slice));
-        let request = ReadCheckpointRequest {
-            group_id: group.to_bits(),
-            stored: encode_stored(&stored.collect::<Vec<_>>()).into(),
-        };
-        let mut pieces = self.runtime.block_on(async {
-            let mut client = self.admin.for_backup(address).await?;
-            let opened =
-                tokio::time::timeout(CHECKPOINT_WAIT_MAX, client.read_checkpoint(request)).await;
-            Ok::<_, Failure>(
-                opened.map_err(|why| broken(&why))?.map_err(|why| failure(&why))?.into_inner(),
-            )
-        })?;
-        let head = self
-            .piece(&mut pieces)
-            .and_then(|head| CheckpointHead::decode(&head))
-            .map_err(|why| broken(&why))?;
-        self.tell(Progress::Opened { group: group.to_bits(), index: head.index })
-            .map_err(|why| broken(&why))?;
+            .map(|shard| volumes.get(usize::from(shard)).map_or(&[][..], Vec::as_slice));
+        let stored = encode_stored(&stored.collect::<Vec<_>>()).into();
+        let request = ReadCheckpointRequest { group_id: group.to_bits(), stored };
+        let mut earlier = self.before.iter().flat_map(|base| &base.groups);
+        let earlier = earlier.find(|it| GroupId::from_bits(it.id).has(group.first()));
+        let mut nodes = sources(&self.view, group.first());
+        nodes.sort_by_key(|node| earlier.is_none_or(|it| it.node != *node));
 
-        let mut shards = Vec::new();
-        for ShardFiles { offer, is_sent } in head.shards {
-            let mut files = Vec::new();
-            for (file, is_sent) in offer.files().zip(std::iter::once(true).chain(is_sent)) {
-                files.push(match self.names.get(&file.digest).filter(|_| !is_sent) {
-                    Some(name) => name.clone(),
-                    None => self.store.add_file(self.number, file.digest, |out| {
-                        self.copy(file, &mut pieces, out)
-                    })?,
-                });
+        let leader = self.view.group_of(group.first()).and_then(|group| group.leader);
+        let no_replica = format!("group {group} has no replica with a current checkpoint");
+        let mut unfinished = Unfinished::from(Failure::coded("NODE_UNREACHABLE", no_replica));
+        let attempts = nodes.into_iter().flat_map(|node| (0..ATTEMPTS_PER_NODE).map(move |_| node));
+        for node in attempts.take_while(|_| self.wanted.strong_count() > 0) {
+            match checkpoint::open(&self.admin, &self.runtime, self.address(node), request.clone())
+            {
+                Ok((head, files))
+                    if Some(&head.index) >= self.last.cursors.get(&request.group_id) =>
+                {
+                    return Ok((node, head, files));
+                }
+                Ok((head, _)) if leader == Some(node) => {
+                    unfinished
+                        .earlier
+                        .insert(self.last.cursors.clone())
+                        .insert(request.group_id, head.index);
+                }
+                Ok(_) => {}
+                Err(why) => *unfinished.why = why,
             }
-            shards.push(BaseShard::new(&offer, files));
+            thread::sleep(ATTEMPT_PAUSE);
         }
-        self.reports
-            .send(Report::Group(BaseGroup { id: group.to_bits(), node, shards }))
-            .map_err(|why| broken(&why))
+        Err(unfinished)
     }
 
-    /// Copies one file from the node. A volume that is corrupt there must not reach the store.
-    fn copy(
-        &self,
+    fn send(
+        &mut self,
         file: OfferedFile,
-        pieces: &mut Streaming<CheckpointPiece>,
-        out: &mut dyn io::Write,
-    ) -> io::Result<()> {
-        let (mut left, mut hash) = (file.len, Xxh3::new());
-        while left > 0 {
-            let piece = self.piece(pieces)?;
-            hash.update(&piece);
-            out.write_all(&piece)?;
-            left = left.saturating_sub(piece.len() as u64);
-            self.tell(Progress::Stored { bytes: piece.len() as u64 })?;
+        name: String,
+        source: &mut Files,
+        node: u64,
+    ) -> Result<(), Failure> {
+        self.bytes = self.bytes.saturating_add(file.len);
+        if file.len > SMALL_FILE_BYTES {
+            return self.store.add_file(&name, |out| self.copy(file, source, out));
         }
-        let is_pages = file.file.0 == 0;
-        if is_pages || hash.digest128() == file.digest {
-            Ok(())
-        } else {
-            Err(io::Error::other("the node's copy is damaged"))
+        if self.sending.len() == FILES_AT_ONCE {
+            self.sending.pop_front().map_or(Ok(()), join)?;
         }
+        let (mut bytes, store) = (Vec::new(), Arc::clone(&self.store));
+        self.copy(file, source, &mut bytes).map_err(|why| unreadable(self.address(node), why))?;
+        self.sending
+            .push_back(thread::spawn(move || store.add_file(&name, |out| out.write_all(&bytes))));
+        Ok(())
     }
 
-    fn piece(&self, pieces: &mut Streaming<CheckpointPiece>) -> io::Result<Bytes> {
-        let piece = self
-            .runtime
-            .block_on(async { tokio::time::timeout(PIECE_WAIT_MAX, pieces.message()).await })?;
-        let piece = piece
-            .map_err(|why| io::Error::other(format!("reading from the node: {}", why.message())))?;
-        Ok(piece.ok_or_else(|| io::Error::other("the node ended its stream early"))?.content)
+    fn copy(&self, file: OfferedFile, source: &mut Files, out: &mut dyn Write) -> io::Result<()> {
+        source.copy(file, |piece| match self.wanted.strong_count() {
+            0 => Err(io::Error::other("the base was abandoned")),
+            _ => out.write_all(piece),
+        })
+    }
+
+    fn address(&self, node: u64) -> &str {
+        self.view.nodes.get(&node).map_or("", |seen| &seen.address)
     }
 }
