@@ -87,6 +87,7 @@ export const ERRORS: Record<string, string> = {
   DISK_FULL: '节点磁盘已满，请联系运营方。',
   DIVERGED: '分片的副本不一致，已停止写入，请联系运营方。',
   LISTS_NOT_READY: '正在为历史数据建立索引，请稍后重试。',
+  ARCHIVE_UNAVAILABLE: '暂时无法读取已归档的历史记录，请稍后重试。',
   CHANGE_UNDER_WAY: '分片正在变更成员，请稍后重试。',
   REPLICA_BEHIND: '该副本尚未追平日志。',
   REPLICA_ROLE: '该副本的角色不允许此操作。',

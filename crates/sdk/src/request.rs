@@ -118,7 +118,7 @@ impl Request {
         Self::fresh(Command::VoidHold(v1::VoidHoldRequest { name, ..Default::default() }))
     }
 
-    /// Freezes an account on behalf of an authority.
+    /// Freezes an account for an authority.
     #[must_use]
     pub fn freeze_account(account: AccountId, scope: FreezeScope, authority: Authority) -> Self {
         let scope = match scope {
