@@ -40,6 +40,8 @@ pub(crate) struct Shard {
 pub(crate) struct Archiving {
     pub(crate) to_propose: Option<ledger::archive::ArchivedRange>,
     pub(crate) has_object_to_drop: bool,
+    /// The history after the last object has nothing archivable up to this step.
+    pub(crate) bare_until: Option<u64>,
     /// The last error, and the node's uptime when it was logged.
     pub(crate) error: Option<(String, u64)>,
     pub(crate) errors: u64,

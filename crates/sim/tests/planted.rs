@@ -112,8 +112,8 @@ const TRANSACTIONS: &str =
     "nodes=3 shards=3 replicas=3 clients=16 harm=4000 work=transaction:1 faults=kill,lead";
 
 /// The draw for the bugs in archiving.
-const ARCHIVE: &str = "nodes=3 shards=2 replicas=3 clients=8 archive=1000 harm=15000 \
-                       work=transfer:2,reverse:1 faults=lead,regroup";
+const ARCHIVE: &str = "nodes=3 shards=2 replicas=3 clients=16 archive=1000 harm=12000 \
+                       work=transfer:2,reverse:1 faults=break";
 
 /// A bug counts as missed after this many seeds.
 const SEEDS_MAX: u64 = 100;

@@ -109,7 +109,9 @@ impl Archiver {
             return Ok(Progress::Idle);
         }
         let (run, bytes) = next_run(&due, after);
-        if run.is_empty() {
+        let later = due.iter().filter(|it| Some(it.facts().interval.first.0) > after);
+        let later = Vec::from_iter(later.map(|it| Arc::clone(it)));
+        if run.is_empty() || !replica.has_archivable(later).await.map_err(|_| Failed)? {
             return Ok(Progress::Idle);
         }
         let folder = format!("shard-{:02}", replica.shard());

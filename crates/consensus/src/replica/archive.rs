@@ -1,14 +1,14 @@
 //! What a shard has in the archive: its ranges, its status, and the originals of reversals.
 
 use std::io;
-use std::sync::{MutexGuard, PoisonError};
+use std::sync::{Arc, MutexGuard, PoisonError};
 
-use ledger::archive::{ArchivedRange, Original, OriginalLookup};
+use ledger::archive::{ARCHIVABLE, ArchivedRange, Original, OriginalLookup};
 use ledger::{
     AccountId, AuditEntry, Child, ChildScan, Direction, Key, Ledger, Request, Sequence, Time,
     TransferId,
 };
-use storage::store::Object;
+use storage::store::{Object, Volume};
 use xxhash_rust::xxh3::xxh3_128;
 
 use crate::group::reads::ReadError;
@@ -41,13 +41,17 @@ impl Replica {
         let (cold, now) = (self.shard.checkpoints.cold(), self.with_ledger(Ledger::now));
         let volumes = cold.volumes();
         let (archived, local) = volumes.split_at(volumes.partition_point(|it| it.is_archived()));
+        let leads = self.group.leadership.borrow().leads;
+        let Archiving { has_object_to_drop, bare_until, .. } = *self.archiving();
         // A follower's volumes end at other times than the leader's, which decide what is due.
-        let is_its_turn =
-            self.archiving().has_object_to_drop || self.group.leadership.borrow().leads;
-        let lag_ms = self.group.archive.as_ref().map(|archive| {
-            let oldest = local.first().filter(|_| is_its_turn);
-            oldest.map_or(0, |oldest| now.0.saturating_sub(archive.due(oldest.facts()).0))
-        });
+        let oldest = local
+            .iter()
+            .map(|it| it.facts())
+            .find(|it| has_object_to_drop || (leads && Some(it.interval.last.0) > bare_until));
+        let lag_ms =
+            self.group.archive.as_ref().map(|archive| {
+                oldest.map_or(0, |oldest| now.0.saturating_sub(archive.due(oldest).0))
+            });
         let recently = self.clock().reading().uptime_ms.saturating_sub(2 * ERROR_LOGGED_EVERY_MS);
         let archiving = self.archiving();
         HistoryStatus {
@@ -82,6 +86,28 @@ impl Replica {
         let range = self.archiving().to_propose.take()?;
         let key = Key::from_digest(xxh3_128(&range.object).to_be_bytes());
         Some(AuditEntry::Archived(range).request(key))
+    }
+
+    /// Whether archiving some volumes would free anything. If not, they wait for later ones, or a
+    /// quiet shard would archive the entry of each object in another.
+    pub(crate) async fn has_archivable(
+        &self,
+        mut volumes: Vec<Arc<Volume>>,
+    ) -> Result<bool, ReadError> {
+        let known = self.archiving().bare_until;
+        volumes.retain(|volume| Some(volume.facts().interval.last.0) > known);
+        for volume in volumes {
+            let last = volume.facts().interval.last.0;
+            let first = move |prefix: &&[u8]| {
+                volume.range(prefix, &[prefix, &[u8::MAX; 64][..]].concat()).next()
+            };
+            let found = self.shard.offload.run(|| ARCHIVABLE.iter().find_map(first)).await;
+            if found.transpose().map_err(|error| self.failed(error))?.is_some() {
+                return Ok(true);
+            }
+            self.archiving().bare_until = Some(last);
+        }
+        Ok(false)
     }
 
     pub(crate) fn offer_range(&self, range: ArchivedRange) {

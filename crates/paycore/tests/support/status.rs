@@ -68,9 +68,10 @@ impl Cluster {
                 metrics.lines().filter(|line| line.starts_with(name) && line.contains(label));
             lines.map(|line| line.ends_with(" 0")).collect()
         };
+        // The meta group has nothing to archive.
         let is_empty = values("paycore_history_bytes", "archive");
-        !is_empty.is_empty()
-            && !is_empty.contains(&true)
+        is_empty.len() > 1
+            && is_empty.iter().filter(|is_empty| **is_empty).count() <= 1
             && !values("paycore_archive_lag_seconds", "").contains(&false)
     }
 
