@@ -79,6 +79,12 @@ impl Cache {
         Ok(page)
     }
 
+    pub(super) fn remove(&self, ids: impl Iterator<Item = PageId>) {
+        let mut pages = self.pages();
+        let freed = ids.filter_map(|id| pages.by_use.pop(&id)).map(|page| weight(&page)).sum();
+        pages.bytes = pages.bytes.saturating_sub(freed);
+    }
+
     fn evict(&self, pages: &mut Pages) {
         let room = self.bytes_max.saturating_sub(self.pinned.load(Ordering::Relaxed));
         while pages.bytes > room

@@ -62,6 +62,13 @@ impl fmt::Debug for Volume {
     }
 }
 
+/// A merge reads every page of its inputs' indexes, and they would crowd out live pages.
+impl Drop for Volume {
+    fn drop(&mut self) {
+        self.tiers.cache.remove(self.index.pages.iter().map(|page| (self.file_id, page.at.offset)));
+    }
+}
+
 impl Volume {
     /// Opens a volume by itself. Only the records in its file can be read.
     pub fn open(
