@@ -1,13 +1,14 @@
 //! A real S3 server on loopback: `SeaweedFS`.
 
 use std::fs::File;
+use std::net::TcpStream;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
 use serde_json::json;
 
 use super::{Running, lose_everything};
-use crate::support::{free, get, until};
+use crate::support::{free, until};
 
 const PORTS: [&str; 8] = [
     "s3.port",
@@ -37,7 +38,8 @@ fn start(home: &Path, addresses: &[String; 8]) -> Running {
     }
     weed.current_dir(home).env("HOME", home).stdin(Stdio::null());
     let weed = Running(weed.stdout(log.try_clone().unwrap()).stderr(log).spawn().unwrap());
-    until("it serves", || get(&addresses[0], "/"));
+    // A request that arrives while it starts can wait for minutes.
+    until("it listens", || TcpStream::connect(&addresses[0]).ok());
     weed
 }
 
