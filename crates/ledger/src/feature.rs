@@ -193,6 +193,9 @@ features! {
 
         /// A node keeps the files of a replica that has moved away.
         FreedReplicas,
+        /// A continuous backup takes a new base after a split or a merge. Release 0.3.0 would restore
+        /// its log only up to the seal, and call that complete.
+        BackupsAcrossSeals,
         /// A gateway sends each read to a node in a call of its own.
         ReadBatches,
         /// Tenants have no settings.

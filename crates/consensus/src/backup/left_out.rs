@@ -108,7 +108,9 @@ pub(super) fn list_journals(
     };
     let mut next = (step.saturating_add(1), 0);
     let (lower, upper) = JournalBlock::scan_from(next, BLOCKS_AT_ONCE).key_range();
-    for volume in shard.checkpoints.cold().volumes().iter() {
+    // Earlier volumes may be archived, and a recovery does not read the archive.
+    let volumes = shard.checkpoints.cold().volumes();
+    for volume in volumes.iter().filter(|volume| volume.facts().interval.last.0 > step) {
         for record in volume.range(&lower, &upper) {
             let (key, value) = record?;
             next = report_block(Child::from_cold(&key, &value).map_err(io::Error::other)?)?;

@@ -3,6 +3,7 @@
 
 use std::io;
 use std::sync::Arc;
+use std::time::Duration;
 
 use openraft::async_runtime::WatchReceiver;
 use tokio::sync::{Notify, Semaphore, watch};
@@ -24,6 +25,9 @@ const SAY_AGAIN_AFTER: u32 = 240;
 /// A checkpoint is taken early if each byte that it writes frees this many bytes of log. With 64
 /// equally busy groups, none reaches that.
 const LOG_FREED_PER_BYTE: u64 = 128;
+
+/// openraft ignores a request for a checkpoint until it has noticed the end of the previous one.
+const ASK_AGAIN_AFTER: Duration = Duration::from_secs(5);
 
 /// With small images, a node keeps about this much log.
 const LOG_HELD_BYTES_MIN: u64 = 1 << 30;
@@ -168,6 +172,9 @@ impl Keeper {
                 _ = written.changed() => break,
                 // The metrics are watched only to notice that the group has stopped.
                 changed = running.changed() => changed.map_err(io::Error::other)?,
+                () = runtime::sleep(ASK_AGAIN_AFTER) => {
+                    self.raft.trigger().snapshot().await.map_err(io::Error::other)?;
+                }
             }
         }
         drop(turn);

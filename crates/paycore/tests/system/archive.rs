@@ -142,6 +142,8 @@ fn archived_history_reads_the_same_on_a_new_replica_and_after_a_restore() {
     let away = cluster.home.path().join("away");
     std::fs::rename(folder.path(), &away).unwrap();
     cluster.kill_node(3);
+    cluster.json("cluster backup from-disk --data n3");
+    cluster.json("cluster check-backup from-disk --restore");
     std::fs::remove_file(cluster.data(3).join("shard-00/CURRENT")).unwrap();
     cluster.start_node(3);
     until_archived(&cluster);

@@ -25,6 +25,9 @@ const SILENCE_MIN: Duration = Duration::from_millis(500);
 /// reversals, so a silent store must fail them at once.
 const SILENT_READ_TIME_MAX: Duration = Duration::from_millis(20);
 
+/// The store gives up an attempt after half of its patience.
+const READ_PATIENCE: Duration = READ_TIME_MAX.saturating_mul(2);
+
 /// How long an upload or a download may get no answer.
 const TRANSFER_PATIENCE: Duration = Duration::from_secs(15);
 
@@ -45,7 +48,7 @@ pub(super) fn options(topology: &Topology) -> Result<Option<ArchiveOptions>, Fai
         Location::Folder(folder) => Location::Folder(topology.directory().join(folder)),
         bucket @ Location::Bucket { .. } => bucket,
     };
-    let [reads, transfers] = [READ_TIME_MAX, TRANSFER_PATIENCE].map(|patience| {
+    let [reads, transfers] = [READ_PATIENCE, TRANSFER_PATIENCE].map(|patience| {
         let threads = Arc::new(Semaphore::new(READS_MAX));
         Arc::new(Client {
             location: location.clone(),

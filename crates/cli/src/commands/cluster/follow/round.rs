@@ -22,10 +22,6 @@ const ROUND_BYTES_MAX: u64 = 64 << 20;
 /// A tail reaches back to the last batch, or over this many elections and membership changes.
 const TAIL_ENTRIES_MAX: usize = 16;
 
-/// Release 0.3.0 would restore a chain only up to its first seal, and call that complete. It refuses
-/// the data of a cluster with this feature.
-const CHAINS_CROSS_SEALS: Feature = Feature::FreedReplicas;
-
 const PURGED: &str = "the nodes no longer have the log that the backup needs";
 const DIVERGED: &str =
     "the nodes' log is not the one that was backed up, as after a rollback of their disks";
@@ -99,8 +95,9 @@ impl Round {
         round.is_behind |= has_seal;
         round.complete_ms.take_if(|_| round.is_behind || round.failure.is_some());
         // The level may have been raised since the last look.
-        let may_cross =
-            |nodes: &Nodes<'_>| nodes.statuses().any(|it| CHAINS_CROSS_SEALS.is_on_at(it.level));
+        let may_cross = |nodes: &Nodes<'_>| {
+            nodes.statuses().any(|it| Feature::BackupsAcrossSeals.is_on_at(it.level))
+        };
         if has_seal && !may_cross(nodes) && (nodes.look(backed_up_ms).is_err() || !may_cross(nodes))
         {
             round.broken = Some(REGROUPED);
