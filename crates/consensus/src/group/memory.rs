@@ -121,7 +121,7 @@ mod tests {
 
     #[test]
     fn queues_share_the_budget_by_their_shards() {
-        let budget = HistoryBudget::new(512 << 20);
+        let budget = HistoryBudget::new(384 << 20);
         budget.set_shards(64);
         assert_eq!([64, 16, 1].map(|shards| budget.queue_share(shards) >> 20), [64, 16, 4]);
     }

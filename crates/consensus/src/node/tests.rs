@@ -254,18 +254,19 @@ async fn a_waiting_merger_stops_with_its_group() {
     cluster.propose(0, &accounts()).await;
     let (replica, node) = (cluster.replica(1, 0), &cluster.nodes[&1].node.0);
     let _taken = node.turns.merge.acquire().await.unwrap();
-    for number in 10..20 {
+    for number in 10..22 {
         let paid = batch(NOON, vec![transfer(key(number, NOON), 1, 2, 1)]);
         cluster.propose(0, &paid).await;
         replica.group().checkpoint().await.unwrap();
     }
-    assert!(!replica.shard.checkpoints.merge_due().is_empty(), "a merge is due");
+    let is_due = || !replica.shard.checkpoints.merge_due().is_empty();
+    support::eventually("a merge is due", is_due).await;
     // By the end of this proposal, the merger is waiting for its permit.
     cluster.propose(0, &accounts()).await;
     let tasks = || Arc::strong_count(&replica.group().keeper) - 1;
-    assert_eq!(tasks(), 2, "one makes checkpoints, one merges");
+    assert_eq!(tasks(), 3, "one makes checkpoints, one indexes keys, and one merges");
     replica.group().ends.send_replace(true);
-    support::eventually("both end", || tasks() == 0).await;
+    support::eventually("all end", || tasks() == 0).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

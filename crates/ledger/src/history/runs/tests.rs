@@ -146,6 +146,18 @@ fn round_trip(mut all: Vec<impl Packed>) {
     };
     Packer::new(true, keep).pack(&all).unwrap();
     assert_eq!(found, expected);
+    assert_repacked(&found);
+}
+
+fn assert_repacked(records: &[ColdRecord]) {
+    let pairs = Vec::from_iter(records.iter().map(|it| (it.key.clone(), it.value.clone())));
+    let mut found = Vec::new();
+    let keep = |stored: Stored<'_>| {
+        found.extend(unpacked(stored));
+        Ok::<(), ()>(())
+    };
+    repack(&pairs, keep).unwrap();
+    assert_eq!(found, records);
 }
 
 /// Returns how many were stored singly.
@@ -163,6 +175,7 @@ fn round_trip_children(mut all: Vec<OwnedChild>) -> usize {
     let record =
         |((parent, key), value)| ColdRecord { key: ColdName::Child(parent, key).key(), value };
     assert_eq!(found, Vec::from_iter(all.into_iter().map(record)));
+    assert_repacked(&found);
     singles
 }
 
