@@ -99,6 +99,7 @@ fn attached(command: Command) -> Command {
             owner: None,
             credential: None,
             creation: None,
+            original: None,
         };
     });
     request.command
