@@ -52,6 +52,7 @@ pub struct Sealer {
     applied: (u64, Time),
     shards: u16,
     day: Option<Day>,
+    has_started: bool,
 }
 
 #[derive(Debug)]
@@ -83,13 +84,16 @@ impl Sealer {
     /// Does a bounded piece of work.
     ///
     /// # Errors
-    /// When the books cannot be read. The next step then starts like a new sealer.
+    /// When the books cannot be read. The next step then starts with the first unsealed day, so
+    /// that sealing never waits for the archive.
     pub async fn step<S: Source>(&mut self, source: &S) -> Read<Step, S> {
         if self.chain.today.is_none() {
             return Ok(Step::Idle);
         }
+        let is_retry = std::mem::replace(&mut self.has_started, true);
         let mut day = match self.day.take() {
             Some(day) => day,
+            None if is_retry => Day::start(source, self.chain.sealed.saturating_add(1)).await?,
             None => Day::start(source, self.chain.sealed.max(1)).await?,
         };
         let logged = self.skip_ahead(&mut day);

@@ -85,3 +85,26 @@ fn the_ledger_ends_a_day_when_bills_do() {
         assert_eq!(ledger::days::Date::at(time).start(), BusinessDate::at(time).start());
     }
 }
+
+#[test]
+fn a_restarted_replica_that_cannot_read_the_last_sealed_day_seals_the_next() {
+    struct Away;
+    impl Source for Away {
+        type Error = std::fmt::Error;
+
+        fn shard(&self) -> u16 {
+            0
+        }
+
+        async fn children(&self, _: &[ChildScan]) -> Result<Vec<Vec<Child>>, Self::Error> {
+            Err(std::fmt::Error)
+        }
+    }
+
+    let (mut world, mut restarted) = (three_days(), Sealer::default());
+    restarted.observe(&world.ledger);
+    assert!(ready(restarted.step(&Away)).is_err());
+    pass_days(&mut world, 1);
+    assert_eq!(lead(&mut restarted, &mut world).len(), 1, "it has read the sealed day again");
+    assert_eq!(verify(&export(&world, 0, 3), &[]).unwrap()[0].days, 4);
+}

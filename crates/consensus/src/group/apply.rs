@@ -110,6 +110,7 @@ impl Applier {
 
     pub(crate) async fn apply(&mut self, index: u64, bytes: &[u8]) -> io::Result<Output> {
         let (state, mut output) = (Arc::clone(&self.state), Output::default());
+        state.logged_since_image.fetch_add(bytes.len() as u64, Ordering::Relaxed);
         let first = state.first();
         let unreadable =
             |error| first.fail(StopReason::Entry { shard: first.number, index, error });

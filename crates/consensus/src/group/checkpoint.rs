@@ -132,6 +132,7 @@ impl Builder {
             frozen.push(shard.state.freeze().await);
         }
         state.bytes_since_image.store(0, Ordering::Relaxed);
+        state.logged_since_image.store(0, Ordering::Relaxed);
         state.meter.waited(Cause::Checkpoint, Some(state.id.first()), begun.elapsed());
         Self { state, meta, frozen, locks }
     }

@@ -3,6 +3,7 @@
 
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use openraft::async_runtime::WatchReceiver;
@@ -31,6 +32,9 @@ const ASK_AGAIN_AFTER: Duration = Duration::from_secs(5);
 
 /// With small images, a node keeps about this much log.
 const LOG_HELD_BYTES_MIN: u64 = 1 << 30;
+
+/// Work with hardly any log, such as mass expiry, must be replayed too. It counts at this fraction.
+const WORK_PER_LOG_BYTE_MAX: u64 = 4;
 
 pub(crate) struct Keeper {
     pub(crate) state: Arc<GroupState>,
@@ -75,9 +79,19 @@ impl Keeper {
         }
     }
 
-    /// How many bytes of batches make the next checkpoint due.
+    /// About how many bytes of batches make the next checkpoint due.
     fn enough(&self) -> u64 {
         self.image_bytes().saturating_mul(self.options.image_factor).max(self.options.log_bytes_min)
+    }
+
+    /// Whether the interval between two checkpoints, scaled, has passed. The minimum is compared
+    /// with the work to replay, and the image with the log that it would replace.
+    fn has_gathered(&self, scaled: impl Fn(u64) -> u64) -> bool {
+        let work = self.state.bytes_since_image();
+        let logged = self.state.logged_since_image.load(Ordering::Relaxed);
+        let price = self.image_bytes().saturating_mul(self.options.image_factor);
+        work >= scaled(self.options.log_bytes_min)
+            && logged.max(work / WORK_PER_LOG_BYTE_MAX) >= scaled(price)
     }
 
     /// How much of the node's log the group may keep from being removed. A group keeps the log of
@@ -92,9 +106,8 @@ impl Keeper {
 
     /// Whether so much was logged since the last image that proposals must be refused.
     pub(crate) fn is_behind(&self) -> bool {
-        let state = &self.state;
-        let gathered = state.bytes_since_image();
-        gathered >= self.options.gathered_bytes_max && gathered >= self.enough().saturating_mul(2)
+        self.state.bytes_since_image() >= self.options.gathered_bytes_max
+            && self.has_gathered(|bytes| bytes.saturating_mul(2))
     }
 
     fn is_due(&self) -> bool {
@@ -103,17 +116,16 @@ impl Keeper {
             return false;
         }
         let mark = state.mark();
-        let enough = self.enough();
         // The first checkpoint comes early, at a different point on each replica, so that they do
         // not all write at once.
-        let enough = if mark.is_some() { enough } else { self.part_of(enough) };
+        let staggered = |bytes| if mark.is_some() { bytes } else { self.part_of(bytes) };
         // An idle group still pins the segments that other groups have filled since.
         let cost = image::disk_bytes(self.image_bytes(), state.bytes_since_image());
         let worth = cost.saturating_mul(LOG_FREED_PER_BYTE).max(self.options.log_bytes_min);
         let holds_too_much = self.log.bytes_held() >= worth.min(self.held_bytes_max());
         let purge_upto = mark.and_then(|mark| mark.purge_upto);
         let could_let_go = purge_upto < Some(state.applied_index());
-        state.bytes_since_image() >= enough || (holds_too_much && could_let_go)
+        self.has_gathered(staggered) || (holds_too_much && could_let_go)
     }
 
     /// This replica's fraction of `bytes`: a third for the first of three voters, and all of it for

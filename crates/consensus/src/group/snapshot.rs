@@ -192,6 +192,7 @@ impl Source {
             shard.state.set_image_bytes(published.checkpoint.pages.stream_len);
         }
         state.bytes_since_image.store(0, Ordering::Relaxed);
+        state.logged_since_image.store(0, Ordering::Relaxed);
         state.set_mark(Mark::new(meta.clone(), Some(meta.index())));
         Ok(meta)
     }

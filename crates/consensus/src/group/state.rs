@@ -39,6 +39,8 @@ pub(crate) struct GroupState {
     pub(crate) checkpoint_ended: watch::Sender<()>,
     /// Bytes of batches applied since the last checkpoint began.
     pub(crate) bytes_since_image: AtomicU64,
+    /// The entries alone. A request between two shards counts once here, and twice above.
+    pub(crate) logged_since_image: AtomicU64,
     /// Set once, when the group's seal is applied.
     pub(crate) sealed: watch::Sender<Option<Sealed>>,
     /// The group's predecessors are not retired yet on this node. A restart would replay them.
@@ -71,6 +73,7 @@ impl GroupState {
             applying: tokio::sync::Mutex::default(),
             checkpoint_ended: watch::Sender::default(),
             bytes_since_image: AtomicU64::default(),
+            logged_since_image: AtomicU64::default(),
             sealed: watch::Sender::default(),
             is_settling: AtomicBool::default(),
             has_backlog: AtomicBool::default(),

@@ -58,12 +58,12 @@ impl History {
     }
 
     fn statement(&self) -> String {
-        format!("/v1/{}/postings?limit=5", self.accounts[0])
+        format!("/v1/accounts/{}/postings?limit=5", self.accounts[0])
     }
 
     /// Every page of the statements and lists, with its cursor.
     fn pages(&self, cluster: &Cluster) -> Vec<Value> {
-        let events = format!("/v1/{}/events?limit=5", self.accounts[1]);
+        let events = format!("/v1/accounts/{}/events?limit=5", self.accounts[1]);
         let lists = ["transfers?limit=5", "transfers?limit=5&oldest_first=true", "events?limit=9"];
         let mut pages = Vec::new();
         for list in
