@@ -301,7 +301,7 @@ class AsyncOperations:
         return await self._transport.json(Request("POST", "/v1/accounts/{id}/closure:force", "keyed", [id], body=body or {}), options)
 
     async def freeze_account(self, id: str, body: m.FreezeAccount, **options: Unpack[WriteOptions]) -> m.Posted:
-        """Freezes an account on behalf of an authority."""
+        """Freezes an account for an authority."""
         return await self._transport.json(Request("POST", "/v1/accounts/{id}:freeze", "keyed", [id], body=body), options)
 
     async def get_account(self, id: str, query: m.GetAccountQuery | None = None, **options: Unpack[Options]) -> m.Account:

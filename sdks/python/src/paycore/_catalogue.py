@@ -37,6 +37,8 @@ class ErrorCode(StrEnum):
     """Ask the lender to open the line, or to publish the product's table with an `application` policy."""
     APPLICATION_NOT_REFERRED = "APPLICATION_NOT_REFERRED"
     """Read the application. One that was granted or refused is final."""
+    ARCHIVE_UNAVAILABLE = "ARCHIVE_UNAVAILABLE"
+    """Retry later, with the same idempotency key if the request has one. Operators: `paycore cluster status` names the archive object that cannot be read."""
     ASSET_NOT_FOUND = "ASSET_NOT_FOUND"
     """Create the asset first, then use a new idempotency key."""
     ASSET_NOT_SUPPORTED = "ASSET_NOT_SUPPORTED"

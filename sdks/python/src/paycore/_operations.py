@@ -301,7 +301,7 @@ class Operations:
         return self._transport.json(Request("POST", "/v1/accounts/{id}/closure:force", "keyed", [id], body=body or {}), options)
 
     def freeze_account(self, id: str, body: m.FreezeAccount, **options: Unpack[WriteOptions]) -> m.Posted:
-        """Freezes an account on behalf of an authority."""
+        """Freezes an account for an authority."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}:freeze", "keyed", [id], body=body), options)
 
     def get_account(self, id: str, query: m.GetAccountQuery | None = None, **options: Unpack[Options]) -> m.Account:

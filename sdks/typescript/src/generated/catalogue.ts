@@ -70,6 +70,8 @@ export const ErrorCode = {
   APPLICATIONS_NOT_OFFERED: "APPLICATIONS_NOT_OFFERED",
   /** Read the application. One that was granted or refused is final. */
   APPLICATION_NOT_REFERRED: "APPLICATION_NOT_REFERRED",
+  /** Retry later, with the same idempotency key if the request has one. Operators: `paycore cluster status` names the archive object that cannot be read. */
+  ARCHIVE_UNAVAILABLE: "ARCHIVE_UNAVAILABLE",
   /** Create the asset first, then use a new idempotency key. */
   ASSET_NOT_FOUND: "ASSET_NOT_FOUND",
   /** Use transfers, holds or transactions. Issue the asset from an external account. */

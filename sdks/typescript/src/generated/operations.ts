@@ -347,7 +347,7 @@ export class Operations {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/closure:force", safety: "keyed", ids: [id], body }, options);
   }
 
-  /** Freezes an account on behalf of an authority. */
+  /** Freezes an account for an authority. */
   freezeAccount(id: string, body: Input<Schemas["FreezeAccount"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}:freeze", safety: "keyed", ids: [id], body }, options);
   }
