@@ -123,7 +123,7 @@ impl Keeper {
         let cost = image::disk_bytes(self.image_bytes(), state.bytes_since_image());
         let worth = cost.saturating_mul(LOG_FREED_PER_BYTE).max(self.options.log_bytes_min);
         let holds_too_much = self.log.bytes_held() >= worth.min(self.held_bytes_max());
-        let purge_upto = mark.and_then(|mark| mark.purge_upto);
+        let purge_upto = mark.as_ref().and_then(|mark| mark.purge_upto);
         let could_let_go = purge_upto < Some(state.applied_index());
         self.has_gathered(staggered) || (holds_too_much && could_let_go)
     }
