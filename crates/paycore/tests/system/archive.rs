@@ -123,7 +123,7 @@ fn archived_history_reads_the_same_on_a_new_replica_and_after_a_restore() {
     let folder = tempfile::tempdir().unwrap();
     let builder = || with_archive(folder.path().to_str().unwrap());
     let mut cluster = builder().nodes(3).start();
-    let history = History::new(&cluster);
+    let mut history = History::new(&cluster);
     let export = |cluster: &Cluster| {
         until("an export", || {
             Some(cluster.run("audit export --to 2027-03-01")).filter(|it| it.0 == 0)
@@ -137,6 +137,16 @@ fn archived_history_reads_the_same_on_a_new_replica_and_after_a_restore() {
     until_archived(&cluster);
     assert_eq!((history.pages(&cluster), export(&cluster)), before);
     assert!(cluster.run(STATUS).1.contains("ARCHIVE LAG"));
+
+    // A second period brings a second checkpoint, after which the log cannot rebuild a replica.
+    history.pay(&cluster, 3);
+    let before = (history.pages(&cluster), before.1);
+    cluster.json("clock advance 3d");
+    for node in ["n1", "n2", "n3"] {
+        let objects = || cluster.log_of(node).matches("history archived").count();
+        until("two periods are archived", || (objects() >= 2 * usize::from(SHARDS)).then_some(()));
+    }
+    until_archived(&cluster);
 
     // A replica that has lost its state gets it from a peer, without the archive.
     let away = cluster.home.path().join("away");

@@ -385,7 +385,8 @@ fn nothing_grows_without_a_bound() {
             let seen = [
                 ("generations", count("gen-")),
                 ("volumes", count("vol-")),
-                ("other files", entries(&shard, "").len() as u64 - count("gen-") - count("vol-")),
+                ("key files", count("keys-")),
+                ("other files", count("") - count("gen-") - count("vol-") - count("keys-")),
                 ("segments", entries(&data.join("log"), "0").len() as u64),
                 ("log bytes", bytes_under(&data.join("log"))),
                 ("bad", bytes_under(&shard.join("bad"))),
@@ -406,7 +407,7 @@ fn nothing_grows_without_a_bound() {
         assert!(largest[what] <= most, "{what}: {largest:?}");
     }
     // Merging starts at eight volumes, and such small ones merge quickly even on a busy machine.
-    assert!(largest["volumes"] <= 32, "{largest:?}");
+    assert!(largest["volumes"] <= 32 && largest["key files"] <= 16, "{largest:?}");
     // The bound covers the log cache, sled's cache, and the allocator's per-thread free lists.
     assert!(resident.iter().all(|bytes| *bytes < 640 << 20), "it grows: {resident:?}");
 }
