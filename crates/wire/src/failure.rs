@@ -200,7 +200,7 @@ mod tests {
             assert_eq!(failure.number(), number);
             assert_eq!(Failure::from_number(number), Some(failure));
         }
-        assert_eq!(Failure::from_number(17), None);
+        assert_eq!(Failure::from_number(18), None);
         assert_eq!(Failure::from_number(255), None);
     }
 
