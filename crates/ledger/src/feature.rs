@@ -227,6 +227,10 @@ features! {
         FrozenServices,
         /// An envelope is on a shard that its key selects, and one request cannot both create and pay it.
         LocalEnvelopes,
+        /// A line keeps no facts of what was late or paid, so ending a case undoes neither.
+        CreditFacts,
+        /// Tenants have no setting `credit-safeguards`, and none of its refusals.
+        CreditSafeguards,
     }
 
     LEVEL_NEXT {

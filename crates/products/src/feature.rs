@@ -5,7 +5,8 @@
 
 use bincode::Decode;
 use ledger::directory::{LEVEL_2, LEVEL_3, LEVEL_FIRST};
-use ledger::{Feature, Input, codec};
+use ledger::feature::LEVEL_4;
+use ledger::{Feature, Input, Present, Setting, TenantId, codec};
 
 use crate::credit::line::Line;
 use crate::credit::order::CreditEvent;
@@ -14,12 +15,22 @@ use crate::{customer, endpoint, envelope, merchant, offer, repayment};
 
 impl Line {
     /// Whether the line follows a feature's rules. A line has no [`ledger::Present`], so this
-    /// depends on its last upgrade. A feature above level 3 needs a further stored upgrade before a
+    /// depends on its last upgrade. A feature above level 4 needs a further stored upgrade before a
     /// line can have it.
     #[must_use]
     pub const fn has(&self, feature: Feature) -> bool {
-        feature.is_on_at(if self.is_upgraded { LEVEL_3 } else { LEVEL_2 })
+        feature.is_on_at(match (self.is_upgraded, self.facts.is_kept) {
+            (false, _) => LEVEL_2,
+            (true, false) => LEVEL_3,
+            (true, true) => LEVEL_4,
+        })
     }
+}
+
+/// Whether a tenant has the credit rules that refuse what a released program could rely on.
+pub(crate) fn has_safeguards(tenant: TenantId, present: Present<'_>) -> bool {
+    present.has(Feature::CreditSafeguards)
+        && present.directory.is_on(Setting::CreditSafeguards, tenant)
 }
 
 /// Whether a line's next step at this level runs [`Line::upgrade`].

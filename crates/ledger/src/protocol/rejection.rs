@@ -925,6 +925,10 @@ generate::rejections! {
         #[error("no such session or merchant key")]
         #[action("Check the name in the account's list of credentials. It may have expired or been revoked.")]
         CredentialNotFound,
+        #[code("TERMS_NOT_AGREED", 228, PRECONDITION)]
+        #[error("the borrower has not agreed to a plan of this length and price")]
+        #[action("Grant a request with its periods, at the listed or daily price or less. Without a request, stay within the rate that the arrears bear.")]
+        TermsNotAgreed,
     }
 }
 

@@ -58,6 +58,8 @@ settings! {
     WalletRateShare("wallet-rate-share", OnFor::TenantsSince(Feature::RestrictedCredentials)),
     /// The risk engine also judges credit that a card pays off, and payments of service orders.
     JudgeDebtPayments("judge-debt-payments", OnFor::TenantsSince(Feature::JudgedDebtPayments)),
+    /// Credit needs an attested age and a real history, pays only merchants, and gets dearer only by consent.
+    CreditSafeguards("credit-safeguards", OnFor::TenantsSince(Feature::CreditSafeguards)),
 }
 
 impl Setting {

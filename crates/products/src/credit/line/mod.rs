@@ -21,6 +21,7 @@ mod debts;
 mod disputes;
 mod earlier;
 mod early;
+mod facts;
 mod forecast;
 mod forgiveness;
 mod import;
@@ -112,6 +113,7 @@ pub struct Line {
     /// The plans that were converted from earlier purchases. Any refund may be for one of those.
     converted: Vec<u32>,
     servicing: servicing::Servicing,
+    pub(crate) facts: facts::Facts,
 }
 
 /// What a line allows. Only an active line lends; every line accepts repayments and refunds.
@@ -169,6 +171,7 @@ impl Line {
             rest: billing::Rest::default(),
             converted: Vec::new(),
             servicing: servicing::Servicing::default(),
+            facts: facts::Facts::default(),
         };
         line.apply(today, Operation::SetLimit(grant))
     }

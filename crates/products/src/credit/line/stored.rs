@@ -21,7 +21,11 @@ macro_rules! two_parts {
 
         impl<C> Decode<C> for Line {
             fn decode<D: Decoder<Context = C>>(decoder: &mut D) -> Result<Self, DecodeError> {
-                Ok(Self { $($first: Decode::decode(decoder)?,)+ $($later: Default::default(),)+ })
+                Ok(Self {
+                    $($first: Decode::decode(decoder)?,)+
+                    $($later: Default::default(),)+
+                    facts: Default::default(),
+                })
             }
         }
 

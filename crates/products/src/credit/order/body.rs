@@ -82,6 +82,7 @@ impl Body {
             self.line.note_unknown_refunds(self.used_on);
             self.line.upgrade();
         }
+        self.line.facts.is_kept |= ledger::Feature::CreditFacts.is_on_at(level);
     }
 
     /// `None` if the order is not a line.

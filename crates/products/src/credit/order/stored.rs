@@ -7,9 +7,9 @@ use bincode::{Decode, Encode};
 
 use super::person::Personal;
 use super::{Body, Earned};
-use crate::stored::{Version2, has_more};
+use crate::stored::{Version2, decode_numbered, encode_numbered, has_more};
 
-/// The level-2 fields, and then those of level 3 if the line has been upgraded.
+/// The level-2 fields, and then those of level 3 and the numbered ones if the line has been upgraded.
 impl Encode for Body {
     fn encode<E: Encoder>(&self, encoder: &mut E) -> Result<(), EncodeError> {
         (Version2, self.account, &self.product, self.opened_at).encode(encoder)?;
@@ -19,6 +19,7 @@ impl Encode for Body {
         if self.line.is_upgraded {
             self.line.encode_upgrade(encoder)?;
             (&self.personal, self.earned).encode(encoder)?;
+            encode_numbered(1, &self.line.facts, encoder)?;
         }
         Ok(())
     }
@@ -47,6 +48,7 @@ impl<C> Decode<C> for Body {
         if has_more(decoder) {
             body.line.decode_upgrade(decoder)?;
             (body.personal, body.earned) = Decode::decode(decoder)?;
+            body.line.facts = decode_numbered(1, decoder)?;
         }
         Ok(body)
     }
