@@ -26,6 +26,8 @@ pub enum Message {
         /// The unpaid amount, in minor units.
         amount: u64,
     },
+    /// The sender's defaults from `from` up to and including `until` no longer stand.
+    Withdrawn { from: Time, until: Time },
 }
 
 /// A request for a benefit.

@@ -1,5 +1,7 @@
 //! One step of a score record: it catches up with the time, takes its input, and announces the result.
 
+use std::ops::RangeInclusive;
+
 use ledger::{Effect, Feature, Order, OrderId, Present, Rejection, Step, Time};
 
 use super::action::Action;
@@ -117,6 +119,22 @@ impl<'a> Update<'a> {
                 self.add_incident(Cause::Default { source: from, amount }, at.min(now));
                 self.body.sanctions = self.body.sanctions.longer(self.justified());
             }
+            Message::Withdrawn { from: first, until } => self.withdraw(from, first..=until),
+        }
+    }
+
+    /// An incident that an appeal has struck out stays, as the record of that appeal.
+    fn withdraw(&mut self, debt: OrderId, times: RangeInclusive<Time>) {
+        let is_withdrawn = |it: &Incident| {
+            matches!(it.cause, Cause::Default { source, .. } if source == debt)
+                && it.stands()
+                && times.contains(&it.at)
+        };
+        while let Some(place) = self.body.incidents.iter().position(is_withdrawn) {
+            let incident = self.body.incidents.remove(place).number;
+            self.report(ScoreEvent::Reversed(incident));
+            self.rescore(Reason::AppealUpheld(incident));
+            self.body.sanctions = self.body.sanctions.shorter(self.justified());
         }
     }
 
