@@ -47,7 +47,7 @@ impl Lending for Api {
         let now = self.now(deadline).await?;
         let work = match asked.kind() {
             LendingWorkKind::Unspecified => {
-                let kinds = "application, overdue, dispute, restructuring or appeal";
+                let kinds = "application, overdue, dispute, restructuring, appeal or recovery";
                 return Err(refused(Refusal::field("kind", invalid::choice(asked.kind, kinds))));
             }
             LendingWorkKind::Application => {
@@ -64,6 +64,10 @@ impl Lending for Api {
             LendingWorkKind::Overdue => LineWork::Overdue(asked.min_days_past_due),
             LendingWorkKind::Dispute => LineWork::Disputes,
             LendingWorkKind::Restructuring => LineWork::Restructuring,
+            LendingWorkKind::Recovery => {
+                self.reads.require(Feature::CreditFacts, deadline).await?;
+                LineWork::Recovery
+            }
         };
         let page =
             self.reads.list_at(now, context, &LinesWithWork { work, query }, deadline).await?;

@@ -28,7 +28,7 @@ pub(super) enum Command {
     /// List what waits for the lender, the earliest deadline first
     #[command(after_help = "Example:\n  paycore credit work overdue --min-days 30")]
     Work {
-        /// The list [default: all of them]
+        /// The list [default: all but recoveries]
         #[arg(value_enum)]
         list: Option<WorkList>,
         /// Leave out overdue lines that are fewer days overdue
@@ -53,9 +53,15 @@ pub(super) enum WorkList {
     Requests,
     /// Open appeals against incidents of a Pay Score
     Appeals,
+    /// Unpaid debt that was written off or settled for less
+    Recoveries,
 }
 
 impl WorkList {
+    /// The lists whose items wait for a decision.
+    const WAITING: [Self; 5] =
+        [Self::Applications, Self::Overdue, Self::Disputes, Self::Requests, Self::Appeals];
+
     const fn kind(self) -> LendingWorkKind {
         match self {
             Self::Applications => LendingWorkKind::Application,
@@ -63,6 +69,7 @@ impl WorkList {
             Self::Disputes => LendingWorkKind::Dispute,
             Self::Requests => LendingWorkKind::Restructuring,
             Self::Appeals => LendingWorkKind::Appeal,
+            Self::Recoveries => LendingWorkKind::Recovery,
         }
     }
 }
@@ -79,8 +86,7 @@ impl Command {
                 screen.show(&portfolio(&rows))
             }
             Self::Work { list, min_days, limit, .. } => {
-                let all = <WorkList as clap::ValueEnum>::value_variants();
-                let lists = if list.is_some() { list.as_slice() } else { all };
+                let lists = if list.is_some() { list.as_slice() } else { &WorkList::WAITING };
                 let (items, total) = ask(context, async |client| {
                     most_urgent(&client, lists, *min_days, *limit as usize).await
                 })?;

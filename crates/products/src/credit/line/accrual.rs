@@ -8,12 +8,12 @@
 //! overdue bill, so arrears are cured only when it is paid too.
 //!
 //! The cost cap cuts each daily rate to a 365th of the cap, and each one-off charge to what
-//! [`Cost`] leaves. Only an early settlement takes back a posted charge.
+//! [`Cost`] leaves. Only an early settlement or a case takes back a posted charge.
 
 use bincode::{Decode, Encode};
 
 use super::debts::{Item, Kind};
-use super::{Account, Line, Outcome, share};
+use super::{Line, Outcome, share};
 use crate::{BusinessDate, PPM, Rate};
 
 /// The divisor that turns principal × days × an annual rate in ppm into minor units.
@@ -93,6 +93,7 @@ impl Cost {
 impl Line {
     /// Advances the date across days on which no principal and no bill's status changes.
     pub(super) fn accrue(&mut self, days: u32) {
+        let first = self.today.plus_days(1);
         self.today = self.today.plus_days(days);
         let days = u64::from(days);
         let bearing = self.debts.sum(|item| self.is_charged_daily(item));
@@ -129,6 +130,7 @@ impl Line {
             self.accrue_on(bearing.saturating_mul(days), penalised.saturating_mul(days));
             self.accrue_on(in_grace, 0);
         }
+        self.note_late_days(first, days, penalised);
         self.cost.lend(self.receivables().principal, days);
         for (number, plan) in &mut self.plans {
             // Principal that bears a daily charge adds no headroom for other charges.
@@ -172,13 +174,7 @@ impl Outcome {
 
     /// Adds interest, a fee or a penalty to the debt, and posts the income.
     pub(super) fn charge(&mut self, item: Item, amount: u64) {
-        if item.kind == Kind::Interest {
-            self.post(Account::Interest, Account::InterestIncome, amount);
-        } else if item.kind == Kind::Penalty {
-            self.post(Account::Fees, Account::PenaltyIncome, amount);
-        } else {
-            self.post(Account::Fees, Account::FeeIncome, amount);
-        }
+        self.post(item.kind.receivable(), item.kind.income(), amount);
         self.line.debts.add(item, amount);
         self.line.cost.charged = self.line.cost.charged.saturating_add(amount);
         if let Some(plan) = item.plan.and_then(|number| self.line.plans.get_mut(&number)) {

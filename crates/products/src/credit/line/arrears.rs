@@ -13,6 +13,8 @@ use ledger::Feature;
 
 use super::billing::Bill;
 use super::debts::{FUTURE, Item, Kind};
+use super::standing::{MissedBill, paused_days};
+use super::timeline::Charges;
 use super::{
     Account, BillEnd, Event, LateCharge, Line, Mark, Missing, Options, Outcome, PlanEnd,
     Receivables, Record, Refusal, sum,
@@ -34,8 +36,9 @@ impl Bill {
         self.ladder = LADDER.last().copied();
     }
 
-    pub(super) fn next_step(&self) -> Option<BusinessDate> {
-        self.next_day().map(|day| self.due.plus_days(day.into()))
+    pub(super) fn next_step(&self, missed: &[MissedBill]) -> Option<BusinessDate> {
+        let since = self.due.plus_days(paused_days(missed, self.number));
+        self.next_day().map(|day| since.plus_days(day.into()))
     }
 
     /// The part of this bill's principal that bears the daily penalty.
@@ -64,7 +67,8 @@ impl Line {
         }
         let next = self.current_bill().map_or(self.cycle, |bill| bill.number);
         let billed = self.oldest_overdue().map_or(0, |_| self.debts.of(Kind::Penalty.on(next)));
-        sum([self.past_due(), self.unposted_penalty(), billed])
+        let settlement = self.settlement().filter(|it| it.is_overdue).map_or(0, |it| it.unpaid);
+        sum([self.past_due(), self.unposted_penalty(), billed, settlement])
     }
 
     /// The penalty that the next payment will post to the oldest overdue bill. Level 2 does not
@@ -88,23 +92,28 @@ impl Outcome {
     /// `carried` is the part of the bill that bears no late fee.
     pub(super) fn fall_overdue(&mut self, bill: Bill, carried: u64) {
         let line = &mut self.line;
-        line.accrue_grace(bill, bill.grace_penalised);
+        let grace = line.accrue_grace(bill, bill.grace_penalised);
         if let Some(current) = line.bills.last_mut() {
             current.ladder = Some(0);
         }
-        if let LateCharge::Once(rate, min) = line.options.late_charge {
+        let fee = if let LateCharge::Once(rate, min) = line.options.late_charge {
             let room =
                 line.cost.headroom(line.options.cost_cap).saturating_sub(line.interest.whole());
             let fee =
                 Fee { rate, min }.on(bill.unpaid_minimum(&line.debts).saturating_sub(carried));
-            self.charge(Kind::Penalty.on(bill.number), fee.min(room));
-        }
+            fee.min(room)
+        } else {
+            0
+        };
+        line.note_unpaid_bill(bill, grace.plus(Charges::of(Kind::Penalty, fee)));
+        self.charge(Kind::Penalty.on(bill.number), fee);
     }
 
     pub(super) fn climb_ladder(&mut self) {
         let oldest = self.line.oldest_overdue().filter(|_| self.line.has(Feature::SmallBills));
         for bill in &mut self.line.bills {
-            let late = self.line.today.days_since(bill.due);
+            let paused = paused_days(&self.line.facts.missed, bill.number);
+            let late = self.line.today.days_since(bill.due.plus_days(paused));
             // Level 2 let the charges on one overdue bill turn into a second overdue bill.
             let is_lent = |item: Item| item.kind.is_principal() || item.plan.is_some();
             let is_silent = oldest.is_some_and(|oldest| oldest != bill.number)
@@ -131,6 +140,7 @@ impl Outcome {
         self.line.oldest_overdue().ok_or(NOT_OVERDUE)?;
         self.post_accrued();
         let waived = self.line.debts.take(&mut waiver, |item| item.kind == Kind::Penalty);
+        self.line.note_waived(&waived);
         self.post_paid(Account::PenaltyIncome, waived.into_iter().collect());
         let mut taken = Vec::new();
         while let Some(bill) = self.line.oldest_overdue() {
@@ -156,7 +166,10 @@ impl Outcome {
     }
 
     pub(super) fn write_off(&mut self) -> Result<(), Refusal> {
-        self.line.oldest_overdue().ok_or(NOT_OVERDUE)?;
+        if self.line.oldest_overdue().is_none() {
+            return self.write_off_settlement().then_some(()).ok_or(NOT_OVERDUE);
+        }
+        self.end_settlement(BillEnd::WrittenOff);
         let lost = self.charge_off();
         self.mark(Mark::WrittenOff(lost));
         self.close();

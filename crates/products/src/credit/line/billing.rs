@@ -95,6 +95,11 @@ impl Line {
         self.bills.last().copied().filter(|bill| !bill.is_overdue())
     }
 
+    pub(super) fn reminder_date(&self, due: BusinessDate) -> BusinessDate {
+        let quiet = due.days_since(self.today).saturating_sub(self.options.reminder_days.into());
+        self.today.plus_days(quiet)
+    }
+
     pub(super) fn due_date(&self, billed: BusinessDate) -> BusinessDate {
         match self.options.due {
             Due::AfterDays(days) => billed.plus_days(days.into()),
@@ -121,8 +126,7 @@ impl Outcome {
             share(ordinary, PPM.saturating_sub(line.options.minimum_rate.ppm().into()), PPM)
                 .min(total.saturating_sub(line.options.minimum_floor));
         let due = line.due_date(line.today);
-        let quiet = due.days_since(line.today).saturating_sub(line.options.reminder_days.into());
-        let reminder = line.today.plus_days(quiet);
+        let reminder = line.reminder_date(due);
         let bill = Bill { number, due, reminder, deferrable, ..Bill::default() };
         line.bills.push(bill);
         line.cycle = number.saturating_add(1);
@@ -187,7 +191,8 @@ impl Outcome {
     pub(super) fn revolve(&mut self, bill: Bill, end: BillEnd) {
         let line = &mut self.line;
         let cycle = line.cycle;
-        line.accrue_grace(bill, 0);
+        let grace = line.accrue_grace(bill, 0);
+        line.note_unpaid_bill(bill, grace);
         for (item, amount) in line.debts.take_all(|item| item.bill == bill.number) {
             line.debts.add(Item { plan: item.rate_mark(), ..Kind::Revolving.on(cycle) }, amount);
         }

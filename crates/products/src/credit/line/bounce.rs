@@ -9,6 +9,8 @@
 
 use std::collections::BTreeMap;
 
+use ledger::Feature;
+
 use super::arrears::BUREAU_DAY;
 use super::billing::Bill;
 use super::debts::{FUTURE, Item, Kind};
@@ -78,6 +80,16 @@ impl Line {
             course
         });
         next.line.keep_plan_rates_of(&unpaid);
+        if self.has(Feature::CreditFacts) {
+            let facts = &mut next.line.facts;
+            facts.timeline.shift(&paid.facts.timeline, &unpaid.facts.timeline);
+            facts.payments.bounce(amount, &before.facts.payments, &after.facts.payments);
+            facts.imported.extend(&before.facts.imported);
+            facts.imposed.extend(&before.facts.imposed);
+            if self.written_off == 0 {
+                facts.settlement = before.facts.settlement.filter(|_| recovered > 0);
+            }
+        }
         next.restore(&Courses { before, unpaid, paid });
         next.adjust_income(self, bounced);
         let line = &mut next.line;

@@ -24,7 +24,7 @@ impl Line {
     pub fn next_timer(&self) -> Option<BusinessDate> {
         let of_bill = |bill: &Bill| {
             if bill.is_overdue() {
-                return [bill.next_step(), None, None];
+                return [bill.next_step(&self.facts.missed), None, None];
             }
             let autopay = (self.autopay != Autopay::Off).then_some(bill.due);
             [Some(bill.reminder), autopay, Some(bill.judged_on(&self.options))]
@@ -35,6 +35,7 @@ impl Line {
             .flat_map(of_bill)
             .flatten()
             .chain(billing)
+            .chain(self.settlement_timers())
             .filter(|date| *date > self.today)
             .min()
     }
@@ -59,6 +60,7 @@ impl Line {
             next.line.next_bill = day_after(date, next.line.bill_day);
         }
         next.announce();
+        next.announce_settlement();
         next.finish(self)
     }
 
@@ -72,7 +74,8 @@ impl Line {
             Autopay::Full => current.map(|bill| bill.unpaid(&self.debts)),
         };
         let penalty = self.oldest_overdue().map_or(0, |_| self.penalty.whole());
-        sum([owed.unwrap_or(0), self.past_due(), penalty])
+        let settlement = self.settlement().filter(|it| current.is_none() && it.due <= self.today);
+        sum([owed.unwrap_or(0), self.past_due(), penalty, settlement.map_or(0, |it| it.unpaid)])
     }
 }
 

@@ -1,13 +1,14 @@
 //! Debt that the lender gives up.
 //!
-//! A waiver reverses income, and every other correction is an expense. No correction can exceed the
-//! debt, so none pays into the wallet. `forgiveness.rs` ensures that a later refund does not pay
-//! out forgiven debt either.
+//! A waiver reverses income, and every other correction is an expense. Beyond the debt, a correction
+//! returns what the borrower has paid. `forgiveness.rs` ensures that a later refund does not pay out
+//! forgiven debt again.
 
 use ledger::Rejection;
 
-use super::debts::{FUTURE, Item, Kind};
+use super::debts::{FUTURE, Item};
 use super::refusal::within;
+use super::timeline::{Charges, Timeline};
 use super::{Account, CaseKind, Event, Line, Mark, Outcome, Receivables, Record, share, sum};
 
 impl Line {
@@ -30,8 +31,9 @@ impl Line {
         self.written_off = self.written_off.saturating_sub(sum([interest, fees]));
     }
 
-    fn note_waived(&mut self, taken: &[(Item, u64)]) {
+    pub(super) fn note_waived(&mut self, taken: &[(Item, u64)]) {
         for (item, amount) in taken.iter().filter(|(item, _)| !item.kind.is_principal()) {
+            self.facts.timeline.discount(Charges::of(item.kind, *amount), item.plan);
             if let Some(number) = item.plan {
                 let waived = self.servicing.waived.entry(number).or_default();
                 *waived = waived.saturating_add(*amount);
@@ -53,16 +55,25 @@ fn check_amount(amount: u64, most: u64) -> Result<(), Rejection> {
 }
 
 impl Outcome {
-    /// Penalties go first, then fees, then interest.
+    /// Penalties go first, then fees, then interest; unpaid ones before paid ones.
     pub(super) fn waive(&mut self, amount: Option<u64>) -> Result<u64, Rejection> {
         self.post_accrued();
         let charges = self.line.debts.sum(|item| !item.kind.is_principal());
         let amount = amount.unwrap_or(charges);
-        check_amount(amount, charges)?;
+        let payments = &self.line.facts.payments;
+        let paid = sum(Charges::KINDS.map(|kind| payments.charges(kind))).min(payments.total());
+        check_amount(amount, if amount == 0 { charges } else { sum([charges, paid]) })?;
         let mut rest = amount;
-        for kind in [Kind::Penalty, Kind::Fee, Kind::Interest] {
+        for kind in Charges::KINDS {
             let taken = self.line.debts.take(&mut rest, |item| item.kind == kind);
             self.post_waived(&taken);
+        }
+        for kind in Charges::KINDS {
+            let facts = &mut self.line.facts;
+            let paid = facts.payments.take_charges(kind, rest.min(facts.payments.charges(kind)));
+            facts.timeline.discount(Charges::of(kind, paid), None);
+            rest = rest.saturating_sub(paid);
+            self.post(kind.income(), Account::Wallet, paid);
         }
         Ok(amount)
     }
@@ -70,20 +81,14 @@ impl Outcome {
     pub(super) fn post_waived(&mut self, charges: &[(Item, u64)]) {
         self.line.note_waived(charges);
         for &(item, amount) in charges {
-            if item.kind == Kind::Interest {
-                self.post(Account::InterestIncome, Account::Interest, amount);
-            } else if item.kind == Kind::Penalty {
-                self.post(Account::PenaltyIncome, Account::Fees, amount);
-            } else {
-                self.post(Account::FeeIncome, Account::Fees, amount);
-            }
+            self.post(item.kind.income(), item.kind.receivable(), amount);
         }
     }
 
     /// Forgives debt in repayment order, then the plans' last periods, then written-off debt.
     pub(super) fn give_credit(&mut self, amount: u64) -> Result<u64, Rejection> {
         self.post_accrued();
-        check_amount(amount, self.line.claim())?;
+        check_amount(amount, sum([self.line.claim(), self.line.facts.payments.total()]))?;
         let mut rest = amount;
         let taken = self.line.debts.take(&mut rest, |_| true);
         for (item, _) in taken.iter().filter(|(item, _)| item.bill == FUTURE) {
@@ -92,6 +97,8 @@ impl Outcome {
         self.line.note_waived(&taken);
         let taken: Receivables = taken.into_iter().collect();
         self.post_paid(Account::Expense, taken);
+        let paid = self.line.facts.payments.take(rest.saturating_sub(self.line.written_off));
+        self.post(Account::Expense, Account::Wallet, paid);
         self.line.written_off = self.line.written_off.saturating_sub(rest);
         self.line.forgive(sum([taken.principal, rest]));
         Ok(amount)
@@ -108,16 +115,28 @@ impl Outcome {
         self.post_accrued();
         check_amount(1, self.line.claim())?;
         self.line.servicing.is_fraud = true;
-        Ok(self.give_up_all_but(0, Mark::Fraud))
+        let since = self.line.facts.payments.owing_since();
+        let paid = self.line.facts.payments.take_stakes();
+        let forgiven = self.give_up_all_but(0, Mark::Fraud);
+        self.post(Account::Expense, Account::Wallet, paid);
+        self.line.forgive(paid);
+        if let Some(since) = since {
+            self.line.facts.timeline = Timeline::default();
+            self.withdraw_all(since, self.line.today);
+        }
+        Ok(sum([forgiven, paid]))
     }
 
     /// Writes off debt that a bounce or a late capture adds after a fraud, so that the victim does
-    /// not owe it or fall into arrears.
+    /// not owe it or fall into arrears. A repayment that both the lender and the bank have returned
+    /// stays owed.
     pub(super) fn repeat_fraud_write_off(&mut self) {
-        if self.line.servicing.is_fraud
-            && self.line.claim() > 0
-            && let Ok(amount) = self.write_off_fraud()
-        {
+        let line = &mut self.line;
+        let kept = line.facts.payments.returned_twice.min(line.claim());
+        line.facts.payments.returned_twice = kept;
+        if line.servicing.is_fraud && (line.claim() > kept || !line.debts.is_empty()) {
+            self.post_accrued();
+            let amount = self.give_up_all_but(kept, Mark::Fraud);
             self.events.retain(|event| !matches!(event, Event::Overdue(..)));
             self.records
                 .retain(|it| !matches!(it, Record::Credit(Mark::Overdue(..) | Mark::Bounced(_))));
@@ -127,8 +146,10 @@ impl Outcome {
 
     fn give_up_all_but(&mut self, kept: u64, mark: fn(u64) -> Mark) -> u64 {
         let forgiven = self.line.claim().saturating_sub(kept);
+        let due = self.line.due_date_of(kept);
         self.charge_off();
         self.line.written_off = kept;
+        self.bill_settlement(due);
         self.line.servicing.charged_off = Receivables::default();
         self.line.forgive(forgiven);
         self.mark(mark(forgiven));

@@ -47,6 +47,22 @@ impl Kind {
         self >= Self::Revolving
     }
 
+    /// The account that earns a charge of this kind.
+    pub(super) fn income(self) -> Account {
+        if self == Self::Interest {
+            Account::InterestIncome
+        } else if self == Self::Penalty {
+            Account::PenaltyIncome
+        } else {
+            Account::FeeIncome
+        }
+    }
+
+    /// The account that holds a charge of this kind.
+    pub(super) fn receivable(self) -> Account {
+        if self == Self::Interest { Account::Interest } else { Account::Fees }
+    }
+
     pub(super) const fn bears_interest(self) -> bool {
         matches!(self, Self::DailyInstalment | Self::Revolving | Self::Cash)
     }

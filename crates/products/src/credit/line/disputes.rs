@@ -5,11 +5,11 @@
 //! interest, so it causes no arrears. A plan keeps its schedule, and its periods are withheld as they
 //! are billed. If the purchase was repaid already, later purchases are withheld in its place.
 //!
-//! Upholding acts as a refund at the lender's expense. Rejecting returns what was withheld to the open
-//! cycle, so the borrower gets a bill and a due date for it.
+//! Upholding acts as a refund at the lender's expense. `clearing.rs` undoes what the purchase
+//! caused, and `pause.rs` puts the debt of a rejected dispute back.
 
 use bincode::{Decode, Encode};
-use ledger::{Rejection, TransferId};
+use ledger::{Feature, Rejection, TransferId};
 
 use super::clock::day_after;
 use super::debts::{FUTURE, Item, Kind};
@@ -51,12 +51,12 @@ pub struct Dispute {
     /// The lender's deadline.
     pub decide_by: BusinessDate,
     pub reason: String,
-    refunder: u128,
-    plan: Option<u32>,
+    pub(super) refunder: u128,
+    pub(super) plan: Option<u32>,
     /// Bills that are due earlier were issued before the purchase.
-    first_due: BusinessDate,
+    pub(super) first_due: BusinessDate,
     /// The bill number under which the withheld debt is kept.
-    place: u32,
+    pub(super) place: u32,
 }
 
 impl Item {
@@ -114,6 +114,7 @@ impl Line {
         };
         self.service(reason, |next| {
             next.line.servicing.disputes.push(dispute);
+            next.line.begin_pause(place, bought.date);
             next.withhold_disputed(true);
             Ok((CaseKind::Disputed(bought.id), amount))
         })
@@ -126,11 +127,12 @@ impl Line {
     }
 
     /// Whether an item is principal that may have come from a purchase.
-    fn may_be_purchase(&self, item: Item) -> bool {
+    pub(super) fn may_be_purchase(&self, item: Item) -> bool {
         let plan = item.plan.and_then(|number| self.plans.get(&number));
         item.kind.is_principal()
             && item.kind != Kind::Cash
             && plan.is_none_or(|plan| plan.drawn_on.is_none())
+            && item.plan.is_none_or(|number| !self.facts.imported.contains(&number))
     }
 
     /// The purchase principal that any refund can cancel: all but the plans' unbilled periods.
@@ -175,13 +177,9 @@ impl Line {
                 (Kind::Interest, None) if item.kind.bears_interest() => bearing,
                 _ => continue,
             };
-            let moved = share(amount, part, whole);
-            self.debts.reduce(charge, moved);
-            self.debts.add(Item { bill: place, ..charge }, moved);
+            self.pause(charge, share(amount, part, whole), place);
         }
-        let kind = if item.kind.may_revolve() { Kind::Purchase } else { Kind::Instalment };
-        self.debts.reduce(item, part);
-        self.debts.add(Item { bill: place, kind, plan: item.plan }, part);
+        self.pause(item, part, place);
     }
 
     /// A bounce can bring debt back to a dispute that has ended.
@@ -238,7 +236,7 @@ impl Outcome {
 
     pub(super) fn reject(&mut self, purchase: TransferId) -> Result<u64, Rejection> {
         let dispute = self.line.take_dispute(purchase)?;
-        self.line.debts.roll(dispute.place, self.line.cycle);
+        self.resume(&dispute);
         Ok(dispute.amount)
     }
 
@@ -247,7 +245,11 @@ impl Outcome {
         let Dispute { amount, refunder, plan, .. } = dispute;
         let written_off = self.line.written_off;
         self.return_purchase(refunder, amount, plan, Some(&dispute))?;
-        self.line.drop_written_off_charges(written_off.saturating_sub(self.line.written_off));
+        let line = &mut self.line;
+        if !line.has(Feature::CreditFacts) || line.facts.gap_at(line.bought_on(&dispute)).is_some()
+        {
+            line.drop_written_off_charges(written_off.saturating_sub(line.written_off));
+        }
         // The lender stands in for the merchant.
         for entry in self.entries.iter_mut().filter(|entry| entry.debit == Account::Merchant) {
             entry.debit = Account::Expense;

@@ -21,6 +21,7 @@ use super::accrual::{YEAR, lent_days};
 use super::debts::{FUTURE, Item, Kind};
 use super::plan::{Plan, principal};
 use super::refusal::{require, within};
+use super::timeline::Charges;
 use super::{Account, EarlySettlement, Funds, Missing, Outcome, PlanEnd, Refusal, share, sum};
 use crate::credit::{Model, Period, Terms};
 use crate::{PPM, Rate};
@@ -135,7 +136,15 @@ impl Outcome {
         let unbilled = |periods: &[Period]| sum(periods.iter().map(|period| period.principal));
         let repaid = unbilled(before).saturating_sub(unbilled(after));
         let details = line.details(number);
-        let (interest, mut fee) = match line.options.early_settlement {
+        let is_imported = line.facts.imported.contains(&number);
+        let is_imposed = line.facts.imposed.contains(&number);
+        // The borrower has not agreed to the product's price for these.
+        let rule = if is_imported || is_imposed {
+            EarlySettlement::InterestToDate
+        } else {
+            line.options.early_settlement
+        };
+        let (interest, mut fee) = match rule {
             _ if details.is_daily => {
                 (plan.interest_on(lent_days(repaid, plan.since, line.today)), 0)
             }
@@ -146,16 +155,21 @@ impl Outcome {
         if let Some(draw_ppm) = details.draw_ppm {
             let running = by_days(before.first().map_or(0, |period| period.fee));
             let as_draw = share(plan.cost.principal_days, draw_ppm, PPM);
-            let least = running.max(as_draw.saturating_sub(plan.cost.charged));
+            let as_draw = as_draw.saturating_sub(plan.cost.charged);
+            let least = match (is_imported, is_imposed) {
+                (true, _) => running,
+                (false, true) => as_draw,
+                (false, false) => running.max(as_draw),
+            };
             let saved = fees(before).saturating_sub(fees(after));
             fee = fee.max(share(least, repaid, unbilled(before)).min(saved));
         }
         // A daily rate is within the cap already.
         let room = plan.cost.headroom(line.options.cost_cap.filter(|_| !details.is_daily));
-        self.charge(Item { kind: Kind::Interest, ..plan.future }, interest.min(room));
-        self.charge(
-            Item { kind: Kind::Fee, ..plan.future },
-            fee.min(room.saturating_sub(interest)),
+        let (interest, fee) = (interest.min(room), fee.min(room.saturating_sub(interest)));
+        self.charge_period(
+            plan.future,
+            Period { due: line.today, principal: repaid, interest, fee },
         );
     }
 
@@ -175,9 +189,9 @@ impl Outcome {
             .max(plan.cost.excess(line.options.cost_cap))
             .saturating_sub(line.servicing.waived.get(&number).copied().unwrap_or(0))
             .min(line.debts.of(plan.future).saturating_sub(1));
-        let is_flat = matches!(plan.terms.model, Model::FlatFee(_));
+        let kind = plan.charge_kind();
+        line.facts.timeline.discount(Charges::of(kind, rebate), Some(number));
         let taken = line.debts.take(&mut rebate, |item| item.plan == Some(number));
-        let income = if is_flat { Account::FeeIncome } else { Account::InterestIncome };
-        self.post_paid(income, taken.into_iter().collect());
+        self.post_paid(kind.income(), taken.into_iter().collect());
     }
 }

@@ -1,8 +1,98 @@
-//! What was owed, paid and decided.
+//! What was owed, paid and decided, as far as a later decision can need it.
+//!
+//! Apply cannot replay a line's history. So the line keeps these bounded facts, and `standing.rs`
+//! derives from them what stands against the borrower. No rule updates a standing itself.
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use bincode::{Decode, Encode};
 
+use super::Line;
+use super::pause::Pauses;
+use super::payments::Payments;
+use super::settlement::Settlement;
+use super::standing::MissedBill;
+use super::timeline::Timeline;
+use crate::BusinessDate;
+
+/// All fields keep their defaults until the line has [`ledger::Feature::CreditFacts`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct Facts {
     pub(crate) is_kept: bool,
+    /// The last day that has no facts, if the line was used by then.
+    unknown_until: Option<BusinessDate>,
+    pub(super) timeline: Timeline,
+    pub(super) payments: Payments,
+    pub(super) pauses: Pauses,
+    /// Oldest first.
+    pub(super) missed: Vec<MissedBill>,
+    pub(super) settlement: Option<Settlement>,
+    /// When the lender restructured the debt, unless it has unfrozen the line since.
+    pub(super) restructured_on: Option<BusinessDate>,
+    /// When the lender first wrote debt off, or settled it for less.
+    pub(super) given_up_on: Option<BusinessDate>,
+    /// The open plans that were agreed elsewhere.
+    pub(super) imported: BTreeSet<u32>,
+    /// The open plans that the lender made without a request.
+    pub(super) imposed: BTreeSet<u32>,
+    /// The daily interest under which each hold was placed, if the line's has risen since.
+    pub(super) hold_ppm: BTreeMap<u128, u32>,
+}
+
+/// What a line's order knows about the time before the facts.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Past {
+    pub is_used: bool,
+    pub is_restructured: bool,
+    /// Interest, fees and penalties that were charged and not given up.
+    pub charged: u64,
+}
+
+impl Facts {
+    /// The end of the time without facts, if `date` is in it. What was borrowed then must never
+    /// become more expensive.
+    pub(super) fn gap_at(&self, date: BusinessDate) -> Option<BusinessDate> {
+        self.unknown_until.filter(|until| date <= *until)
+    }
+}
+
+impl Line {
+    /// Begins to keep facts, with those that the line's state still shows.
+    pub fn start_facts(&mut self, past: Past) {
+        if self.facts.is_kept {
+            return;
+        }
+        self.facts.is_kept = true;
+        self.facts.unknown_until = (past.is_used || !self.holds.is_empty()).then_some(self.today);
+        self.facts.restructured_on = past.is_restructured.then_some(self.today);
+        for (number, plan) in self.plans.clone() {
+            let is_cash = self.details(number).draw_ppm.is_some();
+            if is_cash && plan.drawn_on.is_none() && !self.converted.contains(&number) {
+                self.facts.imported.insert(number);
+            }
+            self.note_earlier_periods(number, &plan);
+        }
+        self.start_payments(past.charged);
+        self.track_missed_bills(|line, bill| bill.judged_on(&line.options));
+    }
+
+    /// A copy for a bounce, without the facts that a bounce does not change.
+    #[must_use]
+    pub(crate) fn snapshot(&self) -> Self {
+        let mut copy = self.clone();
+        copy.facts.timeline.forget_before(self.today);
+        copy.facts.pauses = Pauses::default();
+        copy
+    }
+
+    pub(super) fn forget_ended(&mut self) {
+        let Facts { imported, imposed, hold_ppm, .. } = &mut self.facts;
+        imported.retain(|number| self.plans.contains_key(number));
+        imposed.retain(|number| self.plans.contains_key(number));
+        hold_ppm.retain(|id, _| self.holds.contains_key(id));
+        self.end_pauses();
+        if self.disputes().is_empty() {
+            self.facts.timeline.expire(self.today);
+        }
+    }
 }

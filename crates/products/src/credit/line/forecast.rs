@@ -13,13 +13,8 @@ impl Line {
         billed
             .into_iter()
             .chain([unbilled])
+            .chain(self.settlement().filter(|it| !it.is_overdue).map(|it| (it.due, it.unpaid)))
             .chain(periods.map(|it| (it.due, it.payment())))
             .collect()
-    }
-
-    /// The due date of the oldest overdue bill.
-    #[must_use]
-    pub fn overdue_since(&self) -> Option<BusinessDate> {
-        self.bills().find(|bill| bill.is_overdue).map(|bill| bill.due)
     }
 }

@@ -102,7 +102,7 @@ impl Forgiveness {
     }
 
     /// Returns the part of a refund that was forgiven. `owed` is [`Line::payable_purchases`].
-    fn reclaim(&mut self, refunder: u128, amount: u64, owed: u64) -> u64 {
+    pub(super) fn reclaim(&mut self, refunder: u128, amount: u64, owed: u64) -> u64 {
         if self.later.contains(&refunder) {
             return 0;
         }
@@ -184,6 +184,9 @@ impl Outcome {
         plan: Option<u32>,
         dispute: Option<&Dispute>,
     ) -> Result<u64, Rejection> {
+        if let Some(ended) = dispute.filter(|it| it.amount <= amount) {
+            self.clear_purchase(ended);
+        }
         // What is left of the purchase's own plan was not forgiven.
         let own = self.line.debts.sum(|item| item.bill == FUTURE && item.plan == plan);
         let (rest, owed) = (amount.saturating_sub(own), self.line.payable_purchases());

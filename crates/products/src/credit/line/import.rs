@@ -6,8 +6,9 @@
 //! and marks are not repeated. The debt exists already, so the limit does not apply to it.
 
 use bincode::{Decode, Encode};
+use ledger::Feature;
 
-use super::accrual::lent_days;
+use super::accrual::{Cost, lent_days};
 use super::billing::Bill;
 use super::clock::day_after;
 use super::debts::{FUTURE, Item, Kind};
@@ -89,6 +90,10 @@ impl Line {
         }
         let mut next = self.start_earlier(loan)?;
         let number = next.line.last_plan;
+        if self.has(Feature::CreditFacts) {
+            self.check_penalties(loan)?;
+            next.line.facts.imported.insert(number);
+        }
         let schedule = next.line.schedule(number);
         let mut unpaid = next.line.pass_periods(number, &schedule, loan.paid_periods)?;
         let arrears = self.apply_arrears(&mut unpaid, loan)?;
@@ -103,6 +108,13 @@ impl Line {
         }
         let last_due = schedule.last().map_or(self.today, |period| period.due);
         Ok((next.finish(self), ImportedLoan { plan: number, principal, arrears, last_due }))
+    }
+
+    /// The penalties alone must be within the cost cap on the whole principal since the payout.
+    fn check_penalties(&self, loan: &RunningLoan) -> Result<(), ImportError> {
+        let principal_days = lent_days(loan.principal, loan.start, self.today);
+        let excess = Cost { principal_days, charged: loan.penalties }.excess(self.options.cost_cap);
+        if excess == 0 { Ok(()) } else { Err(ImportError::Penalties) }
     }
 
     /// The line with the loan's plan as it began, and with the record of its whole schedule.
@@ -225,8 +237,7 @@ impl Outcome {
         let line = &mut self.line;
         let number = line.cycle;
         let late = u8::try_from(line.today.days_since(due)).unwrap_or(u8::MAX);
-        let quiet = due.days_since(line.today).saturating_sub(line.options.reminder_days.into());
-        let (reminder, ladder) = (line.today.plus_days(quiet), line.is_judged(due).then_some(late));
+        let (reminder, ladder) = (line.reminder_date(due), line.is_judged(due).then_some(late));
         let bill = Bill { number, due, reminder, ladder, ..Bill::default() };
         line.bills.push(bill);
         line.cycle = number.saturating_add(1);

@@ -9,12 +9,13 @@
 //! [`HOLDS_MAX`] holds. History leaves it as [`Record`]s. The caller therefore checks what needs
 //! history: that refunds stay within their purchase, and that a repayment bounces only once.
 //!
-//! Amounts are minor units. Start reading at `debts.rs`, then `clock.rs`.
+//! Amounts are minor units. Start reading at `debts.rs`, then `clock.rs` and `standing.rs`.
 
 mod accrual;
 mod arrears;
 mod billing;
 mod bounce;
+mod clearing;
 mod clock;
 mod corrections;
 mod debts;
@@ -29,6 +30,8 @@ mod operation;
 mod options;
 mod outcome;
 mod parts;
+mod pause;
+mod payments;
 mod payoff;
 mod person;
 mod plan;
@@ -39,8 +42,11 @@ mod repaying;
 mod repricing;
 mod restructuring;
 mod servicing;
+mod settlement;
 mod spending;
+mod standing;
 mod stored;
+mod timeline;
 mod view;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -53,6 +59,7 @@ pub use bounce::Bounced;
 pub use debts::Receivables;
 pub use disputes::{Bought, DISPUTE_DAYS, DISPUTES_MAX, Dispute};
 pub use early::Prepayment;
+pub use facts::Past;
 pub use import::{ImportError, ImportedLoan, RunningLoan};
 pub use operation::{Allocation, Autopay, Funds, Grant, Operation, Spending};
 pub use options::{Due, EarlySettlement, LateCharge, Options};
@@ -121,7 +128,7 @@ pub struct Line {
 pub enum Status {
     /// In good standing.
     Active,
-    /// A bill is overdue.
+    /// A bill is overdue, or a dispute withholds debt that was.
     Suspended,
     /// Stopped by the lender.
     Frozen,
@@ -180,23 +187,6 @@ impl Line {
     #[must_use]
     pub const fn today(&self) -> BusinessDate {
         self.today
-    }
-
-    #[must_use]
-    pub fn status(&self) -> Status {
-        if self.is_closed {
-            if self.debts.is_empty() && self.holds.is_empty() {
-                Status::Closed
-            } else {
-                Status::ClosedWithDebt
-            }
-        } else if self.is_frozen {
-            Status::Frozen
-        } else if self.oldest_overdue().is_some() {
-            Status::Suspended
-        } else {
-            Status::Active
-        }
     }
 
     /// The balances of its receivable accounts.

@@ -3,7 +3,7 @@
 use bincode::{Decode, Encode};
 
 use super::refusal::require;
-use super::{Account, Line, Outcome, PlanRequest, Prepayment, Receipt, Refusal};
+use super::{Account, Financed, Line, Outcome, PlanRequest, Prepayment, Receipt, Refusal};
 use crate::BusinessDate;
 
 /// A request. A `u64` is an amount, a `u32` a plan's number and a `u128` a hold's id.
@@ -113,17 +113,25 @@ impl Line {
             Operation::SetFrozen(is_frozen) => {
                 self.check_open()?;
                 next.line.is_frozen = is_frozen;
+                next.line.facts.restructured_on.take_if(|_| !is_frozen);
             }
             Operation::SetAutopay(autopay) => next.line.autopay = autopay,
             Operation::Spend(spending, amount) => next.spend(spending, amount, None)?,
             Operation::Hold(id, amount) => next.line.hold(id, amount)?,
-            Operation::Capture(id, spending, amount) => next.spend(spending, amount, Some(id))?,
+            Operation::Capture(id, spending, amount) => {
+                next.capture(id, |next| next.spend(spending, amount, Some(id)))?;
+            }
             Operation::Release(id) => _ = next.line.release(id)?,
             Operation::CancelDraw(amount) => next.cancel_draw(amount)?,
             Operation::CancelLoan(plan) => next.cancel_loan(plan)?,
             Operation::Refund(amount, plan) => next.refund(amount, plan)?,
             Operation::Repay(funds, amount, order) => next.repay(funds, amount, order)?,
             Operation::Bounce(receipt) => next.bounce(receipt)?,
+            Operation::StartPlan(
+                request @ PlanRequest { financed: Financed::New(.., Some(id)), .. },
+            ) => {
+                next.capture(id, |next| next.start_plan(request))?;
+            }
             Operation::StartPlan(request) => next.start_plan(request)?,
             Operation::Settle(plan, funds) => next.settle(plan, funds)?,
             Operation::Prepay(plan, funds, amount, how) => next.prepay(plan, funds, amount, how)?,

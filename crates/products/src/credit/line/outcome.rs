@@ -124,13 +124,7 @@ impl Outcome {
             self.line.cost = Cost::default();
             self.line.has_earlier_debt &= !self.line.earlier_holds.is_empty();
         }
-        let is_cured = before.oldest_overdue().is_some() && self.line.oldest_overdue().is_none();
-        if is_cured && self.line.written_off <= before.written_off {
-            self.mark(Mark::Cured);
-        }
-        if self.line.status() != before.status() {
-            self.events.push(Event::Status(self.line.status()));
-        }
+        self.update_standing(before);
         self
     }
 }

@@ -1,5 +1,4 @@
-//! A line's share of the rules that apply to its borrower: arrears, indirect cash-outs and
-//! reopening.
+//! A line's share of the rules that apply to its borrower: indirect cash-outs and reopening.
 
 use ledger::Feature;
 
@@ -8,12 +7,6 @@ use super::{Financed, Grant, Line, Options, Outcome, Refusal};
 use crate::BusinessDate;
 
 impl Line {
-    /// Whether a bill is overdue, or written-off debt is unpaid.
-    #[must_use]
-    pub fn is_in_arrears(&self) -> bool {
-        self.oldest_overdue().is_some() || self.written_off > 0
-    }
-
     /// Whether the lender has frozen it. Closing does not undo that.
     #[must_use]
     pub const fn is_frozen(&self) -> bool {

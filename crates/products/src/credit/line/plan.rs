@@ -20,6 +20,7 @@ use super::clock::day_after;
 use super::debts::{FUTURE, Item, Kind};
 use super::options::ppm;
 use super::refusal::{require, within};
+use super::timeline::Charges;
 use super::{
     BillEnd, Event, Line, Missing, Outcome, PlanEnd, Record, Refusal, Spending, share, sum,
 };
@@ -198,9 +199,8 @@ impl Line {
                 let ppm = share(daily, cash, self.debts.sum(converts));
                 u32::try_from(ppm).ok().filter(|_| cash > 0)
             }
-            Financed::New(Spending::Purchase, ..)
-            | Financed::Unbilled(_)
-            | Financed::Arrears(_) => None,
+            Financed::Arrears(_) => self.restructured_cash_ppm(),
+            Financed::New(Spending::Purchase, ..) | Financed::Unbilled(_) => None,
         }
     }
 
@@ -239,13 +239,14 @@ impl Outcome {
     pub(super) fn start_plan(&mut self, request: PlanRequest) -> Result<(), Refusal> {
         let PlanRequest { financed, periods, pricing } = request;
         within("periods", periods.into(), 1, PERIODS_MAX.into())?;
+        let draw_ppm = self.line.draw_ppm(financed);
         if matches!(financed, Financed::Arrears(_)) {
+            self.line.note_imposed_plan();
             self.make_room_to_restructure();
         }
         require(self.line.plans.len() < PLANS_MAX, Refusal::TooManyPlans)?;
         let was_quoted_earlier = matches!(financed, Financed::New(.., Some(hold)) if self.line.earlier_holds.contains(&hold));
         let is_dated = self.line.has(Feature::DatedPlans) && !was_quoted_earlier;
-        let draw_ppm = self.line.draw_ppm(financed);
         let principal = principal(self.finance(financed)?)?;
         let line = &mut self.line;
         let (model, start, division) = (line.model(request)?, line.today, line.options.division);
@@ -355,9 +356,22 @@ impl Outcome {
             line.debts.reduce(plan.future, period.principal);
             line.debts.add(item, period.principal);
             if !item.kind.bears_interest() {
-                self.charge(Item { kind: Kind::Interest, ..item }, period.interest);
-                self.charge(Item { kind: Kind::Fee, ..item }, period.fee);
+                self.charge_period(item, period);
             }
+        }
+    }
+
+    /// Charges a period's interest and fee beside `item`, which is its principal.
+    pub(super) fn charge_period(
+        &mut self,
+        item: Item,
+        Period { principal, interest, fee, .. }: Period,
+    ) {
+        self.charge(Item { kind: Kind::Interest, ..item }, interest);
+        self.charge(Item { kind: Kind::Fee, ..item }, fee);
+        if let Some(number) = item.plan {
+            let charges = Charges::of(Kind::Interest, interest).plus(Charges::of(Kind::Fee, fee));
+            self.line.note_plan_charges(number, principal, charges);
         }
     }
 }

@@ -46,6 +46,7 @@ impl Outcome {
         let paid = taken.iter().copied().collect();
         self.post_paid(funds.source(), paid);
         let (recovered, excess) = self.post_rest(funds.source(), rest);
+        self.line.note_payment(taken, recovered);
         let line = &self.line;
         let free = taken
             .iter()
@@ -87,7 +88,8 @@ impl Outcome {
         let changed_plans: Vec<u32> = unbilled.filter_map(|(item, _)| item.plan).collect();
         taken.extend(self.line.debts.take(&mut money, |item| item.bill != FUTURE));
         self.post_paid(Account::Merchant, taken.into_iter().collect());
-        self.post_rest(Account::Merchant, money);
+        let (_, excess) = self.post_rest(Account::Merchant, money);
+        self.line.facts.payments.take(excess);
         for number in changed_plans {
             self.record_schedule(number);
         }
@@ -106,6 +108,7 @@ impl Outcome {
         within("amount", amount, 1, PAYMENT_MAX.saturating_sub(owed))?;
         within("free principal", free_principal, 0, paid.principal)?;
 
+        line.facts.payments.take(amount);
         let bearing = paid.principal.saturating_sub(free_principal);
         for (principal, since) in [(bearing, date), (free_principal, free_until)] {
             line.accrue_on(principal.saturating_mul(line.today.days_since(since).into()), 0);

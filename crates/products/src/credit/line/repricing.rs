@@ -9,13 +9,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bincode::{Decode, Encode};
-use ledger::Rejection;
+use ledger::{Feature, Rejection};
 
 use super::billing::Bill;
 use super::clock::day_after;
 use super::debts::{FUTURE, Item};
 use super::options::ppm;
-use super::{Line, Outcome, share};
+use super::timeline::Charges;
+use super::{Line, Outcome, Refusal, share};
 use crate::BusinessDate;
 
 /// Set in an item's `plan` when the other bits hold a daily rate. No plan number gets this high.
@@ -84,13 +85,16 @@ impl Line {
 
     /// Charges a bill's grace days: the penalty on the `penalised` part, and interest at the bill's
     /// own rates on the rest.
-    pub(super) fn accrue_grace(&mut self, bill: Bill, penalised: u64) {
-        if !self.has_old_rates() {
-            return self.accrue_on(bill.grace, penalised);
+    pub(super) fn accrue_grace(&mut self, bill: Bill, penalised: u64) -> Charges {
+        let before = self.accrued();
+        if self.has_old_rates() {
+            self.penalty.add(penalised, self.options.penalty_ppm());
+            let is_own = |item: Item| item.bill == bill.number && item.kind.is_principal();
+            self.accrue_interest_of(bill.grace.saturating_sub(penalised), is_own);
+        } else {
+            self.accrue_on(bill.grace, penalised);
         }
-        self.penalty.add(penalised, self.options.penalty_ppm());
-        let is_own = |item: Item| item.bill == bill.number && item.kind.is_principal();
-        self.accrue_interest_of(bill.grace.saturating_sub(penalised), is_own);
+        self.accrued().minus(before)
     }
 
     /// Accrues `days` of charges on a line whose debts bear different rates.
@@ -169,6 +173,15 @@ impl Line {
         self.servicing.repricing.plan_ppm.extend(&earlier.servicing.repricing.plan_ppm);
     }
 
+    fn change_rate(&mut self, daily_ppm: u32) {
+        self.keep_rate_apart_from(daily_ppm);
+        let marks: BTreeSet<u32> = self.debts.iter().filter_map(|(it, _)| it.rate_mark()).collect();
+        if let Some(&highest) = marks.iter().take(OLD_RATES_MAX).next_back() {
+            self.mark_rate(|item| item.rate_mark() > Some(highest), highest);
+        }
+        self.options.daily_interest = ppm(daily_ppm);
+    }
+
     fn mark_rate(&mut self, wanted: impl Fn(Item) -> bool, mark: u32) {
         for (item, amount) in self.debts.take_all(wanted) {
             self.debts.add(Item { plan: Some(mark), ..item }, amount);
@@ -177,6 +190,22 @@ impl Line {
 }
 
 impl Outcome {
+    /// Lends at the rate under which a hold was placed, if that is lower.
+    pub(super) fn capture(
+        &mut self,
+        hold: u128,
+        lend: impl FnOnce(&mut Self) -> Result<(), Refusal>,
+    ) -> Result<(), Refusal> {
+        let current = self.line.options.interest_ppm();
+        let Some(&agreed) = self.line.facts.hold_ppm.get(&hold).filter(|it| **it < current) else {
+            return lend(self);
+        };
+        self.line.change_rate(agreed);
+        lend(self)?;
+        self.line.change_rate(current);
+        Ok(())
+    }
+
     pub(super) fn set_rate(&mut self, daily_ppm: u32) -> Result<(), Rejection> {
         let line = &mut self.line;
         line.check_open()?;
@@ -184,12 +213,13 @@ impl Outcome {
         if daily_ppm > max {
             return Err(Rejection::RateAboveCap { requested: daily_ppm.into(), max: max.into() });
         }
-        line.keep_rate_apart_from(daily_ppm);
-        let marks: BTreeSet<u32> = line.debts.iter().filter_map(|(it, _)| it.rate_mark()).collect();
-        if let Some(&highest) = marks.iter().take(OLD_RATES_MAX).next_back() {
-            line.mark_rate(|item| item.rate_mark() > Some(highest), highest);
+        let old = line.options.interest_ppm();
+        if daily_ppm > old && line.has(Feature::CreditFacts) {
+            for hold in line.holds.keys() {
+                line.facts.hold_ppm.entry(*hold).or_insert(old);
+            }
         }
-        line.options.daily_interest = ppm(daily_ppm);
+        line.change_rate(daily_ppm);
         Ok(())
     }
 

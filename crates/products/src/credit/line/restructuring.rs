@@ -3,15 +3,19 @@
 //! While a request is open, a restructuring grants it: it needs no arrears, and covers all
 //! undisputed principal. Otherwise it covers only the arrears, plus the smallest plan if there is
 //! no room for a new one.
+//!
+//! A request is the borrower's consent to its periods at the line's own price. Without one, the plan
+//! may cost what the arrears would have cost until its due dates.
 
 use bincode::{Decode, Encode};
 use ledger::{Feature, Rejection};
 
+use super::accrual::lent_days;
 use super::debts::{FUTURE, Item, Kind};
 use super::refusal::within;
-use super::{BillEnd, CaseKind, Line, Mark, Outcome, PLANS_MAX, Record, sum};
-use crate::BusinessDate;
+use super::{BillEnd, CaseKind, Line, Mark, Outcome, PLANS_MAX, Record, share, sum};
 use crate::credit::PERIODS_MAX;
+use crate::{BusinessDate, PPM};
 
 /// Days in which the lender should answer. A late request stays open.
 const ANSWER_DAYS: u32 = 10;
@@ -55,6 +59,54 @@ impl Line {
             });
             Ok((CaseKind::Requested(periods), principal))
         })
+    }
+
+    /// Whether the borrower has agreed to the newest plan of `restructured`, or loses nothing by it.
+    #[must_use]
+    pub fn agrees_to(&self, restructured: &Self) -> bool {
+        let Some((number, terms)) = restructured.plans().last() else { return false };
+        let periods = restructured.schedule(number);
+        let asked = self.restructuring_request().map(|request| request.periods);
+        let listed =
+            self.options.instalment_fees.iter().find(|(periods, _)| Some(*periods) == asked);
+        let most = if let Some((_, fee)) = listed {
+            fee.of(terms.principal.minor())
+        } else {
+            let rate =
+                |it| if asked.is_some() { self.interest_ppm_of(it) } else { self.daily_ppm(it) };
+            let lent = periods.iter().map(|it| lent_days(it.principal, self.today, it.due));
+            // Each period's interest may be rounded up.
+            share(sum(lent), self.mean_ppm(rate), PPM).saturating_add(terms.periods.into())
+        };
+        let cost = sum(periods.iter().flat_map(|it| [it.interest, it.fee]));
+        asked.is_none_or(|periods| periods == terms.periods) && cost <= most
+    }
+
+    /// The mean of a daily rate over the principal that a restructuring would cover.
+    fn mean_ppm(&self, rate: impl Fn(Item) -> u32) -> u32 {
+        let has_request = self.restructuring_request().is_some();
+        let is_covered = |it| is_restructured(it) && (has_request || self.is_overdue(it.bill));
+        let covered = self.debts.iter().filter(|(item, _)| is_covered(*item));
+        let daily = sum(covered.map(|(item, amount)| amount.saturating_mul(rate(item).into())));
+        u32::try_from(share(daily, 1_u8, self.debts.sum(is_covered))).unwrap_or(u32::MAX)
+    }
+
+    /// The daily interest that restructured cash keeps bearing, so that settling early is not free.
+    pub(super) fn restructured_cash_ppm(&self) -> Option<u32> {
+        self.facts.payments.owing_since().filter(|since| self.facts.gap_at(*since).is_none())?;
+        let is_cash = |item: Item| {
+            let is_own = item.plan.is_none_or(|number| !self.facts.imported.contains(&number));
+            is_own && (item.kind.bears_interest() || !self.may_be_purchase(item))
+        };
+        let rate = |item| if is_cash(item) { self.interest_ppm_of(item) } else { 0 };
+        Some(self.mean_ppm(rate)).filter(|ppm| *ppm > 0)
+    }
+
+    /// Call it before a restructuring starts its plan.
+    pub(super) fn note_imposed_plan(&mut self) {
+        if self.has(Feature::CreditFacts) && self.restructuring_request().is_none() {
+            self.facts.imposed.insert(self.last_plan.saturating_add(1));
+        }
     }
 }
 

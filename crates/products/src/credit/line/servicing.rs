@@ -40,9 +40,9 @@ pub enum Decision {
     /// Ends the dispute of this purchase, and bills the amount again.
     Reject(TransferId),
     RefuseRestructuring,
-    /// Waives this much of the unpaid penalties, fees and interest, or all of them.
+    /// Waives this much of the penalties, fees and interest, or all that are unpaid.
     Waive(Option<u64>),
-    /// Forgives this much of the debt.
+    /// Forgives this much of the debt, and then of what was repaid.
     Credit(u64),
     /// Closes the line, and forgives all but this much.
     SettleForLess(u64),
@@ -111,6 +111,8 @@ impl Line {
             is_fraud: false,
             ..closed.servicing.clone()
         };
+        self.facts.clone_from(&closed.facts);
+        (self.facts.restructured_on, self.facts.given_up_on) = (None, None);
         if !closed.has(Feature::CreditServicing) {
             self.note_unknown_refunds(Some(closed.today));
         }

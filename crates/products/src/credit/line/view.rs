@@ -69,7 +69,10 @@ impl Line {
 
     /// The open bills, oldest first.
     pub fn bills(&self) -> impl Iterator<Item = OpenBill> {
-        self.bills.iter().map(|bill| self.open_bill(bill))
+        let (overdue, current) =
+            (self.bills.iter().filter(|it| it.is_overdue()), self.current_bill());
+        let overdue = overdue.map(|bill| self.open_bill(bill));
+        overdue.chain(self.settlement()).chain(current.map(|bill| self.open_bill(&bill)))
     }
 
     pub(super) fn open_bill(&self, bill: &Bill) -> OpenBill {

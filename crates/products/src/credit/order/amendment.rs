@@ -1,12 +1,13 @@
 //! Amendments of the credit record. A mark never changes: its amendment is a later mark that names it.
 
 use bincode::{Decode, Encode};
-use ledger::{Rejection, Sequence, Time};
+use ledger::{Effect, Feature, Rejection, Sequence, Time};
 
 use super::draft::Draft;
+use super::journal::Route;
 use super::{Dated, History};
-use crate::BusinessDate;
 use crate::credit::line::{Mark, Record};
+use crate::{BusinessDate, score};
 
 pub const AMENDMENT_REASON_BYTES_MAX: usize = 256;
 
@@ -29,6 +30,14 @@ pub enum Amendment {
         /// The day on which the bill defaulted.
         date: BusinessDate,
     },
+    /// A case has cleared the defaults between two dates, both included.
+    Cleared {
+        /// The bill whose overdue marks are withdrawn. `None` withdraws every mark against the
+        /// borrower between the dates.
+        bill: Option<u32>,
+        from: BusinessDate,
+        until: BusinessDate,
+    },
 }
 
 impl Amendment {
@@ -47,7 +56,15 @@ impl Amendment {
                 let late = date.plus_days((*days).into()).days_since(marked.date);
                 (1..=DEFAULT_DAYS_MAX).contains(&late)
             }
-            (Self::Default { .. }, _) => false,
+            (Self::Cleared { bill: Some(bill), .. }, Record::Credit(Mark::Overdue(own, ..))) => {
+                bill == *own
+            }
+            (Self::Cleared { bill: None, from, until }, Record::Credit(mark)) => {
+                mark.is_adverse()
+                    && !matches!(mark, Mark::Fraud(_))
+                    && (from..=until).contains(&marked.date)
+            }
+            (Self::Default { .. } | Self::Cleared { .. }, _) => false,
         }
     }
 }
@@ -77,17 +94,40 @@ impl Mark {
 }
 
 impl Draft<'_> {
-    /// Writes the amendment to the credit record, and a copy that readers of any page can look up.
     pub(super) fn amend(&mut self, amendment: Amendment, reason: String) -> Result<(), Rejection> {
         if !(1..=AMENDMENT_REASON_BYTES_MAX).contains(&reason.len()) {
             return Err(Rejection::InvalidCommand);
         }
+        self.write_amendment(amendment, reason);
+        Ok(())
+    }
+
+    /// Takes cleared defaults out of the credit record and the score.
+    pub(super) fn withdraw(&mut self, amendment: Amendment) {
+        let Amendment::Cleared { from, until, .. } = amendment else { return };
+        self.write_amendment(amendment, "a case ended in the borrower's favour".to_owned());
+        self.body.unscored.retain(|it| it.overdue == 0 || !(from..=until).contains(&it.date));
+        let (from, until) = (from.start(), until.plus_days(1).start().minus_ms(1));
+        let record = score::record_id(self.order.tenant, self.body.account);
+        self.effects.push(Effect::Send(record, score::Message::Withdrawn { from, until }.encode()));
+    }
+
+    /// Follows an upheld appeal against the default of a day.
+    pub(super) fn excuse(&mut self, incident: u32, date: BusinessDate) {
+        self.journal.is_refund =
+            self.journal.drawn() == 0 && self.body.line.has(Feature::CreditFacts);
+        self.commit(self.body.line.excuse_default(date), Route::Direct);
+        let reason = format!("the appeal against score incident {incident} was upheld");
+        self.write_amendment(Amendment::Default { incident, date }, reason);
+    }
+
+    /// Writes the amendment to the credit record, and a copy that readers of any page can look up.
+    fn write_amendment(&mut self, amendment: Amendment, reason: String) {
         let record = Record::Credit(Mark::Amended(amendment));
         let dated = Dated { date: self.today(), record, decision: reason };
         for history in [History::Marks, History::Amendments] {
             self.effects.push(history.child(self.order.id, &dated));
         }
         self.report(super::CreditEvent::MarkAmended);
-        Ok(())
     }
 }

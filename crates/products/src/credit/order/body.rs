@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use bincode::{Decode, Encode};
-use ledger::{AccountId, Directory, Order, OrderId, SubKind, TenantId, Time, codec};
+use ledger::{AccountId, Directory, Feature, Order, OrderId, SubKind, TenantId, Time, codec};
 use sha2::{Digest, Sha256};
 
 use super::draft::Draft;
@@ -11,7 +11,7 @@ use super::pending::Pending;
 use super::person::Personal;
 use super::{Activity, Earned, Terms};
 use crate::BusinessDate;
-use crate::credit::line::Line;
+use crate::credit::line::{Line, Past};
 use crate::customer::CardId;
 use crate::feature::upgrades_lines;
 use crate::tables::CreditProduct;
@@ -82,7 +82,15 @@ impl Body {
             self.line.note_unknown_refunds(self.used_on);
             self.line.upgrade();
         }
-        self.line.facts.is_kept |= ledger::Feature::CreditFacts.is_on_at(level);
+        if Feature::CreditFacts.is_on_at(level) && !self.line.has(Feature::CreditFacts) {
+            let Earned { interest, fees, penalties, lost } = self.earned();
+            let kept = interest.saturating_add(fees).saturating_add(penalties).saturating_sub(lost);
+            self.line.start_facts(Past {
+                is_used: self.used_on.is_some(),
+                is_restructured: std::mem::take(&mut self.personal.is_restructured),
+                charged: kept.try_into().unwrap_or(0),
+            });
+        }
     }
 
     /// `None` if the order is not a line.

@@ -24,8 +24,9 @@ impl Draft<'_> {
     pub(super) fn keep_snapshots(&mut self, id: ActivityId, after: &Line) {
         let mut copy = self.body.clone();
         copy.pending.clear();
+        copy.line = self.body.line.snapshot();
         let before = copy.stored();
-        copy.line.clone_from(after);
+        copy.line = after.snapshot();
         let values = [before, copy.stored()];
         if values.iter().all(|value| value.len() <= SNAPSHOT_BYTES_MAX) {
             let records = snapshots(self.order.id, id).into_iter().zip(values);

@@ -144,7 +144,11 @@ impl<'a> Draft<'a> {
         if let Record::Credit(Mark::WrittenOff(_) | Mark::SettledForLess(_) | Mark::Fraud(_)) =
             record
         {
-            self.body.personal.is_cut |= self.body.line.has(Feature::OnePerson);
+            let line = &self.body.line;
+            // After a fraud, the next application may be the thief's.
+            let is_fraud = matches!(record, Record::Credit(Mark::Fraud(_)));
+            self.body.personal.is_cut |=
+                line.has(Feature::OnePerson) && (is_fraud || !line.has(Feature::CreditFacts));
         }
         let mut decision = String::new();
         let (history, event) = match record {
@@ -177,6 +181,7 @@ impl<'a> Draft<'a> {
             Record::Credit(Mark::WrittenOff(minor)) => {
                 (History::Marks, Some(CreditEvent::WrittenOff(minor)))
             }
+            Record::Credit(Mark::Amended(amendment)) => return self.withdraw(amendment),
             Record::Credit(_) => (History::Marks, None),
             Record::BillParts(bill, _) => (History::BillParts(bill), None),
             Record::Case(ref case) => {
@@ -199,7 +204,9 @@ impl<'a> Draft<'a> {
                 self.report(CreditEvent::Reminder { bill, unpaid, due });
             }
             Event::Overdue(bill, day) => {
-                if let Some(overdue) = open(bill).filter(|_| day == 1) {
+                // The debt behind a settlement has had its default.
+                let settlement = self.body.line.settlement();
+                if let Some(overdue) = open(bill).filter(|it| day == 1 && Some(*it) != settlement) {
                     self.note_bill(overdue.unpaid);
                 }
                 self.report(if self.body.line.has(Feature::FullArrears) {

@@ -3,13 +3,16 @@
 //! The lender paid the loan out before, so its principal is posted against the lender's funding.
 
 use bincode::{Decode, Encode};
-use ledger::{Directory, Effect, Family, OrderId, Parent, Present, Rejection, Time, codec};
+use ledger::{
+    Directory, Effect, Family, Feature, OrderId, Parent, Present, Rejection, Time, codec,
+};
 
 use super::Terms;
 use super::draft::Draft;
 use super::journal::Route;
 use crate::BusinessDate;
-use crate::credit::line::{Grant, ImportError, ImportedLoan, Line, RunningLoan};
+use crate::credit::line::{Autopay, Grant, ImportError, ImportedLoan, Line, Past, RunningLoan};
+use crate::feature::has_safeguards;
 use crate::tables::CreditProduct;
 
 pub const LOAN_ID_BYTES_MAX: usize = 64;
@@ -43,6 +46,9 @@ impl Terms {
         let grant = Grant { limit: self.limit, exposure_elsewhere: 0 };
         let mut line = Line::open(options, self.bill_day, grant, BusinessDate::at(now))?.line;
         line.upgrade();
+        if directory.has(Feature::CreditFacts) {
+            line.start_facts(Past::default());
+        }
         Ok(line)
     }
 }
@@ -80,6 +86,10 @@ impl Draft<'_> {
         self.effects.push(Effect::Child(parent, record));
         self.body.used_on = Some(self.today());
         self.commit(outcome, Route::Imported);
+        // The borrower's consent to autopay did not cover this debt.
+        if self.body.line.autopay() != Autopay::Off && has_safeguards(self.order.tenant, present) {
+            self.set_autopay(Autopay::Off, None)?;
+        }
         Ok(())
     }
 }

@@ -16,7 +16,8 @@ use crate::person::Standing;
 pub(super) struct Personal {
     /// Whether the lender has cut the limit or given up debt. No score or application undoes that.
     pub(super) is_cut: bool,
-    /// Whether its arrears were restructured, and the lender has not unfrozen it since.
+    /// Whether its arrears were restructured, and the lender has not unfrozen it since. A line
+    /// that keeps facts derives this instead.
     pub(super) is_restructured: bool,
     /// The time up to which autopay has been tried.
     pub(super) tried_until: Time,
@@ -28,13 +29,19 @@ impl Body {
     /// Whether this line blocks the person's other credit.
     pub(crate) fn is_in_arrears(&self) -> bool {
         let owes = self.line.receivables().total() > 0;
-        self.line.is_in_arrears() || (self.personal.is_restructured && owes)
+        self.line.is_in_arrears() || (self.is_restructured() && owes)
+    }
+
+    const fn is_restructured(&self) -> bool {
+        self.personal.is_restructured || self.line.is_restructured()
     }
 
     /// Whether a lender's decision restricts the line. A new application must not bypass that.
     pub(crate) const fn is_held_back(&self) -> bool {
-        let Personal { is_cut, is_restructured, .. } = self.personal;
-        is_cut || is_restructured || self.line.is_frozen()
+        self.personal.is_cut
+            || self.line.given_up_on().is_some()
+            || self.is_restructured()
+            || self.line.is_frozen()
     }
 
     pub(crate) fn can_reopen(&self) -> bool {
@@ -80,7 +87,7 @@ impl Draft<'_> {
         if !self.body.line.has(Feature::OnePerson) {
             return Ok(());
         }
-        self.body.personal.is_restructured = true;
+        self.body.personal.is_restructured = !self.body.line.has(Feature::CreditFacts);
         if matches!(self.body.line.status(), Status::Closed | Status::ClosedWithDebt) {
             return Ok(());
         }

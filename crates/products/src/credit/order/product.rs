@@ -181,10 +181,7 @@ fn receive(
             CreditMessage::Opened { since } => {
                 draft.body.unscored.retain(|bill| bill.date >= BusinessDate::at(since));
             }
-            CreditMessage::Upheld { incident, at } => draft.amend(
-                super::Amendment::Default { incident, date: BusinessDate::at(at) },
-                format!("the appeal against score incident {incident} was upheld"),
-            )?,
+            CreditMessage::Upheld { incident, at } => draft.excuse(incident, BusinessDate::at(at)),
             CreditMessage::Uplift { ppm } => {
                 draft.lift(Rate::from_ppm(ppm).ok_or(Rejection::InvalidCommand)?)?;
             }

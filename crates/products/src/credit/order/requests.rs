@@ -19,6 +19,7 @@ use crate::credit::line::{
 use crate::customer::CardId;
 use crate::customer::credit::CreditUse;
 use crate::customer::wallet::RequestDigest;
+use crate::feature::has_safeguards;
 
 impl Draft<'_> {
     /// Consumes the borrower's consent to an action that moves no money now. Payments use
@@ -253,6 +254,12 @@ impl Draft<'_> {
             self.check_plan_room()?;
         }
         let outcome = self.preview(operation)?;
+        if is_restructuring
+            && has_safeguards(self.order.tenant, present)
+            && !self.body.line.agrees_to(&outcome.line)
+        {
+            return Err(Rejection::TermsNotAgreed);
+        }
         let principal = outcome.line.plans().last().map_or(0, |(_, terms)| terms.principal.minor());
         let activity = self.activity(ActivityKind::Conversion, principal, present);
         self.complete(Activity { payee, ..activity }, outcome, Route::Direct);
@@ -350,7 +357,11 @@ impl Draft<'_> {
         self.resolve(activity.id, true)
     }
 
-    fn set_autopay(&mut self, autopay: Autopay, card: Option<CardId>) -> Result<(), Rejection> {
+    pub(super) fn set_autopay(
+        &mut self,
+        autopay: Autopay,
+        card: Option<CardId>,
+    ) -> Result<(), Rejection> {
         let is_on = autopay != Autopay::Off;
         self.body.autopay_card = card.filter(|_| is_on);
         self.report(CreditEvent::AutopaySet(autopay));

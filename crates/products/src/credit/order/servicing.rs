@@ -7,7 +7,7 @@ use super::action::funds;
 use super::draft::Draft;
 use super::journal::Route;
 use super::{Activity, ActivityId, ActivityKind, ActivityState, History};
-use crate::credit::line::{Bought, Decision, Operation, Record};
+use crate::credit::line::{Account, Bought, Decision, Operation, Record};
 use crate::credit::refund;
 use crate::customer::CardId;
 
@@ -144,9 +144,10 @@ impl Draft<'_> {
             let activity = self.activity(ActivityKind::Correction, amount, present);
             self.record(Activity { date: outcome.line.today(), ..activity }, ActivityState::Done);
         }
-        // Money that an upheld dispute returns to the wallet bypasses a freeze, as a refund does.
+        // Money that a decision returns to the wallet bypasses a freeze, as a refund does.
+        let pays_out = outcome.entries.iter().any(|entry| entry.credit == Account::Wallet);
         self.journal.is_refund =
-            matches!(decision, Decision::Uphold(_)) && self.journal.drawn() == 0;
+            (pays_out || matches!(decision, Decision::Uphold(_))) && self.journal.drawn() == 0;
         self.commit(outcome, Route::Direct);
         Ok(())
     }

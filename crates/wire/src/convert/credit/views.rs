@@ -41,7 +41,6 @@ impl LineView {
         let Body { line, account, .. } = &self.body;
         let (posted, status) = (line.receivables(), line.status());
         let state = LINE_STATES.iter().find(|(_, known)| *known == status);
-        let overdue = line.bills().find(|bill| bill.is_overdue);
         let autopay = match line.autopay() {
             Autopay::Off => v1::CreditAutopay::Off,
             Autopay::Minimum => v1::CreditAutopay::Minimum,
@@ -58,7 +57,7 @@ impl LineView {
             interest: self.money(posted.interest),
             fees: self.money(posted.fees),
             past_due: self.money(line.arrears()),
-            days_past_due: overdue.map_or(0, |bill| line.today().days_since(bill.due)),
+            days_past_due: line.overdue_since().map_or(0, |since| line.today().days_since(since)),
             written_off: self.money(line.written_off()),
             owed: self.money(line.owed().iter().map(|it| it.amount).fold(0, u64::saturating_add)),
             bill_day: line.bill_day().into(),

@@ -114,9 +114,11 @@ impl LoanImport {
         now: Time,
     ) -> Result<ImportedLoan, Status> {
         let line = match order {
-            Some(order) => Body::as_of(order, now, spendable, Feature::Lending.level())
-                .map(|it| it.line)
-                .ok_or(Rejection::InvalidCommand),
+            Some(order) => {
+                Body::as_of(order, now, spendable, directory.level().max(Feature::Lending.level()))
+                    .map(|it| it.line)
+                    .ok_or(Rejection::InvalidCommand)
+            }
             None => self.terms().new_line(directory, now),
         };
         let line = line.map_err(|why| status::rejection(&why, false))?;
@@ -193,7 +195,7 @@ impl LoanImport {
             ImportError::Penalties => (
                 "penalties_minor",
                 format!(
-                    "{} is out of range for this loan; only one in arrears has penalties",
+                    "{} is out of range for this loan; only one in arrears has penalties, and they stay within the product's cost cap",
                     shown(penalties)
                 ),
             ),

@@ -26,13 +26,15 @@ pub enum LineWork {
     Overdue(u32),
     Disputes,
     Restructuring,
+    /// Unpaid debt that was written off or settled for less.
+    Recovery,
 }
 
 impl LineWork {
     /// Whether a line with this status can have such work. Other lines need not be read.
     #[must_use]
     pub const fn may_have(self, status: Status) -> bool {
-        !matches!((self, status), (Self::Overdue(_), Status::Active | Status::Closed))
+        !matches!((self, status), (Self::Overdue(_), Status::Active))
     }
 
     /// A line's open items. `None` if the order is not a line.
@@ -56,10 +58,23 @@ impl LineWork {
         Some(match self {
             Self::Overdue(days) => {
                 let due = line.overdue_since().filter(|due| today.days_since(*due) >= days);
+                let settlement =
+                    line.settlement().filter(|it| it.is_overdue).map_or(0, |it| it.unpaid);
                 Vec::from_iter(due.map(|due| LendingWorkItem {
-                    amount: money(order.currency, line.past_due()),
+                    amount: money(order.currency, line.past_due().saturating_add(settlement)),
                     days_past_due: today.days_since(due),
                     ..item(LendingWorkKind::Overdue, due, due.plus_days(REVIEW_DAY))
+                }))
+            }
+            Self::Recovery => {
+                let since = line.given_up_on().unwrap_or(line.today());
+                let review = ("written off", since.plus_days(REVIEW_DAY));
+                let (detail, last_day) =
+                    line.settlement().map_or(review, |it| ("settlement", it.due));
+                Vec::from_iter((line.written_off() > 0).then(|| LendingWorkItem {
+                    amount: money(order.currency, line.written_off()),
+                    detail: detail.to_owned(),
+                    ..item(LendingWorkKind::Recovery, since, last_day)
                 }))
             }
             Self::Disputes => {

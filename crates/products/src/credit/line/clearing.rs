@@ -1,0 +1,194 @@
+//! Clearing a borrower of a debt that was never owed, or of a default that was not deserved.
+//!
+//! A cleared amount counts as repaid on the day on which it was billed. The timeline then shows
+//! which charges would not have arisen, and which bills would not have been missed.
+
+use ledger::Feature;
+
+use super::debts::{FUTURE, Item, Kind};
+use super::disputes::Dispute;
+use super::timeline::{Cause, Charged, Charges};
+use super::{Account, Line, Outcome, share, sum};
+use crate::{BusinessDate, PPM};
+
+/// Two due dates are at least this far apart.
+const CYCLE_DAYS_MIN: u32 = 28;
+
+/// Principal that counts as repaid.
+struct Relief {
+    amount: u64,
+    /// The due date of the first bill that could have it.
+    first_due: BusinessDate,
+    /// The last day on which it could be late.
+    until: BusinessDate,
+    plans: Vec<PlanShare>,
+}
+
+/// The part of a relief that a plan held.
+struct PlanShare {
+    number: u32,
+    start: BusinessDate,
+    /// What is still unbilled at the point that the timeline has been read to.
+    unbilled: u64,
+    /// The periods that the plan billed before it reached this part, which is its last.
+    ahead: u64,
+}
+
+/// What a relief has undone.
+#[derive(Default)]
+struct Undone {
+    charges: Charges,
+    /// The due dates of the bills that would have been paid on time.
+    bills: Vec<BusinessDate>,
+}
+
+impl Line {
+    /// Clears the default of a day, after an upheld appeal. The bill's penalties are given back, and
+    /// what is unpaid joins the next bill.
+    pub fn excuse_default(&self, date: BusinessDate) -> Outcome {
+        let mut next = Outcome::of(self);
+        let Some(missed) = self.facts.missed.iter().find(|it| it.date == date) else { return next };
+        let is_own =
+            |it: &&Charged| matches!(it.cause, Cause::Unpaid(bill) if bill.due == missed.due);
+        let amount = self.facts.timeline.0.iter().find(is_own).map_or(0, |it| it.principal);
+        let until = missed.ended.unwrap_or(self.today);
+        let undone = next.line.undo(Relief { amount, first_due: missed.due, until, plans: vec![] });
+        next.post_accrued();
+        for (kind, amount) in undone.charges.whole().filter(|(kind, _)| *kind == Kind::Penalty) {
+            let rest = next.cancel_charges(amount, |item| item.kind == kind);
+            next.return_charges(kind, rest);
+        }
+        next.withdraw_defaults(&[missed.due]);
+        next.finish(self)
+    }
+
+    /// The plans that held a disputed amount: its own, and then those converted since.
+    fn plan_shares(&self, dispute: &Dispute) -> Vec<PlanShare> {
+        let is_ordinary = |it: Item| it.bill == dispute.place && it.kind.may_revolve();
+        let ordinary = if dispute.plan.is_some() { 0 } else { self.debts.sum(is_ordinary) };
+        let (mut rest, mut shares) = (dispute.amount.saturating_sub(ordinary), Vec::new());
+        let (entries, bought) = (&self.facts.timeline.0, self.bought_on(dispute));
+        for entry in entries {
+            if let Cause::Plan { number, start, is_converted } = entry.cause
+                && (dispute.plan == Some(number) || (is_converted && start >= bought))
+                && shares.iter().all(|it: &PlanShare| it.number != number)
+            {
+                let own = entries.iter().filter(|it| it.plan() == Some(number));
+                let future = self.debts.sum(|it| it.bill == FUTURE && it.plan == Some(number));
+                let whole = sum(own.map(|it| it.principal).chain([future]));
+                shares.push(PlanShare { number, start, unbilled: 0, ahead: whole });
+            }
+        }
+        shares.sort_by_key(|it| dispute.plan != Some(it.number));
+        for plan in &mut shares {
+            plan.unbilled = rest.min(plan.ahead);
+            (plan.ahead, rest) = (plan.ahead.saturating_sub(rest), rest.saturating_sub(plan.ahead));
+        }
+        shares
+    }
+
+    /// Takes a relief out of the timeline.
+    fn undo(&mut self, Relief { amount, first_due, until, mut plans }: Relief) -> Undone {
+        let (mut undone, mut is_due) = (Undone::default(), false);
+        let deferred = PPM.saturating_sub(self.options.minimum_rate.ppm().into());
+        for entry in &mut self.facts.timeline.0 {
+            let unbilled =
+                sum(plans.iter().filter(|it| it.start < entry.date).map(|it| it.unbilled));
+            let billed = if entry.date <= until { amount.saturating_sub(unbilled) } else { 0 };
+            let part = match &mut entry.cause {
+                Cause::Plan { number, .. } => {
+                    let plan = plans.iter_mut().find(|it| it.number == *number);
+                    plan.map_or(0, |plan| plan.bill(entry.principal))
+                }
+                Cause::Late if is_due => billed,
+                Cause::Unpaid(bill) if bill.due >= first_due => {
+                    is_due = true;
+                    let is_first = bill.due.days_since(first_due) < CYCLE_DAYS_MIN;
+                    let older = if is_first { 0 } else { billed.min(bill.ahead) };
+                    let part = billed.saturating_sub(older);
+                    bill.ahead = bill.ahead.saturating_sub(older);
+                    if plans.iter().all(|it| it.start >= entry.date) {
+                        bill.deferrable =
+                            bill.deferrable.saturating_sub(share(part, deferred, PPM));
+                    }
+                    // What was paid for undone charges would have paid principal.
+                    let charges = sum(undone.charges.whole().map(|(_, minor)| minor));
+                    let spare = if bill.has_unpaid_charges { 0 } else { charges };
+                    let left = entry.principal.saturating_sub(sum([part, spare]));
+                    let is_involved = part > 0 || (charges > 0 && entry.principal == 0);
+                    if is_involved && left <= bill.deferrable.max(self.options.tolerance) {
+                        undone.bills.push(bill.due);
+                    }
+                    part
+                }
+                Cause::Late | Cause::Unpaid(_) => 0,
+            };
+            undone.charges = undone.charges.plus(entry.take(part));
+        }
+        undone
+    }
+}
+
+impl PlanShare {
+    /// Returns how much of a period's principal belongs to the relief.
+    fn bill(&mut self, principal: u64) -> u64 {
+        let part = principal.saturating_sub(self.ahead).min(self.unbilled);
+        self.ahead = self.ahead.saturating_sub(principal);
+        self.unbilled = self.unbilled.saturating_sub(part);
+        part
+    }
+}
+
+impl Outcome {
+    /// Undoes the charges and defaults of a disputed amount. The caller then refunds the amount.
+    pub(super) fn clear_purchase(&mut self, dispute: &Dispute) {
+        if !self.line.has(Feature::CreditFacts) {
+            return;
+        }
+        self.post_accrued();
+        let plans = self.line.plan_shares(dispute);
+        let held: Vec<_> = plans.iter().filter(|it| it.unbilled > 0).map(|it| it.number).collect();
+        let Dispute { amount, first_due, opened: until, place, refunder, .. } = *dispute;
+        let undone = self.line.undo(Relief { amount, first_due, until, plans });
+        for (kind, mut rest) in undone.charges.whole() {
+            let is_own = |it: Item| it.kind == kind && it.plan.is_none_or(|it| held.contains(&it));
+            rest = self.cancel_charges(rest, |item| is_own(item) && item.bill == place);
+            rest = self.cancel_charges(rest, is_own);
+            if self.line.facts.given_up_on.is_some() {
+                let forgiven = self.line.servicing.forgiveness.reclaim(refunder, rest, 0);
+                self.post(kind.income(), Account::Expense, forgiven);
+                rest = rest.saturating_sub(forgiven);
+            }
+            self.return_charges(kind, rest);
+        }
+        self.withdraw_defaults(&undone.bills);
+        // Without facts, the borrower has the benefit of the doubt.
+        let line = &self.line;
+        let has_other_arrears =
+            line.oldest_overdue().is_some() || line.servicing.charged_off.principal > amount;
+        if let Some(until) = line.facts.gap_at(first_due).filter(|_| !has_other_arrears) {
+            self.withdraw_all(first_due, until);
+        }
+    }
+
+    /// Cancels unpaid charges, and returns the part of `amount` that they did not cover.
+    fn cancel_charges(&mut self, mut amount: u64, wanted: impl Fn(Item) -> bool) -> u64 {
+        for (item, part) in self.line.debts.take(&mut amount, wanted) {
+            self.post(item.kind.income(), item.kind.receivable(), part);
+        }
+        amount
+    }
+
+    /// Gives back charges that are no longer receivable: off the written-off debt, or in money.
+    fn return_charges(&mut self, kind: Kind, amount: u64) {
+        let line = &mut self.line;
+        let cancelled = amount.min(line.written_off);
+        line.written_off = line.written_off.saturating_sub(cancelled);
+        let lost = &mut line.servicing.charged_off;
+        let lost = if kind == Kind::Interest { &mut lost.interest } else { &mut lost.fees };
+        *lost = lost.saturating_sub(cancelled);
+        let paid = line.facts.payments.take_charges(kind, amount.saturating_sub(cancelled));
+        self.post(kind.income(), Account::Expense, cancelled);
+        self.post(kind.income(), Account::Wallet, paid);
+    }
+}
