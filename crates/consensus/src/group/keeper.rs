@@ -36,6 +36,23 @@ const LOG_HELD_BYTES_MIN: u64 = 1 << 30;
 /// Work with hardly any log, such as mass expiry, must be replayed too. It counts at this fraction.
 const WORK_PER_LOG_BYTE_MAX: u64 = 4;
 
+/// Bytes since the last image, and those of the next one.
+struct Gathered {
+    work: u64,
+    logged: u64,
+    image: u64,
+}
+
+impl Gathered {
+    /// Whether the interval between two checkpoints, scaled, has passed. The minimum is compared
+    /// with the work to replay, and the image with the log that it would replace.
+    fn is_enough(&self, options: &CheckpointOptions, scaled: impl Fn(u64) -> u64) -> bool {
+        let price = self.image.saturating_mul(options.image_factor);
+        self.work >= scaled(options.log_bytes_min)
+            && self.logged.max(self.work / WORK_PER_LOG_BYTE_MAX) >= scaled(price)
+    }
+}
+
 pub(crate) struct Keeper {
     pub(crate) state: Arc<GroupState>,
     pub(crate) raft: Raft,
@@ -84,14 +101,10 @@ impl Keeper {
         self.image_bytes().saturating_mul(self.options.image_factor).max(self.options.log_bytes_min)
     }
 
-    /// Whether the interval between two checkpoints, scaled, has passed. The minimum is compared
-    /// with the work to replay, and the image with the log that it would replace.
     fn has_gathered(&self, scaled: impl Fn(u64) -> u64) -> bool {
         let work = self.state.bytes_since_image();
         let logged = self.state.logged_since_image.load(Ordering::Relaxed);
-        let price = self.image_bytes().saturating_mul(self.options.image_factor);
-        work >= scaled(self.options.log_bytes_min)
-            && logged.max(work / WORK_PER_LOG_BYTE_MAX) >= scaled(price)
+        Gathered { work, logged, image: self.image_bytes() }.is_enough(&self.options, scaled)
     }
 
     /// How much of the node's log the group may keep from being removed. A group keeps the log of
@@ -201,5 +214,19 @@ impl Keeper {
         }
         self.merges.notify_one();
         Ok(mark.index)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{CheckpointOptions, Gathered};
+
+    #[test]
+    fn a_large_image_waits_for_the_log_that_pays_for_it() {
+        let is_due = |(work, logged): (u64, u64)| {
+            let gathered = Gathered { work: work << 30, logged: logged << 30, image: 1 << 30 };
+            gathered.is_enough(&CheckpointOptions::default(), |bytes| bytes)
+        };
+        assert_eq!([(3, 1), (3, 2), (7, 0), (8, 0)].map(is_due), [false, true, false, true]);
     }
 }

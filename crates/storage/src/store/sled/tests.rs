@@ -58,7 +58,15 @@ fn reading_a_sealed_generation_changes_not_a_byte() {
             }
             drop(reader);
             wait_until_closed(&path).expect("closable");
-            assert!(content(&path) == before, "{count} pages by {batch}, sorted: {is_sorted}");
+            let after = content(&path);
+            let changed =
+                before.keys().chain(after.keys()).filter(|it| before.get(*it) != after.get(*it));
+            let lens = |it| (it, before.get(it).map(Vec::len), after.get(it).map(Vec::len));
+            let changed: Vec<_> = changed.map(lens).collect();
+            assert!(
+                changed.is_empty(),
+                "{count} pages by {batch}, sorted: {is_sorted}: {changed:?}"
+            );
         }
     }
 }
