@@ -8,6 +8,7 @@
 )]
 
 mod cards;
+mod cases;
 mod import;
 mod inputs;
 mod lender;

@@ -72,8 +72,13 @@ impl Line {
         let most = if let Some((_, fee)) = listed {
             fee.of(terms.principal.minor())
         } else {
-            let rate =
-                |it| if asked.is_some() { self.interest_ppm_of(it) } else { self.daily_ppm(it) };
+            let rate = |it| {
+                if asked.is_some() {
+                    self.interest_ppm_of(it).min(self.options.interest_ppm())
+                } else {
+                    self.daily_ppm(it)
+                }
+            };
             let lent = periods.iter().map(|it| lent_days(it.principal, self.today, it.due));
             // Each period's interest may be rounded up.
             share(sum(lent), self.mean_ppm(rate), PPM).saturating_add(terms.periods.into())

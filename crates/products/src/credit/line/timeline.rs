@@ -72,9 +72,10 @@ impl Charges {
         self.zip(other, u128::saturating_sub)
     }
 
-    /// Minor units by kind, rounded in the borrower's favour.
+    /// Minor units by kind, rounded down as they were when posted.
     pub(super) fn whole(self) -> impl Iterator<Item = (Kind, u64)> {
-        let minor = |it: u128| u64::try_from(it.div_ceil(PPM.into())).unwrap_or(u64::MAX);
+        // Each entry's share may have lost a millionth.
+        let minor = |it: u128| share(it.saturating_add(ENTRIES_MAX as u128), 1_u8, PPM);
         Self::KINDS.into_iter().zip(self.0.map(minor))
     }
 }

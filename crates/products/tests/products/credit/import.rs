@@ -10,7 +10,7 @@ use products::{BusinessDate, Rate};
 use super::{Borrower, loan, midnight, repay};
 use crate::scene::{Layout, Scene};
 
-fn date(day: &str) -> BusinessDate {
+pub(super) fn date(day: &str) -> BusinessDate {
     BusinessDate::at(midnight(day))
 }
 
@@ -19,7 +19,7 @@ fn borrower() -> Borrower {
 }
 
 /// 1,200.00 from 1 January. A period is 100.00 and a fee of 7.50, and the first is due on 9 February.
-fn running(paid_periods: u16) -> RunningLoan {
+pub(super) fn running(paid_periods: u16) -> RunningLoan {
     RunningLoan {
         principal: 120_000,
         periods: 12,
@@ -32,7 +32,7 @@ fn running(paid_periods: u16) -> RunningLoan {
     }
 }
 
-fn import(id: &str, loan: RunningLoan) -> Action {
+pub(super) fn import(id: &str, loan: RunningLoan) -> Action {
     Action::Import(Box::new(Import { id: id.to_owned(), loan }))
 }
 

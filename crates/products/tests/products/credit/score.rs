@@ -8,7 +8,7 @@ use crate::scene::{Layout, Party};
 use crate::scores::open_verified;
 
 impl Borrower {
-    fn score(&self) -> Body {
+    pub(super) fn score(&self) -> Body {
         let Party { tenant, account } = self.scene.payer;
         Body::read(&self.scene.home(account).order(&record_id(tenant, account)).unwrap().body)
             .unwrap()

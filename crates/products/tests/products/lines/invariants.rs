@@ -30,13 +30,16 @@ fn books() -> impl Strategy<Value = Books> {
     ]);
     let due = prop_oneof![(0..28_u8).prop_map(Due::AfterDays), (0..33_u8).prop_map(Due::OnDay)];
     let start = select(vec!["1970-01-01", "2024-01-31", "2025-12-15", "9999-03-01"]);
-    (base, late, early, due, 0..33_u8, start, any::<bool>()).prop_filter_map(
+    (base, late, early, due, 0..33_u8, start, 2..=4).prop_filter_map(
         "valid options",
-        |(base, late_charge, early_settlement, due, day, start, is_upgraded)| {
+        |(base, late_charge, early_settlement, due, day, start, level)| {
             let options = Options { late_charge, early_settlement, due, ..base };
             let mut books = Books::open(options, day, LIMIT_MAX, start.parse().unwrap()).ok()?;
-            if is_upgraded {
+            if level >= 3 {
                 books.line.upgrade();
+            }
+            if level >= 4 {
+                books.line.start_facts(products::credit::line::Past::default());
             }
             Some(books)
         },
