@@ -59,6 +59,7 @@ async function startCluster() {
   await startGateway();
   const quota = fileURLToPath(new URL('../../../examples/cards-quota.json', import.meta.url));
   await shell(`paycore tables publish cards --effective 1970-01-01T00:00:00Z --file '${quota}' --timeout 60s`, env);
+  await shell(`paycore treasury cap ${TENANT} 100000000 --currency CNY --lending`, env);
   bankProcess = (await start(['bank-sim', '--listen', bank, '--secret', 'secure/bank.secret', '--test-clock'], 'stderr', /"listening"/, env)).child;
 }
 

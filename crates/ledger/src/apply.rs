@@ -11,6 +11,7 @@
 
 pub(crate) mod joint_step;
 mod lookahead;
+mod resume;
 
 use std::collections::BTreeSet;
 
@@ -145,6 +146,7 @@ impl Ledger {
         let steps = requests.saturating_add(settled.into());
         let settled = settled.saturating_add(self.sleep_orders(steps, &filed));
         self.send_due_heartbeat();
+        self.report_due_lending();
         self.answer_peers();
         self.answer_meta();
         self.post_funding(&funding);
@@ -178,6 +180,7 @@ impl Ledger {
     ) {
         self.missing_dormant(batch, &mut ask);
         self.missing_for_messages(&mut ask);
+        self.missing_for_waiters(batch, &mut ask);
         if !self.unindexed.is_empty() {
             self.missing_nodes(&mut ask);
         }
@@ -322,24 +325,43 @@ impl Ledger {
                 }
                 let is_paid =
                     neighbour.is_some_and(|to| self.pay_directly(position, &executed, to));
-                let outcome = match executed {
+                match executed {
                     Ok(Some(dispatch)) if !is_paid => {
                         self.dispatch(position, scoped, fingerprint, dispatch);
                         return Said::Later { replayed: false };
                     }
-                    Ok(_) => Ok(Posted { transfer: self.transfer_at(position), at: self.now }),
-                    Err(rejection) => {
-                        self.audit_rejection(position, request, rejection, fetched);
-                        Err(rejection)
-                    }
-                };
-                if outcome.is_ok() || !Plant::ForgetRejections.is_on() {
-                    let kept = KeptOutcome { fingerprint, outcome, at: self.now };
-                    self.recent.keep_outcome(scoped, kept);
+                    Ok(_) => {}
+                    Err(why) => return self.reject(position, request, fingerprint, why, fetched),
                 }
+                let outcome = Ok(Posted { transfer: self.transfer_at(position), at: self.now });
+                let kept = KeptOutcome { fingerprint, outcome, at: self.now };
+                self.recent.keep_outcome(scoped, kept);
                 now(outcome)
             }
         }
+    }
+
+    /// Stores a rejection, unless the request can wait for a part of its lending cap.
+    fn reject(
+        &mut self,
+        position: u16,
+        request: &Request,
+        fingerprint: u128,
+        mut why: Rejection,
+        fetched: &Fetched,
+    ) -> Said {
+        if let Rejection::LendingCapExceeded { requested } = why {
+            match self.suspend(position, request, fingerprint, requested) {
+                Ok(()) => return Said::Later { replayed: false },
+                Err(refusal) => why = refusal,
+            }
+        }
+        self.audit_rejection(position, request, why, fetched);
+        if !Plant::ForgetRejections.is_on() {
+            let kept = KeptOutcome { fingerprint, outcome: Err(why), at: self.now };
+            self.recent.keep_outcome(request.scoped_key(), kept);
+        }
+        Said::Now(Answer { outcome: Err(why), replayed: false })
     }
 
     /// Applies a request that has no idempotency key. `None` for any other.
@@ -354,6 +376,9 @@ impl Ledger {
             let answer = self.deliver(position, request.tenant, *from, *acked, message.as_ref());
             if answer.outcome.is_ok() && !answer.replayed {
                 self.annotate_payer(*from, &request.command, fetched);
+                if self.lending.has_waiters() {
+                    self.resume(position, &request.command, fetched);
+                }
             }
             return Some(answer);
         }
@@ -390,7 +415,11 @@ impl Ledger {
         if key.time().is_some_and(too_old) { Err(Rejection::KeyTooOld { cut_off }) } else { Ok(()) }
     }
 
-    #[inline]
+    #[allow(
+        clippy::inline_always,
+        reason = "its cold second caller must not cost transfers a call"
+    )]
+    #[inline(always)]
     fn execute_annotated(
         &mut self,
         position: u16,

@@ -214,6 +214,8 @@ features! {
         Archive,
         /// The event of an envelope's share is stored whole, not as a reference.
         DerivedEvents,
+        /// Tenants lend without a cap, and a limit that a policy or a score grants is not audited.
+        LendingCaps,
 
         // Products.
 

@@ -43,6 +43,7 @@ use crate::snapshot::cut_image::CutImage;
 use crate::snapshot::cuts::{Cut, Cuts};
 use crate::snapshot::image::Image;
 use crate::transactions::open::Transactions;
+use crate::treasury::lending::Lending;
 use crate::treasury::overdraft::Limits;
 use crate::value_dates::adjustments::Unindexed;
 
@@ -85,6 +86,7 @@ pub struct Ledger {
     pub(crate) system_rows: SystemRows,
     pub(crate) holds: Holds,
     pub(crate) limits: Limits,
+    pub(crate) lending: Lending,
     pub(crate) account_index: AccountIndex,
     pub(crate) live_index: LiveIndex,
     pub(crate) migration: Migration,
@@ -139,6 +141,7 @@ impl Ledger {
             system_rows: SystemRows::default(),
             holds: Holds::new(),
             limits: Limits::default(),
+            lending: Lending::default(),
             account_index: AccountIndex::default(),
             live_index: LiveIndex::new(),
             migration: Migration::default(),
@@ -256,6 +259,7 @@ impl Ledger {
             .chain(self.orders.next_deadline())
             .chain(self.next_dormancy_timer())
             .chain(self.has_messages().then_some(self.now))
+            .chain(self.lending.report_at)
             .chain(self.next_heartbeat());
         timers.min()
     }
@@ -272,6 +276,7 @@ impl Ledger {
         let facts = hash::part(&(self.now, &self.retention)).wrapping_add(self.chain.digest());
         let facts = facts.wrapping_add(self.backfill.as_ref().map_or(0, hash::part));
         let facts = self.unindexed.iter().map(|it| hash::part(&it)).fold(facts, u128::wrapping_add);
+        let facts = facts.wrapping_add(self.lending.digest());
         let (channels, cuts) = (self.channels.digest(), self.cuts.digest());
         let dormant = self.deadlines.digest().wrapping_add(self.dormant_orders.into());
         let (recent, orders) = (self.recent.digest(), self.orders.digest().wrapping_add(dormant));

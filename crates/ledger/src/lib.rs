@@ -163,7 +163,9 @@ pub use protocol::setting::Setting;
 pub use protocol::transaction::{
     Portion, Reversal, TransactionAction, TransactionLeg, TransactionMode,
 };
-pub use protocol::treasury::{IncomePayout, LimitRaise, TreasuryMessage};
+pub use protocol::treasury::{
+    CapUsage, IncomePayout, LendingMessage, LimitRaise, LoanBook, TreasuryMessage,
+};
 pub use query::risk_history::RiskRecord;
 pub use snapshot::consistency::{Disagreement, Standing, disagreements, parts};
 pub use snapshot::cut_image::{CUT_IMAGE_MS_MAX, CutImage, Recount};

@@ -152,7 +152,7 @@ pub use transactions::{
     TransactionState,
 };
 pub use transfers::{Transfer, TransferFilter, TransferLeg, TransferState};
-pub use treasury::{Overdraft, OverdraftCap, OverdraftKind};
+pub use treasury::{LendingCap, Overdraft, OverdraftCap, OverdraftKind};
 pub use unclaimed::Unclaimed;
 pub use value_dates::{DayBalances, ValuePosting};
 pub use views::{Account, Freeze, Hold, JournalKind, Position, Posting};

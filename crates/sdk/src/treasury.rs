@@ -41,6 +41,18 @@ pub struct OverdraftCap {
     pub used: i64,
 }
 
+/// The most of the operator's money that a tenant's credit lines in one currency may have out.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct LendingCap {
+    /// The currency.
+    pub currency: Currency,
+    /// The cap, in minor units. `None` while a tenant from before feature level 4 has none.
+    pub cap: Option<i64>,
+    /// Principal, pending spending and losses, in minor units.
+    pub used: i64,
+}
+
 impl Overdraft {
     pub(crate) fn read(account: &v1::Account) -> Option<Self> {
         let (limit, _) = money(account.overdraft_limit.as_ref())?;
@@ -102,6 +114,28 @@ impl Client {
             tenant: Some(tenant.0),
             currency_code: currency.code().to_owned(),
             cap_minor: Some(cap),
+            lending_cap_minor: None,
+            idempotency_key: key.to_owned(),
+        };
+        self.write(Call::of(&message)).await
+    }
+
+    /// Sets a tenant's lending cap, in minor units. Operators only, from feature level 4.
+    ///
+    /// # Errors
+    /// As [`Client::send`].
+    pub async fn set_lending_cap(
+        &self,
+        tenant: TenantId,
+        currency: Currency,
+        cap: i64,
+        key: &str,
+    ) -> Result<Posted, Error> {
+        let message = v1::SetOverdraftCapRequest {
+            tenant: Some(tenant.0),
+            currency_code: currency.code().to_owned(),
+            cap_minor: None,
+            lending_cap_minor: Some(cap),
             idempotency_key: key.to_owned(),
         };
         self.write(Call::of(&message)).await
@@ -168,6 +202,19 @@ impl Client {
             let ((cap, currency), (used, _)) =
                 money(sent.cap.as_ref()).zip(money(sent.used.as_ref()))?;
             Some(OverdraftCap { currency, cap, used })
+        };
+        caps.iter().map(read).collect::<Option<_>>().ok_or(Error::Unreadable("cap"))
+    }
+
+    /// Reads the tenant's lending caps.
+    ///
+    /// # Errors
+    /// When the cluster does not answer.
+    pub async fn lending_caps(&self) -> Result<Vec<LendingCap>, Error> {
+        let caps = self.read(v1::ListOverdraftCapsRequest {}).await?.lending_caps;
+        let read = |sent: &v1::LendingCap| {
+            let (used, currency) = money(sent.used.as_ref())?;
+            Some(LendingCap { currency, cap: money(sent.cap.as_ref()).map(|(cap, _)| cap), used })
         };
         caps.iter().map(read).collect::<Option<_>>().ok_or(Error::Unreadable("cap"))
     }

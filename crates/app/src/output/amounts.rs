@@ -6,7 +6,7 @@ use ledger::{AMOUNT_MAX, BALANCE_MAX, Currency};
 use super::money;
 
 /// The rejections in whose messages every number is an amount in the request's currency.
-const WITH_AMOUNTS: [&str; 23] = [
+const WITH_AMOUNTS: [&str; 24] = [
     "BALANCE_LIMIT",
     "CREDIT_LIMIT_EXCEEDED",
     "CREDIT_OUT_OF_RANGE",
@@ -16,6 +16,7 @@ const WITH_AMOUNTS: [&str; 23] = [
     "INCOME_EXCEEDED",
     "INSUFFICIENT",
     "INVALID_AMOUNT",
+    "LENDING_CAP_EXCEEDED",
     "LIMIT_EXCEEDED",
     "LIMIT_IN_USE",
     "OVERDRAFT_CAP_EXCEEDED",

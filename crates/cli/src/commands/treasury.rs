@@ -1,17 +1,17 @@
-//! `paycore treasury`: overdraft caps, merchants' fee rates, and payouts of income.
+//! `paycore treasury`: caps, merchants' fee rates, and payouts of income.
 
 use app::Invocation;
 use app::exit::Failure;
 use app::options::KeyArg;
 use clap::Subcommand;
-use client::{Client, OverdraftCap, TenantId};
+use client::{Client, LendingCap, OverdraftCap, TenantId};
 use serde_json::json;
 
 use super::api_view::View;
 use super::context::{CliContext, read_bound, read_currency, read_money};
 use super::views::Amount;
 
-/// Grant overdraft caps, set merchants' fee rates, and pay out income
+/// Grant overdraft and lending caps, set merchants' fee rates, and pay out income
 ///
 /// Every change needs an admin key. `paycore audit` shows the income that can be paid out.
 #[derive(Debug, clap::Args)]
@@ -23,14 +23,14 @@ pub struct Args {
 #[derive(Debug, Subcommand)]
 enum Command {
     Cap(Cap),
-    /// List the tenant's overdraft caps, and how much of each is in use
+    /// List the tenant's overdraft and lending caps, and how much of each is in use
     #[command(after_help = "Example:\n  paycore treasury caps")]
     Caps,
     Fee(Fee),
     Payout(Payout),
 }
 
-/// Set the most that a tenant's overdraft limits may add up to
+/// Set the most that a tenant's overdraft limits may add up to, or that it may lend
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore treasury cap 7 50000.00 --currency CNY")]
 struct Cap {
@@ -43,6 +43,9 @@ struct Cap {
     /// ISO 4217 currency code
     #[arg(long, value_name = "CODE")]
     currency: String,
+    /// Set the cap on what the tenant's credit lines have out. 0 stops new lending
+    #[arg(long)]
+    lending: bool,
     #[command(flatten)]
     key: KeyArg,
 }
@@ -84,16 +87,23 @@ struct Payout {
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(invocation)?;
     match &args.command {
-        Command::Cap(Cap { number, amount, currency, key, .. }) => {
+        Command::Cap(Cap { number, amount, currency, lending, key }) => {
             let currency = read_currency(currency)?;
             let cap = read_bound(amount, currency)?;
             let set = context.change(key, |client: Client, key| async move {
-                client.set_overdraft_cap(TenantId(*number), currency, cap, &key).await
+                if *lending {
+                    client.set_lending_cap(TenantId(*number), currency, cap, &key).await
+                } else {
+                    client.set_overdraft_cap(TenantId(*number), currency, cap, &key).await
+                }
             });
             set.map_err(|failure| failure.in_currency(currency))
         }
         Command::Caps => app::block_on(async {
-            context.screen().show(&caps(&context.connect().await?.overdraft_caps().await?))
+            let client = context.connect().await?;
+            let (overdraft, lending) =
+                (client.overdraft_caps().await?, client.lending_caps().await?);
+            context.screen().show(&caps(&overdraft, &lending))
         }),
         Command::Fee(args) => fee(args, &context),
         Command::Payout(Payout { account, amount, currency, key, .. }) => {
@@ -106,14 +116,22 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     }
 }
 
-fn caps(caps: &[OverdraftCap]) -> View {
-    let amounts =
-        caps.iter().map(|it| [it.cap, it.used].map(|minor| Amount::new(minor, it.currency)));
-    let (rows, lines): (Vec<_>, Vec<_>) = amounts
-        .map(|[cap, used]| (json!({ "cap": cap, "used": used }), format!("{used} of {cap} in use")))
-        .unzip();
-    let text = if lines.is_empty() { "no overdraft caps".to_owned() } else { lines.join("\n") };
-    View { json: json!({ "caps": rows }), text }
+fn caps(overdraft: &[OverdraftCap], lending: &[LendingCap]) -> View {
+    let mut lines = Vec::new();
+    let mut row = |kind: &str, cap: Option<i64>, used: i64, currency| {
+        let (cap, used) = (cap.map(|cap| Amount::new(cap, currency)), Amount::new(used, currency));
+        lines.push(cap.as_ref().map_or_else(
+            || format!("{kind}: {used} in use, without a cap"),
+            |cap| format!("{kind}: {used} of {cap} in use"),
+        ));
+        json!({ "cap": cap, "used": used })
+    };
+    let overdraft: Vec<_> =
+        overdraft.iter().map(|it| row("overdrafts", Some(it.cap), it.used, it.currency)).collect();
+    let lending: Vec<_> =
+        lending.iter().map(|it| row("lending", it.cap, it.used, it.currency)).collect();
+    let text = if lines.is_empty() { "no caps".to_owned() } else { lines.join("\n") };
+    View { json: json!({ "caps": overdraft, "lending_caps": lending }), text }
 }
 
 fn fee(args: &Fee, context: &CliContext<'_>) -> Result<(), Failure> {

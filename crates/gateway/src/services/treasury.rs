@@ -1,4 +1,4 @@
-//! The `Treasury` service: overdraft limits and caps, assets, merchants' fee rates, and payouts of income.
+//! The `Treasury` service: overdraft limits, caps, assets, merchants' fee rates, and payouts of income.
 
 use ledger::Feature;
 use ledger::{AccountId, Command, collected_income};
@@ -27,7 +27,12 @@ impl Treasury for Api {
         call: Request<v1::SetOverdraftCapRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, deadline) = self.authorize_operator(&call)?;
-        self.change_directory(grant.read(call.get_ref()), deadline).await.map(Response::new)
+        let intent = grant.read(call.get_ref()).map_err(refused)?;
+        if call.get_ref().lending_cap_minor.is_some() {
+            self.reads.require(Feature::LendingCaps, deadline).await?;
+            return self.tell_shards(intent, deadline).await;
+        }
+        self.change_directory(Ok(intent), deadline).await.map(Response::new)
     }
 
     async fn list_overdraft_caps(

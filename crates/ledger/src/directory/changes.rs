@@ -17,6 +17,7 @@ use crate::protocol::directory::{Name, Record};
 use crate::protocol::message::Message;
 use crate::protocol::outcome::{Answer, Posted};
 use crate::protocol::rejection::Rejection;
+use crate::protocol::treasury::LoanBook;
 
 impl Ledger {
     /// The directory: all of it in the meta group, and the relevant part in a shard.
@@ -72,6 +73,9 @@ impl Ledger {
         self.open_census(name, record);
         self.begin_envelope_move(name, record);
         self.write_record(name, record);
+        if let Name::LendingCap(tenant, currency) = *name {
+            self.share_new_cap(LoanBook { tenant, currency });
+        }
         Ok(())
     }
 
@@ -88,6 +92,7 @@ impl Ledger {
             Name::Node(_)
             | Name::Shard(_)
             | Name::OverdraftUsed(..)
+            | Name::LendingUsed(..)
             | Name::EarlierTenant(_)
             | Name::EnvelopesMoved => Err(Rejection::InvalidCommand),
             Name::Asset(tenant, asset) => self.directory.check_new_asset(*tenant, *asset),
@@ -98,7 +103,11 @@ impl Ledger {
             Name::Setting(..) if !self.has(Feature::TenantSettings) => {
                 Err(Rejection::InvalidCommand)
             }
+            Name::LendingCap(..) if !self.has(Feature::LendingCaps) => {
+                Err(Rejection::InvalidCommand)
+            }
             Name::Tenant(_)
+            | Name::LendingCap(..)
             | Name::Setting(..)
             | Name::AllTenants
             | Name::ProtectedByDefault(_)
@@ -256,6 +265,9 @@ impl Ledger {
                 let level_before = self.directory.level();
                 Arc::make_mut(&mut self.directory).take(name.clone(), *version, record.clone());
                 self.begin_features(level_before);
+                if let Name::LendingCap(tenant, currency) = *name {
+                    self.lending.release(LoanBook { tenant, currency }, 0, self.now);
+                }
                 self.note_level(record);
                 self.output.owes_meta_ack = true;
             }

@@ -157,6 +157,9 @@ impl Command {
                 Feature::TenantSettings.level()
             }
             Self::Direct { name: Name::EnvelopesMoved, .. } => Feature::LocalEnvelopes.level(),
+            Self::Direct { name: Name::LendingCap(..) | Name::LendingUsed(..), .. } => {
+                Feature::LendingCaps.level()
+            }
             Self::Open { kind, .. } if kind.has_limit() => Feature::Overdrafts.level(),
             Self::Open { currency, .. }
             | Self::Transfer { currency, .. }

@@ -45,6 +45,12 @@ impl Directory {
         (is_on, recorded.filter(|tenant| self.is_on(setting, *tenant) != is_on).collect())
     }
 
+    /// Whether a tenant existed when the cluster was raised from a level without a feature.
+    pub(crate) fn predates(&self, tenant: TenantId, feature: Feature) -> bool {
+        let own = self.raised_from(&Name::EarlierTenant(Some(tenant)));
+        own.or_else(|| self.raised_from(&CENSUS)).is_some_and(|level| !feature.is_on_at(level))
+    }
+
     fn default_of(&self, setting: Setting, raised_from: Option<u32>) -> bool {
         self.has(Feature::TenantSettings)
             && setting.is_on_by_default(raised_from.or_else(|| self.raised_from(&CENSUS)))

@@ -18,7 +18,7 @@ use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
 use crate::model::freeze::{Authority, FreezeScope};
 use crate::model::id::{AccountId, TenantId};
-use crate::protocol::audit::{AuditAction, AuditEntry, AuditRecord};
+use crate::protocol::audit::{Attribution, AuditAction, AuditEntry, AuditRecord, Privileged};
 use crate::protocol::batch::{Command, Request};
 use crate::protocol::rejection::Rejection;
 
@@ -59,6 +59,15 @@ impl Ledger {
         let by = request.command.attachments().and_then(|it| it.attribution.clone());
         let what = classify::freeze(account, authority, Some(scope));
         self.record(&AuditRecord { tenant: request.tenant, what, by: by.unwrap_or_default() });
+    }
+
+    /// Runs [`crate::Effect::Audit`].
+    #[cold]
+    pub(crate) fn audit_policy(&mut self, tenant: TenantId, what: &Privileged) {
+        if self.has(Feature::LendingCaps) {
+            let by = Attribution { actor: "policy".to_owned(), reason: String::new() };
+            self.record(&AuditRecord { tenant, what: what.clone(), by });
+        }
     }
 
     /// Records a wrong password from the operator. Unlike other rejections it changes state: five

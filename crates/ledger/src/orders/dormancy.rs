@@ -38,6 +38,7 @@ use crate::protocol::batch::{Batch, Command};
 use crate::protocol::child::{Family, Parent};
 use crate::protocol::message::Message;
 use crate::query::lists::LiveEntry;
+use crate::treasury::lending::Waiter;
 
 /// An order stays awake if it is due within 30 seconds. An order that waits a minute for a full
 /// channel can therefore sleep.
@@ -133,6 +134,15 @@ impl Ledger {
         };
         self.orders_of_closing_accounts(batch).for_each(|id| name(id.payee()));
         self.mailbox.front().for_each(|message| name(message.to.payee()));
+        for waiter in self.lending.answered_in(batch) {
+            name(waiter.line().payee());
+            if let Waiter::Request(request) = waiter
+                && let Command::Act { order, action } = request.command.bare()
+                && let Some(product) = self.products.of(*order)
+            {
+                self.name_reached(product, request.tenant, Input::Action(action), &mut name);
+            }
+        }
         for request in batch.requests() {
             let command = request.command.bare();
             if let Command::Transfer { credit, .. } = command {

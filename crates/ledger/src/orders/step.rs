@@ -14,6 +14,7 @@ use crate::orders::movement::{Draw, Movement};
 use crate::orders::order::{BODY_BYTES_MAX, Order};
 use crate::orders::product::Trigger;
 use crate::orders::receivables::Receivables;
+use crate::protocol::audit::Privileged;
 use crate::protocol::child::Parent;
 use crate::protocol::rejection::Rejection;
 
@@ -53,6 +54,14 @@ pub enum Effect {
     Meter(AccountId),
     /// Counts a payment with credit on the borrower's meter, if there is one. Below feature level 3 it is dropped.
     CountPayment(AccountId),
+    /// Changes the use of the tenant's lending cap, in minor units.
+    Lend {
+        change: i64,
+        /// What must fit under the cap. The step may first wait for the meta group, and is then decided again.
+        needed: u64,
+    },
+    /// Writes a decision of a product's policy into the audit log. Below feature level 4 it is dropped.
+    Audit(Box<Privileged>),
     /// Freezes, unfreezes or closes a wallet of the order's shard and tenant, after the step's
     /// money has moved.
     Closing(AccountId, Closing),
@@ -282,7 +291,8 @@ impl Effect {
             Self::Child(_, value) => value.len() <= CHILD_BYTES_MAX,
             Self::Send(_, message) => message.len() <= MESSAGE_BYTES_MAX,
             Self::AnswerLater => is_asked || matches!(trigger, Trigger::Made { .. }),
-            Self::ExternalCall | Self::Answer(..) | Self::CountPayment(..) => true,
+            Self::ExternalCall | Self::Answer(..) | Self::CountPayment(..) | Self::Audit(_) => true,
+            Self::Lend { needed, .. } => has_own_position || *needed == 0,
             Self::Meter(_) => matches!(trigger, Trigger::Made { .. }),
             Self::Share(_) | Self::Reject(_) | Self::Protect(..) => is_asked,
         }

@@ -57,6 +57,10 @@ pub enum Name {
     EarlierTenant(Option<TenantId>),
     /// Exists for a day after new envelopes moved to their senders' shards. No command writes it.
     EnvelopesMoved,
+    /// The most of the operator's money that a tenant's credit lines may have out, in minor units.
+    LendingCap(TenantId, Currency),
+    /// How much of that cap the shards have reported as used. No command writes it.
+    LendingUsed(TenantId, Currency),
 }
 
 /// The value of a directory record. The enum is encoded, so new variants go at the end (A10).
@@ -148,7 +152,9 @@ impl Name {
                 | (Self::MerchantFee(..), Record::Gone)
                 | (Self::ClosedThrough(_), Record::Date(_))
                 | (Self::Level, Record::Level(_)) => true,
-                (Self::OverdraftCap(..), Record::Number(cap)) => *cap <= AMOUNT_MAX,
+                (Self::OverdraftCap(..) | Self::LendingCap(..), Record::Number(cap)) => {
+                    *cap <= AMOUNT_MAX
+                }
                 (Self::MerchantFee(..), Record::Number(ppm)) => *ppm <= PPM_MAX,
                 (Self::Node(_), Record::Node(node)) => {
                     (1..=ADDRESS_BYTES_MAX).contains(&node.address.len()) && node.level_max != 0
@@ -191,6 +197,9 @@ impl Name {
             Self::OverdraftCap(_, currency) | Self::OverdraftUsed(_, currency) => {
                 !currency.is_asset()
             }
+            Self::LendingCap(tenant, currency) | Self::LendingUsed(tenant, currency) => {
+                *tenant != TenantId(0) && !currency.is_asset()
+            }
             Self::TenantPair(low, high) => low < high,
             Self::Tenant(tenant) => *tenant != TenantId(0),
             Self::ApiKey(name) | Self::Alias(_, name) | Self::Table(name, _) => is_name(name),
@@ -212,12 +221,14 @@ impl Name {
             | Self::MerchantFee(..)
             | Self::Setting(..)
             | Self::EarlierTenant(_)
+            | Self::LendingCap(..)
             | Self::TenantPair(..) => true,
             Self::Tenant(_)
             | Self::ApiKey(_)
             | Self::OverdraftCap(..)
             | Self::OverdraftUsed(..)
             | Self::EnvelopesMoved
+            | Self::LendingUsed(..)
             | Self::Alias(..) => false,
         }
     }

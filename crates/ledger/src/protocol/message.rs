@@ -71,7 +71,7 @@ pub enum Message {
     Annotation(Box<(Annotated, StoredAnnotation)>),
     /// A message for an order on the receiving shard. It is settled like a notice.
     Order(Box<OrderMessage>),
-    /// A message about overdraft caps or distributed income. Never sent below level 3.
+    /// A message about caps or distributed income. Never sent below level 3.
     Treasury(Box<TreasuryMessage>),
     /// A step of a transaction, from feature level 3. It is settled like a notice.
     Transaction(Box<TransactionMessage>),

@@ -929,6 +929,17 @@ generate::rejections! {
         #[error("the borrower has not agreed to a plan of this length and price")]
         #[action("Grant a request with its periods, at the listed or daily price or less. Without a request, stay within the rate that the arrears bear.")]
         TermsNotAgreed,
+        #[code("LENDING_CAP_EXCEEDED", 600, PRECONDITION)]
+        #[error("the tenant's lending cap has no room for {requested}")]
+        #[action("Ask the operator for a higher lending cap, or wait for repayments. Then use a new idempotency key.")]
+        LendingCapExceeded {
+            /// What the request would lend or pay out, in minor units.
+            requested: u64,
+        },
+        #[code("LENDING_CAP_BUSY", 601, PRECONDITION)]
+        #[error("8,192 requests on this shard are waiting for a part of a lending cap")]
+        #[action("Wait a moment, then use a new idempotency key. If it lasts, the meta group or a shard is down.")]
+        LendingCapBusy,
     }
 }
 

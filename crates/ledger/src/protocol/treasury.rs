@@ -1,4 +1,4 @@
-//! Payouts of income, and the messages about them and about overdraft caps.
+//! Payouts of income, and the messages about them and about caps.
 
 use bincode::{Decode, Encode};
 
@@ -38,6 +38,39 @@ pub enum TreasuryMessage {
         /// The receiver's part of all payouts so far, in minor units.
         total: u64,
     },
+    /// Never sent below level 4.
+    Lending(LoanBook, LendingMessage),
+}
+
+/// The credit lines that share a lending cap.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
+pub struct LoanBook {
+    pub tenant: TenantId,
+    pub currency: Currency,
+}
+
+/// A message about a lending cap, in minor units. New variants go at the end (A10).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
+pub enum LendingMessage {
+    /// A shard reports its lending, and what is left of its allowance.
+    Used { usage: CapUsage, left: u64 },
+    /// A shard asks for an amount that exceeds its allowance.
+    Ask { waiter: TransferId, minor: u64 },
+    /// The meta group grants all of that amount, or zero.
+    Answer { waiter: TransferId, granted: u64 },
+    /// The meta group adds to a shard's allowance.
+    Allot(u64),
+    /// The meta group takes a shard's allowance back.
+    Recall,
+}
+
+/// A shard's use of a lending cap since its last report, in minor units.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Encode, Decode)]
+pub struct CapUsage {
+    /// What was lent, less what was repaid.
+    pub change: i64,
+    /// The allowance that was used or given back.
+    pub released: u64,
 }
 
 /// A request for a higher overdraft limit, which waits for the meta group.

@@ -69,6 +69,9 @@ const PAGE_MESSAGES: usize = 128;
 /// Overdraft limits in one page: about 24 KiB.
 const PAGE_LIMITS: usize = 1_024;
 
+/// The state of the lending caps is one value, cut into pages of this size.
+const PAGE_LENDING_BYTES: usize = 256 << 10;
+
 /// Orders in one page: at most 768 KiB.
 const PAGE_ORDERS: usize = 32;
 
@@ -87,6 +90,7 @@ pub struct Image {
     live_index: Vec<Arc<Page<LiveEntry>>>,
     migration: Migration,
     limits: Limits,
+    lending: Vec<u8>,
     orders: Vec<Arc<Page<StoredOrder>>>,
     dormant_orders: u64,
     deadlines: Deadlines,
@@ -132,6 +136,7 @@ impl Ledger {
             live_index: self.live_index.image(),
             migration: self.migration.clone(),
             limits: self.limits.clone(),
+            lending: self.lending.stored(),
             orders: self.orders.image(),
             dormant_orders: self.dormant_orders,
             deadlines: self.deadlines.clone(),
@@ -233,6 +238,9 @@ impl Image {
         let unindexed = (0_u32..)
             .zip(self.unindexed.chunks(PAGE_MESSAGES))
             .map(|(number, postings)| (page_name(b'u', number), page_bytes(&postings)));
+        let lending = (0_u32..)
+            .zip(self.lending.chunks(PAGE_LENDING_BYTES))
+            .map(|(number, bytes)| (page_name(b'g', number), page_bytes(&bytes)));
         let cuts = Some(&self.cuts).filter(|cuts| !cuts.is_empty());
         let cuts = cuts.map(|cuts| (page_name(b'k', 0), page_bytes(cuts)));
         let debt = Some(&self.dormant_debt).filter(|debt| !debt.is_empty());
@@ -240,6 +248,7 @@ impl Image {
             .chain(self.directory_pages())
             .chain((!self.chain.is_empty()).then(|| (page_name(b'e', 0), page_bytes(&self.chain))))
             .chain(facts)
+            .chain(lending)
             .chain(holds)
             .chain(self.backfill.iter().map(|backfill| (page_name(b'j', 0), page_bytes(backfill))))
             .chain(cuts)
@@ -425,6 +434,7 @@ pub struct Restore {
     /// By page key.
     mailbox: BTreeMap<Vec<u8>, Vec<OrderMessage>>,
     directory_head: Head,
+    lending: Vec<u8>,
 }
 
 impl Restore {
@@ -437,6 +447,7 @@ impl Restore {
             messages: BTreeMap::new(),
             mailbox: BTreeMap::new(),
             directory_head: Head::default(),
+            lending: Vec::new(),
         }
     }
 
@@ -509,6 +520,7 @@ impl Restore {
                     self.ledger.limits.put(account, limit);
                 }
             }
+            Some(b'g') => self.lending.extend(read_page::<Vec<u8>>(value)?),
             Some(b'u') => self.ledger.unindexed.extend(read_page::<Vec<(PostingKey, _)>>(value)?),
             Some(b't') => self.ledger.transactions.restore(read_page(value)?),
             Some(b'y') => self.ledger.dormant_orders = read_page(value)?,
@@ -574,7 +586,11 @@ impl Restore {
     /// # Errors
     /// If pages are missing, belong to another shard, or do not match the stored digest.
     pub fn finish(self) -> Result<Ledger, Corrupt> {
-        let Self { mut ledger, facts, cursors, messages, mailbox, directory_head } = self;
+        let Self { mut ledger, facts, cursors, messages, mailbox, directory_head, lending } = self;
+        if !lending.is_empty() {
+            ledger.lending = codec::get_cold(&lending)
+                .map_err(|error| Corrupt::new("lending caps", error.to_string()))?;
+        }
         ledger.mailbox = Mailbox(mailbox.into_values().flatten().collect());
         Arc::make_mut(&mut ledger.directory).restore_head(directory_head);
         for (peer, cursors) in cursors {

@@ -1,12 +1,31 @@
-//! Sends and handles the messages about overdraft caps and distributed income.
+//! Sends and handles the messages about caps and distributed income.
 
 use crate::ledger::Ledger;
 use crate::protocol::message::Message;
-use crate::protocol::treasury::TreasuryMessage;
+use crate::protocol::treasury::{LendingMessage, LoanBook, TreasuryMessage};
 
 impl Ledger {
     pub(super) fn send_treasury(&mut self, peer: u16, message: TreasuryMessage) {
         self.channels.send(peer, Message::Treasury(Box::new(message)));
+    }
+
+    pub(super) fn send_lending(&mut self, peer: u16, book: LoanBook, message: LendingMessage) {
+        self.send_treasury(peer, TreasuryMessage::Lending(book, message));
+    }
+
+    fn take_lending(&mut self, from: u16, book: LoanBook, message: LendingMessage) {
+        match (message, self.is_meta()) {
+            (LendingMessage::Used { usage, left }, true) => {
+                self.take_usage(book, from, usage, left);
+            }
+            (LendingMessage::Ask { waiter, minor }, true) if waiter.shard == from => {
+                self.decide_waiter(book, waiter, minor);
+            }
+            (LendingMessage::Allot(minor), false) => self.lending.allot(book, minor),
+            (LendingMessage::Recall, false) => self.lending.release(book, 0, self.now),
+            // An answer needs the entry's fetched records, so apply hands it to `run_waiter`.
+            _ => {}
+        }
     }
 
     /// Applies a message, which is then settled like a notice. A message for the other kind of
@@ -34,6 +53,7 @@ impl Ledger {
             (&TreasuryMessage::Distribute { currency, total }, false) => {
                 self.distribute(position, currency, total);
             }
+            (&TreasuryMessage::Lending(book, message), _) => self.take_lending(from, book, message),
             (TreasuryMessage::Reserve(_) | TreasuryMessage::Release { .. }, false)
             | (TreasuryMessage::Reserved(..) | TreasuryMessage::Distribute { .. }, true) => {}
         }

@@ -9,6 +9,7 @@
 
 mod access;
 mod berka;
+mod caps;
 mod cards;
 mod http;
 mod ids;

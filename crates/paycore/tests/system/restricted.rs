@@ -47,6 +47,10 @@ impl Site {
         let flags = format!("--test-clock -e {} --api-key {}", cluster.endpoint, keys[0]);
         let site = Self { _bank: BankSim::start(&cluster, &bank, &flags), cluster, bank, keys };
         until("the shards have leaders", || site.script(1).step("accounts").ok());
+        for tenant in [1, 2] {
+            let cap = format!("treasury cap {tenant} 10000000 --currency CNY --lending");
+            site.cluster.json(&format!("{cap} --api-key {}", site.keys[0]));
+        }
         site
     }
 

@@ -9,8 +9,8 @@
 
 use ledger::directory::{LEVEL_2, Name, NodeRecord, Record};
 use ledger::{
-    AccountId, AccountKind, Amount, Books, Buckets, Command, Currency, Decided, OrderId, Outcome,
-    Request, Said, ScopedKey, Shards, TenantId,
+    AMOUNT_MAX, AccountId, AccountKind, Amount, Books, Buckets, Command, Currency, Decided,
+    Feature, OrderId, Outcome, Request, Said, ScopedKey, Shards, TenantId,
 };
 use products::bank::Word;
 use products::{Business, repayment};
@@ -53,10 +53,18 @@ pub(super) fn minor(units: u64) -> Amount {
 }
 
 impl Scene {
-    /// The payer belongs to tenant 1.
+    /// The payer belongs to tenant 1. Tenants 1 and 2 have the highest lending cap.
     pub(super) fn new(level: u32, layout: Layout, payee_tenant: u32) -> Self {
         let mut scene = Self::without_payee(level, layout, payee_tenant);
         scene.open(scene.payee, OPENING);
+        if Feature::LendingCaps.is_on_at(level) {
+            for tenant in [1, 2].map(TenantId) {
+                let (name, record) =
+                    (Name::LendingCap(tenant, Currency::CNY), Record::Number(AMOUNT_MAX));
+                scene.submit(OPERATOR, Command::Direct { books: BOOKS, name, record });
+            }
+            scene.pass(0);
+        }
         scene
     }
 

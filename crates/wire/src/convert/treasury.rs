@@ -42,10 +42,21 @@ impl ToIntent for v1::SetOverdraftCapRequest {
                 invalid::text(&self.currency_code, cause, "a real currency"),
             );
         }
-        let cap = read_bound(&mut fields, "cap_minor", self.cap_minor);
+        let is_lending = self.lending_cap_minor.is_some();
+        if is_lending && self.cap_minor.is_some() {
+            fields.wrong(
+                "cap_minor",
+                "cannot be combined with `lending_cap_minor`; omit one of them",
+            );
+        }
+        if is_lending && self.tenant == Some(OPERATOR.0) {
+            fields.wrong("tenant", "0 is the operator, which needs no lending cap; use another");
+        }
+        let field = if is_lending { "lending_cap_minor" } else { "cap_minor" };
+        let cap = read_bound(&mut fields, field, self.lending_cap_minor.or(self.cap_minor));
         let ((tenant, currency), cap) = fields.done(self.tenant.zip(currency).zip(cap))?;
-        let name = Name::OverdraftCap(TenantId(tenant), currency);
-        Ok(direct(key, OPERATOR, name, Record::Number(cap)))
+        let name = if is_lending { Name::LendingCap } else { Name::OverdraftCap };
+        Ok(direct(key, OPERATOR, name(TenantId(tenant), currency), Record::Number(cap)))
     }
 }
 
@@ -132,5 +143,10 @@ pub fn overdraft_caps(directory: &Directory, tenant: TenantId) -> v1::ListOverdr
         let [cap, used] = [cap, used].map(|minor| money(currency, minor.into()).ok());
         v1::OverdraftCap { cap, used }
     });
-    v1::ListOverdraftCapsResponse { caps: caps.collect() }
+    let lending = directory.lending_currencies(tenant).map(|currency| {
+        let money = |minor: u64| money(currency, minor.into()).ok();
+        let cap = directory.lending_cap(tenant, currency).and_then(money);
+        v1::LendingCap { cap, used: money(directory.lending_used(tenant, currency)) }
+    });
+    v1::ListOverdraftCapsResponse { caps: caps.collect(), lending_caps: lending.collect() }
 }

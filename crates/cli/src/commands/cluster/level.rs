@@ -64,6 +64,12 @@ impl Operator {
     /// Says what a raise means for the programs of existing tenants.
     fn name_settings(&self, from: u32, to: u32) {
         let brings = |feature: Feature| feature.is_on_at(to) && !feature.is_on_at(from);
+        if brings(Feature::LendingCaps) {
+            self.screen.say(format_args!(
+                "Existing tenants go on lending without a cap until you set one with \
+                 `paycore treasury cap --lending`. New tenants lend nothing until then."
+            ));
+        }
         if brings(Feature::TenantSettings) {
             self.screen.say(format_args!("Settings, which `paycore tenants set` changes:"));
             for setting in Setting::ALL {

@@ -108,6 +108,7 @@ fn directory_change(name: &Name, record: &Record) -> Option<(TenantId, Privilege
         | Name::Shard(_)
         | Name::Alias(..)
         | Name::OverdraftUsed(..)
+        | Name::LendingUsed(..)
         | Name::EnvelopesMoved
         | Name::EarlierTenant(_) => return None,
         Name::ApiKey(name) => {
@@ -134,10 +135,10 @@ fn directory_change(name: &Name, record: &Record) -> Option<(TenantId, Privilege
             AuditAction::Treasury
                 .on(format!("assets/{}", asset.letters()), format!("created as {asset}")),
         ),
-        Name::OverdraftCap(tenant, currency) => {
+        Name::OverdraftCap(tenant, currency) | Name::LendingCap(tenant, currency) => {
+            let kind = if matches!(name, Name::LendingCap(..)) { "lending" } else { "overdraft" };
             let Record::Number(cap) = *record else { return None };
-            let detail =
-                format!("overdraft cap set to {} {currency}", currency.display(cap.into()));
+            let detail = format!("{kind} cap set to {} {currency}", currency.display(cap.into()));
             (*tenant, AuditAction::Treasury.on(format!("tenants/{}", tenant.0), detail))
         }
         Name::MerchantFee(tenant, merchant) => {

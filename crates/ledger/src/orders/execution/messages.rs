@@ -12,6 +12,7 @@ use crate::orders::product::Trigger;
 use crate::orders::step::Effect;
 use crate::protocol::message::{Message, MessageKind, OrderMessage};
 use crate::protocol::rejection::Rejection;
+use crate::treasury::lending::Waiter;
 
 impl Ledger {
     /// How many messages between orders are in this shard's mailbox, or on their way from it.
@@ -90,17 +91,37 @@ impl Ledger {
                     .is_some_and(|it| it.closes(&message.bytes).is_some())
         };
         let Some(message) = self.mailbox.take(round, needs_fetch) else { return false };
-        if let Err(why) = self.receive(position, &message, fetched) {
-            let is_returned = message.kind == MessageKind::Sent;
-            if why == Rejection::InvalidCommand || !(is_returned || why == Rejection::OrderNotFound)
-            {
-                self.note_failed_step(message.to, why);
-            }
-            if is_returned {
-                self.route_message(message.returned(why));
-            }
+        let mut received = self.receive(position, &message, fetched);
+        if let Err(Rejection::LendingCapExceeded { requested }) = received {
+            received =
+                self.wait_for_cap(position, Waiter::Message(message.clone()), requested).map(drop);
+        }
+        if let Err(why) = received {
+            self.refuse_message(message, why);
         }
         true
+    }
+
+    /// Delivers a message that has waited for a part of a lending cap.
+    pub(crate) fn resume_message(
+        &mut self,
+        position: u16,
+        message: OrderMessage,
+        fetched: &Fetched,
+    ) {
+        if let Err(why) = self.receive(position, &message, fetched) {
+            self.refuse_message(message, why);
+        }
+    }
+
+    fn refuse_message(&mut self, message: OrderMessage, why: Rejection) {
+        let is_returned = message.kind == MessageKind::Sent;
+        if why == Rejection::InvalidCommand || !(is_returned || why == Rejection::OrderNotFound) {
+            self.note_failed_step(message.to, why);
+        }
+        if is_returned {
+            self.route_message(message.returned(why));
+        }
     }
 
     fn receive(

@@ -70,7 +70,7 @@ impl Ledger {
     }
 
     /// Runs the step of an action, a message or a deadline. Returns its transfer to another shard, if it makes one.
-    /// Only the exclusive effect and a new order can fail, and they do so before anything is written.
+    /// Only the lending cap, the exclusive effect and a new order can fail, and they do so before anything is written.
     pub(super) fn run_step(
         &mut self,
         position: u16,
@@ -84,6 +84,8 @@ impl Ledger {
             if let Effect::MakeUnpaid(kind, terms) = effect {
                 let making = Making { kind: *kind, terms: terms.clone(), paid: None };
                 made = Some(self.prepare_made(position, order, &making)?);
+            } else if let Effect::Lend { needed, .. } = *effect {
+                self.check_allowance(order, needed)?;
             }
         }
         match step.exclusive() {
@@ -181,6 +183,10 @@ impl Ledger {
             {
                 let position = self.add_child(*parent, value);
                 self.list_child(&order, *parent, position);
+            } else if let Effect::Lend { change, .. } = *effect {
+                self.count_lending(&order, change);
+            } else if let Effect::Audit(what) = effect {
+                self.audit_policy(order.tenant, what);
             }
         }
         let before = order.clone();

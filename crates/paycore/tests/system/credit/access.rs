@@ -6,6 +6,7 @@ use crate::tenant_isolation::{LENDER, OPERATOR, Tenants};
 #[test]
 fn only_a_lender_lends_and_a_tenant_sees_only_its_own_lines() {
     let tenants = Tenants::start();
+    tenants.done(OPERATOR, "treasury cap 1 1000 --currency CNY --lending");
     let (me, foreign) = (tenants.open(1, ""), tenants.open(2, ""));
     let words = |text: &str| format!("credit {}", text.replace("ME", &me));
     let open = words("open ME --limit 100 --decision app-1");
@@ -51,6 +52,7 @@ fn only_a_lender_lends_and_a_tenant_sees_only_its_own_lines() {
 #[test]
 fn a_lender_key_decides_for_its_tenant_and_spends_nothing() {
     let tenants = Tenants::start();
+    tenants.done(OPERATOR, "treasury cap 1 1000 --currency CNY --lending");
     let (me, shop, foreign) = (tenants.open(1, ""), tenants.open(1, ""), tenants.open(2, ""));
     let words = |text: &str| text.replace("ME", &me).replace("SHOP", &shop);
     // The ledger's answer shows that the key was admitted.

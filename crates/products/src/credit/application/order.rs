@@ -163,7 +163,15 @@ fn answer(order: &Order, body: &Body) -> Step {
             let decision = decision.unwrap_or_else(|| format!("app_{:032x}", order.id.to_u128()));
             let terms =
                 line::Terms { account, product: body.product.clone(), bill_day, decision, limit };
+            let step = step.with(body.decision.is_empty().then(|| audit_grant(&terms)));
             step.with(Effect::MakeUnpaid(SubKind::CreditLine.into(), terms.encode())).end()
         }
     }
+}
+
+/// The record of a grant that no lender has decided.
+fn audit_grant(line::Terms { account, product, decision, limit, .. }: &line::Terms) -> Effect {
+    let detail =
+        format!("{product}: granted an application {limit} minor units by decision {decision}");
+    Effect::Audit(AuditAction::Credit.on(account.to_string(), detail).into())
 }

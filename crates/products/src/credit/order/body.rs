@@ -44,6 +44,8 @@ pub struct Body {
     pub(crate) used_on: Option<BusinessDate>,
     pub(super) personal: Personal,
     pub(super) earned: Earned,
+    /// What the line has counted towards its tenant's lending cap.
+    pub(super) counted: u64,
 }
 
 /// Whether a bill was paid on time.
@@ -73,6 +75,7 @@ impl Body {
             used_on: None,
             personal: Personal::default(),
             earned: Earned::default(),
+            counted: 0,
         }
     }
 

@@ -25,6 +25,8 @@ pub(super) struct Draft<'a> {
     pub(super) journal: Journal,
     pub(super) payment: Option<FinancedPayment>,
     pub(super) effects: Vec<Effect>,
+    /// What must fit under the tenant's lending cap.
+    pub(super) new_lending: u64,
     /// What the wallet could pay when the step began.
     spendable: u64,
     /// `None` in a projection.
@@ -45,7 +47,17 @@ impl<'a> Draft<'a> {
     /// A draft for a reader. It is never committed, and assumes that the wallet's rules allow autopay.
     pub(super) fn projection(order: &'a Order, body: Body, now: Time, spendable: u64) -> Self {
         let (journal, effects) = (Journal::default(), Vec::new());
-        Self { order, body, now, journal, payment: None, effects, spendable, borrower: None }
+        Self {
+            order,
+            body,
+            now,
+            journal,
+            payment: None,
+            effects,
+            new_lending: 0,
+            spendable,
+            borrower: None,
+        }
     }
 
     pub(super) fn today(&self) -> BusinessDate {
@@ -248,6 +260,7 @@ impl<'a> Draft<'a> {
     pub(super) fn into_step(mut self, present: Present<'_>) -> Result<Step, Rejection> {
         self.tell_score(present);
         self.call_bank(present)?;
+        self.count_towards_cap(present);
         let due = self.deadline().map(|due| due.max(self.now.plus_ms(1)));
         let mut step = Step::new(self.body.stored(), due);
         if !self.journal.is_empty() || self.payment.is_some() {

@@ -5,7 +5,9 @@
 //! divides what the cap leaves between the pay-later lines, as their ceilings.
 
 use ledger::directory::is_name;
-use ledger::{AccountId, Effect, Feature, Order, OrderId, Present, Rejection, TenantId};
+use ledger::{
+    AccountId, AuditAction, Effect, Feature, Order, OrderId, Present, Rejection, TenantId,
+};
 
 use super::draft::Draft;
 use super::journal::Route;
@@ -73,7 +75,8 @@ impl<'a> Draft<'a> {
             Some(_) => return Err(Rejection::OrderExists),
         };
         let mut draft = Self::new(order, Body::new(terms, outcome.line.clone(), now), present);
-        draft.body.earned = old.map(|old| old.earned).unwrap_or_default();
+        (draft.body.earned, draft.body.counted) =
+            old.map(|old| (old.earned, old.counted)).unwrap_or_default();
         outcome.line.clone_from(&draft.body.line);
         draft.check_wallet(present)?;
         draft.effects.push(Effect::RequireOwner(draft.body.account));
@@ -133,6 +136,10 @@ impl<'a> Draft<'a> {
         if line.status() != Status::Active || limit <= line.limit() || self.body.is_held_back() {
             return Ok(());
         }
+        let Body { account, product, .. } = &self.body;
+        let detail = format!("{product}: the score lifted the limit to {limit} minor units");
+        self.effects
+            .push(Effect::Audit(AuditAction::Credit.on(account.to_string(), detail).into()));
         self.perform(Operation::SetLimit(Grant { limit, exposure_elsewhere: 0 }))
     }
 }

@@ -86,6 +86,11 @@ impl Journal {
         self.sum(|(debit, _)| debit == WALLET)
     }
 
+    /// The amount that the journal pays to the wallet.
+    pub(super) fn paid_out(&self) -> u64 {
+        self.sum(|(_, credit)| credit == WALLET)
+    }
+
     fn sum(&self, wanted: impl Fn((Side, Side)) -> bool) -> u64 {
         let legs = self.legs.iter().filter(|(sides, _)| wanted(*sides));
         legs.map(|(_, amount)| *amount).fold(0, u64::saturating_add)
@@ -95,8 +100,7 @@ impl Journal {
     pub(super) fn movement(&self, wallet: AccountId) -> Result<Movement, Rejection> {
         let some = |minor| (minor > 0).then(|| Amount::from_minor(minor)).transpose();
         let draw = some(self.drawn())?.map(|amount| Draw { payer: wallet, amount });
-        let payout = some(self.sum(|(_, credit)| credit == WALLET))?
-            .map(|amount| Payout { receiver: wallet, amount });
+        let payout = some(self.paid_out())?.map(|amount| Payout { receiver: wallet, amount });
         let mut clearings = Vec::with_capacity(self.legs.len());
         for &((debit, credit), minor) in &self.legs {
             clearings.push(Clearing { debit, credit, amount: Amount::from_minor(minor)? });

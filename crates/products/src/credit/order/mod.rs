@@ -14,6 +14,7 @@ mod amendment;
 mod autopay;
 mod body;
 mod bounce;
+mod cap;
 mod draft;
 mod earned;
 mod event;

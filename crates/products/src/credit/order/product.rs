@@ -63,7 +63,7 @@ impl Product for CreditLines {
                 }
                 draft.catch_up();
                 draft.use_consent(&action, encoded, present)?;
-                draft.ask(action, present)?;
+                draft.ask_within_cap(action, present)?;
             }
             Trigger::Due => _ = draft.advance(),
             // An empty message from the line to itself means that the wallet was closed.

@@ -216,6 +216,7 @@ impl Draft<'_> {
         }
         let mut pending = Pending::new(activity, operation, self.approve(usage, amount)?, self.now);
         pending.hold = Some(hold);
+        self.new_lending = amount;
         Ok(pending)
     }
 

@@ -20,6 +20,7 @@ impl Encode for Body {
             self.line.encode_upgrade(encoder)?;
             (&self.personal, self.earned).encode(encoder)?;
             encode_numbered(1, &self.line.facts, encoder)?;
+            encode_numbered(2, &self.counted, encoder)?;
         }
         Ok(())
     }
@@ -44,11 +45,13 @@ impl<C> Decode<C> for Body {
             used_on: Decode::decode(decoder)?,
             personal: Personal::default(),
             earned: Earned::default(),
+            counted: 0,
         };
         if has_more(decoder) {
             body.line.decode_upgrade(decoder)?;
             (body.personal, body.earned) = Decode::decode(decoder)?;
             body.line.facts = decode_numbered(1, decoder)?;
+            body.counted = decode_numbered(2, decoder)?;
         }
         Ok(body)
     }

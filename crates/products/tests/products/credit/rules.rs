@@ -26,6 +26,7 @@ macro_rules! ensure {
 
 mod applications;
 mod autopay;
+mod caps;
 mod detours;
 mod person;
 mod standing;
