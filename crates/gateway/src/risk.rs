@@ -226,6 +226,7 @@ impl Part {
             | customer::Action::Wallet(_)
             | customer::Action::Service(_)
             | customer::Action::IdentifyAs(..)
+            | customer::Action::Attest(..)
             | customer::Action::Own(_)
             | customer::Action::Access(_)
             | customer::Action::Remind(..) => None,

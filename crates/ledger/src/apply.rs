@@ -493,7 +493,7 @@ impl Ledger {
             Command::Direct { name, record, .. } => self.direct(*tenant, name, record, fetched)?,
             Command::Make { order, currency, terms, seed } => {
                 let order = NewOrder { id: *order, currency: *currency, terms, seed };
-                return self.make_order(position, *tenant, order, fetched);
+                return self.make_order(position, request, order, fetched);
             }
             Command::Act { order, action } => {
                 return self.run_action(position, request, *order, action, fetched);

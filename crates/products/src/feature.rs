@@ -182,6 +182,7 @@ impl Leveled for customer::Action {
             | Self::IdentifyAs(..)
             | Self::Repay(..) => LEVEL_FIRST,
             Self::Card(..) => Feature::CardPlans.level(),
+            Self::Attest(..) => Feature::CreditSafeguards.level(),
             Self::Own(_) => Feature::Owners.level(),
             Self::Access(_) => Feature::Sessions.level(),
             Self::Service(action) => action.level(),

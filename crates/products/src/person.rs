@@ -9,7 +9,7 @@
 //! | --- | --- |
 //! | A credit line | A bill is overdue, or written-off or restructured debt is unpaid |
 //! | An authorization of a service | One of its orders is overdue |
-//! | A score | It has a sanction, or is in the red zone |
+//! | A score | It has a sanction, or is in the red zone. With safeguards, also while an incident counts |
 //!
 //! Records join a group from feature level 3.
 
@@ -60,7 +60,7 @@ pub(crate) struct Standing {
     pub(crate) lines: Vec<OrderId>,
     /// The overdue service orders.
     pub(crate) orders: Vec<OrderId>,
-    /// The scores with a sanction or in the red zone.
+    /// The scores with a sanction, an incident that follows the person, or in the red zone.
     pub(crate) scores: Vec<score::Body>,
 }
 

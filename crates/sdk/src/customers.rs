@@ -194,6 +194,17 @@ impl CustomerRequest {
     /// `owner` must be the value that the account was opened with.
     #[must_use]
     pub fn identity_of(account: AccountId, identity: Identity, owner: impl Into<String>) -> Self {
+        Self::identity_born(account, identity, owner, "")
+    }
+
+    /// Like [`Self::identity_of`], and records the verified date of birth (`YYYY-MM-DD`). An empty owner or date stays unchanged.
+    #[must_use]
+    pub fn identity_born(
+        account: AccountId,
+        identity: Identity,
+        owner: impl Into<String>,
+        birth_date: &str,
+    ) -> Self {
         let Identity { class, is_name_checked, is_face_checked } = identity;
         Self::fresh(Wanted::Identity(v1::SetCustomerIdentityRequest {
             idempotency_key: String::new(),
@@ -202,6 +213,7 @@ impl CustomerRequest {
             is_name_checked,
             is_face_checked,
             owner: owner.into(),
+            birth_date: birth_date.to_owned(),
         }))
     }
 

@@ -237,6 +237,9 @@ struct Identify {
     /// The customer's face was verified (required for class 3)
     #[arg(long)]
     face_checked: bool,
+    /// The verified date of birth, which a session needs to open a score or apply for credit
+    #[arg(long, value_name = "YYYY-MM-DD")]
+    born: Option<String>,
     /// The --owner that the account was opened with. Accounts linked this way share their limits and fee-free quota
     #[arg(long, value_name = "NAME")]
     owner: Option<String>,
@@ -337,7 +340,8 @@ fn set_identity(args: &Identify, context: &CliContext<'_>) -> Result<(), Failure
     let (is_name_checked, is_face_checked) = (args.name_checked, args.face_checked);
     let identity = Identity { class: args.class, is_name_checked, is_face_checked };
     let owner = args.owner.as_deref().unwrap_or_default();
-    let request = CustomerRequest::identity_of(account, identity, owner);
+    let born = args.born.as_deref().unwrap_or_default();
+    let request = CustomerRequest::identity_born(account, identity, owner, born);
     send("identified", &request, &args.key, context)
 }
 

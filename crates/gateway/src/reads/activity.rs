@@ -1,13 +1,15 @@
 //! A wallet's activity in the six months before a given time, which is the input to a new score or
 //! a credit application.
 
-use ledger::{AccountId, ChildScan, Direction, Posting, Sequence, TenantId, Time};
-use products::credit::application::Turnover;
-use products::credit::order::{Activity, ActivityKind, ActivityState, History, line_ids};
+use ledger::{
+    AccountId, ChildScan, Direction, Feature, Posting, Sequence, Setting, TenantId, Time,
+};
+use products::credit::application::{self, Action, Turnover};
+use products::credit::order::{Activity, ActivityState, History, line_ids};
 use products::score;
 use runtime::Instant;
 use tonic::Status;
-use wire::convert::Page;
+use wire::convert::{Page, TenantContext};
 use wire::limits::PAGE_SIZE_MAX;
 use wire::proto::cluster::StatementQuestion;
 use wire::proto::cluster::read_reply::Answer;
@@ -76,20 +78,37 @@ impl Reads {
         Ok(all.filter(|(_, activity)| activity.state == ActivityState::Done).collect())
     }
 
-    pub(crate) async fn turnover(
+    pub(super) async fn has_safeguards(
         &self,
-        tenant: TenantId,
+        context: TenantContext<'_>,
+        account: AccountId,
+        deadline: Instant,
+    ) -> Result<bool, Status> {
+        if !self.has(Feature::CreditSafeguards, &[account.slot()], deadline).await? {
+            return Ok(false);
+        }
+        let known = self.known(context)?;
+        Ok(known.has(Feature::CreditSafeguards)
+            && known.is_on(Setting::CreditSafeguards, context.tenant))
+    }
+
+    /// The action that decides a wallet's application on its history.
+    pub(crate) async fn assessment(
+        &self,
+        context: TenantContext<'_>,
         account: AccountId,
         until: Time,
         deadline: Instant,
-    ) -> Result<Turnover, Status> {
-        let mut sums = Turnover::of(&self.recent_postings(tenant, account, until, deadline).await?);
-        let credit = self.recent_credit(tenant, account, until, deadline).await?;
-        let [bought, refunded] = [ActivityKind::Purchase, ActivityKind::Refund].map(|kind| {
-            let of_kind = credit.iter().filter(|(_, it)| it.kind == kind);
-            of_kind.map(|(_, it)| it.amount).fold(0, u64::saturating_add)
-        });
-        sums.payments = sums.payments.saturating_add(bought.saturating_sub(refunded));
-        Ok(sums)
+    ) -> Result<Action, Status> {
+        let postings = self.recent_postings(context.tenant, account, until, deadline).await?;
+        let credit = self.recent_credit(context.tenant, account, until, deadline).await?;
+        Ok(if self.has_safeguards(context, account, deadline).await? {
+            Action::AssessHistory {
+                account,
+                history: application::History::of(&postings, &credit, until),
+            }
+        } else {
+            Action::Assess { account, turnover: Turnover::of(&postings).with_credit(&credit) }
+        })
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::reads::ReadOptions;
 use ledger::Feature;
-use ledger::{ChildScan, Direction, Order, Rejection, TenantId, codec};
+use ledger::{ChildScan, Direction, Order, Rejection, codec};
 use products::credit::order::ActivityKind;
 use products::score::{self, Body, DailyCounts};
 use runtime::Instant;
@@ -68,7 +68,7 @@ impl Reads {
     /// once the record has these payments.
     pub(crate) async fn earlier_payments(
         &self,
-        tenant: TenantId,
+        context: TenantContext<'_>,
         &Body { account, opened_at, uncounted_before, .. }: &Body,
         deadline: Instant,
     ) -> Result<DailyCounts, Status> {
@@ -76,29 +76,42 @@ impl Reads {
         let Some(opening) = uncounted_before else { return Ok(counts) };
         let counts_others_only =
             self.has(Feature::PaymentsToOthers, &[account.slot()], deadline).await?;
+        let is_net = self.has_safeguards(context, account, deadline).await?;
         let mut days: BTreeMap<_, i16> = BTreeMap::new();
         let mut count = |at, change| {
             let sum = days.entry(score::score_day(at)).or_default();
             *sum = sum.saturating_add(change);
         };
-        for posting in self.recent_postings(tenant, account, opened_at, deadline).await? {
+        for posting in self.recent_postings(context.tenant, account, opened_at, deadline).await? {
             if (posting.key.index, posting.key.position) < (opening.index, opening.position)
-                && (!counts_others_only || posting.is_with_others())
+                && (is_net || !counts_others_only || posting.is_with_others())
             {
-                count(posting.at, posting.meter_change());
+                count(
+                    posting.at,
+                    if is_net { posting.net_meter_change() } else { posting.meter_change() },
+                );
             }
         }
         if counts_others_only {
             for (place, activity) in
-                self.recent_credit(tenant, account, opened_at, deadline).await?
+                self.recent_credit(context.tenant, account, opened_at, deadline).await?
             {
-                if activity.kind == ActivityKind::Purchase && place.index < opening.index {
+                if place.index >= opening.index {
+                    continue;
+                }
+                if activity.kind == ActivityKind::Purchase {
                     count(place.at, 1);
+                } else if is_net && activity.kind == ActivityKind::Refund {
+                    count(place.at, -1);
                 }
             }
         }
         for (day, sum) in days {
-            counts.add(day, sum.max(0).try_into().unwrap_or(u8::MAX));
+            if is_net {
+                counts.add_net(day, sum);
+            } else {
+                counts.add(day, sum.max(0).try_into().unwrap_or(u8::MAX));
+            }
         }
         Ok(counts)
     }

@@ -33,8 +33,9 @@ impl CreditApplications for Api {
         self.reads.require(Feature::CreditApplications, deadline).await?;
         let currency = self.currency_of(&grant, &asked.account, &caller).await?;
         let today = BusinessDate::at(self.now(deadline).await?);
-        let (id, make) =
+        let (id, mut make) =
             credit::new_application(asked, grant.context(), currency, today).map_err(refused)?;
+        self.name_credential(&mut make, grant.sender(), deadline).await?;
         self.link_owners(&grant, vec![id.account], deadline).await?;
         let posted = self.carry_out(grant.allow(make), caller).await?;
         // The first step is in the log, so the caller must retry, whatever stops the second.
@@ -90,8 +91,10 @@ impl Api {
         if state != State::Assessing {
             return Ok(());
         }
-        let turnover = self.reads.turnover(grant.tenant, account, created_at, deadline).await?;
-        let assessed = self.send(credit::assess(&order, account, turnover), deadline.into()).await;
+        // A retry may come much later, and must not be decided on an old history.
+        let until = self.now(deadline).await?.max(created_at);
+        let action = self.reads.assessment(grant.context(), account, until, deadline).await?;
+        let assessed = self.send(credit::assess(&order, &action), deadline.into()).await;
         // Another gateway completed the assessment first.
         let is_done = is_rejected(&assessed) == Some(Rejection::ApplicationNotReferred.code());
         if is_done { Ok(()) } else { assessed.map(drop) }

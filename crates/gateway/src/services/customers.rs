@@ -3,7 +3,9 @@
 use std::sync::Arc;
 
 use access::MacKey;
-use ledger::{Currency, Rejection, TenantId};
+use ledger::{Currency, Feature, Rejection, TenantId};
+use products::BusinessDate;
+use products::score::BirthDate;
 use runtime::{Instant, timeout_at};
 use tonic::{Request, Response, Status};
 use wire::card_banks::{BankSaid, CardBanks, CardBill};
@@ -237,6 +239,19 @@ impl Customers for Api {
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, caller) = self.authorize_write(&call)?;
         let asked = call.get_ref();
+        if let Some(born) = BirthDate::parse(&asked.birth_date) {
+            self.reads.require(Feature::CreditSafeguards, caller.deadline).await?;
+            let today = BusinessDate::at(self.now(caller.deadline).await?);
+            if born.age(today).is_none() {
+                let why = convert::invalid::text(
+                    &asked.birth_date,
+                    "is in the future",
+                    format!("{today} or earlier"),
+                );
+                return Err(refused(Refusal::field("birth_date", why)));
+            }
+            self.link_named_owners(&grant, [&asked.account], caller.deadline).await?;
+        }
         self.change_customer(&grant, asked, &asked.idempotency_key, &asked.account, caller)
             .await
             .map(Response::new)

@@ -37,7 +37,8 @@ impl Scores for Api {
         let (grant, caller) = self.authorize_write(&call)?;
         let (asked, deadline) = (call.get_ref(), caller.deadline);
         let today = BusinessDate::at(self.now(deadline).await?);
-        let intent = grant.read(&NewScore { asked, today }).map_err(refused)?;
+        let mut intent = grant.read(&NewScore { asked, today }).map_err(refused)?;
+        self.name_credential(&mut intent, grant.sender(), deadline).await?;
         self.link_named_owners(&grant, [&asked.account], deadline).await?;
         let opened = self.carry_out(Ok(intent), caller).await;
         if opened.is_ok() || is_rejected(&opened) == Some(Rejection::ScoreExists.code()) {
@@ -132,7 +133,7 @@ impl Api {
         deadline: Instant,
     ) -> Result<(), Status> {
         let (record, body) = self.reads.score(grant.context(), account, deadline).await?;
-        let payments = self.reads.earlier_payments(grant.tenant, &body, deadline).await?;
+        let payments = self.reads.earlier_payments(grant.context(), &body, deadline).await?;
         if payments.total() == 0 {
             return Ok(());
         }

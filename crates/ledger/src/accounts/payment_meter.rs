@@ -7,6 +7,9 @@
 //! From feature level 3 it counts only payments to other owners. An owner's accounts share a slot,
 //! so the meter compares slots instead of looking the owner up. It thus misses one unrelated payee
 //! in 4,096.
+//!
+//! With [`Setting::CreditSafeguards`] the meter is net: each receipt takes one payment back, so money
+//! that goes round in a ring leaves it where it was.
 
 use crate::accounts::account::Account;
 use crate::feature::Feature;
@@ -15,6 +18,10 @@ use crate::ledger::Ledger;
 use crate::model::account_kind::AccountKind;
 use crate::model::id::{AccountId, OrderId};
 use crate::model::posting::JournalKind;
+use crate::protocol::setting::Setting;
+
+/// A smaller amount does not move a net meter, so that raising one's own or lowering another's costs money.
+const NET_AMOUNT_MIN: u64 = 100;
 
 /// A meter's count, which wraps around. It is kept as bytes because an aligned `u16` would add 16 bytes to every account.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -60,7 +67,32 @@ fn is_with_others(account: AccountId, counter: AccountId) -> bool {
         )
 }
 
+/// Top-ups and draws take nothing back, because they fund real payments.
+fn net_change(
+    kind: JournalKind,
+    is_credit: bool,
+    account: AccountId,
+    counter: AccountId,
+    minor: u64,
+) -> i16 {
+    let is_funding = AccountKind::reserves(counter)
+        || OrderId::of_payee(counter)
+            .is_some_and(|it| it.is_lender() || it.kind() == Some(AccountKind::Repayment));
+    match is_credit {
+        _ if minor < NET_AMOUNT_MIN => 0,
+        true if !is_funding => -1,
+        false if is_with_others(account, counter) => meter_change(kind, false, counter),
+        true | false => 0,
+    }
+}
+
 impl Posting {
+    /// What this posting adds to a net meter.
+    #[must_use]
+    pub fn net_meter_change(&self) -> i16 {
+        net_change(self.kind, self.key.is_credit(), self.key.account, self.counter, self.amount)
+    }
+
     /// What this posting adds to its account's payment meter below feature level 3, or would add if there were one.
     #[must_use]
     pub fn meter_change(&self) -> i16 {
@@ -86,12 +118,26 @@ impl Ledger {
     pub(crate) fn meter_journal(&mut self, journal: &Journal<'_>) {
         for leg in journal.legs {
             let payee = leg.remote.map_or(leg.credit.id, |remote| remote.account);
-            for (account, is_credit) in [(&leg.debit, false), (&leg.credit, true)] {
-                let change = meter_change(journal.kind, is_credit, payee);
-                let counts = !self.has(Feature::PaymentsToOthers)
+            let payer = leg.remote.map_or(leg.debit.id, |remote| remote.account);
+            for (account, is_credit, counter) in
+                [(&leg.debit, false, payee), (&leg.credit, true, payer)]
+            {
+                if account.payments.is_none() {
+                    continue;
+                }
+                let is_net = self.has(Feature::CreditSafeguards)
+                    && self.directory.is_on(Setting::CreditSafeguards, account.tenant);
+                let change = if is_net {
+                    net_change(journal.kind, is_credit, account.id, counter, leg.amount.minor())
+                } else if !self.has(Feature::PaymentsToOthers)
                     || is_credit
-                    || is_with_others(account.id, payee);
-                if account.payments.is_some() && change != 0 && counts {
+                    || is_with_others(account.id, payee)
+                {
+                    meter_change(journal.kind, is_credit, payee)
+                } else {
+                    0
+                };
+                if change != 0 {
                     self.set_meter(account.id, |reading| {
                         Some(reading?.wrapping_add_signed(change))
                     });

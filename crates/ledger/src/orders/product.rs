@@ -368,7 +368,7 @@ pub struct Present<'a> {
     pub directory: &'a Directory,
     /// Whether the operator sends the action for the order's tenant. Never below feature level 3.
     pub is_operator: bool,
-    /// The restricted credential that sends the action. Never below feature level 4.
+    /// The restricted credential that sends the action, or the terms of a score or an application. Never below feature level 4.
     pub credential: Option<CredentialKind>,
     pub(crate) ledger: &'a Ledger,
     pub(crate) transfer: TransferId,

@@ -940,6 +940,14 @@ generate::rejections! {
         #[error("8,192 requests on this shard are waiting for a part of a lending cap")]
         #[action("Wait a moment, then use a new idempotency key. If it lasts, the meta group or a shard is down.")]
         LendingCapBusy,
+        #[code("BIRTH_DATE_NEEDED", 605, PRECONDITION)]
+        #[error("the customer's date of birth has not been verified")]
+        #[action("Record birth_date in the customer's identity with an API key, then use a new idempotency key.")]
+        BirthDateNeeded,
+        #[code("BORROWER_UNDER_AGE", 606, PRECONDITION)]
+        #[error("the customer's verified age is under 18")]
+        #[action("If the date of birth is wrong, correct birth_date in the customer's identity.")]
+        BorrowerUnderAge,
     }
 }
 

@@ -10,10 +10,14 @@ use client::{
     NewPayment, NewRepayment, Request, ServiceId, ServiceOrderId, Split,
 };
 
-use super::services::{identify, key, offer_tea_sets, open_score_at};
+use super::services::{identify, key, offer_tea_sets, open_score_at, open_unnamed};
 
 /// The number of the shop's service order that no customer has confirmed.
 pub(super) const WAITING_ORDER: &str = "TEA-SET";
+
+/// Each customer's wage and attested savings, in fen. Together they support a first credit limit.
+const WAGE: u64 = 900_000;
+const MONEY_FUND: i64 = 1_000_000;
 
 /// A wallet that is not protected yet.
 #[derive(Clone, Copy)]
@@ -28,8 +32,10 @@ pub(super) async fn write(
     shop: AccountId,
     [a, b, c]: [Customer; 3],
 ) -> Result<(), Error> {
-    let (service, ..) = tokio::try_join!(
+    let (service, employer, landlord, ..) = tokio::try_join!(
         offer_tea_sets(client, shop),
+        open_unnamed(client, "employer", 3 * WAGE),
+        open_unnamed(client, "landlord", 0),
         identify(client, a.id),
         identify(client, b.id),
         identify(client, c.id),
@@ -38,6 +44,7 @@ pub(super) async fn write(
         Box::pin(async move {
             let story = Story { client, shop, me };
             tokio::try_join!(
+                Box::pin(story.wage_and_rent(employer, landlord)),
                 Box::pin(story.payments(friend)),
                 Box::pin(story.envelope([friend, other])),
                 Box::pin(story.credit_card()),
@@ -57,6 +64,14 @@ struct Story<'a> {
 }
 
 impl Story<'_> {
+    async fn wage_and_rent(&self, employer: AccountId, landlord: AccountId) -> Result<(), Error> {
+        let wage = Money::minor(WAGE, Currency::CNY).expect("a valid amount");
+        for (step, from, to) in [("wage", employer, self.me.id), ("rent", self.me.id, landlord)] {
+            self.client.send(&Request::transfer(from, to, wage).with_key(self.key(step))).await?;
+        }
+        Ok(())
+    }
+
     async fn payments(&self, friend: Customer) -> Result<(), Error> {
         let dinner = NewPayment::new(self.me.id, friend.id.to_string(), yuan("86.50"));
         self.client.pay(&dinner.with_key(self.key("pay a friend"))).await?;
@@ -111,7 +126,7 @@ impl Story<'_> {
         let bound = self.client.bind_card(&self.card("工资卡 Salary", 1188)).await?;
         let number = self.me.alias.replace("acc_", "TEA-SET-").to_uppercase();
         let ((), order) = tokio::try_join!(
-            open_score_at(self.client, self.me.id, bound.at),
+            open_score_at(self.client, self.me.id, bound.at, Some(MONEY_FUND)),
             create_order(self.client, service, &number),
         )?;
         let confirm = ConfirmServiceOrderRequest {

@@ -148,7 +148,7 @@ pub(super) async fn open_score(client: &Client, customer: AccountId) -> Result<(
     let bound = client
         .bind_card(&NewCard::new(customer, "sim", "6200000000000005").with_key(key("bind")))
         .await?;
-    open_score_at(client, customer, bound.at).await
+    open_score_at(client, customer, bound.at, None).await
 }
 
 pub(super) async fn identify(client: &Client, customer: AccountId) -> Result<(), client::Error> {
@@ -162,8 +162,14 @@ pub(super) async fn open_score_at(
     client: &Client,
     customer: AccountId,
     now: Time,
+    money_fund_minor: Option<i64>,
 ) -> Result<(), client::Error> {
-    let inputs = ScoreInputs { social: Some(INPUT), assets: Some(INPUT), ..ScoreInputs::default() };
+    let inputs = ScoreInputs {
+        social: Some(INPUT),
+        assets: Some(INPUT),
+        money_fund_minor,
+        ..ScoreInputs::default()
+    };
     // The customer is about 30, whatever year a test clock shows.
     let born = format!("{}-01-01", (now.0 / YEAR_MS).saturating_add(1970 - 30));
     let score = NewScore::new(customer, &born).with_inputs(inputs);

@@ -36,6 +36,8 @@ fn wallet(cluster: &Cluster) -> AccountId {
 #[test]
 fn an_opening_counts_the_last_six_months_once() {
     let cluster = cluster();
+    // Safeguards would count none of these small payments.
+    cluster.json("tenants set 0 credit-safeguards off");
     let (sdk, http) = (Bank::open(&cluster.endpoint), &cluster.http);
     let [single, batched, idle, shop] = [(); 4].map(|()| wallet(&cluster));
     let pay = |from, to, times| {

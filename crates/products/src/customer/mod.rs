@@ -10,6 +10,7 @@ mod cards;
 mod counters;
 pub(crate) mod credit;
 mod cycle;
+mod findings;
 mod identity;
 mod money;
 mod order;
@@ -35,6 +36,7 @@ pub use cards::{
 };
 pub use counters::{Count, Counters};
 pub use cycle::DECLINES_MAX;
+pub(crate) use findings::Findings;
 pub use identity::{CLASS_MAX, Identity};
 pub use money::FeeQuote;
 pub(crate) use order::Customers;
@@ -139,6 +141,7 @@ pub struct Body {
     access: access::Access,
     /// The unbound cards that were marked as another person's, oldest first.
     unbound_marks: Vec<cards::Mark>,
+    findings: Findings,
 }
 
 impl Body {
@@ -163,6 +166,7 @@ impl Body {
             consents: Vec::new(),
             access: access::Access::default(),
             unbound_marks: Vec::new(),
+            findings: Findings::default(),
         }
     }
 

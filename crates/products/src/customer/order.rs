@@ -20,6 +20,7 @@ use super::{Body, CARDS_MAX, Card, CardId, DAY_MAX, LABEL_BYTES_MAX, Owner, mone
 use crate::event::EventKind;
 use crate::feature;
 use crate::repayment::{self, CARD_BYTES_MAX, Ended, Kind, WINDOW_MS_MAX};
+use crate::score::BirthDate;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Terms {
@@ -74,6 +75,8 @@ pub enum Action {
     Own(Owner),
     /// Changes the account's restricted credentials, or what payers see of it.
     Access(AccessAction),
+    /// As [`Self::Identify`] or [`Self::IdentifyAs`], and sets the person's date of birth.
+    Attest(Identity, Option<Owner>, BirthDate),
 }
 
 /// How a customer chose the amount of a repayment 全额或部分还款. It is not checked, because the bill may
@@ -185,6 +188,7 @@ fn payee(action: &[u8]) -> Option<AccountId> {
         | Action::Prove(_)
         | Action::Identify(_)
         | Action::IdentifyAs(..)
+        | Action::Attest(..)
         | Action::Wallet(_)
         | Action::Service(_)
         | Action::Own(_)
@@ -324,6 +328,13 @@ fn ask(
             body.own(owner, order, present)?;
             return ask(body, Action::Identify(identity), order, present);
         }
+        Action::Attest(identity, owner, born) => {
+            owner.map_or(Ok(()), |owner| body.own(owner, order, present))?;
+            let rewrites = body.attest(born, order, present);
+            let mut step = ask(body, Action::Identify(identity), order, present)?;
+            step.effects.extend(rewrites);
+            return Ok(step);
+        }
         Action::Own(owner) => body.own(owner, order, present)?,
         Action::Access(action) => return action.run(body, present),
         Action::Card(action) => return cards::ask(body, action, order, present),
@@ -374,9 +385,11 @@ const fn changed(action: &Action) -> Option<EventKind> {
         Action::Label { card, .. } | Action::Autopay(card, _) | Action::Remind(card, _) => {
             Some(EventKind::CardChanged { card })
         }
-        Action::Trust(_) | Action::Limit(_) | Action::Identify(_) | Action::IdentifyAs(..) => {
-            Some(EventKind::CustomerChanged)
-        }
+        Action::Trust(_)
+        | Action::Limit(_)
+        | Action::Identify(_)
+        | Action::IdentifyAs(..)
+        | Action::Attest(..) => Some(EventKind::CustomerChanged),
         Action::Move(_)
         | Action::Repay(..)
         | Action::Owes(..)

@@ -32,7 +32,7 @@ pub(super) fn owner_of(order: &Order) -> Option<Owner> {
 
 /// An owner's customer records. Other kinds of order are skipped, because their groups come from
 /// ids that callers choose.
-fn records(
+pub(super) fn records(
     owner: Option<Owner>,
     tenant: TenantId,
     present: Present<'_>,

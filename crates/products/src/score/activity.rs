@@ -14,6 +14,10 @@ const WINDOW_MONTHS: i32 = 6;
 /// The longest six-month span, plus the current day.
 const DAYS_MAX: usize = 185;
 
+/// With safeguards, a day counts at most this many payments, and as many orders and bills paid on
+/// time. Daily shopping still earns all points, but only over months.
+const DAY_COUNT_MAX: u8 = 3;
+
 /// The day of a time, where a day runs from one update to the next.
 #[must_use]
 pub fn score_day(time: Time) -> BusinessDate {
@@ -56,6 +60,22 @@ impl DailyCounts {
         self.first = self.first.min(day);
         if let Some(sum) = self.counts.get_mut(place) {
             *sum = sum.saturating_add(count);
+        }
+    }
+
+    /// Adds to a day up to its maximum. A negative change takes the newest counts back.
+    pub fn add_net(&mut self, day: BusinessDate, change: i16) {
+        let mut left = change.unsigned_abs();
+        let at_most = |wanted: u16, max: u8| u8::try_from(wanted).map_or(max, |it| it.min(max));
+        if change > 0 {
+            let counted = self.days().find(|(it, _)| *it == day).map_or(0, |(_, count)| count);
+            self.add(day, at_most(left, DAY_COUNT_MAX.saturating_sub(counted)));
+        } else if change < 0 {
+            for count in self.counts.iter_mut().rev() {
+                let taken = at_most(left, *count);
+                *count = count.saturating_sub(taken);
+                left = left.saturating_sub(taken.into());
+            }
         }
     }
 

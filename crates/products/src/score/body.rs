@@ -107,12 +107,18 @@ impl Body {
     }
 
     /// Why a benefit is refused, if it is.
-    pub(super) fn refusal(&self, gate: Gate, table: &ScoreTable, now: Time) -> Option<ReasonClass> {
+    pub(super) fn refusal(
+        &self,
+        gate: Gate,
+        elsewhere: Evidence,
+        table: &ScoreTable,
+        now: Time,
+    ) -> Option<ReasonClass> {
         let is_paused = self.is_under_appeal();
         let is_red = self.zone == Zone::Red && gate.benefit == Benefit::PayLater;
         let is_restricted = self.sanctions.at(now).restricted_until.is_some()
             && gate.amount > table.restricted_order_max_minor;
-        let score = if is_paused { self.uncontested_score(table) } else { self.score };
+        let score = if is_paused { self.uncontested_score(elsewhere, table) } else { self.score };
         if self.is_suspended(now) || (is_red && !is_paused) {
             Some(ReasonClass::Suspended)
         } else if is_restricted && !is_paused {
@@ -123,12 +129,13 @@ impl Body {
     }
 
     /// The score if every open appeal were upheld.
-    fn uncontested_score(&self, table: &ScoreTable) -> u16 {
-        let evidence = self.with_incidents(self.evidence, |incident| !incident.is_contested());
+    fn uncontested_score(&self, elsewhere: Evidence, table: &ScoreTable) -> u16 {
+        let activity = Evidence { on_time: self.evidence.on_time, ..elsewhere };
+        let evidence = self.with_incidents(activity, |incident| !incident.is_contested());
         SubScores { compliance: evidence.compliance(table), ..self.sub_scores }.score(table)
     }
 
-    pub(super) fn gather_evidence(&self, table: &ScoreTable) -> Evidence {
+    pub(super) fn gather_evidence(&self, elsewhere: Evidence, table: &ScoreTable) -> Evidence {
         let months = self.payments.months();
         let months_with = |least: u16| count(months.iter().filter(|sum| **sum >= least.into()));
         let activity = Evidence {
@@ -136,19 +143,25 @@ impl Body {
             active_months: months_with(table.active_month_payments),
             busy_months: months_with(table.busy_month_payments),
             on_time: self.on_time.total(),
-            ..Evidence::default()
+            ..elsewhere
         };
         self.with_incidents(activity, |_| true)
     }
 
-    fn with_incidents(&self, activity: Evidence, counts: fn(&Incident) -> bool) -> Evidence {
+    pub(super) fn with_incidents(
+        &self,
+        activity: Evidence,
+        counts: fn(&Incident) -> bool,
+    ) -> Evidence {
         let counted = || {
             let standing = self.incidents.iter().filter(|it| it.stands() && counts(it));
             standing.filter(|it| it.at >= window_start(self.updated_at) || self.is_unpaid(it))
         };
         Evidence {
-            defaults: count(counted().filter_map(Incident::defaulted)),
-            complaints: count(counted().filter(|it| matches!(it.cause, Cause::Complaint(_)))),
+            defaults: count(counted().filter_map(Incident::defaulted))
+                .saturating_add(activity.defaults),
+            complaints: count(counted().filter(|it| matches!(it.cause, Cause::Complaint(_))))
+                .saturating_add(activity.complaints),
             ..activity
         }
     }

@@ -28,6 +28,8 @@ pub enum Message {
     },
     /// The sender's defaults from `from` up to and including `until` no longer stand.
     Withdrawn { from: Time, until: Time },
+    /// A credit purchase was refunded, so it is no payment. Sent only with safeguards.
+    Refunded,
 }
 
 /// A request for a benefit.

@@ -2,20 +2,22 @@
 
 use bincode::{Decode, Encode};
 use jiff::civil::Date;
-use ledger::{AccountId, Order, Present, Rejection};
+use ledger::{AccountId, Effect, Order, OrderId, Present, Rejection, TenantId};
 
 use super::action::{ID_BYTES_MAX, Inputs};
+use super::body::Body;
 use super::message::record_id;
 use super::stored::encoded;
 use crate::calendar::BusinessDate;
-use crate::customer::{self, wallet};
+use crate::customer::{self, Findings, wallet, wallets_of_owner};
+use crate::feature::has_safeguards;
 use crate::tables::ScoreTable;
 
 /// An earlier year of birth is assumed to be a typo.
 const BIRTH_YEAR_MIN: i16 = 1900;
 
 /// A date of birth. Unlike a business date, it can be before 1970.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 pub struct BirthDate {
     year: i16,
     month: i8,
@@ -53,7 +55,31 @@ pub struct Terms {
 encoded!(Terms);
 
 impl Terms {
-    pub(super) fn check(&self, order: &Order, present: Present<'_>) -> Result<(), Rejection> {
+    /// The scores of the owner's other wallets, whose inputs a new one takes over.
+    pub(super) fn other_scores(&self, tenant: TenantId, present: Present<'_>) -> Vec<OrderId> {
+        if !has_safeguards(tenant, present) {
+            return Vec::new();
+        }
+        let wallets = wallets_of_owner(tenant, self.account, present).into_iter();
+        wallets.filter(|it| *it != self.account).map(|it| record_id(tenant, it)).collect()
+    }
+
+    /// A new wallet does not replace the tenant's low inputs with the table's base.
+    pub(super) fn inherit_inputs(&mut self, tenant: TenantId, present: Present<'_>) {
+        let others = self.other_scores(tenant, present).into_iter();
+        let others: Vec<_> =
+            others.filter_map(|id| Body::read(&present.open_order(id)?.body)).collect();
+        let Inputs { social, assets, .. } = &mut self.inputs;
+        *social = social.or_else(|| others.iter().filter_map(|it| it.inputs.social).min());
+        *assets = assets.or_else(|| others.iter().filter_map(|it| it.inputs.assets).min());
+    }
+
+    /// The effects keep a date of birth that the request attests.
+    pub(super) fn check(
+        &self,
+        order: &Order,
+        present: Present<'_>,
+    ) -> Result<Vec<Effect>, Rejection> {
         let is_valid = order.id == record_id(order.tenant, self.account)
             && self.guardian_consent.len() <= ID_BYTES_MAX
             && self.inputs.is_valid();
@@ -67,11 +93,21 @@ impl Terms {
             let record = present.open_order(wallet::record_id(order.tenant, self.account));
             check_verified(&customer::Body::of(record.ok_or(Rejection::ScoreNameNeeded)?))?;
         }
+        let (age, effects) = if has_safeguards(order.tenant, present) {
+            let found =
+                Findings::of(order.tenant, self.account, present).with_stated(self.born, present);
+            (
+                found.age(present).ok_or(Rejection::BirthDateNeeded)?,
+                found.keep(order.tenant, self.account, present),
+            )
+        } else {
+            (age, Vec::new())
+        };
         let is_of_age = (table.age_min.into()..=table.age_max.into()).contains(&age);
         if !is_of_age && self.guardian_consent.is_empty() {
             return Err(Rejection::GuardianConsentNeeded { age });
         }
-        Ok(())
+        Ok(effects)
     }
 }
 

@@ -2,8 +2,8 @@
 
 use ledger::lists::{ListKind, ListState, Listing};
 use ledger::{
-    AuditAction, Currency, Feature, Input, Links, Order, Present, Privileged, Product, Rejection,
-    Step, Trigger,
+    AuditAction, Currency, Feature, Input, Links, Order, OrderId, Present, Privileged, Product,
+    Rejection, Step, TenantId, Trigger,
 };
 
 use super::action::Action;
@@ -34,9 +34,10 @@ impl Product for Scores {
         };
         let update = match trigger {
             Trigger::Made { terms, .. } => {
-                let terms = Terms::read(terms).ok_or(INVALID)?;
-                terms.check(order, present)?;
-                Update::open(order, terms, present)
+                let mut terms = Terms::read(terms).ok_or(INVALID)?;
+                let attested = terms.check(order, present)?;
+                terms.inherit_inputs(order.tenant, present);
+                Update::open(order, terms, attested, present)
             }
             Trigger::Asked(action) => {
                 let mut update = resume()?;
@@ -59,6 +60,11 @@ impl Product for Scores {
 
     fn level(&self, _: Input<'_>) -> u32 {
         Feature::PayScore.level()
+    }
+
+    fn consults(&self, tenant: TenantId, input: Input<'_>, present: Present<'_>) -> Vec<OrderId> {
+        let Input::Terms(terms) = input else { return Vec::new() };
+        Terms::read(terms).map(|it| it.other_scores(tenant, present)).unwrap_or_default()
     }
 
     fn links(&self, order: &Order) -> Links {

@@ -8,13 +8,15 @@ use super::action::Action;
 use super::activity::{DailyCounts, score_day, window_start};
 use super::body::Body;
 use super::event::{Change, Reason, ScoreEvent, history};
-use super::formula::{SubScores, Zone};
+use super::formula::{Evidence, SubScores, Zone};
 use super::incident::{Appeal, Cause, INCIDENTS_MAX, Incident, OPEN_APPEALS_MAX};
 use super::message::{CreditMessage, Decision, Gate, Message, ReasonClass};
 use super::opening::Terms;
 use super::sanctions::Sanctions;
 use crate::credit::order::line_id;
+use crate::customer::Findings;
 use crate::event::EventKind;
+use crate::feature::has_safeguards;
 use crate::person::Standing;
 use crate::tables::{CASH_LOAN, PAY_LATER, ScoreTable};
 
@@ -26,6 +28,7 @@ pub(super) struct Update<'a> {
     body: Body,
     /// The state of the person's other records. Empty below feature level 3.
     standing: Standing,
+    has_safeguards: bool,
     /// The score before this step.
     previous: u16,
     effects: Vec<Effect>,
@@ -37,12 +40,27 @@ impl<'a> Update<'a> {
         let standing =
             present.has(Feature::OnePerson).then(|| Standing::of(order, body.account, present));
         let (standing, previous) = (standing.unwrap_or_default(), body.score);
-        Self { order, present, table, body, standing, previous, effects: Vec::new() }
+        let has_safeguards = has_safeguards(order.tenant, present);
+        Self {
+            order,
+            present,
+            table,
+            body,
+            standing,
+            has_safeguards,
+            previous,
+            effects: Vec::new(),
+        }
     }
 
-    pub(super) fn open(order: &'a Order, terms: Terms, present: Present<'a>) -> Self {
+    pub(super) fn open(
+        order: &'a Order,
+        terms: Terms,
+        effects: Vec<Effect>,
+        present: Present<'a>,
+    ) -> Self {
         let body = Body::new(terms, present.transfer(), present.now);
-        let mut update = Self::new(order, body, present);
+        let mut update = Self { effects, ..Self::new(order, body, present) };
         update.effects.push(Effect::Meter(update.body.account));
         update.report(ScoreEvent::Opened);
         update.rescore(Reason::Opened);
@@ -71,9 +89,12 @@ impl<'a> Update<'a> {
         let body = &mut self.body;
         let reading = self.present.account(body.account).and_then(|account| account.payments);
         let Some(reading) = reading.map(ledger::MeterReading::count) else { return };
-        // A payment that was counted and then returned is offset against the next one.
         let payments = reading.wrapping_sub(body.meter);
-        if payments.wrapping_neg() > u8::MAX.into() {
+        if self.has_safeguards {
+            body.payments.add_net(score_day(body.updated_at), payments.cast_signed());
+            body.meter = reading;
+        } else if payments.wrapping_neg() > u8::MAX.into() {
+            // A meter that a returned payment has set back is not read until the next payment offsets that.
             body.payments.add(score_day(body.updated_at), payments.try_into().unwrap_or(u8::MAX));
             body.meter = reading;
         }
@@ -114,11 +135,15 @@ impl<'a> Update<'a> {
             Message::Gate(gate) => self.answer(from, gate),
             Message::OnTime { at } | Message::Defaulted { at, .. } if at < window_start(now) => {}
             // The sender's shard may be ahead in time.
+            Message::OnTime { at } if self.has_safeguards => {
+                self.body.on_time.add_net(score_day(at.min(now)), 1);
+            }
             Message::OnTime { at } => self.body.on_time.add(score_day(at.min(now)), 1),
             Message::Defaulted { at, amount } => {
                 self.add_incident(Cause::Default { source: from, amount }, at.min(now));
                 self.body.sanctions = self.body.sanctions.longer(self.justified());
             }
+            Message::Refunded => self.body.payments.add_net(score_day(now), -1),
             Message::Withdrawn { from: first, until } => self.withdraw(from, first..=until),
         }
     }
@@ -153,7 +178,8 @@ impl<'a> Update<'a> {
     /// Overdue debt blocks a benefit, unless its default is under appeal. The person's other scores
     /// contribute their sanctions, but not their values.
     fn refusal(&self, gate: Gate) -> Option<ReasonClass> {
-        let of = |body: &Body, gate| body.refusal(gate, &self.table, self.present.now);
+        let elsewhere = self.incidents_elsewhere();
+        let of = |body: &Body, gate| body.refusal(gate, elsewhere, &self.table, self.present.now);
         let mut others = self.standing.scores.iter();
         let has_debt = self.standing.debts().any(|debt| !self.body.contests(debt));
         let own = has_debt.then_some(ReasonClass::Suspended).or_else(|| of(&self.body, gate));
@@ -224,7 +250,11 @@ impl<'a> Update<'a> {
         if self.body.uncounted_before.take().is_some() {
             let days = score_day(window_start(self.present.now))..=score_day(self.body.opened_at);
             for (day, count) in payments.days().filter(|(day, _)| days.contains(day)) {
-                self.body.payments.add(day, count);
+                if self.has_safeguards {
+                    self.body.payments.add_net(day, count.into());
+                } else {
+                    self.body.payments.add(day, count);
+                }
             }
             self.rescore(Reason::EarlierPayments);
         }
@@ -269,11 +299,18 @@ impl<'a> Update<'a> {
         Ok(())
     }
 
+    /// The defaults and complaints of the person's other scores, unless they are under appeal.
+    fn incidents_elsewhere(&self) -> Evidence {
+        let others = self.standing.scores.iter().filter(|_| self.has_safeguards);
+        others.fold(Evidence::default(), |sum, it| it.with_incidents(sum, |it| !it.is_contested()))
+    }
+
     fn rescore(&mut self, reason: Reason) {
+        let elsewhere = self.incidents_elsewhere();
         let Self { body, table, .. } = self;
         let before @ (previous, old_zone, _) = (body.score, body.zone, body.sub_scores);
         body.updated_at = self.present.now;
-        body.evidence = body.gather_evidence(table);
+        body.evidence = body.gather_evidence(elsewhere, table);
         body.sub_scores = SubScores::of(body.evidence, &body.inputs, table);
         body.score = body.sub_scores.score(table);
         // Hysteresis must not keep a customer in a zone that a mistake led to.
@@ -302,7 +339,8 @@ impl<'a> Update<'a> {
         if self.present.has(Feature::OnePerson) {
             let body = &mut self.body;
             let is_sanctioned = body.sanctions != Sanctions::default() || body.is_blacklisted();
-            body.is_watched = is_sanctioned || body.zone == Zone::Red;
+            let has_incidents = self.has_safeguards && body.incidents.iter().any(Incident::stands);
+            body.is_watched = is_sanctioned || has_incidents || body.zone == Zone::Red;
             body.is_listed |= body.incidents.iter().any(Incident::is_contested);
         }
         // A closed wallet's sanctions and zone must still expire, because they follow the person.
@@ -343,6 +381,8 @@ impl<'a> Update<'a> {
             && zone == Zone::Green
             && is_clean
             && let Some(ppm) = reached.map(|uplift| uplift.ppm).max()
+            && !(self.has_safeguards
+                && Findings::of(self.order.tenant, self.body.account, self.present).is_held_back)
         {
             self.tell_credit(PAY_LATER, CreditMessage::Uplift { ppm });
         }

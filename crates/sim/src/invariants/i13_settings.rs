@@ -100,9 +100,11 @@ fn of_customer(action: Action) -> Option<EventKind> {
         Action::Label { card, .. } | Action::Autopay(card, _) | Action::Remind(card, _) => {
             Some(EventKind::CardChanged { card })
         }
-        Action::Trust(_) | Action::Limit(_) | Action::Identify(_) | Action::IdentifyAs(..) => {
-            Some(EventKind::CustomerChanged)
-        }
+        Action::Trust(_)
+        | Action::Limit(_)
+        | Action::Identify(_)
+        | Action::IdentifyAs(..)
+        | Action::Attest(..) => Some(EventKind::CustomerChanged),
         Action::Card(products::customer::CardAction::SetPlan(plan)) => {
             Some(EventKind::CardChanged { card: plan.card })
         }

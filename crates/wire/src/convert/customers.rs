@@ -9,6 +9,7 @@ use products::customer::{
     Action, Autopay, Bill, Body, Card, CardId, Count, DAY_MAX, End, Identity, LABEL_BYTES_MAX,
     Part, REMIND_DAYS_MAX, Schedule, Terms,
 };
+use products::score::BirthDate;
 use products::tables::{BankDays, Cards, Payments};
 use sha2::{Digest, Sha256};
 
@@ -356,8 +357,17 @@ impl ToIntent for v1::SetCustomerIdentityRequest {
                 };
                 fields.wrong("class", why);
             }
+            let born = BirthDate::parse(&self.birth_date);
+            if born.is_none() && !self.birth_date.is_empty() {
+                let expected = "YYYY-MM-DD, from 1900-01-01";
+                fields.wrong(
+                    "birth_date",
+                    invalid::text(&self.birth_date, "is not a date of birth", expected),
+                );
+            }
+            let attest = |owner| born.map(|born| Action::Attest(identity, owner, born));
             if self.owner.is_empty() {
-                return Some(Action::Identify(identity));
+                return attest(None).or(Some(Action::Identify(identity)));
             }
             // Accounts can share limits only if they are in the same slot.
             let account = named_account("account", &self.account, context).ok()?;
@@ -367,7 +377,8 @@ impl ToIntent for v1::SetCustomerIdentityRequest {
                     "does not match; use the owner that the account was opened with",
                 );
             }
-            Some(Action::IdentifyAs(identity, derived_owner(context.tenant, &self.owner)))
+            let owner = derived_owner(context.tenant, &self.owner);
+            attest(Some(owner)).or(Some(Action::IdentifyAs(identity, owner)))
         })
     }
 }

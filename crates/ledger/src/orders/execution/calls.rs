@@ -6,7 +6,7 @@ use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
 use crate::model::account_kind::AccountKind;
 use crate::model::amount::Currency;
-use crate::model::id::{OrderId, TenantId};
+use crate::model::id::OrderId;
 use crate::orders::order::Order;
 use crate::orders::product::{Input, Present, Products, Trigger};
 use crate::orders::step::{Effect, Step};
@@ -88,7 +88,7 @@ impl Ledger {
     pub(crate) fn make_order(
         &mut self,
         position: u16,
-        tenant: TenantId,
+        &Request { tenant, ref command, .. }: &Request,
         NewOrder { id, currency, terms, seed }: NewOrder<'_>,
         fetched: &Fetched,
     ) -> Result<Option<Dispatch>, Rejection> {
@@ -98,7 +98,9 @@ impl Ledger {
         }
         assets::check_order(id, currency)?;
         let children = &self.read_children(id, Input::Terms(terms), fetched);
-        let present = Present { children, ..self.present_in(self.transfer_at(position)) };
+        let credential = self.credential_of(command);
+        let present =
+            Present { children, credential, ..self.present_in(self.transfer_at(position)) };
         let terms = self.terms_in_force(id, terms);
         if let Some(order) = self.any_order(&id, fetched) {
             if order.tenant != tenant {

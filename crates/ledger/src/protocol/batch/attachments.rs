@@ -41,7 +41,7 @@ pub struct Attachments {
     pub value_date: Option<ValueDate>,
     /// The hash of a new account's owner, from feature level 3 on. The account's id already depends on the owner.
     pub owner: Option<u128>,
-    /// The restricted credential that sent a freeze or an action, from feature level 4 on.
+    /// The restricted credential that sent a freeze, an action or a date of birth, from feature level 4 on.
     pub credential: Option<CredentialKind>,
     /// The envelope to create before the command pays it, from feature level 4 on.
     pub creation: Option<Box<Creation>>,

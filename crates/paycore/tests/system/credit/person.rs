@@ -26,12 +26,15 @@ fn an_owners_wallets_share_their_cap_their_arrears_and_one_history() {
         "ORDER_NOT_PAYABLE",
     );
 
-    scene.json("credit pay first shop 6000");
-    scene.json("transfer shop first 6000 --currency CNY");
+    scene.json("account open --currency CNY --opening 6000 --alias employer");
+    scene.json("transfer employer first 6000 --currency CNY");
+    // The wage takes one of the two payments back from the score.
+    scene.json("credit pay first shop 2000");
+    scene.json("credit pay first shop 4000");
     scene.json("transfer first second 5000 --currency CNY");
     scene.json("customer identity first --class 3 --name-checked --face-checked");
     scene.with_input("6200000000000005", "card bind first sim --label salary");
-    scene.json("score open first --born 1990-05-17 --social 700 --assets 700");
+    scene.json("score open first --born 1990-05-17 --social 700 --assets 700 --money-fund 10000");
     assert_eq!(scene.json("score show first")["evidence"]["payments"], 1);
     let apply = "credit apply first --product cash-loan --born 1990-05-17 --idempotency-key apply";
     let answer = scene.json(apply);

@@ -1,12 +1,10 @@
 //! The terms, actions and stored state of a credit application.
 
 use bincode::{Decode, Encode};
-use ledger::{
-    AccountId, AccountKind, Amount, JournalKind, Key, Order, OrderId, Posting, SubKind, TenantId,
-    Time, codec,
-};
+use ledger::{AccountId, Amount, Key, Order, OrderId, SubKind, TenantId, Time, codec};
 use sha2::{Digest, Sha256};
 
+use super::{History, Turnover};
 use crate::score::BirthDate;
 
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -19,15 +17,6 @@ pub struct Terms {
     pub born: BirthDate,
     /// The highest limit that the applicant wants.
     pub wanted: Option<Amount>,
-}
-
-/// A wallet's payments to others and income from them over six months, in minor units.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub struct Turnover {
-    /// Includes credit purchases.
-    pub payments: u64,
-    /// Income, excluding top-ups, borrowed money and refunds.
-    pub income: u64,
 }
 
 /// A request to an application. Each one names the wallet, because the wallet's lines are fetched
@@ -44,6 +33,8 @@ pub enum Action {
         /// The id of the decision: 1 to 64 letters, digits and `_-.`.
         decision: String,
     },
+    /// As [`Self::Assess`], for a tenant with safeguards.
+    AssessHistory { account: AccountId, history: History },
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
@@ -60,7 +51,7 @@ pub enum State {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Reason {
-    /// Refused: the name or the face is not checked.
+    /// Refused: the name, the face or the date of birth is not checked.
     IdentityNotVerified,
     /// Refused: the applicant is too young.
     UnderAge,
@@ -86,7 +77,7 @@ pub enum Reason {
     ShortHistory,
     /// Referred: the limit is above what is granted automatically.
     LargeLimit,
-    /// Referred: the lender has frozen, cut, restructured or written off one of the person's lines.
+    /// Referred: a grant would bypass a lender's decision about the person, or a default that no score has.
     EarlierDecision,
     /// The limit follows from the score's band and the history.
     ScoreAndHistory,
@@ -162,7 +153,9 @@ impl Action {
     }
 
     pub(super) const fn account(&self) -> AccountId {
-        let (Self::Assess { account, .. } | Self::Decide { account, .. }) = self;
+        let (Self::Assess { account, .. }
+        | Self::Decide { account, .. }
+        | Self::AssessHistory { account, .. }) = self;
         *account
     }
 }
@@ -172,29 +165,5 @@ impl Body {
     #[must_use]
     pub fn read(order: &Order) -> Option<Self> {
         is_application(order.id).then(|| codec::get_cold(&order.body).ok())?
-    }
-}
-
-impl Turnover {
-    /// Sums a wallet's postings. Money that was returned to its sender counts on neither side.
-    pub fn of<'a>(postings: impl IntoIterator<Item = &'a Posting>) -> Self {
-        let [mut paid, mut repaid, mut earned, mut returned] = [0_u64; 4];
-        for posting in postings.into_iter().filter(|it| it.is_with_others()) {
-            let is_undone = matches!(
-                posting.kind,
-                JournalKind::Return | JournalKind::Reversal | JournalKind::Refund
-            );
-            let is_opening =
-                posting.kind == JournalKind::Opening || AccountKind::reserves(posting.counter);
-            let sum = match (posting.key.is_credit(), is_undone) {
-                _ if is_opening => continue,
-                (false, false) => &mut paid,
-                (true, true) => &mut repaid,
-                (true, false) => &mut earned,
-                (false, true) => &mut returned,
-            };
-            *sum = sum.saturating_add(posting.amount);
-        }
-        Self { payments: paid.saturating_sub(repaid), income: earned.saturating_sub(returned) }
     }
 }

@@ -8,13 +8,18 @@ use ledger::{
 };
 
 use super::body::encode;
-use super::{Action, Body, Reason, State, Terms, Turnover};
+use super::{Action, Body, History, Reason, State, Terms, Turnover};
 use crate::credit::order::{self as line, CreditEvent, line_id, lines_of_person};
+use crate::customer::Findings;
+use crate::feature::has_safeguards;
 use crate::tables::CreditProduct;
 use crate::{BusinessDate, EventKind, person, score};
 
 /// The list of applications, by wallet.
 pub const APPLICATIONS: ListKind = ListKind(115);
+
+/// How the decision id of a limit begins if the policy granted it.
+pub(crate) const POLICY_DECISION: &str = "app_";
 
 /// An application's state in [`APPLICATIONS`].
 #[must_use]
@@ -48,29 +53,41 @@ impl Product for Applications {
         if action.account() != body.account {
             return Err(Rejection::OrderNotFound);
         }
+        let mut effects = Vec::new();
         match (action, body.state) {
             (Action::Assess { turnover, .. }, State::Assessing) => {
-                body.turnover = turnover;
-                body.assess(order, present);
+                body.assess(History { turnover, ..History::default() }, order, present);
+            }
+            (Action::AssessHistory { history, .. }, State::Assessing) => {
+                body.assess(history, order, present);
             }
             (Action::Decide { limit, decision, .. }, State::Referred) => {
                 if limit.is_some_and(|(_, currency)| currency != order.currency) {
                     return Err(Rejection::CurrencyMismatch);
                 }
                 body.decision = Some(decision).filter(|it| is_name(it)).ok_or(INVALID)?;
+                let proposed = body.limit;
                 body.limit = limit.map_or(0, |(limit, _)| limit.minor());
+                if present.has(Feature::CreditSafeguards) {
+                    let mut found = Findings::of(order.tenant, body.account, present);
+                    found.is_held_back = !(1..=body.limit).contains(&proposed);
+                    effects = found.keep(order.tenant, body.account, present);
+                }
                 body.state = if limit.is_some() { State::Granted } else { State::Refused };
                 body.reasons.push(Reason::LenderDecided);
             }
-            (Action::Assess { .. } | Action::Decide { .. }, _) => {
+            (Action::Assess { .. } | Action::AssessHistory { .. } | Action::Decide { .. }, _) => {
                 return Err(Rejection::ApplicationNotReferred);
             }
         }
-        Ok(answer(order, &body))
+        Ok(effects.into_iter().fold(answer(order, &body), Step::with))
     }
 
-    fn level(&self, _: Input<'_>) -> u32 {
-        Feature::CreditApplications.level()
+    fn level(&self, input: Input<'_>) -> u32 {
+        match action(input) {
+            Some(Action::AssessHistory { .. }) => Feature::CreditSafeguards.level(),
+            _ => Feature::CreditApplications.level(),
+        }
     }
 
     fn consults(&self, tenant: TenantId, input: Input<'_>, present: Present<'_>) -> Vec<OrderId> {
@@ -144,7 +161,12 @@ fn make(order: &Order, terms: Terms, present: Present<'_>) -> Result<Step, Rejec
         answer_by: None,
         decision: String::new(),
     };
-    Ok(Step::new(encode(&body), None).with(Effect::RequireOwner(account)))
+    let mut step = Step::new(encode(&body), None).with(Effect::RequireOwner(account));
+    if has_safeguards(order.tenant, present) {
+        let found = Findings::of(order.tenant, account, present).with_stated(born, present);
+        step.effects.extend(found.keep(order.tenant, account, present));
+    }
+    Ok(step)
 }
 
 /// Reports the new state, and opens the line if the application was granted.
@@ -160,7 +182,8 @@ fn answer(order: &Order, body: &Body) -> Step {
         State::Refused => step.end(),
         State::Granted => {
             let decision = Some(body.decision.clone()).filter(|it| !it.is_empty());
-            let decision = decision.unwrap_or_else(|| format!("app_{:032x}", order.id.to_u128()));
+            let decision =
+                decision.unwrap_or_else(|| format!("{POLICY_DECISION}{:032x}", order.id.to_u128()));
             let terms =
                 line::Terms { account, product: body.product.clone(), bill_day, decision, limit };
             let step = step.with(body.decision.is_empty().then(|| audit_grant(&terms)));

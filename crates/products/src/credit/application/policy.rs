@@ -11,6 +11,13 @@ use crate::score::SCORE_MAX;
 /// monthly mean.
 const TURNOVER_MONTHS: u64 = 12;
 
+/// A wage that is spent evenly leaves half of itself in the wallet on average. So a month's turnover
+/// counts up to twice the applicant's own money.
+const TURNS_A_MONTH: u64 = 2;
+
+/// No product lends to a younger person.
+pub(crate) const AGE_MIN: u64 = 18;
+
 /// How a product answers applications.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
@@ -64,6 +71,17 @@ impl Default for Policy {
 }
 
 impl Policy {
+    /// The limit that an applicant's own money supports at most.
+    pub(super) fn limit_backed_by(&self, score: u16, own: u64) -> Option<u64> {
+        let income = own.saturating_mul(TURNS_A_MONTH * TURNOVER_MONTHS);
+        self.limit(score, Turnover { payments: 0, income })
+    }
+
+    /// The highest limit of a young history, which is that of the lowest band.
+    pub(super) fn young_limit_max(&self) -> u64 {
+        self.bands.iter().min_by_key(|it| it.score).map_or(0, |it| it.limit_max_minor)
+    }
+
     /// The limit that a score and a history support. `None` if the score is below every band.
     pub(super) fn limit(&self, score: u16, Turnover { payments, income }: Turnover) -> Option<u64> {
         let band = self.bands.iter().filter(|it| it.score <= score).max_by_key(|it| it.score)?;
@@ -78,7 +96,7 @@ impl Policy {
             let why = || format!("application.{key}: {value} is out of range; use {min} to {max}");
             (min..=max).contains(&value).then_some(()).ok_or_else(why)
         };
-        within("age_min", self.age_min.into(), 18, 100)?;
+        within("age_min", self.age_min.into(), AGE_MIN, 100)?;
         within("limit_step_minor", self.limit_step_minor, 1, LIMIT_MAX)?;
         within("limit_min_minor", self.limit_min_minor, 1, LIMIT_MAX)?;
         within("answer_hours", self.answer_hours.into(), 1, 30 * 24)?;

@@ -29,6 +29,12 @@ impl Line {
         Ok(next)
     }
 
+    pub(crate) fn keep_higher_rate_of(&mut self, closed: &Self) {
+        if closed.options.interest_ppm() > self.options.interest_ppm() {
+            self.options.daily_interest = closed.options.daily_interest;
+        }
+    }
+
     pub(super) fn note_conversion(&mut self, plan: u32, financed: Financed) {
         if self.has(Feature::CashControls) && !matches!(financed, Financed::New(..)) {
             self.converted.retain(|number| self.plans.contains_key(number));

@@ -257,6 +257,18 @@ impl<'a> Draft<'a> {
         }
     }
 
+    /// A refund to the line passes no wallet, so the payment meter does not see it.
+    pub(super) fn uncount_purchase(&mut self, present: Present<'_>) {
+        let (tenant, account) = (self.order.tenant, self.body.account);
+        let has_score = present.account(account).is_some_and(|it| it.payments.is_some());
+        if has_score && crate::feature::has_safeguards(tenant, present) {
+            self.effects.push(Effect::Send(
+                score::record_id(tenant, account),
+                score::Message::Refunded.encode(),
+            ));
+        }
+    }
+
     pub(super) fn into_step(mut self, present: Present<'_>) -> Result<Step, Rejection> {
         self.tell_score(present);
         self.call_bank(present)?;

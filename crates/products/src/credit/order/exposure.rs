@@ -14,6 +14,7 @@ use super::journal::Route;
 use super::{Body, Terms, line_id, line_ids};
 use crate::credit::line::{Grant, LIMIT_MAX, Line, Operation, Status};
 use crate::customer::credit::wallets_of_person;
+use crate::feature::has_safeguards;
 use crate::tables::{CreditProduct, PAY_LATER};
 use crate::{BusinessDate, Rate};
 
@@ -75,13 +76,15 @@ impl<'a> Draft<'a> {
             Some(_) => return Err(Rejection::OrderExists),
         };
         let mut draft = Self::new(order, Body::new(terms, outcome.line.clone(), now), present);
-        (draft.body.earned, draft.body.counted) =
-            old.map(|old| (old.earned, old.counted)).unwrap_or_default();
+        if let Some(old) = old {
+            draft.succeed(old, present);
+        }
         outcome.line.clone_from(&draft.body.line);
         draft.check_wallet(present)?;
+        draft.check_age(present)?;
         draft.effects.push(Effect::RequireOwner(draft.body.account));
         draft.commit(outcome, Route::Direct);
-        draft.set_ceilings(others);
+        draft.set_ceilings(others, present);
         Ok(draft)
     }
 
@@ -99,11 +102,11 @@ impl<'a> Draft<'a> {
         }
         (self.body.decision, self.body.approved) = (decision, limit);
         self.perform(Operation::SetLimit(grant))?;
-        self.set_ceilings(others);
+        self.set_ceilings(others, present);
         Ok(())
     }
 
-    fn set_ceilings(&mut self, mut others: OtherLines) {
+    fn set_ceilings(&mut self, mut others: OtherLines, present: Present<'_>) {
         let exposure = others.exposure().saturating_add(self.body.line.exposure());
         let can_rise = |body: &Body| body.product == PAY_LATER;
         // A line that was written off at level 2 never takes a step on its own, so it is added to
@@ -114,12 +117,15 @@ impl<'a> Draft<'a> {
                 self.effects.push(Effect::Rewrite(*id, body.stored()));
             }
         }
+        let is_cut = has_safeguards(self.order.tenant, present)
+            && others.bodies().chain([&self.body]).any(|it| it.personal.is_cut);
         others.0.retain(|(_, body)| can_rise(body));
         let sharers = (others.0.len() as u64).saturating_add(can_rise(&self.body).into());
         let ceiling = |body: &Body| {
             let left =
                 body.line.options().exposure_cap.unwrap_or(u64::MAX).saturating_sub(exposure);
-            let share = left.checked_div(sharers).filter(|_| can_rise(body)).unwrap_or(0);
+            let share =
+                left.checked_div(sharers).filter(|_| can_rise(body) && !is_cut).unwrap_or(0);
             body.line.limit().saturating_add(share).min(LIMIT_MAX)
         };
         self.body.ceiling = ceiling(&self.body);

@@ -15,6 +15,7 @@ mod autopay;
 mod body;
 mod bounce;
 mod cap;
+mod decisions;
 mod draft;
 mod earned;
 mod event;

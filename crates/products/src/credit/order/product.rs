@@ -176,6 +176,7 @@ fn receive(
         let amount: Amount = decode(message)?;
         draft.journal.is_refund = draft.journal.drawn() == 0;
         draft.refund(ActivityId::Request(present.transfer()), from.payee(), amount.minor());
+        draft.uncount_purchase(present);
     } else if from.product() == Some(SubKind::Score.into()) {
         match CreditMessage::read(message).ok_or(Rejection::InvalidCommand)? {
             CreditMessage::Opened { since } => {

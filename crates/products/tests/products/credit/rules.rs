@@ -24,6 +24,7 @@ macro_rules! ensure {
     };
 }
 
+mod applicants;
 mod applications;
 mod autopay;
 mod caps;

@@ -5,9 +5,10 @@ use std::fmt;
 use ledger::{AccountId, Command, Currency, Key, Order, OrderId};
 use products::BusinessDate;
 use products::credit::application::{
-    Action, Body, Reason, State, Terms, Turnover, application_id, is_application,
+    Action, Body, Reason, State, Terms, application_id, is_application,
 };
 use products::score::BirthDate;
+use sha2::{Digest, Sha256};
 
 use super::LineId;
 use super::requests::Reader;
@@ -92,9 +93,10 @@ pub fn new_application(
 /// The request that decides an application by the policy. Gateways that found the same history
 /// derive the same key.
 #[must_use]
-pub fn assess(application: &Order, account: AccountId, turnover: Turnover) -> Intent {
-    let (order, action) = (application.id, Action::Assess { account, turnover }.encode());
-    let history = u128::from(turnover.payments) << u64::BITS | u128::from(turnover.income);
+pub fn assess(application: &Order, assessment: &Action) -> Intent {
+    let (order, action) = (application.id, assessment.encode());
+    let history =
+        Sha256::digest(&action).iter().take(16).fold(0, |bits, byte| bits << 8 | u128::from(*byte));
     let key = Key::from_digest((order.to_u128() ^ history).to_be_bytes());
     intent(key, application.tenant, Command::Act { order, action })
 }

@@ -23,7 +23,7 @@ fn person(level: u32) -> Person {
     Case { level, dice: Dice::seeded() }.person()
 }
 
-fn terms(wallet: Party, product: &str) -> Terms {
+pub(super) fn terms(wallet: Party, product: &str) -> Terms {
     let born = BirthDate::parse("1990-05-17").unwrap();
     Terms { account: wallet.account, product: product.into(), bill_day: 5, born, wanted: None }
 }
@@ -45,11 +45,11 @@ impl Person {
         (order, (state, limit, reasons))
     }
 
-    fn application(&self, id: OrderId) -> Body {
+    pub(super) fn application(&self, id: OrderId) -> Body {
         Body::read(&self.it.scene.groups[0].order(&id).unwrap()).unwrap()
     }
 
-    fn decide(&mut self, order: OrderId, limit: Option<u64>) -> Outcome {
+    pub(super) fn decide(&mut self, order: OrderId, limit: Option<u64>) -> Outcome {
         let (account, decision) = (self.application(order).account, "R-1".to_owned());
         let limit = limit.map(|it| (minor(it), Currency::CNY));
         self.ask(Command::Act {

@@ -1,0 +1,50 @@
+//! What closing a line, or applying for another, must not undo.
+
+use ledger::{Feature, Present, Rejection};
+
+use super::Body;
+use super::draft::Draft;
+use crate::credit::application::{AGE_MIN, POLICY_DECISION};
+use crate::customer::Findings;
+use crate::feature::has_safeguards;
+use crate::tables::CreditProduct;
+use crate::{BusinessDate, score};
+
+impl Body {
+    /// Whether the policy would bypass something on this line by granting its person a limit.
+    pub(crate) fn needs_lender_for(&self, limit: u64, present: Present<'_>) -> bool {
+        let is_lower = !self.decision.starts_with(POLICY_DECISION) && self.approved < limit;
+        let since = BusinessDate::at(score::window_start(present.now));
+        let has_unscored_default =
+            self.unscored.iter().any(|it| it.overdue > 0 && it.date >= since);
+        is_lower || has_unscored_default || self.has_raised_rate(present)
+    }
+
+    fn has_raised_rate(&self, present: Present<'_>) -> bool {
+        let listed = CreditProduct::at(present.directory, &self.product, self.opened_at);
+        listed.is_some_and(|it| self.line.options().interest_ppm() > it.interest_ppm())
+    }
+}
+
+impl Draft<'_> {
+    /// Takes over from the closed line that this new one replaces.
+    pub(super) fn succeed(&mut self, closed: Body, present: Present<'_>) {
+        self.body.earned = closed.earned;
+        if has_safeguards(self.order.tenant, present) && closed.has_raised_rate(present) {
+            self.body.line.keep_higher_rate_of(&closed.line);
+        }
+        if present.has(Feature::CreditSafeguards) {
+            self.body.unscored = closed.unscored;
+        }
+    }
+
+    /// A lender may lend to a person of unknown age, but not to a known child.
+    pub(super) fn check_age(&self, present: Present<'_>) -> Result<(), Rejection> {
+        let tenant = self.order.tenant;
+        let is_child = has_safeguards(tenant, present)
+            && Findings::of(tenant, self.body.account, present)
+                .age(present)
+                .is_some_and(|age| age < AGE_MIN);
+        if is_child { Err(Rejection::BorrowerUnderAge) } else { Ok(()) }
+    }
+}
