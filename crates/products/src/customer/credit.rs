@@ -104,6 +104,9 @@ impl<'a> Borrower<'a> {
             // Payments by code need a customer record, where their limits are counted.
             return (way == Way::Online).then(Approved::default).ok_or(Rejection::OrderNotFound);
         };
+        if !matches!(usage, CreditUse::Repayment { .. } | CreditUse::Autopay(_)) {
+            body.findings.check_age(self.line.tenant, present)?;
+        }
         let card = usage.card().map(|card| payers_card(&body, card)).transpose()?;
         if card.is_some() && amount.minor() > self.card_order_max() {
             return Err(Rejection::LimitExceeded {

@@ -5,13 +5,15 @@
 //! a wallet that is opened or linked later.
 
 use bincode::{Decode, Encode};
-use ledger::{AccountId, Effect, Order, Present, TenantId};
+use ledger::{AccountId, Effect, Order, Present, Rejection, TenantId};
 
 use super::order::encode;
 use super::owner::records;
 use super::wallet::record_id;
 use super::{Body, wallets_of_owner};
 use crate::BusinessDate;
+use crate::credit::application::AGE_MIN;
+use crate::feature::has_safeguards;
 use crate::score::BirthDate;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
@@ -55,6 +57,16 @@ impl Findings {
 
     pub(crate) fn age(self, present: Present<'_>) -> Option<u64> {
         self.born.map(|it| it.age(BusinessDate::at(present.now)).unwrap_or(0))
+    }
+
+    /// A lender may lend to a person of unknown age, but not to a known child.
+    pub(crate) fn check_age(self, tenant: TenantId, present: Present<'_>) -> Result<(), Rejection> {
+        let is_child = self.age(present).is_some_and(|age| age < AGE_MIN);
+        if is_child && has_safeguards(tenant, present) {
+            Err(Rejection::BorrowerUnderAge)
+        } else {
+            Ok(())
+        }
     }
 
     pub(crate) fn keep(

@@ -1,11 +1,10 @@
 //! What closing a line, or applying for another, must not undo.
 
-use ledger::{Feature, Present, Rejection};
+use ledger::{Feature, Present};
 
 use super::Body;
 use super::draft::Draft;
-use crate::credit::application::{AGE_MIN, POLICY_DECISION};
-use crate::customer::Findings;
+use crate::credit::application::POLICY_DECISION;
 use crate::feature::has_safeguards;
 use crate::tables::CreditProduct;
 use crate::{BusinessDate, score};
@@ -36,15 +35,5 @@ impl Draft<'_> {
         if present.has(Feature::CreditSafeguards) {
             self.body.unscored = closed.unscored;
         }
-    }
-
-    /// A lender may lend to a person of unknown age, but not to a known child.
-    pub(super) fn check_age(&self, present: Present<'_>) -> Result<(), Rejection> {
-        let tenant = self.order.tenant;
-        let is_child = has_safeguards(tenant, present)
-            && Findings::of(tenant, self.body.account, present)
-                .age(present)
-                .is_some_and(|age| age < AGE_MIN);
-        if is_child { Err(Rejection::BorrowerUnderAge) } else { Ok(()) }
     }
 }

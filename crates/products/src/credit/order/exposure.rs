@@ -13,6 +13,7 @@ use super::draft::Draft;
 use super::journal::Route;
 use super::{Body, Terms, line_id, line_ids};
 use crate::credit::line::{Grant, LIMIT_MAX, Line, Operation, Status};
+use crate::customer::Findings;
 use crate::customer::credit::wallets_of_person;
 use crate::feature::has_safeguards;
 use crate::tables::{CreditProduct, PAY_LATER};
@@ -81,7 +82,7 @@ impl<'a> Draft<'a> {
         }
         outcome.line.clone_from(&draft.body.line);
         draft.check_wallet(present)?;
-        draft.check_age(present)?;
+        Findings::of(order.tenant, draft.body.account, present).check_age(order.tenant, present)?;
         draft.effects.push(Effect::RequireOwner(draft.body.account));
         draft.commit(outcome, Route::Direct);
         draft.set_ceilings(others, present);

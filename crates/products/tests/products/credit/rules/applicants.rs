@@ -267,6 +267,12 @@ fn a_typed_date_makes_nobody_an_adult() {
     assert_eq!(me.it.apply_for(second, CASH_LOAN, 1).err(), Some(Rejection::BorrowerUnderAge));
     me.attest(second, ADULT);
     me.session_opens_score(second).unwrap();
+
+    let line = me.open_line(second, CASH_LOAN, 1_000);
+    me.on(line, &draw(500, None)).unwrap();
+    me.attest(second, "2020-01-01");
+    assert_eq!(me.on(line, &draw(500, None)), Err(Rejection::BorrowerUnderAge));
+    me.on(line, &repay(500, None)).unwrap();
 }
 
 #[test]
