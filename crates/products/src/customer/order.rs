@@ -318,22 +318,14 @@ fn ask(
         Action::Pay(wanted) => {
             return payment::pay(&mut body, wanted, None, Limits::Enforce, order, present);
         }
-        Action::Identify(identity) => {
-            if !identity.is_sound() {
-                return Err(Rejection::InvalidCommand);
-            }
-            body.identity = identity;
-        }
+        Action::Identify(identity) if identity.is_sound() => body.identity = identity,
+        Action::Identify(_) => return Err(Rejection::InvalidCommand),
         Action::IdentifyAs(identity, owner) => {
             body.own(owner, order, present)?;
             return ask(body, Action::Identify(identity), order, present);
         }
         Action::Attest(identity, owner, born) => {
-            owner.map_or(Ok(()), |owner| body.own(owner, order, present))?;
-            let rewrites = body.attest(born, order, present);
-            let mut step = ask(body, Action::Identify(identity), order, present)?;
-            step.effects.extend(rewrites);
-            return Ok(step);
+            return attest(body, identity, owner, born, order, present);
         }
         Action::Own(owner) => body.own(owner, order, present)?,
         Action::Access(action) => return action.run(body, present),
@@ -351,6 +343,21 @@ fn ask(
         }
     }
     Ok(body.step().report(changed.and_then(|changed| changed.to(body.account))))
+}
+
+fn attest(
+    mut body: Body,
+    identity: Identity,
+    owner: Option<Owner>,
+    born: BirthDate,
+    order: &Order,
+    present: Present<'_>,
+) -> Result<Step, Rejection> {
+    owner.map_or(Ok(()), |owner| body.own(owner, order, present))?;
+    let rewrites = body.attest(born, order, present);
+    let mut step = ask(body, Action::Identify(identity), order, present)?;
+    step.effects.extend(rewrites);
+    Ok(step)
 }
 
 /// Whether an action raises or removes a limit. A new wallet's class and level are set before it
