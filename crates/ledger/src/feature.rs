@@ -227,6 +227,10 @@ features! {
         JudgedDebtPayments,
         /// A fully frozen merchant's service orders can be created and confirmed.
         FrozenServices,
+        /// The holder's own freeze, a locked password or a failed card stops the collection of a debt.
+        ReliableAutopay,
+        /// A service order's default outlasts its cancellation, and an upheld appeal leaves it overdue.
+        ClearedOrders,
         /// An envelope is on a shard that its key selects, and one request cannot both create and pay it.
         LocalEnvelopes,
         /// A line keeps no facts of what was late or paid, so ending a case undoes neither.

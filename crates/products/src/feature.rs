@@ -282,6 +282,7 @@ impl Leveled for EventKind {
             | Self::RepaymentCreated { .. } => LEVEL_FIRST,
             Self::Credit(CreditEvent::Case(..)) => Feature::CreditServicing.level(),
             Self::Credit(CreditEvent::PastDue { .. }) => Feature::FullArrears.level(),
+            Self::Credit(CreditEvent::AutopayBlocked) => Feature::ReliableAutopay.level(),
             Self::Credit(_) => Feature::CreditLines.level(),
             Self::AccountUpdated { .. } => Feature::Attachments.level(),
             Self::Service(_) => Feature::Onboarding.level(),

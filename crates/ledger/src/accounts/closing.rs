@@ -4,6 +4,8 @@
 //! freezes, it lets the wallet pay its debts.
 
 use crate::accounts::account::{Account, Freezes};
+use crate::directory::Directory;
+use crate::feature::Feature;
 use crate::ledger::Ledger;
 use crate::model::account_kind::AccountKind;
 use crate::model::blockers::Blockers;
@@ -34,12 +36,20 @@ impl Present<'_> {
 }
 
 impl Freezes {
+    /// The freezes that stop the automatic collection of a debt. The holder's own freeze guards
+    /// against a thief, and must not cause a default.
+    #[must_use]
+    pub fn against_collection(self, directory: &Directory) -> Self {
+        let own = self.of(Authority::User).filter(|_| !directory.has(Feature::ReliableAutopay));
+        self.with_closing(false).with(Authority::User, own)
+    }
+
     /// The freezes that stop an order from taking money. Only a court stops the sweep of a forced close.
-    pub(crate) fn against(self, order: &Order) -> Self {
+    pub(crate) fn against(self, order: &Order, directory: &Directory) -> Self {
         if order.id.product() == Some(SubKind::Closure.into()) {
             Self::default().with(Authority::Judicial, self.of(Authority::Judicial))
         } else if order.kind() == AccountKind::CreditLine {
-            self.with_closing(false)
+            self.against_collection(directory)
         } else {
             self
         }
@@ -75,29 +85,30 @@ impl Ledger {
         }
     }
 
-    /// Runs an order's transfer. If it pays a service order, the closing freeze is lifted meanwhile,
-    /// so that plain transfers need no check for this case.
-    pub(crate) fn past_closing_freeze<T>(
+    /// Runs an order's transfer. If it pays a service order, the freezes that allow that are lifted
+    /// meanwhile, so that plain transfers need no check for this case.
+    pub(crate) fn past_freezes<T>(
         &mut self,
         leg: Leg,
+        is_collection: bool,
         transfer: impl FnOnce(&mut Self) -> T,
     ) -> T {
         let payee = OrderId::of_payee(leg.credit).and_then(OrderId::product);
-        let is_lifted =
-            payee == Some(SubKind::ServiceOrder.into()) && self.set_closing(leg.debit, false);
+        let payer = (payee == Some(SubKind::ServiceOrder.into())).then(|| self.payee(&leg.debit));
+        let Some(Ok(before)) = payer else { return transfer(self) };
+        let freezes = if is_collection {
+            before.freezes.against_collection(&self.directory)
+        } else {
+            before.freezes.with_closing(false)
+        };
+        self.write_account(Account { freezes, ..before }, None);
         let result = transfer(self);
-        if is_lifted {
-            self.set_closing(leg.debit, true);
+        if freezes != before.freezes
+            && let Ok(after) = self.payee(&leg.debit)
+        {
+            self.write_account(Account { freezes: before.freezes, ..after }, None);
         }
         result
-    }
-
-    /// Returns whether the account changed.
-    fn set_closing(&mut self, id: AccountId, is_closing: bool) -> bool {
-        let Ok(account) = self.payee(&id) else { return false };
-        let freezes = account.freezes.with_closing(is_closing);
-        self.write_account(Account { freezes, ..account }, None);
-        freezes != account.freezes
     }
 
     /// Returns a withdrawal that a bank declined to the closure that made it, if any. The journal

@@ -80,7 +80,7 @@ impl Ledger {
             self.audit_freeze(request, id, authority, scope);
         }
 
-        self.write_account(account.after_freeze(authority, Some(scope)), None);
+        self.write_freezes(&account, account.after_freeze(authority, Some(scope)));
         Ok(())
     }
 
@@ -96,7 +96,7 @@ impl Ledger {
             return Err(Rejection::AccountFrozen);
         }
 
-        self.write_account(account.after_freeze(authority, None), None);
+        self.write_freezes(&account, account.after_freeze(authority, None));
         Ok(())
     }
 
@@ -117,8 +117,17 @@ impl Ledger {
         } else {
             account.after_freeze(Authority::Risk, scope)
         };
-        self.write_account(after, None);
+        self.write_freezes(&account, after);
         Ok(())
+    }
+
+    fn write_freezes(&mut self, before: &Account, after: Account) {
+        self.write_account(after, None);
+        let stops_autopay =
+            |it: &Account| it.freezes.against_collection(&self.directory).stops_debit();
+        if self.has(Feature::ReliableAutopay) && stops_autopay(before) != stops_autopay(&after) {
+            self.tell_lines(&after);
+        }
     }
 
     pub(crate) fn close(&mut self, tenant: TenantId, id: AccountId) -> Result<(), Rejection> {

@@ -139,6 +139,9 @@ impl Ledger {
         if payee.currency != currency {
             return Err(Refusal::CurrencyMismatch);
         }
+        if let Some(financing) = payment.financing {
+            self.check_merchant(financing.tenant(), &payee).map_err(refusal)?;
+        }
         let credited = credited(&payee, kind, amount).map_err(refusal)?;
         let due = self.system_account(AccountKind::DueFrom(from), currency);
         let due = due.moved(Side::Debit, amount).map_err(refusal)?;
@@ -347,6 +350,10 @@ pub(crate) fn credited(
 
 /// Converts a rejection into the reason that is sent to the payer's shard.
 fn refusal(rejection: Rejection) -> Refusal {
+    // Released clients know no further reason.
+    if rejection == Rejection::PayeeNotMerchant {
+        return Refusal::OrderNotPayable;
+    }
     let all = Refusal::ALL.into_iter();
     let mut same = all.filter(|refusal| refusal.rejection().widen() == rejection);
     same.next().expect("a payee is refused for one of these reasons")

@@ -62,6 +62,8 @@ pub enum Effect {
     },
     /// Writes a decision of a product's policy into the audit log. Below feature level 4 it is dropped.
     Audit(Box<Privileged>),
+    /// Tells the credit lines of a wallet on this shard that its means of payment have changed.
+    TellLines(AccountId),
     /// Freezes, unfreezes or closes a wallet of the order's shard and tenant, after the step's
     /// money has moved.
     Closing(AccountId, Closing),
@@ -106,6 +108,8 @@ pub struct Spending {
     pub amount: Amount,
     /// As in [`Movement::agreed_at`]. `None` means now.
     pub agreed_at: Option<Time>,
+    /// Whether it collects a service order that is due, which the holder's own freeze does not stop.
+    pub is_collection: bool,
     /// Handed back in [`Trigger::Spent`].
     pub note: Vec<u8>,
 }
@@ -284,7 +288,7 @@ impl Effect {
             Self::Post(movement) => has_own_position && movement.is_valid(),
             Self::Spend(spending) => has_own_position && spending.note.len() <= NOTE_BYTES_MAX,
             Self::Make(making) => has_own_position && making.kind.control().control().is_some(),
-            Self::Tell(..) | Self::Closing(..) => has_own_position,
+            Self::Tell(..) | Self::TellLines(_) | Self::Closing(..) => has_own_position,
             Self::MakeUnpaid(kind, _) => has_own_position && kind.control().control().is_some(),
             Self::Rewrite(_, body) => body.len() <= BODY_BYTES_MAX,
             Self::Report(report) => report.what.len() <= REPORT_BYTES_MAX,

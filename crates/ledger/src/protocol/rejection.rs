@@ -948,6 +948,10 @@ generate::rejections! {
         #[error("the customer's verified age is under 18")]
         #[action("If the date of birth is wrong, correct birth_date in the customer's identity.")]
         BorrowerUnderAge,
+        #[code("PAYEE_NOT_MERCHANT", 610, PRECONDITION)]
+        #[error("credit pays only merchants, and the payee is a personal wallet: it is protected or has a Pay Score")]
+        #[action("Pay from the wallet, or draw the amount first. A shop needs an ordinary account, or one with buckets.")]
+        PayeeNotMerchant,
     }
 }
 

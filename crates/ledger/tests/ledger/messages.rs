@@ -93,6 +93,7 @@ impl Product for Scripted {
                     payee: wallet(shard),
                     amount: Amount::from_minor(1).unwrap(),
                     agreed_at: None,
+                    is_collection: false,
                     note: Vec::new(),
                 })),
                 Do::At(due, script) => (step, body.when_due) = (Step::wait(due), script),

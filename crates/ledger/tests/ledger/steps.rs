@@ -81,7 +81,8 @@ fn over_the_limits(excess: u8) -> [Step; 5] {
     let over = |limit: usize| limit + usize::from(excess);
     let report = Report { to: account(1), copy_to: None, what: vec![0; over(REPORT_BYTES_MAX)] };
     let (payer, payee, note) = (account(1), account(2), vec![0; over(NOTE_BYTES_MAX)]);
-    let spending = Spending { payer, payee, amount: minor(1), agreed_at: None, note };
+    let spending =
+        Spending { payer, payee, amount: minor(1), agreed_at: None, is_collection: false, note };
     [
         Step::new(vec![0; over(BODY_BYTES_MAX)], None),
         Step::wait(None).report(Some(report)),

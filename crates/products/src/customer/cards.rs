@@ -1,6 +1,7 @@
 //! What a customer's cards have besides their binding: holder verification, lasting marks, repayment
 //! plans and shared reminders.
 
+mod loss;
 mod marks;
 mod plan;
 mod sharing;
@@ -9,6 +10,7 @@ mod verification;
 use bincode::{Decode, Encode};
 use ledger::{AccountId, Amount, Currency, Order, Present, Rejection, Step, Time};
 
+pub(super) use loss::release_lost_cards;
 pub(super) use marks::Mark;
 pub(super) use plan::EntryId;
 pub use plan::{EntryState, PLAN_ENTRIES_MAX, PLAN_MS_MAX, Plan, PlanEntry};

@@ -85,6 +85,10 @@ impl<'a> Borrower<'a> {
         }
     }
 
+    pub(crate) fn can_debit(&self, card: CardId) -> bool {
+        matches!(self.record(None), Ok(Some((_, body))) if body.owns_card(card))
+    }
+
     pub(crate) fn card_order_max(&self) -> u64 {
         Cards::at(self.present.directory, self.present.now).order_max(false)
     }
@@ -100,6 +104,12 @@ impl<'a> Borrower<'a> {
         amount: Amount,
     ) -> Result<Approved, Rejection> {
         let (present, way) = (self.present, usage.way());
+        // Autopay got its consent when it was set. The password has no say after that.
+        let is_agreed =
+            matches!(usage, CreditUse::Autopay(_)) && present.has(Feature::ReliableAutopay);
+        if is_agreed && usage.card().is_none() {
+            return Ok(Approved::default());
+        }
         let Some((record, mut body)) = self.record(usage.card())? else {
             // Payments by code need a customer record, where their limits are counted.
             return (way == Way::Online).then(Approved::default).ok_or(Rejection::OrderNotFound);
@@ -114,7 +124,7 @@ impl<'a> Borrower<'a> {
                 limit: Limit::Single,
             });
         }
-        if present.is_protected(self.account) {
+        if present.is_protected(self.account) && !is_agreed {
             body.check_unlocked(present.now)?;
         }
         let payee = self.payee(&body, usage, amount);

@@ -2,8 +2,8 @@
 
 use bincode::{Decode, Encode};
 use ledger::{
-    AccountId, AccountKind, Amount, Currency, Effect, Input, Limit, Links, Next, Order, OrderId,
-    Present, Product, Rejection, Report, Step, Time, Trigger, codec,
+    AccountId, AccountKind, Amount, Currency, Effect, Feature, Input, Limit, Links, Next, Order,
+    OrderId, Present, Product, Rejection, Report, Step, Time, Trigger, codec,
 };
 
 use super::access::AccessAction;
@@ -213,7 +213,11 @@ impl Product for Customers {
             Trigger::Paid { .. } => Err(Rejection::OrderNotPayable),
             Trigger::Asked(action) => {
                 let action = codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)?;
-                ask(Body::of(order), action, order, present)
+                let may_lose_card =
+                    matches!(action, Action::Bind(_) | Action::Unbind(_) | Action::Card(_))
+                        && present.has(Feature::ReliableAutopay);
+                let step = ask(Body::of(order), action, order, present)?;
+                Ok(if may_lose_card { cards::release_lost_cards(step, order) } else { step })
             }
             Trigger::Received { from, message } => services::receive(from, message, order, present),
             Trigger::Undelivered { message, why, .. } => {

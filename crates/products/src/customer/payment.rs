@@ -66,6 +66,8 @@ pub(super) enum Limits {
     Enforce,
     /// The payment settles a debt, and a limit must not cause a default.
     CountOnly,
+    /// As [`Self::CountOnly`], and the holder's own freeze does not stop the wallet either.
+    Collection,
 }
 
 /// Makes a payment. Money from the account leaves in the entry that counts it. Money from a card is
@@ -104,7 +106,7 @@ pub(super) fn pay(
         limits.extend(body.class_limits(&table));
     }
     limits.extend(consent.limit);
-    if limits_apply == Limits::CountOnly {
+    if limits_apply != Limits::Enforce {
         limits.iter_mut().for_each(|(_, (_, most))| *most = u64::MAX);
     }
     let mut counted = body.count(BusinessDate::at(now), amount.minor(), &limits, &others)?;
@@ -113,7 +115,9 @@ pub(super) fn pay(
     let (account, note) = (body.account, counted.encode());
     let step = body.step().report(consent.event);
     let Some(card) = from else {
-        let spending = Spending { payer: account, payee, amount, agreed_at: None, note };
+        let is_collection = limits_apply == Limits::Collection;
+        let spending =
+            Spending { payer: account, payee, amount, agreed_at: None, is_collection, note };
         return Ok(step.with(Effect::Spend(spending)));
     };
     let from = Some(money::payers_card(body, card)?);

@@ -1,8 +1,8 @@
 //! The customer's side of service orders: consent, the funding order, and payment.
 //!
 //! Confirming an order or authorizing a service is like setting a schedule: it takes the password
-//! once, and later debits need none. They count against the limits, and wait while the password is locked.
-//! A limit stops only the first attempt to collect an order: after that, the total is a debt.
+//! once, and later debits need none. They count against the limits. A limit, a locked password or
+//! the holder's own freeze stops only the first attempt to collect an order: after that, the total is a debt.
 
 use bincode::{Decode, Encode};
 use ledger::{AccountId, Effect, Order, OrderId, Present, Rejection, Step};
@@ -125,14 +125,22 @@ pub(super) fn receive(
             body.use_consent_or_check(|given| given == request, present)?;
             Ok(body.step().with(Reply::Consented.to(from)))
         }
-        ToCustomer::Sources => {
-            body.check_unlocked(present.now)?;
+        ToCustomer::Sources | ToCustomer::DebtSources => {
+            if matches!(message, ToCustomer::Sources) {
+                body.check_unlocked(present.now)?;
+            }
             Ok(unchanged.with(Reply::Sources(body.funding_order()).to(from)))
         }
-        ToCustomer::Pay { amount, card, number } | ToCustomer::PayDebt { amount, card, number } => {
-            let is_debt = matches!(message, ToCustomer::PayDebt { .. });
-            let limits = if is_debt { Limits::CountOnly } else { Limits::Enforce };
-            body.check_unlocked(present.now)?;
+        ToCustomer::Pay { amount, card, number }
+        | ToCustomer::PayDebt { amount, card, number }
+        | ToCustomer::Collect { amount, card, number } => {
+            let limits = if matches!(message, ToCustomer::Collect { .. }) {
+                Limits::Collection
+            } else {
+                body.check_unlocked(present.now)?;
+                let is_debt = matches!(message, ToCustomer::PayDebt { .. });
+                if is_debt { Limits::CountOnly } else { Limits::Enforce }
+            };
             let payment = Payment {
                 payee: from.payee(),
                 amount,

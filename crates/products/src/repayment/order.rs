@@ -614,7 +614,14 @@ fn continue_card_payment(body: &Body, course: Course, now: Time) -> Option<Step>
     let Terms { account: payer, amount, payee, .. } = body.terms;
     if let Some(paying) = course.paying() {
         let agreed_at = Some(course.made_at());
-        let spending = Spending { payer, payee: payee?, amount, agreed_at, note: Vec::new() };
+        let spending = Spending {
+            payer,
+            payee: payee?,
+            amount,
+            agreed_at,
+            is_collection: false,
+            note: Vec::new(),
+        };
         let paying = Body { course: Some(paying), ..body.clone() };
         return Some(paying.step(now.plus_ms(DAY_MS)).with(Effect::Spend(spending)));
     }

@@ -30,6 +30,8 @@ pub enum Message {
     Withdrawn { from: Time, until: Time },
     /// A credit purchase was refunded, so it is no payment. Sent only with safeguards.
     Refunded,
+    /// The sender's default was for no more than this, in minor units.
+    Lowered { amount: u64 },
 }
 
 /// A request for a benefit.
@@ -88,6 +90,7 @@ pub enum CreditMessage {
         ppm: u32,
     },
     /// An appeal against one of the line's defaults was upheld, so its marks are withdrawn. From feature level 3.
+    /// From level 4, a service order gets it too.
     Upheld {
         incident: u32,
         /// When the bill defaulted.

@@ -145,7 +145,19 @@ impl<'a> Update<'a> {
             }
             Message::Refunded => self.body.payments.add_net(score_day(now), -1),
             Message::Withdrawn { from: first, until } => self.withdraw(from, first..=until),
+            Message::Lowered { amount } => self.lower(from, amount),
         }
+    }
+
+    fn lower(&mut self, debt: OrderId, owed: u64) {
+        for Incident { cause, .. } in &mut self.body.incidents {
+            if let Cause::Default { source, amount } = cause
+                && *source == debt
+            {
+                *amount = owed.min(*amount);
+            }
+        }
+        self.body.sanctions = self.body.sanctions.shorter(self.justified());
     }
 
     /// An incident that an appeal has struck out stays, as the record of that appeal.
@@ -238,7 +250,7 @@ impl<'a> Update<'a> {
     fn withdraw_marks(&mut self, incident: u32) {
         let found = self.body.incidents.iter().find(|it| it.number == incident);
         if let Some(&Incident { at, cause: Cause::Default { source, .. }, .. }) = found
-            && source.is_lender()
+            && (source.is_lender() || self.present.has(Feature::ClearedOrders))
             && self.present.has(Feature::AmendedMarks)
         {
             self.effects

@@ -42,6 +42,8 @@ pub struct Body {
     pub ended_at: Option<Time>,
     /// Whether its risk fund counts against an authorization's daily total, and so caps its own total.
     pub(super) is_counted: bool,
+    /// Whether an appeal against its default was upheld. It then counts against nobody.
+    pub(super) is_cleared: bool,
 }
 
 /// The public states, and the waits between them. A `request` is a call that awaits its outcome.
@@ -102,6 +104,7 @@ impl Body {
             reason: String::new(),
             ended_at: None,
             is_counted: false,
+            is_cleared: false,
         }
     }
 

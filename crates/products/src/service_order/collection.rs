@@ -5,7 +5,8 @@
 //! While an attempt is open, the total cannot change and no other attempt starts.
 
 use ledger::{
-    AccountId, AccountKind, Amount, Draw, Effect, Making, Plant, Purpose, Rejection, TransferId,
+    AccountId, AccountKind, Amount, Draw, Effect, Feature, Making, Plant, Purpose, Rejection, Time,
+    TransferId,
 };
 
 use super::body::{PaidBy, Stage};
@@ -38,7 +39,11 @@ impl Transition<'_> {
             return Err(Rejection::CollectionNotDue { until: collection.due_at });
         }
         collection.plan_attempt(now);
-        self.ask_customer(ToCustomer::Sources)
+        self.ask_customer(if self.collects_debt() {
+            ToCustomer::DebtSources
+        } else {
+            ToCustomer::Sources
+        })
     }
 
     /// Starts an attempt with the one source that the customer has chosen.
@@ -98,11 +103,24 @@ impl Transition<'_> {
         self.climb_ladder()
     }
 
+    /// The ladder waits for the first retry, because the customer's own safeguards can stop the
+    /// attempt before it. A cleared order climbs no more.
+    pub(super) fn ladder_start(&self) -> Time {
+        if self.body.is_cleared {
+            return Time(u64::MAX);
+        }
+        let waiting = self.body.collection.filter(|_| self.present.has(Feature::ReliableAutopay));
+        waiting.map_or(Time(0), Collection::first_retry)
+    }
+
     /// Reports the ladder steps whose day has come. They wait while an attempt is open or due,
     /// because it may succeed.
     pub(super) fn climb_ladder(&mut self) -> Ruling {
         let now = self.present.now;
-        if self.body.stage != Stage::Unpaid || self.collection()?.next_attempt <= now {
+        if self.body.stage != Stage::Unpaid
+            || self.collection()?.next_attempt <= now
+            || now < self.ladder_start()
+        {
             return Ok(());
         }
         while self.collection()?.climb(now) {

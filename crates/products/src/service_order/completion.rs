@@ -44,6 +44,7 @@ impl Transition<'_> {
         self.collection()?.total = total;
         (self.body.terms.lines, self.body.reason) = (lines, reason);
         self.report(Change::Modified);
+        self.lower_default(total);
         if total == 0 {
             self.end(Stage::Done, Change::Waived);
         }

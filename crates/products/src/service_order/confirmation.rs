@@ -17,6 +17,7 @@ use super::ids::order_id;
 use super::message::ToAuthorization;
 use super::terms::{Action, Terms};
 use super::transition::{Ruling, Transition};
+use crate::feature::has_safeguards;
 use crate::score::{self, Benefit, Decision, Gate};
 use crate::service::{self, Admit, Policy};
 
@@ -96,7 +97,10 @@ impl Transition<'_> {
         let benefit = if self.body.terms.has_deposit() {
             Benefit::DepositWaiver
         } else {
-            if !self.body.is_counted {
+            // Goods have a price, which the customer has confirmed. Only a service has an estimate.
+            let has_price =
+                self.body.terms.is_pay_later && has_safeguards(self.order.tenant, self.present);
+            if !self.body.is_counted && !has_price {
                 self.body.cap = policy.risk_cap.minor();
             }
             Benefit::PayLater
@@ -151,6 +155,7 @@ impl Transition<'_> {
         }
         self.answer(Err(Rejection::ServiceOrderState { state: Revoked }));
         self.return_deposit(0);
+        self.lower_default(0);
         self.body.reason = reason;
         self.end(Stage::Revoked(None), Change::Revoked);
         Ok(())

@@ -26,6 +26,11 @@ pub(crate) enum ToCustomer {
     PayDebt { amount: Amount, card: Option<CardId>, number: u32 },
     /// [`Self::ConsentTo`] for a caller that may use a password check instead, from feature level 4.
     ConsentOrCheck(RequestDigest),
+    /// [`Self::Sources`] for a retry, from feature level 4. A locked password does not stop it.
+    DebtSources,
+    /// [`Self::PayDebt`] for a retry that the customer did not request, from feature level 4. Neither
+    /// a locked password nor the holder's own freeze stops it.
+    Collect { amount: Amount, card: Option<CardId>, number: u32 },
 }
 
 /// A message to a customer's authorization of a service.

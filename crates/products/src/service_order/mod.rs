@@ -22,6 +22,7 @@
 
 pub mod authorization;
 mod body;
+mod clearing;
 mod collection;
 mod completion;
 mod confirmation;

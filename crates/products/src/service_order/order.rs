@@ -51,7 +51,12 @@ impl Product for ServiceOrders {
         Ok(next.into_step())
     }
 
-    fn level(&self, _: Input<'_>) -> u32 {
+    fn level(&self, input: Input<'_>) -> u32 {
+        if let Input::Action(action) = input
+            && let Ok(Action::SyncPaidAt(_)) = Action::read(action)
+        {
+            return Feature::ClearedOrders.level();
+        }
         Feature::ServiceOrders.level()
     }
 
@@ -125,6 +130,7 @@ impl Transition<'_> {
             Action::Modify { lines, total, reason } => self.modify(lines, total, reason),
             Action::Return(value) => self.take_return(value),
             Action::Sync => self.mark_paid_elsewhere(),
+            Action::SyncPaidAt(at) => self.mark_paid_at(at),
             Action::Collect => self.collect(),
             Action::Pay(source) => self.pay_by_hand(source),
         }
@@ -151,6 +157,9 @@ impl Transition<'_> {
     fn receive(&mut self, from: OrderId, message: &[u8]) -> Ruling {
         let malformed = Rejection::InvalidCommand;
         match from.product() {
+            Some(OrderKind::Sub(SubKind::Score)) if self.body.collection.is_some() => {
+                self.clear_by_appeal(message)
+            }
             Some(OrderKind::Sub(SubKind::Score)) => {
                 self.scored(Decision::read(message).ok_or(malformed)?)
             }

@@ -74,8 +74,20 @@ impl Collection {
         true
     }
 
-    pub(super) fn deadline(self) -> Time {
-        self.next_step().map_or(self.next_attempt, |(_, at)| at.min(self.next_attempt))
+    pub(super) fn deadline(self, ladder_start: Time) -> Time {
+        self.next_step()
+            .map_or(self.next_attempt, |(_, at)| at.max(ladder_start).min(self.next_attempt))
+    }
+
+    pub(super) const fn first_retry(self) -> Time {
+        self.due_at.plus_ms(FIRST_HOURS[1].saturating_mul(HOUR_MS))
+    }
+
+    /// The collection without the steps of the ladder that came after a time.
+    pub(super) fn rewound(self, to: Time) -> Self {
+        let mut then = Self { overdue_day: 0, is_defaulted: false, ..self };
+        while then != self && self.first_retry() <= to && then.climb(to) {}
+        then
     }
 
     fn next_step(self) -> Option<(u32, Time)> {

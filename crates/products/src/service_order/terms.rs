@@ -4,7 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use bincode::{Decode, Encode};
-use ledger::{AccountId, Amount, OrderId, Rejection};
+use ledger::{AccountId, Amount, OrderId, Rejection, Time};
 
 use super::ids::is_service_order;
 use super::message::{decode, encode};
@@ -116,6 +116,8 @@ pub enum Action {
     Collect,
     /// The customer pays from this source.
     Pay(Source),
+    /// As [`Self::Sync`], with the time of the payment.
+    SyncPaidAt(Time),
 }
 
 impl Terms {
@@ -154,7 +156,12 @@ impl Action {
             Self::Modify { lines, reason, .. } => {
                 lines.is_valid() && reason.len() <= REASON_BYTES_MAX
             }
-            Self::Confirm(_) | Self::Return(_) | Self::Sync | Self::Collect | Self::Pay(_) => true,
+            Self::Confirm(_)
+            | Self::Return(_)
+            | Self::Sync
+            | Self::SyncPaidAt(_)
+            | Self::Collect
+            | Self::Pay(_) => true,
         };
         if is_valid { Ok(action) } else { Err(Rejection::InvalidCommand) }
     }

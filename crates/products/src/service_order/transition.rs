@@ -33,13 +33,14 @@ impl Transition<'_> {
     /// The step, with the deadline that follows from the stage.
     pub(super) fn into_step(mut self) -> Step {
         self.tell_overdue();
+        let ladder_start = self.ladder_start();
         let Self { order, present: Present { now, .. }, body, effects } = self;
         let next = match body.stage {
             Stage::Created => Next::Wait(Some(body.expires_at())),
             Stage::Confirming { .. } | Stage::Confirmed | Stage::Collecting { .. } => {
                 Next::Wait(None)
             }
-            Stage::Unpaid => Next::Wait(body.collection.map(Collection::deadline)),
+            Stage::Unpaid => Next::Wait(body.collection.map(|it| it.deadline(ladder_start))),
             Stage::Collected { .. } => Next::Wait(Some(now)),
             Stage::Done | Stage::Revoked(_) | Stage::Expired => {
                 let until = body.charge(order.id).and(body.ended_at).map(|at| at.plus_ms(KEPT_MS));
@@ -57,7 +58,7 @@ impl Transition<'_> {
             && self.body.collection.is_some_and(|it| it.overdue_day > 0)
             && (is_unpaid || matches!(self.body.stage, Stage::Collected { .. }))
         {
-            self.tell_authorization(&ToAuthorization::Overdue(is_unpaid));
+            self.tell_authorization(&ToAuthorization::Overdue(is_unpaid && !self.body.is_cleared));
         }
     }
 
@@ -132,13 +133,22 @@ impl Transition<'_> {
         self.ask_customer(ToCustomer::ConsentTo(request))
     }
 
+    /// Whether the open attempt is a retry that the customer did not request.
+    pub(super) fn collects_debt(&self) -> bool {
+        self.present.has(Feature::ReliableAutopay)
+            && matches!(self.body.stage, Stage::Collecting { request: None, .. })
+            && self.body.collection.is_some_and(|it| it.attempts > 1)
+    }
+
     /// Requests the deposit or the total from a card or the wallet.
     pub(super) fn ask_for_money(&mut self, card: Option<CardId>) -> Ruling {
         self.body.payments = self.body.payments.wrapping_add(1);
         let amount = Amount::from_minor(self.amount())?;
         let (number, is_retry) =
             (self.body.payments, self.body.collection.is_some_and(|it| it.attempts > 1));
-        self.ask_customer(if is_retry && self.present.has(Feature::UnlimitedRepayments) {
+        self.ask_customer(if self.collects_debt() {
+            ToCustomer::Collect { amount, card, number }
+        } else if is_retry && self.present.has(Feature::UnlimitedRepayments) {
             ToCustomer::PayDebt { amount, card, number }
         } else {
             ToCustomer::Pay { amount, card, number }

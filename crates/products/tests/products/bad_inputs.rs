@@ -108,6 +108,8 @@ fn a_frozen_card_payment_is_returned_with_its_fee() {
     shard.make(order, terms.encode()).unwrap();
     let (scope, authority) = (FreezeScope::All, Authority::Risk);
     shard.ask(Command::Freeze { account: PAYER, scope, authority }).unwrap();
+    // The freeze's notices to credit lines would take the positions before the timer.
+    shard.0.decide(Vec::new());
     let paid = shard.act(order, Action::Hear(Bank::Payers, Word::Paid).encode()).unwrap();
 
     let timer = Posted { transfer: TransferId { position: 1, ..paid.transfer }, ..paid };

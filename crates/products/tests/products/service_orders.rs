@@ -197,3 +197,24 @@ fn the_customer_is_told_that_the_risk_engine_allowed_a_payment() {
     let events = shop.scene.home(shop.customer).events(shop.customer, EventPlace::default());
     assert!(events.iter().any(|(_, event)| EventKind::read(&event.what) == Some(allowed)));
 }
+
+#[test]
+fn with_safeguards_pay_later_goods_cost_no_more_than_was_confirmed() {
+    use ledger::directory::{Name, Record};
+    for is_on in [false, true] {
+        let mut shop = Shop::new(Layout::CrossShard);
+        shop.scene.raise_level_to(ledger::feature::LEVEL_4);
+        let setting = Name::Setting(TENANT, ledger::Setting::CreditSafeguards);
+        shop.scene.direct(setting, Record::Switch(is_on)).unwrap();
+        shop.open_score(700);
+        let terms = shop.terms("P-1", 900);
+        shop.create(&Terms { kind: RiskFundKind::EstimatedCost, is_pay_later: true, ..terms })
+            .unwrap();
+        shop.act(&Action::Confirm(shop.customer)).unwrap();
+        let refusal = shop.act(&Action::Complete { lines: lines(901), total: 901 }).err();
+        assert_eq!(
+            refusal,
+            is_on.then_some(Rejection::RiskFundExceeded { cap: 900, requested: 901 })
+        );
+    }
+}

@@ -60,7 +60,7 @@ impl Statement {
                     self.expect(
                         oracle,
                         "a later try of autopay",
-                        [activity.amount, replay.collectable()],
+                        [activity.amount, replay.retried(activity.amount)],
                     );
                 }
                 replay.count_race(oracle, place.at, activity);
@@ -134,6 +134,17 @@ impl<'a> Replay<'a> {
         }
     }
 
+    /// What a later try should have taken from the wallet. One that stands in for a card can find
+    /// money that the statement shows later, so only the debt bounds it.
+    fn retried(&self, taken: u64) -> u64 {
+        let line = &self.statement.body.line;
+        if !line.has(Feature::ReliableAutopay) {
+            return self.collectable();
+        }
+        let lacks = self.model.autopay_lacks(line.autopay() == Autopay::Full);
+        taken.min(lacks.max(self.model.arrears()))
+    }
+
     fn reach(&mut self, oracle: &Oracle, date: BusinessDate) {
         let body = &self.statement.body;
         while self.today < date {
@@ -170,7 +181,8 @@ impl<'a> Replay<'a> {
                 return;
             }
         };
-        self.wallet = self.wallet.saturating_add(credit).saturating_sub(debit);
+        // Autopay can spend a draw that waits for the line's date, and so is booked after it.
+        self.wallet = self.wallet.wrapping_add(credit).wrapping_sub(debit);
     }
 
     /// Counts an activity that raced a midnight at which the line had something due.

@@ -37,7 +37,7 @@ pub(crate) fn service_orders(done: &[(Posted, &Command)]) -> BTreeMap<OrderId, S
                 Action::Complete { total, .. } | Action::Modify { total, .. } => {
                     order.total = Some(total);
                 }
-                Action::Sync => order.is_paid_elsewhere = true,
+                Action::Sync | Action::SyncPaidAt(_) => order.is_paid_elsewhere = true,
                 Action::Cancel(_) | Action::Return(_) | Action::Collect | Action::Pay(_) => {}
             }
         }

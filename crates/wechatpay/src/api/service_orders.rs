@@ -3,7 +3,7 @@
 use client::{AccountId, Posted, new_key};
 use products::service_order::{DISCOUNTS_MAX, ITEMS_MAX};
 use serde_json::{Map, Value};
-use wire::convert::account_name;
+use wire::convert::{account_name, timestamp};
 use wire::proto::v1::{self, RiskFundKind, ServiceOrderState as State};
 
 use super::service_order_view::{Creation, RISK_FUND_PREFIX, ServiceOrder, Usage};
@@ -143,8 +143,15 @@ pub(crate) async fn sync(call: Call) -> Result<Reply> {
     let paid_at = input.require("/detail/paid_time", paid_at)?;
     let found = named(&call, path).await?;
     let name = found.order.name.clone();
-    let request = v1::SyncServiceOrderRequest { idempotency_key: new_key(), name };
-    let sent = merchant.client.service_order_call(&request).await;
+    // The time matters only once the order is overdue, and needs feature level 4.
+    let is_overdue = found.order.collection.as_ref().is_some_and(|it| it.overdue_day > 0);
+    let paid_time = is_overdue.then(|| timestamp(paid_at));
+    let mut request = v1::SyncServiceOrderRequest { idempotency_key: new_key(), name, paid_time };
+    let mut sent = merchant.client.service_order_call(&request).await;
+    if sent.as_ref().is_err_and(|why| why.code() == Some(wire::Failure::LevelTooLow.code())) {
+        request.paid_time = None;
+        sent = merchant.client.service_order_call(&request).await;
+    }
     if sent.is_ok() || found.is_paid_elsewhere() {
         merchant.record(&found.paid_time_record(), &paid_at.0).await?;
     }

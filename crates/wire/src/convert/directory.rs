@@ -243,7 +243,11 @@ fn aliased(fields: &mut Fields<'_>, field: &'static str, text: &str) -> Option<S
     alias.map(str::to_owned)
 }
 
-fn timed(fields: &mut Fields<'_>, field: &'static str, at: Option<&Timestamp>) -> Option<Time> {
+pub(super) fn timed(
+    fields: &mut Fields<'_>,
+    field: &'static str,
+    at: Option<&Timestamp>,
+) -> Option<Time> {
     let read = at.and_then(read_time);
     if read.is_none() {
         fields.wrong(field, TIME);

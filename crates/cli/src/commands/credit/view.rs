@@ -50,7 +50,14 @@ pub(super) fn line(line: &CreditLine) -> View {
         ("offers", line.rates.as_ref().map(offers).unwrap_or_default()),
         ("plans", plans.join(", ")),
         ("next bill", line.next_bill_date.clone()),
-        ("autopay", joined([word(&json, "autopay"), id(&line.autopay_card).to_owned()])),
+        (
+            "autopay",
+            joined([
+                word(&json, "autopay"),
+                id(&line.autopay_card).to_owned(),
+                if line.is_autopay_blocked { "blocked by a freeze" } else { "" }.to_owned(),
+            ]),
+        ),
     ];
     if line.days_past_due > 0 {
         rows.push(("past due", format!("{}, day {}", money(&line.past_due), line.days_past_due)));

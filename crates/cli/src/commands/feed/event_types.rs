@@ -26,7 +26,7 @@ const TYPES: &[(&str, &str)] = &[
     ("credit_correction", "pending done"),
     (
         "credit_line",
-        "opened limit_set autopay_set suspended frozen reactivated accelerated written_off closed_with_debt closed mark_amended",
+        "opened limit_set autopay_set autopay_blocked suspended frozen reactivated accelerated written_off closed_with_debt closed mark_amended",
     ),
     ("credit_plan", "completed settled_early cancelled written_off"),
     (

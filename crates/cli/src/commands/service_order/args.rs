@@ -55,7 +55,13 @@ pub(super) enum Command {
     },
     /// Mark an unpaid order as paid elsewhere
     #[command(after_help = "Example:\n  paycore service-order sync acc_powerbank/R-1")]
-    Sync(Target),
+    Sync {
+        #[command(flatten)]
+        target: Target,
+        /// When the customer paid, such as 2027-01-31T09:00:00+08:00. A later default is withdrawn
+        #[arg(long, value_name = "TIME")]
+        paid_at: Option<jiff::Timestamp>,
+    },
     /// Start an extra collection attempt for the merchant
     #[command(after_help = "Example:\n  paycore service-order collect acc_powerbank/R-1")]
     Collect(Target),

@@ -54,8 +54,15 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
                 amount_minor,
             })
         }
-        Command::Sync(target) => change(target)?
-            .send(|idempotency_key, name| v1::SyncServiceOrderRequest { idempotency_key, name }),
+        Command::Sync { target, paid_at } => {
+            let paid_time =
+                paid_at.map(|at| prost_types::Timestamp { seconds: at.as_second(), nanos: 0 });
+            change(target)?.send(|idempotency_key, name| v1::SyncServiceOrderRequest {
+                idempotency_key,
+                name,
+                paid_time,
+            })
+        }
         Command::Collect(target) => change(target)?
             .send(|idempotency_key, name| v1::CollectServiceOrderRequest { idempotency_key, name }),
         Command::Pay { target, from, password } => {

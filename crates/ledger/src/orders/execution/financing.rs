@@ -5,20 +5,24 @@
 //! holds money, and may be dormant when a refund arrives.
 
 use crate::accounts::account::Account;
+use crate::accounts::buckets::Buckets;
 use crate::accounts::transfer::Draft;
 use crate::cross_shard::dispatch::{Dispatch, RemoteLeg};
 use crate::history::journal::{PostedLeg, Remote};
+use crate::ledger::Ledger;
 use crate::model::account_kind::{AccountKind, Side};
 use crate::model::amount::Amount;
-use crate::model::id::{AccountId, OrderId, TransferId};
+use crate::model::id::{AccountId, OrderId, TenantId, TransferId};
 use crate::model::order_kind::SubKind;
 use crate::model::posting::JournalKind;
 use crate::orders::execution::paid::Receipt;
 use crate::orders::order::Order;
 use crate::orders::product::Present;
 use crate::orders::step::Step;
+use crate::protocol::message::MessageKind;
 use crate::protocol::message::payment::Financing;
 use crate::protocol::rejection::Rejection;
+use crate::protocol::setting::Setting;
 
 /// A payment made with credit. A payee on this shard must accept it, or the step is rejected. For a
 /// payee on another shard, the caller's key stays pending as for a transfer, and the line gets
@@ -61,6 +65,35 @@ impl Present<'_> {
     #[must_use]
     pub fn is_here(self, id: AccountId) -> bool {
         self.ledger.is_here(&id)
+    }
+}
+
+impl Ledger {
+    /// Credit that reaches a personal wallet is cash. Every wallet with a session is protected, and
+    /// a session can neither undo that nor open an account. Only a Pay Score starts a payment meter.
+    /// An account with buckets is always a merchant, because its charges on other shards cannot
+    /// read it.
+    pub(crate) fn check_merchant(
+        &self,
+        lender: TenantId,
+        payee: &Account,
+    ) -> Result<(), Rejection> {
+        let is_personal =
+            (payee.protected || payee.payments.is_some()) && payee.id.buckets() == Buckets::ONE;
+        if is_personal && self.directory.is_on(Setting::CreditSafeguards, lender) {
+            return Err(Rejection::PayeeNotMerchant);
+        }
+        Ok(())
+    }
+
+    /// Sends an empty [`crate::Trigger::Told`] to each credit line of a wallet.
+    pub(crate) fn tell_lines(&mut self, wallet: &Account) {
+        let product = self.products.product(SubKind::CreditLine.into());
+        let Some(find) = product.and_then(|product| product.of_account()) else { return };
+        for id in find(&self.directory, wallet.tenant, wallet.id) {
+            let line = Order::new(id, wallet.tenant, wallet.currency);
+            self.send_message(&line, id, MessageKind::Told, &[]);
+        }
     }
 }
 
@@ -117,6 +150,7 @@ impl Draft<'_> {
             if account.currency != currency {
                 return Err(Rejection::CurrencyMismatch);
             }
+            ledger.check_merchant(tenant, &account)?;
             legs.push(leg_to(account.after_credit(amount)?, own));
         }
         Ok(financed)

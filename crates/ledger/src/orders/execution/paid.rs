@@ -119,6 +119,13 @@ impl Ledger {
         let step = self.decide_in(self.present_in(transfer), order, trigger).map_err(|why| {
             if why == Rejection::AccountFrozen { why } else { Rejection::OrderNotPayable }
         })?;
+        // An unpaid charge or service order keeps its merchant's account open.
+        if let Some(financing) = financing
+            && let Some(merchant) = self.product(order)?.links(order).awaits
+            && let Ok(merchant) = self.payee(&merchant)
+        {
+            self.check_merchant(financing.tenant(), &merchant)?;
+        }
         Ok((Order { balance, ..order.clone() }, step))
     }
 

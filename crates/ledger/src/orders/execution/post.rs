@@ -68,8 +68,8 @@ impl Ledger {
         if payer.currency != order.currency {
             return Err(Rejection::CurrencyMismatch);
         }
-        let after =
-            Account { freezes: payer.freezes.against(order), ..payer }.after_debit(draw.amount)?;
+        let after = Account { freezes: payer.freezes.against(order, &self.directory), ..payer }
+            .after_debit(draw.amount)?;
         Ok(Account { freezes: payer.freezes, ..after })
     }
 

@@ -104,6 +104,10 @@ impl Ledger {
         for effect in &step.effects {
             if let Effect::Tell(other, message) = effect {
                 self.tell_order(order, *other, message);
+            } else if let Effect::TellLines(wallet) = effect
+                && let Ok(wallet) = self.owned(wallet, order.tenant)
+            {
+                self.tell_lines(&wallet);
             } else if let Effect::Closing(wallet, change) = *effect {
                 self.change_closing(order, wallet, change);
             } else if let (Effect::Spend(Spending { note, .. }), None) = (effect, &dispatch) {
@@ -117,7 +121,7 @@ impl Ledger {
         &mut self,
         position: u16,
         order: &Order,
-        &Spending { payer, payee, amount, agreed_at, ref note }: &Spending,
+        &Spending { payer, payee, amount, agreed_at, is_collection, ref note }: &Spending,
     ) -> Result<Option<Dispatch>, Rejection> {
         // Ids are predictable, so a caller can name the order itself as the payee.
         if payee == order.id.payee() {
@@ -126,7 +130,7 @@ impl Ledger {
         self.touch_account(payer);
         let leg = Leg { debit: payer, credit: payee, amount };
         let approval = self.approval_of(order, payer);
-        let dispatch = self.past_closing_freeze(leg, |it| {
+        let dispatch = self.past_freezes(leg, is_collection, |it| {
             it.transfer(position, order.tenant, agreed_at, approval, order.currency, leg)
         })?;
         let spent_by = || Some(Box::new((order.id, note.clone())));

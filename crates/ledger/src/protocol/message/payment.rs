@@ -73,6 +73,10 @@ impl Financing {
             .ok_or(Rejection::OrderNotPayable)
     }
 
+    pub(crate) const fn tenant(self) -> TenantId {
+        TenantId(u32::from_be_bytes(self.tenant))
+    }
+
     pub(crate) const fn borrower(self) -> AccountId {
         AccountId::from_u128(u128::from_be_bytes(self.borrower))
     }

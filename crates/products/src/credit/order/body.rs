@@ -6,6 +6,7 @@ use bincode::{Decode, Encode};
 use ledger::{AccountId, Directory, Feature, Order, OrderId, SubKind, TenantId, Time, codec};
 use sha2::{Digest, Sha256};
 
+use super::autopay::AutopayState;
 use super::draft::Draft;
 use super::pending::Pending;
 use super::person::Personal;
@@ -27,6 +28,7 @@ pub struct Body {
     pub approved: u64,
     /// The card that autopay debits instead of the wallet.
     pub autopay_card: Option<CardId>,
+    pub(super) autopay: AutopayState,
     /// The debt, as of the line's own date. See [`Self::as_of`].
     pub line: Line,
     /// The highest limit that a score may grant within the exposure cap.
@@ -66,6 +68,7 @@ impl Body {
             decision,
             approved: limit,
             autopay_card: None,
+            autopay: AutopayState::default(),
             line,
             ceiling: limit,
             pending: Vec::new(),
@@ -102,11 +105,13 @@ impl Body {
         super::is_line(order.id).then(|| codec::get_cold(&order.body).ok())?
     }
 
-    /// The line as a request at this time would find it, after all its timers. `spendable` is what
-    /// autopay can take from the wallet. The line's date stays behind while a card repayment is pending.
+    /// The line as a request at this time would find it, after all its timers. `spendable` is the
+    /// wallet's available balance. The line's date stays behind while a card repayment is pending.
     #[must_use]
     pub fn as_of(order: &Order, now: Time, spendable: u64, level: u32) -> Option<Self> {
-        let mut draft = Draft::projection(order, Self::read(order)?, now, spendable);
+        let body = Self::read(order)?;
+        let spendable = if body.autopay.is_wallet_frozen() { 0 } else { spendable };
+        let mut draft = Draft::projection(order, body, now, spendable);
         draft.body.upgrade(level);
         draft.catch_up();
         Some(draft.body)

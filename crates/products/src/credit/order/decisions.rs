@@ -28,7 +28,7 @@ impl Body {
 impl Draft<'_> {
     /// Takes over from the closed line that this new one replaces.
     pub(super) fn succeed(&mut self, closed: Body, present: Present<'_>) {
-        self.body.earned = closed.earned;
+        (self.body.earned, self.body.counted) = (closed.earned, closed.counted);
         if has_safeguards(self.order.tenant, present) && closed.has_raised_rate(present) {
             self.body.line.keep_higher_rate_of(&closed.line);
         }

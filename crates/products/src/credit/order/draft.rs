@@ -36,8 +36,8 @@ pub(super) struct Draft<'a> {
 impl<'a> Draft<'a> {
     pub(super) fn new(order: &'a Order, mut body: Body, present: Present<'a>) -> Self {
         body.upgrade(present.level());
-        // A closing notice freezes a wallet, but still lets it repay its own debt.
-        let can_repay = |it: &&Account| !it.freezes.with_closing(false).stops_debit();
+        let can_repay =
+            |it: &&Account| !it.freezes.against_collection(present.directory).stops_debit();
         let wallet = present.account(body.account).filter(can_repay);
         let borrower = Some(Borrower::new(order, body.account, present));
         let spendable = wallet.map_or(0, Account::available);
@@ -142,7 +142,9 @@ impl<'a> Draft<'a> {
             self.effects.push(history.child(self.order.id, &Activity { state, ..activity }));
         }
         self.report(CreditEvent::Activity { id, kind, state, amount, plan });
-        if let (ActivityId::Autopay(bill), ActivityState::Failed) = (id, state) {
+        if let (ActivityId::Autopay(bill), ActivityState::Failed) = (id, state)
+            && !self.body.line.has(Feature::ReliableAutopay)
+        {
             self.report(CreditEvent::AutopayMissed { bill, missing: amount });
         }
     }
@@ -271,6 +273,7 @@ impl<'a> Draft<'a> {
 
     pub(super) fn into_step(mut self, present: Present<'_>) -> Result<Step, Rejection> {
         self.tell_score(present);
+        self.review_autopay(present);
         self.call_bank(present)?;
         self.count_towards_cap(present);
         let due = self.deadline().map(|due| due.max(self.now.plus_ms(1)));

@@ -67,4 +67,6 @@ pub enum CreditEvent {
         /// What clears the line's arrears on that day.
         amount: u64,
     },
+    /// A freeze keeps autopay from the wallet, and it has no card.
+    AutopayBlocked,
 }

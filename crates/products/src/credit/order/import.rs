@@ -88,7 +88,7 @@ impl Draft<'_> {
         self.commit(outcome, Route::Imported);
         // The borrower's consent to autopay did not cover this debt.
         if self.body.line.autopay() != Autopay::Off && has_safeguards(self.order.tenant, present) {
-            self.set_autopay(Autopay::Off, None)?;
+            self.set_autopay(Autopay::Off, None, present)?;
         }
         Ok(())
     }

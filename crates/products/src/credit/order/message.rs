@@ -23,6 +23,8 @@ pub enum Message {
         note: Vec<u8>,
         has_moved: bool,
     },
+    /// The wallet was frozen or unfrozen, or has lost a card.
+    WalletChanged,
 }
 
 impl Message {

@@ -126,6 +126,7 @@ impl Draft<'_> {
             }
             self.body.pending.push(Pending { is_confirmed: true, ..pending });
             self.book_confirmed();
+            self.continue_autopay(&pending.activity, true);
             return Ok(());
         }
         if let Some(hold) = pending.hold {
@@ -133,6 +134,7 @@ impl Draft<'_> {
         }
         self.record(pending.activity, ActivityState::Failed);
         self.book_early_refunds(&pending);
+        self.continue_autopay(&pending.activity, false);
         Ok(())
     }
 

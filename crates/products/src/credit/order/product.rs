@@ -13,7 +13,7 @@ use super::bounce::snapshots;
 use super::draft::Draft;
 use super::exposure::lines_of_person;
 use super::{Action, ActivityId, Body, History, Message, Terms, line_ids};
-use crate::credit::line::Status;
+use crate::credit::line::{Autopay, Status};
 use crate::credit::refund::is_refund_order;
 use crate::score::CreditMessage;
 use crate::{BusinessDate, Rate};
@@ -72,15 +72,20 @@ impl Product for CreditLines {
                 draft.ask(Action::Close, present)?;
             }
             Trigger::Received { from, message } => receive(&mut draft, from, message, present)?,
-            // This trigger cannot post a journal, so it is forwarded as a message.
+            // These two triggers cannot post a journal, so they are forwarded as messages.
             Trigger::Spent { note, refused } => {
                 let message =
                     Message::Resolved { note: note.to_vec(), has_moved: refused.is_none() };
                 return Ok(Step::unchanged(order).with(Effect::Send(order.id, message.encode())));
             }
+            Trigger::Told(_) => {
+                let has_autopay = draft.body.line.autopay() != Autopay::Off;
+                let forward = || Effect::Send(order.id, Message::WalletChanged.encode());
+                return Ok(Step::unchanged(order).with(has_autopay.then(forward)));
+            }
             Trigger::Undelivered { .. } => return Ok(Step::unchanged(order)),
             Trigger::Refused(why) => return Err(why),
-            Trigger::Made { .. } | Trigger::Paid { .. } | Trigger::Told(_) => {
+            Trigger::Made { .. } | Trigger::Paid { .. } => {
                 return Err(Rejection::InvalidCommand);
             }
         }
@@ -193,6 +198,7 @@ fn receive(
                 draft.pay_for(from, payee, charge, amount, present)?;
             }
             Message::Resolved { note, has_moved } => draft.resolve(decode(&note)?, has_moved)?,
+            Message::WalletChanged => draft.resume_autopay(present),
         }
     }
     Ok(())

@@ -1,8 +1,8 @@
 //! Request handling for a line that is up to date.
 
 use ledger::{
-    AccountId, AccountKind, Amount, Feature, FinancedPayment, OrderId, Present, Rejection,
-    TransferId,
+    AccountId, AccountKind, Amount, Authority, Feature, FinancedPayment, OrderId, Present,
+    Rejection, TransferId,
 };
 
 use super::action::{funds, lending};
@@ -10,9 +10,7 @@ use super::body::encode;
 use super::draft::Draft;
 use super::journal::{CLEARING, Route, WALLET};
 use super::pending::Pending;
-use super::{
-    Action, Activity, ActivityId, ActivityKind, CreditEvent, Instalments, Purchase, Servicing,
-};
+use super::{Action, Activity, ActivityId, ActivityKind, Instalments, Purchase, Servicing};
 use crate::credit::line::{
     Autopay, Debt, Event, Financed, Operation, PLANS_MAX, Pricing, Spending,
 };
@@ -87,7 +85,7 @@ impl Draft<'_> {
                 present,
             ),
             Action::Import(import) => self.import(&import, present),
-            Action::SetAutopay { autopay, card } => self.set_autopay(autopay, card),
+            Action::SetAutopay { autopay, card } => self.set_autopay(autopay, card, present),
             Action::ConvertPurchase { payee, .. } => self.convert(operation?, payee, present),
             Action::ConvertBill(_) => self.convert(operation?, None, present),
             Action::Restructure { .. } => {
@@ -319,7 +317,15 @@ impl Draft<'_> {
         if card.is_none() {
             self.take_withdrawal_fee(amount.saturating_sub(self.overpayment(amount, operation)));
         }
-        self.collect(activity, operation, CreditUse::Repayment { card, top_up })
+        self.collect(activity, operation, CreditUse::Repayment { card, top_up })?;
+        // The ledger lets a line past the holder's own freeze, which is meant for autopay alone.
+        if card.is_none()
+            && present.has(Feature::ReliableAutopay)
+            && self.wallet(present)?.freezes.of(Authority::User).is_some()
+        {
+            return Err(Rejection::AccountFrozen);
+        }
+        Ok(())
     }
 
     /// The part of a payment that exceeds the debt if the pending repayments succeed.
@@ -356,16 +362,5 @@ impl Draft<'_> {
         }
         self.journal.add(WALLET, CLEARING, activity.amount);
         self.resolve(activity.id, true)
-    }
-
-    pub(super) fn set_autopay(
-        &mut self,
-        autopay: Autopay,
-        card: Option<CardId>,
-    ) -> Result<(), Rejection> {
-        let is_on = autopay != Autopay::Off;
-        self.body.autopay_card = card.filter(|_| is_on);
-        self.report(CreditEvent::AutopaySet(autopay));
-        self.perform(Operation::SetAutopay(autopay))
     }
 }

@@ -5,6 +5,7 @@ use bincode::enc::Encoder;
 use bincode::error::{DecodeError, EncodeError};
 use bincode::{Decode, Encode};
 
+use super::autopay::AutopayState;
 use super::person::Personal;
 use super::{Body, Earned};
 use crate::stored::{Version2, decode_numbered, encode_numbered, has_more};
@@ -21,6 +22,7 @@ impl Encode for Body {
             (&self.personal, self.earned).encode(encoder)?;
             encode_numbered(1, &self.line.facts, encoder)?;
             encode_numbered(2, &self.counted, encoder)?;
+            encode_numbered(4, &self.autopay, encoder)?;
         }
         Ok(())
     }
@@ -36,6 +38,7 @@ impl<C> Decode<C> for Body {
             decision: Decode::decode(decoder)?,
             approved: Decode::decode(decoder)?,
             autopay_card: Decode::decode(decoder)?,
+            autopay: AutopayState::default(),
             line: Decode::decode(decoder)?,
             ceiling: Decode::decode(decoder)?,
             pending: Decode::decode(decoder)?,
@@ -52,6 +55,7 @@ impl<C> Decode<C> for Body {
             (body.personal, body.earned) = Decode::decode(decoder)?;
             body.line.facts = decode_numbered(1, decoder)?;
             body.counted = decode_numbered(2, decoder)?;
+            body.autopay = decode_numbered(4, decoder)?;
         }
         Ok(body)
     }

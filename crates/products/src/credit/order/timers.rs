@@ -27,8 +27,9 @@ impl Draft<'_> {
         let stops = self.body.pending.iter().filter(|pending| pending.stops_clock(self.now));
         let until = stops.map(|pending| pending.activity.date).fold(self.today(), Ord::min);
         let before = self.body.line.today();
-        let until = self.retried_bill().map_or(until, |_| until.min(before.plus_days(1)));
+        let until = self.autopay_due().map_or(until, |_| until.min(before.plus_days(1)));
         if until > before {
+            self.avert_arrears();
             self.commit(self.body.line.advance(until), Route::Direct);
             self.book_confirmed();
         }
@@ -44,7 +45,7 @@ impl Draft<'_> {
         let reached = stops.clone().filter(|pending| pending.activity.date <= line.today());
         reached.map(Pending::waits_until).max().or_else(|| self.next_try()).or_else(|| {
             let dates = stops.map(|pending| pending.activity.date).chain(line.next_timer());
-            let next_day = self.retried_bill().map(|_| line.today().plus_days(1));
+            let next_day = self.autopay_due().map(|_| line.today().plus_days(1));
             dates.chain(next_day).min().map(BusinessDate::start)
         })
     }

@@ -28,7 +28,10 @@ mod applicants;
 mod applications;
 mod autopay;
 mod caps;
+mod cleared_orders;
 mod detours;
+mod merchants;
+mod obstacles;
 mod person;
 mod standing;
 mod way_out;
@@ -63,6 +66,16 @@ fn holds_from_level_3(cases: u64, property: impl Fn(&mut Case) -> Verdict) {
     let why = SEARCH.into_iter().find_map(run).expect("level 2 has a counterexample");
     eprintln!("at level 2: {why}");
     holds(cases, property);
+}
+
+/// Checks a story on a few random products at level 4, and that the rules of level 3 break it.
+fn is_corrected_at_level_4(story: impl Fn(&mut Case) -> Verdict) {
+    let mut seeds = Dice::seeded();
+    let mut run = |level| story(&mut Case { level, dice: Dice(seeds.below(u64::MAX)) });
+    assert!(SEARCH.into_iter().any(|_| run(LEVEL_3).is_err()), "level 3 has no counterexample");
+    for _ in 0..sample::size(2, 40) {
+        run(ledger::feature::LEVEL_4).unwrap();
+    }
 }
 
 impl Case {

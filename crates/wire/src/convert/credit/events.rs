@@ -19,6 +19,7 @@ pub(crate) fn event_word(event: &CreditEvent) -> String {
         CreditEvent::Opened(_) => "line.opened",
         CreditEvent::LimitSet(_) => "line.limit_set",
         CreditEvent::AutopaySet(_) => "line.autopay_set",
+        CreditEvent::AutopayBlocked => "line.autopay_blocked",
         CreditEvent::Status(Status::Active) => "line.reactivated",
         CreditEvent::Status(Status::Suspended) => "line.suspended",
         CreditEvent::Status(Status::Frozen) => "line.frozen",
@@ -55,7 +56,10 @@ pub(crate) fn event(
     let line = LineId::new(account, std::mem::take(&mut shown.out_trade_no));
     let (mut data, money) = (v1::CreditEventData::default(), |minor| money(currency, minor));
     match event {
-        CreditEvent::Status(_) | CreditEvent::AutopaySet(_) | CreditEvent::MarkAmended => {}
+        CreditEvent::Status(_)
+        | CreditEvent::AutopaySet(_)
+        | CreditEvent::AutopayBlocked
+        | CreditEvent::MarkAmended => {}
         CreditEvent::Application { id, limit, .. } => {
             shown.amount = money(limit);
             data.application = ApplicationId { account, order: id }.to_string();

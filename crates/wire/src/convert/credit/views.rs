@@ -72,6 +72,7 @@ impl LineView {
                 .autopay_card
                 .map(|it| card_name(*account, it))
                 .unwrap_or_default(),
+            is_autopay_blocked: self.body.is_autopay_blocked(),
             open_bills: line.bills().map(|bill| self.open_bill(bill)).collect(),
             open_plans: line.plans().map(|(number, _)| number).collect(),
             pending: self.body.pending().map(|activity| self.activity(activity)).collect(),

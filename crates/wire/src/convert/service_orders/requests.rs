@@ -11,6 +11,7 @@ use products::service_order::{
     order_id,
 };
 
+use crate::convert::directory::timed;
 use crate::convert::fields::Fields;
 use crate::convert::names::read_service_order;
 use crate::convert::wallets::ttl;
@@ -119,7 +120,10 @@ actions! {
     ReturnServiceOrderRequest: |asked, fields| {
         Some(Action::Return(asked.amount_minor.and_then(|it| fields.amount("amount_minor", it))))
     };
-    SyncServiceOrderRequest: |_, _| Some(Action::Sync);
+    SyncServiceOrderRequest: |asked, fields| match asked.paid_time.as_ref() {
+        None => Some(Action::Sync),
+        at => timed(fields, "paid_time", at).map(Action::SyncPaidAt),
+    };
     CollectServiceOrderRequest: |_, _| Some(Action::Collect);
     PayServiceOrderRequest: |asked, fields| match asked.source.as_str() {
         "" => Some(Action::Pay(Source::Wallet)),

@@ -13,7 +13,7 @@ use crate::operations::CARD;
 use crate::scene::OPENING;
 
 /// Buys, empties the wallet, and waits for the bill. Returns the price.
-fn get_a_bill(case: &mut Case, me: &mut Person) -> u64 {
+pub(super) fn get_a_bill(case: &mut Case, me: &mut Person) -> u64 {
     let ([wallet, _], price) = (me.wallets, case.between(20_000, 900_000));
     me.buy(price);
     me.pay(wallet, me.shop, me.balance(wallet));
@@ -21,11 +21,11 @@ fn get_a_bill(case: &mut Case, me: &mut Person) -> u64 {
     price
 }
 
-fn days_to_due(me: &Person) -> u64 {
+pub(super) fn days_to_due(me: &Person) -> u64 {
     me.it.shown().bills().last().unwrap().due.days_since(me.it.today()).into()
 }
 
-fn judge(me: &Person, autopay: Autopay) -> Verdict {
+pub(super) fn judge(me: &Person, autopay: Autopay) -> Verdict {
     let events = me.it.events();
     let overdue = events
         .iter()

@@ -266,7 +266,11 @@ impl Borrower {
         let bill = self.bills.last().filter(|bill| bill.due <= self.today && !bill.is_overdue);
         let Some(bill) = bill else { return 0 };
         let own = if is_full { total(&bill.parts, ..) } else { bill.minimum_left };
-        own + self.overdue(..) + self.unposted[1] / 1_000_000
+        own + self.arrears()
+    }
+
+    pub(crate) fn arrears(&self) -> u64 {
+        self.overdue(..) + self.unposted[1] / 1_000_000
     }
 
     pub(crate) fn has_open_bill(&self) -> bool {

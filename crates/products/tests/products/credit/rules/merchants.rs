@@ -1,0 +1,67 @@
+//! Credit pays merchants only, because what a friend receives comes back as cash.
+
+use ledger::directory::{Name, Record};
+use ledger::{Buckets, Setting};
+use products::credit::order::Action;
+use products::customer::wallet::WalletAction;
+use products::customer::{self, Identity, ServiceAction};
+use products::service_order::{PaidBy, Source};
+
+use super::super::purchase;
+use super::is_corrected_at_level_4;
+use super::person::Person;
+use crate::cluster::person;
+use crate::operations as op;
+use crate::scene::Party;
+
+/// Pays an account, its charge and its service order with credit. Returns the first two
+/// rejections, and what paid the order.
+fn pay_every_way(me: &mut Person, payee: Party) -> ([Option<&'static str>; 2], Option<PaidBy>) {
+    let codes = [payee.account, me.charge(payee.account, 500).payee()]
+        .map(|to| me.on(me.it.line, &Action::Pay(purchase(to, 500))).err().map(|why| why.code()));
+    let order = me.use_service(payee, me.wallets[0], 500).unwrap();
+    (codes, me.service_order(order).paid_by)
+}
+
+fn open(me: &mut Person, payee: Party, is_protected: bool) {
+    me.it.scene.open(payee, 0);
+    op::customer(&mut me.it.scene, payee);
+    me.open_service(payee);
+    if is_protected {
+        me.tell(payee, &customer::Action::Wallet(WalletAction::Protect));
+    } else {
+        let identity = Identity { class: 3, is_name_checked: true, is_face_checked: true };
+        me.tell(payee, &customer::Action::Identify(identity));
+        me.open_score(payee, 500);
+    }
+}
+
+#[test]
+fn credit_pays_no_personal_wallet_on_any_shard() {
+    is_corrected_at_level_4(|case| {
+        let mut me = case.person();
+        let (wallet, shop) = (me.wallets[0], me.shop);
+        me.open_score(wallet, 500);
+        me.tell(wallet, &customer::Action::Service(ServiceAction::Prefer(vec![Source::Credit])));
+        let (near, far) = ("PAYEE_NOT_MERCHANT", "RETURNED");
+        for (who, is_protected, code) in
+            [(6, true, near), (7, true, far), (9, false, near), (10, false, far)]
+        {
+            let friend = Party { account: person(who), ..shop };
+            open(&mut me, friend, is_protected);
+            let ends = pay_every_way(&mut me, friend);
+            ensure!(ends == ([Some(code); 2], Some(PaidBy::Source(Source::Wallet))), "{ends:?}");
+        }
+        assert_eq!((me.it.debt(), me.it.shown().held()), (0, 0));
+
+        let on_credit = ([None; 2], Some(PaidBy::Source(Source::Credit)));
+        let chain = Party { account: person(12).with_buckets(Buckets::new(4).unwrap()), ..shop };
+        open(&mut me, chain, true);
+        me.open_service(shop);
+        assert_eq!([shop, chain].map(|it| pay_every_way(&mut me, it)), [on_credit; 2]);
+        let setting = Name::Setting(shop.tenant, Setting::CreditSafeguards);
+        me.it.scene.direct(setting, Record::Switch(false)).unwrap();
+        assert_eq!(pay_every_way(&mut me, Party { account: person(7), ..shop }), on_credit);
+        Ok(())
+    });
+}
