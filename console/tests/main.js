@@ -12,6 +12,7 @@ import './pages/score.js';
 import './pages/lending.js';
 import './pages/webhooks.js';
 import './pages/keys.js';
+import './pages/cases.js';
 import './pages/interrupted.js';
 import './pages/results.js';
 import './pages/busy.js';

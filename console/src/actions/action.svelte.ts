@@ -28,6 +28,8 @@ export interface Action<Name extends string = string> {
   hint?: string;
   /** Whether the audit log records it. By default it does if the operator acts for a tenant. */
   isPrivileged?: boolean;
+  /** Whether the user must confirm that it cannot be undone. */
+  isIrreversible?: boolean;
   fields: Record<Name, Field>;
   /** The command line and the request have the same idempotency key, so doing both does it once. */
   command(values: Record<Name, string>, key: string): string;
@@ -73,7 +75,7 @@ export function newKey(): string {
 
 export const quote = (word: string) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
 
-type Flags = Record<string, string | string[] | number | boolean | undefined>;
+export type Flags = Record<string, string | string[] | number | boolean | undefined>;
 
 /** A line for a POSIX shell. Flags without a value are left out. */
 export function commandLine(command: string, operands: (string | number)[], flags: Flags = {}): string {

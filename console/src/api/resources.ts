@@ -84,19 +84,41 @@ export interface Repayment {
   name: string; card: string; amount: Money; fee: Money; kind: string; state: string; progress: { stage: string; reach_time: string }[];
 }
 export interface CreditBill { number: number; state: string; due_date: string; unpaid: Money; unpaid_minimum: Money; total?: Money }
+export interface CreditRates {
+  annual_interest_ppm: number; daily_interest_ppm: number; daily_penalty_ppm: number; late_fee_ppm: number; late_fee_min?: Money; cost_cap_ppm: number;
+  instalment_fees: { periods: number; fee_ppm: number }[];
+}
+export interface BorrowerRequest { reason: string; open_date: string; decide_date: string }
 export interface CreditLine {
   name: string; state: string; limit: Money; available: Money; owed: Money; past_due: Money; next_bill_date?: string;
-  open_bills: CreditBill[]; open_plans: number[];
+  open_bills: CreditBill[]; open_plans: number[]; autopay: string; autopay_card?: string; rates: CreditRates; date: string; days_past_due: number;
+  principal: Money; written_off: Money; pending: CreditActivity[]; disputed?: Money;
+  disputes?: (BorrowerRequest & { purchase: string; amount: Money })[]; restructuring_request?: BorrowerRequest & { periods: number };
 }
 export interface CreditDebt { line: string; kind: string; number?: number; amount: Money }
-export interface CreditActivity { amount: Money; receipt?: { excess: Money } }
+export interface CreditActivity {
+  name: string; kind: string; state: string; date: string; amount: Money; payee?: string; repayment?: string; plan?: number; receipt?: { excess: Money };
+}
+export interface CreditCase { date: string; kind: string; amount?: Money; reason?: string; purchase?: string; daily_interest_ppm?: number; bill_day?: number }
+export interface CreditMark { date: string; kind: string; amount?: Money; corrected_amount?: Money; days_past_due?: number; is_withdrawn: boolean; reason?: string }
+export interface CreditQuote { price: Money; receipt?: { interest: Money; fees: Money }; schedule?: Schedule; withdrawal_fee?: Money; waived?: Money }
+export interface CreditApplication {
+  name: string; product: string; state: string; reasons: string[]; limit: Money; requested_limit?: Money; payments?: Money; income?: Money;
+  decision_id?: string; create_time: string; due_time?: string;
+}
 export interface Period { number: number; due_date: string; principal: Money; interest: Money; fee: Money; payment: Money }
 export interface Schedule { periods: Period[]; total_cost: Money; apr_simple_percent: string }
 export interface CreditPlan { name: string; schedule: Schedule; unbilled_periods: Period[] }
 
 export type ScoreParts = Record<'payment' | 'compliance' | 'social' | 'assets', number>;
-export interface Incident { name: string; kind: string; time: string; amount?: Money; appeal?: { state: string; statement: string } }
-export interface Score { name: string; score: number; zone: string; sub_scores: ScoreParts; weights: ScoreParts; is_suspended: boolean; incidents: Incident[] }
+export interface Incident {
+  name: string; kind: string; time: string; source: string; amount?: Money;
+  appeal?: { state: string; statement: string; review: number; due_time: string; decision_id?: string };
+}
+export interface Score {
+  name: string; score: number; zone: string; sub_scores: ScoreParts; weights: ScoreParts; is_suspended: boolean; incidents: Incident[];
+  evidence: Record<'payments' | 'on_time' | 'defaults' | 'complaints', number>;
+}
 export interface ScoreChange { time: string; reason: string; previous_score: number; score: number; zone: string }
 export interface Service { name: string; code: string; title: string; stage: string; risk_cap: Money }
 export interface ServiceOrder {

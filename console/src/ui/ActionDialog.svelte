@@ -9,6 +9,7 @@
   // svelte-ignore state_referenced_locally (each intent gets a dialog of its own)
   const { intent } = props;
   const { title } = intent.action;
+  const wasConfirmed = intent.isOpen;
   const { action, typed, isSending, isOpen, isPartlyDone, problem, outcome } = $derived(intent);
   const isLocked = $derived(isSending || isOpen);
 
@@ -71,6 +72,12 @@
           <input name="reason" readonly={isLocked} autocomplete="off" bind:value={intent.reason} />
         </label>
       {/if}
+      {#if action.isIrreversible}
+        <label class="confirmation">
+          <input type="checkbox" required defaultChecked={wasConfirmed} disabled={isLocked} />
+          {t('I understand that this cannot be undone', '我已知晓此操作无法撤销')}
+        </label>
+      {/if}
       <Copyable title={t('Command line', '命令行')} text={intent.command} />
       <ProblemNote {problem} />
       {#if problem && isOpen}
@@ -94,5 +101,7 @@
   form { gap: 0.8rem; }
   p { overflow-wrap: anywhere; }
   h2 { font-size: 1.15rem; overflow-wrap: anywhere; }
+  .confirmation { display: flex; align-items: center; gap: 0.6rem; padding: 0.3rem 0.8rem; border-radius: 6px; background: var(--warn-wash); color: var(--warn); font-size: inherit; }
+  .confirmation input { flex: none; width: 1.1rem; margin: 0; accent-color: var(--warn); }
   .row { justify-content: end; }
 </style>

@@ -1,28 +1,23 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { visit } from '../support/browser.js';
-import { api, shell, startKeyedGateway } from '../support/demo.js';
-
-async function signIn(user, key) {
-  await user.page.getByLabel('API key').fill(key);
-  await user.button('Sign in').click();
-}
+import { api, shell, keyedGateway } from '../support/demo.js';
 
 test('Keys: sign in, see only the tenant’s data, rotate and revoke', async () => {
-  const { origin, rootKey, env } = await startKeyedGateway();
+  const { origin, rootKey, env } = await keyedGateway();
   const anything = [/\/v1\//];
   await visit('webhooks', { origin, env, refusals: [/\/(caller|endpoint)$/] }, async (operator) => {
-    await signIn(operator, `pk_${'0'.repeat(64)}`);
+    await operator.signIn(`pk_${'0'.repeat(64)}`);
     await operator.sees('UNAUTHENTICATED');
     await operator.audit('sign-in');
-    await signIn(operator, rootKey);
+    await operator.signIn(rootKey);
     const create = await operator.fill('Create an API key', { name: 'shop', tenant: '7' });
     const { Secret: shopKey } = await operator.submitForSecrets();
     const readKey = await shell(create.replace('shop', 'reader').replace('scope tenant', 'scope read'), env);
     assert.equal(await operator.page.getByRole('link', { name: 'Faults' }).count(), 0);
 
     await visit('accounts', { origin, env: { ...env, PAYCORE_API_KEY: shopKey }, refusals: anything }, async (tenant) => {
-      await signIn(tenant, shopKey);
+      await tenant.signIn(shopKey);
       await tenant.sees('Nothing here.');
       assert.equal(await tenant.page.getByRole('link', { name: 'Cluster' }).count(), 0);
       await tenant.act('Open an account', { alias: 'acc_own' });
@@ -42,7 +37,7 @@ test('Keys: sign in, see only the tenant’s data, rotate and revoke', async () 
       await tenant.follow('Red envelopes');
       await tenant.page.getByLabel('API key').waitFor();
 
-      await signIn(tenant, readKey);
+      await tenant.signIn(readKey);
       await tenant.sees('Nothing here.');
       assert.equal(await tenant.button('Send a red envelope').count(), 0);
     });

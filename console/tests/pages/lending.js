@@ -29,6 +29,7 @@ test('Lending: the portfolio, its CSV, and the work lists', async () => {
     await user.button('Download CSV').click();
     assert.equal(readFileSync(await (await download).path(), 'utf8').trim(), await shell('paycore credit portfolio --csv'));
     await user.follow('acc_later');
+    await user.follow('cash-loan');
     await user.sees('Credit line: cash-loan');
   });
 });

@@ -83,6 +83,11 @@ class Visit {
     return this.page.getByRole('table', { name, exact: true }).locator('td').allInnerTexts();
   }
 
+  async signIn(key) {
+    await this.page.getByLabel('API key').fill(key);
+    await this.button('Sign in').click();
+  }
+
   goTo(address) {
     return this.page.evaluate((hash) => (location.hash = hash), `#/${address}`);
   }
@@ -167,7 +172,7 @@ class Visit {
     const hasKey = line.includes('--idempotency-key');
     const output = await demo.shell(hasKey ? `${line} -o json` : line, this.env);
     // These print the object instead of the outcome. Another request under the key would still fail.
-    if (hasKey && !/^paycore (service-order|score) /.test(line)) assert.match(output, /"replayed": true/, line);
+    if (hasKey && !/^paycore (service-order|score|credit decide) /.test(line)) assert.match(output, /"replayed": true/, line);
     return output;
   }
 

@@ -90,8 +90,12 @@ export async function freeAddress() {
   throw new Error('no port is free');
 }
 
-/** Starts a gateway with keys in front of the demo's nodes. Its `env` points the command line at it, as the operator. */
-export async function startKeyedGateway() {
+let keyed;
+
+/** A gateway with keys in front of the demo's nodes. Its `env` points the command line at it, as the operator. */
+export const keyedGateway = () => (keyed ??= startKeyedGateway());
+
+async function startKeyedGateway() {
   const rootKey = await shell('paycore keys new --tenant 0 --scope admin --name root --file keys.toml');
   const [grpc, http] = [await freeAddress(), await freeAddress()];
   await start(['gateway', '--keys', 'keys.toml', '--listen', grpc, '--http', http, '--admin', '127.0.0.1:0'], 'stderr', /"opened"/);

@@ -1,9 +1,12 @@
 // The fields of the API's resources that the wallet reads, beyond those that it shares with the console.
 
 import type * as shared from '../../src/api/resources';
-import type { Money } from '../../src/api/resources';
+import type { CreditActivity, CreditApplication, Money } from '../../src/api/resources';
 
-export type { Account, CardBill, Clock, Closure, Envelope, Incident, Money, Page, Period, Schedule, ScoreChange } from '../../src/api/resources';
+export type {
+  Account, CardBill, Clock, Closure, CreditActivity, CreditApplication, CreditCase, CreditLine, CreditMark, CreditQuote, Envelope, Incident, Money, Page, Period,
+  Schedule, Score, ScoreChange,
+} from '../../src/api/resources';
 
 export interface Settings { sign_in_url: string | null; banks?: string[] }
 export interface Credential { name: string; account: string; label: string; create_time: string; expire_time?: string }
@@ -30,24 +33,10 @@ export interface CardFee { fee: Money; free_quota: Money; free_left: Money }
 export interface Repayment extends shared.Repayment { payee?: string; from_card?: string; pay_time?: string; value_date?: string; manual_time?: string }
 export interface Customer { cards: Card[]; card_verification?: { card: string; last_four: string } }
 
-export interface CreditRates {
-  annual_interest_ppm: number; daily_interest_ppm: number; daily_penalty_ppm: number; late_fee_ppm: number; late_fee_min?: Money; cost_cap_ppm: number;
-  instalment_fees: { periods: number; fee_ppm: number }[];
-}
-export interface CreditLine extends shared.CreditLine {
-  autopay: string; autopay_card?: string; rates: CreditRates; date: string; days_past_due: number; written_off: Money; pending: CreditActivity[];
-  disputed?: Money; disputes?: { purchase: string; amount: Money; decide_date: string }[]; restructuring_request?: { periods: number; decide_date: string };
-}
 export interface CreditBill extends shared.CreditBill { bill_date?: string }
 export interface CreditBillPart { kind: string; plan?: number; amount: Money }
-export interface CreditActivity extends shared.CreditActivity { name: string; kind: string; state: string; date: string; payee?: string; repayment?: string; plan?: number }
-export interface CreditCase { date: string; kind: string; amount?: Money; reason?: string; purchase?: string; daily_interest_ppm?: number; bill_day?: number }
-export interface CreditMark { date: string; kind: string; amount?: Money; corrected_amount?: Money; days_past_due?: number; is_withdrawn: boolean; reason?: string }
-export interface CreditQuote { price: Money; receipt?: { interest: Money; fees: Money }; schedule?: shared.Schedule; withdrawal_fee?: Money }
 export interface CreditPlan { name: string; state: string; schedule: shared.Schedule; unbilled_periods: shared.Period[] }
-export interface CreditApplication { name: string; product: string; state: string; reasons: string[]; limit?: Money }
 
-export interface Score extends shared.Score { evidence: Record<'payments' | 'on_time' | 'defaults' | 'complaints', number> }
 export interface ServiceOrder extends shared.ServiceOrder {
   description?: string; risk_fund_kind: string; items: { name: string; amount_minor: bigint }[]; discounts: { name: string; amount_minor: bigint }[];
   pay_later: boolean; collection?: { in_progress: boolean; due_time: string; attempts: number; next_attempt_time?: string; overdue_day: number };

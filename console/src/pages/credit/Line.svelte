@@ -1,16 +1,16 @@
 <script lang="ts">
   import { repayLine } from '../../actions/credit';
   import { idOf } from '../../api/http';
-  import type { CreditBill, CreditDebt, CreditLine } from '../../api/resources';
+  import type { CreditDebt, CreditLine } from '../../api/resources';
   import { t } from '../../state/preferences.svelte';
   import { query } from '../../state/query.svelte';
   import { money, sum } from '../../text/money';
   import Act from '../../ui/Act.svelte';
   import Badge from '../../ui/Badge.svelte';
   import Meter from '../../ui/Meter.svelte';
-  import Paged from '../../ui/Paged.svelte';
   import Panel from '../../ui/Panel.svelte';
   import ProblemNote from '../../ui/ProblemNote.svelte';
+  import Bills from './Bills.svelte';
   import Comparison from './Comparison.svelte';
   import Plan from './Plan.svelte';
 
@@ -41,16 +41,7 @@
     </dl>
     <ProblemNote problem={owed.problem} />
   </Panel>
-  <Panel title={t(`Bills: ${product}`, `账单：${product}`)}>
-    <Paged title={t(`Bills: ${product}`, `账单：${product}`)} path="{line.name}/bills" size={6} headings={[t('Due', '还款日'), t('State', '状态'), t('#Total', '#账单金额'), t('#Unpaid', '#未还')]}>
-      {#snippet row(bill: CreditBill)}
-        <th scope="row">{bill.due_date}</th>
-        <td><Badge value={bill.state} /></td>
-        <td class="number">{bill.total && money(bill.total)}</td>
-        <td class="number">{money(bill.unpaid)}</td>
-      {/snippet}
-    </Paged>
-  </Panel>
+  <Bills line={line.name} />
 </div>
 {#if line.state === 'active'}<Comparison {line} />{/if}
 {#each line.open_plans as number (number)}

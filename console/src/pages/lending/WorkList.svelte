@@ -1,6 +1,7 @@
 <!-- One of the lender's work lists, the earliest deadline first. The API does not sort, so the list is read whole. -->
 <script lang="ts">
-  import { idOf, scan, withQuery } from '../../api/http';
+  import type { CaseKind } from '../../api/cases';
+  import { scan, withQuery } from '../../api/http';
   import type { WorkItem } from '../../api/resources';
   import { aliases } from '../../state/aliases.svelte';
   import { t } from '../../state/preferences.svelte';
@@ -13,10 +14,11 @@
   import Loaded from '../../ui/Loaded.svelte';
   import Panel from '../../ui/Panel.svelte';
   import Sliced from '../../ui/Sliced.svelte';
+  import { term } from './terms';
 
   const PAGES_MAX = 100;
 
-  let { kind, title }: { kind: string; title: string } = $props();
+  let { kind, title }: { kind: CaseKind; title: string } = $props();
   const list = new Query(() => withQuery('credit-work', { kind, oldest_first: true }), (path) => scan<WorkItem>(path, PAGES_MAX));
   const rows = $derived([...(list.data?.rows ?? [])].sort((one, other) => Date.parse(one.deadline_time) - Date.parse(other.deadline_time)));
   const isOverdue = $derived(kind === 'overdue');
@@ -28,6 +30,13 @@
     isOverdue ? t('Days overdue', '逾期天数') : t('Details', '说明'),
     t('#Amount', '#金额'),
   ]);
+
+  function detailOf({ detail, days_past_due }: WorkItem) {
+    if (isOverdue) return days_past_due;
+    if (kind === 'restructuring') return t(detail, detail.replace(' periods: ', ' 期：'));
+    if (kind === 'application' || kind === 'recovery') return detail.split(', ').map((words) => term(words.replaceAll(' ', '_'))).join(t(', ', '、'));
+    return detail;
+  }
 </script>
 
 <Panel {title}>
@@ -36,11 +45,11 @@
     {#snippet children({ isCut })}
       <Sliced {title} {headings} {rows}>
         {#snippet row(item: WorkItem)}
-          <th scope="row"><a href={href(kind === 'appeal' ? 'score' : 'credit', idOf(item.account))} title={item.name}>{shortId(aliases.of(item.account))}</a></th>
+          <th scope="row"><a href={withQuery(href('lending', kind), { name: item.name })} title={item.name}>{shortId(aliases.of(item.account))}</a></th>
           <td>{item.product || '–'}</td>
           <td>{item.since_date}</td>
           <td>{time(item.deadline_time).slice(0, 16)} {#if item.is_late}<Badge tone="bad" text={t('Late', '已超时')} />{/if}</td>
-          <td class="detail">{isOverdue ? item.days_past_due : item.detail}</td>
+          <td class="detail">{detailOf(item)}</td>
           <td class="number">{item.amount && money(item.amount)}</td>
         {/snippet}
       </Sliced>
