@@ -42,7 +42,7 @@ function decision<Name extends string = never>(seen: Case, { fields, command, re
     },
     run(values: Record<Name | 'reason', string>, key) {
       const [verb, body] = request(values);
-      return post(`${seen.name}:${verb}`, body, key);
+      return post(`${seen.name}:${verb}`, body, key, seen.line?.owed.currency);
     },
   };
 }
@@ -181,6 +181,7 @@ export function decisionsOf(seen: Case): Action[] {
   if (kind === 'dispute') return [decideDispute(seen, true), decideDispute(seen, false)];
   if (kind === 'restructuring') return [refuseRequest(seen)];
   const corrections = [forgive(seen, line), settle(seen, line), writeOffFraud(seen)];
-  if (kind === 'recovery') return corrections;
+  // A closed line is overdue only for a missed settlement, which is written off already.
+  if (kind === 'recovery' || line.state === 'closed') return corrections;
   return [waive(seen, line), ...(line.open_plans.length ? [accelerate(seen)] : []), writeOff(seen), ...corrections];
 }

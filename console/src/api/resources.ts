@@ -92,7 +92,7 @@ export interface BorrowerRequest { reason: string; open_date: string; decide_dat
 export interface CreditLine {
   name: string; state: string; limit: Money; available: Money; owed: Money; past_due: Money; next_bill_date?: string;
   open_bills: CreditBill[]; open_plans: number[]; autopay: string; autopay_card?: string; rates: CreditRates; date: string; days_past_due: number;
-  principal: Money; written_off: Money; pending: CreditActivity[]; disputed?: Money;
+  is_autopay_blocked?: boolean; principal: Money; interest: Money; fees: Money; written_off: Money; pending: CreditActivity[]; disputed?: Money;
   disputes?: (BorrowerRequest & { purchase: string; amount: Money })[]; restructuring_request?: BorrowerRequest & { periods: number };
 }
 export interface CreditDebt { line: string; kind: string; number?: number; amount: Money }

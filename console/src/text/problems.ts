@@ -23,6 +23,7 @@ const TEMPLATES: Record<string, Texts> = {
   RISK_FUND_EXCEEDED: ['The total of {requested} is above the order’s cap of {cap}.', '总额 {requested} 超过订单上限 {cap}。'],
   CREDIT_LIMIT_EXCEEDED: ['Only {available} of the credit limit is available.', '可用信用额度仅剩 {available}。'],
   EXPOSURE_CAP_EXCEEDED: ['The cap on a person’s credit allows a limit of at most {max}.', '受个人授信上限限制，额度最多为 {max}。'],
+  LENDING_CAP_EXCEEDED: ['The tenant’s lending cap has no room for {requested}. The operator can raise it.', '租户的放款上限不足以支付 {requested}，请联系运营方调整。'],
   CREDIT_OUT_OF_RANGE: ['{requested} is out of range. Use {1} to {max}.', '{requested} 超出范围，须在 {1} 至 {max} 之间。'],
   QUOTE_EXPIRED: ['Settling now costs {price}, which is more than {quoted}.', '当前结清需要 {price}，高于 {quoted}。'],
   PASSWORD_LOCKED: ['The payment password is locked until {until:time}.', '支付密码已锁定至 {until:time}。'],

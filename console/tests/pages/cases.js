@@ -26,7 +26,7 @@ const CASES = `
 
 async function openCase(user, list, text) {
   await user.goTo('lending');
-  await user.panel(list).locator('tr', { hasText: text }).getByRole('link').click();
+  await user.panel(list).locator('tr', { hasText: text }).getByRole('link', { name: 'Review' }).click();
   await user.panel('Facts').waitFor();
 }
 
@@ -58,9 +58,10 @@ test('Cases: a lender’s key decides one from each work list', async () => {
   const { origin, env } = await keyedGateway();
   const newKey = (scope) => shell(`paycore keys new --tenant ${TENANT} --scope ${scope} --name cases-${scope}`, env);
   const [lenderKey, readKey] = [await newKey('lender'), await newKey('read')];
+  await shell(`paycore treasury cap ${TENANT} 100000 --currency CNY --lending`, env);
   await shell(CASES, { ...env, PAYCORE__CLIENT__TENANT: String(TENANT), STATEMENT: MARKUP });
 
-  await visit('lending', { origin, env: { ...env, PAYCORE_API_KEY: lenderKey }, refusals: [/\/(caller|score)$/, /:decide$/, /rate_ppm=900000/] }, async (user) => {
+  await visit('lending', { origin, env: { ...env, PAYCORE_API_KEY: lenderKey }, refusals: [/\/(caller|score)$/, /:decide$/, /\/quote\?/] }, async (user) => {
     const [facts, plan] = [user.panel('Facts'), user.panel('Restructuring plan')];
     await user.signIn(readKey);
     await openCase(user, 'Overdue lines', 'acc_debtor');
@@ -118,7 +119,7 @@ test('Cases: a lender’s key decides one from each work list', async () => {
     await decide(user, 'Forgive debt', { reason: 'No assets' });
     await user.sees(/Owed\s*¥0\.00/, facts);
     await user.follow('← Lending');
-    await user.page.getByText('Nothing here.').nth(5).waitFor();
+    await user.page.getByText('None open').nth(5).waitFor();
   });
 
   const { data } = await api('audit/records?actor=key:cases-lender&limit=100');

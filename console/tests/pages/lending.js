@@ -16,7 +16,7 @@ test('Lending: the portfolio, its CSV, and the work lists', async () => {
     paycore score complaint acc_late --case C-1`);
   await api(`${late}/score/incidents/1:appeal`, { statement: MARKUP });
 
-  await visit('lending', {}, async (user) => {
+  await visit('lending', { refusals: [/\/score$/] }, async (user) => {
     const receivables = user.page.getByRole('table', { name: 'Receivables' });
     await receivables.locator('tr', { hasText: 'cash-loan' }).getByText('¥3,200.00').waitFor();
     const overdue = user.panel('Overdue lines').locator('tbody tr');
@@ -28,7 +28,7 @@ test('Lending: the portfolio, its CSV, and the work lists', async () => {
     const download = user.page.waitForEvent('download');
     await user.button('Download CSV').click();
     assert.equal(readFileSync(await (await download).path(), 'utf8').trim(), await shell('paycore credit portfolio --csv'));
-    await user.follow('acc_later');
+    await user.row('acc_later').getByRole('link', { name: 'Review' }).click();
     await user.follow('cash-loan');
     await user.sees('Credit line: cash-loan');
   });

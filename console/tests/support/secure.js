@@ -108,7 +108,7 @@ export async function merchant(display_name, return_url) {
 export async function customer(display_name, prepare = () => {}) {
   const { resource: account } = await api('accounts', { currency_code: 'CNY', opening_balance: fen(1_000_000) });
   await api(`${account}/payee:set`, { display_name });
-  await api(`${account}/customer:set-identity`, { class: 3, is_name_checked: true, is_face_checked: true });
+  await api(`${account}/customer:set-identity`, { class: 3, is_name_checked: true, is_face_checked: true, birth_date: '1990-05-17' });
   await api(`${account}/cards`, { bank: 'sim', number: '6200000000000005', label: 'Salary' });
   await prepare(account);
   await api(`${account}/password:set`, { new_password: PASSWORD });

@@ -6,10 +6,11 @@ import { api, balanceOf, customer, merchant } from '../support/secure.js';
 
 test('Wallet credit: apply, compare plans, borrow, repay a bill and then everything, and close', async () => {
   const shop = await merchant('Teahouse');
+  const { resource: employer } = await api('accounts', { currency_code: 'CNY', opening_balance: fen(900_000) });
   const me = await customer('Chen', async (account) => {
     await api('transfers', { debit_account: account, credit_account: shop, amount: fen(900_000) });
-    await api('transfers', { debit_account: shop, credit_account: account, amount: fen(900_000) });
-    await api(`${account}/score:open`, { birth_date: '1990-05-17', inputs: { social: 700, assets: 700 } });
+    await api('transfers', { debit_account: employer, credit_account: account, amount: fen(900_000) });
+    await api(`${account}/score:open`, { birth_date: '1990-05-17', inputs: { social: 700, assets: 700, money_fund_minor: 1_000_000 } });
   });
   await onPhone(await signedIn(me, '/credit'), {}, async (phone) => {
     await phone.tap('Apply for Pay Later');
@@ -32,7 +33,7 @@ test('Wallet credit: apply, compare plans, borrow, repay a bill and then everyth
     await phone.choose('The minimum');
     await phone.choose('Salary');
     await phone.tap('Save');
-    await phone.approve(/To Pay Later Amount The minimum On each due date From Salary/);
+    await phone.approve(/To Pay Later Amount The minimum On each due date From Salary.* If the card fails Your balance pays/);
     await phone.tap('Autopay On · The minimum · From card');
     await phone.choose('Off');
     await phone.tap('Save');

@@ -71,11 +71,13 @@
       <dt>{t('Line', '额度')}</dt><dd>{idOf(line.name)} <Badge value={line.state} /></dd>
       {@render fact(t('Owed', '待还'), line.owed)}
       {@render fact(t('Principal', '本金'), unlessZero(line.principal))}
+      {@render fact(t('Interest', '利息'), unlessZero(line.interest))}
+      {@render fact(t('Fees and penalties', '费用与罚息'), unlessZero(line.fees))}
       {@render fact(t('Past due', '逾期金额'), unlessZero(line.past_due))}
       {@render fact(t('Days overdue', '逾期天数'), line.days_past_due)}
       {@render fact(t('Withheld by disputes', '争议暂缓金额'), unlessZero(line.disputed))}
       {@render fact(t('To recover', '待追偿'), unlessZero(line.written_off))}
-      {@render fact(t('Autopay', '自动还款'), term(line.autopay))}
+      {@render fact(t('Autopay', '自动还款'), line.is_autopay_blocked ? t('Stopped by a freeze', '因冻结无法扣款') : term(line.autopay))}
     {/if}
   </dl>
 </Panel>

@@ -54,7 +54,7 @@
             stats={[
               [t('Principal', '本金'), money(sum(schedule.periods.map(({ principal }) => principal), currency))],
               [t('Cost', '总费用'), money(schedule.total_cost)],
-              [t('A year', '年化利率'), `${schedule.apr_simple_percent}%`],
+              [t('Annual rate', '年化利率'), `${schedule.apr_simple_percent}%`],
               [t('Waived', '减免罚息'), money(waived ?? { amount: 0n, currency })],
             ]}
           />

@@ -3,15 +3,14 @@
   import type { CaseKind } from '../../api/cases';
   import { scan, withQuery } from '../../api/http';
   import type { WorkItem } from '../../api/resources';
-  import { aliases } from '../../state/aliases.svelte';
   import { t } from '../../state/preferences.svelte';
   import { Query } from '../../state/query.svelte';
   import { href } from '../../state/route.svelte';
-  import { shortId } from '../../text/labels';
   import { money } from '../../text/money';
   import { time } from '../../text/time';
   import Badge from '../../ui/Badge.svelte';
   import Loaded from '../../ui/Loaded.svelte';
+  import Name from '../../ui/Name.svelte';
   import Panel from '../../ui/Panel.svelte';
   import Sliced from '../../ui/Sliced.svelte';
   import { term } from './terms';
@@ -29,6 +28,7 @@
     isOverdue ? t('Write-off review', '核销评审') : t('Deadline', '处理期限'),
     isOverdue ? t('Days overdue', '逾期天数') : t('Details', '说明'),
     t('#Amount', '#金额'),
+    '',
   ]);
 
   function detailOf({ detail, days_past_due }: WorkItem) {
@@ -40,24 +40,30 @@
 </script>
 
 <Panel {title}>
-  {#snippet tools()}{#if rows.length}<span class="note">{t(`${rows.length} open`, `共 ${rows.length} 项`)}</span>{/if}{/snippet}
-  <Loaded query={list}>
+  {#snippet tools()}
+    {#if list.data}<span class="note">{rows.length ? t(`${rows.length} open`, `共 ${rows.length} 项`) : t('None open', '无待办')}</span>{/if}
+  {/snippet}
+  <Loaded query={list} absent={['LEVEL_TOO_LOW', t('This list needs a higher feature level.', '此列表需要更高的功能级别。')]}>
     {#snippet children({ isCut })}
-      <Sliced {title} {headings} {rows}>
-        {#snippet row(item: WorkItem)}
-          <th scope="row"><a href={withQuery(href('lending', kind), { name: item.name })} title={item.name}>{shortId(aliases.of(item.account))}</a></th>
-          <td>{item.product || '–'}</td>
-          <td>{item.since_date}</td>
-          <td>{time(item.deadline_time).slice(0, 16)} {#if item.is_late}<Badge tone="bad" text={t('Late', '已超时')} />{/if}</td>
-          <td class="detail">{detailOf(item)}</td>
-          <td class="number">{item.amount && money(item.amount)}</td>
-        {/snippet}
-      </Sliced>
+      {#if rows.length}
+        <Sliced {title} {headings} {rows}>
+          {#snippet row(item: WorkItem)}
+            <th scope="row"><Name name={item.account} /></th>
+            <td>{item.product || '–'}</td>
+            <td>{item.since_date}</td>
+            <td>{time(item.deadline_time).slice(0, 16)} {#if item.is_late}<Badge tone="bad" text={t('Late', '已超时')} />{/if}</td>
+            <td class="detail">{detailOf(item)}</td>
+            <td class="number">{item.amount && money(item.amount)}</td>
+            <td class="number"><a href={withQuery(href('lending', kind), { name: item.name })}>{t('Review', '查看')} →</a></td>
+          {/snippet}
+        </Sliced>
+      {/if}
       {#if isCut}<p class="note">{t('The list is incomplete. For all of it, run', '列表不完整。完整列表请运行')} <code>paycore credit work</code></p>{/if}
     {/snippet}
   </Loaded>
 </Panel>
 
 <style>
+  a { color: var(--accent); font-weight: 500; }
   .detail { white-space: normal; min-width: 10rem; overflow-wrap: anywhere; }
 </style>

@@ -35,7 +35,7 @@
           <label>{t('What happened', '争议理由')}<textarea bind:value={reason} rows="3" required></textarea></label>
           <label>{t('Amount, if only a part', '争议金额（全额可不填）')}<input bind:value={typed} inputmode="decimal" /></label>
           <p class="note">
-            {t('You can dispute a purchase once. Until the lender decides, the amount is not due and bears no interest. If the dispute is rejected, it joins your next bill.', '每笔消费只能提出一次争议。处理期间该金额无需还款、不计利息；若被驳回，将计入下期账单。')}
+            {t('You can dispute a purchase once. Until the lender decides, the amount is not due and bears no interest. If the dispute is rejected, you owe it as before, and what was overdue is overdue again.', '每笔消费只能提出一次争议。处理期间该金额无需还款、不计利息；若被驳回，该金额恢复为应还，原已逾期的部分恢复逾期。')}
           </p>
         </div>
       </Form>

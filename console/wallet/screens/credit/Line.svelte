@@ -23,6 +23,12 @@
   const bills = query<Page<CreditBill>>(() => `${name}/bills?limit=12`);
   const activities = query<Page<CreditActivity>>(() => `${name}/activities?limit=15`);
 
+  function autopayOf({ autopay, autopay_card, is_autopay_blocked }: CreditLine) {
+    if (autopay === 'off') return word('off');
+    if (is_autopay_blocked) return t('Stopped by a freeze. Contact customer support.', '钱包冻结，无法扣款，请联系客服。');
+    return `${t('On', '已开启')} · ${word(autopay)} · ${autopay_card ? t('From card', '银行卡扣款') : t('From balance', '余额扣款')}`;
+  }
+
   function close({ owed }: CreditLine) {
     sheet.open({
       title: t(`Close ${word(id)}`, `关闭${word(id)}`),
@@ -51,10 +57,7 @@
             note={line.repayable.amount ? undefined : t('Nothing is due now. This repays early.', '当前没有应还款项，可提前结清。')}
           />
         {/if}
-        <Row
-          title={t('Autopay', '自动还款')} href="/line-autopay/{id}"
-          note={line.autopay === 'off' ? word('off') : `${t('On', '已开启')} · ${word(line.autopay)} · ${line.autopay_card ? t('From card', '银行卡扣款') : t('From balance', '余额扣款')}`}
-        />
+        <Row title={t('Autopay', '自动还款')} note={autopayOf(line)} href="/line-autopay/{id}" />
       </div>
       <h2 class="heading">{t('Bills', '账单')}</h2>
       <div class="list">

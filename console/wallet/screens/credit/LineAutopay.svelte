@@ -4,6 +4,7 @@
   import type { CreditLine, Customer } from '../../api/resources';
   import { write } from '../../api/write';
   import Sources from '../../pay/Sources.svelte';
+  import type { Fact } from '../../pay/confirmation';
   import { type Source, from, to } from '../../pay/facts';
   import { sheet } from '../../pay/sheet.svelte';
   import { replace } from '../../state/route.svelte';
@@ -26,8 +27,13 @@
   async function run() {
     const [path, next] = [`${name}:set-autopay`, `/line/${id}`];
     if (autopay === 'off') return write(path, { autopay }).then(() => replace(next));
+    const isDue = line.data?.open_bills.some(({ due_date }) => due_date <= (line.data?.date ?? ''));
+    const conditions: Fact[] = [
+      [t('If the card fails', '银行卡扣款失败时'), source.card ? t('Your balance pays', '改从余额扣款') : ''],
+      [t('Already due', '已到期欠款'), isDue ? t('Collected at once', '立即扣款') : ''],
+    ];
     sheet.open({
-      title, facts: [to(word(id)), [t('Amount', '金额'), word(autopay), t('On each due date', '每个还款日')], from(source)],
+      title, facts: [to(word(id)), [t('Amount', '金额'), word(autopay), t('On each due date', '每个还款日')], from(source), ...conditions],
       path, body: { autopay, card: source.card?.name }, password: 'field', next,
     });
   }

@@ -30,7 +30,7 @@
 
   function fundOf({ state, total, risk_fund, confirm_time, deposit_paid }: ServiceOrder): Fact {
     const isOver = state === 'revoked' || state === 'expired';
-    if (isEstimate) return [t('Estimated cost', '预估费用'), money(risk_fund), isOver || total ? undefined : t('The final total may differ', '以实际结算为准')];
+    if (isEstimate) return [t('Estimated cost', '预估费用'), money(risk_fund), isOver || total ? undefined : t('The final total may be higher or lower', '实际结算金额可能高于或低于预估')];
     if (isOver) return [t('Deposit', '押金'), money(risk_fund), deposit_paid ? t('Returned', '已退回') : t('Not taken', '未收取')];
     const settled = deposit_paid ? t('Paid from your balance', '已从余额支付') : t('Waived', '已免押金');
     return [t('Deposit', '押金'), money(risk_fund), confirm_time ? settled : t('Waived if your score qualifies, or else paid from your balance', '支付分达标即免押，否则从余额扣除')];

@@ -18,7 +18,7 @@
   <div class="card">
     <Status
       tone="warn" title={t('Lost your phone or password?', '手机丢失或密码泄露？')}
-      text={t('A frozen wallet pays nothing, but still receives money. Only customer support can unfreeze it.', '冻结后不能付款，但仍可收款。解冻须联系客服。')}
+      text={t('A frozen wallet makes no new payments. It still receives money, and credit autopay and Pay Score orders are still collected. Only customer support can unfreeze it.', '冻结后不能发起付款，但仍可收款，信用自动还款和支付分订单照常扣款。解冻须联系客服。')}
     />
   </div>
   <Form verb={t('Freeze now', '立即冻结')} look="danger" {run} />

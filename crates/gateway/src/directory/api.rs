@@ -6,9 +6,8 @@ use std::time::Duration;
 
 use access::ApiKey;
 use access::keyring::Scope;
-use ledger::Feature;
-use ledger::TenantId;
 use ledger::directory::Name;
+use ledger::{Feature, Setting, TenantId};
 use tonic::metadata::MetadataValue;
 use tonic::{Request, Response, Status};
 use wire::convert::{
@@ -198,6 +197,8 @@ impl Directory for DirectoryApi {
             key_name: grant.key_name().unwrap_or_default().to_owned(),
             is_demo: self.is_demo,
             credential: grant.credential().cloned(),
+            has_credit_safeguards: grant.credential().is_some()
+                && self.api.follower.known().is_on(Setting::CreditSafeguards, grant.tenant),
         }))
     }
 
