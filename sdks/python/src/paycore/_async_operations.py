@@ -638,7 +638,7 @@ class AsyncOperations:
         return self._transport.rows(Request("GET", "/v1/credit-work", "read", query=query), options)
 
     async def list_overdraft_caps(self, **options: Unpack[Options]) -> m.ListOverdraftCapsResponse:
-        """Lists the tenant's overdraft caps, one for each currency."""
+        """Lists the tenant's overdraft caps and lending caps, one for each currency."""
         return await self._transport.json(Request("GET", "/v1/overdraft-caps", "read"), options)
 
     async def list_postings(self, id: str, query: m.ListPostingsQuery | None = None, **options: Unpack[Options]) -> m.Statement:
@@ -1002,7 +1002,7 @@ class AsyncOperations:
         return await self._transport.json(Request("POST", "/v1/faults:set-node", "unkeyed", body=body), options)
 
     async def set_overdraft_cap(self, body: m.SetOverdraftCap, **options: Unpack[WriteOptions]) -> m.Posted:
-        """Sets the most that a tenant's overdraft limits in one currency may add up to."""
+        """Sets the most that a tenant's overdraft limits in one currency may add up to, or its lending cap."""
         return await self._transport.json(Request("POST", "/v1/overdraft-caps", "keyed", body=body), options)
 
     async def set_overdraft_limit(self, id: str, body: m.SetOverdraftLimit, **options: Unpack[WriteOptions]) -> m.Posted:

@@ -65,12 +65,16 @@ class ErrorCode(StrEnum):
     """Send 1 to 8,192 requests per batch."""
     BILL_NOT_FOUND = "BILL_NOT_FOUND"
     """Check the number in the line's list of bills."""
+    BIRTH_DATE_NEEDED = "BIRTH_DATE_NEEDED"
+    """Record birth_date in the customer's identity with an API key, then use a new idempotency key."""
     BODY_TOO_LARGE = "BODY_TOO_LARGE"
     """Send at most 64 KiB, or 4 MiB for a batch. Split larger batches."""
     BORROWER_IN_ARREARS = "BORROWER_IN_ARREARS"
     """Repay that debt, on every wallet of the same owner, then use a new idempotency key."""
     BORROWER_SANCTIONED = "BORROWER_SANCTIONED"
     """Wait until the freeze ends, or appeal against the incident. Check every wallet of the same owner."""
+    BORROWER_UNDER_AGE = "BORROWER_UNDER_AGE"
+    """If the date of birth is wrong, correct birth_date in the customer's identity."""
     BREAKER_NOT_CONFIGURED = "BREAKER_NOT_CONFIGURED"
     """Configure a circuit breaker, then promote the service with a new idempotency key."""
     CARD_NOT_FOUND = "CARD_NOT_FOUND"
@@ -193,6 +197,10 @@ class ErrorCode(StrEnum):
     """Use a transaction, or `CreateTransferReversal` for a reversal. In a multi-leg transfer, all debited accounts must be co-located (opened with the same `owner`), and `ReverseTransfer` needs every leg on one shard."""
     LEG_REJECTED = "LEG_REJECTED"
     """Look up the code in `cause`, correct the leg or its account, and retry with a new idempotency key. Legs count from 0."""
+    LENDING_CAP_BUSY = "LENDING_CAP_BUSY"
+    """Wait a moment, then use a new idempotency key. If it lasts, the meta group or a shard is down."""
+    LENDING_CAP_EXCEEDED = "LENDING_CAP_EXCEEDED"
+    """Ask the operator for a higher lending cap, or wait for repayments. Then use a new idempotency key."""
     LEVEL_NOT_READY = "LEVEL_NOT_READY"
     """Upgrade the node named in the error or remove it from the cluster, then retry with a new idempotency key."""
     LEVEL_TOO_LOW = "LEVEL_TOO_LOW"
@@ -289,6 +297,8 @@ class ErrorCode(StrEnum):
     """Ask the customer to set a payment password first."""
     PASSWORD_WRONG = "PASSWORD_WRONG"
     """Ask the customer to re-enter the payment password, and send it with a new idempotency key. Five wrong attempts in a row lock the password for three hours."""
+    PAYEE_NOT_MERCHANT = "PAYEE_NOT_MERCHANT"
+    """Pay from the wallet, or draw the amount first. A shop needs an ordinary account, or one with buckets."""
     PAYMENT_DECLINED = "PAYMENT_DECLINED"
     """Pay from another source, with a new idempotency key."""
     PEER_BEHIND = "PEER_BEHIND"
@@ -397,6 +407,8 @@ class ErrorCode(StrEnum):
     """Check the table name. No table with this name is built in or in effect at the requested time."""
     TABLE_TOO_SOON = "TABLE_TOO_SOON"
     """Use a later effective time and a new idempotency key. A table must be published or withdrawn at least one hour before it takes effect."""
+    TERMS_NOT_AGREED = "TERMS_NOT_AGREED"
+    """Grant a request with its periods, at the listed or daily price or less. Without a request, stay within the rate that the arrears bear."""
     TEST_CLOCK_ABSENT = "TEST_CLOCK_ABSENT"
     """Create a new cluster with `paycore demo --test-clock`, or with a [test_clock] section in its topology. An existing cluster cannot get a test clock."""
     TOO_MANY_APPEALS = "TOO_MANY_APPEALS"
@@ -555,6 +567,7 @@ class EventType(StrEnum):
     CREDIT_DRAW_FAILED = "paycore.credit_draw.failed.v1"
     CREDIT_DRAW_PENDING = "paycore.credit_draw.pending.v1"
     CREDIT_LINE_ACCELERATED = "paycore.credit_line.accelerated.v1"
+    CREDIT_LINE_AUTOPAY_BLOCKED = "paycore.credit_line.autopay_blocked.v1"
     CREDIT_LINE_AUTOPAY_SET = "paycore.credit_line.autopay_set.v1"
     CREDIT_LINE_CLOSED = "paycore.credit_line.closed.v1"
     CREDIT_LINE_CLOSED_WITH_DEBT = "paycore.credit_line.closed_with_debt.v1"
@@ -716,22 +729,22 @@ REJECTIONS = frozenset({
     "ALREADY_BOUNCED", "ALREADY_DISPUTED", "ALREADY_OBJECTED", "ALREADY_REVERSED", "APPEAL_FINAL", "APPEAL_NOT_OPEN",
     "APPEAL_OPEN", "APPLICATIONS_NOT_OFFERED", "APPLICATION_NOT_REFERRED", "ASSET_NOT_FOUND", "ASSET_NOT_SUPPORTED",
     "AUTHORIZATION_NEEDED", "AUTHORIZATION_NOT_FOUND", "BALANCE_LIMIT", "BANK_MAY_STILL_PAY", "BILL_NOT_FOUND",
-    "BORROWER_IN_ARREARS", "BORROWER_SANCTIONED", "BREAKER_NOT_CONFIGURED", "CARD_NOT_FOUND",
-    "CARD_REPAYMENT_NOT_FOUND", "CARD_VERIFICATION_NEEDED", "CHARGE_CLOSED", "CHARGE_PAID", "CHARGE_UNPAID",
-    "CLOSE_BLOCKED", "CLOSURE_UNDER_WAY", "CODE_EXPIRED", "COLLECTION_IN_PROGRESS", "COLLECTION_NOT_DUE",
-    "CONFIRMATION_IN_PROGRESS", "COST_CAP_EXCEEDED", "CREDENTIAL_NOT_FOUND", "CREDIT_CLOSED", "CREDIT_FROZEN",
-    "CREDIT_LIMIT_EXCEEDED", "CREDIT_NOT_OFFERED", "CREDIT_OUT_OF_RANGE", "CREDIT_PRODUCT_NOT_FOUND",
+    "BIRTH_DATE_NEEDED", "BORROWER_IN_ARREARS", "BORROWER_SANCTIONED", "BORROWER_UNDER_AGE", "BREAKER_NOT_CONFIGURED",
+    "CARD_NOT_FOUND", "CARD_REPAYMENT_NOT_FOUND", "CARD_VERIFICATION_NEEDED", "CHARGE_CLOSED", "CHARGE_PAID",
+    "CHARGE_UNPAID", "CLOSE_BLOCKED", "CLOSURE_UNDER_WAY", "CODE_EXPIRED", "COLLECTION_IN_PROGRESS",
+    "COLLECTION_NOT_DUE", "CONFIRMATION_IN_PROGRESS", "COST_CAP_EXCEEDED", "CREDENTIAL_NOT_FOUND", "CREDIT_CLOSED",
+    "CREDIT_FROZEN", "CREDIT_LIMIT_EXCEEDED", "CREDIT_NOT_OFFERED", "CREDIT_OUT_OF_RANGE", "CREDIT_PRODUCT_NOT_FOUND",
     "CREDIT_SUSPENDED", "CURRENCY_MISMATCH", "CUSTOMER_NOT_IN_RELEASE", "DIRECTORY_FULL", "DISPUTE_NOT_FOUND",
     "ENVELOPE_EMPTY", "ENVELOPE_EXPIRED", "ENVELOPE_FOR_OTHERS", "ENVELOPE_INDIVISIBLE", "EXPOSURE_CAP_EXCEEDED",
     "GRAY_GATE_NOT_MET", "GUARDIAN_CONSENT_NEEDED", "HOLDER_NAME_MISMATCH", "HOLD_ENDED", "HOLD_EXCEEDED",
     "HOLD_EXISTS", "HOLD_NOT_FOUND", "INCIDENT_NOT_FOUND", "INCOME_EXCEEDED", "INSUFFICIENT", "INVALID_AMOUNT",
-    "INVALID_COMMAND", "KEY_REUSED", "KEY_TOO_OLD", "LEGS_TOO_FAR", "LEG_REJECTED", "LEVEL_NOT_READY",
-    "LICENCE_MISSING", "LIMIT_EXCEEDED", "LIMIT_IN_USE", "LIMIT_NOT_ALLOWED", "MARK_NOT_FOUND", "NAME_TAKEN",
-    "NOT_A_WALLET", "NOT_CANCELLABLE", "NOT_DISPUTABLE", "NOT_FROZEN", "NOT_OVERDUE", "NOT_REVERSIBLE",
-    "NO_CLOSURE_NOTICE", "NO_ELIGIBLE_DEBT", "NO_OBJECTION", "NO_RESTRUCTURING_REQUEST", "OFFER_ENDED",
-    "OFFER_FOR_ANOTHER", "OPERATOR_DECIDES", "ORDER_EXISTS", "ORDER_NOT_FOUND", "ORDER_NOT_PAYABLE",
+    "INVALID_COMMAND", "KEY_REUSED", "KEY_TOO_OLD", "LEGS_TOO_FAR", "LEG_REJECTED", "LENDING_CAP_BUSY",
+    "LENDING_CAP_EXCEEDED", "LEVEL_NOT_READY", "LICENCE_MISSING", "LIMIT_EXCEEDED", "LIMIT_IN_USE", "LIMIT_NOT_ALLOWED",
+    "MARK_NOT_FOUND", "NAME_TAKEN", "NOT_A_WALLET", "NOT_CANCELLABLE", "NOT_DISPUTABLE", "NOT_FROZEN", "NOT_OVERDUE",
+    "NOT_REVERSIBLE", "NO_CLOSURE_NOTICE", "NO_ELIGIBLE_DEBT", "NO_OBJECTION", "NO_RESTRUCTURING_REQUEST",
+    "OFFER_ENDED", "OFFER_FOR_ANOTHER", "OPERATOR_DECIDES", "ORDER_EXISTS", "ORDER_NOT_FOUND", "ORDER_NOT_PAYABLE",
     "OVERDRAFT_CAP_EXCEEDED", "OWNER_CONFLICT", "PASSWORD_LOCKED", "PASSWORD_NEEDED", "PASSWORD_NOT_SET",
-    "PASSWORD_WRONG", "PAYMENT_DECLINED", "PERIOD_CLOSED", "PERIOD_NOT_OVER", "PLAN_NOT_FOUND",
+    "PASSWORD_WRONG", "PAYEE_NOT_MERCHANT", "PAYMENT_DECLINED", "PERIOD_CLOSED", "PERIOD_NOT_OVER", "PLAN_NOT_FOUND",
     "PLAN_TIME_OUT_OF_RANGE", "PURCHASE_FROM_SELF", "QUOTE_EXPIRED", "RATE_ABOVE_CAP", "RECORD_NOT_FOUND",
     "REFUND_EXCEEDED", "REFUND_EXISTS", "REFUND_NOT_FOUND", "REFUND_NO_CONFLICT", "REFUND_TOO_LATE", "REFUND_UNFUNDED",
     "RESTRUCTURING_REQUESTED", "RETURNED", "RETURN_EXCEEDED", "RETURN_PERIOD_OVER", "REVERSAL_EXCEEDED",
@@ -739,10 +752,11 @@ REJECTIONS = frozenset({
     "SCORE_CARD_NEEDED", "SCORE_EXISTS", "SCORE_FACE_NEEDED", "SCORE_NAME_NEEDED", "SCORE_NOT_OPENED", "SCORE_REFUSED",
     "SERVICE_BREAKER_OPEN", "SERVICE_EXISTS", "SERVICE_NOT_AUTHORIZED", "SERVICE_NOT_FOUND", "SERVICE_ORDER_STATE",
     "SERVICE_STAGE_CONFLICT", "SERVICE_UNAVAILABLE", "SHARE_CAP_EXCEEDED", "SHARING_FINISHED", "TABLE_TOO_SOON",
-    "TOO_MANY_APPEALS", "TOO_MANY_ASSETS", "TOO_MANY_AUTHORIZATIONS", "TOO_MANY_CARDS", "TOO_MANY_DISPUTES",
-    "TOO_MANY_HOLDS", "TOO_MANY_MERCHANT_KEYS", "TOO_MANY_PENDING", "TOO_MANY_PLANS", "TOO_MANY_REFUNDS",
-    "TOO_MANY_SERVICE_ORDERS", "TOO_MANY_SHARES", "TOO_MANY_VERIFICATIONS", "TOTAL_INCREASED", "TOTAL_MISMATCH",
-    "TRADE_NO_CONFLICT", "TRANSACTION_BUSY", "TRANSACTION_ENDED", "TRANSACTION_NOT_FOUND", "TRANSACTION_TIMED_OUT",
-    "TRANSFER_NOT_FOUND", "TRANSFER_TOO_OLD", "UNCLAIMED_STILL_OWED", "UNKNOWN_CURRENCY", "VALUE_DATE_IN_FUTURE",
-    "VALUE_DATE_TOO_EARLY", "VERIFICATION_CODE_WRONG", "VERIFICATION_EXPIRED", "WALLET_NOT_PROTECTED",
+    "TERMS_NOT_AGREED", "TOO_MANY_APPEALS", "TOO_MANY_ASSETS", "TOO_MANY_AUTHORIZATIONS", "TOO_MANY_CARDS",
+    "TOO_MANY_DISPUTES", "TOO_MANY_HOLDS", "TOO_MANY_MERCHANT_KEYS", "TOO_MANY_PENDING", "TOO_MANY_PLANS",
+    "TOO_MANY_REFUNDS", "TOO_MANY_SERVICE_ORDERS", "TOO_MANY_SHARES", "TOO_MANY_VERIFICATIONS", "TOTAL_INCREASED",
+    "TOTAL_MISMATCH", "TRADE_NO_CONFLICT", "TRANSACTION_BUSY", "TRANSACTION_ENDED", "TRANSACTION_NOT_FOUND",
+    "TRANSACTION_TIMED_OUT", "TRANSFER_NOT_FOUND", "TRANSFER_TOO_OLD", "UNCLAIMED_STILL_OWED", "UNKNOWN_CURRENCY",
+    "VALUE_DATE_IN_FUTURE", "VALUE_DATE_TOO_EARLY", "VERIFICATION_CODE_WRONG", "VERIFICATION_EXPIRED",
+    "WALLET_NOT_PROTECTED",
 })

@@ -830,7 +830,7 @@ CreditApplicationReason: TypeAlias = Literal[
 Why an application got its answer.
 
 - `unspecified`: Not set.
-- `identity_not_verified`: Refused: the name or the face is not checked.
+- `identity_not_verified`: Refused: the name, the face or the date of birth is not checked.
 - `under_age`: Refused: the applicant is too young.
 - `no_card`: Refused: no card of the applicant's own is bound.
 - `wallet_blocked`: Refused: the wallet is frozen or closed.
@@ -843,7 +843,7 @@ Why an application got its answer.
 - `no_score`: Referred: the wallet has no Pay Score.
 - `short_history`: Referred: the history supports less than the least limit.
 - `large_limit`: Referred: the limit is above what is granted automatically.
-- `earlier_decision`: Referred: the lender has frozen, cut, restructured or written off one of the person's lines.
+- `earlier_decision`: Referred: a grant would bypass a lender's decision about the person, or a default that no score has.
 - `score_and_history`: The limit follows from the score's band and the history.
 - `as_requested`: The limit is the one that the applicant asked for.
 - `lender_decided`: The lender decided.
@@ -988,10 +988,10 @@ CreditCorrection: TypeAlias = Literal[
 What the lender gives up, and what `amount` means for it.
 
 - `unspecified`: Not set.
-- `waiver`: Unpaid penalties, fees and interest, in that order. Without an amount, all of them.
-- `credit`: This much of any debt. It cannot exceed the debt.
-- `settlement`: All but this much, which bears no more interest. It closes the line.
-- `fraud`: All debt, with no claim on the borrower. It takes no amount, and closes the line.
+- `waiver`: Penalties, fees and interest, in that order: unpaid ones, and then paid ones. Without an amount, all unpaid ones.
+- `credit`: This much of any debt. Beyond the debt, it returns what the borrower has paid.
+- `settlement`: All but this much, which gets a bill and bears no more interest. It closes the line.
+- `fraud`: All debt, with no claim on the borrower, who gets back what was paid towards it. It takes no amount, and closes the line.
 """
 
 
@@ -1771,8 +1771,23 @@ class LatencyBucket(TypedDict):
     """The upper bound, in microseconds. The last bucket also has all slower calls."""
 
 
+class LendingCap(TypedDict):
+    """A tenant's lending cap in one currency."""
+
+    cap: NotRequired[Balance]
+    """The most that its credit lines may have out. Absent while a tenant from before feature level 4 has no cap."""
+    used: Balance
+    """Principal, pending spending and losses, as of about a second ago."""
+
+
 LendingWorkKind: TypeAlias = Literal[
-    "unspecified", "application", "overdue", "dispute", "restructuring", "appeal"
+    "unspecified",
+    "application",
+    "overdue",
+    "dispute",
+    "restructuring",
+    "appeal",
+    "recovery",
 ]
 """
 A work list.
@@ -1783,6 +1798,7 @@ A work list.
 - `dispute`: Open disputes of purchases.
 - `restructuring`: Open requests for restructuring.
 - `appeal`: Open appeals against incidents of a Pay Score.
+- `recovery`: Lines with unpaid debt that was written off or settled for less. Needs feature level 4.
 """
 
 
@@ -3065,7 +3081,7 @@ Why a row of the history was written.
 - `default`: A default.
 - `complaint`: A complaint.
 - `blacklist`: A blacklisting.
-- `appeal_upheld`: An upheld appeal.
+- `appeal_upheld`: An upheld appeal, or another case that withdrew a default.
 - `checked`: A service order asked for a benefit. The score stays as it is.
 """
 
@@ -3425,6 +3441,7 @@ class SetFundingOrder(TypedDict):
 SetIdentity = TypedDict(
     "SetIdentity",
     {
+        "birth_date": NotRequired[str],
         "class": int,
         "is_face_checked": NotRequired[bool],
         "is_name_checked": NotRequired[bool],
@@ -3472,12 +3489,17 @@ class SetNodeCondition(TypedDict):
 
 
 class SetOverdraftCap(TypedDict):
-    """Sets a tenant's overdraft cap."""
+    """Sets a tenant's overdraft cap or lending cap."""
 
-    cap_minor: int
-    """The cap: 0 to 10^15 minor units, and at least what is in use."""
+    cap_minor: NotRequired[int]
+    """The overdraft cap: 0 to 10^15 minor units, and at least what is in use. Send this or `lending_cap_minor`."""
     currency_code: str
     """ISO 4217 currency code in upper case. An asset needs no cap."""
+    lending_cap_minor: NotRequired[int]
+    """
+    The most that the tenant's credit lines may have out: 0 to 10^15 minor units. A cap below what is in use stops
+    new lending. The call returns once every shard knows it. Needs feature level 4.
+    """
     tenant: int
     """The tenant. 0 is the operator."""
 
@@ -3737,6 +3759,9 @@ class SweepWallet(TypedDict):
 
 class SyncServiceOrder(TypedDict):
     """Marks a service order as paid elsewhere."""
+
+    paid_time: NotRequired[str]
+    """When the customer paid. A default or an overdue step after that is withdrawn. The default, and the latest, is now."""
 
 
 class Table(TypedDict):
@@ -4071,7 +4096,7 @@ class WebhookEvent(TypedDict):
     - `offer`: `created` and `closed` (not paid in time) to the sender; `paid` to the receiver; `accepted`,
       `returned` and `expired` to both.
     - `card`: `bound`, `changed`, `unbound`, `owes`, `owes_shared`, `autopay_missed`, `plan_missed`.
-    - `credit_line`: `opened`, `limit_set`, `autopay_set`, `suspended`, `frozen`, `reactivated`, `accelerated`,
+    - `credit_line`: `opened`, `limit_set`, `autopay_set`, `autopay_blocked`, `suspended`, `frozen`, `reactivated`, `accelerated`,
       `written_off`, `closed_with_debt`, `closed`. The line is the subject of every `credit_` event.
     - `credit_bill`: `issued`, `due_soon`, `autopay_missed`, `overdue`, and its final state. `credit_plan`: its final state.
     - `credit_case`: the kind of a `CreditCase`, such as `dispute_upheld`. `credit_correction`: `done`.
@@ -4202,7 +4227,7 @@ class ApplyForCredit(TypedDict):
     bill_day: NotRequired[int]
     """The billing day. Defaults to 1."""
     birth_date: str
-    """The applicant's date of birth, as `YYYY-MM-DD`. The application keeps only the age."""
+    """The applicant's date of birth, as `YYYY-MM-DD`. With `credit-safeguards`, it cannot raise the verified age."""
     product: str
     """`pay-later`, `cash-loan`, or any NAME whose table `credit.NAME` has an application policy."""
     requested_limit: NotRequired[Money]
@@ -4914,6 +4939,8 @@ class CreditLine(TypedDict):
     """Reserved for pending purchases and draws."""
     interest: Balance
     """Posted, unpaid interest."""
+    is_autopay_blocked: NotRequired[bool]
+    """Whether autopay cannot pay: it has no card, and the wallet has a risk or judicial freeze."""
     ledger_account: str
     """What statements and authorizations call the line."""
     limit: Balance
@@ -5432,7 +5459,7 @@ class LendingWorkItem(TypedDict):
     deadline_time: NotRequired[str]
     """When the answer is due. For an overdue line it is the write-off review, 90 days after the oldest due date."""
     detail: str
-    """The customer's statement, or why an application was referred."""
+    """The customer's statement, or why an application was referred. For a recovery, `settlement` or `written off`."""
     is_late: bool
     """Whether the deadline has passed."""
     kind: LendingWorkKind
@@ -5577,7 +5604,9 @@ class ListOverdraftCapsResponse(TypedDict):
     """A tenant's overdraft caps."""
 
     caps: list[OverdraftCap]
-    """The caps."""
+    """The overdraft caps."""
+    lending_caps: list[LendingCap]
+    """The lending caps, for each currency in which the tenant has one or has lent."""
 
 
 class ListPostingsQuery(TypedDict):
@@ -5802,7 +5831,7 @@ class OpenScore(TypedDict):
     """Opens a score."""
 
     birth_date: str
-    """`YYYY-MM-DD`, from 1900 to today."""
+    """`YYYY-MM-DD`, from 1900 to today. With `credit-safeguards`, a session's date is ignored in favour of the verified one."""
     guardian_consent_id: NotRequired[str]
     """The id of a guardian's recorded consent. Required below the age of 18 and above 65."""
     inputs: NotRequired[ScoreInputs]
@@ -6452,6 +6481,8 @@ class CallerInfo(TypedDict):
 
     credential: NotRequired[Credential]
     """The customer session or merchant key, if the caller sent one."""
+    has_credit_safeguards: NotRequired[bool]
+    """Only with a `credential`: whether its tenant has the setting `credit-safeguards`, which limits the terms of a restructuring."""
     is_demo: bool
     """Whether this is the gateway of `paycore demo`, which also serves the fault routes."""
     key_name: str
@@ -6914,7 +6945,7 @@ class CloudEvent(TypedDict):
     - `offer`: `created` and `closed` (not paid in time) to the sender; `paid` to the receiver; `accepted`,
       `returned` and `expired` to both.
     - `card`: `bound`, `changed`, `unbound`, `owes`, `owes_shared`, `autopay_missed`, `plan_missed`.
-    - `credit_line`: `opened`, `limit_set`, `autopay_set`, `suspended`, `frozen`, `reactivated`, `accelerated`,
+    - `credit_line`: `opened`, `limit_set`, `autopay_set`, `autopay_blocked`, `suspended`, `frozen`, `reactivated`, `accelerated`,
       `written_off`, `closed_with_debt`, `closed`. The line is the subject of every `credit_` event.
     - `credit_bill`: `issued`, `due_soon`, `autopay_missed`, `overdue`, and its final state. `credit_plan`: its final state.
     - `credit_case`: the kind of a `CreditCase`, such as `dispute_upheld`. `credit_correction`: `done`.

@@ -762,7 +762,7 @@ export class Operations {
     return this.#transport.rows({ method: "GET", route: "/v1/credit-work", safety: "read", query }, options);
   }
 
-  /** Lists the tenant's overdraft caps, one for each currency. */
+  /** Lists the tenant's overdraft caps and lending caps, one for each currency. */
   listOverdraftCaps(options?: Options): Promise<Schemas["ListOverdraftCapsResponse"]> {
     return this.#transport.json({ method: "GET", route: "/v1/overdraft-caps", safety: "read" }, options);
   }
@@ -1217,7 +1217,7 @@ export class Operations {
     return this.#transport.json({ method: "POST", route: "/v1/faults:set-node", safety: "unkeyed", body }, options);
   }
 
-  /** Sets the most that a tenant's overdraft limits in one currency may add up to. */
+  /** Sets the most that a tenant's overdraft limits in one currency may add up to, or its lending cap. */
   setOverdraftCap(body: Input<Schemas["SetOverdraftCap"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/overdraft-caps", safety: "keyed", body }, options);
   }

@@ -191,7 +191,7 @@ export interface Schemas {
   ApplyForCredit: {
     /** The billing day. Defaults to 1. */
     bill_day?: bigint;
-    /** The applicant's date of birth, as `YYYY-MM-DD`. The application keeps only the age. */
+    /** The applicant's date of birth, as `YYYY-MM-DD`. With `credit-safeguards`, it cannot raise the verified age. */
     birth_date: string;
     /** `pay-later`, `cash-loan`, or any NAME whose table `credit.NAME` has an application policy. */
     product: string;
@@ -571,6 +571,8 @@ export interface Schemas {
   CallerInfo: {
     /** The customer session or merchant key, if the caller sent one. */
     credential?: Schemas["Credential"];
+    /** Only with a `credential`: whether its tenant has the setting `credit-safeguards`, which limits the terms of a restructuring. */
+    has_credit_safeguards?: boolean;
     /** Whether this is the gateway of `paycore demo`, which also serves the fault routes. */
     is_demo: boolean;
     /** The key's name. Empty on a gateway without keys. */
@@ -924,7 +926,7 @@ export interface Schemas {
      *   - `offer`: `created` and `closed` (not paid in time) to the sender; `paid` to the receiver; `accepted`,
      *     `returned` and `expired` to both.
      *   - `card`: `bound`, `changed`, `unbound`, `owes`, `owes_shared`, `autopay_missed`, `plan_missed`.
-     *   - `credit_line`: `opened`, `limit_set`, `autopay_set`, `suspended`, `frozen`, `reactivated`, `accelerated`,
+     *   - `credit_line`: `opened`, `limit_set`, `autopay_set`, `autopay_blocked`, `suspended`, `frozen`, `reactivated`, `accelerated`,
      *     `written_off`, `closed_with_debt`, `closed`. The line is the subject of every `credit_` event.
      *   - `credit_bill`: `issued`, `due_soon`, `autopay_missed`, `overdue`, and its final state. `credit_plan`: its final state.
      *   - `credit_case`: the kind of a `CreditCase`, such as `dispute_upheld`. `credit_correction`: `done`.
@@ -1440,7 +1442,7 @@ export interface Schemas {
    * Why an application got its answer.
    *
    *   - `unspecified`: Not set.
-   *   - `identity_not_verified`: Refused: the name or the face is not checked.
+   *   - `identity_not_verified`: Refused: the name, the face or the date of birth is not checked.
    *   - `under_age`: Refused: the applicant is too young.
    *   - `no_card`: Refused: no card of the applicant's own is bound.
    *   - `wallet_blocked`: Refused: the wallet is frozen or closed.
@@ -1453,7 +1455,7 @@ export interface Schemas {
    *   - `no_score`: Referred: the wallet has no Pay Score.
    *   - `short_history`: Referred: the history supports less than the least limit.
    *   - `large_limit`: Referred: the limit is above what is granted automatically.
-   *   - `earlier_decision`: Referred: the lender has frozen, cut, restructured or written off one of the person's lines.
+   *   - `earlier_decision`: Referred: a grant would bypass a lender's decision about the person, or a default that no score has.
    *   - `score_and_history`: The limit follows from the score's band and the history.
    *   - `as_requested`: The limit is the one that the applicant asked for.
    *   - `lender_decided`: The lender decided.
@@ -1599,10 +1601,10 @@ export interface Schemas {
    * What the lender gives up, and what `amount` means for it.
    *
    *   - `unspecified`: Not set.
-   *   - `waiver`: Unpaid penalties, fees and interest, in that order. Without an amount, all of them.
-   *   - `credit`: This much of any debt. It cannot exceed the debt.
-   *   - `settlement`: All but this much, which bears no more interest. It closes the line.
-   *   - `fraud`: All debt, with no claim on the borrower. It takes no amount, and closes the line.
+   *   - `waiver`: Penalties, fees and interest, in that order: unpaid ones, and then paid ones. Without an amount, all unpaid ones.
+   *   - `credit`: This much of any debt. Beyond the debt, it returns what the borrower has paid.
+   *   - `settlement`: All but this much, which gets a bill and bears no more interest. It closes the line.
+   *   - `fraud`: All debt, with no claim on the borrower, who gets back what was paid towards it. It takes no amount, and closes the line.
    */
   CreditCorrection: "unspecified" | "waiver" | "credit" | "settlement" | "fraud";
   /** The part of a debt that bears one rate. */
@@ -1699,6 +1701,8 @@ export interface Schemas {
     held: Schemas["Balance"];
     /** Posted, unpaid interest. */
     interest: Schemas["Balance"];
+    /** Whether autopay cannot pay: it has no card, and the wallet has a risk or judicial freeze. */
+    is_autopay_blocked?: boolean;
     /** What statements and authorizations call the line. */
     ledger_account: string;
     /** The limit. */
@@ -2829,6 +2833,13 @@ export interface Schemas {
     /** The leg's index in the original, from 0. */
     leg: bigint;
   };
+  /** A tenant's lending cap in one currency. */
+  LendingCap: {
+    /** The most that its credit lines may have out. Absent while a tenant from before feature level 4 has no cap. */
+    cap?: Schemas["Balance"];
+    /** Principal, pending spending and losses, as of about a second ago. */
+    used: Schemas["Balance"];
+  };
   /** Something that waits for the lender. */
   LendingWorkItem: {
     /** The customer's wallet. */
@@ -2839,7 +2850,7 @@ export interface Schemas {
     days_past_due: bigint;
     /** When the answer is due. For an overdue line it is the write-off review, 90 days after the oldest due date. */
     deadline_time?: string;
-    /** The customer's statement, or why an application was referred. */
+    /** The customer's statement, or why an application was referred. For a recovery, `settlement` or `written off`. */
     detail: string;
     /** Whether the deadline has passed. */
     is_late: boolean;
@@ -2861,8 +2872,9 @@ export interface Schemas {
    *   - `dispute`: Open disputes of purchases.
    *   - `restructuring`: Open requests for restructuring.
    *   - `appeal`: Open appeals against incidents of a Pay Score.
+   *   - `recovery`: Lines with unpaid debt that was written off or settled for less. Needs feature level 4.
    */
-  LendingWorkKind: "unspecified" | "application" | "overdue" | "dispute" | "restructuring" | "appeal";
+  LendingWorkKind: "unspecified" | "application" | "overdue" | "dispute" | "restructuring" | "appeal" | "recovery";
   ListAbnormalOrdersQuery: {
     /**
      * Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
@@ -3265,8 +3277,10 @@ export interface Schemas {
   };
   /** A tenant's overdraft caps. */
   ListOverdraftCapsResponse: {
-    /** The caps. */
+    /** The overdraft caps. */
     caps: Schemas["OverdraftCap"][];
+    /** The lending caps, for each currency in which the tenant has one or has lent. */
+    lending_caps: Schemas["LendingCap"][];
   };
   ListPostingsQuery: {
     /** Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. */
@@ -3732,7 +3746,7 @@ export interface Schemas {
   OpenKind: "wallet" | "overdraft" | "external";
   /** Opens a score. */
   OpenScore: {
-    /** `YYYY-MM-DD`, from 1900 to today. */
+    /** `YYYY-MM-DD`, from 1900 to today. With `credit-safeguards`, a session's date is ignored in favour of the verified one. */
     birth_date: string;
     /** The id of a guardian's recorded consent. Required below the age of 18 and above 65. */
     guardian_consent_id?: string;
@@ -4750,7 +4764,7 @@ export interface Schemas {
    *   - `default`: A default.
    *   - `complaint`: A complaint.
    *   - `blacklist`: A blacklisting.
-   *   - `appeal_upheld`: An upheld appeal.
+   *   - `appeal_upheld`: An upheld appeal, or another case that withdrew a default.
    *   - `checked`: A service order asked for a benefit. The score stays as it is.
    */
   ScoreChangeReason: "unspecified" | "opened" | "earlier_payments" | "daily_update" | "default" | "complaint" | "blacklist" | "appeal_upheld" | "checked";
@@ -5193,6 +5207,11 @@ export interface Schemas {
   /** Sets a customer's identity verification class. */
   SetIdentity: {
     /**
+     * The verified date of birth, as `YYYY-MM-DD`. It holds for all accounts of the owner. Empty leaves it unchanged.
+     *   Needs feature level 4.
+     */
+    birth_date?: string;
+    /**
      * The account class, 1 to 3. Payments are limited to 1,000 yuan in total for class 1, 100,000 a year for class 2 and
      *   200,000 a year for class 3, unless the `payments` table overrides this.
      */
@@ -5238,12 +5257,17 @@ export interface Schemas {
     /** The node. */
     node_id: bigint;
   };
-  /** Sets a tenant's overdraft cap. */
+  /** Sets a tenant's overdraft cap or lending cap. */
   SetOverdraftCap: {
-    /** The cap: 0 to 10^15 minor units, and at least what is in use. */
-    cap_minor: bigint;
+    /** The overdraft cap: 0 to 10^15 minor units, and at least what is in use. Send this or `lending_cap_minor`. */
+    cap_minor?: bigint;
     /** ISO 4217 currency code in upper case. An asset needs no cap. */
     currency_code: string;
+    /**
+     * The most that the tenant's credit lines may have out: 0 to 10^15 minor units. A cap below what is in use stops
+     *   new lending. The call returns once every shard knows it. Needs feature level 4.
+     */
+    lending_cap_minor?: bigint;
     /** The tenant. 0 is the operator. */
     tenant: bigint;
   };
@@ -5500,7 +5524,10 @@ export interface Schemas {
     password?: string;
   };
   /** Marks a service order as paid elsewhere. */
-  SyncServiceOrder: Record<string, never>;
+  SyncServiceOrder: {
+    /** When the customer paid. A default or an overdue step after that is withdrawn. The default, and the latest, is now. */
+    paid_time?: string;
+  };
   /** A versioned configuration table, such as fees or limits. */
   Table: {
     /**
@@ -5861,7 +5888,7 @@ export interface Schemas {
      *   - `offer`: `created` and `closed` (not paid in time) to the sender; `paid` to the receiver; `accepted`,
      *     `returned` and `expired` to both.
      *   - `card`: `bound`, `changed`, `unbound`, `owes`, `owes_shared`, `autopay_missed`, `plan_missed`.
-     *   - `credit_line`: `opened`, `limit_set`, `autopay_set`, `suspended`, `frozen`, `reactivated`, `accelerated`,
+     *   - `credit_line`: `opened`, `limit_set`, `autopay_set`, `autopay_blocked`, `suspended`, `frozen`, `reactivated`, `accelerated`,
      *     `written_off`, `closed_with_debt`, `closed`. The line is the subject of every `credit_` event.
      *   - `credit_bill`: `issued`, `due_soon`, `autopay_missed`, `overdue`, and its final state. `credit_plan`: its final state.
      *   - `credit_case`: the kind of a `CreditCase`, such as `dispute_upheld`. `credit_correction`: `done`.
