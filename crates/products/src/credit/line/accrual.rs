@@ -131,6 +131,9 @@ impl Line {
             self.accrue_on(in_grace, 0);
         }
         self.note_late_days(first, days, penalised);
+        if in_grace > 0 {
+            self.note_grace_days(days);
+        }
         self.cost.lend(self.receivables().principal, days);
         for (number, plan) in &mut self.plans {
             // Principal that bears a daily charge adds no headroom for other charges.

@@ -67,8 +67,8 @@ impl Line {
         }
         let next = self.current_bill().map_or(self.cycle, |bill| bill.number);
         let billed = self.oldest_overdue().map_or(0, |_| self.debts.of(Kind::Penalty.on(next)));
-        let settlement = self.settlement().filter(|it| it.is_overdue).map_or(0, |it| it.unpaid);
-        sum([self.past_due(), self.unposted_penalty(), billed, settlement])
+        let settlement = self.settlement().filter(|it| it.is_overdue).map_or(0, |it| it.payable);
+        sum([self.past_due(), self.unposted_penalty(), billed]).max(settlement)
     }
 
     /// The penalty that the next payment will post to the oldest overdue bill. Level 2 does not
@@ -96,7 +96,12 @@ impl Outcome {
         if let Some(current) = line.bills.last_mut() {
             current.ladder = Some(0);
         }
-        let fee = if let LateCharge::Once(rate, min) = line.options.late_charge {
+        // Level 3 merged such a bill into the arrears, which autopay may now have collected.
+        let is_spared =
+            line.facts.has_older_debt && bill.charges(&line.debts) == bill.unpaid(&line.debts);
+        let fee = if let LateCharge::Once(rate, min) = line.options.late_charge
+            && !is_spared
+        {
             let room =
                 line.cost.headroom(line.options.cost_cap).saturating_sub(line.interest.whole());
             let fee =

@@ -13,6 +13,7 @@ use ledger::Feature;
 
 use super::arrears::BUREAU_DAY;
 use super::billing::Bill;
+use super::clock::day_after;
 use super::debts::{FUTURE, Item, Kind};
 use super::refusal::{require, within};
 use super::repaying::PAYMENT_MAX;
@@ -81,13 +82,10 @@ impl Line {
         });
         next.line.keep_plan_rates_of(&unpaid);
         if self.has(Feature::CreditFacts) {
-            let facts = &mut next.line.facts;
-            facts.timeline.shift(&paid.facts.timeline, &unpaid.facts.timeline);
-            facts.payments.bounce(amount, &before.facts.payments, &after.facts.payments);
-            facts.imported.extend(&before.facts.imported);
-            facts.imposed.extend(&before.facts.imposed);
-            if self.written_off == 0 {
-                facts.settlement = before.facts.settlement.filter(|_| recovered > 0);
+            next.line.facts.timeline.shift(&paid.facts.timeline, &unpaid.facts.timeline);
+            next.line.restore_facts(bounced);
+            if self.facts.are_complete() {
+                next.line.keep_bill_day_of(&unpaid);
             }
         }
         next.restore(&Courses { before, unpaid, paid });
@@ -96,7 +94,30 @@ impl Line {
         line.written_off = line.written_off.saturating_add(recovered);
         line.debts.add(Kind::Revolving.on(line.cycle), spent);
         line.accrue_on(spent.saturating_mul(line.today.days_since(date).into()), 0);
+        if self.has(Feature::CreditFacts) {
+            next.reconcile_restored_debt();
+        }
         Ok(next.finish(self))
+    }
+
+    fn restore_facts(&mut self, Bounced { receipt, spent, before, after }: Bounced<'_>) {
+        let (facts, used) = (&mut self.facts, sum([receipt.paid.total(), receipt.recovered]));
+        // All that is repaid after a fraud is money that was returned twice.
+        let twice = if before.servicing.is_fraud {
+            facts.payments.take(used);
+            used
+        } else {
+            facts.payments.bounce(used, &before.facts.payments, &after.facts.payments)
+        };
+        facts.lent = sum([facts.lent, twice, facts.payments.returned_twice, spent]);
+        if self.servicing.is_fraud && facts.gap_at(receipt.date).is_none() {
+            facts.payments.returned_twice = sum([facts.payments.returned_twice, twice]);
+        }
+        facts.imported.extend(&before.facts.imported);
+        facts.imposed.extend(&before.facts.imposed);
+        if self.written_off == 0 {
+            facts.settlement = before.facts.settlement.filter(|_| receipt.recovered > 0);
+        }
     }
 
     /// The line on a later date, assuming no payments.
@@ -247,6 +268,20 @@ impl Outcome {
             }
         }
         plans.into_iter().for_each(|number| self.record_schedule(number));
+    }
+
+    /// Fits the restored debt to what was decided since the repayment.
+    fn reconcile_restored_debt(&mut self) {
+        let line = &mut self.line;
+        // The billing day may have moved while nothing was owed. A bill is judged before the next one.
+        if line.current_bill().is_some_and(|it| it.judged_on(&line.options) > line.next_bill) {
+            line.next_bill = day_after(line.next_bill, line.bill_day);
+        }
+        // An open dispute may withhold a reopened bill in this same step.
+        line.track_missed_bills(|line, _| line.today);
+        // What was returned twice may include charges that the restored debt does not have yet.
+        let short = line.facts.payments.returned_twice.saturating_sub(line.claim());
+        self.charge(Kind::Fee.on(self.line.cycle), short);
     }
 
     /// Books the difference between the restored debt and what the repayment had paid.

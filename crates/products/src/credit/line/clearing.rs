@@ -7,8 +7,8 @@ use ledger::Feature;
 
 use super::debts::{FUTURE, Item, Kind};
 use super::disputes::Dispute;
-use super::timeline::{Cause, Charged, Charges};
-use super::{Account, Line, Outcome, share, sum};
+use super::timeline::{Cause, Charged, Charges, Timeline};
+use super::{Account, Line, Mark, Outcome, Record, share, sum};
 use crate::{BusinessDate, PPM};
 
 /// Two due dates are at least this far apart.
@@ -53,9 +53,10 @@ impl Line {
         let amount = self.facts.timeline.0.iter().find(is_own).map_or(0, |it| it.principal);
         let until = missed.ended.unwrap_or(self.today);
         let undone = next.line.undo(Relief { amount, first_due: missed.due, until, plans: vec![] });
+        next.line.facts.timeline.keep_interest_of(&self.facts.timeline);
         next.post_accrued();
         for (kind, amount) in undone.charges.whole().filter(|(kind, _)| *kind == Kind::Penalty) {
-            let rest = next.cancel_charges(amount, |item| item.kind == kind);
+            let rest = next.cancel_charges(amount.min(next.returnable()), |item| item.kind == kind);
             next.return_charges(kind, rest);
         }
         next.withdraw_defaults(&[missed.due]);
@@ -66,25 +67,35 @@ impl Line {
     fn plan_shares(&self, dispute: &Dispute) -> Vec<PlanShare> {
         let is_ordinary = |it: Item| it.bill == dispute.place && it.kind.may_revolve();
         let ordinary = if dispute.plan.is_some() { 0 } else { self.debts.sum(is_ordinary) };
-        let (mut rest, mut shares) = (dispute.amount.saturating_sub(ordinary), Vec::new());
+        let (amount, mut shares) = (dispute.amount.saturating_sub(ordinary), Vec::new());
         let (entries, bought) = (&self.facts.timeline.0, self.bought_on(dispute));
         for entry in entries {
             if let Cause::Plan { number, start, is_converted } = entry.cause
                 && (dispute.plan == Some(number) || (is_converted && start >= bought))
                 && shares.iter().all(|it: &PlanShare| it.number != number)
             {
-                let own = entries.iter().filter(|it| it.plan() == Some(number));
-                let future = self.debts.sum(|it| it.bill == FUTURE && it.plan == Some(number));
-                let whole = sum(own.map(|it| it.principal).chain([future]));
+                let whole = self.unbilled_after(number, BusinessDate::default());
                 shares.push(PlanShare { number, start, unbilled: 0, ahead: whole });
             }
         }
         shares.sort_by_key(|it| dispute.plan != Some(it.number));
-        for plan in &mut shares {
-            plan.unbilled = rest.min(plan.ahead);
-            (plan.ahead, rest) = (plan.ahead.saturating_sub(rest), rest.saturating_sub(plan.ahead));
+        let mut held: Vec<PlanShare> = Vec::new();
+        for plan in shares {
+            // A restructuring takes over periods that an earlier plan has billed.
+            let kept =
+                held.iter().map(|it| it.unbilled.min(self.unbilled_after(it.number, plan.start)));
+            let unbilled = amount.saturating_sub(sum(kept)).min(plan.ahead);
+            held.push(PlanShare { unbilled, ahead: plan.ahead.saturating_sub(unbilled), ..plan });
         }
-        shares
+        held
+    }
+
+    /// The principal that a plan had yet to bill at the end of a day.
+    fn unbilled_after(&self, plan: u32, date: BusinessDate) -> u64 {
+        let later =
+            self.facts.timeline.0.iter().filter(|it| it.plan() == Some(plan) && it.date > date);
+        let future = self.debts.sum(|it| it.bill == FUTURE && it.plan == Some(plan));
+        sum(later.map(|it| it.principal).chain([future]))
     }
 
     /// Takes a relief out of the timeline.
@@ -149,9 +160,11 @@ impl Outcome {
         let plans = self.line.plan_shares(dispute);
         let held: Vec<_> = plans.iter().filter(|it| it.unbilled > 0).map(|it| it.number).collect();
         let Dispute { amount, first_due, opened: until, place, refunder, .. } = *dispute;
-        let undone = self.line.undo(Relief { amount, first_due, until, plans });
+        let mut undone = self.line.undo(Relief { amount, first_due, until, plans });
+        undone.bills.extend(self.line.missed_during(dispute));
         for (kind, mut rest) in undone.charges.whole() {
             let is_own = |it: Item| it.kind == kind && it.plan.is_none_or(|it| held.contains(&it));
+            rest = rest.min(self.returnable());
             rest = self.cancel_charges(rest, |item| is_own(item) && item.bill == place);
             rest = self.cancel_charges(rest, is_own);
             if self.line.facts.given_up_on.is_some() {
@@ -169,6 +182,38 @@ impl Outcome {
         if let Some(until) = line.facts.gap_at(first_due).filter(|_| !has_other_arrears) {
             self.withdraw_all(first_due, until);
         }
+    }
+
+    /// Runs after a cleared amount is refunded. The timeline divides charges by estimate, and knows no
+    /// mark without a default. Once all that the line ever lent is cleared, nothing needs dividing.
+    pub(super) fn clear_rest(&mut self, cleared: u64) {
+        let line = &mut self.line;
+        line.facts.lent = line.facts.lent.saturating_sub(cleared);
+        if !line.facts.are_complete() || line.facts.lent > 0 {
+            return;
+        }
+        let (unpaid, paid) = (line.debts.take_all(|_| true), line.facts.payments.take(u64::MAX));
+        (line.written_off, line.facts.timeline) = (0, Timeline::default());
+        if std::mem::take(&mut line.facts.was_marked) {
+            self.records.retain(|it| !matches!(it, Record::Credit(Mark::Amended(_))));
+            self.withdraw_all(BusinessDate::default(), self.line.today);
+        }
+        self.post_paid(Account::Expense, unpaid.into_iter().collect());
+        self.post(Account::Expense, Account::Wallet, paid);
+    }
+
+    /// What the line has charged and not given back, with this step's entries so far.
+    pub(super) fn charged(&self) -> u64 {
+        let incomes = Charges::KINDS.map(Kind::income);
+        let earned =
+            self.entries.iter().filter(|it| incomes.contains(&it.credit)).map(|it| it.amount);
+        sum(earned.chain([self.line.facts.charged]))
+            .saturating_sub(sum(incomes.map(|it| self.debited(it))))
+    }
+
+    /// The most that a case can give back. A bounce can restore charges that were returned already.
+    pub(super) fn returnable(&self) -> u64 {
+        if self.line.facts.are_complete() { self.charged() } else { u64::MAX }
     }
 
     /// Cancels unpaid charges, and returns the part of `amount` that they did not cover.
@@ -190,5 +235,9 @@ impl Outcome {
         let paid = line.facts.payments.take_charges(kind, amount.saturating_sub(cancelled));
         self.post(kind.income(), Account::Expense, cancelled);
         self.post(kind.income(), Account::Wallet, paid);
+        // A refund that paid a charge has left that much other debt unpaid.
+        let mut rest = amount.saturating_sub(sum([cancelled, paid]));
+        let taken = self.line.debts.take(&mut rest, |item| item.bill != FUTURE);
+        self.post_paid(kind.income(), taken.into_iter().collect());
     }
 }

@@ -75,7 +75,8 @@ impl Line {
         };
         let penalty = self.oldest_overdue().map_or(0, |_| self.penalty.whole());
         let settlement = self.settlement().filter(|it| current.is_none() && it.due <= self.today);
-        sum([owed.unwrap_or(0), self.past_due(), penalty, settlement.map_or(0, |it| it.unpaid)])
+        sum([owed.unwrap_or(0), self.past_due(), penalty])
+            .max(settlement.map_or(0, |it| it.payable))
     }
 }
 

@@ -6,14 +6,14 @@
 
 use ledger::Rejection;
 
-use super::debts::{FUTURE, Item};
+use super::debts::{FUTURE, Item, Kind};
 use super::refusal::within;
 use super::timeline::{Charges, Timeline};
 use super::{Account, CaseKind, Event, Line, Mark, Outcome, Receivables, Record, share, sum};
 
 impl Line {
     /// Posted and written-off debt.
-    fn claim(&self) -> u64 {
+    pub(super) fn claim(&self) -> u64 {
         self.receivables().total().saturating_add(self.written_off)
     }
 
@@ -37,6 +37,17 @@ impl Line {
             if let Some(number) = item.plan {
                 let waived = self.servicing.waived.entry(number).or_default();
                 *waived = waived.saturating_add(*amount);
+            }
+        }
+    }
+
+    /// Counts paid charges that were returned against the open plans, so that no rebate repeats them.
+    fn note_returned(&mut self, kind: Kind, mut amount: u64) {
+        for (number, plan) in self.plans.iter().rev().filter(|(_, it)| it.charge_kind() == kind) {
+            let part = amount.min(self.net_charges(*number, plan));
+            if part > 0 {
+                let waived = self.servicing.waived.entry(*number).or_default();
+                (*waived, amount) = (waived.saturating_add(part), amount.saturating_sub(part));
             }
         }
     }
@@ -72,6 +83,7 @@ impl Outcome {
             let facts = &mut self.line.facts;
             let paid = facts.payments.take_charges(kind, rest.min(facts.payments.charges(kind)));
             facts.timeline.discount(Charges::of(kind, paid), None);
+            self.line.note_returned(kind, paid);
             rest = rest.saturating_sub(paid);
             self.post(kind.income(), Account::Wallet, paid);
         }
@@ -115,7 +127,8 @@ impl Outcome {
         self.post_accrued();
         check_amount(1, self.line.claim())?;
         self.line.servicing.is_fraud = true;
-        let since = self.line.facts.payments.owing_since();
+        let unpaid = self.line.facts.missed.iter().filter(|it| it.ended.is_none()).map(|it| it.due);
+        let since = unpaid.chain(self.line.facts.payments.owing_since()).min();
         let paid = self.line.facts.payments.take_stakes();
         let forgiven = self.give_up_all_but(0, Mark::Fraud);
         self.post(Account::Expense, Account::Wallet, paid);
@@ -136,6 +149,7 @@ impl Outcome {
         line.facts.payments.returned_twice = kept;
         if line.servicing.is_fraud && (line.claim() > kept || !line.debts.is_empty()) {
             self.post_accrued();
+            self.line.facts.timeline = Timeline::default();
             let amount = self.give_up_all_but(kept, Mark::Fraud);
             self.events.retain(|event| !matches!(event, Event::Overdue(..)));
             self.records

@@ -132,7 +132,8 @@ impl Line {
         item.kind.is_principal()
             && item.kind != Kind::Cash
             && plan.is_none_or(|plan| plan.drawn_on.is_none())
-            && item.plan.is_none_or(|number| !self.facts.imported.contains(&number))
+            // Level 3 took an imported loan for a purchase, which was cheaper.
+&& (self.facts.has_older_debt || item.plan.is_none_or(|number| !self.facts.imported.contains(&number)))
     }
 
     /// The purchase principal that any refund can cancel: all but the plans' unbilled periods.
@@ -152,10 +153,11 @@ impl Line {
             bills.any(|bill| bill.number == number && bill.due >= dispute.first_due)
                 || (includes_cycle && number == self.cycle)
         };
+        let has_taken_over = |number| Some(number) > plan && self.facts.imposed.contains(&number);
         let is_candidate = |item: Item| {
             is_later(item.bill)
                 && self.may_be_purchase(item)
-                && (plan.is_none() || item.plan == plan)
+                && (plan.is_none() || item.plan == plan || item.plan.is_some_and(has_taken_over))
         };
         let mut items: Vec<_> = self.debts.iter().filter(|(item, _)| is_candidate(*item)).collect();
         items.sort_by_key(|(item, _)| (!item.kind.may_revolve(), item.bill));
@@ -170,9 +172,13 @@ impl Line {
         };
         let (all, bearing) = (principal(&|_| true), principal(&|it| it.kind.bears_interest()));
         let own = self.debts.of(item);
+        // A bill also carries the penalty on the arrears before it.
+        let is_older =
+            |it: Item| it.bill < item.bill && it.kind.is_principal() && self.is_overdue(it.bill);
+        let older = if self.facts.are_complete() { self.debts.sum(is_older) } else { 0 };
         for (charge, amount) in beside.into_iter().filter(|(it, _)| !it.kind.is_principal()) {
             let whole = match (charge.kind, charge.plan) {
-                (Kind::Penalty, _) => all,
+                (Kind::Penalty, _) => all.saturating_add(older),
                 (_, Some(_)) if charge.plan == item.plan => own,
                 (Kind::Interest, None) if item.kind.bears_interest() => bearing,
                 _ => continue,
@@ -272,7 +278,8 @@ impl Outcome {
         let is_own = |item: Item| {
             item.plan.is_none_or(|plan| Some(plan) == dispute.plan || converted.contains(&plan))
         };
-        let charges = self.line.debts.take_all(|item| {
+        let mut most = self.returnable();
+        let charges = self.line.debts.take(&mut most, |item| {
             item.bill == dispute.place && !item.kind.is_principal() && is_own(item)
         });
         self.post_waived(&charges);

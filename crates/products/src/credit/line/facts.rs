@@ -21,8 +21,16 @@ pub(crate) struct Facts {
     pub(crate) is_kept: bool,
     /// The last day that has no facts, if the line was used by then.
     unknown_until: Option<BusinessDate>,
+    /// Whether the line has had debt without a break since then.
+    pub(super) has_older_debt: bool,
     pub(super) timeline: Timeline,
     pub(super) payments: Payments,
+    /// All that was ever lent, less what cases have cleared.
+    pub(super) lent: u64,
+    /// All interest, fees and penalties, less what was given back.
+    pub(super) charged: u64,
+    /// Whether a default or a mark has stood against the borrower since that was zero.
+    pub(super) was_marked: bool,
     pub(super) pauses: Pauses,
     /// Oldest first.
     pub(super) missed: Vec<MissedBill>,
@@ -49,6 +57,11 @@ pub struct Past {
 }
 
 impl Facts {
+    /// Whether they cover all that the line has lent.
+    pub(super) const fn are_complete(&self) -> bool {
+        self.is_kept && self.unknown_until.is_none()
+    }
+
     /// The end of the time without facts, if `date` is in it. What was borrowed then must never
     /// become more expensive.
     pub(super) fn gap_at(&self, date: BusinessDate) -> Option<BusinessDate> {
@@ -63,6 +76,7 @@ impl Line {
             return;
         }
         self.facts.is_kept = true;
+        self.facts.has_older_debt = !self.debts.is_empty();
         self.facts.unknown_until = (past.is_used || !self.holds.is_empty()).then_some(self.today);
         self.facts.restructured_on = past.is_restructured.then_some(self.today);
         for (number, plan) in self.plans.clone() {
@@ -90,6 +104,7 @@ impl Line {
         imported.retain(|number| self.plans.contains_key(number));
         imposed.retain(|number| self.plans.contains_key(number));
         hold_ppm.retain(|id, _| self.holds.contains_key(id));
+        self.facts.has_older_debt &= !self.debts.is_empty();
         self.end_pauses();
         if self.disputes().is_empty() {
             self.facts.timeline.expire(self.today);

@@ -203,6 +203,9 @@ impl Outcome {
         if left > 0 {
             self.refund(left, plan)?;
         }
+        if let Some(ended) = dispute.filter(|it| it.amount <= amount) {
+            self.clear_rest(ended.amount);
+        }
         Ok(reclaimed)
     }
 }

@@ -102,17 +102,29 @@ impl Line {
         self.paused_arrears().any(|it| it.item.bill == bill)
     }
 
+    /// The due dates of the bills that a bounce made overdue during a dispute, which then withheld them whole.
+    pub(super) fn missed_during(&self, dispute: &Dispute) -> impl Iterator<Item = BusinessDate> {
+        let own = self.paused_arrears().filter(|it| it.place == dispute.place);
+        let whole = own.filter_map(|it| it.bill).filter(|bill| !self.is_overdue(bill.number));
+        whole.filter(|bill| bill.judged_on(&self.options) > dispute.opened).map(|bill| bill.due)
+    }
+
     pub(super) fn end_pauses(&mut self) {
         let Pauses { bought, origins, rebilled } = &mut self.facts.pauses;
         let is_open = |place| self.servicing.disputes.iter().any(|it| it.place == place);
         bought.retain(|place, _| is_open(*place));
-        origins.retain(|it| is_open(it.place));
+        origins.retain(|it| is_open(it.place) && self.debts.sum(|item| item.bill == it.place) > 0);
         rebilled.take_if(|bill| self.debts.sum(|item| item.bill == *bill) == 0);
     }
 
     /// The bill that takes withheld debt back. It is reopened if it has ended.
     fn resume_bill(&mut self, Origin { bill, since, .. }: Origin) -> Option<u32> {
-        let bill = bill.filter(|it| it.is_overdue() || self.today <= it.due.max(since))?;
+        // An import may have added bills since, and only the newest can be running.
+        let is_running = |it: &Bill| {
+            self.today <= it.due.max(since)
+                && self.bills.iter().all(|open| open.number <= it.number)
+        };
+        let bill = bill.filter(|it| it.is_overdue() || is_running(it))?;
         if let Err(place) = self.bills.binary_search_by_key(&bill.number, |it| it.number) {
             self.bills.insert(place, bill);
             if let Some(missed) = self.facts.missed.iter_mut().rfind(|it| it.number == bill.number)

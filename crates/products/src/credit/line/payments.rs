@@ -18,7 +18,7 @@ pub(super) struct Payments {
     stakes: BTreeMap<Option<u32>, Stake>,
     /// What a write-off for fraud has returned.
     returned: u64,
-    /// The part of that which the bank has returned too, and which the borrower therefore owes.
+    /// What the bank has returned a second time after a fraud, and the borrower therefore owes.
     pub(super) returned_twice: u64,
 }
 
@@ -85,12 +85,13 @@ impl Payments {
         amount
     }
 
-    /// Undoes a repayment of `amount`, given the payments just before and after it.
-    pub(super) fn bounce(&mut self, amount: u64, before: &Self, after: &Self) {
+    /// Undoes a repayment of `amount`, given the payments just before and after it. Returns how
+    /// much of it a refund or another correction has returned already.
+    pub(super) fn bounce(&mut self, amount: u64, before: &Self, after: &Self) -> u64 {
         let twice = amount.min(self.returned);
         self.returned = self.returned.saturating_sub(twice);
         self.returned_twice = self.returned_twice.saturating_add(twice);
-        self.take(amount.saturating_sub(twice));
+        let held = self.take(amount.saturating_sub(twice));
         for (kind, paid) in &mut self.charges {
             *paid = paid.saturating_sub(after.charges(*kind).saturating_sub(before.charges(*kind)));
         }
@@ -99,6 +100,7 @@ impl Payments {
             let later = own.paid.saturating_sub(after.stakes.get(key).map_or(0, |it| it.paid));
             *own = Stake { paid: sum([old.paid, later]), most: old.most.max(own.most), ..*old };
         }
+        amount.saturating_sub(sum([twice, held]))
     }
 }
 
@@ -127,12 +129,14 @@ impl Line {
             return;
         }
         let Payments { total, charges, stakes, .. } = &mut self.facts.payments;
-        // A penalty names no plan. It goes with the principal that is paid next.
-        let mut rest = taken.iter().copied().chain(self.debts.iter());
-        let next = rest.find(|(it, _)| it.kind.is_principal()).and_then(|(it, _)| it.stake());
+        // Penalties and daily interest name no plan. They go with the principal that is paid next.
+        let all = || taken.iter().copied().chain(self.debts.iter());
+        let has_only_plans = all().all(|(it, _)| !it.kind.is_principal() || it.stake().is_some());
+        let next = all().find(|(it, _)| it.kind.is_principal()).and_then(|(it, _)| it.stake());
         for &(item, paid) in taken {
             let is_charge = !item.kind.is_principal();
-            let key = if item.kind == Kind::Penalty { next } else { item.stake() };
+            let key =
+                item.stake().or(next.filter(|_| item.kind == Kind::Penalty || has_only_plans));
             let stake = Stake { since: self.today, paid, most: if is_charge { paid } else { 0 } };
             stakes.entry(key).and_modify(|it| it.join(stake)).or_insert(stake);
             if is_charge {
@@ -154,16 +158,18 @@ impl Outcome {
         let is_paid =
             |it: &Record| matches!(it, Record::BillEnded(_, BillEnd::Paid | BillEnd::Settled));
         let stakes = &mut facts.payments.stakes;
+        let is_converted = *last_plan > before.last_plan && converted.contains(last_plan);
         if *written_off == 0
+            && !is_converted
             && bills.is_empty()
-            && debts.sum(Item::is_disputed) == 0
+            && debts.sum(|it| it.is_disputed() || it.kind == Kind::Revolving) == 0
             && self.records.iter().any(is_paid)
         {
             stakes.remove(&None);
         }
         let lost = (*written_off > 0).then_some(None);
         let open: BTreeSet<_> = debts.iter().map(|(item, _)| item.stake()).chain(lost).collect();
-        let is_converted = *last_plan > before.last_plan && converted.contains(last_plan);
+
         let heir = is_converted.then_some(Some(*last_plan)).or(lost);
         // Charges stay behind when their principal is converted.
         let has_moved = |key: &Option<u32>| {

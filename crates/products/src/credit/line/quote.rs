@@ -6,8 +6,10 @@
 
 use std::cmp::Reverse;
 
+use ledger::Feature;
+
 use super::debts::{FUTURE, Item};
-use super::{Account, Funds, LateCharge, Line, Outcome, sum};
+use super::{Account, Funds, LateCharge, Line, Outcome, share, sum};
 
 /// The part of the line that holds a debt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,7 +43,7 @@ impl Line {
         posted.post_accrued();
         let mut all: Vec<Owed> = Vec::new();
         for (item, mut amount) in posted.line.debts.iter() {
-            let mut annual_ppm = self.daily_ppm(item).saturating_mul(365);
+            let mut annual_ppm = self.borne_annual_ppm(item);
             let mut debt =
                 if item.bill == self.cycle { Debt::Unbilled } else { Debt::Bill(item.bill) };
             if item.is_disputed() {
@@ -72,6 +74,24 @@ impl Line {
             let rebate = debited([Account::InterestIncome, Account::FeeIncome]);
             unbilled.saturating_add(charges).saturating_sub(rebate)
         })
+    }
+
+    /// If only a bill's minimum bears the penalty, this is the mean over the bill's principal.
+    pub(super) fn borne_annual_ppm(&self, item: Item) -> u32 {
+        let ranked = self.daily_ppm(item).saturating_mul(365);
+        let bill = self.bills.iter().find(|it| it.number == item.bill && it.is_overdue());
+        let Some(bill) =
+            bill.filter(|_| item.kind.is_principal() && self.has(Feature::CreditFacts))
+        else {
+            return ranked;
+        };
+        let principal = self.debts.sum(|it| it.bill == item.bill && it.kind.is_principal());
+        let penalised = bill.penalised(principal, &self.options);
+        let daily = sum([
+            penalised.saturating_mul(self.options.penalty_ppm().into()),
+            principal.saturating_sub(penalised).saturating_mul(self.interest_ppm_of(item).into()),
+        ]);
+        u32::try_from(share(daily, 365_u16, principal)).unwrap_or(ranked)
     }
 
     /// Overdue principal ranks at the penalty rate, even if only the minimum payment bears the

@@ -11,6 +11,8 @@
 
 use std::cmp::Reverse;
 
+use ledger::Feature;
+
 use super::debts::{FUTURE, Item, Kind};
 use super::refusal::{require, within};
 use super::{
@@ -109,6 +111,9 @@ impl Outcome {
         within("free principal", free_principal, 0, paid.principal)?;
 
         line.facts.payments.take(amount);
+        if line.has(Feature::CreditFacts) {
+            line.facts.lent = line.facts.lent.saturating_add(amount);
+        }
         let bearing = paid.principal.saturating_sub(free_principal);
         for (principal, since) in [(bearing, date), (free_principal, free_until)] {
             line.accrue_on(principal.saturating_mul(line.today.days_since(since).into()), 0);

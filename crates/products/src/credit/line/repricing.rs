@@ -173,6 +173,14 @@ impl Line {
         self.servicing.repricing.plan_ppm.extend(&earlier.servicing.repricing.plan_ppm);
     }
 
+    /// Takes back a move of the billing day that only a bounced repayment made possible.
+    pub(super) fn keep_bill_day_of(&mut self, unpaid: &Self) {
+        if self.debts.is_empty() && self.bill_day != unpaid.bill_day {
+            self.servicing.repricing.bill_day.get_or_insert(self.bill_day);
+            (self.bill_day, self.next_bill) = (unpaid.bill_day, unpaid.next_bill);
+        }
+    }
+
     fn change_rate(&mut self, daily_ppm: u32) {
         self.keep_rate_apart_from(daily_ppm);
         let marks: BTreeSet<u32> = self.debts.iter().filter_map(|(it, _)| it.rate_mark()).collect();

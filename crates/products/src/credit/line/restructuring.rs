@@ -76,7 +76,7 @@ impl Line {
                 if asked.is_some() {
                     self.interest_ppm_of(it).min(self.options.interest_ppm())
                 } else {
-                    self.daily_ppm(it)
+                    self.borne_annual_ppm(it) / 365
                 }
             };
             let lent = periods.iter().map(|it| lent_days(it.principal, self.today, it.due));

@@ -7,8 +7,9 @@ use bincode::{Decode, Encode};
 use ledger::Feature;
 
 use super::billing::Bill;
+use super::debts::FUTURE;
 use super::{
-    Autopay, BillEnd, Event, Line, Mark, OpenBill, Outcome, Receivables, Record, Statement,
+    Autopay, BillEnd, Event, Line, Mark, OpenBill, Outcome, Receivables, Record, Statement, sum,
 };
 use crate::BusinessDate;
 
@@ -21,13 +22,16 @@ impl Line {
     pub fn settlement(&self) -> Option<OpenBill> {
         let Settlement(bill @ Bill { number, due, .. }) = self.facts.settlement?;
         let unpaid = self.written_off;
+        // A repayment first pays any debt that a bounce has brought back.
+        let ahead = self.debts.sum(|item| item.bill != FUTURE);
+        let payable = sum([unpaid, ahead, self.interest.whole(), self.penalty.whole()]);
         Some(OpenBill {
             number,
             due,
             unpaid,
             unpaid_minimum: unpaid,
-            payable: unpaid,
-            payable_minimum: unpaid,
+            payable,
+            payable_minimum: payable,
             is_overdue: bill.judged_on(&self.options) <= self.today,
         })
     }

@@ -15,7 +15,7 @@ use ledger::Feature;
 
 use super::billing::Bill;
 use super::debts::{Item, Kind};
-use super::{BillEnd, Event, Line, Mark, Outcome, Record, Status};
+use super::{Account, BillEnd, Entry, Event, Line, Mark, Outcome, Record, Status, sum};
 use crate::BusinessDate;
 use crate::credit::order::Amendment;
 
@@ -113,6 +113,7 @@ impl Outcome {
             self.line.forget_ended();
             self.line.track_missed_bills(|line, _| line.today);
             self.track_decisions();
+            self.track_lending();
             self.track_stakes(before);
         }
         let is_cured = before.is_past_due() && !self.line.is_past_due();
@@ -122,6 +123,19 @@ impl Outcome {
         if self.line.status() != before.status() {
             self.events.push(Event::Status(self.line.status()));
         }
+    }
+
+    fn track_lending(&mut self) {
+        // A bounce restores debt against these two, and counts for itself what is new.
+        let lends = |it: &&Entry| {
+            it.debit == Account::Principal
+                && !matches!(it.credit, Account::BankInbound | Account::FeeIncome)
+        };
+        let is_adverse = |it: &Record| matches!(it, Record::Credit(mark) if mark.is_adverse());
+        self.line.facts.charged = self.charged();
+        let facts = &mut self.line.facts;
+        facts.lent = sum(self.entries.iter().filter(lends).map(|it| it.amount).chain([facts.lent]));
+        facts.was_marked |= !facts.missed.is_empty() || self.records.iter().any(is_adverse);
     }
 
     fn track_decisions(&mut self) {

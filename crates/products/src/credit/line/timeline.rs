@@ -93,7 +93,8 @@ impl Charged {
     pub(super) fn take(&mut self, principal: u64) -> Charges {
         let (part, whole) = (principal.min(self.principal), self.principal.into());
         let share = |it: u128| it.saturating_mul(part.into()).checked_div(whole).unwrap_or(0);
-        let taken = Charges(self.charges.0.map(share));
+        let is_all = principal > self.principal;
+        let taken = if is_all { self.charges } else { Charges(self.charges.0.map(share)) };
         self.principal = self.principal.saturating_sub(part);
         self.charges = self.charges.minus(taken);
         taken
@@ -124,6 +125,14 @@ impl Timeline {
         }
     }
 
+    /// Puts back the interest that its entries had in `earlier`. A dispute may yet undo it.
+    pub(super) fn keep_interest_of(&mut self, earlier: &Self) {
+        for (entry, old) in self.0.iter_mut().zip(&earlier.0) {
+            let (Charges([.., interest]), Charges([.., kept])) = (&mut entry.charges, old.charges);
+            *interest = kept;
+        }
+    }
+
     pub(super) fn forget_before(&mut self, date: BusinessDate) {
         self.0.retain(|it| it.date >= date);
     }
@@ -141,13 +150,16 @@ impl Timeline {
 
     /// Takes on the difference between two courses of the line.
     pub(super) fn shift(&mut self, from: &Self, to: &Self) {
+        let mut unmatched = Vec::new();
         for gone in from.0.iter().filter(|it| !to.0.contains(it)) {
             match self.0.iter().position(|it| it == gone) {
                 Some(place) => _ = self.0.remove(place),
-                None => self.discount(gone.charges, gone.plan()),
+                None => unmatched.push(gone),
             }
         }
         to.0.iter().filter(|it| !from.0.contains(it)).for_each(|it| self.push(*it));
+        // Later payments kept these from arising, so the new entries overstate by as much.
+        unmatched.iter().for_each(|it| self.discount(it.charges, it.plan()));
         self.0.sort_by_key(|it| it.date);
     }
 }
@@ -175,6 +187,26 @@ impl Line {
         let penalty = penalised.saturating_mul(self.options.penalty_ppm().into());
         let charges = Charges([penalty, 0, interest].map(|it| product(it, days)));
         self.note(first, Cause::Late, principal, charges);
+    }
+
+    /// Notes the interest that billed periods of daily plans bore after their due date, within the last `days`.
+    pub(super) fn note_grace_days(&mut self, days: u64) {
+        let Some(bill) = self.current_bill() else { return };
+        let late = days.min(self.today.days_since(bill.due).into());
+        for (item, amount) in self.debts.iter() {
+            if item.bill == bill.number
+                && item.kind.is_principal()
+                && item.plan.is_some_and(|it| self.details(it).is_daily)
+            {
+                let interest =
+                    product(amount.saturating_mul(late), self.interest_ppm_of(item).into());
+                if let Some(period) =
+                    self.facts.timeline.0.iter_mut().rfind(|it| it.plan() == item.plan)
+                {
+                    period.charges = period.charges.plus(Charges([0, 0, interest]));
+                }
+            }
+        }
     }
 
     /// What has accrued and is not posted yet.
