@@ -1,6 +1,6 @@
 # `cargo test --workspace` is the everyday test. These targets are what it leaves out; docs/testing.md describes them.
 .PHONY: fix lint format clippy shipped lint-scripts ignored failpoints simulator seeds sim loom planted jepsen-short chaos console sdks chart compose \
-	full doc book release dist packages matrix-short next-level released upgrade membership instructions deny jepsen bench
+	full credit-search doc book release dist packages matrix-short next-level released upgrade membership instructions deny jepsen bench
 
 # Builds pass `--workspace`, so they share their dependencies with `cargo test --workspace`.
 TEST = cargo test --workspace
@@ -65,6 +65,13 @@ FROM ?= 1
 sim: simulator
 	target/debug/sim $(if $(SEED),--seed $(SEED) --print,$(if $(FOR),--for $(FOR) $(if $(AT_LEAST),--at-least $(AT_LEAST)),--seeds $(SEEDS)) --from $(FROM) $(if $(OUT),--out $(OUT)))
 
+# Random histories of borrowers and a lender, and some across the raise to level 4. HISTORIES is a number, or seeds as FROM..TO.
+HISTORIES ?= 100000
+CREDIT_SEARCH = cargo test --release -p paycore-wire --test credit_search -- --nocapture
+credit-search:
+	PAYCORE_HISTORIES=$(HISTORIES) $(CREDIT_SEARCH) level_4
+	PAYCORE_HISTORIES=10000 $(CREDIT_SEARCH) raised
+
 # Every interleaving of the group commit and of the log writer's queue. Of the dependencies, only loom is worth optimising.
 loom:
 	RUSTFLAGS="--cfg loom" CARGO_TARGET_DIR=target/loom cargo test -p paycore-group-commit --release \
@@ -115,6 +122,7 @@ full:
 	PAYCORE_TEST_PACKAGE=$$(ls -t $(CURDIR)/target/packages/*.deb | head -n 1) $(MAKE) ignored TESTS=from_the_debian_package
 	$(MAKE) packages VERIFY=1
 	$(MAKE) sim SEEDS=1000
+	$(MAKE) credit-search
 	$(MAKE) matrix-short
 	$(MAKE) upgrade
 	$(MAKE) membership

@@ -1,0 +1,90 @@
+//! A search for credit that can be gamed, or that wrongs somebody.
+//!
+//! A seed gives a [`history`] of moves by customers, a shop, a tenant, a lender and the operator. The
+//! [`player`] makes each move through the [`api`] of a [`cluster`] of real ledgers. After each, the
+//! [`promises`] compare the [`screens`] before and after it. They know nothing but those, and the
+//! money that entered or left wallets and cards. A [`trial`] may also play a twin of the history, and
+//! the [`search`] shrinks what it finds.
+
+#![allow(
+    clippy::unwrap_used,
+    clippy::arithmetic_side_effects,
+    clippy::indexing_slicing,
+    reason = "a panic fails the test"
+)]
+#![allow(clippy::needless_update, reason = "`request!` cannot know whether all fields are given")]
+
+mod api;
+mod cluster;
+mod history;
+mod player;
+mod promises;
+#[path = "../../../ledger/tests/sample/mod.rs"]
+mod sample;
+mod screens;
+mod search;
+mod trial;
+
+use std::collections::BTreeSet;
+
+use prost_reflect::DescriptorPool;
+
+use crate::promises::Rule;
+use crate::search::Search;
+use crate::trial::Trial;
+
+/// One seed for each fault that the search has found at level 4. A change to the generator gives them other histories.
+const ONCE_FAILED: [u64; 23] = [
+    212, 353, 1091, 1346, 1467, 1731, 2609, 2984, 3789, 12579, 12638, 13589, 14298, 16662, 20364,
+    23137, 27725, 44561, 45837, 72688, 82542, 90508, 93469,
+];
+const ONCE_DEARER: [u64; 4] = [414, 2959, 5095, 9171];
+
+/// `PAYCORE_HISTORIES` replaces the number of seeds, or gives their range as `FROM..TO`.
+fn seeds(count: u64) -> std::ops::Range<u64> {
+    let Ok(text) = std::env::var("PAYCORE_HISTORIES") else { return 0..count };
+    let (from, to) = text.split_once("..").unwrap_or(("0", &text));
+    from.parse().unwrap()..to.parse().unwrap()
+}
+
+fn descriptors() -> DescriptorPool {
+    DescriptorPool::decode(wire::proto::DESCRIPTORS).unwrap()
+}
+
+#[test]
+fn level_3_breaks_each_of_the_eight_rules() {
+    let search = Search::run(Trial::Level3, seeds(100));
+    if sample::is_full() {
+        eprintln!("{}", search.report());
+    }
+    let broken: BTreeSet<_> = search.found.keys().map(|promise| promise.rule).collect();
+    let kept: Vec<_> = Rule::EIGHT.iter().filter(|rule| !broken.contains(rule)).collect();
+    assert!(kept.is_empty(), "no history breaks {kept:?}");
+
+    let (promise, seeds) = search.found.first_key_value().unwrap();
+    assert!(search.shrink(*promise, seeds[0]).steps.len() <= 4, "{promise:?} has a short example");
+}
+
+#[test]
+fn level_4_keeps_every_promise_under_every_credit_call() {
+    let search = Search::run(Trial::Level4, seeds(200).chain(ONCE_FAILED));
+    assert!(search.found.is_empty(), "{}", search.report());
+
+    let pool = descriptors();
+    let services =
+        pool.services().filter(|it| it.name().contains("Credit") || it.name() == "Lending");
+    let calls: Vec<_> = services.flat_map(|it| it.methods().collect::<Vec<_>>()).collect();
+    assert!(!calls.is_empty());
+    search.assert_reached(calls.iter().map(|call| call.name()));
+}
+
+#[test]
+fn raised_lines_go_on_from_every_state_and_pay_no_more() {
+    let search = Search::run(Trial::Raise, seeds(60).chain(ONCE_DEARER));
+    assert!(search.found.is_empty(), "{}", search.report());
+
+    let states = descriptors().get_enum_by_name("paycore.v1.CreditLineState").unwrap();
+    let states: Vec<_> = states.values().skip(1).collect();
+    search.assert_reached(states.iter().map(|state| state.name()));
+    search.assert_reached(trial::CONDITIONS.map(|(name, _)| name));
+}
