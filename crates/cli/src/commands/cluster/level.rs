@@ -67,7 +67,9 @@ impl Operator {
         if brings(Feature::LendingCaps) {
             self.screen.say(format_args!(
                 "Existing tenants go on lending without a cap until you set one with \
-                 `paycore treasury cap --lending`. New tenants lend nothing until then."
+                 `paycore treasury cap --lending`. New tenants lend nothing until then. \
+                 An existing loan counts from its next bill at the latest, so for a month \
+                 `treasury caps` can show less in use than `credit portfolio`."
             ));
         }
         if brings(Feature::TenantSettings) {

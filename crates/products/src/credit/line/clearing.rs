@@ -180,6 +180,7 @@ impl Outcome {
         let has_other_arrears =
             line.oldest_overdue().is_some() || line.servicing.charged_off.principal > amount;
         if let Some(until) = line.facts.gap_at(first_due).filter(|_| !has_other_arrears) {
+            self.cancel_charges(u64::MAX, |item| item.kind == Kind::Penalty && !item.is_disputed());
             self.withdraw_all(first_due, until);
         }
     }

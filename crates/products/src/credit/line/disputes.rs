@@ -129,11 +129,13 @@ impl Line {
     /// Whether an item is principal that may have come from a purchase.
     pub(super) fn may_be_purchase(&self, item: Item) -> bool {
         let plan = item.plan.and_then(|number| self.plans.get(&number));
+        // Level 3 took an imported loan for a purchase, which was cheaper.
+        let is_imported =
+            |number| self.facts.imported.contains(&number) && !self.facts.has_older_debt;
         item.kind.is_principal()
             && item.kind != Kind::Cash
             && plan.is_none_or(|plan| plan.drawn_on.is_none())
-            // Level 3 took an imported loan for a purchase, which was cheaper.
-&& (self.facts.has_older_debt || item.plan.is_none_or(|number| !self.facts.imported.contains(&number)))
+            && !item.plan.is_some_and(is_imported)
     }
 
     /// The purchase principal that any refund can cancel: all but the plans' unbilled periods.
@@ -230,13 +232,30 @@ impl Outcome {
                 lacking = lacking.saturating_sub(part);
                 if self.line.is_overdue(item.bill) {
                     self.post_accrued();
+                    self.withhold_billed_penalty(part, dispute.place);
                 }
                 self.line.withhold(item, part, dispute.place);
-                let cycle = self.line.cycle;
-                if item.bill != cycle && self.line.debts.sum(|it| it.bill == item.bill) == 0 {
-                    self.end_bill(item.bill, BillEnd::Disputed, cycle);
-                }
+                self.end_if_withheld(item.bill);
             }
+        }
+    }
+
+    /// The current bill has last month's penalty on the overdue principal, of which this is a part.
+    fn withhold_billed_penalty(&mut self, part: u64, place: u32) {
+        let line = &mut self.line;
+        let Some(bill) = line.current_bill().filter(|_| line.facts.are_complete()) else { return };
+        let overdue = line.debts.sum(|it| it.kind.is_principal() && line.is_overdue(it.bill));
+        let penalty = Kind::Penalty.on(bill.number);
+        if let amount @ 1.. = share(line.debts.of(penalty), part, overdue) {
+            line.pause(penalty, amount, place);
+            self.end_if_withheld(bill.number);
+        }
+    }
+
+    fn end_if_withheld(&mut self, bill: u32) {
+        let cycle = self.line.cycle;
+        if bill != cycle && self.line.debts.sum(|it| it.bill == bill) == 0 {
+            self.end_bill(bill, BillEnd::Disputed, cycle);
         }
     }
 

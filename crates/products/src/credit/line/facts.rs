@@ -8,11 +8,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use bincode::{Decode, Encode};
 
 use super::Line;
+use super::billing::Bill;
 use super::pause::Pauses;
 use super::payments::Payments;
 use super::settlement::Settlement;
 use super::standing::MissedBill;
-use super::timeline::Timeline;
+use super::timeline::{Charges, Timeline};
 use crate::BusinessDate;
 
 /// All fields keep their defaults until the line has [`ledger::Feature::CreditFacts`].
@@ -79,12 +80,16 @@ impl Line {
         self.facts.has_older_debt = !self.debts.is_empty();
         self.facts.unknown_until = (past.is_used || !self.holds.is_empty()).then_some(self.today);
         self.facts.restructured_on = past.is_restructured.then_some(self.today);
+        self.facts.given_up_on = (self.written_off > 0).then_some(self.today);
         for (number, plan) in self.plans.clone() {
             let is_cash = self.details(number).draw_ppm.is_some();
             if is_cash && plan.drawn_on.is_none() && !self.converted.contains(&number) {
                 self.facts.imported.insert(number);
             }
             self.note_earlier_periods(number, &plan);
+        }
+        for bill in self.bills.clone().into_iter().filter(Bill::is_overdue) {
+            self.note_unpaid_bill(bill, Charges::default());
         }
         self.start_payments(past.charged);
         self.track_missed_bills(|line, bill| bill.judged_on(&line.options));

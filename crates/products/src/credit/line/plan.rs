@@ -240,6 +240,7 @@ impl Outcome {
         let PlanRequest { financed, periods, pricing } = request;
         within("periods", periods.into(), 1, PERIODS_MAX.into())?;
         let draw_ppm = self.line.draw_ppm(financed);
+        let daily_ppm_max = self.line.listed_ppm_max(request);
         if matches!(financed, Financed::Arrears(_)) {
             self.line.note_imposed_plan();
             self.make_room_to_restructure();
@@ -282,6 +283,9 @@ impl Outcome {
         line.last_plan = number;
         line.note_conversion(number, financed);
         line.debts.add(future, principal.minor());
+        if let Some(daily_ppm) = daily_ppm_max {
+            line.cut_fee(number, daily_ppm);
+        }
         let annual_ppm = if is_dated {
             let draw_ppm = draw_ppm.filter(|_| matches!(terms.model, Model::FlatFee(_)));
             line.plan_details.insert(number, Details { is_daily, draw_ppm, ..Details::default() });

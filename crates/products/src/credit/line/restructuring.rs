@@ -12,9 +12,13 @@ use ledger::{Feature, Rejection};
 
 use super::accrual::lent_days;
 use super::debts::{FUTURE, Item, Kind};
+use super::options::ppm;
 use super::refusal::within;
-use super::{BillEnd, CaseKind, Line, Mark, Outcome, PLANS_MAX, Record, share, sum};
-use crate::credit::PERIODS_MAX;
+use super::{
+    BillEnd, CaseKind, Financed, Line, Mark, Outcome, PLANS_MAX, PlanRequest, Pricing, Record,
+    share, sum,
+};
+use crate::credit::{Model, PERIODS_MAX};
 use crate::{BusinessDate, PPM};
 
 /// Days in which the lender should answer. A late request stays open.
@@ -105,6 +109,27 @@ impl Line {
         };
         let rate = |item| if is_cash(item) { self.interest_ppm_of(item) } else { 0 };
         Some(self.mean_ppm(rate)).filter(|ppm| *ppm > 0)
+    }
+
+    /// The daily rate to which a listed fee is cut, if the borrower has not asked for the plan.
+    pub(super) fn listed_ppm_max(&self, request: PlanRequest) -> Option<u32> {
+        let is_cut =
+            matches!((request.financed, request.pricing), (Financed::Arrears(_), Pricing::Listed))
+                && self.facts.are_complete()
+                && self.restructuring_request().is_none();
+        is_cut.then(|| self.mean_ppm(|item| self.borne_annual_ppm(item) / 365))
+    }
+
+    /// Lowers a new plan's flat fee to what a daily rate would cost until its due dates.
+    pub(super) fn cut_fee(&mut self, number: u32, daily_ppm: u32) {
+        let lent =
+            sum(self.schedule(number).iter().map(|it| lent_days(it.principal, self.today, it.due)));
+        if let Some(plan) = self.plans.get_mut(&number)
+            && let Model::FlatFee(fee) = &mut plan.terms.model
+        {
+            let most = u32::try_from(share(lent, daily_ppm, plan.terms.principal.minor()));
+            *fee = ppm(fee.ppm().min(most.unwrap_or(u32::MAX)));
+        }
     }
 
     /// Call it before a restructuring starts its plan.

@@ -103,9 +103,9 @@ impl Draft<'_> {
     }
 
     /// Takes cleared defaults out of the credit record and the score.
-    pub(super) fn withdraw(&mut self, amendment: Amendment) {
+    pub(super) fn withdraw(&mut self, amendment: Amendment, reason: &str) {
+        self.write_amendment(amendment, reason.to_owned());
         let Amendment::Cleared { from, until, .. } = amendment else { return };
-        self.write_amendment(amendment, "a case ended in the borrower's favour".to_owned());
         self.body.unscored.retain(|it| it.overdue == 0 || !(from..=until).contains(&it.date));
         let (from, until) = (from.start(), until.plus_days(1).start().minus_ms(1));
         let record = score::record_id(self.order.tenant, self.body.account);
@@ -116,9 +116,17 @@ impl Draft<'_> {
     pub(super) fn excuse(&mut self, incident: u32, date: BusinessDate) {
         self.journal.is_refund =
             self.journal.drawn() == 0 && self.body.line.has(Feature::CreditFacts);
-        self.commit(self.body.line.excuse_default(date), Route::Direct);
+        let mut outcome = self.body.line.excuse_default(date);
+        let mut amendment = Amendment::Default { incident, date };
+        let is_amendment = |it: &mut Record| matches!(it, Record::Credit(Mark::Amended(_)));
+        if let Some(Record::Credit(Mark::Amended(cleared))) =
+            outcome.records.extract_if(.., is_amendment).next()
+        {
+            amendment = cleared;
+        }
+        self.commit(outcome, Route::Direct);
         let reason = format!("the appeal against score incident {incident} was upheld");
-        self.write_amendment(Amendment::Default { incident, date }, reason);
+        self.withdraw(amendment, &reason);
     }
 
     /// Writes the amendment to the credit record, and a copy that readers of any page can look up.

@@ -195,7 +195,9 @@ impl<'a> Draft<'a> {
             Record::Credit(Mark::WrittenOff(minor)) => {
                 (History::Marks, Some(CreditEvent::WrittenOff(minor)))
             }
-            Record::Credit(Mark::Amended(amendment)) => return self.withdraw(amendment),
+            Record::Credit(Mark::Amended(amendment)) => {
+                return self.withdraw(amendment, "a case ended in the borrower's favour");
+            }
             Record::Credit(_) => (History::Marks, None),
             Record::BillParts(bill, _) => (History::BillParts(bill), None),
             Record::Case(ref case) => {

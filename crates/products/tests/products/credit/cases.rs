@@ -92,6 +92,22 @@ fn a_rejection_keeps_an_earlier_purchase_as_cheap_as_it_was_but_lends_nothing() 
 }
 
 #[test]
+fn no_penalty_on_a_disputed_purchase_stays_billed() {
+    for level in [LEVEL_3, LEVEL_4] {
+        let mut it = at_level(level);
+        let bought = it.shop(50_000, None, false).unwrap();
+        it.reach("04-03");
+        if level == LEVEL_3 {
+            it.scene.raise_level_to(LEVEL_4);
+        }
+        it.ask(&dispute(bought, None)).unwrap();
+        assert!(level == LEVEL_3 || it.settled().bills().count() == 0);
+        it.ask(&decide(Decision::Uphold(bought.id))).unwrap();
+        assert_eq!((it.worth(), it.against()), (0, (vec![], 0)), "bought at level {level}");
+    }
+}
+
+#[test]
 fn a_cleared_borrower_has_lost_nothing_whatever_became_of_the_debt() {
     let restructure = Action::Restructure { waiver: 100, plan: listed(12) };
     let settle = decide(Decision::SettleForLess(30_000));
@@ -220,6 +236,16 @@ fn a_restructuring_costs_no_more_than_the_borrower_agreed_to() {
     let before = it.owes();
     it.reach("03-22");
     assert_eq!(it.owes() - before, 3_000, "restructured cash still costs by the day");
+}
+
+#[test]
+fn a_listed_fee_that_nobody_asked_for_is_cut_to_the_penalty_rate() {
+    let mut it = borrower();
+    it.buy(300_000);
+    it.reach("02-28");
+    it.ask(&Action::Restructure { waiver: 0, plan: THREE_PERIODS }).unwrap();
+    let fees: u64 = it.settled().schedule(1).iter().map(|period| period.fee).sum();
+    assert_eq!(fees, (9 + 40 + 70) * 50);
 }
 
 #[test]
