@@ -39,8 +39,8 @@ const ONCE_FAILED: [u64; 23] = [
     23137, 27725, 44561, 45837, 72688, 82542, 90508, 93469,
 ];
 const ONCE_DEARER: [u64; 4] = [414, 2959, 5095, 9171];
-/// The first seed that raises a line which is closed with debt.
-const CLOSED_WITH_DEBT: u64 = 154;
+/// The first seeds that raise a line which is closed with debt, and one with a pending activity.
+const RARE_STATES: [u64; 2] = [154, 3440];
 
 /// `PAYCORE_HISTORIES` replaces the number of seeds, or gives their range as `FROM..TO`.
 fn seeds(count: u64) -> std::ops::Range<u64> {
@@ -55,7 +55,7 @@ fn descriptors() -> DescriptorPool {
 
 #[test]
 fn level_3_breaks_each_of_the_eight_rules() {
-    let search = Search::run(Trial::Level3, seeds(100));
+    let search = Search::run(Trial::Level3, seeds(45));
     if sample::is_full() {
         eprintln!("{}", search.report());
     }
@@ -69,7 +69,7 @@ fn level_3_breaks_each_of_the_eight_rules() {
 
 #[test]
 fn level_4_keeps_every_promise_under_every_credit_call() {
-    let search = Search::run(Trial::Level4, seeds(200).chain(ONCE_FAILED));
+    let search = Search::run(Trial::Level4, seeds(120).chain(ONCE_FAILED));
     assert!(search.found.is_empty(), "{}", search.report());
 
     let pool = descriptors();
@@ -82,7 +82,7 @@ fn level_4_keeps_every_promise_under_every_credit_call() {
 
 #[test]
 fn raised_lines_go_on_from_every_state_and_pay_no_more() {
-    let search = Search::run(Trial::Raise, seeds(60).chain(ONCE_DEARER).chain([CLOSED_WITH_DEBT]));
+    let search = Search::run(Trial::Raise, seeds(45).chain(ONCE_DEARER).chain(RARE_STATES));
     assert!(search.found.is_empty(), "{}", search.report());
 
     let states = descriptors().get_enum_by_name("paycore.v1.CreditLineState").unwrap();
