@@ -68,7 +68,9 @@ fn an_owners_wallets_share_their_cap_their_arrears_and_one_history() {
     scene.json("score appeal first 1 --statement mistake");
     scene.json("score uphold first 1 --decision D-1");
     crate::support::until("the mark is withdrawn", || {
-        (marks()[2]["is_withdrawn"] == true).then_some(())
+        let is_withdrawn =
+            |it: &serde_json::Value| it["name"] == *overdue && it["is_withdrawn"] == true;
+        marks().as_array().unwrap().iter().any(is_withdrawn).then_some(())
     });
     assert!(scene.cluster.run("credit export").1.contains("overdue_withdrawn"));
     scene.json("audit");
