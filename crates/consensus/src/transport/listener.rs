@@ -101,9 +101,8 @@ async fn answer(
     let (group, request) = (question.group, question.request);
     let answer = match Kind::from_number(question.kind) {
         Some(kind) => {
-            responder
-                .answer(asker, GroupId::from_bits(group), kind, question.head, question.bodies)
-                .await
+            let group = GroupId::from_bits(group);
+            Box::pin(responder.answer(asker, group, kind, question.head, question.bodies)).await
         }
         None => Err(Refusal::Unreadable),
     };

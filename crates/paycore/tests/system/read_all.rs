@@ -67,8 +67,10 @@ fn a_reading_whose_leader_dies_fails_or_has_all_the_money() {
         std::thread::scope(|scope| {
             let reading = scope.spawn(|| {
                 let mut failed = Vec::new();
-                let mut whole = 0;
-                while !over.load(Ordering::SeqCst) {
+                let (mut whole, mut is_last) = (0, false);
+                // On a slow machine, every reading before the last one can meet the outage.
+                while !is_last {
+                    is_last = over.load(Ordering::SeqCst);
                     match bank.read_all() {
                         Ok(all) => {
                             all.check();
