@@ -1,4 +1,4 @@
-//! A search for credit that can be gamed, or that wrongs somebody.
+//! A search for credit that can be gamed, or that treats a customer unfairly.
 //!
 //! A seed gives a [`history`] of moves by customers, a shop, a tenant, a lender and the operator. The
 //! [`player`] makes each move through the [`api`] of a [`cluster`] of real ledgers. After each, the
