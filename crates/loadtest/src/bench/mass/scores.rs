@@ -3,7 +3,7 @@
 use anyhow::Context;
 use client::scores::NewScore;
 use client::{AccountId, Client, Request};
-use ledger::Time;
+use ledger::{Slot, Time};
 use wire::convert::timestamp;
 use wire::proto::v1::{self, ScoreChangeReason};
 
@@ -17,6 +17,8 @@ const SOCIAL: u32 = 700;
 const ASSETS: u32 = 705;
 const OPENED: u32 = 590;
 const UPDATED: u32 = 591;
+
+const SHOP_ID: u128 = 0x0192_3456_789a_7bcd_8123 << 48;
 
 /// Lets plain wallets open a score. Verifying a name and a card for each would take far longer than the run.
 pub(super) async fn waive_verification(client: &Client) -> anyhow::Result<()> {
@@ -35,14 +37,18 @@ pub(super) async fn waive_verification(client: &Client) -> anyhow::Result<()> {
 
 pub(super) async fn open(customers: &Customers) -> anyhow::Result<()> {
     let (client, price) = (&customers.client, fen(100)?);
-    let shop = client.send(&Request::open_account(price.currency)).await?;
-    let shop = shop.account.context("the opened account has no id")?;
+    // A payment within a slot counts as one between an owner's own accounts, so each wallet needs a shop in another.
+    let [shop, other_shop] = [0, 1].map(|slot| AccountId::in_slot(SHOP_ID, Slot::of(slot)));
+    for shop in [shop, other_shop] {
+        client.send(&Request::open_account(price.currency).with_account(shop)).await?;
+    }
     let inputs =
         v1::ScoreInputs { social: Some(SOCIAL), assets: Some(ASSETS), ..Default::default() };
     let open_and_pay = async |wallets: &[AccountId]| {
         let (mut scores, mut payments) = (Vec::new(), Vec::new());
         for &wallet in wallets {
             scores.push(NewScore::new(wallet, "1990-01-01").with_inputs(inputs.clone()));
+            let shop = if wallet.slot() == shop.slot() { other_shop } else { shop };
             payments.push(Request::transfer(wallet, shop, price));
         }
         all_posted(client.open_scores(&scores).await).context("opening a score")?;
