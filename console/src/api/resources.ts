@@ -7,7 +7,7 @@ export interface Posted {
   transfer: string; resource?: string; share_minor?: bigint; credit_activity?: CreditActivity; service_order?: ServiceOrder;
   repayment?: Repayment;
 }
-export interface Caller { tenant: number; scope: 'read' | 'lender' | 'tenant' | 'admin'; key_name: string; is_demo: boolean }
+export interface Caller { tenant: number; scope: 'read' | 'lender' | 'tenant' | 'admin'; key_name: string; is_demo: boolean; day_offset: string }
 export interface Clock { time: string; is_test_clock: boolean }
 export interface Alias { alias: string; account: string }
 interface Annotated { name: string; memo?: string; metadata?: Record<string, string> }

@@ -2,6 +2,7 @@
 
 import { Problem, credentials, get } from '../api/http';
 import type { Caller } from '../api/resources';
+import { adoptOffset } from '../text/time';
 
 class Session {
   caller = $state<Caller>();
@@ -18,6 +19,7 @@ class Session {
     Object.assign(credentials, { apiKey, tenant });
     try {
       this.caller = await get<Caller>('caller');
+      adoptOffset(this.caller.day_offset);
       this.problem = undefined;
       sessionStorage.setItem('apiKey', apiKey);
       sessionStorage.setItem('tenant', tenant);

@@ -4,6 +4,7 @@
   import { go, route } from '../state/route.svelte';
   import { session } from '../state/session.svelte';
   import { label } from '../text/labels';
+  import { zone } from '../text/time';
 
   let { caller }: { caller: Caller } = $props();
   let tenant = $derived(caller.tenant);
@@ -29,7 +30,7 @@
     <button class="small" onclick={() => session.signOut()}>{t('Sign out', '退出')}</button>
   </p>
 {/if}
-<p class="note">{t('Times are in UTC+8.', '时间均为北京时间。')}</p>
+<p class="note">{t(`Times are in ${zone()}.`, `时区为 ${zone()}。`)}</p>
 
 <style>
   form label { flex-basis: 5rem; max-width: 9rem; }

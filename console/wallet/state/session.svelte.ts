@@ -1,6 +1,7 @@
 // The customer session. Its token is in local storage, so that a checkout link finds it in a new tab.
 
 import { Problem, credentials, get } from '../../src/api/http';
+import { adoptOffset } from '../../src/text/time';
 import type { Account, Caller, Credential } from '../api/resources';
 
 const ITEM = 'wallet.session';
@@ -30,7 +31,8 @@ class Session {
     if (!token) return this.forget('none');
     [credentials.apiKey, this.state, this.credential] = [token, 'loading', undefined];
     try {
-      const { credential, is_demo } = await get<Caller>('caller');
+      const { credential, is_demo, day_offset } = await get<Caller>('caller');
+      adoptOffset(day_offset);
       if (!credential) return this.forget('ended');
       const { posted } = await get<Account>(credential.account);
       if (credentials.apiKey === token) [this.credential, this.currency, this.isDemo, this.state] = [credential, posted.currency, is_demo, 'open'];

@@ -6,7 +6,7 @@
 use bincode::{Decode, Encode};
 use ledger::days::{Date, Seal};
 use ledger::lists::Window;
-use ledger::{Direction, Sequence, Shards, codec};
+use ledger::{DayOffset, Direction, Sequence, Shards, codec};
 use products::BusinessDate;
 
 use crate::format::{Audit, Closing, FORMAT, Header, Journal, Numbering, Record};
@@ -85,7 +85,9 @@ impl Export {
         self.next = match self.next {
             Next::Header => {
                 let Self { shards, from, to, .. } = *self;
-                records.push(Record::Header(Header { format: FORMAT.into(), shards, from, to }));
+                let day_offset = DayOffset::current().unless_default().map(Text);
+                let header = Header { format: FORMAT.into(), shards, from, to, day_offset };
+                records.push(Record::Header(header));
                 Next::Opening(Date::at(from.start()))
             }
             Next::Opening(date) => self.open(source, date, &mut records).await?,

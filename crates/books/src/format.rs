@@ -6,7 +6,7 @@
 //! ```
 
 use bincode::{Decode, Encode};
-use ledger::{AccountId, TransferId, ValueDate};
+use ledger::{AccountId, DayOffset, TransferId, ValueDate};
 use products::BusinessDate;
 use serde::{Deserialize, Serialize};
 
@@ -42,6 +42,8 @@ pub(crate) struct Header {
     pub(crate) shards: u16,
     pub(crate) from: BusinessDate,
     pub(crate) to: BusinessDate,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) day_offset: Option<Text<DayOffset>>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize, Encode)]

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use ledger::days::Date;
 use ledger::{SHARDS_MAX, Time};
 use products::BusinessDate;
 
@@ -209,7 +210,9 @@ impl Verifier {
     fn post(&mut self, journal: &Journal) -> Result<(), String> {
         let day = self.day.as_mut().filter(|day| !day.has_audit_records).ok_or(MISPLACED)?;
         let (id, at) = (journal.id.0, Time(journal.time_ms));
-        if (id.shard, BusinessDate::at(at)) != (day.opening.shard, day.opening.date) {
+        let offset = self.header.as_ref().and_then(|header| Some(header.day_offset?.0));
+        let date = Date::at_offset(at, offset.unwrap_or_default());
+        if (id.shard, date.0) != (day.opening.shard, day.opening.date.day().into()) {
             return Err(format!("{id} belongs to another shard or date"));
         }
         day.hasher.journals((id.index, at), &journal.stored()?);

@@ -133,7 +133,8 @@ pub use group::status::ReplicaStatus;
 pub use meter::Meter;
 pub use node::{
     AddressBook, Change, ChangeError, Changed, DrainError, Ground, Node, OpenError, Overview,
-    PeerOverview, Regroup, RegroupError, Replicas, Vitals, has_test_clock, recorded_shard_count,
+    PeerOverview, Regroup, RegroupError, Replicas, Vitals, has_roster, has_test_clock,
+    recorded_shard_count,
 };
 pub use offload::Offload;
 pub use peers::shard_lane::{BatchHandler, ShardLane, ShardLaneError};

@@ -66,6 +66,7 @@ use crate::workers::{Assignments, Worker};
 pub use change::{Change, ChangeError, Changed};
 pub use clock_kind::has_test_clock;
 pub(crate) use data_dir::enclosing_data_dir;
+pub use data_dir::has_roster;
 pub use drain::DrainError;
 pub use open::Ground;
 pub use open_error::OpenError;

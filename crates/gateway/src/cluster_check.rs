@@ -14,7 +14,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures::future::join_all;
-use ledger::Shards;
+use ledger::{DayOffset, Shards};
 use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 use tonic::transport::Channel;
@@ -141,6 +141,7 @@ impl ClusterCheck {
         unchangeable(status.shards, status.has_test_clock)
             .merged(&own, &FixedSettings::default())?;
         let stored = stored(status);
+        stored.check_day_offset(DayOffset::current())?;
         Ok(stored.merged(&self.settings, &self.accepted)? != stored)
     }
 }

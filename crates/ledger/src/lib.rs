@@ -117,6 +117,7 @@ pub use model::annotation::{
 };
 pub use model::blockers::{Blocker, Blockers};
 pub use model::credential::CredentialKind;
+pub use model::day_offset::{DayOffset, DayOffsetError};
 pub use model::event::{
     Event, EventFilter, EventId, EventKey, EventPlace, Notice, REPORT_BYTES_MAX,
 };

@@ -1,6 +1,6 @@
 //! Business dates and months, derived from log time.
 //!
-//! The business day is the calendar day in UTC+8, which China has used all year since 1992, so a
+//! The business day is the calendar day at the cluster's fixed [`ledger::DayOffset`], so a
 //! date depends only on log time. A day of the month that a short month lacks falls on that month's
 //! last day. Dates are always computed from the agreed day, so the next month returns to it.
 
@@ -13,9 +13,6 @@ use jiff::{Span, ToSpan};
 use ledger::Time;
 use serde::{Deserialize, Serialize, Serializer};
 
-/// How far the business day is ahead of UTC.
-const OFFSET_MS: u64 = 8 * 60 * 60 * 1_000;
-const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 const FIRST: Date = date(1970, 1, 1);
 /// 9999-12-31. Log time is unbounded, but dates are clamped to this day.
 const DAY_MAX: u32 = 2_932_896;
@@ -30,7 +27,7 @@ pub struct BusinessDate(u32);
 impl BusinessDate {
     #[must_use]
     pub fn at(time: Time) -> Self {
-        let days = time.0.saturating_add(OFFSET_MS) / DAY_MS;
+        let days = ledger::days::Date::at(time).0;
         Self(u32::try_from(days).unwrap_or(DAY_MAX).min(DAY_MAX))
     }
 
@@ -66,7 +63,7 @@ impl BusinessDate {
     /// The log time at which the day starts.
     #[must_use]
     pub fn start(self) -> Time {
-        Time(u64::from(self.0).saturating_mul(DAY_MS).saturating_sub(OFFSET_MS))
+        ledger::days::Date(self.0.into()).start()
     }
 
     #[must_use]

@@ -2,11 +2,14 @@
 
 use std::time::Duration;
 
-use ledger::Time;
+use futures::TryFutureExt;
+use ledger::{DayOffset, Time};
+use tonic::{Code, Response, Status};
 use wire::convert::timestamp;
 use wire::proto::v1;
 use wire::proto::v1::advance_clock_request::Target;
 
+use crate::call::Call;
 use crate::client::Client;
 use crate::error::Error;
 use crate::posted::time;
@@ -35,6 +38,25 @@ impl Client {
     /// When the cluster does not answer.
     pub async fn clock(&self) -> Result<ClockReading, Error> {
         ClockReading::read(self.read(v1::GetClockRequest {}).await?)
+    }
+
+    /// The offset from UTC at which the cluster's business days end.
+    ///
+    /// # Errors
+    /// When the gateway does not answer.
+    pub async fn day_offset(&self) -> Result<DayOffset, Error> {
+        // Earlier gateways lack the field or the call, and have no other offset.
+        let attempt = |request| {
+            self.unary(request).or_else(async |status: Status| match status.code() {
+                Code::Unimplemented => Ok(Response::new(v1::CallerInfo::default())),
+                _ => Err(status),
+            })
+        };
+        match self.read_with(Call::of(&v1::GetCallerRequest {}), attempt).await?.day_offset.as_str()
+        {
+            "" => Ok(DayOffset::DEFAULT),
+            text => text.parse().map_err(|_| Error::Unreadable("day_offset")),
+        }
     }
 
     /// Advances a test clock by `duration`. Retries within the call advance it only once, but a second call advances it again:

@@ -98,7 +98,7 @@ pub struct Identity {
 /// When autopay runs and how much it repays.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Schedule {
-    /// The day of the month in China Standard Time (UTC+8), 1 to 31. Shorter months use their last day.
+    /// The day of the month, 1 to 31. Shorter months use their last day.
     pub day: u32,
     /// The hour of that day, 0 to 23.
     pub hour: u32,

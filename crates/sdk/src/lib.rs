@@ -114,8 +114,8 @@ pub use events::{
 };
 pub use key::new_key;
 pub use ledger::{
-    AccountId, Amount, Authority, Blocker, Blockers, Currency, EventFilter, EventId, FreezeScope,
-    HoldId, HoldState, IdError, Leg, ReleasedAccountKind as AccountKind,
+    AccountId, Amount, Authority, Blocker, Blockers, Currency, DayOffset, EventFilter, EventId,
+    FreezeScope, HoldId, HoldState, IdError, Leg, ReleasedAccountKind as AccountKind,
     ReleasedOperation as Operation, ReleasedRejection as Rejection, Side, TenantId, Time,
     TransferId, ValueDate, ValueDateError,
 };

@@ -289,7 +289,7 @@ impl Request {
         self
     }
 
-    /// Sets the day on which a transfer or a reversal counts: today or earlier, in UTC+8. Needs feature level 3. Has no
+    /// Sets the day on which a transfer or a reversal counts: today or earlier. Needs feature level 3. Has no
     /// effect on other requests.
     #[must_use]
     pub fn with_value_date(mut self, date: ValueDate) -> Self {

@@ -86,7 +86,7 @@ impl NewTransaction {
         self
     }
 
-    /// Sets the value date: today or earlier, in UTC+8.
+    /// Sets the value date: today or earlier.
     pub fn value_date(mut self, date: ValueDate) -> Self {
         self.0.value_date = date.to_string();
         self
@@ -123,7 +123,7 @@ impl NewReversal {
         self
     }
 
-    /// Sets the value date: today or earlier, in UTC+8.
+    /// Sets the value date: today or earlier.
     pub fn value_date(mut self, date: ValueDate) -> Self {
         self.0.value_date = date.to_string();
         self

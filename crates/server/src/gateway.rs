@@ -179,6 +179,7 @@ fn options(topology: &Topology) -> Result<Options, Failure> {
 /// # Errors
 /// If it cannot start, or a server stops unexpectedly.
 pub fn serve(plan: Plan, supervisor: Supervisor, asked: StopSignal<'_>) -> Result<(), Failure> {
+    plan.topology.day_offset().adopt();
     app::block_on(serve_until(plan, supervisor, asked))
 }
 

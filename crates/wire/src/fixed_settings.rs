@@ -6,6 +6,11 @@
 
 use std::collections::{BTreeMap, BTreeSet, btree_map};
 
+use ledger::DayOffset;
+
+/// Present unless the offset is the default. It is recorded only when the data is created.
+const DAY_OFFSET: &str = "day_offset";
+
 /// Present in the record of a cluster that was restored for a drill.
 const DRILL: &str = "drill";
 
@@ -66,6 +71,27 @@ impl FixedSettings {
         self
     }
 
+    #[must_use]
+    pub fn day_offset(&self) -> DayOffset {
+        self.0.get(DAY_OFFSET).and_then(|text| text.parse().ok()).unwrap_or_default()
+    }
+
+    #[must_use]
+    pub fn with_day_offset(mut self, offset: DayOffset) -> Self {
+        self.0.extend(offset.unless_default().map(|it| (DAY_OFFSET.to_owned(), it.to_string())));
+        self
+    }
+
+    /// # Errors
+    /// When the data was created with another offset.
+    pub fn check_day_offset(&self, configured: DayOffset) -> Result<(), ChangedSetting> {
+        let (stored, configured) = (self.day_offset().to_string(), configured.to_string());
+        if stored == configured {
+            return Ok(());
+        }
+        Err(ChangedSetting { key: DAY_OFFSET.to_owned(), stored, configured })
+    }
+
     /// A setting in which a node's record differs from the cluster's, which is `self`.
     #[must_use]
     pub fn difference(&self, node: &Self) -> Option<ChangedSetting> {
@@ -74,7 +100,9 @@ impl FixedSettings {
             stored: self.is_drill().to_string(),
             configured: node.is_drill().to_string(),
         });
-        drill.or_else(|| self.merged(node, &Self::default()).err())
+        drill
+            .or_else(|| self.check_day_offset(node.day_offset()).err())
+            .or_else(|| self.merged(node, &Self::default()).err())
     }
 }
 

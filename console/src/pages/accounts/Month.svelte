@@ -4,7 +4,7 @@
   import { preferences, t } from '../../state/preferences.svelte';
   import { Query } from '../../state/query.svelte';
   import { decimal, money, sum } from '../../text/money';
-  import { date, monthOf, plusDays } from '../../text/time';
+  import { date, monthOf, plusDays, timeOn } from '../../text/time';
   import Chart from '../../ui/Chart.svelte';
   import Loaded from '../../ui/Loaded.svelte';
   import Panel from '../../ui/Panel.svelte';
@@ -16,7 +16,7 @@
 
   async function closingBalance(day: string): Promise<Money | undefined> {
     if (day < opened || day > today) return undefined;
-    const at = day === today ? '' : `${day}T23:59:59.999+08:00`;
+    const at = day === today ? '' : timeOn(day, '23:59:59.999');
     return (await get<{ balance: Money }>(withQuery(`${account.name}/balance`, { at }))).balance;
   }
 

@@ -1,13 +1,13 @@
 // When scheduled repayments run.
 
-import { date, monthOf, plusDays } from '../../../src/text/time';
+import { date, monthOf, plusDays, timeOn } from '../../../src/text/time';
 
 /** Early enough in the day for a bank's cut-off. */
 export const HOUR = 9;
 /** Leaves room for a weekend. */
 const DAYS_EARLY = 3;
 
-export const runTimeOn = (day: string) => `${day}T${String(HOUR).padStart(2, '0')}:00:00+08:00`;
+export const runTimeOn = (day: string) => timeOn(day, `${String(HOUR).padStart(2, '0')}:00:00`);
 
 export const firstRunDate = (now: string) => plusDays(date(now), Date.parse(now) < Date.parse(runTimeOn(date(now))) ? 0 : 1);
 

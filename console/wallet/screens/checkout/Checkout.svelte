@@ -5,7 +5,7 @@
   import { t } from '../../../src/state/preferences.svelte';
   import { Query } from '../../../src/state/query.svelte';
   import { money } from '../../../src/text/money';
-  import { time } from '../../../src/text/time';
+  import { time, zone } from '../../../src/text/time';
   import { describe } from '../../api/payees';
   import type { Checkout } from '../../api/resources';
   import Plans from '../../pay/Plans.svelte';
@@ -72,7 +72,7 @@
     return [
       [t('For', '商品'), memo ?? ''],
       [t('Order', '商户单号'), out_trade_no ?? ''],
-      [t('Pay by', '支付截止'), state === 'unpaid' ? `${time(expire_time).slice(0, 16)} UTC+8` : ''],
+      [t('Pay by', '支付截止'), state === 'unpaid' ? `${time(expire_time).slice(0, 16)} ${zone()}` : ''],
     ];
   }
 

@@ -14,7 +14,7 @@ use std::time::Duration;
 use access::Callbacks;
 use figment::Figment;
 use figment::providers::{Format as _, Toml};
-use ledger::{SHARDS_MAX, Shards, Time};
+use ledger::{DayOffset, SHARDS_MAX, Shards, Time};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use wire::convert::{Banks, ChargeTariff};
@@ -72,6 +72,10 @@ pub struct Topology {
     #[serde(default = "default_spread_delay_s")]
     #[schema(default = default_spread_delay_s)]
     spread_leaders_after_s: u32,
+    /// Offset from UTC at which business days end, from `-12:00` to `+14:00`; `+08:00` if unset. It cannot change after
+    /// the cluster is created.
+    #[serde(default)]
+    day_offset: Option<String>,
     /// The nodes, which store the ledger. A cluster has 1 to 128.
     pub nodes: Vec<NodeSpec>,
     /// The stateless gateways, which serve the APIs. A cluster has 1 to 64.
@@ -258,6 +262,11 @@ impl Topology {
         Shards::new(self.shards).expect("checked when the topology was read")
     }
 
+    pub fn day_offset(&self) -> DayOffset {
+        let parse = |text: &str| text.parse().expect("checked when the topology was read");
+        self.day_offset.as_deref().map(parse).unwrap_or_default()
+    }
+
     pub fn known_banks(&self) -> Banks {
         banks::known(&self.banks)
     }
@@ -364,6 +373,9 @@ impl Topology {
         if let Some(groups) = self.groups.filter(|groups| !(1..=self.shards).contains(groups)) {
             wrong.push(format!("`groups` is {groups}; use 1 to `shards` ({})", self.shards));
         }
+        wrong.extend(self.day_offset.as_ref().and_then(|text| {
+            Some(format!("`day_offset`: {text:?} is {}", text.parse::<DayOffset>().err()?))
+        }));
         wrong.extend(self.archive.as_ref().and_then(ArchiveSpec::wrong));
         wrong.extend(self.risk.as_ref().and_then(RiskSpec::wrong));
         wrong.extend(self.callbacks.as_ref().and_then(CallbackSpec::wrong));

@@ -63,6 +63,9 @@ pub struct Args {
     /// Use the test clock of the cluster at --endpoint instead of this machine's clock
     #[arg(long)]
     test_clock: bool,
+    /// Offset from UTC at which the days of its files end: the topology's `day_offset`
+    #[arg(long, value_name = "OFFSET", default_value_t, allow_hyphen_values = true)]
+    day_offset: ledger::DayOffset,
 }
 
 impl Args {
@@ -77,6 +80,7 @@ impl Args {
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     app::logging::begin(&invocation.settings.log)?;
     app::private_files::restrict_new();
+    args.day_offset.adopt();
     let secret = Secret::read(&args.secret)?.accepting(&args.also_accept)?;
     let tls = args.tls.acceptor().map_err(|why| Failure::config(format!("{why:#}")))?;
     let notifier = args.notify_ca.as_deref().map(Notifier::trusting).transpose()?;

@@ -40,9 +40,9 @@ struct Month {
     /// Account alias or id
     #[arg(value_name = "ACCOUNT")]
     account: String,
-    /// Month, in China Standard Time (UTC+8)
+    /// Month, such as 2026-12
     #[arg(value_name = "YYYY-MM", value_parser = read_month)]
-    month: (Time, Time),
+    month: BusinessDate,
 }
 
 /// Download the bill of a past day as CSV
@@ -56,7 +56,7 @@ struct Download {
     /// Account alias or id
     #[arg(value_name = "ACCOUNT")]
     account: String,
-    /// Business day, such as 2026-12-20, in China Standard Time (UTC+8)
+    /// Business day, such as 2026-12-20
     #[arg(value_name = "DATE")]
     date: BusinessDate,
     /// Kind of bill
@@ -82,7 +82,9 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
             let account = context.account(&args.account)?;
             app::block_on(async {
                 let client = context.connect().await?;
-                let (summary, credit) = client.summary_with_credit(account, args.month).await?;
+                client.day_offset().await?.adopt();
+                let month = (args.month.start(), args.month.month().next().day(1).start());
+                let (summary, credit) = client.summary_with_credit(account, month).await?;
                 context.screen().show(&SummaryView::new(&summary, &credit))
             })
         }
@@ -141,10 +143,9 @@ async fn print(screen: Screen, text: String) -> Result<(), Failure> {
     written.map_err(|why| Failure::internal(why.to_string()))?
 }
 
-fn read_month(text: &str) -> Result<(Time, Time), String> {
-    let first = format!("{text}-01").parse::<BusinessDate>();
-    let first = first.map_err(|_| "not a month; write it as 2026-12".to_owned())?;
-    Ok((first.start(), first.month().next().day(1).start()))
+/// The month's first day.
+fn read_month(text: &str) -> Result<BusinessDate, String> {
+    format!("{text}-01").parse().map_err(|_| "not a month; write it as 2026-12".to_owned())
 }
 
 #[derive(Debug, Serialize)]

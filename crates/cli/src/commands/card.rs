@@ -167,7 +167,7 @@ struct Autopay {
     /// Day of the month; shorter months use their last day
     #[arg(long, value_name = "DAY", value_parser = clap::value_parser!(u8).range(1..=31))]
     day: u8,
-    /// Time of day, in China Standard Time (UTC+8)
+    /// Time of day, at the cluster's day offset
     #[arg(long, value_name = "HH:MM", default_value = "09:00", value_parser = read_time)]
     at: (u32, u32),
     /// Repay only the minimum due

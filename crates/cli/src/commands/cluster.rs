@@ -518,7 +518,9 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
 
 fn load(topology: Option<&PathBuf>, invocation: &Invocation) -> Result<Topology, Failure> {
     let topology = topology.cloned().map_or_else(|| invocation.topology(), Ok)?;
-    Topology::load(&topology).map_err(|wrong| Failure::of_problems(&wrong))
+    let topology = Topology::load(&topology).map_err(|wrong| Failure::of_problems(&wrong))?;
+    topology.day_offset().adopt();
+    Ok(topology)
 }
 
 fn offline(command: &Command, invocation: &Invocation) -> Result<(), Failure> {

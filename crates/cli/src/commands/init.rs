@@ -59,6 +59,9 @@ pub struct Args {
     /// Archive history that is older than 90 days in s3://BUCKET/PREFIX, or in a folder that all nodes share
     #[arg(long, value_name = "LOCATION")]
     archive: Option<String>,
+    /// Offset from UTC at which business days end, such as -05:00. It can never be changed
+    #[arg(long, value_name = "OFFSET", default_value_t, allow_hyphen_values = true)]
+    day_offset: ledger::DayOffset,
 }
 
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {

@@ -48,7 +48,7 @@ impl Show for Period {
 
 #[derive(Debug, clap::Args)]
 pub(super) struct ValueDateArg {
-    /// Day on which it counts, such as 2026-11-30 [default: today in UTC+8]
+    /// Day on which it counts, such as 2026-11-30 [default: today]
     #[arg(long, value_name = "DATE")]
     pub(super) value_date: Option<ValueDate>,
 }

@@ -263,6 +263,7 @@ fn pay(
 async fn later_date(sent: &Sent) -> Option<String> {
     let id = sent.posted.repayment?;
     let repayment = sent.client.repayment(id, Freshness::Linearizable).await.ok()?;
+    sent.client.day_offset().await.ok()?.adopt();
     let today = BusinessDate::at(repayment.paid_at?).to_string();
     Some(repayment.value_date).filter(|date| *date > today)
 }

@@ -386,6 +386,7 @@ fn refused(node: u64, away: TurnedAway) -> ChangeError {
         | TurnedAway::UnknownNode(_)
         | TurnedAway::OtherCertificate { .. }
         | TurnedAway::OtherClock
+        | TurnedAway::OtherDayOffset
         | TurnedAway::OtherCluster => ChangeError::Stranger(node),
     }
 }

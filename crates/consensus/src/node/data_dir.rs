@@ -63,6 +63,12 @@ pub(super) fn names(dir: &Path) -> impl Iterator<Item = String> + use<> {
     entries.filter_map(|entry| entry.file_name().into_string().ok())
 }
 
+/// Whether the directory has been part of a cluster.
+#[must_use]
+pub fn has_roster(data_dir: &Path) -> bool {
+    data_dir.join(crate::peers::register::NAME).exists()
+}
+
 /// Durably creates an empty file.
 pub(super) fn create_mark(data_dir: &Path, name: &str) -> io::Result<()> {
     File::create(data_dir.join(name))?.sync_all()?;

@@ -56,6 +56,8 @@ pub(crate) enum TurnedAway {
     /// One of the nodes has a test clock and the other has not. Give all nodes the same topology.
     #[error("only one of the two nodes has a test clock")]
     OtherClock,
+    #[error("the two nodes have different values of `day_offset`")]
+    OtherDayOffset,
 }
 
 /// The persistent part of the roster.
@@ -427,6 +429,7 @@ impl Roster {
             protocol: PROTOCOL,
             level_max: LEVEL_MAX,
             has_test_clock: self.has_test_clock,
+            day_offset: day_offset(),
             first_groups: self.first_groups,
             first_placement: self.first_placement,
             zone: self.zone(self.node).unwrap_or_default(),
@@ -468,6 +471,9 @@ impl Roster {
         if greeting.has_test_clock != self.has_test_clock {
             return Err(TurnedAway::OtherClock);
         }
+        if greeting.day_offset != day_offset() {
+            return Err(TurnedAway::OtherDayOffset);
+        }
         let is_strange = self.address(node).is_none() && !self.waits_to_join();
         if is_strange || node == self.node {
             return Err(TurnedAway::UnknownNode(node));
@@ -485,6 +491,10 @@ impl Roster {
         }
         Ok(disk)
     }
+}
+
+fn day_offset() -> String {
+    ledger::DayOffset::current().unless_default().map(|it| it.to_string()).unwrap_or_default()
 }
 
 #[cfg(test)]
@@ -641,6 +651,12 @@ mod tests {
         assert_eq!(one.address(2).as_deref(), Some("host-2:7000"));
         assert_eq!(one.address(4).as_deref(), Some("old-4:1"));
         assert_eq!((one.address(5), one.peers()), (None, vec![2, 3, 4]));
+    }
+
+    #[test]
+    fn a_node_with_another_business_day_is_turned_away() {
+        let greeting = Greeting { day_offset: "-05:00".into(), ..roster(2).greeting(1, LANE) };
+        assert_eq!(roster(1).admit_dialler(&greeting), Err(TurnedAway::OtherDayOffset));
     }
 
     #[test]

@@ -89,6 +89,7 @@ impl Peer for PeerService {
                 TurnedAway::WrongNode(_)
                 | TurnedAway::UnknownNode(_)
                 | TurnedAway::OtherClock
+                | TurnedAway::OtherDayOffset
                 | TurnedAway::OtherCluster => Status::failed_precondition(away.to_string()),
             }
         })?;

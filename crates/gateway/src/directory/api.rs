@@ -196,6 +196,7 @@ impl Directory for DirectoryApi {
             scope: scope.into(),
             key_name: grant.key_name().unwrap_or_default().to_owned(),
             is_demo: self.is_demo,
+            day_offset: ledger::DayOffset::current().to_string(),
             credential: grant.credential().cloned(),
             has_credit_safeguards: grant.credential().is_some()
                 && self.api.follower.known().is_on(Setting::CreditSafeguards, grant.tenant),

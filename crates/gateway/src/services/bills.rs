@@ -168,7 +168,7 @@ impl Api {
         let account = self.reads.account(grant.context(), &account, deadline).await?;
         let now = account.position.and_then(|position| position.log_time);
         if moment("date", now.as_ref())? < until {
-            let why = format!("{date} has not ended in China (UTC+8); use an earlier day");
+            let why = format!("{date} has not ended; use an earlier day");
             return Err(refused(Refusal::field("date", why)));
         }
         let name = account.name;

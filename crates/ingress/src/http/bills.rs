@@ -69,7 +69,7 @@ async fn parts(id: Id, request: &HttpRequest) -> Result<(Call, Parts), Problem> 
     get, path = "/v1/accounts/{id}/bills/{date}", tag = "Accounts",
     params(
         ("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account"),
-        ("date" = String, Path, format = Date, description = "The business day in China Standard Time (UTC+8)"),
+        ("date" = String, Path, format = Date, description = "The business day"),
         ("kind" = BillKind, Query, description = "The kind of bill"),
     ),
     responses((status = 200, description = "The bill's download path, row count and checksum", body = Bill)),
@@ -97,7 +97,7 @@ pub(super) async fn describe(id: Id, request: HttpRequest) -> Answer {
     get, path = "/v1/accounts/{id}/bills/{date}/csv", tag = "Accounts",
     params(
         ("id" = String, Path, pattern = "^acc_[0-9A-Za-z_.-]{1,64}$", description = "The account"),
-        ("date" = String, Path, format = Date, description = "The business day in China Standard Time (UTC+8)"),
+        ("date" = String, Path, format = Date, description = "The business day"),
         ("kind" = BillKind, Query, description = "The kind of bill"),
     ),
     responses((status = 200, description = "The file", body = String, content_type = "text/csv")),

@@ -241,7 +241,7 @@ pub(super) struct Transfer {
     /// Unlike `metadata`, it may differ in a retry, and is ignored below feature level 2.
     #[serde(default)]
     batch: String,
-    /// The day on which it counts, as `YYYY-MM-DD` in UTC+8: today or earlier. Needs feature level 3.
+    /// The business day on which it counts, as `YYYY-MM-DD`: today or earlier. Needs feature level 3.
     #[serde(default)]
     value_date: String,
 }
@@ -307,7 +307,7 @@ pub(super) struct MultiTransfer {
     /// Up to 20 pairs for the caller's own use, with at most 2,048 bytes of keys and values. Other tenants never see them.
     #[serde(default, deserialize_with = "super::metadata::pairs")]
     metadata: HashMap<String, String>,
-    /// The day on which it counts, as `YYYY-MM-DD` in UTC+8: today or earlier. Needs feature level 3.
+    /// The business day on which it counts, as `YYYY-MM-DD`: today or earlier. Needs feature level 3.
     #[serde(default)]
     value_date: String,
 }
@@ -353,7 +353,7 @@ pub(super) struct ReverseTransfer {
     #[serde(default)]
     #[schema(pattern = "^(accounts/)?acc_[0-9A-Za-z_.-]{1,64}$")]
     credit_account: String,
-    /// The day on which it counts, as `YYYY-MM-DD` in UTC+8: today or earlier. Needs feature level 3.
+    /// The business day on which it counts, as `YYYY-MM-DD`: today or earlier. Needs feature level 3.
     #[serde(default)]
     value_date: String,
 }

@@ -79,7 +79,10 @@ async fn faults_are_refused_outside_the_demo() {
         assert_eq!(code(&mut http, route, "none").await, "DEMO_ONLY", "{}", route.0);
     }
     let caller = http.get("/v1/caller", &[]).await.json();
-    assert_eq!(caller, json!({ "tenant": 0, "scope": "admin", "key_name": "", "is_demo": false }));
+    assert_eq!(
+        caller,
+        json!({ "tenant": 0, "scope": "admin", "key_name": "", "is_demo": false, "day_offset": "+08:00" })
+    );
 }
 
 #[tokio::test]
@@ -90,7 +93,7 @@ async fn a_caller_learns_its_tenant_and_scope() {
         let name = format!("{scope}-{tenant}");
         assert_eq!(
             http.get("/v1/caller", &[("Authorization", &bearer)]).await.json(),
-            json!({ "tenant": tenant, "scope": scope, "key_name": name, "is_demo": false })
+            json!({ "tenant": tenant, "scope": scope, "key_name": name, "is_demo": false, "day_offset": "+08:00" })
         );
     }
 }

@@ -11,6 +11,7 @@ pub(crate) mod blockers;
 pub(crate) mod credential;
 mod currencies;
 pub(crate) mod date;
+pub(crate) mod day_offset;
 pub(crate) mod event;
 pub(crate) mod extended;
 pub(crate) mod freeze;

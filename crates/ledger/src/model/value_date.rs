@@ -11,7 +11,7 @@ use crate::model::id::Time;
 
 const FIRST_YEAR: u16 = 1970;
 
-/// A calendar day in UTC+8, from 1970-01-02 to 2149-06-06. An optional one takes two bytes, and so
+/// A business day, from 1970-01-02 to 2149-06-06. An optional one takes two bytes, and so
 /// fits into the padding of a cross-shard payment.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 pub struct ValueDate(NonZeroU16);

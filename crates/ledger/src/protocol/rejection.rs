@@ -400,7 +400,7 @@ generate::rejections! {
         VerificationExpired,
         #[code("TOO_MANY_VERIFICATIONS", 159, PRECONDITION)]
         #[error("the account has started 10 card verifications today")]
-        #[action("Start the verification after midnight (UTC+8), with a new idempotency key.")]
+        #[action("Start the verification on the next business day, with a new idempotency key.")]
         TooManyVerifications {
             /// When the next business day begins.
             until: Time,
@@ -780,12 +780,12 @@ generate::rejections! {
             requested: u64,
         },
         #[code("VALUE_DATE_IN_FUTURE", 470, PRECONDITION)]
-        #[error("value_date: {date} is after today, which is {today} in UTC+8")]
+        #[error("value_date: {date} is after today, which is {today} at the cluster's day offset")]
         #[action("Use today or an earlier date, with a new idempotency key.")]
         ValueDateInFuture {
             /// The date that was sent.
             date: ValueDate,
-            /// Today's date in UTC+8.
+            /// Today's business date.
             today: ValueDate,
         },
         #[code("PERIOD_CLOSED", 471, PRECONDITION)]
@@ -807,12 +807,12 @@ generate::rejections! {
             original: ValueDate,
         },
         #[code("PERIOD_NOT_OVER", 473, PRECONDITION)]
-        #[error("closed_through: {date} has not ended; today is {today} in UTC+8")]
+        #[error("closed_through: {date} has not ended; today is {today} at the cluster's day offset")]
         #[action("Close the books through yesterday or an earlier date, with a new idempotency key.")]
         PeriodNotOver {
             /// The date that was sent.
             date: ValueDate,
-            /// Today's date in UTC+8.
+            /// Today's business date.
             today: ValueDate,
         },
         #[code("LEG_REJECTED", 560, PRECONDITION)]

@@ -9,6 +9,7 @@
 
 mod bad_store;
 mod cluster_changes;
+mod day_offset;
 mod disks;
 mod drill;
 mod refusals;

@@ -5,7 +5,7 @@ use ledger::Time;
 
 use crate::calendar::{BusinessDate, Month};
 
-/// Scores are updated at 03:00 China time.
+/// Scores are updated at 03:00 of each business day.
 const UPDATE_AFTER_MS: u64 = 3 * 60 * 60 * 1_000;
 
 /// How long evidence counts.

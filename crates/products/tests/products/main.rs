@@ -1,6 +1,7 @@
 //! The product rules on real ledgers, one module for each product.
 
 mod annotations;
+mod another_day;
 mod audit_log;
 mod bad_inputs;
 mod buckets;

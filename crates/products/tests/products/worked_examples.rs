@@ -223,17 +223,18 @@ fn a_day_is_settled_once_and_only_while_that_is_remembered() {
     run.world.ledger.audit().unwrap();
 }
 
-/// The last millisecond of January and the first of February, in Beijing.
+/// The last millisecond of January and the first of February.
 #[test]
 fn a_repayment_counts_in_the_month_of_its_instant() {
-    let mut run = Run::new(Time(1_769_875_199_999), &[0]);
+    let february = "2026-02-01".parse::<BusinessDate>().unwrap().start().0;
+    let mut run = Run::new(Time(february - 1), &[0]);
     let customer = customer(&mut run);
     repay_by_card(&mut run, customer, 1_000);
     run.pass(1);
     repay_by_card(&mut run, customer, 30);
     let body = customer::Body::of(run.world.ledger.order(&customer).unwrap());
     let used = |ms| body.counters.used(Count::ByCard, BusinessDate::at(Time(ms))).sum();
-    assert_eq!((used(1_769_875_200_000), run.world.at.0), (30, 1_769_875_200_000));
+    assert_eq!((used(february), run.world.at.0), (30, february));
 }
 
 /// The wallet has 1,000 yuan and repays 600, and the bank does not answer. At every log index,

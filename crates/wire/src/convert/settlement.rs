@@ -31,7 +31,7 @@ pub fn bank_settlement(
     let age = |date| u64::from(BusinessDate::at(now).days_since(date));
     let date = asked.date.parse().ok().filter(|date| (1..=SETTLE_DAYS_MAX).contains(&age(*date)));
     if date.is_none() {
-        let expected = format!("a date 1 to {SETTLE_DAYS_MAX} days ago (UTC+8), as YYYY-MM-DD");
+        let expected = format!("a date 1 to {SETTLE_DAYS_MAX} days ago, as YYYY-MM-DD");
         fields.wrong(
             "date",
             invalid::text(&asked.date, "is not a day that can be settled", expected),

@@ -90,6 +90,7 @@ impl Store {
                     .zip(page.entries)
                     .for_each(|(index, entry)| replay.add(group, index, entry));
             }
+            wire::FixedSettings::from_iter(segment.settings.clone()).day_offset().adopt();
             last = segment;
             replay
                 .advance()

@@ -6,7 +6,7 @@ use app::{Invocation, block_on};
 /// Export the sealed books of a range of days
 ///
 /// Writes every shard's journals, audit records, balances and hashes to standard output, as JSON Lines. A day ends at
-/// midnight UTC+8, and can be exported from then on.
+/// midnight, and can be exported from then on.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore audit export --from 2026-12-01 --to 2026-12-07")]
 pub(super) struct Export {

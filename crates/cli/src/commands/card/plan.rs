@@ -21,7 +21,7 @@ pub(super) struct Plan {
     /// Up to 12 repayments within the next 400 days, such as 2027-01-08=600.00
     #[arg(value_name = "DATE=AMOUNT", required = true, value_parser = read_entry)]
     entries: Vec<(BusinessDate, String)>,
-    /// Time of day, in China Standard Time (UTC+8)
+    /// Time of day, at the cluster's day offset
     #[arg(long, value_name = "HH:MM", default_value = "09:00", value_parser = read_time)]
     at: (u32, u32),
     /// Pay from this card instead of the balance, at the fee in force on each day
@@ -53,6 +53,7 @@ pub(super) fn set(args: &Plan, context: &CliContext<'_>) -> Result<(), Failure> 
     let from = from.transpose()?.map(|(_, from)| from);
     let (currency, (hour, minute)) = (currency_of(context, account)?, args.at);
     let ms = u64::from(hour.saturating_mul(60).saturating_add(minute)).saturating_mul(60_000);
+    app::block_on(async { Ok(context.connect().await?.day_offset().await?) })?.adopt();
     let entries = args.entries.iter().map(|(date, amount)| {
         read_money(amount, currency.code()).map(|amount| (date.start().plus_ms(ms), amount))
     });

@@ -44,6 +44,7 @@ impl Source {
         let location = locate(path)?;
         if !is_store(&location) {
             let manifest = backup::read(path)?;
+            FixedSettings::from_iter(manifest.settings.clone()).day_offset().adopt();
             if point.until.is_some() {
                 return Err(Failure::usage(format!(
                     "--until: {location} is a single backup, of {}",
@@ -308,7 +309,8 @@ fn check_restore_id(
 /// The backup's fixed settings, provided that the topology agrees with them.
 fn settings(manifest: &Manifest, topology: &Topology) -> Result<FixedSettings, Failure> {
     let stored: FixedSettings = manifest.settings.clone().into_iter().collect();
-    stored.merged(&topology.fixed_settings(), &topology.accepted_changes()).map_err(|changed| {
+    let merged = stored.merged(&topology.fixed_settings(), &topology.accepted_changes());
+    stored.check_day_offset(topology.day_offset()).and(merged).map_err(|changed| {
         Failure::coded("BACKUP_MISMATCH", changed.to_string()).with_hint(changed.advice())
     })
 }

@@ -143,6 +143,7 @@ pub(super) fn run(
     for disk in &disks {
         settings.extend(SettingsFile::open(disk)?.stored().clone());
     }
+    wire::FixedSettings::from_iter(settings.clone()).day_offset().adopt();
 
     backup::begin(dir)?;
     let work = backup::work_in(dir)?;

@@ -89,6 +89,7 @@ pub(super) struct Plan {
     nodes: Vec<Process>,
     gateways: Vec<Process>,
     archive: Option<String>,
+    day_offset: ledger::DayOffset,
 }
 
 impl Plan {
@@ -120,7 +121,16 @@ impl Plan {
             Ok(folder) if !location.contains("://") => folder.display().to_string(),
             _ => location.clone(),
         });
-        Ok(Self { name, is_local, shards, replicas, nodes, gateways, archive })
+        Ok(Self {
+            name,
+            is_local,
+            shards,
+            replicas,
+            nodes,
+            gateways,
+            archive,
+            day_offset: args.day_offset,
+        })
     }
 
     /// The hosts that get a folder. A local cluster has none, because it runs from the operator's
@@ -153,7 +163,7 @@ impl Plan {
 
     /// The text of the topology. Its paths are relative, so that one file serves the operator and every host.
     pub(super) fn topology(&self) -> String {
-        let Self { shards, replicas, .. } = self;
+        let Self { shards, replicas, day_offset, .. } = self;
         let name = toml::Value::from(self.name.as_str());
         let nodes = self.nodes.iter().map(|node| {
             let (id, grpc, admin) = (node.number, node.address(0), node.address(ADMIN_ABOVE));
@@ -182,6 +192,8 @@ shards = {shards}
 # Read only at the first start. Later, use `paycore cluster scale`.
 groups = 1
 replicas = {replicas}
+# Business days end at midnight at this offset from UTC. It cannot change after the first start.
+day_offset = "{day_offset}"
 
 {processes}[tls]
 ca = "{CERTS}/ca.pem"

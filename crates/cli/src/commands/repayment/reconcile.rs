@@ -29,7 +29,7 @@ pub(super) struct Args {
     /// Bank, as named in the topology
     #[arg(value_name = "BANK")]
     bank: String,
-    /// Business day, such as 2026-12-31, in China Standard Time (UTC+8). Its file is available from 10:00 the next day
+    /// Business day, such as 2026-12-31. Its file is available from 10:00 the next day
     #[arg(value_name = "DATE")]
     date: BusinessDate,
     /// Topology file with the bank's address
@@ -41,6 +41,7 @@ pub(super) fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(invocation)?;
     let topology = args.topology.as_ref().unwrap_or(&invocation.settings.cluster.topology);
     let topology = Topology::load(topology).map_err(|wrong| Failure::of_problems(&wrong))?;
+    topology.day_offset().adopt();
     let bank = topology.banks.iter().find(|bank| bank.name == args.bank);
     let bank = bank.ok_or_else(|| {
         Failure::usage(format!(

@@ -1,12 +1,11 @@
 //! Runs `tests/scripts/service_orders` in every layout, and in one of them restarts after each
 //! command. A command prints its rejection, and the merchant's new events. Amounts are in fen, and
-//! times in UTC+8.
+//! times at the day's offset.
 
 use std::error::Error;
 
 use goldenscript::{ArgumentConsumer, Context};
 use jiff::Timestamp;
-use jiff::tz::offset;
 use ledger::directory::{Name, Record};
 use ledger::{
     AccountKind, Authority, Command, CredentialKind, Currency, EventPlace, FreezeScope, Rejection,
@@ -103,7 +102,8 @@ impl Script {
                 shop.settle();
             }
             ("at" | "jump", [time]) => {
-                let time: Timestamp = format!("{time}+08:00").parse().unwrap();
+                let time: Timestamp =
+                    format!("{time}{}", ledger::DayOffset::current()).parse().unwrap();
                 let time = Time(time.as_millisecond().cast_unsigned());
                 while let Some(due) = shop.next_timer().filter(|due| name == "at" && *due <= time) {
                     shop.scene.pass(due.0.saturating_sub(shop.now().0));
@@ -162,8 +162,9 @@ impl Script {
             if let Some(WholeEvent { kind: EventKind::ServiceOrder(it), number, .. }) =
                 EventKind::read_whole(&event.what)
             {
-                let at = Timestamp::from_millisecond(event.at.0.cast_signed()).unwrap();
-                let at = offset(8).to_datetime(at).strftime("%m-%d %H:%M");
+                let day = products::BusinessDate::at(event.at);
+                let minute = (event.at.0 - day.start().0) / 60_000;
+                let at = format!("{} {:02}:{:02}", &day.to_string()[5..], minute / 60, minute % 60);
                 let amount = it.minor.map(|minor| format!(" {minor}")).unwrap_or_default();
                 self.output.push(format!("{at} {number} {:?}{amount}", it.change));
             }
