@@ -10,6 +10,7 @@ import './pages/envelopes.js';
 import './pages/credit.js';
 import './pages/score.js';
 import './pages/lending.js';
+import './pages/trialBalance.js';
 import './pages/webhooks.js';
 import './pages/keys.js';
 import './pages/cases.js';

@@ -25,6 +25,7 @@ use crate::services::events::Watchers;
 use crate::services::passwords::Passwords;
 use crate::services::turn::Turns;
 use crate::spare_keys::is_contested;
+use crate::trial_balance::Reporter;
 
 /// The state behind the public services. Each service is implemented on it.
 #[derive(Debug)]
@@ -57,6 +58,7 @@ pub struct Api {
     /// Serializes full exports. A shard keeps only one whole cut, so concurrent exports would evict
     /// each other's.
     pub(crate) turns: Turns,
+    pub(crate) reporter: Arc<Reporter>,
 }
 
 impl Api {

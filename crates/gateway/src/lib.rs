@@ -55,6 +55,7 @@ pub mod simulated;
 mod spare_keys;
 mod trace;
 mod traffic;
+mod trial_balance;
 mod unread;
 
 pub use api::{Api, check_batch, check_batch_with_reads, refused};

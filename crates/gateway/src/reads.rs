@@ -20,6 +20,7 @@ mod scores;
 mod splits;
 mod statements;
 mod transfers;
+mod trial_balance;
 mod value_dates;
 
 use std::sync::Arc;

@@ -35,6 +35,7 @@ pub(crate) mod payroll;
 pub(crate) mod read_all;
 mod refunds;
 pub(crate) mod repayments;
+mod reports;
 mod scores;
 mod security;
 mod service_orders;

@@ -34,6 +34,7 @@ use crate::services::events::Watchers;
 use crate::services::passwords::Passwords;
 use crate::services::turn::Turns;
 use crate::trace::Sampling;
+use crate::trial_balance::Reporter;
 
 /// The services' dependencies other than the cluster. By default every caller is the operator, and
 /// no external system is called.
@@ -82,6 +83,7 @@ struct Shared {
     directory: Arc<SharedDirectory>,
     watchers: Arc<Watchers>,
     turns: Turns,
+    reporter: Arc<Reporter>,
     token_limits: Arc<TokenLimits>,
 }
 
@@ -111,6 +113,7 @@ impl Setup {
             directory: Arc::default(),
             watchers: Arc::default(),
             turns: Turns::default(),
+            reporter: Arc::default(),
             token_limits: Arc::default(),
         };
         let keys = options.keys.clone().map(|file| Keys::new(file, shared.directory.subscribe()));
@@ -219,6 +222,7 @@ impl Setup {
             watchers: shared.watchers,
             merchants: Merchants::default(),
             turns: shared.turns,
+            reporter: shared.reporter,
         })
     }
 }

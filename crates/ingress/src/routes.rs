@@ -32,6 +32,7 @@ use wire::proto::v1::lists_server::ListsServer;
 use wire::proto::v1::offers_server::OffersServer;
 use wire::proto::v1::onboarding_server::OnboardingServer;
 use wire::proto::v1::repayments_server::RepaymentsServer;
+use wire::proto::v1::reports_server::ReportsServer;
 use wire::proto::v1::scores_server::ScoresServer;
 use wire::proto::v1::security_server::SecurityServer;
 use wire::proto::v1::service_orders_server::ServiceOrdersServer;
@@ -76,6 +77,7 @@ pub(crate) fn others(
         .add_service(WalletsServer::from_arc(api()))
         .add_service(EventsServer::from_arc(api()))
         .add_service(FeedServer::from_arc(api()))
+        .add_service(ReportsServer::from_arc(api()))
         .add_service(ValueDatesServer::from_arc(api()))
         .add_service(AnnotationsServer::from_arc(api()))
         .add_service(AuditLogServer::from_arc(api()))

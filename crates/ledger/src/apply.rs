@@ -487,9 +487,9 @@ impl Ledger {
                 return self.transact(position, *tenant, *subject, action, fetched);
             }
             Command::ForgetKeys { books, before } => self.forget_keys(*tenant, *books, *before)?,
-            Command::Cut { books, cut } => self.cut(*tenant, *books, *cut, Extent::Sums)?,
-            Command::WholeCut { books, cut } => self.cut(*tenant, *books, *cut, Extent::Whole)?,
-            Command::StateCut { books, cut } => self.cut(*tenant, *books, *cut, Extent::State)?,
+            Command::Cut { cut, .. } => self.cut(position, request, *cut, Extent::Sums)?,
+            Command::WholeCut { cut, .. } => self.cut(position, request, *cut, Extent::Whole)?,
+            Command::StateCut { cut, .. } => self.cut(position, request, *cut, Extent::State)?,
             Command::Direct { name, record, .. } => self.direct(*tenant, name, record, fetched)?,
             Command::Make { order, currency, terms, seed } => {
                 let order = NewOrder { id: *order, currency: *currency, terms, seed };

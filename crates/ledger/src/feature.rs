@@ -204,6 +204,8 @@ features! {
         ConfirmedPosts,
         /// Each shard counts its side of a payment on its own day, and closing a period waits for no payment.
         PaymentDates,
+        /// Nodes do not serve the reads behind a trial balance.
+        TrialBalances,
         /// A request from a session or a merchant key is applied like one from the tenant.
         RestrictedCredentials,
         /// Journal blocks and index entries are written one by one, not in runs.

@@ -37,6 +37,7 @@ use crate::orders::sent::Sent;
 use crate::plant::Plant;
 use crate::protocol::archive::Original;
 use crate::protocol::child::Parent;
+use crate::protocol::child::Sequence;
 use crate::protocol::rejection::Rejection;
 use crate::query::lists::{AccountIndex, LiveIndex, Migration};
 use crate::snapshot::cut_image::CutImage;
@@ -122,6 +123,8 @@ pub struct Ledger {
     pub(crate) unknown_level: Option<LevelUnknown>,
     /// Not replicated state, so in neither the digest nor an image.
     pub(crate) cut_image: Option<Arc<CutImage>>,
+    /// See [`Self::cut_place`]. Not replicated state.
+    pub(crate) cut_places: BTreeMap<u64, Sequence>,
     /// The image of the last state cut, until it is taken. Not replicated state.
     pub(crate) state_image: Option<(u64, Image)>,
     pub(crate) output: EntryOutput,
@@ -169,6 +172,7 @@ impl Ledger {
             directory: Arc::default(),
             unknown_level: None,
             cut_image: None,
+            cut_places: BTreeMap::new(),
             state_image: None,
             output: EntryOutput::default(),
             failed_steps: 0,

@@ -18,7 +18,8 @@ use cli::commands::{
     config, credential, credit, directory, envelope, event, feed, get_transfer, hold, import, init,
     keys, list, local, log, lookup, multi_transfer, named_context, offer, password, pay, payee,
     payroll, period, read_all, refund, repayment, reverse, score, service, service_order,
-    statement, tables, tenants, transaction, transfer, treasury, unclaimed, wallet, webhook,
+    statement, tables, tenants, transaction, transfer, treasury, trial_balance, unclaimed, wallet,
+    webhook,
 };
 
 /// The release, and the feature levels that it supports.
@@ -97,6 +98,7 @@ pub(crate) enum Command {
     ServiceOrder(service_order::Args),
     Session(credential::SessionArgs),
     Period(period::Args),
+    TrialBalance(trial_balance::Args),
     Statement(statement::Args),
     Tables(tables::Args),
     Tenants(tenants::Args),
@@ -206,6 +208,7 @@ fn dispatch(command: &Command, invocation: &Invocation) -> Result<(), Failure> {
         Command::ServiceOrder(args) => service_order::run(args, invocation),
         Command::Service(args) => service::run(args, invocation),
         Command::Period(args) => period::run(args, invocation),
+        Command::TrialBalance(args) => trial_balance::run(args, invocation),
         Command::Statement(args) => statement::run(args, invocation),
         Command::Tables(args) => tables::run(args, invocation),
         Command::Tenants(args) => tenants::run(args, invocation),

@@ -436,6 +436,7 @@ async fn status(address: &str, group: u16) -> Option<ReplicaStatus> {
         | Answer::Transfers(_)
         | Answer::Clock(_)
         | Answer::IsSettled(_)
+        | Answer::TrialBalance(_)
         | Answer::Children(_)
         | Answer::List(_)
         | Answer::Batch(_)

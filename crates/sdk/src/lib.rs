@@ -71,6 +71,7 @@ mod read_batch;
 mod reads;
 mod refunds;
 mod repayments;
+pub mod reports;
 mod request;
 mod restricted;
 mod retry;

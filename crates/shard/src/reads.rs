@@ -5,6 +5,7 @@ mod transfers;
 mod batch;
 mod event_dates;
 mod lists;
+mod trial_balance;
 mod value_dates;
 
 use std::collections::BTreeSet;
@@ -59,6 +60,7 @@ pub async fn answer(
             value_dates::answer(replica, &question, &mut mentioned).await?
         }
         Question::Period(question) => Some(value_dates::period(replica, question)?),
+        Question::TrialBalance(asked) => Some(trial_balance::answer(replica, &asked).await?),
         Question::Status(asked) => {
             replica.group().report_unreachable(asked.unreachable_leader);
             Some(replica.group().between_entries(|| status(node_id, leader, replica)).await)

@@ -106,7 +106,7 @@ pub use payments::{CODE, NewPayment, collected_charge, given_up, new_payment};
 pub use payroll::{new_payroll, payroll_key, payroll_name};
 pub use read_all::{all_accounts, all_channels, all_holds, all_summary, wanted_currency};
 pub use reads::{
-    account, account_id, hold, hold_id, limited_account, named_account, page_size, position,
+    account, account_id, hold, hold_id, limited_account, money, named_account, page_size, position,
     posting, scoped_key,
 };
 pub use refunds::{
@@ -135,5 +135,7 @@ pub use transactions::{
 pub use transfers::{LegView, TransferView, transfer_id, transfer_state};
 pub use treasury::{assets, overdraft_caps};
 pub use unclaimed::{unclaimed, unclaimed_id};
-pub use value_dates::{add_value_date, get_day, put_day, value_date, value_date_text};
+pub use value_dates::{
+    add_value_date, get_day, optional_date, put_day, value_date, value_date_text,
+};
 pub use wallets::{NewAuthorization, NewStanding, protection, unprotect_wallet};

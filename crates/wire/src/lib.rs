@@ -33,6 +33,7 @@ pub mod split;
 pub mod spreadsheet;
 pub mod status;
 pub mod transfers;
+pub mod trial_balance;
 
 pub use admin_error::AdminError;
 pub use envelope_view::EnvelopeView;

@@ -59,6 +59,7 @@ pub mod tenants;
 pub mod transaction;
 pub mod transfer;
 pub mod treasury;
+pub mod trial_balance;
 pub mod unclaimed;
 mod views;
 pub mod wallet;

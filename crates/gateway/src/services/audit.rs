@@ -81,7 +81,7 @@ impl Admin for Api {
 }
 
 /// Shards drop a cut after `CUT_MS_MAX`, whatever the caller's deadline.
-fn cut_deadline(asked: Instant) -> Instant {
+pub(super) fn cut_deadline(asked: Instant) -> Instant {
     let longest = Instant::now().checked_add(Duration::from_millis(CUT_MS_MAX));
     longest.map_or(asked, |longest| asked.min(longest))
 }
@@ -102,7 +102,7 @@ impl Api {
     }
 
     /// Starts a cut on the first shard. The current time serves as its id, so that ids increase.
-    async fn begin_cut(
+    pub(super) async fn begin_cut(
         &self,
         deadline: Instant,
         command: fn(AccountId, u64) -> Command,

@@ -96,9 +96,11 @@ impl Ledger {
                     self.conclude(*request, &done);
                 }
             }
-            Message::Marker(cut) => self.receive_marker(*cut, Extent::Sums, from),
-            Message::WholeMarker(cut) => self.receive_marker(*cut, Extent::Whole, from),
-            Message::StateMarker { cut, .. } => self.receive_marker(*cut, Extent::State, from),
+            Message::Marker(cut) => self.receive_marker(position, *cut, Extent::Sums, from),
+            Message::WholeMarker(cut) => self.receive_marker(position, *cut, Extent::Whole, from),
+            Message::StateMarker { cut, .. } => {
+                self.receive_marker(position, *cut, Extent::State, from);
+            }
         }
         self.channels.peer(from).applied(*number);
         self.channels.peer(from).acknowledge(acked);

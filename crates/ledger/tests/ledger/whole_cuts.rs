@@ -90,6 +90,10 @@ fn a_whole_cut_shows_accounts_and_holds_as_they_were() {
     };
     let batch = vec![request(901, pay(100)), request(902, cut), request(903, pay(200))];
     assert!(bank.world.apply(batch).iter().all(|said| said.outcome.is_ok()));
+    let place = bank.world.ledger.cut_place(9).unwrap();
+    let newest = bank.world.ledger.postings(&account(3), None, 2);
+    let in_cut: Vec<_> = newest.iter().map(|it| (it.amount, it.sequence() < place)).collect();
+    assert_eq!(in_cut, [(200, false), (100, true)]);
     bank.pays(1, 2, 500);
     bank.does(Command::Void { hold: hold(1) });
     bank.does(Command::Open {

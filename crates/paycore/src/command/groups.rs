@@ -9,7 +9,20 @@ const GROUPS: &[(&str, &[&str])] = &[
         "Getting started",
         &["demo", "init", "local", "context", "config", "completions", "man", "reference"],
     ),
-    ("Accounts", &["account", "alias", "asset", "balance", "statement", "period", "bill", "list"]),
+    (
+        "Accounts",
+        &[
+            "account",
+            "alias",
+            "asset",
+            "balance",
+            "statement",
+            "trial-balance",
+            "period",
+            "bill",
+            "list",
+        ],
+    ),
     (
         "Transfers",
         &[

@@ -65,7 +65,7 @@ impl History {
         format!("/v1/accounts/{}/postings?limit=5", self.accounts[0])
     }
 
-    /// Every page of the statements and lists, with its cursor.
+    /// Every page of the statements and lists, with its cursor, and the first day's trial balance.
     fn pages(&self, cluster: &Cluster) -> Vec<Value> {
         let events = format!("/v1/accounts/{}/events?limit=5", self.accounts[1]);
         let lists = ["transfers?limit=5", "transfers?limit=5&oldest_first=true", "events?limit=9"];
@@ -88,6 +88,9 @@ impl History {
                 pages.extend((list == self.statement()).then(|| page["next_cursor"].take()));
             }
         }
+        let report = "/v1/trial-balance?to=2027-03-01";
+        let (_, body) = until(report, || get(&cluster.http, report).filter(|it| it.0 == 200));
+        pages.push(serde_json::from_str::<Value>(&body).unwrap()["currencies"].take());
         pages
     }
 

@@ -74,6 +74,7 @@ mod tls;
 mod traces;
 mod transfers;
 mod treasury;
+mod trial_balance;
 mod value_dates;
 mod wallets;
 mod watched;

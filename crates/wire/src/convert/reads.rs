@@ -276,7 +276,7 @@ pub fn posting(posting: &Posting, shard: u16, currency: Currency) -> Result<v1::
     })
 }
 
-pub(super) fn money(currency: Currency, minor: i128) -> Result<v1::Money, Refusal> {
+pub fn money(currency: Currency, minor: i128) -> Result<v1::Money, Refusal> {
     let units_minor = i64::try_from(minor).map_err(|_| Refusal::BalanceUnrepresentable)?;
     Ok(v1::Money { currency_code: currency.code().to_owned(), units_minor })
 }

@@ -27,7 +27,8 @@ pub fn value_date(field: &'static str, text: &str) -> Result<ValueDate, Refusal>
     })
 }
 
-fn optional_date(field: &'static str, text: &str) -> Result<Option<ValueDate>, Refusal> {
+/// Parses a date field that may be empty.
+pub fn optional_date(field: &'static str, text: &str) -> Result<Option<ValueDate>, Refusal> {
     (!text.is_empty()).then(|| value_date(field, text)).transpose()
 }
 

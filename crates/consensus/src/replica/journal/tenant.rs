@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use ledger::{
-    BookedJournal, Child, ChildScan, Currency, Direction, JournalBlock, Parent, Posting, Sequence,
-    TenantId, TransferId,
+    BookedJournal, BookedLeg, Child, ChildScan, Currency, Direction, JournalBlock, Parent, Posting,
+    Sequence, TenantId, TransferId,
 };
 
 use super::BLOCKS_AT_ONCE_MAX;
@@ -18,7 +18,7 @@ const FIRST_ROUND: usize = 3;
 /// more would only touch more volumes.
 const FIRST_POINTERS: u16 = 4;
 
-type Row = (Sequence, Posting, Currency);
+type Row<T = Currency> = (Sequence, Posting, T);
 
 /// What a pointer refers to.
 enum Target {
@@ -28,23 +28,26 @@ enum Target {
     Line(Sequence),
 }
 
-struct Query {
+struct Query<T> {
     tenant: TenantId,
     bounds: (Sequence, Sequence),
     direction: Direction,
     limit: usize,
     /// Return only the tenant's first debit of each journal, instead of all its postings.
     is_payments: bool,
+    /// What a row has of its posting's leg.
+    detail: fn(&BookedLeg) -> T,
 }
 
-impl Query {
-    fn rows(&self, journal: &BookedJournal) -> impl Iterator<Item = Row> {
+impl<T> Query<T> {
+    fn rows(&self, journal: &BookedJournal) -> impl Iterator<Item = Row<T>> {
         let (after, before) = self.bounds;
-        let own = journal.postings().filter(|(posting, owner, _)| {
+        let legs = journal.legs.iter().flat_map(|leg| [leg, leg]);
+        let own = journal.postings().zip(legs).filter(|((posting, owner, _), _)| {
             *owner == Some(self.tenant) && !(self.is_payments && posting.key.is_credit())
         });
         own.take(if self.is_payments { 1 } else { usize::MAX })
-            .map(|(posting, _, currency)| (posting.sequence(), posting, currency))
+            .map(|((posting, ..), leg)| (posting.sequence(), posting, (self.detail)(leg)))
             .filter(move |(sequence, ..)| after < *sequence && *sequence < before)
     }
 
@@ -79,7 +82,8 @@ impl Replica {
         direction: Direction,
         limit: usize,
     ) -> Result<Vec<Row>, ReadError> {
-        self.follow_pointers(&Query { tenant, bounds, direction, limit, is_payments: false }).await
+        let (is_payments, detail) = (false, |leg: &BookedLeg| leg.currency);
+        self.follow_pointers(&Query { tenant, bounds, direction, limit, is_payments, detail }).await
     }
 
     /// As [`Self::tenant_postings`], but only the first debit of each journal.
@@ -93,10 +97,27 @@ impl Replica {
         direction: Direction,
         limit: usize,
     ) -> Result<Vec<Row>, ReadError> {
-        self.follow_pointers(&Query { tenant, bounds, direction, limit, is_payments: true }).await
+        let (is_payments, detail) = (true, |leg: &BookedLeg| leg.currency);
+        self.follow_pointers(&Query { tenant, bounds, direction, limit, is_payments, detail }).await
     }
 
-    async fn follow_pointers(&self, query: &Query) -> Result<Vec<Row>, ReadError> {
+    /// As [`Self::tenant_postings`], oldest first, and each with its whole leg.
+    ///
+    /// # Errors
+    /// When a volume cannot be read; the node then stops.
+    pub async fn tenant_legs(
+        &self,
+        tenant: TenantId,
+        after: Sequence,
+        before: Sequence,
+        limit: usize,
+    ) -> Result<Vec<Row<BookedLeg>>, ReadError> {
+        let (bounds, direction) = ((after, before), Direction::OldestFirst);
+        let (is_payments, detail) = (false, BookedLeg::clone);
+        self.follow_pointers(&Query { tenant, bounds, direction, limit, is_payments, detail }).await
+    }
+
+    async fn follow_pointers<T>(&self, query: &Query<T>) -> Result<Vec<Row<T>>, ReadError> {
         let (mut after, mut before) = query.bounds;
         if after.index > self.last_index_of_level_1() {
             // An entry's pointer sorts before its later postings.
@@ -125,7 +146,11 @@ impl Replica {
         }
     }
 
-    async fn pointers(&self, query: &Query, paid: ChildScan) -> Result<Vec<Child>, ReadError> {
+    async fn pointers<T>(
+        &self,
+        query: &Query<T>,
+        paid: ChildScan,
+    ) -> Result<Vec<Child>, ReadError> {
         let (mut scans, mut pointers) = (vec![paid], Vec::new());
         if !query.is_payments {
             scans.push(ChildScan { parent: Parent::received_by(query.tenant), ..paid });
@@ -134,7 +159,11 @@ impl Replica {
         Ok(pointers)
     }
 
-    async fn rows_of(&self, query: &Query, targets: &[Target]) -> Result<Vec<Row>, ReadError> {
+    async fn rows_of<T>(
+        &self,
+        query: &Query<T>,
+        targets: &[Target],
+    ) -> Result<Vec<Row<T>>, ReadError> {
         let (mut scans, mut lines, mut names) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
         for target in targets {
             match *target {

@@ -206,7 +206,10 @@ impl FakeNode {
                 Some(Told::Outcome(bytes.into()))
             }
             Question::Statement(asked) => statement(&ledger, &asked).map(Told::Statement),
-            Question::Batch(_) | Question::Dated(_) | Question::Group(_) => None,
+            Question::Batch(_)
+            | Question::Dated(_)
+            | Question::TrialBalance(_)
+            | Question::Group(_) => None,
             Question::Period(_) => Some(Told::IsSettled(true)),
             Question::Statements(asked) => Some(Told::Statements(statements(&ledger, &asked))),
             Question::Clock(_) => Some(Told::Clock(wire::proto::cluster::ClockAnswer {

@@ -4,6 +4,7 @@
 //! every replica, and rows are sorted by opening time. The index is derived, and needs no migration.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use super::listing::ListState;
 use super::window::{Slice, Window};
@@ -37,6 +38,20 @@ impl AccountIndex {
             }
             *self.0.entry(key).or_default() |= bitmap;
         }
+    }
+
+    fn rows(
+        &self,
+        tenant: TenantId,
+        is_closed: bool,
+        range: Range<u32>,
+    ) -> impl DoubleEndedIterator<Item = u32> {
+        let key = |row| (tenant, is_closed, word(row));
+        let bitmaps = self.0.range(key(range.start)..=key(range.end));
+        let rows = bitmaps.flat_map(|(&(.., start), &bitmap)| {
+            (start..start.saturating_add(WORD_ROWS)).filter(move |row| bitmap & bit(*row) != 0)
+        });
+        rows.filter(move |row| range.contains(row))
     }
 
     fn remove_open(&mut self, tenant: TenantId, row: u32) {
@@ -94,6 +109,22 @@ impl Ledger {
         self.account_index.extend(row, std::iter::once(&stored.account));
     }
 
+    /// Up to `limit` of a tenant's accounts from a row on, open or closed, each with its row.
+    #[must_use]
+    pub fn tenant_accounts(
+        &self,
+        tenant: TenantId,
+        first: u32,
+        limit: usize,
+    ) -> Vec<(u32, Account)> {
+        let of_state =
+            |is_closed| self.account_index.rows(tenant, is_closed, first..u32::MAX).take(limit);
+        let mut rows: Vec<u32> = of_state(false).chain(of_state(true)).collect();
+        rows.sort_unstable();
+        rows.truncate(limit);
+        rows.into_iter().filter_map(|row| Some((row, self.accounts.in_row(row)?.account))).collect()
+    }
+
     pub(super) fn scan_accounts(
         &self,
         tenant: TenantId,
@@ -102,14 +133,8 @@ impl Ledger {
     ) -> Slice<u128> {
         let first = self.rows_while(|position| position <= window.after);
         let end = self.rows_while(|position| position < window.before).max(first);
-        let key = |row| (tenant, state.is_final(), word(row));
-        let bitmaps = self.account_index.0.range(key(first)..=key(end));
-        let rows = bitmaps.flat_map(|(&(.., start), &bitmap)| {
-            (start..start.saturating_add(WORD_ROWS)).filter(move |row| bitmap & bit(*row) != 0)
-        });
-        window.take(
-            rows.filter(|row| (first..end).contains(row)).filter_map(|row| self.account_in(row)),
-        )
+        let rows = self.account_index.rows(tenant, state.is_final(), first..end);
+        window.take(rows.filter_map(|row| self.account_in(row)))
     }
 
     /// The position and id of the account in a row.

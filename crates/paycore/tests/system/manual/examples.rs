@@ -19,6 +19,7 @@ const PAGES: &[&str] = &[
     "docs/overdrafts.md",
     "docs/assets.md",
     "docs/income.md",
+    "docs/trial-balance.md",
     "docs/idempotency.md",
     "docs/consistency.md",
     "docs/http.md",
