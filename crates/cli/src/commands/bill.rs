@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 use clap::{Subcommand, ValueEnum};
 use client::credit::CreditTotal;
-use client::{BillKind, JournalKind, Side, StatementSummary, Time};
+use client::{BillKind, JournalKind, Side, StatementSummary};
 use futures::TryStreamExt;
 use products::BusinessDate;
 use serde::Serialize;

@@ -20,7 +20,7 @@ fn a_cluster_keeps_its_day_offset_in_dates_books_and_backups() {
     let mut cluster = Cluster::builder().shards(2).config(CLOCK).start_after(|new| {
         new.edit_topology("cluster.toml", &[("shards = ", &format!("{OFFSET}shards = "))]);
     });
-    let [payer, payee] = account_on_each(&cluster, 2)[..] else { panic!() };
+    let [payer, payee] = &account_on_each(&cluster, 2)[..] else { panic!() };
     let store = absolute(&cluster, "store");
     back_up(&cluster, &store, "");
 
