@@ -143,10 +143,10 @@ pub(super) async fn open(
                 .with_hint("upgrade the gateway, or choose another namespace in the map")
             })?;
             let account = tenant_account_id(named, tenant);
-            tasks.push(Task {
-                key: keys.open(account),
-                what: TaskKind::Open { named, account, currency, opening },
-            });
+            tasks.push(Task::new(
+                keys.open(account),
+                TaskKind::Open { named, account, currency, opening },
+            ));
         }
     }
     Ok(done)

@@ -7,10 +7,13 @@ use app::context::{Aliases, Meaning};
 use app::exit::Failure;
 use client::{AccountId, Client, Error, Operation, Subject, Time, TransferId};
 use futures::{StreamExt, TryStreamExt, stream};
+use ledger::Annotation;
 use sha2::{Digest, Sha256};
 use tokio::time::{Instant, sleep};
 use wire::limits::BATCH_ACCOUNTS_MAX;
 use wire::proto::v1;
+
+use crate::annotation::REFERENCE_KEY;
 
 /// Calls in flight at once: enough to hide the round trips, and within a gateway's streams per connection.
 const CALLS_MAX: usize = 64;
@@ -52,6 +55,9 @@ pub trait History {
     /// The outcome of the payer's transfer with this key.
     async fn outcome(&self, payer: AccountId, key: &str) -> Result<Outcome, Failure>;
 
+    /// The memo and the reference that an import gave a transfer.
+    async fn annotation(&self, transfer: TransferId) -> Result<Annotation, Failure>;
+
     /// Filters the accounts down to those that exist and belong to the tenant.
     async fn owned(&self, accounts: &[AccountId]) -> Result<BTreeSet<AccountId>, Failure>;
 
@@ -83,6 +89,23 @@ impl History for ClusterHistory<'_> {
             Err(why) if why.code() == Some("OUTCOME_NOT_FOUND") => Ok(Outcome::Unused),
             Err(Error::Rejected { .. }) => Ok(Outcome::Rejected),
             Err(why) => Err(why.into()),
+        }
+    }
+
+    async fn annotation(&self, transfer: TransferId) -> Result<Annotation, Failure> {
+        // A gateway of the first release has neither memos nor this read.
+        if self.tenant().await?.is_none() {
+            return Ok(Annotation::default());
+        }
+        match retry(|| self.0.get_transfer(transfer)).await {
+            Ok(mut paid) => {
+                paid.metadata.retain(|key, _| key == REFERENCE_KEY);
+                Ok(Annotation::new(paid.memo, paid.metadata)
+                    .map_err(|_| Error::Unreadable("memo"))?)
+            }
+            Err(why) if why.is_retryable() => Err(why.into()),
+            // A transfer of feature level 1 has neither, and may not be readable by its id.
+            Err(_) => Ok(Annotation::default()),
         }
     }
 

@@ -145,6 +145,7 @@ mod tests {
             long_numbers: None,
             value_date: None,
             waits: false,
+            annotation: ledger::Annotation::default(),
         };
         let named = Row { identity: Some("29401".to_owned()), ..row.clone() };
         for (key, golden) in [

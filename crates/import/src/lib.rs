@@ -19,6 +19,7 @@
 
 mod accounts;
 pub mod alias_trail;
+mod annotation;
 mod dates;
 pub mod history;
 mod identities;

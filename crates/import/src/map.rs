@@ -8,6 +8,7 @@ use figment::providers::{Format as _, Toml};
 use ledger::{Amount, Currency};
 use serde::Deserialize;
 
+use super::annotation::AnnotationColumns;
 use super::dates::{DateColumn, DateOrder};
 use super::row::{Party, Reading};
 use super::template::Template;
@@ -112,6 +113,8 @@ struct PaymentSpec {
     identity: Option<String>,
     value_date: Option<String>,
     date_order: Option<DateOrder>,
+    memo: Option<String>,
+    reference: Option<String>,
 }
 
 #[derive(Clone, Debug, Deserialize)]
@@ -247,6 +250,11 @@ impl Map {
         self.payment.identity.is_some()
     }
 
+    pub(super) fn without_annotation(&self) -> Self {
+        let payment = PaymentSpec { memo: None, reference: None, ..self.payment.clone() };
+        Self { payment, ..self.clone() }
+    }
+
     /// The titles and the number of columns that a file needs for this map.
     pub(super) fn layout(&self) -> Layout {
         let optional = [&self.payer.owner, &self.payee.owner, &self.payment.identity];
@@ -302,10 +310,17 @@ impl Map {
             columns.find(&payment.amount).map_err(|why| format!("`payment.amount`: {why}"))?;
         let identity =
             payment.identity.as_deref().map(|text| template("payment.identity", text, false));
-        let dates = payment.value_date.as_deref().map(|name| columns.find(name)).transpose();
-        let dates = dates.map_err(|why| format!("`payment.value_date`: {why}"))?;
+        let optional = |key: &str, name: Option<&str>| {
+            let found = name.map(|name| columns.find(name).map(|column| column.name));
+            found.transpose().map_err(|why| format!("`payment.{key}`: {why}"))
+        };
+        let dates = optional("value_date", payment.value_date.as_deref())?;
         Ok(Reading {
-            dates: dates.map(|dates| DateColumn { column: dates.name, order: payment.date_order }),
+            dates: dates.map(|column| DateColumn { column, order: payment.date_order }),
+            annotation: AnnotationColumns {
+                memo: optional("memo", payment.memo.as_deref())?,
+                reference: optional("reference", payment.reference.as_deref())?,
+            },
             namespace: self.namespace.clone(),
             currency,
             decimals: self.decimals(currency)?,

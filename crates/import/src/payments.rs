@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use app::exit::Failure;
-use ledger::{AccountId, Currency};
+use ledger::{Annotation, Currency};
 
 use super::accounts::Accounts;
 use super::job::OnPaid;
@@ -11,7 +11,7 @@ use super::keys::{Keys, RETRIES_MAX, Scheme};
 use super::row::Row;
 use super::settle::{RetryDeadline, settle};
 use super::sink::{PaymentSink, Task, TaskKind, Verdict};
-use crate::history::{History, all};
+use crate::history::{History, Outcome, all};
 
 pub(super) struct Payments<'a, S, H> {
     pub(super) sink: &'a S,
@@ -29,11 +29,12 @@ impl<S: PaymentSink, H: History> Payments<'_, S, H> {
     pub(super) async fn pay(&self, rows: Vec<(Row, u32)>) -> Result<Vec<(Task, Verdict)>, Failure> {
         let tasks = all(rows.iter().map(|(row, period)| self.task(row, *period))).await?;
         let mut tasks: Vec<Task> = tasks.into_iter().flatten().collect();
-        let payees = rows.iter().map(|(row, _)| (row.line, row.payee)).collect();
+        let by_line = rows.iter().map(|(row, _)| (row.line, row)).collect();
         let mut done = Vec::with_capacity(tasks.len());
         for attempt in 0..=RETRIES_MAX {
             let settled = settle(self.sink, std::mem::take(&mut tasks), self.patience).await;
-            let next = all(settled.iter().map(|result| self.next_attempt(result, &payees))).await?;
+            let next =
+                all(settled.iter().map(|result| self.next_attempt(result, &by_line))).await?;
             for (result, next) in settled.into_iter().zip(next) {
                 match next.filter(|_| attempt < RETRIES_MAX) {
                     Some(task) => tasks.push(task),
@@ -63,25 +64,32 @@ impl<S: PaymentSink, H: History> Payments<'_, S, H> {
         Ok(Some(Task {
             key,
             what: TaskKind::Pay { debit, credit, amount, currency, line, period, value_date },
+            annotation: row.annotation.clone(),
         }))
     }
 
     async fn next_attempt(
         &self,
         (task, verdict): &(Task, Verdict),
-        payees: &BTreeMap<u64, AccountId>,
+        rows: &BTreeMap<u64, &Row>,
     ) -> Result<Option<Task>, Failure> {
         let Verdict::Rejected { code, .. } = verdict else { return Ok(None) };
         let mut next = task.clone();
+        let TaskKind::Pay { debit, credit, line, .. } = &mut next.what else { return Ok(None) };
+        let Some(row) = rows.get(line) else { return Ok(None) };
         // Only a rejected key has this bookmark. It gives `KEY_REUSED` if the row was corrected since.
         if self.history.bookmark(&self.keys.retry_bookmark(&task.key)).await?.is_some() {
-            next.key = Keys::retry(&task.key);
-        } else if code == "KEY_REUSED"
-            && let TaskKind::Pay { credit, line, .. } = &mut next.what
-        {
-            // The first release paid the derived id even if it belonged to another tenant. The key
-            // is already used, so this request can only be a replay.
-            *credit = payees.get(line).copied().unwrap_or(*credit);
+            (next.key, next.annotation) = (Keys::retry(&task.key), row.annotation.clone());
+        } else if code == "KEY_REUSED" {
+            // The key is already used, so the next request can only be a replay. The row may have had another memo, or none.
+            next.annotation = match self.history.outcome(*debit, &task.key).await? {
+                Outcome::Paid(transfer, _) => self.history.annotation(transfer).await?,
+                Outcome::Rejected | Outcome::Unused => Annotation::default(),
+            };
+            if next.annotation == task.annotation {
+                // The first release paid the derived id even if it belonged to another tenant.
+                *credit = row.payee;
+            }
         }
         Ok((next != *task).then_some(next))
     }

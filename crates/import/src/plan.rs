@@ -96,13 +96,17 @@ impl Plan {
                 format!("the file has more than {ROWS_MAX} rows or {ACCOUNTS_MAX} accounts");
             return Err(Failure::coded("INVALID_FIELD", cause).with_hint("split the file"));
         }
-        let row = match payment.and_then(|payment| self.reading.row(record, payment)) {
+        let mut row = match payment.and_then(|payment| self.reading.row(record, payment)) {
             Ok(row) => row,
             Err(why @ BadRow::Zero(_)) => {
                 return self.skipped_rows.push(&Entry::skipped_row(record.row, &why));
             }
             Err(why) => return self.bad_rows.push(&Entry::bad_row(record.row, &why)),
         };
+        row.annotation = self.reading.annotation.read(record).map_err(|why| {
+            Failure::coded("INVALID_FIELD", format!("row {}: {why}", record.row))
+                .with_hint("correct the cell; nothing was paid now")
+        })?;
         let amount = u128::from(row.amount.minor());
         self.sum = self.sum.saturating_add(amount);
         for (id, party, pays) in

@@ -43,6 +43,8 @@ pub(super) fn read(
     let is_released = |reading: &Reading| {
         reading.payer.existing != Some(true) && reading.payee.existing != Some(true)
     };
+    // A memo that these rules cannot read must not hide the run that the release began.
+    let map = map.without_annotation();
     let Some(reading) = map.bind(&titles).ok().filter(is_released) else { return Ok(None) };
     let (mut plan, mut wide_row, mut total_row) = (Plan::new(reading)?, None, None);
     "UTF-8, by the rules of the release that began this import".clone_into(&mut plan.detected);

@@ -108,6 +108,7 @@ mod tests {
                 long_numbers: None,
                 value_date: Some(ValueDate::from_days(day)),
                 waits: false,
+                annotation: ledger::Annotation::default(),
             };
             spool.push(&row).unwrap();
         }

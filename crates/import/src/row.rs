@@ -1,9 +1,10 @@
 //! Turns one row of the file into one payment.
 
 use bincode::{Decode, Encode};
-use ledger::{AccountId, Amount, Currency, ValueDate};
+use ledger::{AccountId, Amount, Annotation, Currency, ValueDate};
 use spreadsheet::{BadRow, ColumnName, Payment, Record, clean, plain};
 
+use super::annotation::AnnotationColumns;
 use super::dates::DateColumn;
 use super::map::Opening;
 use super::rounding::LongNumbers;
@@ -19,6 +20,7 @@ pub(super) struct Reading {
     pub(super) amount: ColumnName,
     pub(super) identity: Option<Template>,
     pub(super) dates: Option<DateColumn>,
+    pub(super) annotation: AnnotationColumns,
     pub(super) payer: Party,
     pub(super) payee: Party,
 }
@@ -53,6 +55,7 @@ pub(super) struct Row {
     pub(super) value_date: Option<ValueDate>,
     /// Whether it is sent only when all rows before it are settled.
     pub(super) waits: bool,
+    pub(super) annotation: Annotation,
 }
 
 impl Reading {
@@ -90,6 +93,7 @@ impl Reading {
             long_numbers: LongNumbers::of(self, record)?,
             value_date: self.dates.as_ref().map(|dates| dates.read(record)).transpose()?,
             waits: false,
+            annotation: Annotation::default(),
         })
     }
 

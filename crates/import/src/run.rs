@@ -121,10 +121,10 @@ impl Import {
                 account.pays.saturating_mul(self.periods.into()),
                 currency,
             );
-            Ok(Task {
-                key: keys.open(named),
-                what: TaskKind::Open { named, account: named, currency, opening },
-            })
+            Ok(Task::new(
+                keys.open(named),
+                TaskKind::Open { named, account: named, currency, opening },
+            ))
         });
         let open = |batch| accounts::open(sink, history, keys, batch, patience);
         recorder.drive(tasks, |_| false, open, progress).await?;

@@ -50,7 +50,8 @@ fn request(order: &Task) -> Request {
             value_date.into_iter().fold(transfer, Request::with_value_date)
         }
     };
-    request.with_key(&order.key)
+    let Task { key, annotation, .. } = order;
+    request.with_key(key).with_memo(annotation.memo()).with_metadata(annotation.metadata())
 }
 
 fn verdict(result: Result<Posted, Error>) -> Verdict {
@@ -89,11 +90,11 @@ mod tests {
         let pay =
             TaskKind::Pay { debit, credit, amount, currency, line: 1, period: 1, value_date: None };
         let wanted = Request::transfer(debit, credit, Money { amount, currency }).with_key("k");
-        assert_eq!(request(&Task { key: "k".to_owned(), what: pay }), wanted);
+        assert_eq!(request(&Task::new("k".to_owned(), pay)), wanted);
         let open = TaskKind::Open { named: debit, account: debit, currency, opening: Some(amount) };
         let wanted =
             Request::open_account(currency).with_account(debit).with_opening(amount).with_key("k");
-        assert_eq!(request(&Task { key: "k".to_owned(), what: open }), wanted);
+        assert_eq!(request(&Task::new("k".to_owned(), open)), wanted);
     }
 
     #[test]

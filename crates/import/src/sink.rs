@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ledger::{AccountId, Amount, Currency, ValueDate};
+use ledger::{AccountId, Amount, Annotation, Currency, ValueDate};
 
 /// One idempotent request.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -10,6 +10,13 @@ pub struct Task {
     /// The idempotency key, free-form.
     pub key: String,
     pub what: TaskKind,
+    pub annotation: Annotation,
+}
+
+impl Task {
+    pub(crate) fn new(key: String, what: TaskKind) -> Self {
+        Self { key, what, annotation: Annotation::default() }
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -309,6 +309,37 @@ async fn a_row_with_an_identity_is_paid_once_even_in_a_corrected_file() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn memos_can_be_added_edited_and_removed_without_paying_again() {
+    for identity in ["", "identity = \"{1}\""] {
+        let map = |keys| MAP.replace("[payment]", &format!("[payment]\n{identity}\n{keys}"));
+        let file = rows().replace('\n', ",rent,tea\n");
+        let bank = Bank::new(|call| if call < 3 { Mood::Answers } else { Mood::Refuses });
+        let begun = Fixture::with(&map(""), file.as_bytes()).import(&bank).await.unwrap().tally;
+        assert!((1..900).contains(&begun.posted), "{begun:?}");
+
+        let bank = bank.with_faults(|_| Mood::Answers);
+        for keys in ["memo = \"5\"\nreference = \"1\"", "memo = \"6\"", ""] {
+            let summary = Fixture::with(&map(keys), file.as_bytes()).import(&bank).await.unwrap();
+            assert_eq!(summary.tally.posted + summary.tally.replayed, 900, "{keys}: {summary:?}");
+            check_exactly_once(&bank, &file, 3);
+        }
+        let all = bank.annotations.take().into_values();
+        let annotated = all.filter(|it| it.memo() == "rent" && it.get("reference").is_some());
+        assert_eq!(annotated.count() as u64, 900 - begun.posted);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_memo_that_is_too_long_stops_the_run_before_it_pays() {
+    let file = format!("1,1,s1,5.00,\n2,2,s1,4.00,{}\n", "x".repeat(257));
+    let (map, bank) = (MAP.replace("[payment]", "[payment]\nmemo = \"5\""), Bank::reliable());
+    let fixture = Fixture { on_error: OnError::Continue, ..Fixture::with(&map, file.as_bytes()) };
+    let why = fixture.import(&bank).await.unwrap_err();
+    assert!(why.message().starts_with("row 2: ") && why.message().contains("257 bytes"), "{why:?}");
+    assert_eq!(bank.accounts(), 0);
+}
+
+#[tokio::test(start_paused = true)]
 async fn existing_accounts_are_used_unchanged() {
     let bank = Bank::reliable();
     Fixture::with(MAP, b"1,1,s1,5.00\n").import(&bank).await.unwrap();

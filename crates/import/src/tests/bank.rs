@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use ledger::{
-    AccountId, AccountKind, Answer, Batch, Books, Command, Currency, Ledger, Request, Shards,
-    TenantId, Time,
+    AccountId, AccountKind, Annotation, Answer, Batch, Books, Command, Currency, Ledger, Request,
+    Shards, TenantId, Time, TransferId,
 };
 
 use crate::history::{Bookmark, History, Outcome, Written};
@@ -38,6 +38,7 @@ pub(super) enum Mood {
 pub(super) struct Bank {
     ledger: RefCell<Ledger>,
     bookmarks: RefCell<BTreeMap<String, Bookmark>>,
+    pub(super) annotations: RefCell<BTreeMap<TransferId, Annotation>>,
     calls: Cell<usize>,
     mood: Box<dyn Fn(usize) -> Mood>,
 }
@@ -48,6 +49,7 @@ impl Bank {
         Self {
             ledger: RefCell::new(Ledger::new(books)),
             bookmarks: RefCell::default(),
+            annotations: RefCell::default(),
             calls: Cell::new(0),
             mood: Box::new(mood),
         }
@@ -94,6 +96,11 @@ impl Bank {
         let (index, fetched) = (ledger.index() + 1, ledger.begin_fetch());
         let batch = Batch::new(Time(1_771_257_600_000 + index), requests).unwrap();
         let answers = ledger.apply(index, &batch, &fetched).answers;
+        for (task, said) in orders.iter().zip(&answers) {
+            if let Some(Answer { outcome: Ok(posted), replayed: false }) = said.now() {
+                self.annotations.borrow_mut().insert(posted.transfer, task.annotation.clone());
+            }
+        }
         answers.iter().filter_map(ledger::Said::now).map(verdict).collect()
     }
 }
@@ -147,6 +154,10 @@ impl History for Bank {
         })
     }
 
+    async fn annotation(&self, transfer: TransferId) -> Result<Annotation, Failure> {
+        Ok(self.annotations.borrow()[&transfer].clone())
+    }
+
     async fn owned(&self, accounts: &[AccountId]) -> Result<BTreeSet<AccountId>, Failure> {
         Ok(accounts.iter().copied().filter(|id| self.posted(*id).is_some()).collect())
     }
@@ -190,7 +201,10 @@ fn request(order: &Task) -> Request {
         }
     };
     // The key is converted as in a gateway.
-    Request { key: wire::convert::key(&order.key).unwrap(), tenant: TenantId(0), command }
+    let mut request =
+        Request { key: wire::convert::key(&order.key).unwrap(), tenant: TenantId(0), command };
+    request.attach(|it| it.annotation = order.annotation.clone());
+    request
 }
 
 fn verdict(answer: Answer) -> Verdict {
