@@ -77,6 +77,9 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         let mut config = tonic_prost_build::Config::new();
         // Type names let the code look up a message's descriptor.
         config.enable_type_names();
+        // These would enlarge every request of a batch.
+        config.boxed(".paycore.v1.Request.command.create_transaction");
+        config.boxed(".paycore.v1.Request.command.reverse_transaction");
         // Internal messages use `Bytes`, so that records and replies are not copied out of the
         // receive buffer.
         tonic_prost_build::configure()

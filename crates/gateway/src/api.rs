@@ -13,7 +13,7 @@ use wire::limits::{BATCH_READS_MAX, BATCH_REQUESTS_MAX};
 use wire::proto::v1;
 use wire::{Failure, status};
 
-use crate::auth::Access;
+use crate::auth::{Access, Grant};
 use crate::call::Caller;
 use crate::cluster_check::Findings;
 use crate::directory::Follower;
@@ -25,6 +25,7 @@ use crate::services::events::Watchers;
 use crate::services::passwords::Passwords;
 use crate::services::turn::Turns;
 use crate::spare_keys::is_contested;
+use crate::transactions::Resolver;
 use crate::trial_balance::Reporter;
 
 /// The state behind the public services. Each service is implemented on it.
@@ -174,11 +175,19 @@ impl Api {
         requests: impl ExactSizeIterator<Item = Result<Intent, impl Into<Halt>>>,
         caller: impl Into<Caller>,
     ) -> Result<Vec<v1::Outcome>, Status> {
-        if requests.len() == 0 {
+        let requests = requests.map(|read| read.map_err(Into::into)).collect();
+        self.carry_out_batch(requests, caller.into()).await
+    }
+
+    /// [`Self::carry_out_all`] without a copy of the requests.
+    pub async fn carry_out_batch(
+        &self,
+        mut requests: Vec<Result<Intent, Halt>>,
+        caller: Caller,
+    ) -> Result<Vec<v1::Outcome>, Status> {
+        if requests.is_empty() {
             return Ok(Vec::new());
         }
-        let caller = caller.into();
-        let mut requests: Vec<_> = requests.map(|read| read.map_err(Into::into)).collect();
         self.reads.fit_to_level(&mut requests, caller.deadline).await;
         self.reads.resolve_reversals(&mut requests, caller.deadline).await;
         if let Some(risk) = &self.risk {
@@ -198,6 +207,12 @@ impl Api {
             Box::pin(self.reads.explain_splits(&mut finished)).await;
         }
         Ok(finished.outcomes())
+    }
+
+    /// Converts a caller's requests about transactions.
+    #[must_use]
+    pub fn resolver<'a>(&'a self, grant: &'a Grant, deadline: Instant) -> Resolver<'a> {
+        Resolver { reads: &self.reads, router: &self.router, grant, deadline }
     }
 
     /// Turns true when the gateway starts to drain.
@@ -239,7 +254,7 @@ pub fn refused(refusal: Refusal) -> Status {
 }
 
 /// The status for a request whose reply did not arrive before the gateway stopped.
-fn unknown() -> Status {
+pub(crate) fn unknown() -> Status {
     status::failure(Failure::OutcomeUnknown, None)
 }
 

@@ -55,6 +55,7 @@ pub mod simulated;
 mod spare_keys;
 mod trace;
 mod traffic;
+mod transactions;
 mod trial_balance;
 mod unread;
 
@@ -80,3 +81,4 @@ pub use services::faults::{FaultInjector, FaultsApi};
 pub use services::passwords::Passwords;
 pub use setup::{Options, Setup};
 pub use trace::{About, Sampling, TRACEPARENT, Traced};
+pub use transactions::Resolver;

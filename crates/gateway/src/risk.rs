@@ -24,7 +24,7 @@ use futures::{StreamExt, stream};
 use ledger::codec::get_hot;
 use ledger::{
     AccountId, AccountKind, Amount, Command, Currency, Deferral, Deferred, Leg, OrderId, Request,
-    TransactionAction, TransactionLeg,
+    TransactionLeg,
 };
 use products::credit::order as credit;
 use products::{customer, merchant};
@@ -276,15 +276,9 @@ pub(crate) fn parts(Intent { request, payer, .. }: &Intent) -> Vec<Part> {
                 currency: *currency,
             }))
         }
-        Command::Transaction { action, .. } => match &**action {
-            TransactionAction::Create { legs, .. } if action.creates() => {
-                Part::of_legs(legs.iter().copied())
-            }
-            TransactionAction::Create { .. }
-            | TransactionAction::Post(_)
-            | TransactionAction::Void(_)
-            | TransactionAction::Reverse(_) => Vec::new(),
-        },
+        Command::Transaction { action, .. } if action.creates() && action.target().is_none() => {
+            Part::of_legs(action.legs().iter().copied())
+        }
         Command::Act { order, action } => {
             Part::of_action(*order, action, *payer).into_iter().collect()
         }
@@ -295,6 +289,7 @@ pub(crate) fn parts(Intent { request, payer, .. }: &Intent) -> Vec<Part> {
         | Command::Post { .. }
         | Command::Void { .. }
         | Command::Reverse { .. }
+        | Command::Transaction { .. }
         | Command::ForgetKeys { .. }
         | Command::Deliver { .. }
         | Command::Cut { .. }

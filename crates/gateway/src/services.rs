@@ -23,7 +23,6 @@ pub(crate) mod envelopes;
 pub(crate) mod events;
 pub(crate) mod faults;
 pub(crate) mod feed;
-mod leg_order;
 mod lending;
 mod lists;
 pub(crate) mod offers;

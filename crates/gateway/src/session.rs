@@ -23,6 +23,7 @@ use crate::reads::Reads;
 use crate::risk::RiskCheck;
 use crate::router::{Halt, Router};
 use crate::trace::{About, TRACEPARENT};
+use crate::transactions::{self, Resolver};
 
 /// The most requests that one session may have in flight or unread: four full frames. Beyond that,
 /// its next frame is not read, so that one session cannot use up the gateway's budget.
@@ -191,17 +192,19 @@ impl Reader {
         if self.router.is_too_full_for(grant.tenant, wanted.len()) {
             return call.fail(Failure::Overloaded);
         }
-        let has_reversal = wanted.iter().any(Request::is_reversal);
+        let needs_reads = wanted.iter().any(Request::needs_reads);
+        let transactions =
+            needs_reads.then(|| transactions::placed(wanted.iter().map(Request::transaction)));
         let read = read_all(grant, wanted);
         let operator = grant.operator_write("SessionRequest");
-        if has_reversal
-            || self.risk.is_some()
-            || operator.is_some()
-            || self.reads.may_need_fitting()
+        if needs_reads || self.risk.is_some() || operator.is_some() || self.reads.may_need_fitting()
         {
             let mut intents: Vec<_> = read.collect();
             self.reads.fit_to_level(&mut intents, deadline).await;
-            if has_reversal {
+            if let Some(transactions) = transactions {
+                let resolver =
+                    Resolver { reads: &self.reads, router: &self.router, grant, deadline };
+                resolver.resolve_all(transactions, &mut intents).await;
                 self.reads.resolve_reversals(&mut intents, deadline).await;
             }
             if let Some((risk, proof)) = &self.risk {

@@ -32,6 +32,7 @@ mod around;
 mod banks;
 mod batch;
 mod batch_reads;
+mod batch_transactions;
 mod bills;
 mod clock;
 mod derived;

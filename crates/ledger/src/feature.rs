@@ -218,6 +218,8 @@ features! {
         DerivedEvents,
         /// Tenants lend without a cap, and a limit that a policy or a score grants is not audited.
         LendingCaps,
+        /// A leg pays exactly its amount: none takes what there is, is posted in part or leaves a debt.
+        FlexibleLegs,
 
         // Products.
 

@@ -162,7 +162,7 @@ pub use protocol::rejection::cause::{LegCause, Refusal};
 pub use protocol::rejection::{Rejection, ReleasedRejection};
 pub use protocol::setting::Setting;
 pub use protocol::transaction::{
-    Portion, Reversal, TransactionAction, TransactionLeg, TransactionMode,
+    FORCED_LEGS_MAX, Portion, Reversal, TransactionAction, TransactionLeg, TransactionMode,
 };
 pub use protocol::treasury::{
     CapUsage, IncomePayout, LendingMessage, LimitRaise, LoanBook, TreasuryMessage,
@@ -173,6 +173,7 @@ pub use snapshot::cut_image::{CUT_IMAGE_MS_MAX, CutImage, Recount};
 pub use snapshot::cuts::{CUT_MS_MAX, CUTS_MAX, Cut, Discrepancy, compare};
 pub use snapshot::image::{Image, ImagePage, Restore};
 pub use transactions::open::PREPARE_MS_MAX;
+pub use transactions::portion::apportion;
 pub use transactions::record::TransactionRecord;
-pub use transactions::reversal::{Reversed, apportion};
+pub use transactions::reversal::Reversed;
 pub use treasury::overdraft::LimitedAccount;

@@ -153,6 +153,15 @@ impl Client {
             Command::ClaimEnvelope(message) => Call::of(message),
             Command::AcceptOffer(message) => Call::of(message),
             Command::ReturnOffer(message) => Call::of(message),
+            Command::CreateTransaction(message) => Call::of(&**message),
+            // A gateway of release 0.3.0 would ignore the amounts and post everything. In a batch it refuses the request.
+            Command::PostTransaction(part) if part.amount.is_some() || !part.legs.is_empty() => {
+                let mut results = Box::pin(self.send_batch(std::slice::from_ref(request))).await;
+                return results.pop().unwrap_or(Err(Error::Unreadable("outcome")));
+            }
+            Command::PostTransaction(message) => Call::of(message),
+            Command::VoidTransaction(message) => Call::of(message),
+            Command::ReverseTransaction(message) => Call::of(&**message),
         })
         .await
     }

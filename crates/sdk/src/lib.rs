@@ -149,8 +149,8 @@ pub use session::{Pending, PendingReads, Session};
 pub use suspense::SuspenseCase;
 pub use tls::Tls;
 pub use transactions::{
-    Exchange, NewReversal, NewTransaction, Transaction, TransactionFilter, TransactionLegDetails,
-    TransactionState,
+    Exchange, NewPost, NewReversal, NewTransaction, Transaction, TransactionFilter,
+    TransactionLegDetails, TransactionState,
 };
 pub use transfers::{Transfer, TransferFilter, TransferLeg, TransferState};
 pub use treasury::{LendingCap, Overdraft, OverdraftCap, OverdraftKind};

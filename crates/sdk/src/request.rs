@@ -257,7 +257,7 @@ impl Request {
         self
     }
 
-    /// Sets the memo of a transfer, a hold or a new account: at most 256 bytes. Has no effect on other requests.
+    /// Sets the memo of a transfer, a transaction, a hold or a new account: at most 256 bytes. Has no effect on other requests.
     #[must_use]
     pub fn with_memo(mut self, memo: impl Into<String>) -> Self {
         if let Some((field, _)) = self.annotation_mut() {
@@ -266,7 +266,7 @@ impl Request {
         self
     }
 
-    /// Adds metadata to a transfer, a hold or a new account: at most 20 pairs and 2,048 bytes. Has no effect on other
+    /// Adds metadata to a transfer, a transaction, a hold or a new account: at most 20 pairs and 2,048 bytes. Has no effect on other
     /// requests.
     #[must_use]
     pub fn with_metadata(
@@ -293,25 +293,28 @@ impl Request {
     /// effect on other requests.
     #[must_use]
     pub fn with_value_date(mut self, date: ValueDate) -> Self {
-        if let Command::Transfer(v1::TransferRequest { value_date, .. })
-        | Command::MultiTransfer(v1::MultiTransferRequest { value_date, .. })
-        | Command::ReverseTransfer(v1::ReverseTransferRequest { value_date, .. }) =
-            &mut self.command
-        {
-            *value_date = date.to_string();
-        }
+        let field = match &mut self.command {
+            Command::Transfer(it) => &mut it.value_date,
+            Command::MultiTransfer(it) => &mut it.value_date,
+            Command::ReverseTransfer(it) => &mut it.value_date,
+            Command::CreateTransaction(it) => &mut it.value_date,
+            Command::ReverseTransaction(it) => &mut it.value_date,
+            _ => return self,
+        };
+        *field = date.to_string();
         self
     }
 
-    const fn annotation_mut(&mut self) -> Option<(&mut String, &mut Metadata)> {
-        let (Command::Transfer(v1::TransferRequest { memo, metadata, .. })
-        | Command::MultiTransfer(v1::MultiTransferRequest { memo, metadata, .. })
-        | Command::PlaceHold(v1::PlaceHoldRequest { memo, metadata, .. })
-        | Command::OpenAccount(v1::OpenAccountRequest { memo, metadata, .. })) = &mut self.command
-        else {
-            return None;
-        };
-        Some((memo, metadata))
+    fn annotation_mut(&mut self) -> Option<(&mut String, &mut Metadata)> {
+        Some(match &mut self.command {
+            Command::Transfer(it) => (&mut it.memo, &mut it.metadata),
+            Command::MultiTransfer(it) => (&mut it.memo, &mut it.metadata),
+            Command::PlaceHold(it) => (&mut it.memo, &mut it.metadata),
+            Command::OpenAccount(it) => (&mut it.memo, &mut it.metadata),
+            Command::CreateTransaction(it) => (&mut it.memo, &mut it.metadata),
+            Command::ReverseTransaction(it) => (&mut it.memo, &mut it.metadata),
+            _ => return None,
+        })
     }
 
     /// Its idempotency key.
@@ -331,6 +334,10 @@ impl Request {
             Command::ClaimEnvelope(message) => &message.idempotency_key,
             Command::AcceptOffer(message) => &message.idempotency_key,
             Command::ReturnOffer(message) => &message.idempotency_key,
+            Command::CreateTransaction(message) => &message.idempotency_key,
+            Command::PostTransaction(message) => &message.idempotency_key,
+            Command::VoidTransaction(message) => &message.idempotency_key,
+            Command::ReverseTransaction(message) => &message.idempotency_key,
         }
     }
 
@@ -349,10 +356,14 @@ impl Request {
             Command::ClaimEnvelope(message) => &mut message.idempotency_key,
             Command::AcceptOffer(message) => &mut message.idempotency_key,
             Command::ReturnOffer(message) => &mut message.idempotency_key,
+            Command::CreateTransaction(message) => &mut message.idempotency_key,
+            Command::PostTransaction(message) => &mut message.idempotency_key,
+            Command::VoidTransaction(message) => &mut message.idempotency_key,
+            Command::ReverseTransaction(message) => &mut message.idempotency_key,
         }
     }
 
-    fn fresh(command: Command) -> Self {
+    pub(crate) fn fresh(command: Command) -> Self {
         Self { command }.with_key(crate::new_key())
     }
 

@@ -5,6 +5,7 @@ use std::time::Duration;
 use ledger::{AccountId, Currency, TransferId, ValueDate};
 use wire::convert::{account_name, transaction_name, transfer_name};
 use wire::proto::v1;
+use wire::proto::v1::request::Command;
 pub use wire::proto::v1::{Transaction, TransactionLegDetails, TransactionState};
 
 use crate::call::Call;
@@ -13,6 +14,7 @@ use crate::error::Error;
 use crate::list_query::{ListPage, ListQuery};
 use crate::money::Money;
 use crate::posted::Posted;
+use crate::request::Request;
 
 /// A transaction to create or dry-run. It has up to 64 legs: first the individual legs, then those
 /// of the split, then those of the exchange.
@@ -42,11 +44,22 @@ pub struct Exchange {
 
 impl NewTransaction {
     /// Adds a leg. It may spend money that an earlier leg credited.
-    pub fn leg(mut self, debit: AccountId, credit: AccountId, amount: Money) -> Self {
+    pub fn leg(self, debit: AccountId, credit: AccountId, amount: Money) -> Self {
+        self.with_leg(debit, credit, amount, false)
+    }
+
+    /// Adds a leg that takes as much as the payer has at this point, up to `most` and without an overdraft. It is left out if it comes
+    /// to nothing. Needs feature level 4.
+    pub fn leg_up_to(self, debit: AccountId, credit: AccountId, most: Money) -> Self {
+        self.with_leg(debit, credit, most, true)
+    }
+
+    fn with_leg(mut self, debit: AccountId, credit: AccountId, amount: Money, up_to: bool) -> Self {
         self.0.legs.push(v1::TransactionLeg {
             debit_account: account_name(debit),
             credit_account: account_name(credit),
             amount: Some(amount.into()),
+            up_to,
         });
         self
     }
@@ -105,6 +118,25 @@ impl NewTransaction {
     }
 }
 
+/// The part of a held transaction to post. The rest is released. The default is all of it; less needs feature level 4.
+#[derive(Clone, Debug, Default, PartialEq)]
+#[must_use]
+pub struct NewPost(v1::PostTransactionRequest);
+
+impl NewPost {
+    /// Divides an amount among the legs in proportion. They must all have the same payer.
+    pub fn amount(mut self, amount: Money) -> Self {
+        self.0.amount = Some(amount.into());
+        self
+    }
+
+    /// Posts an amount of the leg with this zero-based index. Legs that are not named post nothing.
+    pub fn leg(mut self, leg: u32, amount: Money) -> Self {
+        self.0.legs.push(v1::LegPost { leg, amount: Some(amount.into()) });
+        self
+    }
+}
+
 /// The part of a transaction or a transfer to reverse. The default is all that is left.
 #[derive(Clone, Debug, Default, PartialEq)]
 #[must_use]
@@ -120,6 +152,12 @@ impl NewReversal {
     /// Reverses an amount of the leg with this zero-based index. Call it once for each leg.
     pub fn leg(mut self, leg: u32, amount: Money) -> Self {
         self.0.legs.push(v1::LegReversal { leg, amount: Some(amount.into()) });
+        self
+    }
+
+    /// Forces the reversal: this overdraft or external account pays what the payees cannot. Needs feature level 4.
+    pub fn debt_account(mut self, account: AccountId) -> Self {
+        self.0.debt_account = account_name(account);
         self
     }
 
@@ -171,6 +209,36 @@ impl TransactionFilter {
     }
 }
 
+/// Transactions for [`Client::send`], a batch or a session.
+impl Request {
+    /// Posts all legs or none, or holds them.
+    #[must_use]
+    pub fn create_transaction(new: NewTransaction) -> Self {
+        Self::fresh(Command::CreateTransaction(Box::new(new.0)))
+    }
+
+    /// Posts a held transaction, whole or in part.
+    #[must_use]
+    pub fn post_transaction(id: TransferId, what: NewPost) -> Self {
+        let name = transaction_name(id);
+        Self::fresh(Command::PostTransaction(v1::PostTransactionRequest { name, ..what.0 }))
+    }
+
+    /// Releases a held transaction.
+    #[must_use]
+    pub fn void_transaction(id: TransferId) -> Self {
+        let message =
+            v1::VoidTransactionRequest { name: transaction_name(id), ..Default::default() };
+        Self::fresh(Command::VoidTransaction(message))
+    }
+
+    /// Reverses a transaction or a transfer, whole or in part.
+    #[must_use]
+    pub fn reverse_transaction(id: TransferId, what: &NewReversal) -> Self {
+        Self::fresh(Command::ReverseTransaction(Box::new(what.request(transaction_name(id), ""))))
+    }
+}
+
 impl Client {
     /// Posts all legs or none, or holds them. [`Posted::transfer`] is the transaction's id. `key` is the idempotency key.
     ///
@@ -199,7 +267,7 @@ impl Client {
         self.write_and_read(Call::of(&message), |response| Ok(response.legs)).await
     }
 
-    /// Posts a held transaction.
+    /// Posts all of a held transaction. [`Request::post_transaction`] can post a part.
     ///
     /// # Errors
     /// As [`Client::send`].
@@ -207,6 +275,7 @@ impl Client {
         let message = v1::PostTransactionRequest {
             idempotency_key: key.to_owned(),
             name: transaction_name(id),
+            ..Default::default()
         };
         self.write(Call::of(&message)).await
     }
@@ -253,6 +322,7 @@ impl Client {
             amount,
             legs,
             rest,
+            debt_account,
             memo,
             metadata,
             value_date,
@@ -263,6 +333,7 @@ impl Client {
             amount,
             legs,
             rest,
+            debt_account,
             memo,
             metadata,
             value_date,

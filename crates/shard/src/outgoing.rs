@@ -222,8 +222,7 @@ pub(crate) fn away(command: &Command, place: (Shards, u16), books: &impl Books) 
         }
         // Each other shard gets two messages: the request to prepare, and the decision.
         Command::Transaction { action, .. } => {
-            let accounts = action.legs().iter().flat_map(|leg| [&leg.debit, &leg.credit]);
-            let peers: ledger::PeerSet = accounts.map(shard).collect();
+            let peers: ledger::PeerSet = action.accounts().map(|it| shard(&it)).collect();
             peers.iter().chain(peers.iter()).for_each(pays_shard);
         }
         Command::Post { hold, .. } => {

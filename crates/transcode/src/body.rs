@@ -32,6 +32,15 @@ pub(crate) fn read(
     }
 }
 
+/// Reads a body inside another document, whose reader knows the place of an error.
+pub(crate) fn read_nested<'de, D: Deserializer<'de>>(
+    message: MessageDescriptor,
+    allowed: &[&'static Field],
+    from: D,
+) -> Result<DynamicMessage, D::Error> {
+    from.deserialize_map(Object { state: &mut State::default(), message, allowed })
+}
+
 #[derive(Default)]
 struct State {
     /// The keys and indexes that lead to the value being read. An error leaves them in place.

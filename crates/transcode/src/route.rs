@@ -3,6 +3,7 @@
 use std::sync::LazyLock;
 
 use prost_reflect::{DynamicMessage, MessageDescriptor, MethodDescriptor, Value};
+use serde::de::{Deserializer, Error};
 use wire::convert::Refusal;
 use wire::proto::v1::{HttpRule, http_rule};
 
@@ -165,6 +166,19 @@ impl Route {
             message.set_field_by_name(KEY, Value::String(key));
         }
         Ok(Decoded { message, amounts })
+    }
+
+    /// Reads the body alone, as an item of a batch. It must have no [`SentAmount`] to check.
+    ///
+    /// # Errors
+    /// As [`Self::decode`].
+    pub fn decode_item<'de, T: prost::Message + Default, D: Deserializer<'de>>(
+        &self,
+        from: D,
+    ) -> Result<T, D::Error> {
+        body::read_nested(self.method.input(), &self.body, from)?
+            .transcode_to()
+            .map_err(Error::custom)
     }
 
     /// Where the caller sent a field that the method refused: a JSON pointer, or a [`marked`] parameter. `None` for a header.

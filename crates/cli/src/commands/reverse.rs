@@ -1,12 +1,11 @@
 //! `paycore reverse`: pays a transfer back, whole or in part.
 
-use std::collections::BTreeSet;
-
-use client::{Client, Currency, NewReversal, Request, Transfer, TransferId};
+use client::{Client, NewReversal, Request, TransferId};
 
 use super::annotation::AnnotationArgs;
-use super::context::{CliContext, read_money};
+use super::context::CliContext;
 use super::period::ValueDateArg;
+use super::transaction::portion::Portion;
 use super::transaction::view;
 use super::views::Done;
 use app::Invocation;
@@ -15,7 +14,7 @@ use app::options::KeyArg;
 
 /// Reverse a transfer, whole or in part
 ///
-/// With --amount, --leg, --rest, --memo or --metadata, the reversal is a transaction, which needs feature level 3.
+/// With --amount, --leg, --rest, --debt-account, --memo or --metadata, the reversal is a transaction, which needs feature level 3.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore reverse tr_0-1042-3")]
 pub struct Args {
@@ -43,6 +42,9 @@ pub(super) struct Part {
     /// Amount to reverse of one leg, as INDEX:AMOUNT. Legs count from 0. Repeat for more legs
     #[arg(long = "leg", value_name = "LEG")]
     legs: Vec<String>,
+    /// Force the reversal: this overdraft or external account pays what the payees cannot
+    #[arg(long, value_name = "ACCOUNT")]
+    debt_account: Option<String>,
     #[command(flatten)]
     annotation: AnnotationArgs,
     #[command(flatten)]
@@ -54,6 +56,7 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let Part { annotation, .. } = &args.part;
     if args.rest
         || args.part.has_amounts()
+        || args.part.debt_account.is_some()
         || !annotation.memo.is_empty()
         || !annotation.metadata()?.is_empty()
     {
@@ -99,6 +102,9 @@ impl Part {
         let what = NewReversal::default()
             .memo(&self.annotation.memo)
             .metadata(self.annotation.metadata()?);
+        let debt_account =
+            self.debt_account.as_deref().map(|it| context.account(it)).transpose()?;
+        let what = debt_account.into_iter().fold(what, NewReversal::debt_account);
         app::block_on(async {
             let mut what = self.date.value_date.into_iter().fold(what, NewReversal::value_date);
             let mut currency = None;
@@ -118,7 +124,11 @@ impl Part {
                     }
                     read => read?,
                 };
-                (what, currency) = self.with_amounts(what, &original)?;
+                let codes: Vec<_> =
+                    original.legs.iter().map(|it| it.amount.currency.code()).collect();
+                let portion = Portion::read(self.amount.as_deref(), &self.legs, &codes)?;
+                currency = portion.currency();
+                what = portion.add_to(what, NewReversal::amount, NewReversal::leg);
             }
             let send = async |client: &Client, key: &str| {
                 if is_transaction {
@@ -132,34 +142,6 @@ impl Part {
                 .screen()
                 .show(&view::written("reversed by", sent.posted.transfer, &sent, context).await)
         })
-    }
-
-    /// Adds the amounts, and returns their currency if they have only one.
-    fn with_amounts(
-        &self,
-        mut what: NewReversal,
-        original: &Transfer,
-    ) -> Result<(NewReversal, Option<Currency>), Failure> {
-        let mut currencies = BTreeSet::new();
-        if let Some((amount, first)) = self.amount.as_ref().zip(original.legs.first()) {
-            what = what.amount(read_money(amount, first.amount.currency.code())?);
-            currencies.insert(first.amount.currency);
-        }
-        for text in &self.legs {
-            let read = text.split_once(':').and_then(|(index, amount)| {
-                let index: u8 = index.parse().ok()?;
-                Some((index, original.legs.get(usize::from(index))?, amount))
-            });
-            let Some((index, leg, amount)) = read else {
-                let last = original.legs.len().saturating_sub(1);
-                return Err(Failure::usage(format!(
-                    "--leg `{text}` names no leg; write INDEX:AMOUNT with an index of 0 to {last}"
-                )));
-            };
-            what = what.leg(index.into(), read_money(amount, leg.amount.currency.code())?);
-            currencies.insert(leg.amount.currency);
-        }
-        Ok((what, currencies.pop_first().filter(|_| currencies.is_empty())))
     }
 }
 

@@ -1,5 +1,6 @@
 //! `paycore transaction`: legs that are posted whole or not at all.
 
+pub(super) mod portion;
 pub(super) mod view;
 
 use std::time::Duration;
@@ -8,8 +9,9 @@ use app::Invocation;
 use app::exit::Failure;
 use app::options::KeyArg;
 use clap::Subcommand;
-use client::{Client, Exchange, NewTransaction, TransferId};
+use client::{Client, Exchange, NewPost, NewTransaction, Request, TransferId};
 
+use self::portion::Portion;
 use super::annotation::AnnotationArgs;
 use super::context::{CliContext, read_currency, read_money};
 use super::period::ValueDateArg;
@@ -29,7 +31,7 @@ enum Command {
         after_help = "Example:\n  paycore transaction create --leg acc_lin:acc_wang:72.00:CNY --leg acc_wang_usd:acc_lin_usd:10.00:USD"
     )]
     Create {
-        /// One leg, as DEBIT:CREDIT:AMOUNT or DEBIT:CREDIT:AMOUNT:CURRENCY. Repeat in the order of posting
+        /// One leg, as DEBIT:CREDIT:AMOUNT or DEBIT:CREDIT:AMOUNT:CURRENCY. Repeat in the order of posting. An amount such as ..50.00 takes as much as there is, up to 50.00
         #[arg(long = "leg", value_name = "LEG", required = true)]
         legs: Vec<String>,
         /// Currency of the legs that name none, such as CNY
@@ -63,9 +65,18 @@ enum Command {
         #[command(flatten)]
         options: Options,
     },
-    /// Post a held transaction
+    /// Post a held transaction, or post a part and release the rest
     #[command(after_help = "Example:\n  paycore transaction post tr_0-1042-3")]
-    Post(Change),
+    Post {
+        #[command(flatten)]
+        change: Change,
+        /// Amount to post, divided among the legs in proportion. They must all have the same payer
+        #[arg(long, value_name = "AMOUNT", conflicts_with = "legs")]
+        amount: Option<String>,
+        /// Amount to post of one leg, as INDEX:AMOUNT. Legs count from 0. Repeat for more legs; the others post nothing
+        #[arg(long = "leg", value_name = "LEG")]
+        legs: Vec<String>,
+    },
     /// Release a held transaction
     #[command(after_help = "Example:\n  paycore transaction void tr_0-1042-3")]
     Void(Change),
@@ -183,9 +194,11 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
             };
             create(new.exchange(exchange), options, &context)
         }
-        Command::Post(change) | Command::Void(change) => {
-            end(change, matches!(args.command, Command::Post(_)), &context)
-        }
+        Command::Post { change, amount, legs } => post(change, amount.as_deref(), legs, &context),
+        Command::Void(Change { key, target }) => app::block_on(async {
+            let sent = context.send(Request::void_transaction(target.id), None, key).await?;
+            context.screen().show(&view::written("voided", target.id, &sent, &context).await)
+        }),
         Command::Reverse { change, part } => part.reverse(change.target.id, &change.key, &context),
         Command::Show(target) => app::block_on(async {
             let transaction = context.connect().await?.transaction(target.id).await?;
@@ -209,7 +222,11 @@ fn add_leg(
             "--leg `{leg}` is not a leg; write DEBIT:CREDIT:AMOUNT:CURRENCY, or DEBIT:CREDIT:AMOUNT with --currency"
         )));
     };
-    Ok(new.leg(context.account(debit)?, context.account(credit)?, read_money(amount, currency)?))
+    let (debit, credit) = (context.account(debit)?, context.account(credit)?);
+    Ok(match amount.strip_prefix("..") {
+        Some(most) => new.leg_up_to(debit, credit, read_money(most, currency)?),
+        None => new.leg(debit, credit, read_money(amount, currency)?),
+    })
 }
 
 fn create(new: NewTransaction, options: &Options, context: &CliContext<'_>) -> Result<(), Failure> {
@@ -229,18 +246,26 @@ fn create(new: NewTransaction, options: &Options, context: &CliContext<'_>) -> R
     })
 }
 
-fn end(change: &Change, is_post: bool, context: &CliContext<'_>) -> Result<(), Failure> {
+fn post(
+    change: &Change,
+    amount: Option<&str>,
+    legs: &[String],
+    context: &CliContext<'_>,
+) -> Result<(), Failure> {
     let id = change.target.id;
     app::block_on(async {
-        let send = async |client: &Client, key: &str| {
-            if is_post {
-                Box::pin(client.post_transaction(id, key)).await
-            } else {
-                Box::pin(client.void_transaction(id, key)).await
-            }
-        };
-        let sent = context.send_new(None, &change.key, send).await?;
-        let what = if is_post { "posted" } else { "voided" };
-        context.screen().show(&view::written(what, id, &sent, context).await)
+        let mut portion = Portion::default();
+        if amount.is_some() || !legs.is_empty() {
+            let read = context.connect().await?.transaction(id).await?;
+            // A retry names the legs as they were held.
+            let held = if read.held_legs.is_empty() { &read.legs } else { &read.held_legs };
+            let amounts = held.iter().filter_map(|leg| leg.amount.as_ref());
+            let codes: Vec<_> = amounts.map(|it| it.currency_code.as_str()).collect();
+            portion = Portion::read(amount, legs, &codes)?;
+        }
+        let what = portion.add_to(NewPost::default(), NewPost::amount, NewPost::leg);
+        let request = Request::post_transaction(id, what);
+        let sent = context.send(request, portion.currency(), &change.key).await?;
+        context.screen().show(&view::written("posted", id, &sent, context).await)
     })
 }

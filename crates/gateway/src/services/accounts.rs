@@ -12,7 +12,7 @@ use crate::api::{Api, check_batch_with_reads, refused};
 use crate::call::Caller;
 use crate::risk::PROOF;
 use crate::session::{self, Answers, read_all};
-use crate::unread;
+use crate::{transactions, unread};
 
 #[tonic::async_trait]
 impl Payments for Api {
@@ -113,7 +113,12 @@ impl Payments for Api {
         let (deadline, _traced) = (caller.deadline, caller.trace.clone());
         let v1::SubmitBatchRequest { requests, reads } = call.into_inner();
         check_batch_with_reads(requests.len(), reads.len()).map_err(refused)?;
-        let outcomes = self.carry_out_all(read_all(&grant, requests), caller).await?;
+        let transactions = transactions::placed(requests.iter().map(v1::Request::transaction));
+        let mut intents: Vec<_> = read_all(&grant, requests).collect();
+        if !transactions.is_empty() {
+            self.resolver(&grant, deadline).resolve_all(transactions, &mut intents).await;
+        }
+        let outcomes = self.carry_out_batch(intents, caller).await?;
         let reads: Vec<_> = reads.into_iter().map(Read::Message).collect();
         let read = self.reads.many(&grant, &reads, deadline).await;
         Ok(Response::new(batch_response(outcomes, &read.results)))

@@ -5,18 +5,18 @@
 //!
 //! | Can another order have another first payer? | The first order is |
 //! | --- | --- |
-//! | No | read from the transaction, after the ledger has answered `KEY_REUSED` |
+//! | No | read from the transaction, after the ledger has answered `KEY_REUSED`. A batch keeps that answer. |
 //! | Yes | written to a bookmark before the request is sent. Of two callers at once, only one can write it. |
 
 use std::collections::BTreeSet;
 
 use futures::future::try_join_all;
 use ledger::{AccountId, Rejection, ScopedKey, TransactionLeg};
-use runtime::Instant;
 use tonic::Status;
-use wire::convert::{self, Intent, LegSet};
+use wire::convert::{self, Intent, LegSet, Refusal};
 
-use crate::api::Api;
+use super::Resolver;
+use crate::api::unknown;
 use crate::reads::{ReadOptions, read};
 use crate::services::payments::is_rejected;
 
@@ -26,42 +26,39 @@ pub(super) fn has_several_payers(intent: &Intent, listed: usize) -> bool {
     intent.legs().iter().take(listed).any(|leg| leg.debit.to_u128() != first)
 }
 
-impl Api {
+impl Resolver<'_> {
     /// The request with its `listed` legs in the order in which they were first sent under its key.
     pub(super) async fn in_first_order(
         &self,
         intent: Intent,
         listed: usize,
-        deadline: Instant,
     ) -> Result<Intent, Status> {
         let key = intent.request.scoped_key();
         let (own, derived) = read(intent.legs().split_at_checked(listed))?;
-        let mut legs = match self.order_under_other_payer(key, own, derived.len(), deadline).await?
-        {
+        let mut legs = match self.order_under_other_payer(key, own, derived.len()).await? {
             Some(legs) => legs,
-            None => self.recorded_order(key, own, deadline).await?,
+            None => self.recorded_order(key, own).await?,
         };
         legs.extend_from_slice(derived);
         let first = read(legs.first())?.debit;
         if first.to_u128() != key.subject {
             // A key keeps the outcome that it has (A4).
-            if self.reads.is_known(&key, deadline).await? {
+            if self.reads.is_known(&key, self.deadline).await? {
                 return Ok(intent);
             }
             // The caller will look the key up under its own first payer.
-            self.write_once(convert::forward(&key, first), deadline).await?;
+            self.write_once(convert::forward(&key, first)).await?;
         }
         Ok(intent.with_legs(legs, self.router.shards()))
     }
 
     /// The request in the order of the transaction that `key` has made, if that has the same legs.
-    pub(super) async fn as_made(
+    pub(crate) async fn as_made(
         &self,
         key: ScopedKey,
         intent: Intent,
-        deadline: Instant,
     ) -> Result<Option<Intent>, Status> {
-        let made = self.reads.transfers(key.tenant, deadline).made_legs(key).await?;
+        let made = self.reads.transfers(key.tenant, self.deadline).made_legs(key).await?;
         let same = made.filter(|legs| LegSet::of(legs) == LegSet::of(intent.legs()));
         Ok(same.map(|legs| intent.with_legs(legs, self.router.shards())))
     }
@@ -72,10 +69,9 @@ impl Api {
         key: ScopedKey,
         listed: &[TransactionLeg],
         derived: usize,
-        deadline: Instant,
     ) -> Result<Option<Vec<TransactionLeg>>, Status> {
         let payers: BTreeSet<AccountId> = listed.iter().map(|leg| leg.debit).collect();
-        let reader = self.reads.transfers(key.tenant, deadline);
+        let reader = self.reads.transfers(key.tenant, self.deadline);
         let others = payers.into_iter().map(AccountId::to_u128).filter(|it| *it != key.subject);
         let asks: Vec<_> =
             others.map(|subject| reader.made_legs(ScopedKey { subject, ..key })).collect();
@@ -91,20 +87,20 @@ impl Api {
         &self,
         key: ScopedKey,
         legs: &[TransactionLeg],
-        deadline: Instant,
     ) -> Result<Vec<TransactionLeg>, Status> {
         let set = LegSet::of(legs);
-        if self.write_once(set.record(&key, legs), deadline).await? {
+        if self.write_once(set.record(&key, legs)).await? {
             return Ok(legs.to_vec());
         }
-        let (id, options) = (set.bookmark(&key), ReadOptions::fresh(deadline));
+        let (id, options) = (set.bookmark(&key), ReadOptions::fresh(self.deadline));
         let (recorded, ..) = self.reads.order(key.tenant.into(), id, options).await?;
         read(set.arrange(&recorded))
     }
 
     /// Writes a bookmark. Returns `false` if it has other content.
-    async fn write_once(&self, bookmark: Intent, deadline: Instant) -> Result<bool, Status> {
-        let written = self.send(bookmark, deadline.into()).await;
+    async fn write_once(&self, bookmark: Intent) -> Result<bool, Status> {
+        let sent = self.router.send(self.deadline, std::iter::once(Ok::<_, Refusal>(bookmark)));
+        let written = sent.await.map_err(|_| unknown())?.posted();
         let is_taken = is_rejected(&written) == Some(Rejection::KeyReused.code());
         if is_taken { Ok(false) } else { written.map(|_| true) }
     }

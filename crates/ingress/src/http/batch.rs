@@ -24,6 +24,9 @@ use wire::status::{GatewayLimit, Said, exceeded};
 
 use super::amounts::AmountError;
 use super::batch_reads::{Read, ReadResult};
+use super::batch_transactions::{
+    CreateTransaction, PostTransaction, ReverseTransaction, VoidTransaction,
+};
 use super::extract::{BODY_BYTES_MAX, Call, grant_of, json_body};
 use super::outcome::{Answer, Outcome};
 use super::place::{Place, pointer};
@@ -64,8 +67,8 @@ pub(super) struct Item {
     #[serde(default)]
     #[schema(required = true, min_length = 1, max_length = 255)]
     idempotency_key: String,
-    /// The account, hold, transfer, envelope or offer: `accounts/acc_…`, `holds/hold_…`, `transfers/tr_…`, `envelopes/env_…`,
-    /// `offers/off_…`, or the bare id.
+    /// The account, hold, transfer, transaction, envelope or offer: `accounts/acc_…`, `holds/hold_…`, `transfers/tr_…`,
+    /// `transactions/tr_…`, `envelopes/env_…`, `offers/off_…`, or the bare id.
     #[serde(default)]
     name: String,
     /// The body of `POST /v1/accounts`.
@@ -107,6 +110,18 @@ pub(super) struct Item {
     /// The body of `POST /v1/offers/{id}:return`.
     #[serde(default, deserialize_with = "object")]
     return_offer: Option<ReturnOffer>,
+    /// The body of `POST /v1/transactions`.
+    #[serde(default)]
+    create_transaction: Option<CreateTransaction>,
+    /// The body of `POST /v1/transactions/{id}:post`.
+    #[serde(default)]
+    post_transaction: Option<PostTransaction>,
+    /// The body of `POST /v1/transactions/{id}:void`.
+    #[serde(default)]
+    void_transaction: Option<VoidTransaction>,
+    /// The body of `POST /v1/transactions/{id}:reverse`. The name may also be a transfer's.
+    #[serde(default)]
+    reverse_transaction: Option<ReverseTransaction>,
 }
 
 impl Item {
@@ -149,12 +164,13 @@ impl Item {
                 }
             )*};
         }
-        find! { open_account transfer multi_transfer place_hold }
+        find! { open_account transfer multi_transfer place_hold create_transaction }
         if is_named && let Some((method, _)) = found.first() {
             return (method, Err(Refusal::field("name", "is not used by this operation; omit it")));
         }
         find! { freeze_account unfreeze_account close_account reverse_transfer post_hold void_hold }
         find! { claim_envelope accept_offer return_offer }
+        find! { post_transaction void_transaction reverse_transaction }
         match (found.pop(), found.is_empty()) {
             (Some((method, command)), true) => (method, Ok(v1::Request { command: Some(command) })),
             (_, _) => ("", Ok(v1::Request { command: None })),
@@ -262,6 +278,7 @@ pub(super) async fn submit(call: Call, body: web::Payload) -> Answer {
     let mut methods = Vec::with_capacity(count);
     let admitted = call.grant.charge(count);
     let mut unresolved = resolve_amounts(&call, &mut kept, admitted).await;
+    let mut transactions = Vec::new();
     let intents = kept.into_iter().enumerate().map(|(place, item)| {
         let (method, message) = item.message();
         methods.push(method);
@@ -271,9 +288,18 @@ pub(super) async fn submit(call: Call, body: web::Payload) -> Answer {
         if let Some(halt) = unresolved.remove(&place).filter(|_| !method.is_empty()) {
             return Err(halt);
         }
-        message.and_then(|message| call.grant.read(&message)).map_err(Halt::Refused)
+        let message = message?;
+        if let Some(transaction) = message.transaction() {
+            transactions.push((place, transaction.clone()));
+        }
+        call.grant.read(&message).map_err(Halt::Refused)
     });
-    let outcomes = call.api.carry_out_all(intents, call.caller::<v1::SubmitBatchRequest>()).await?;
+    let mut intents: Vec<_> = intents.collect();
+    if !transactions.is_empty() {
+        call.api.resolver(&call.grant, call.deadline).resolve_all(transactions, &mut intents).await;
+    }
+    let outcomes =
+        call.api.carry_out_batch(intents, call.caller::<v1::SubmitBatchRequest>()).await?;
     let shown =
         outcomes.into_iter().zip(methods).enumerate().map(|(at, (outcome, method))| {
             Outcome::shown(outcome, |field| place(at, method, field))

@@ -62,7 +62,7 @@ pub struct Debit {
     pub payee: AccountId,
     /// What the wallet pays.
     pub amount: Amount,
-    /// The amount that the caller asked for. It is larger if an order pays a part itself.
+    /// The amount that the caller asked for. It is larger if an order pays a part itself, or a leg takes only what there is.
     pub requested: Amount,
     /// For a debit that can be returned: its id, and the latest time of a return.
     pub revocable: Option<(DebitId, Time)>,

@@ -117,8 +117,10 @@ impl GroupEntry {
                     lookahead.add(own, Need::DueTo(any.shard_of(&payee)));
                     lookahead.add(place, Need::DueFrom(shard_of(subject)));
                 }
-            } else if named_accounts(&request.command).all(|it| place_of(it.to_u128()).is_some()) {
-                for account in named_accounts(&request.command) {
+            } else if let Command::Transaction { action, .. } = request.command.bare()
+                && action.accounts().all(|it| place_of(it.to_u128()).is_some())
+            {
+                for account in action.accounts() {
                     let place = place_of(account.to_u128()).unwrap_or(own);
                     lookahead.add(place, Need::Account(Place::of(&account)));
                     route.is_transaction |= count_payee(place).is_some();
@@ -257,9 +259,9 @@ impl Neighbours for Group<'_, '_> {
     }
 }
 
-/// The accounts in the legs of a transaction's request. Other commands have none.
+/// The accounts in a transaction's request. Other commands have none.
 fn named_accounts(command: &Command) -> impl Iterator<Item = AccountId> {
-    let legs =
-        if let Command::Transaction { action, .. } = command.bare() { action.legs() } else { &[] };
-    legs.iter().flat_map(|leg| [leg.debit, leg.credit])
+    let action =
+        if let Command::Transaction { action, .. } = command.bare() { Some(action) } else { None };
+    action.into_iter().flat_map(|it| it.accounts())
 }

@@ -181,7 +181,7 @@ impl Command {
             }
             Self::Direct { name: Name::ClosedThrough(_), .. }
             | Self::Direct { record: Record::Date(_), .. } => Feature::ValueDates.level(),
-            Self::Transaction { .. } => Feature::Transactions.level(),
+            Self::Transaction { action, .. } => action.feature().level(),
             Self::OperatorFreeze { .. } => Feature::OperatorFreezes.level(),
             Self::Backfill { .. } => Feature::Journals.level(),
             Self::Audit { .. } => Feature::AuditLog.level(),

@@ -2,11 +2,15 @@
 
 use bincode::{Decode, Encode};
 
+use crate::feature::Feature;
 use crate::model::amount::{Amount, Currency};
 use crate::model::id::{AccountId, Time, TransferId};
 use crate::model::key::Operation;
 use crate::model::slots::{SLOT_BITS, Shards};
-use crate::protocol::batch::Command;
+use crate::protocol::batch::{Command, LEGS_MAX};
+
+/// The most legs that one forced reversal pays back. Each may need a second leg for its shortfall.
+pub const FORCED_LEGS_MAX: usize = LEGS_MAX / 2;
 
 /// One debit and one credit of a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
@@ -50,9 +54,41 @@ pub enum TransactionAction {
     Void(TransferId),
     /// Creates a transaction that pays back another transaction or a transfer.
     Reverse(Reversal),
+    /// `Create` with legs that take what their payers have, up to their amounts.
+    CreateUpTo {
+        legs: Vec<TransactionLeg>,
+        mode: TransactionMode,
+        /// A bitmask of those legs.
+        up_to: u64,
+    },
+    /// Posts a part of a held transaction, and releases the rest.
+    PostPart(TransferId, Portion),
+    /// `Reverse`, where this account pays what the payees cannot.
+    Force(Reversal, AccountId),
 }
 
 impl TransactionAction {
+    /// A new transaction. Without `up_to` legs it keeps the form of feature level 3, and so its fingerprint.
+    #[must_use]
+    pub const fn create(legs: Vec<TransactionLeg>, mode: TransactionMode, up_to: u64) -> Self {
+        if up_to == 0 {
+            Self::Create { legs, mode }
+        } else {
+            Self::CreateUpTo { legs, mode, up_to }
+        }
+    }
+
+    /// The feature that it needs.
+    #[must_use]
+    pub const fn feature(&self) -> Feature {
+        match self {
+            Self::Create { .. } | Self::Post(_) | Self::Void(_) | Self::Reverse(_) => {
+                Feature::Transactions
+            }
+            Self::CreateUpTo { .. } | Self::PostPart(..) | Self::Force(..) => Feature::FlexibleLegs,
+        }
+    }
+
     /// Its command, addressed to the coordinator.
     #[must_use]
     pub fn command(self, shards: Shards) -> Command {
@@ -63,9 +99,13 @@ impl TransactionAction {
     /// coordinator.
     pub(crate) fn subject(&self, shards: Shards) -> u128 {
         let (id, shard) = match self {
-            Self::Create { legs, .. } => return legs.first().map_or(0, |leg| leg.debit.to_u128()),
-            Self::Post(id) | Self::Void(id) => (*id, id.shard),
-            Self::Reverse(it) => (it.original, Reversal::shard(it.original, &it.legs, shards)),
+            Self::Create { legs, .. } | Self::CreateUpTo { legs, .. } => {
+                return legs.first().map_or(0, |leg| leg.debit.to_u128());
+            }
+            Self::Post(id) | Self::PostPart(id, _) | Self::Void(id) => (*id, id.shard),
+            Self::Reverse(it) | Self::Force(it, _) => {
+                (it.original, Reversal::shard(it.original, &it.legs, shards))
+            }
         };
         let slot = shards.first_slot(shard.min(shards.count().saturating_sub(1)));
         AccountId::in_slot(id.packed() << SLOT_BITS, slot).to_u128()
@@ -74,10 +114,10 @@ impl TransactionAction {
     /// Transactions share the key scopes of transfers and holds.
     pub(crate) const fn operation(&self) -> Operation {
         match self {
-            Self::Create { .. } => Operation::Transfer,
-            Self::Post(_) => Operation::Post,
+            Self::Create { .. } | Self::CreateUpTo { .. } => Operation::Transfer,
+            Self::Post(_) | Self::PostPart(..) => Operation::Post,
             Self::Void(_) => Operation::Void,
-            Self::Reverse(_) => Operation::Reverse,
+            Self::Reverse(_) | Self::Force(..) => Operation::Reverse,
         }
     }
 
@@ -85,19 +125,25 @@ impl TransactionAction {
     #[must_use]
     pub fn legs(&self) -> &[TransactionLeg] {
         match self {
-            Self::Create { legs, .. } | Self::Reverse(Reversal { legs, .. }) => legs,
-            Self::Post(_) | Self::Void(_) => &[],
+            Self::Create { legs, .. } | Self::CreateUpTo { legs, .. } => legs,
+            Self::Reverse(it) | Self::Force(it, _) => &it.legs,
+            Self::Post(_) | Self::PostPart(..) | Self::Void(_) => &[],
         }
+    }
+
+    /// The accounts that it names, with repetitions.
+    pub fn accounts(&self) -> impl Iterator<Item = AccountId> {
+        let debt_account = if let Self::Force(_, account) = self { Some(*account) } else { None };
+        self.legs().iter().flat_map(|leg| [leg.debit, leg.credit]).chain(debt_account)
     }
 
     /// The existing transaction or transfer that it is about.
     #[must_use]
     pub const fn target(&self) -> Option<TransferId> {
         match self {
-            Self::Create { .. } => None,
-            Self::Post(id) | Self::Void(id) | Self::Reverse(Reversal { original: id, .. }) => {
-                Some(*id)
-            }
+            Self::Create { .. } | Self::CreateUpTo { .. } => None,
+            Self::Post(id) | Self::PostPart(id, _) | Self::Void(id) => Some(*id),
+            Self::Reverse(it) | Self::Force(it, _) => Some(it.original),
         }
     }
 
@@ -105,9 +151,11 @@ impl TransactionAction {
     #[must_use]
     pub const fn creates(&self) -> bool {
         match self {
-            Self::Create { mode, .. } => !matches!(mode, TransactionMode::DryRun),
-            Self::Reverse(_) => true,
-            Self::Post(_) | Self::Void(_) => false,
+            Self::Create { mode, .. } | Self::CreateUpTo { mode, .. } => {
+                !matches!(mode, TransactionMode::DryRun)
+            }
+            Self::Reverse(_) | Self::Force(..) => true,
+            Self::Post(_) | Self::PostPart(..) | Self::Void(_) => false,
         }
     }
 }
@@ -125,7 +173,7 @@ pub struct Reversal {
     pub portion: Portion,
 }
 
-/// How much a reversal pays back.
+/// How much a reversal pays back, or how much of a held transaction is posted.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Portion {
     /// All that is left of every leg.

@@ -1,7 +1,6 @@
 //! The coordinator: it takes a request, collects the votes, decides, and gives the request's key its outcome.
 
 use crate::cross_shard::dispatch::Dispatch;
-use crate::feature::Feature;
 use crate::history::cold::ColdName;
 use crate::history::fetched::Fetched;
 use crate::ledger::{Ledger, TIMERS_PER_BATCH_MAX};
@@ -11,11 +10,11 @@ use crate::model::transaction_state::TransactionState;
 use crate::plant::Plant;
 use crate::protocol::batch::{HOLD_MS_MAX, LEGS_MAX};
 use crate::protocol::child::Parent;
-use crate::protocol::message::two_phase::{Kind, Part, Veto};
+use crate::protocol::message::two_phase::{Flexible, Kind, Part, Veto};
 use crate::protocol::outcome::Posted;
 use crate::protocol::rejection::Rejection;
-use crate::protocol::transaction::{TransactionAction, TransactionMode};
-use crate::transactions::open::{Coordinated, Phase, Vote, shard_bit, shards_in};
+use crate::protocol::transaction::{FORCED_LEGS_MAX, Portion, TransactionAction, TransactionMode};
+use crate::transactions::open::{Coordinated, Phase, Sizing, Vote, shard_bit, shards_in};
 use crate::transactions::record::TransactionRecord;
 
 impl Ledger {
@@ -27,11 +26,13 @@ impl Ledger {
         ask: &mut impl FnMut(ColdName),
     ) {
         match action {
-            TransactionAction::Create { .. } => {}
-            TransactionAction::Post(id) | TransactionAction::Void(id) => {
+            TransactionAction::Create { .. } | TransactionAction::CreateUpTo { .. } => {}
+            TransactionAction::Post(id)
+            | TransactionAction::PostPart(id, _)
+            | TransactionAction::Void(id) => {
                 self.missing_newest(Parent::transaction(*id), ask);
             }
-            TransactionAction::Reverse(reversal) => {
+            TransactionAction::Reverse(reversal) | TransactionAction::Force(reversal, _) => {
                 self.missing_newest(Parent::reversals_of(reversal.original), ask);
                 self.missing_value_date(reversal.original, ask);
                 if self.recent.reversal(&reversal.original).is_none() {
@@ -53,35 +54,34 @@ impl Ledger {
     ) -> Result<Option<Dispatch>, Rejection> {
         let is_addressed = subject == action.subject(self.books.shards)
             && self.is_here(&AccountId::from_u128(subject));
-        if !self.has(Feature::Transactions) || !is_addressed || action.legs().len() > LEGS_MAX {
+        if !self.has(action.feature()) || !is_addressed || action.legs().len() > LEGS_MAX {
             return Err(Rejection::InvalidCommand);
         }
         let request = self.transfer_at(position);
+        let flexible = Flexible::of(action);
         let (id, it) = match action {
-            TransactionAction::Create { legs, mode } => {
+            TransactionAction::Create { legs, mode }
+            | TransactionAction::CreateUpTo { legs, mode, .. } => {
                 let legs = (0..=u8::MAX).zip(legs.iter().copied()).collect();
                 let origin = self.origin(tenant, None);
                 let value_date = self.request_date().map(|dated| dated.date);
                 let whole = Part { tenant, origin, mode: *mode, reverses: None, value_date, legs };
-                (request, self.begin_transaction(request, whole, Vec::new())?)
+                (request, self.begin_transaction(request, whole, Vec::new(), flexible)?)
             }
-            TransactionAction::Reverse(reversal) => {
+            TransactionAction::Reverse(reversal) | TransactionAction::Force(reversal, _) => {
                 let (whole, reversed) = self.plan_reversal(tenant, reversal, fetched)?;
-                (request, self.begin_transaction(request, whole, reversed)?)
+                if flexible.is_some() && whole.legs.len() > FORCED_LEGS_MAX {
+                    return Err(Rejection::InvalidCommand);
+                }
+                (request, self.begin_transaction(request, whole, reversed, flexible)?)
             }
             TransactionAction::Post(id) => {
                 let held = self.take_held(tenant, *id, fetched)?;
-                // Its period may have been closed while it was held.
-                if let Some(Err(why)) = held.whole.dated().map(|it| self.check_value_date(it)) {
-                    self.transactions.put_coordinated(*id, held);
-                    return Err(why);
-                }
-                let mut it = Coordinated { request, ..held };
-                (it.phase, it.veto) = (Phase::Confirming, self.confirm_part(*id).err());
-                if it.veto.is_none() {
-                    self.ask_peers(*id, &mut it, |_, _, _| Kind::Confirm);
-                }
-                (*id, it)
+                (*id, self.begin_post(*id, held, request, None)?)
+            }
+            TransactionAction::PostPart(id, portion) => {
+                let held = self.take_held(tenant, *id, fetched)?;
+                (*id, self.begin_post(*id, held, request, Some(portion))?)
             }
             TransactionAction::Void(id) => {
                 let mut it = Coordinated { request, ..self.take_held(tenant, *id, fetched)? };
@@ -101,23 +101,106 @@ impl Ledger {
         id: TransferId,
         whole: Part,
         reversed: Vec<u64>,
+        flexible: Option<Flexible>,
     ) -> Result<Coordinated, Rejection> {
         let is_timely = match whole.mode {
             TransactionMode::Hold { timeout_ms } => (1..=HOLD_MS_MAX).contains(&timeout_ms),
             TransactionMode::Post | TransactionMode::DryRun => true,
         };
-        if whole.legs.is_empty() || !is_timely {
+        let Some(first_payer) = whole.first_payer().filter(|_| is_timely) else {
             return Err(Rejection::InvalidCommand);
-        }
+        };
         if let Some((number, _)) = whole.legs.iter().find(|(_, leg)| leg.debit == leg.credit) {
             return Err(Veto::credit(*number, Rejection::SameAccount).into());
         }
-        self.prepare_part(id, self.part_for(&whole, self.books.shard))?;
+        let mut it = Coordinated {
+            whole,
+            created_at: self.now,
+            phase: Phase::Preparing,
+            request: id,
+            waiting: 0,
+            veto: None,
+            reversed,
+            sizing: None,
+            posting: None,
+        };
+        if let Some(flexible) = flexible {
+            let (funds, debtors) = (Vec::new(), Vec::new());
+            it.sizing = Some(Box::new(Sizing { flexible, first_payer, funds, debtors }));
+            self.begin_sizing(id, &mut it, flexible)?;
+        } else {
+            self.prepare_part(id, self.part_for(&it.whole, self.books.shard), &[])?;
+            self.ask_peers(id, &mut it, |ledger, all, peer| {
+                Kind::Prepare(ledger.part_for(all, peer))
+            });
+        }
+        Ok(it)
+    }
 
-        let (created_at, phase) = (self.now, Phase::Preparing);
-        let mut it =
-            Coordinated { whole, created_at, phase, request: id, waiting: 0, veto: None, reversed };
-        self.ask_peers(id, &mut it, |ledger, all, peer| Kind::Prepare(ledger.part_for(all, peer)));
+    fn begin_sizing(
+        &mut self,
+        id: TransferId,
+        it: &mut Coordinated,
+        flexible: Flexible,
+    ) -> Result<(), Veto> {
+        let legs = it.whole.legs.iter().filter(|(number, _)| flexible.includes(*number));
+        if legs.map(|(_, leg)| leg.debit).chain(flexible.debt_account()).all(|it| self.is_here(&it))
+        {
+            return self.prepare_sized(id, it);
+        }
+        // This only checks the coordinator's payers. Their funds count when the others have answered.
+        self.find_funds(&it.whole, flexible)?;
+        it.phase = Phase::Sizing;
+        // Every shard is asked, because the memo travels with a request's first messages.
+        self.ask_peers(id, it, |ledger, all, peer| {
+            Kind::Reserve(ledger.part_for(all, peer), flexible)
+        });
+        Ok(())
+    }
+
+    /// Gives the flexible legs their amounts, and starts the vote. A veto leaves the legs as they were, so that an abort reaches
+    /// every reservation.
+    fn prepare_sized(&mut self, id: TransferId, it: &mut Coordinated) -> Result<(), Veto> {
+        let sizing = it.sizing.as_mut().ok_or(Veto::debit(0, Rejection::InvalidCommand))?;
+        sizing.funds.extend(self.find_funds(&it.whole, sizing.flexible)?);
+        let sized = sizing.size(&it.whole)?;
+        let requested: Vec<_> =
+            it.whole.legs.iter().map(|(number, leg)| (*number, leg.amount)).collect();
+        self.prepare_part(id, self.part_for(&sized, self.books.shard), &requested)?;
+
+        if sized.mode == TransactionMode::DryRun {
+            self.record_dry_run(id, &sized.plain_legs());
+        }
+        (it.whole, it.phase) = (sized, Phase::Preparing);
+        self.ask_peers(id, it, |ledger, all, peer| {
+            Kind::PrepareSized(ledger.part_for(all, peer), requested.clone())
+        });
+        Ok(())
+    }
+
+    /// Starts the vote on posting a held transaction. After a rejection it is still held.
+    fn begin_post(
+        &mut self,
+        id: TransferId,
+        held: Coordinated,
+        request: TransferId,
+        portion: Option<&Portion>,
+    ) -> Result<Coordinated, Rejection> {
+        // Its period may have been closed while it was held.
+        let dated = held.whole.dated().map(|it| self.check_value_date(it)).transpose();
+        let posting = match dated.and(portion.map(|it| held.whole.amounts_to_post(it)).transpose())
+        {
+            Ok(posting) => posting,
+            Err(why) => {
+                self.transactions.put_coordinated(id, held);
+                return Err(why);
+            }
+        };
+        let veto = self.confirm_part(id).err();
+        let mut it = Coordinated { phase: Phase::Confirming, request, veto, posting, ..held };
+        if it.veto.is_none() {
+            self.ask_peers(id, &mut it, |_, _, _| Kind::Confirm);
+        }
         Ok(it)
     }
 
@@ -156,6 +239,8 @@ impl Ledger {
         message: impl Fn(&Self, &Part, u16) -> Kind,
     ) {
         let accounts = it.whole.legs.iter().flat_map(|(_, leg)| [leg.debit, leg.credit]);
+        let sizing = it.sizing.as_ref().filter(|_| it.phase == Phase::Sizing);
+        let accounts = accounts.chain(sizing.and_then(|it| it.flexible.debt_account()));
         let shards = accounts.fold(0, |bits, account| bits | shard_bit(self.shard_of(&account)));
         it.waiting = shards & !shard_bit(self.books.shard);
         for peer in shards_in(it.waiting) {
@@ -208,8 +293,9 @@ impl Ledger {
         while it.waiting == 0 {
             let outcome = it.veto.map_or(Ok(()), |veto| Err(veto.into()));
             match (it.phase, it.whole.mode, it.veto) {
+                (Phase::Sizing, _, None) => it.veto = self.prepare_sized(id, &mut it).err(),
                 (Phase::Finishing, ..) | (_, TransactionMode::DryRun, _) => return Some(outcome),
-                (Phase::Preparing, _, Some(_)) => self.abort(id, &mut it),
+                (Phase::Sizing | Phase::Preparing, _, Some(_)) => self.abort(id, &mut it),
                 (Phase::Preparing, TransactionMode::Post, None) | (Phase::Confirming, _, None) => {
                     self.commit(position, id, &mut it);
                 }
@@ -217,7 +303,7 @@ impl Ledger {
                     if it.phase == Phase::Preparing {
                         self.record_state(id, &it, TransactionState::Held);
                     }
-                    let held = Coordinated { phase: Phase::Held, veto: None, ..it };
+                    let held = Coordinated { phase: Phase::Held, veto: None, posting: None, ..it };
                     self.transactions.put_coordinated(id, held);
                     return Some(outcome);
                 }
@@ -229,9 +315,19 @@ impl Ledger {
 
     fn commit(&mut self, position: u16, id: TransferId, it: &mut Coordinated) {
         it.phase = Phase::Finishing;
-        self.post_part(position, id, None);
+        self.post_part(position, id, None, it.posting.as_deref());
         self.record_state(id, it, TransactionState::Posted);
         self.record_reversal(id, it);
+        if let Some(amounts) = it.posting.take() {
+            let posted = it.whole.reduced_to(&amounts);
+            return self.ask_peers(id, it, |ledger, _, peer| {
+                Kind::CommitPart(
+                    ledger.gain_of(&posted, peer),
+                    ledger.sending_day(),
+                    amounts.clone(),
+                )
+            });
+        }
         self.ask_peers(id, it, |ledger, whole, peer| {
             let gain = ledger.gain_of(whole, peer);
             match ledger.sending_day() {
@@ -248,17 +344,22 @@ impl Ledger {
     }
 
     fn record_state(&mut self, id: TransferId, it: &Coordinated, state: TransactionState) {
+        let posting = it.posting.as_ref().filter(|_| state == TransactionState::Posted);
+        let (posted, sizing) = (posting.map(|only| it.whole.reduced_to(only)), it.sizing.as_ref());
         let record = TransactionRecord {
             tenant: it.whole.tenant,
             state,
-            legs: it.whole.legs.iter().map(|(_, leg)| *leg).collect(),
+            legs: posted.as_ref().unwrap_or(&it.whole).plain_legs(),
             created_at: it.created_at,
             changed_at: self.now,
             expires_at: it.expires_at(),
             reverses: it.whole.reverses,
             value_date: it.whole.value_date,
+            debtors: sizing.map(|it| it.debtors.clone()).filter(|all| !all.is_empty()),
+            held_legs: posted.map(|_| it.whole.plain_legs()),
         };
-        self.record_transaction(id, &record);
+        let first_payer = sizing.map(|it| it.first_payer).or(it.whole.first_payer());
+        self.record_transaction(id, &record, first_payer);
     }
 
     fn answer_request(&mut self, request: TransferId, outcome: Result<(), Rejection>) {
@@ -284,7 +385,7 @@ impl Ledger {
     #[cold]
     fn time_out(&mut self, id: TransferId) {
         let Some(mut it) = self.transactions.take_coordinated(id) else { return };
-        let rejection = if it.phase == Phase::Preparing {
+        let rejection = if it.phase.is_undecided() {
             it.veto.map_or(Rejection::TransactionTimedOut, Rejection::from)
         } else {
             self.record_state(id, &it, TransactionState::Expired);

@@ -43,26 +43,47 @@ impl Ledger {
                 self.count_answer(position, id, from, Some(veto));
                 return None;
             }
+            Kind::Reserved(funds) => {
+                if self.transactions.note_funds(&id, funds) {
+                    self.count_answer(position, id, from, Some(None));
+                }
+                return None;
+            }
             Kind::Done => {
                 self.count_answer(position, id, from, None);
                 return None;
             }
             // No coordinator sends such a part, and it could not be posted.
-            Kind::Prepare(part)
+            Kind::Prepare(part) | Kind::Reserve(part, _)
                 if part.legs.len() > LEGS_MAX
                     || id.shard != from
                     || self.transactions.prepared(&id).is_some() =>
             {
                 return None;
             }
-            Kind::Prepare(part) => Kind::Vote(self.prepare_part(id, part).err()),
+            Kind::PrepareSized(part, _) if part.legs.len() > LEGS_MAX || id.shard != from => {
+                return None;
+            }
+            Kind::Prepare(part) => Kind::Vote(self.prepare_part(id, part, &[]).err()),
+            Kind::Reserve(part, flexible) => match self.reserve_funds(id, &part, flexible) {
+                Ok(funds) => Kind::Reserved(funds),
+                Err(veto) => Kind::Vote(Some(veto)),
+            },
+            Kind::PrepareSized(part, requested) => {
+                self.release_part(id);
+                Kind::Vote(self.prepare_part(id, part, &requested).err())
+            }
             Kind::Confirm => Kind::Vote(self.confirm_part(id).err()),
             Kind::Commit(_) => {
-                self.post_part(position, id, None);
+                self.post_part(position, id, None, None);
                 Kind::Done
             }
             Kind::CommitOn(_, sent_on) => {
-                self.post_part(position, id, Some(sent_on));
+                self.post_part(position, id, Some(sent_on), None);
+                Kind::Done
+            }
+            Kind::CommitPart(_, sent_on, amounts) => {
+                self.post_part(position, id, sent_on, Some(&amounts));
                 Kind::Done
             }
             Kind::Abort => {

@@ -15,6 +15,7 @@
 //!
 //! A held transaction stops after the votes. Posting it takes one more vote, in which a court's freeze can still veto it.
 //! A reversal is a transaction with the legs inverted. Within a group, the messages skip the channels (`direct`).
+//! Legs that take what their payers have need a round before all this (`sizing`).
 //!
 //! Invariants (I18):
 //! - Only the coordinator decides, once, in its log. Until then it may time out.
@@ -26,5 +27,7 @@ pub(crate) mod direct;
 pub(crate) mod message;
 pub(crate) mod open;
 mod participant;
+pub(crate) mod portion;
 pub(crate) mod record;
 pub(crate) mod reversal;
+mod sizing;

@@ -1,15 +1,17 @@
 //! The transactions that a shard coordinates or has prepared, and the indexes derived from them.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{Hash, Hasher};
 
 use bincode::{Decode, Encode};
 
 use crate::hash;
+use crate::model::extended::extended;
 use crate::model::id::{AccountId, Time, TransferId};
-use crate::protocol::message::two_phase::{Part, Veto};
+use crate::protocol::message::two_phase::{Flexible, Funds, LegAmounts, Part, Veto};
 use crate::protocol::transaction::TransactionMode;
 
-/// Transactions in one page of an image: at most 200 KiB.
+/// Transactions in one page of an image: at most 300 KiB.
 const PAGE_TRANSACTIONS: usize = 32;
 
 /// What a coordinator waits for.
@@ -23,10 +25,19 @@ pub(super) enum Phase {
     Confirming,
     /// The other shards' confirmations that they have carried out the decision.
     Finishing,
+    /// The funds for a new transaction's flexible legs.
+    Sizing,
+}
+
+impl Phase {
+    /// Whether the transaction has been neither accepted nor refused.
+    pub(super) const fn is_undecided(self) -> bool {
+        matches!(self, Self::Sizing | Self::Preparing)
+    }
 }
 
 /// A transaction on its coordinator.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Coordinated {
     pub(super) whole: Part,
     pub(super) created_at: Time,
@@ -39,6 +50,35 @@ pub(crate) struct Coordinated {
     pub(super) veto: Option<Veto>,
     /// For a reversal: how much of each of the original's legs the posted reversals have paid back.
     pub(super) reversed: Vec<u64>,
+    pub(super) sizing: Option<Box<Sizing>>,
+    /// What the latest request posts, if that is a part of a held transaction.
+    pub(super) posting: Option<LegAmounts>,
+}
+
+extended!(codec Coordinated { whole, created_at, phase, request, waiting; veto + sizing + posting; reversed });
+
+/// Without the fields of feature level 4, it keeps the digest of level 3.
+impl Hash for Coordinated {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        let Self { whole, created_at, phase, request, waiting, veto, reversed, sizing, posting } =
+            self;
+        (whole, created_at, phase, request, waiting, veto, reversed).hash(state);
+        if sizing.is_some() || posting.is_some() {
+            (sizing, posting).hash(state);
+        }
+    }
+}
+
+/// What a coordinator keeps of a transaction with flexible legs.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
+pub(super) struct Sizing {
+    pub(super) flexible: Flexible,
+    /// It gets the events of a held transaction, even if its leg comes to nothing.
+    pub(super) first_payer: AccountId,
+    /// What the shards have reported, until the legs are sized.
+    pub(super) funds: Funds,
+    /// See [`crate::TransactionRecord::debtors`].
+    pub(super) debtors: Vec<(u8, AccountId)>,
 }
 
 /// How long a coordinator waits for the votes on a new transaction. It outlasts several elections.
@@ -54,7 +94,7 @@ impl Coordinated {
 
     pub(super) const fn deadline(&self) -> Option<Time> {
         match self.phase {
-            Phase::Preparing => Some(self.created_at.plus_ms(PREPARE_MS_MAX)),
+            Phase::Sizing | Phase::Preparing => Some(self.created_at.plus_ms(PREPARE_MS_MAX)),
             Phase::Held | Phase::Confirming => self.expires_at(),
             Phase::Finishing => None,
         }
@@ -115,7 +155,7 @@ impl Transactions {
 
     pub(super) fn put_coordinated(&mut self, id: TransferId, it: Coordinated) {
         self.deadlines.extend(it.deadline().map(|at| (at, id)));
-        let undecided = it.whole.reverses.filter(|_| it.phase == Phase::Preparing);
+        let undecided = it.whole.reverses.filter(|_| it.phase.is_undecided());
         self.reversals.extend(undecided.map(|original| (original, id)));
         self.coordinated.insert(id, it);
     }
@@ -141,6 +181,14 @@ impl Transactions {
         it.waiting &= !bit;
         it.veto = it.veto.into_iter().chain(vote.flatten()).min();
         it.waiting == 0
+    }
+
+    /// Keeps the funds that a shard has reserved. Returns whether the transaction waits for them.
+    pub(super) fn note_funds(&mut self, id: &TransferId, funds: Funds) -> bool {
+        let waiting = self.coordinated.get_mut(id).filter(|it| it.phase == Phase::Sizing);
+        let Some(sizing) = waiting.and_then(|it| it.sizing.as_mut()) else { return false };
+        sizing.funds.extend(funds);
+        true
     }
 
     pub(super) fn reversals_of(&self, original: TransferId) -> impl Iterator<Item = TransferId> {

@@ -18,6 +18,7 @@ use crate::protocol::message::two_phase::{Part, Veto};
 use crate::protocol::rejection::Rejection;
 use crate::protocol::transaction::{TransactionLeg, TransactionMode};
 use crate::transactions::open::{Claim, Prepared};
+use crate::transactions::portion::amount_of;
 use crate::value_dates::booking::Dated;
 
 /// How long the planted bug waits before it releases a part.
@@ -26,6 +27,15 @@ const PLANTED_PATIENCE_MS: u64 = 200;
 impl Part {
     pub(crate) fn dated(&self) -> Option<Dated> {
         self.value_date.map(|date| Dated { tenant: self.tenant, date })
+    }
+
+    pub(super) fn first_payer(&self) -> Option<AccountId> {
+        self.legs.first().map(|(_, leg)| leg.debit)
+    }
+
+    /// The legs without their indexes.
+    pub(super) fn plain_legs(&self) -> Vec<TransactionLeg> {
+        self.legs.iter().map(|(_, leg)| *leg).collect()
     }
 
     const fn kind(&self) -> JournalKind {
@@ -44,17 +54,25 @@ impl Part {
 
 impl Ledger {
     /// Checks the legs in order. Unless it is a dry run, it then reserves everything that posting
-    /// them needs.
-    pub(super) fn prepare_part(&mut self, id: TransferId, part: Part) -> Result<(), Veto> {
+    /// them needs. `requested` has the amounts that the legs had before they were sized.
+    pub(super) fn prepare_part(
+        &mut self,
+        id: TransferId,
+        part: Part,
+        requested: &[(u8, Amount)],
+    ) -> Result<(), Veto> {
         for (_, leg) in &part.legs {
             self.touch_account(leg.debit);
         }
         let claims = self.check_part(&part)?;
-        self.approve_part(id, &part)?;
-        if part.mode == TransactionMode::DryRun {
-            return Ok(());
+        self.approve_part(id, &part, requested)?;
+        if part.mode != TransactionMode::DryRun {
+            self.hold_part(id, part, claims);
         }
+        Ok(())
+    }
 
+    pub(super) fn hold_part(&mut self, id: TransferId, part: Part, claims: Vec<Claim>) {
         for claim in claims.iter().filter(|claim| claim.held > 0) {
             if let Ok(account) = self.payee(&claim.account) {
                 let held = account.held.saturating_add(claim.held);
@@ -62,7 +80,6 @@ impl Ledger {
             }
         }
         self.transactions.put_prepared(id, Prepared { part, at: self.now, claims });
-        Ok(())
     }
 
     fn check_part(&self, part: &Part) -> Result<Vec<Claim>, Veto> {
@@ -132,7 +149,12 @@ impl Ledger {
     }
 
     /// Has the guard approve the debits of protected wallets. A dry run uses up no authorization.
-    fn approve_part(&mut self, id: TransferId, part: &Part) -> Result<(), Veto> {
+    fn approve_part(
+        &mut self,
+        id: TransferId,
+        part: &Part,
+        requested: &[(u8, Amount)],
+    ) -> Result<(), Veto> {
         let lasts_ms = match part.mode {
             TransactionMode::Hold { timeout_ms } => timeout_ms.saturating_add(RETURN_MS),
             TransactionMode::Post | TransactionMode::DryRun => RETURN_MS,
@@ -141,7 +163,11 @@ impl Ledger {
         for (number, leg) in part.legs.iter().filter(|(_, leg)| self.is_here(&leg.debit)) {
             if let Some(wallet) = self.protected_wallet(leg.debit) {
                 let revocable = Some((part.debit_id(id, *number), self.now.plus_ms(lasts_ms)));
-                debits.push((*wallet, Debit { revocable, ..Debit::new(leg.credit, leg.amount) }));
+                let requested = amount_of(requested, *number).unwrap_or(leg.amount);
+                debits.push((
+                    *wallet,
+                    Debit { payee: leg.credit, amount: leg.amount, requested, revocable },
+                ));
                 numbers.push(*number);
             }
         }
@@ -162,9 +188,15 @@ impl Ledger {
         stopped.map_or(Ok(()), |(number, _)| Err(Veto::debit(*number, Rejection::AccountFrozen)))
     }
 
-    /// Posts a prepared part. Nothing can stop it. `sent_on` is the day of another shard's decision.
-    pub(super) fn post_part(&mut self, position: u16, id: TransferId, sent_on: Option<ValueDate>) {
-        let Some(part) = self.end_part(id, false) else { return };
+    /// Posts a prepared part, or `only` some amounts of it. Nothing can stop it. `sent_on` is the day of another shard's decision.
+    pub(super) fn post_part(
+        &mut self,
+        position: u16,
+        id: TransferId,
+        sent_on: Option<ValueDate>,
+        only: Option<&[(u8, Amount)]>,
+    ) {
+        let Some(part) = self.end_part(id, only) else { return };
         let mut draft = Draft { ledger: self, accounts: Vec::new() };
         let mut posted = Vec::with_capacity(part.legs.len());
         for (_, TransactionLeg { debit, credit, amount, currency }) in &part.legs {
@@ -203,10 +235,11 @@ impl Ledger {
 
     /// Releases a part, if it was prepared.
     pub(super) fn release_part(&mut self, id: TransferId) {
-        self.end_part(id, true);
+        self.end_part(id, Some(&[]));
     }
 
-    fn end_part(&mut self, id: TransferId, is_released: bool) -> Option<Part> {
+    /// Frees what a part holds, and returns the legs to post.
+    fn end_part(&mut self, id: TransferId, only: Option<&[(u8, Amount)]>) -> Option<Part> {
         let Prepared { part, claims, .. } = self.transactions.take_prepared(id)?;
         for claim in claims.iter().filter(|claim| claim.held > 0) {
             if let Ok(account) = self.payee(&claim.account) {
@@ -215,11 +248,12 @@ impl Ledger {
         }
         for (number, leg) in &part.legs {
             if self.is_here(&leg.debit) {
-                let back = if is_released { leg.amount.minor() } else { 0 };
+                let posted = only.map_or(Some(leg.amount), |only| amount_of(only, *number));
+                let back = leg.amount.minor().saturating_sub(posted.map_or(0, Amount::minor));
                 self.release_debit(leg.debit, part.debit_id(id, *number), back);
             }
         }
-        Some(part)
+        Some(only.map(|only| part.reduced_to(only)).unwrap_or(part))
     }
 
     /// The planted bug [`Plant::AbortAlone`].

@@ -1,10 +1,9 @@
 //! What history keeps of transactions: a child record for each state, and the indexes of their lists.
 
-use bincode::{Decode, Encode};
-
 use crate::codec;
 use crate::ledger::Ledger;
-use crate::model::id::{OrderId, TenantId, Time, TransferId};
+use crate::model::extended::extended;
+use crate::model::id::{AccountId, OrderId, TenantId, Time, TransferId};
 use crate::model::transaction_state::TransactionState;
 use crate::model::value_date::ValueDate;
 use crate::protocol::child::{Family, Parent};
@@ -35,10 +34,16 @@ impl Parent {
     pub fn reversals_of(original: TransferId) -> Self {
         Self { family: Family(183), owner: original.packed() }
     }
+
+    /// The list of [`TransactionLeg`] that a dry run with flexible legs would post. An outcome has no room for it.
+    #[must_use]
+    pub fn dry_run(id: TransferId) -> Self {
+        Self { family: Family(184), owner: id.packed() }
+    }
 }
 
 /// A transaction as its coordinator has decided it.
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TransactionRecord {
     pub tenant: TenantId,
     pub state: TransactionState,
@@ -52,7 +57,13 @@ pub struct TransactionRecord {
     pub reverses: Option<TransferId>,
     /// The day on which it counts, if its request gave one.
     pub value_date: Option<ValueDate>,
+    /// The legs of a forced reversal that pay a shortfall: each one's place in `legs`, and the account that owes it.
+    pub debtors: Option<Vec<(u8, AccountId)>>,
+    /// The legs as they were held, if a part of them was posted.
+    pub held_legs: Option<Vec<TransactionLeg>>,
 }
+
+extended!(codec TransactionRecord { tenant, state, legs, created_at, changed_at, expires_at, reverses; value_date + debtors + held_legs });
 
 impl TransactionRecord {
     #[must_use]
@@ -62,9 +73,20 @@ impl TransactionRecord {
 }
 
 impl Ledger {
+    pub(super) fn record_dry_run(&mut self, id: TransferId, legs: &[TransactionLeg]) {
+        let mut bytes = Vec::new();
+        codec::put_cold(&legs, &mut bytes);
+        self.add_child(Parent::dry_run(id), &bytes);
+    }
+
     /// Stores a new state. The first payer of a held transaction gets an event; the other accounts
     /// get only their postings.
-    pub(super) fn record_transaction(&mut self, id: TransferId, record: &TransactionRecord) {
+    pub(super) fn record_transaction(
+        &mut self,
+        id: TransferId,
+        record: &TransactionRecord,
+        first_payer: Option<AccountId>,
+    ) {
         let mut bytes = Vec::with_capacity(256);
         codec::put_cold(record, &mut bytes);
         self.add_child(Parent::transaction(id), &bytes);
@@ -77,10 +99,10 @@ impl Ledger {
                 self.add_child(Parent::held_transactions_of(record.tenant), &bytes);
             }
         }
-        if let Some(leg) = record.legs.first().filter(|_| record.expires_at.is_some())
-            && let Some(report) = self.products.transaction(id, record.state, leg.debit)
+        if let Some(payer) = first_payer.filter(|_| record.expires_at.is_some())
+            && let Some(report) = self.products.transaction(id, record.state, payer)
         {
-            self.report_here(OrderId::from_u128(leg.debit.to_u128()), report);
+            self.report_here(OrderId::from_u128(payer.to_u128()), report);
         }
     }
 }

@@ -14,7 +14,7 @@ use crate::model::key::RETENTION_MS;
 use crate::protocol::child::Parent;
 use crate::protocol::message::two_phase::Part;
 use crate::protocol::rejection::Rejection;
-use crate::protocol::transaction::{Portion, Reversal, TransactionLeg, TransactionMode};
+use crate::protocol::transaction::{Reversal, TransactionLeg, TransactionMode};
 use crate::transactions::open::Coordinated;
 
 /// A posted reversal, as a child of [`Parent::reversals_of`].
@@ -31,67 +31,6 @@ impl Reversed {
     pub fn read(value: &[u8]) -> Option<Self> {
         codec::get_cold(value).ok()
     }
-}
-
-impl Reversal {
-    /// What to pay back of each leg, given what is left of it.
-    fn amounts(&self, left: &[u64]) -> Result<Vec<u64>, Rejection> {
-        let all = left.iter().copied().fold(0, u64::saturating_add);
-        if all == 0 {
-            return Err(Rejection::AlreadyReversed);
-        }
-        match &self.portion {
-            Portion::Rest => Ok(left.to_vec()),
-            Portion::Amount(amount) => {
-                let payer = self.legs.first().map(|leg| leg.debit);
-                if self.legs.iter().any(|leg| Some(leg.debit) != payer) {
-                    return Err(Rejection::InvalidCommand);
-                }
-                if amount.minor() > all {
-                    return Err(Rejection::ReversalExceeded {
-                        left: all,
-                        requested: amount.minor(),
-                    });
-                }
-                Ok(apportion(amount.minor(), left))
-            }
-            Portion::Legs(chosen) => {
-                let mut amounts = vec![0_u64; left.len()];
-                for (number, amount) in chosen {
-                    let place = usize::from(*number);
-                    let (sum, &left) = (amounts.get_mut(place).zip(left.get(place)))
-                        .ok_or(Rejection::InvalidCommand)?;
-                    *sum = sum.saturating_add(amount.minor());
-                    if *sum > left {
-                        return Err(Rejection::ReversalExceeded { left, requested: *sum });
-                    }
-                }
-                Ok(amounts)
-            }
-        }
-    }
-}
-
-/// Divides a total in proportion to weights, without losing any units.
-///
-/// Each share is rounded down. The leftover units go to the largest remainders, with ties going to
-/// the earliest.
-#[must_use]
-pub fn apportion(total: u64, weights: &[u64]) -> Vec<u64> {
-    let all: u128 = weights.iter().copied().map(u128::from).sum();
-    let divide = |weight: &u64| {
-        let exact = u128::from(total).saturating_mul((*weight).into());
-        let share = exact.checked_div(all).and_then(|it| u64::try_from(it).ok());
-        (share.unwrap_or(0), exact.checked_rem(all).unwrap_or(0))
-    };
-    let mut shares: Vec<(u64, u128)> = weights.iter().map(divide).collect();
-    let rest = shares.iter().fold(total, |rest, (share, _)| rest.saturating_sub(*share));
-    let mut order: Vec<_> = shares.iter_mut().filter(|(_, remainder)| *remainder > 0).collect();
-    order.sort_by_key(|(_, remainder)| std::cmp::Reverse(*remainder));
-    for ((share, _), _) in order.into_iter().zip(0..rest) {
-        *share = share.saturating_add(1);
-    }
-    shares.into_iter().map(|(share, _)| share).collect()
 }
 
 /// Adds a reversal's legs to the per-leg totals of its original.
@@ -135,7 +74,12 @@ impl Ledger {
             let is_returned = returned.wrapping_shr(number) & 1 == 1;
             if is_returned { 0 } else { leg.amount.minor().saturating_sub(taken) }
         });
-        let amounts = reversal.amounts(&left.collect::<Vec<_>>())?;
+        let left: Vec<u64> = left.collect();
+        if left.iter().all(|minor| *minor == 0) {
+            return Err(Rejection::AlreadyReversed);
+        }
+        let exceeded = |left, requested| Rejection::ReversalExceeded { left, requested };
+        let amounts = reversal.portion.amounts(legs, &left, exceeded)?;
         let turned = (0..=u8::MAX).zip(legs).zip(amounts).filter_map(|((number, leg), minor)| {
             let amount = Amount::from_minor(minor).ok()?;
             Some((number, TransactionLeg { debit: leg.credit, credit: leg.debit, amount, ..*leg }))

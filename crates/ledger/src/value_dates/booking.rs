@@ -310,9 +310,11 @@ impl Command {
             return OrderId::of_payee(*credit).is_none();
         }
         if let Self::Transaction { action, .. } = self {
-            return matches!(
+            return !matches!(
                 **action,
-                TransactionAction::Create { .. } | TransactionAction::Reverse(_)
+                TransactionAction::Post(_)
+                    | TransactionAction::PostPart(..)
+                    | TransactionAction::Void(_)
             );
         }
         matches!(self, Self::MultiTransfer { .. } | Self::Reverse { .. })

@@ -1,9 +1,11 @@
 //! Tests atomic transactions: an example for each rule, and races against a model.
 
+mod flexible;
 mod net;
 mod races;
 
 use ledger::batch::LEGS_MAX;
+use ledger::directory::LEVEL_3;
 use ledger::{
     AMOUNT_MAX, Amount, Authority, Blocker, Command, Currency, FreezeScope, Outcome,
     PREPARE_MS_MAX, Portion, Rejection, Request, Reversal, TenantId, TransactionAction,
@@ -49,7 +51,11 @@ fn reverse(original: TransferId, legs: &[TransactionLeg], portion: Portion) -> C
 
 /// Accounts 0 and 1 have 100 fen, 2 and 3 have nothing, and 5 has dollars.
 fn net() -> Net {
-    let mut net = Net::new();
+    net_at(LEVEL_3)
+}
+
+fn net_at(level: u32) -> Net {
+    let mut net = Net::new(level);
     for (number, units) in [(0, 100), (1, 100), (2, 0), (3, 0)] {
         net.open(number, Currency::CNY, units);
     }

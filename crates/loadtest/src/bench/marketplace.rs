@@ -70,6 +70,7 @@ pub(super) async fn buy(
             debit_account: buyer.clone(),
             credit_account: intents.account(leg.credit).to_string(),
             amount: Some(v1::Money { currency_code: CURRENCY.to_owned(), units_minor }),
+            up_to: false,
         }
     });
     let request = v1::CreateTransactionRequest {

@@ -106,6 +106,7 @@ impl Caller {
             Command::ReturnOffer(wanted) => {
                 OffersClient::new(self.channel.clone()).return_offer(self.call(wanted)).await
             }
+            _ => unreachable!("these tests send no transactions"),
         };
         answer.map(tonic::Response::into_inner)
     }

@@ -34,6 +34,23 @@ pub trait ToIntent {
     fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal>;
 }
 
+impl v1::Request {
+    /// Its operation, if that is about a transaction.
+    #[inline]
+    #[must_use]
+    pub fn transaction(&self) -> Option<&Wanted> {
+        self.command.as_ref().filter(|command| {
+            matches!(
+                command,
+                Wanted::CreateTransaction(_)
+                    | Wanted::PostTransaction(_)
+                    | Wanted::VoidTransaction(_)
+                    | Wanted::ReverseTransaction(_)
+            )
+        })
+    }
+}
+
 impl ToIntent for v1::Request {
     fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
         let context = context.into();
@@ -51,6 +68,13 @@ impl ToIntent for v1::Request {
             Some(Wanted::ClaimEnvelope(wanted)) => wanted.to_intent(context),
             Some(Wanted::AcceptOffer(wanted)) => wanted.to_intent(context),
             Some(Wanted::ReturnOffer(wanted)) => wanted.to_intent(context),
+            // They may need reads, so the gateway converts them in a later step.
+            Some(
+                Wanted::CreateTransaction(_)
+                | Wanted::PostTransaction(_)
+                | Wanted::VoidTransaction(_)
+                | Wanted::ReverseTransaction(_),
+            ) => Err(Refusal::field("command", "is a transaction, which this call does not take")),
             None => {
                 Err(Refusal::field("command", "must have exactly one operation, such as transfer"))
             }

@@ -2,6 +2,7 @@
 
 mod leg_order;
 mod legs;
+mod portion;
 mod reversal;
 
 use ledger::{
@@ -10,7 +11,8 @@ use ledger::{
 };
 
 pub use self::leg_order::{LegSet, forward, forwarded_to, forwarding_id};
-use self::legs::read_legs;
+use self::legs::{bitmask, read_legs};
+use self::portion::read_portion;
 pub use self::reversal::ReversalRequest;
 use super::envelopes::money;
 use super::fields::Fields;
@@ -47,31 +49,31 @@ pub fn new_transaction(
             .map(|timeout_ms| TransactionMode::Hold { timeout_ms }),
     };
     let (legs, mode) = fields.done(legs.zip(mode))?;
-    let command = TransactionAction::Create { legs, mode }.command(shards);
+    let up_to = bitmask(request.legs.iter().map(|leg| leg.up_to));
+    let command = TransactionAction::create(legs, mode, up_to).command(shards);
     Intent { made: Some(Made::Transaction(None)), ..intent(key, context.tenant, command) }
         .dated(&request.value_date)?
         .annotated(&request.memo, &request.metadata)
 }
 
-/// Parses a dry run, and also returns the response that it gets if it succeeds.
 pub fn dry_run(
     request: &v1::CheckTransactionRequest,
     key: Key,
     context: TenantContext<'_>,
     shards: Shards,
-) -> Result<(Intent, v1::CheckTransactionResponse), Refusal> {
+) -> Result<Intent, Refusal> {
     let mut fields = Fields::of(context);
     let legs =
         read_legs(&mut fields, &request.legs, request.split.as_ref(), request.exchange.as_ref());
     let legs = fields.done(legs)?;
-    let response = v1::CheckTransactionResponse { legs: leg_details(&legs, &[]) };
-    let command = TransactionAction::Create { legs, mode: TransactionMode::DryRun }.command(shards);
-    Ok((intent(key, context.tenant, command).dated(&request.value_date)?, response))
+    let up_to = bitmask(request.legs.iter().map(|leg| leg.up_to));
+    let command = TransactionAction::create(legs, TransactionMode::DryRun, up_to).command(shards);
+    intent(key, context.tenant, command).dated(&request.value_date)
 }
 
 /// Parses a request to post or void a held transaction.
 pub fn end_transaction(
-    action: fn(TransferId) -> TransactionAction,
+    action: impl FnOnce(TransferId) -> TransactionAction,
     idempotency_key: &str,
     name: &str,
     tenant: TenantId,
@@ -80,6 +82,21 @@ pub fn end_transaction(
     let (key, id) = (key(idempotency_key)?, transaction_id(name)?);
     let command = action(id).command(shards);
     Ok(Intent { made: Some(Made::Transaction(Some(id))), ..intent(key, tenant, command) })
+}
+
+/// Parses a request to post a part of a transaction, given the legs that were held.
+pub fn post_part(
+    request: &v1::PostTransactionRequest,
+    held: &[TransactionLeg],
+    tenant: TenantId,
+    shards: Shards,
+) -> Result<Intent, Refusal> {
+    let mut fields = Fields::of(tenant);
+    let chosen: Vec<_> = request.legs.iter().map(|it| (it.leg, it.amount.as_ref())).collect();
+    let portion = read_portion(&mut fields, request.amount.as_ref(), &chosen, held);
+    let portion = fields.done(portion)?;
+    let action = |id| TransactionAction::PostPart(id, portion);
+    end_transaction(action, &request.idempotency_key, &request.name, tenant, shards)
 }
 
 /// The API's view of a transaction. `reversals` must be newest first.
@@ -92,10 +109,17 @@ pub fn transaction(
 ) -> v1::Transaction {
     let (memo, metadata) = annotation_fields(annotation);
     let reversed = reversals.first().map_or(&[][..], |newest| &newest.totals);
+    let mut legs = leg_details(&record.legs, reversed);
+    for (place, debtor) in record.debtors.iter().flatten() {
+        if let Some(leg) = legs.get_mut(usize::from(*place)) {
+            leg.owed_by = account_name(*debtor);
+        }
+    }
     v1::Transaction {
         name: transaction_name(id),
         state: public_state(record.state).into(),
-        legs: leg_details(&record.legs, reversed),
+        legs,
+        held_legs: leg_details(record.held_legs.as_deref().unwrap_or_default(), &[]),
         create_time: Some(timestamp(record.created_at)),
         end_time: (record.state != TransactionState::Held).then(|| timestamp(record.changed_at)),
         expire_time: record.expires_at.map(timestamp),
@@ -107,13 +131,16 @@ pub fn transaction(
     }
 }
 
-fn leg_details(legs: &[TransactionLeg], reversed: &[u64]) -> Vec<v1::TransactionLegDetails> {
+/// The API's view of legs, given what has been reversed of each.
+#[must_use]
+pub fn leg_details(legs: &[TransactionLeg], reversed: &[u64]) -> Vec<v1::TransactionLegDetails> {
     let reversed = reversed.iter().copied().chain(std::iter::repeat(0));
     let details = legs.iter().zip(reversed).map(|(leg, reversed)| v1::TransactionLegDetails {
         debit_account: account_name(leg.debit),
         credit_account: account_name(leg.credit),
         amount: Some(money(leg.currency, leg.amount.minor())),
         reversed: (reversed > 0).then(|| money(leg.currency, reversed)),
+        owed_by: String::new(),
     });
     details.collect()
 }

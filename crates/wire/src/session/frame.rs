@@ -46,10 +46,19 @@ pub struct Claim {
 }
 
 impl Request {
+    /// Whether the gateway may have to read something before it can send the request.
+    #[inline]
     #[must_use]
-    pub fn is_reversal(&self) -> bool {
+    pub fn needs_reads(&self) -> bool {
         let Self::Message(message) = self else { return false };
         matches!(message.command, Some(v1::request::Command::ReverseTransfer(_)))
+            || message.transaction().is_some()
+    }
+
+    /// See [`v1::Request::transaction`].
+    #[must_use]
+    pub fn transaction(&self) -> Option<&v1::request::Command> {
+        if let Self::Message(message) = self { message.transaction() } else { None }
     }
 }
 

@@ -12,11 +12,12 @@ use crate::commands::tables::when;
 pub(in crate::commands) const HEADER: [&str; 5] = ["TIME", "TRANSACTION", "STATE", "LEGS", "MEMO"];
 
 fn leg(leg: &TransactionLegDetails, context: &CliContext<'_>) -> String {
-    let [from, to] = [&leg.debit_account, &leg.credit_account].map(|name| {
+    let [from, to, debtor] = [&leg.debit_account, &leg.credit_account, &leg.owed_by].map(|name| {
         id(name).parse::<AccountId>().map_or_else(|_| name.clone(), |it| context.name(it))
     });
     let reversed = leg.reversed.as_ref().map(|it| format!(", {} reversed", money(Some(it))));
-    format!("{} from {from} to {to}{}", money(leg.amount.as_ref()), reversed.unwrap_or_default())
+    let note = reversed.or_else(|| (!debtor.is_empty()).then(|| format!(", owed by {debtor}")));
+    format!("{} from {from} to {to}{}", money(leg.amount.as_ref()), note.unwrap_or_default())
 }
 
 fn leg_lines(legs: &[TransactionLegDetails], context: &CliContext<'_>) -> Vec<String> {
@@ -40,6 +41,7 @@ pub(super) fn whole(transaction: &Transaction, context: &CliContext<'_>) -> View
     let original = Some(id(&transaction.reverses)).filter(|it| !it.is_empty());
     lines.extend(original.map(|it| format!("reverses   {it}")));
     lines.extend(leg_lines(&transaction.legs, context));
+    lines.extend(transaction.held_legs.iter().map(|it| format!("was held   {}", leg(it, context))));
     lines.extend(transaction.reversals.iter().map(|it| format!("reversal   {}", id(it))));
     lines.extend(AnnotationView::new(&transaction.memo, &transaction.metadata).lines());
     View { json, text: lines.join("\n") }

@@ -20,7 +20,7 @@ use wire::{Failure, Reply, status};
 
 use super::TransferReader;
 use crate::api::refused;
-use crate::reads::read_reply;
+use crate::reads::{read, read_reply};
 
 /// The most reversals that a read lists. The totals include all of them.
 const REVERSALS_SHOWN: u16 = 100;
@@ -57,8 +57,7 @@ impl TransferReader<'_> {
         while let Some(answer) = self.reads.ask_outcome(&key, None, self.deadline).await? {
             match read_reply(Some(answer))? {
                 Reply::Answer(Answer { outcome: Ok(posted), .. }) => {
-                    let mut records = self.transaction_records(&[posted.transfer]).await?;
-                    return Ok(records.remove(&posted.transfer).map(|record| record.legs));
+                    return self.first_legs(posted.transfer).await;
                 }
                 Reply::Answer(_) | Reply::Share { .. } => break,
                 Reply::Failure(failure) => {
@@ -70,6 +69,21 @@ impl TransferReader<'_> {
             }
         }
         Ok(None)
+    }
+
+    /// The legs that a transaction of the tenant began with. Posting a part does not change them, so a retry reads the same.
+    pub(crate) async fn first_legs(
+        self,
+        id: TransferId,
+    ) -> Result<Option<Vec<TransactionLeg>>, Status> {
+        let record = self.transaction_records(&[id]).await?.remove(&id);
+        Ok(record.filter(|it| it.tenant == self.tenant).map(|it| it.held_legs.unwrap_or(it.legs)))
+    }
+
+    /// The legs that a successful dry run with `up_to` legs would post.
+    pub(crate) async fn dry_run_legs(self, id: TransferId) -> Result<Vec<TransactionLeg>, Status> {
+        let found = self.newest_children(&[(id, id.shard)], Parent::dry_run, 1).await?;
+        read(found.first().and_then(|(_, all)| codec::get_cold(&all.first()?.value).ok()))
     }
 
     /// The latest record of each name that is a transaction, of any tenant.
@@ -119,24 +133,27 @@ impl TransferReader<'_> {
         Ok(try_join_all(asks).await?.into_iter().flatten().collect())
     }
 
-    /// A transaction or transfer that the tenant may ask to reverse. `None` if the tenant can see
-    /// nothing with this name.
-    pub(crate) async fn reversible(self, id: TransferId) -> Result<Option<TransferView>, Status> {
-        let not_reversible = || Err(status::rejection(&Rejection::NotReversible, false));
+    /// A transaction or transfer that the tenant may ask to reverse. The rejection is `if_missing`
+    /// if the tenant can see nothing with this name.
+    pub(crate) async fn reversible(
+        self,
+        id: TransferId,
+        if_missing: Rejection,
+    ) -> Result<Result<TransferView, Rejection>, Status> {
         let Some(view) = self.views(&[id]).await?.pop() else {
             let record = self.transaction_records(&[id]).await?.remove(&id);
             let is_unposted = record
                 .is_some_and(|it| it.tenant == self.tenant && it.state != TransactionState::Posted);
-            return if is_unposted { not_reversible() } else { Ok(None) };
+            return Ok(Err(if is_unposted { Rejection::NotReversible } else { if_missing }));
         };
         if view.state() == LegState::Pending {
             return Err(status::failure(Failure::PeerBehind, None));
         }
         let has_paid = view.legs.iter().any(|leg| leg.state == LegState::Posted);
         if !has_paid || !may_have_reversals(&view) || view.legs.len() < view.journal.legs.len() {
-            return not_reversible();
+            return Ok(Err(Rejection::NotReversible));
         }
-        Ok(Some(view))
+        Ok(Ok(view))
     }
 
     pub(crate) async fn list_transactions(

@@ -87,6 +87,7 @@ async fn by_grpc(clients: &mut Clients, ask: Ask) -> Result<Value, Status> {
         Ask::Do(Command::ClaimEnvelope(m)) => envelopes.claim_envelope(m).await?,
         Ask::Do(Command::AcceptOffer(m)) => offers.accept_offer(m).await?,
         Ask::Do(Command::ReturnOffer(m)) => offers.return_offer(m).await?,
+        Ask::Do(_) => unreachable!("these tests send no transactions"),
         Ask::Send(m) => envelopes.create_envelope(m).await?,
         Ask::Offer(m) => offers.create_offer(m).await?,
         Ask::Offered(m) => return offers.get_offer(m).await.map(|found| offer(found.get_ref())),
@@ -537,6 +538,7 @@ fn item(request: &v1::Request) -> Value {
         Command::ClaimEnvelope(m) => (m.name.as_str(), "claim_envelope"),
         Command::AcceptOffer(m) => (m.name.as_str(), "accept_offer"),
         Command::ReturnOffer(m) => (m.name.as_str(), "return_offer"),
+        _ => unreachable!("these tests send no transactions"),
     };
     let Single { key, body, .. } = single(command);
     object(vec![("idempotency_key", key.into()), ("name", name.into()), (method, body)])
@@ -701,6 +703,7 @@ fn single(command: &Command) -> Single {
             (at("offers", &m.name, "accept"), &m.idempotency_key, object(fields))
         }
         Command::ReturnOffer(m) => (at("offers", &m.name, "return"), &m.idempotency_key, json!({})),
+        _ => unreachable!("these tests send no transactions"),
     };
     Single { target, key: key.clone(), body }
 }

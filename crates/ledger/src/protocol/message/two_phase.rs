@@ -2,8 +2,8 @@
 
 use bincode::{Decode, Encode};
 
-use crate::model::amount::Currency;
-use crate::model::id::{TenantId, TransferId};
+use crate::model::amount::{Amount, Currency};
+use crate::model::id::{AccountId, TenantId, TransferId};
 use crate::model::value_date::ValueDate;
 use crate::protocol::message::payment::Origin;
 use crate::protocol::rejection::Rejection;
@@ -22,6 +22,21 @@ pub(crate) struct Part {
     /// In posting order, each with its index in the request. A reversal's legs carry the indexes of
     /// the legs that they undo.
     pub(crate) legs: Vec<(u8, TransactionLeg)>,
+}
+
+/// Amounts by the indexes that a [`Part`] gives its legs.
+pub(crate) type LegAmounts = Vec<(u8, Amount)>;
+
+/// Payers' balances less their holds, in minor units, and at most what their legs could take.
+pub(crate) type Funds = Vec<(AccountId, i64)>;
+
+/// Which legs take only what their payers have.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
+pub(crate) enum Flexible {
+    /// Those in this bitmask.
+    Legs(u64),
+    /// All, and this account pays the shortfall.
+    Forced(AccountId),
 }
 
 /// A leg that a shard cannot accept.
@@ -69,11 +84,25 @@ pub(crate) enum Kind {
     Done,
     /// `Commit` from feature level 4, with the day on which the coordinator posted its part.
     CommitOn(Vec<(Currency, i64)>, ValueDate),
+    /// Asks a shard to hold what the payers of flexible legs have.
+    Reserve(Part, Flexible),
+    /// The answer to `Reserve`, unless that is a veto.
+    Reserved(Funds),
+    /// `Prepare` in place of a reservation, with the amounts that the request named.
+    PrepareSized(Part, LegAmounts),
+    /// `CommitOn` for only these amounts of a held part.
+    CommitPart(Vec<(Currency, i64)>, Option<ValueDate>, LegAmounts),
 }
 
 impl TransactionMessage {
     /// The money in flight in this message, which the sender has booked as due to the receiver.
     pub(crate) fn money(&self) -> &[(Currency, i64)] {
-        if let Kind::Commit(money) | Kind::CommitOn(money, _) = &self.kind { money } else { &[] }
+        if let Kind::Commit(money) | Kind::CommitOn(money, _) | Kind::CommitPart(money, ..) =
+            &self.kind
+        {
+            money
+        } else {
+            &[]
+        }
     }
 }

@@ -3,11 +3,12 @@
 
 use std::collections::BTreeMap;
 
-use ledger::directory::LEVEL_3;
+use ledger::directory::{Name, Record};
 use ledger::{
     AccountId, AccountKind, Amount, Batch, Books, ChildScan, ColdName, Command, Currency, Decided,
-    Fetched, GroupEntry, GroupId, Ledger, Outcome, Participant, Request, Restore, Said, ScopedKey,
-    Shards, Slot, TenantId, Time, compare, disagreements, parts,
+    Fetched, GroupEntry, GroupId, Ledger, Outcome, Parent, Participant, Request, Restore, Said,
+    ScopedKey, Shards, Slot, TenantId, Time, TransactionRecord, TransferId, compare, disagreements,
+    parts,
 };
 
 use crate::world::{START, request};
@@ -37,10 +38,10 @@ pub(super) struct Net {
 }
 
 impl Net {
-    pub(super) fn new() -> Self {
+    pub(super) fn new(level: u32) -> Self {
         let begin = |shard| {
             let mut ledger = Ledger::new(Books { shard, shards: shards() });
-            ledger.start_at_level(LEVEL_3).unwrap();
+            ledger.start_at_level(level).unwrap();
             ledger
         };
         Self {
@@ -56,6 +57,31 @@ impl Net {
     pub(super) fn open(&mut self, number: u16, currency: Currency, minor: u64) {
         let (kind, opening) = (AccountKind::Wallet, Amount::from_minor(minor).ok());
         self.run(Command::Open { account: account(number), currency, kind, opening }).unwrap();
+    }
+
+    /// Opens an overdraft in yuan. A meta group exists just long enough to grant its limit, so this works once.
+    pub(super) fn open_overdraft(&mut self, number: u16, limit: u64) {
+        let (account, currency, shard) = (account(number), Currency::CNY, number % SHARDS);
+        self.run(Command::Open { account, currency, kind: AccountKind::Overdraft, opening: None })
+            .unwrap();
+        let key = self.send(Command::SetLimit { account, limit }).scoped_key();
+        let mut meta = Ledger::new(Books { shard: shards().meta(), shards: shards() });
+        meta.start_at_level(ledger::LEVEL_MAX).unwrap();
+        let (name, record) = (Name::OverdraftCap(TENANT, currency), Record::Number(limit));
+        let cap = request(1, Command::Direct { books: AccountId::from_u128(0), name, record });
+        let mut requests = vec![Request { tenant: TenantId(0), ..cap }];
+        requests.extend(self.ledgers[usize::from(shard)].deliveries(shards().meta(), 0));
+        meta.apply(1, &Batch::new(self.at, requests).unwrap(), &meta.begin_fetch());
+        self.step(shard, &Batch::new(self.at, meta.deliveries(shard, 0).collect()).unwrap());
+        self.outcomes[&key].unwrap();
+    }
+
+    /// A transaction's latest record.
+    pub(super) fn record(&self, id: TransferId) -> TransactionRecord {
+        let (scan, shard) = (ChildScan::newest(Parent::transaction(id)), usize::from(id.shard));
+        let (recent, (from, to)) = (self.ledgers[shard].recent_children(&scan), scan.key_range());
+        let stored = self.volumes[shard].range(from..to).next_back().map(|(_, it)| &it[..]);
+        TransactionRecord::read(recent.first().map(|it| &it.value[..]).or(stored).unwrap()).unwrap()
     }
 
     /// An account's balance, and what is held of it.

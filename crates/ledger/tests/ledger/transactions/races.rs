@@ -1,7 +1,8 @@
 //! Random requests against a model that knows nothing of shards.
 //!
 //! While messages lag, the model only follows the outcomes, and the balances must match once all
-//! have arrived. With nothing in flight, it also predicts whether a new transaction succeeds.
+//! have arrived. With nothing in flight, it also predicts whether a new transaction succeeds, and what its
+//! flexible legs take.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,6 +18,9 @@ use crate::world::START;
 
 const ACCOUNTS: u16 = 12;
 const OPENING: u64 = 100;
+
+/// The overdraft that pays for forced reversals.
+const DEBT: u16 = 13;
 
 /// The last four accounts have dollars. One of each currency begins empty, so that it can be closed.
 fn currency(number: u16) -> Currency {
@@ -92,9 +96,9 @@ impl Model {
         self.pay(credit, debit, minor);
     }
 
-    fn follow(&mut self, id: TransferId, command: &Command) {
+    fn follow(&mut self, id: TransferId, command: &Command, net: &Net) {
         if let Command::Transaction { action, .. } = command {
-            self.follow_action(id, action);
+            self.follow_action(id, action, net);
         } else if let Command::Transfer { debit, credit, amount, currency } = *command {
             self.post(id, vec![TransactionLeg { debit, credit, amount, currency }]);
         } else if let Command::Reverse { transfer, .. } = *command {
@@ -108,7 +112,7 @@ impl Model {
         }
     }
 
-    fn follow_action(&mut self, id: TransferId, action: &TransactionAction) {
+    fn follow_action(&mut self, id: TransferId, action: &TransactionAction, net: &Net) {
         match action.clone() {
             TransactionAction::Create { legs, mode: TransactionMode::Post } => self.post(id, legs),
             TransactionAction::Create { legs, mode: TransactionMode::Hold { .. } } => {
@@ -118,6 +122,29 @@ impl Model {
             TransactionAction::Post(held) => {
                 let legs = self.held.remove(&held).expect("a transaction ends once");
                 self.post(held, legs);
+            }
+            TransactionAction::CreateUpTo { mode, .. } => {
+                self.follow_action(
+                    id,
+                    &TransactionAction::Create { legs: net.record(id).legs, mode },
+                    net,
+                );
+            }
+            TransactionAction::PostPart(held, portion) => {
+                let Portion::Legs(chosen) = portion else {
+                    unreachable!("the test names its legs")
+                };
+                let legs = self.held.remove(&held).expect("a transaction ends once");
+                let lowered =
+                    |(place, amount)| TransactionLeg { amount, ..legs[usize::from(place)] };
+                self.post(held, chosen.into_iter().map(lowered).collect());
+            }
+            TransactionAction::Force(reversal, debt) => {
+                self.follow_action(id, &TransactionAction::Reverse(reversal), net);
+                let record = net.record(id);
+                for (place, debtor) in record.debtors.unwrap_or_default() {
+                    self.pay(debt, debtor, record.legs[usize::from(place)].amount.minor());
+                }
             }
             TransactionAction::Void(held) => {
                 self.held.remove(&held).expect("a transaction ends once");
@@ -129,6 +156,19 @@ impl Model {
                 }
             }
         }
+    }
+
+    /// The legs with the amounts that they take now.
+    fn sized(&self, legs: &[TransactionLeg], up_to: u64, net: &Net) -> Vec<TransactionLeg> {
+        let mut after = Self { balances: self.balances.clone(), ..Self::default() };
+        let sized = legs.iter().zip(0..4).filter_map(|(leg, place)| {
+            let has = after.balances[&leg.debit] - i128::from(net.balance(leg.debit).1);
+            let most = if up_to >> place & 1 == 1 { has.try_into().unwrap_or(0) } else { u64::MAX };
+            let taken = leg.amount.minor().min(most);
+            after.pay(leg.debit, leg.credit, taken);
+            (taken > 0).then(|| TransactionLeg { amount: minor(taken), ..*leg })
+        });
+        sized.collect()
     }
 
     /// Whether each leg in turn can be paid. What is held comes from the ledgers.
@@ -152,19 +192,27 @@ struct Run {
     sent: Vec<Request>,
     unanswered: Vec<Request>,
     cuts: u64,
+    /// Whether it runs at the newest level, with flexible legs.
+    is_flexible: bool,
     seen: BTreeSet<&'static str>,
 }
 
 impl Run {
     fn new(seed: u64) -> Self {
-        let (mut net, mut model) = (Net::new(), Model::default());
+        let is_flexible = seed % 4 >= 2;
+        let level = if is_flexible { ledger::LEVEL_MAX } else { ledger::directory::LEVEL_3 };
+        let (mut net, mut model) = (Net::new(level), Model::default());
+        if is_flexible {
+            net.open_overdraft(DEBT, OPENING);
+            model.balances.insert(account(DEBT), 0);
+        }
         for number in 0..ACCOUNTS {
             net.open(number, currency(number), opening(number));
             model.balances.insert(account(number), opening(number).into());
         }
         net.is_joint = seed % 2 == 1;
         let (sent, unanswered, seen) = (Vec::new(), Vec::new(), BTreeSet::new());
-        Self { net, model, dice: Dice(seed), sent, unanswered, cuts: 0, seen }
+        Self { net, model, dice: Dice(seed), sent, unanswered, cuts: 0, is_flexible, seen }
     }
 
     fn legs(&mut self) -> Vec<TransactionLeg> {
@@ -205,6 +253,45 @@ impl Run {
         })
     }
 
+    /// Turns half of the requests about transactions into their flexible forms.
+    fn vary(&mut self, command: Command) -> Command {
+        let Command::Transaction { action, .. } = command.clone() else { return command };
+        let action = match *action {
+            _ if !self.is_flexible || self.dice.below(2) == 0 => return command,
+            TransactionAction::Create { legs, mode } => {
+                TransactionAction::create(legs, mode, self.dice.below(16))
+            }
+            TransactionAction::Post(id) => {
+                let amounts = (0..4).zip(&self.model.held[&id]).skip(self.dice.small(2).into());
+                let amounts = amounts
+                    .map(|(place, leg)| (place, minor(1 + self.dice.below(leg.amount.minor()))));
+                TransactionAction::PostPart(id, Portion::Legs(amounts.collect()))
+            }
+            TransactionAction::Reverse(reversal) => {
+                TransactionAction::Force(reversal, account(DEBT))
+            }
+            other => other,
+        };
+        action.command(shards())
+    }
+
+    fn predict_amounts(&mut self) {
+        self.settle();
+        let (legs, up_to) = (self.legs(), self.dice.below(16));
+        let sized = self.model.sized(&legs, up_to, &self.net);
+        let is_stopped = |id| self.model.frozen.contains(id) || self.model.closed.contains(id);
+        let is_accepted = !sized.is_empty()
+            && !legs.iter().any(|leg| is_stopped(&leg.debit))
+            && self.model.accepts(&sized, &self.net);
+        self.send(TransactionAction::create(legs, TransactionMode::Post, up_to).command(shards()));
+        self.settle();
+        let outcome = self.net.outcomes[&self.sent.last().unwrap().scoped_key()];
+        assert_eq!(
+            outcome.ok().map(|it| self.net.record(it.transfer).legs),
+            is_accepted.then_some(sized)
+        );
+    }
+
     fn send(&mut self, command: Command) {
         let request = self.net.send(command);
         self.sent.push(request.clone());
@@ -215,7 +302,7 @@ impl Run {
         for request in std::mem::take(&mut self.unanswered) {
             match self.net.outcomes.get(&request.scoped_key()) {
                 None => self.unanswered.push(request),
-                Some(Ok(posted)) => self.model.follow(posted.transfer, &request.command),
+                Some(Ok(posted)) => self.model.follow(posted.transfer, &request.command, &self.net),
                 Some(Err(rejection)) => drop(self.seen.insert(rejection.code())),
             }
         }
@@ -245,7 +332,11 @@ impl Run {
     fn step(&mut self) {
         let (from, to) = (self.dice.small(SHARDS), self.dice.small(SHARDS));
         match self.dice.below(100) {
-            0..35 => self.command().into_iter().for_each(|command| self.send(command)),
+            0..35 => self
+                .command()
+                .map(|it| self.vary(it))
+                .into_iter()
+                .for_each(|command| self.send(command)),
             35..85 => drop(self.net.carry(
                 from,
                 to,
@@ -260,6 +351,7 @@ impl Run {
                 self.cuts += 1;
                 self.send(Command::Cut { books: account(from), cut: self.cuts });
             }
+            92..94 if self.is_flexible => self.predict_amounts(),
             92..96 => self.predict(),
             96 if self.dice.below(4) == 0 => self.net.wait(ledger::PREPARE_MS_MAX),
             _ => self.net.wait(30),

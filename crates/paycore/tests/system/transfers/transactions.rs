@@ -1,5 +1,7 @@
 //! Transactions over HTTP and in the SDK, within a group and between two. The ledger's tests have the rules.
 
+mod flexible;
+
 use client::{Money, NewReversal, NewTransaction, Request, TransferFilter};
 use serde_json::{Value, json};
 
@@ -45,6 +47,7 @@ fn a_transaction_is_created_read_listed_and_reversed() {
         hold_and_end(&http, &buyer, &seller);
         bad_requests(&http, &buyer, &seller);
         reverse_transfers(&cluster, &tenant);
+        flexible::check(&cluster);
         cluster.json("audit");
     }
 }

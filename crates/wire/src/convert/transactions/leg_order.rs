@@ -8,6 +8,7 @@ use ledger::{
 };
 use products::bookmark;
 
+use super::legs::bitmask;
 use crate::convert::Intent;
 use crate::convert::bookmarks::new_bookmark;
 use crate::convert::derive::bookmark_in;
@@ -83,12 +84,21 @@ impl Intent {
         action.legs()
     }
 
-    /// A new transaction with other legs, addressed to their first payer. Other requests are unchanged.
+    /// A new transaction with its legs in another order, addressed to their first payer. Other requests are unchanged.
     #[must_use]
     pub fn with_legs(self, legs: Vec<TransactionLeg>, shards: Shards) -> Self {
         let Command::Transaction { action, .. } = self.request.command.bare() else { return self };
-        let TransactionAction::Create { mode, .. } = **action else { return self };
-        let command = TransactionAction::Create { legs, mode }.command(shards);
+        let (mode, up_to) = match **action {
+            TransactionAction::Create { mode, .. } => (mode, 0),
+            TransactionAction::CreateUpTo { mode, up_to, .. } => (mode, up_to),
+            _ => return self,
+        };
+        let mut unmatched: Vec<_> = action.legs().iter().zip(0..u64::BITS).collect();
+        let up_to = bitmask(legs.iter().map(|leg| {
+            let found = unmatched.iter().position(|(it, _)| *it == leg);
+            found.is_some_and(|at| up_to.wrapping_shr(unmatched.remove(at).1) & 1 == 1)
+        }));
+        let command = TransactionAction::create(legs, mode, up_to).command(shards);
         let mut request = Request { key: self.request.key, tenant: self.request.tenant, command };
         request.attach(|it| *it = self.request.command.attachments().cloned().unwrap_or_default());
         Self { request, ..self }

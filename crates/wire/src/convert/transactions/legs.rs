@@ -47,6 +47,11 @@ pub(super) fn read_legs(
     Some(legs)
 }
 
+/// One bit for each leg, the first leg's being the lowest.
+pub(super) fn bitmask(flags: impl Iterator<Item = bool>) -> u64 {
+    flags.zip(0..u64::BITS).map(|(flag, place)| u64::from(flag).wrapping_shl(place)).sum()
+}
+
 /// Reads the money in the field at a path.
 pub(super) fn read_money(
     fields: &mut Fields<'_>,

@@ -1,16 +1,16 @@
 //! A request to reverse a transaction or a transfer. It becomes a command once the gateway has read the original.
 
-use ledger::batch::LEGS_MAX;
 use ledger::{
-    Amount, Currency, Key, Portion, Reversal, Shards, TenantId, TransactionAction, TransactionLeg,
+    AccountId, FORCED_LEGS_MAX, Key, Portion, Reversal, Shards, TransactionAction, TransactionLeg,
     TransferId,
 };
 
-use super::legs::read_money;
+use super::legs::bitmask;
+use super::portion::read_portion;
 use super::transaction_id;
 use crate::convert::fields::Fields;
 use crate::convert::requests::intent;
-use crate::convert::{Intent, Made, Refusal, TransferView, invalid, key};
+use crate::convert::{Intent, Made, Refusal, TenantContext, TransferView, key};
 use crate::proto::v1;
 use crate::transfers::LegState;
 
@@ -31,11 +31,12 @@ impl From<v1::CreateTransferReversalRequest> for v1::ReverseTransactionRequest {
             amount,
             legs,
             rest,
+            debt_account,
             memo,
             metadata,
             value_date,
         } = request;
-        Self { idempotency_key, name, amount, legs, rest, memo, metadata, value_date }
+        Self { idempotency_key, name, amount, legs, rest, debt_account, memo, metadata, value_date }
     }
 }
 
@@ -49,15 +50,15 @@ impl ReversalRequest {
     pub fn intent(
         &self,
         view: &TransferView,
-        tenant: TenantId,
+        context: TenantContext<'_>,
         shards: Shards,
     ) -> Result<Intent, Refusal> {
         let legs = view.paid_legs();
-        let mut fields = Fields::of(tenant);
+        let mut fields = Fields::of(context);
         let portion = self.portion(&mut fields, &legs);
+        let debt_account = self.debt_account(&mut fields, legs.len());
         let portion = fields.done(portion)?;
-        let is_returned = view.legs.iter().rev().map(|leg| leg.state == LegState::Returned);
-        let returned = is_returned.fold(0, |bits, it| bits << 1 | u64::from(it));
+        let returned = bitmask(view.legs.iter().map(|leg| leg.state == LegState::Returned));
         let reversal = Reversal {
             original: self.original,
             posted_at: view.journal.at,
@@ -65,75 +66,42 @@ impl ReversalRequest {
             returned,
             portion,
         };
-        let command = TransactionAction::Reverse(reversal).command(shards);
-        Intent { made: Some(Made::Transaction(None)), ..intent(self.key, tenant, command) }
+        let action = match debt_account {
+            Some(account) => TransactionAction::Force(reversal, account),
+            None => TransactionAction::Reverse(reversal),
+        };
+        let command = action.command(shards);
+        Intent { made: Some(Made::Transaction(None)), ..intent(self.key, context.tenant, command) }
             .dated(&self.request.value_date)?
             .annotated(&self.request.memo, &self.request.metadata)
     }
 
     fn portion(&self, fields: &mut Fields<'_>, legs: &[TransactionLeg]) -> Option<Portion> {
-        let (field, why) = match (&self.request.amount, self.request.legs.as_slice()) {
-            (None, []) if self.request.rest => return Some(Portion::Rest),
+        let v1::ReverseTransactionRequest { amount, legs: chosen, rest, .. } = &self.request;
+        let chosen: Vec<_> = chosen.iter().map(|it| (it.leg, it.amount.as_ref())).collect();
+        let (field, why) = match (amount.is_some() || !chosen.is_empty(), rest) {
+            (true, false) => return read_portion(fields, amount.as_ref(), &chosen, legs),
+            (false, true) => return Some(Portion::Rest),
             // An empty selection of legs must not refund everything.
-            (None, []) => ("legs", "is empty; name a leg, an `amount`, or set `rest`".to_owned()),
-            _ if self.request.rest => {
-                ("rest", "cannot be combined with `amount` or `legs`; omit one of them".to_owned())
-            }
-            (None, chosen) if chosen.len() > LEGS_MAX => {
-                ("legs", invalid::list(chosen.len(), LEGS_MAX))
-            }
-            (None, chosen) => return read_chosen(fields, chosen, legs).map(Portion::Legs),
-            (Some(money), []) => {
-                let first = legs.first()?;
-                if legs.iter().all(|leg| leg.debit == first.debit) {
-                    return read_in(fields, "amount", Some(money), first.currency)
-                        .map(Portion::Amount);
-                }
-                (
-                    "amount",
-                    "the legs have different payers; give an amount for each leg in `legs`"
-                        .to_owned(),
-                )
-            }
-            (Some(_), _) => {
-                ("amount", "cannot be combined with `legs`; omit one of them".to_owned())
+            (false, false) => ("legs", "is empty; name a leg, an `amount`, or set `rest`"),
+            (true, true) => {
+                ("rest", "cannot be combined with `amount` or `legs`; omit one of them")
             }
         };
         fields.wrong(field, why);
         None
     }
-}
 
-fn read_chosen(
-    fields: &mut Fields<'_>,
-    chosen: &[v1::LegReversal],
-    legs: &[TransactionLeg],
-) -> Option<Vec<(u8, Amount)>> {
-    let mut read = Vec::with_capacity(chosen.len());
-    for (place, v1::LegReversal { leg, amount }) in chosen.iter().enumerate() {
-        let found = u8::try_from(*leg).ok().and_then(|it| Some((it, legs.get(usize::from(it))?)));
-        let Some((number, original)) = found else {
-            let expected = format!("0 to {}", legs.len().saturating_sub(1));
-            fields.wrong(format!("legs[{place}].leg"), invalid::number(leg, expected));
-            return None;
-        };
-        let path = format!("legs[{place}].amount");
-        read.push((number, read_in(fields, &path, amount.as_ref(), original.currency)?));
+    /// The debt account of a forced reversal, whose original has this many legs.
+    fn debt_account(&self, fields: &mut Fields<'_>, legs: usize) -> Option<AccountId> {
+        let name = Some(&self.request.debt_account).filter(|name| !name.is_empty())?;
+        let count = if self.request.legs.is_empty() { legs } else { self.request.legs.len() };
+        if count > FORCED_LEGS_MAX {
+            let why = format!(
+                "the forced reversal has {count} legs; name at most {FORCED_LEGS_MAX} at a time"
+            );
+            fields.wrong("legs", why);
+        }
+        fields.account("debt_account", name)
     }
-    Some(read)
-}
-
-/// Reads an amount that must be in the given currency.
-fn read_in(
-    fields: &mut Fields<'_>,
-    path: &str,
-    money: Option<&v1::Money>,
-    expected: Currency,
-) -> Option<Amount> {
-    let (amount, currency) = read_money(fields, path, money)?;
-    if currency != expected {
-        let why = invalid::text(currency.code(), "is not the original's currency", expected);
-        fields.wrong(format!("{path}.currency_code"), why);
-    }
-    Some(amount)
 }
