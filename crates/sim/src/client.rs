@@ -148,6 +148,7 @@ impl Client {
                 Work::Annotation => self.annotated_transfer().await,
                 Work::ServiceOrder => self.service_orders().await,
                 Work::Transaction => Box::pin(self.transact()).await,
+                Work::Flexible => Box::pin(self.transact_flexibly()).await,
                 Work::Appeal => self.appeal_against_freeze().await,
             }
             let pause = self.session.rng.time(0, 250);

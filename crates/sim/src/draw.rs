@@ -143,7 +143,9 @@ impl Draw {
     #[must_use]
     pub fn with_transactions(mut self) -> Self {
         self.work.remove(&Work::Credit);
-        self.work.insert(Work::Transaction, self.work.values().sum());
+        let others: u64 = self.work.values().sum();
+        self.work.insert(Work::Transaction, others.saturating_sub(others / 3));
+        self.work.insert(Work::Flexible, others.div_ceil(3));
         self
     }
 
@@ -161,6 +163,10 @@ impl Draw {
 
     pub(crate) fn has(&self, work: Work) -> bool {
         self.work.get(&work).is_some_and(|weight| *weight > 0)
+    }
+
+    pub(crate) fn has_transactions(&self) -> bool {
+        self.has(Work::Transaction) || self.has(Work::Flexible)
     }
 
     pub(crate) fn calendar(&self) -> Calendar {

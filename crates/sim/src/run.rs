@@ -91,7 +91,7 @@ async fn live(seed: u64, draw: Draw, prints: bool) -> Report {
     }
 
     let all = [&accounts[..], &oracle.spares()].concat();
-    let listed = if draw.has(Work::Transaction) { &all } else { &*accounts };
+    let listed = if draw.has_transactions() { &all } else { &*accounts };
     let (statements, events) = (statements(&cluster, listed).await, events(&cluster, &all).await);
     let effects = effects(&cluster, &oracle, &accounts).await;
     let view = View {
@@ -198,7 +198,7 @@ async fn begin(cluster: &Cluster, oracle: &Oracle, draw: &Draw, first: &mut Clie
             "liveness: a new shard gets no message from the meta group".to_owned(),
         );
     }
-    if draw.has(Work::Transaction)
+    if draw.has_transactions()
         && simulated::timeout(LIVENESS, Box::pin(first.open_traders())).await.is_none()
     {
         oracle.report_violation("liveness: no accounts in dollars and points".to_owned());

@@ -89,10 +89,12 @@ pub enum Work {
     /// Transactions in three currencies race with each other, with freezes and with closes. No seed
     /// chooses this workload; it must be requested.
     Transaction,
+    /// Posts in part, `up_to` legs and forced reversals race with other requests. No seed chooses it either.
+    Flexible,
 }
 
 impl Work {
-    pub const ALL: [Self; 41] = [
+    pub const ALL: [Self; 42] = [
         Self::Transfer,
         Self::Hot,
         Self::Storm,
@@ -134,6 +136,7 @@ impl Work {
         Self::Appeal,
         Self::Credit,
         Self::Transaction,
+        Self::Flexible,
     ];
 
     /// Its name in a draw's line and in reports.
@@ -181,12 +184,13 @@ impl Work {
             Self::Appeal => "appeal",
             Self::Credit => "credit",
             Self::Transaction => "transaction",
+            Self::Flexible => "flexible",
         }
     }
 
     /// The workloads that a seed can choose.
     pub(crate) fn drawn() -> impl Iterator<Item = Self> {
-        Self::ALL.into_iter().filter(|kind| *kind != Self::Transaction)
+        Self::ALL.into_iter().filter(|kind| *kind < Self::Transaction)
     }
 
     /// Whether its weight comes from a separate random stream, so that adding it did not change

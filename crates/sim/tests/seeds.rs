@@ -222,6 +222,17 @@ fn transactions_hold_through_leader_deaths_splits_and_merges() {
                 work=transaction:6,transfer:1,read:1 faults=kill,lead,cut-off,regroup";
     let ends = "posted posted-later voided already-expired reversed reversal-exceeded insufficient \
                 account-frozen stopped-by-court closed-first close-refused";
+    run_until_transactions_end(draw, ends);
+}
+
+#[test]
+fn flexible_legs_hold_through_leader_deaths_splits_and_merges() {
+    let draw = "nodes=3 shards=4 replicas=3 clients=12 groups=2 gateways=1 harm=7000 \
+                work=flexible:6,transfer:1,read:1 faults=kill,lead,cut-off,regroup";
+    run_until_transactions_end(draw, "posted-in-part took-all took-less forced left-debt");
+}
+
+fn run_until_transactions_end(draw: &str, ends: &str) {
     let mut summary = Summary::default();
     for seed in 1..=SEEDS {
         let report = run(seed, &draw.parse().unwrap(), false);

@@ -1,5 +1,7 @@
 //! Transactions that race with each other, with transfers, and with freezes and closes.
 
+mod flexible;
+
 use std::time::Duration;
 
 use futures::future::{join, join_all};
@@ -54,7 +56,7 @@ impl Client {
         self.must(self.create(legs, TransactionMode::Post)).await;
     }
 
-    /// Runs one of the races. SDK sessions do not carry transactions.
+    /// Runs one of the races. The simulator's SDK sessions send no transactions.
     pub(super) async fn transact(&mut self) {
         if self.session.is_sdk() {
             return;

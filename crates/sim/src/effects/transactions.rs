@@ -77,24 +77,74 @@ impl Effects {
                 held.is_posted |= is_post;
                 if is_post { "posted-later" } else { "voided" }
             }
-            TransactionAction::Reverse(Reversal { original, portion, .. }) => {
-                let original = self.transactions.entry(*original).or_default();
-                let mut legs = Vec::new();
-                let pairs = original.legs.iter().zip(&mut original.reversed);
-                for (number, (leg, reversed)) in (0..=u8::MAX).zip(pairs) {
-                    let minor = if let Portion::Legs(chosen) = portion {
-                        chosen.iter().filter(|(n, _)| *n == number).map(|(_, it)| it.minor()).sum()
-                    } else {
-                        leg.amount.minor().saturating_sub(*reversed)
-                    };
-                    *reversed = reversed.saturating_add(minor);
-                    let (debit, credit) = (leg.credit, leg.debit);
-                    let turned = |amount| TransactionLeg { debit, credit, amount, ..*leg };
-                    legs.extend(Amount::from_minor(minor).ok().map(turned));
-                }
+            TransactionAction::PostPart(of, portion) => {
+                let held = self.transactions.entry(*of).or_default();
+                let legs = (0..=u8::MAX).zip(&held.legs);
+                held.legs =
+                    legs.filter_map(|(n, leg)| resized(*leg, chosen(portion, n)?)).collect();
+                (held.ends, held.is_posted) = (held.ends.saturating_add(1), true);
+                "posted-in-part"
+            }
+            TransactionAction::CreateUpTo { legs, up_to, .. } => {
+                let sized = (0..u64::BITS).zip(legs).filter_map(|(number, leg)| {
+                    let is_flexible = up_to.wrapping_shr(number) & 1 == 1;
+                    if is_flexible { resized(*leg, self.takes(leg)) } else { Some(*leg) }
+                });
+                let sized: Vec<_> = sized.collect();
+                let how = if sized == *legs { "took-all" } else { "took-less" };
+                self.transactions.insert(id, TransactionEffect::new(sized, true));
+                how
+            }
+            TransactionAction::Reverse(reversal) => {
+                let legs = self.reversing_legs(reversal);
                 self.transactions.insert(id, TransactionEffect::new(legs, true));
                 "reversed"
             }
+            TransactionAction::Force(reversal, debt) => {
+                let mut legs = Vec::new();
+                for leg in self.reversing_legs(reversal) {
+                    let taken = self.takes(&leg);
+                    let shortfall = leg.amount.minor().saturating_sub(taken);
+                    legs.extend(resized(leg, taken));
+                    legs.extend(resized(TransactionLeg { debit: *debt, ..leg }, shortfall));
+                }
+                let has_debt = legs.iter().any(|leg| leg.debit == *debt);
+                self.transactions.insert(id, TransactionEffect::new(legs, true));
+                if has_debt { "left-debt" } else { "forced" }
+            }
         }
     }
+
+    /// Counts a reversal against its original, and returns the legs that pay it back.
+    fn reversing_legs(&mut self, reversal: &Reversal) -> Vec<TransactionLeg> {
+        let original = self.transactions.entry(reversal.original).or_default();
+        let pairs = original.legs.iter().zip(&mut original.reversed);
+        let legs = (0..=u8::MAX).zip(pairs).filter_map(|(number, (leg, reversed))| {
+            let rest = leg.amount.minor().saturating_sub(*reversed);
+            let minor = chosen(&reversal.portion, number).unwrap_or(rest);
+            *reversed = reversed.saturating_add(minor);
+            resized(TransactionLeg { debit: leg.credit, credit: leg.debit, ..*leg }, minor)
+        });
+        legs.collect()
+    }
+
+    /// What a flexible leg takes. Its payer has what a transaction gave it, less the transfer that `balances` has counted. If that
+    /// transfer came later and succeeded, there was enough for both.
+    fn takes(&self, leg: &TransactionLeg) -> u64 {
+        let given =
+            self.transactions.values().flat_map(|it| &it.legs).filter(|it| it.credit == leg.debit);
+        let given: i128 = given.map(|it| i128::from(it.amount.minor())).sum();
+        let has = given.saturating_add(self.balances.get(&leg.debit).copied().unwrap_or(0));
+        leg.amount.minor().min(u64::try_from(has).unwrap_or(0))
+    }
+}
+
+/// A leg's amount in a portion that names its legs.
+fn chosen(portion: &Portion, number: u8) -> Option<u64> {
+    let Portion::Legs(all) = portion else { return None };
+    Some(all.iter().filter(|(n, _)| *n == number).map(|(_, it)| it.minor()).sum())
+}
+
+fn resized(leg: TransactionLeg, minor: u64) -> Option<TransactionLeg> {
+    Some(TransactionLeg { amount: Amount::from_minor(minor).ok()?, ..leg })
 }
