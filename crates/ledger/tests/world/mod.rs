@@ -23,6 +23,12 @@ pub(crate) const BOOKS: fn() -> Books = || Books { shard: 0, shards: Shards::new
 /// 2026-01-01T00:00:00Z.
 pub(crate) const START: Time = Time(1_767_225_600_000);
 
+/// [`START`], or the same date and time of day at another day offset.
+pub(crate) fn start() -> Time {
+    let day = ledger::days::Date::at_offset(START, ledger::DayOffset::DEFAULT);
+    day.start().plus_ms(8 * 3_600_000)
+}
+
 /// A record in a volume, and the log time of the volume's last record.
 #[derive(Clone)]
 struct Filed {
@@ -61,7 +67,7 @@ impl World {
             books,
             products: None,
             ledger: Ledger::new(books),
-            at: START,
+            at: start(),
             cold: BTreeMap::new(),
             log: Vec::new(),
             image: None,

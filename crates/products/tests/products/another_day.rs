@@ -8,7 +8,22 @@ use ledger::DayOffset;
 const OFFSET: &str = "PAYCORE_TEST_DAY_OFFSET";
 const THIS: &str = "another_day::the_date_tests_pass_at_utc_minus_5";
 
-const DATE_TESTS: [&str; 0] = [];
+const DATE_TESTS: &[&str] = &[
+    "charges::",
+    "closures::golden",
+    "credit::score",
+    "credit::servicing",
+    "credit::timers",
+    "credit::rules::autopay",
+    "customers::",
+    "lines::scripts",
+    "midnight::",
+    "scores::scripts",
+    "service_orders::scripts",
+    "treasury::",
+    "wallets::",
+    "worked_examples::",
+];
 
 /// On one thread, tests run in the order of their names. So in the second process this one runs first, and sets the offset.
 #[test]

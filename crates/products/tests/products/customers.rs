@@ -218,7 +218,7 @@ fn a_repayment_is_made_and_counted_or_neither() {
 }
 
 fn bill(full: u64) -> Bill {
-    Bill { full, minimum: full / 10, due: BusinessDate::at(world::START).plus_days(20) }
+    Bill { full, minimum: full / 10, due: BusinessDate::at(world::start()).plus_days(20) }
 }
 
 /// The first account's events, oldest first.

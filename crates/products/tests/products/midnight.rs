@@ -8,7 +8,7 @@ use ledger::{AccountKind, Amount, Command, Currency, Message, OrderId, ValueDate
 use products::offer;
 
 use crate::cluster::{Cluster, SHARDS, person};
-use crate::world::{START, request};
+use crate::world::{request, start};
 
 /// The value date with which a returned offer is credited to its sender.
 fn date_of_late_payout(level: u32) -> Option<ValueDate> {
@@ -26,7 +26,7 @@ fn date_of_late_payout(level: u32) -> Option<ValueDate> {
     cluster.ask(Command::Transfer { debit: sender, credit: order.payee(), amount, currency });
     cluster.carry(1, 0);
     cluster.ask(Command::Act { order, action: offer::Action::Return.encode() });
-    cluster.shards[1].at = ValueDate::at(START).end();
+    cluster.shards[1].at = ValueDate::at(start()).end();
     cluster.carry(0, 1);
 
     let home = &cluster.shards[1];
@@ -37,5 +37,5 @@ fn date_of_late_payout(level: u32) -> Option<ValueDate> {
 
 #[test]
 fn a_payout_counts_on_the_day_that_its_order_paid() {
-    assert_eq!([LEVEL_3, LEVEL_MAX].map(date_of_late_payout), [None, Some(ValueDate::at(START))]);
+    assert_eq!([LEVEL_3, LEVEL_MAX].map(date_of_late_payout), [None, Some(ValueDate::at(start()))]);
 }

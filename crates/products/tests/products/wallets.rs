@@ -27,7 +27,7 @@ use products::{BusinessDate, EventKind, merchant};
 use super::operations::{self as op, CARD, Step, UNITS};
 use super::scene::{BANK, LAYOUTS, Layout, OPENING, Party, Scene, minor};
 use crate::cluster::person;
-use crate::world::START;
+use crate::world::start;
 
 type Done = Result<(), Rejection>;
 
@@ -416,7 +416,7 @@ fn autopay() -> Action {
 
 #[test]
 fn scheduled_repayments_meet_every_protection() {
-    let entries = vec![(START.plus_ms(HOUR_MS), minor(UNITS))];
+    let entries = vec![(start().plus_ms(HOUR_MS), minor(UNITS))];
     let plan = NewPlan { card: CardId(1), from: None, currency: Currency::CNY, entries };
     for schedule in [autopay(), Action::Card(CardAction::SetPlan(plan))] {
         for case in ["authorized", "revoked", "locked", "own limit", "class limit"] {

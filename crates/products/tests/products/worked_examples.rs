@@ -100,7 +100,7 @@ impl Run {
 
 #[test]
 fn a_transfer_within_a_shard() {
-    let mut run = Run::new(world::START, &[10_000, 0]);
+    let mut run = Run::new(world::start(), &[10_000, 0]);
     run.ask(transfer(person(0), person(1), 2_550)).unwrap();
     assert_eq!((run.has(0), run.has(1)), (7_450, 2_550));
     let refused = Err(Rejection::Insufficient { available: 7_450, requested: 7_451 });
@@ -206,8 +206,8 @@ fn settle(run: &mut Run, side: Bank, date: BusinessDate, units: u64) -> Outcome 
 
 #[test]
 fn a_day_is_settled_once_and_only_while_that_is_remembered() {
-    let mut run = Run::new(world::START, &[0]);
-    let today = BusinessDate::at(world::START);
+    let mut run = Run::new(world::start(), &[0]);
+    let today = BusinessDate::at(world::start());
     assert_eq!(
         settle(&mut run, Bank::Payers, today.plus_days(1), 9),
         Err(Rejection::InvalidCommand)
@@ -242,7 +242,7 @@ fn a_repayment_counts_in_the_month_of_its_instant() {
 #[test]
 fn an_unknown_outcome_waits_for_the_banks_file() {
     for ends in [State::Done, State::Refunded] {
-        let mut run = Run::new(world::START, &[100_000]);
+        let mut run = Run::new(world::start(), &[100_000]);
         let to = Some(BankCard { bank: BANK, card: "tok_1".to_owned(), window_ms: WINDOW_MS });
         let (kind, account, amount) = (Kind::Repayment, person(0), fen(60_000));
         let (fee, from, payee, counted) = (0, None, None, None);
@@ -282,7 +282,7 @@ fn an_unknown_outcome_waits_for_the_banks_file() {
 /// The lifetime counts from the payment, and may end before the original payment deadline.
 #[test]
 fn an_envelope_expires_after_its_chosen_lifetime() {
-    let mut run = Run::new(world::START, &[1_000, 0, 0, 0]);
+    let mut run = Run::new(world::start(), &[1_000, 0, 0, 0]);
     let terms =
         envelope::Terms { sender: person(0), total: fen(1_000), shares: 4, split: Split::Even };
     assert_eq!(terms.encode_lasting(0), terms.encode());
@@ -303,7 +303,7 @@ fn an_envelope_expires_after_its_chosen_lifetime() {
 #[test]
 fn an_envelope_that_expires_gives_the_rest_back() {
     let amounts = [1_483, 303, 572, 752, 88, 2_361, 485, 2_111, 627, 1_218];
-    let mut run = Run::new(world::START, &[10_000, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0]);
+    let mut run = Run::new(world::start(), &[10_000, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0]);
     let share = |(who, minor): (u8, u64)| Share { receiver: person(who), amount: fen(minor) };
     let split = Split::Directed((1..).zip(amounts).map(share).collect());
     let terms = envelope::Terms { sender: person(0), total: fen(10_000), shares: 10, split };

@@ -31,7 +31,7 @@ fn a_cluster_keeps_its_day_offset_in_dates_books_and_backups() {
     assert!(cluster.run(&format!("bill month {payer} 2020-03")).1.contains("¥1.00"));
     cluster.json("clock advance --to 2020-04-01T00:30:00-05:00");
     cluster.json(&tomorrow);
-    let balance = |cluster: &Cluster| cluster.json(&format!("balance {payee}"))["posted"].clone();
+    let balance = |cluster: &Cluster| cluster.json(&format!("balance {payee}"))["balance"].clone();
     let paid = balance(&cluster);
     assert!(!paid.is_null());
 

@@ -59,7 +59,11 @@ impl goldenscript::Runner for Script {
 
     fn run(&mut self, command: &Self::Command, _: &Context) -> Result<String, Box<dyn Error>> {
         let mut args = command.consume_args();
-        if let Err(why) = self.perform(&command.name, &mut args) {
+        if let Err(mut why) = self.perform(&command.name, &mut args) {
+            // The scripts have its Unix time at the default offset.
+            if let Rejection::PasswordLocked { until } = &mut why {
+                until.0 = until.0 + crate::world::START.0 - crate::world::start().0;
+            }
             self.output.push(format!("{}: {why}", why.code()));
         }
         args.reject_next()?;
