@@ -198,6 +198,8 @@ features! {
         BackupsAcrossSeals,
         /// A gateway sends each read to a node in a call of its own.
         ReadBatches,
+        /// Nodes are not asked for a tenant's postings in bulk.
+        Exports,
         /// Tenants have no settings.
         TenantSettings,
         /// A post of a hold counts as posted when it is sent, even if another shard returns it.

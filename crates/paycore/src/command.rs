@@ -15,11 +15,11 @@ use app::options::{Connection, Global};
 use app::{Invocation, bare_screen};
 use cli::commands::{
     account, alias, asset, audit, balance, bill, card, charge, clock, closure, cluster, code,
-    config, credential, credit, directory, envelope, event, feed, get_transfer, hold, import, init,
-    keys, list, local, log, lookup, multi_transfer, named_context, offer, password, pay, payee,
-    payroll, period, read_all, refund, repayment, reverse, score, service, service_order,
-    statement, tables, tenants, transaction, transfer, treasury, trial_balance, unclaimed, wallet,
-    webhook,
+    config, credential, credit, directory, envelope, event, export, feed, get_transfer, hold,
+    import, init, keys, list, local, log, lookup, multi_transfer, named_context, offer, password,
+    pay, payee, payroll, period, read_all, refund, repayment, reverse, score, service,
+    service_order, statement, tables, tenants, transaction, transfer, treasury, trial_balance,
+    unclaimed, wallet, webhook,
 };
 
 /// The release, and the feature levels that it supports.
@@ -69,6 +69,7 @@ pub(crate) enum Command {
     Directory(directory::Args),
     Envelope(envelope::Args),
     Event(event::Args),
+    Export(export::Args),
     Feed(feed::Args),
     Gateway(server::gateway::Args),
     GetTransfer(get_transfer::Args),
@@ -181,6 +182,7 @@ fn dispatch(command: &Command, invocation: &Invocation) -> Result<(), Failure> {
         Command::Directory(args) => directory::run(args, invocation),
         Command::Envelope(args) => envelope::run(args, invocation),
         Command::Event(args) => event::run(args, invocation),
+        Command::Export(args) => export::run(args, invocation),
         Command::Feed(args) => feed::run(args, invocation),
         Command::Gateway(args) => server::gateway::run(args, invocation),
         Command::GetTransfer(args) => get_transfer::run(args, invocation),

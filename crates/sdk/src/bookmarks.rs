@@ -32,8 +32,8 @@ impl Client {
     }
 }
 
-/// A gateway of the first release does not know the service. Retrying would not help.
-fn explain(status: Status) -> Status {
+/// A gateway of an earlier release does not know the method. Retrying would not help.
+pub(crate) fn explain(status: Status) -> Status {
     if status.code() == Code::Unimplemented {
         return status::failure(Failure::LevelTooLow, None);
     }

@@ -2,10 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use futures::TryFutureExt;
 use ledger::{AccountId, Time, TransferId, ValueDate};
 use wire::convert::{account_name, read_counter, transaction_id, transfer_name};
 use wire::proto::v1;
 
+use crate::bookmarks::explain;
+use crate::call::Call;
 use crate::client::Client;
 use crate::error::Error;
 use crate::list_query::{ListPage, ListQuery};
@@ -124,6 +127,17 @@ impl Client {
         let page = self.read(request).await?;
         let items: Option<_> = page.transfers.iter().map(Transfer::read).collect();
         Ok(ListPage::new(items.ok_or(Error::Unreadable("transfer"))?, page.next_page_token))
+    }
+
+    /// Reads a page of the tenant's postings on one shard, in the compact form that `paycore export` uses.
+    ///
+    /// # Errors
+    /// `CURSOR_LOST` if the shard lacks the posting to continue after, and `LEVEL_TOO_LOW` below feature level 4.
+    pub async fn export_postings(
+        &self,
+        request: v1::ExportPostingsRequest,
+    ) -> Result<v1::ExportPostingsResponse, Error> {
+        self.read_with(Call::of(&request), |request| self.unary(request).map_err(explain)).await
     }
 }
 

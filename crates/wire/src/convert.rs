@@ -25,6 +25,7 @@ mod directory;
 mod endpoints;
 mod envelopes;
 mod events;
+mod export;
 mod fields;
 mod funding;
 pub mod invalid;
@@ -87,6 +88,7 @@ pub use directory::{api_key_intent, directory, read_bound, read_time, scope, set
 pub use endpoints::{NewEndpoint, endpoint, event_id, new_endpoint};
 pub use envelopes::{EnvelopeShard, NewOrder, envelope, envelope_id, new_envelope};
 pub use events::{EventPage, event};
+pub use export::ExportPage;
 pub use funding::{FundedRefund, FundingStep};
 pub use names::{
     ChargeId, EnvelopeId, OfferId, RepaymentId, ServiceOrderId, UnclaimedId, account_name,

@@ -7,8 +7,8 @@ use bincode::{Decode, Encode};
 use bytes::Bytes;
 use ledger::lists::Window;
 use ledger::{
-    AccountId, AccountKind, BookedJournal, BookedLeg, BookedSide, JournalKind, OrderId, TenantId,
-    TransactionRecord, TransactionState, TransferId, codec,
+    AccountId, AccountKind, BookedJournal, BookedLeg, BookedSide, JournalKind, OrderId, Sequence,
+    TenantId, TransactionRecord, TransactionState, TransferId, codec,
 };
 
 /// Maximum transfers in one query. With 64 legs each, the reply has about 1.3 MB.
@@ -24,6 +24,9 @@ pub enum TransferQuestion {
     Records(Vec<TransferId>),
     /// A [`PayeeRecord`] for each pair of a transfer from another shard and its payee here.
     Payees(Vec<(TransferId, AccountId)>),
+    /// A tenant's postings after one of them. One row, an `ExportPostingsResponse` in protobuf, or
+    /// none if the shard does not have that posting. From feature level 4.
+    Export(TenantId, Option<Sequence>),
 }
 
 /// Which of a tenant's transfers a shard lists.

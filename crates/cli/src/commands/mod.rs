@@ -26,6 +26,7 @@ pub mod credit;
 pub mod directory;
 pub mod envelope;
 pub mod event;
+pub mod export;
 pub mod feed;
 pub mod get_transfer;
 pub mod hold;

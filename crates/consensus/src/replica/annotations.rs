@@ -1,5 +1,7 @@
 //! Reads the memos and metadata of objects.
 
+mod bulk;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use ledger::{Annotated, Annotation, ChildScan, ColdName, Parent, StoredAnnotation, TenantId};

@@ -1,5 +1,6 @@
 //! Transfers by name, put together from the payer's shard and the payees' shards.
 
+mod export;
 mod list;
 mod reversal;
 mod transactions;

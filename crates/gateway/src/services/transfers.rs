@@ -29,4 +29,13 @@ impl Transfers for Api {
         retain_readable(&mut page.transfers, reads_assets(&call));
         Ok(Response::new(page))
     }
+
+    async fn export_postings(
+        &self,
+        call: Request<v1::ExportPostingsRequest>,
+    ) -> Result<Response<v1::ExportPostingsResponse>, Status> {
+        let (grant, caller) = self.authorize_read(&call)?;
+        let transfers = self.reads.transfers(grant.tenant, caller.deadline);
+        transfers.export(call.get_ref()).await.map(Response::new)
+    }
 }

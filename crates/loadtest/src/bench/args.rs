@@ -40,6 +40,9 @@ pub struct Args {
     /// With --cluster, declare that there is no other traffic, so that each shard's trial balance is checked too
     #[arg(long, requires = "cluster")]
     pub(super) alone: bool,
+    /// Keep the nodes' data in the run directory even if the run passes
+    #[arg(long, conflicts_with = "cluster")]
+    pub(super) keep_data: bool,
     /// Number of shards. With --cluster it is discovered
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=64))]
     #[arg(default_value_if("cluster", ArgPredicate::IsPresent, "1"))]

@@ -69,6 +69,7 @@ pub(super) struct Plan {
     pub(super) generator_threads: usize,
     pub(super) start_at: Option<jiff::Timestamp>,
     pub(super) slo: Vec<Objective>,
+    pub(super) keeps_data: bool,
     pub(super) keys: KeyOrder,
     /// Whether every frame is traced.
     pub(super) is_traced: bool,
@@ -156,6 +157,7 @@ impl Plan {
             generator_threads: threads::of_generator(args).min(connections.into()),
             start_at: args.start_at,
             slo: args.slo.clone(),
+            keeps_data: args.keep_data,
             keys: args.keys,
             is_traced: is_traced(args, api)?,
             chaos,

@@ -124,7 +124,7 @@ impl Stage<'_> {
         }
         let summary =
             summary.with(struck, verdict.closed()).judged(&self.plan.slo).beside(self.baseline)?;
-        if let (Some(cluster), true) = (&cluster, summary.verdict.ok) {
+        if let (Some(cluster), true) = (&cluster, summary.verdict.ok && !self.plan.keeps_data) {
             // The data of runs that passed is not needed, and would soon fill the disk.
             cluster.remove_data()?;
         }

@@ -46,6 +46,7 @@ fn plan(address: &str) -> Plan {
         view_api: ViewApi::Unary,
         generator_threads: 2,
         start_at: None,
+        keeps_data: false,
         slo: Vec::new(),
         keys: KeyOrder::Ordered,
         is_traced: false,

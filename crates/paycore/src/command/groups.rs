@@ -34,6 +34,7 @@ const GROUPS: &[(&str, &[&str])] = &[
             "reverse",
             "lookup",
             "import",
+            "export",
         ],
     ),
     (

@@ -217,6 +217,7 @@ fn continue_on_the_same_day(release: Release, source: Source) {
             assert_unchanged(&deployment, &fixture);
         }
     }
+    assert_exported_whole(&deployment);
 
     // An open payment is sent to its bank again within the hour.
     start_offline_banks(&mut deployment, &fixture);
@@ -224,6 +225,24 @@ fn continue_on_the_same_day(release: Release, source: Source) {
     fixture.manifest.recording.await_directory(&deployment.api);
     products::finish(&deployment, &fixture.manifest.recording);
     assert_nothing_lost(&deployment, &fixture);
+}
+
+/// Each account's exported postings lead from zero through all of its balances.
+fn assert_exported_whole(deployment: &Deployment) {
+    deployment.cli("export books --format csv");
+    let mut files = files_under(&deployment.cluster.home.path().join("books/postings"));
+    files.sort();
+    let mut sums = std::collections::BTreeMap::<String, i64>::new();
+    for text in files.iter().map(|file| std::fs::read_to_string(file).unwrap()) {
+        for line in text.lines().filter(|line| line.starts_with("evt_")) {
+            let fields: Vec<_> = line.split(',').collect();
+            let (account, amount, balance) = (fields[6], fields[10], fields[12]);
+            let sum = sums.entry(account.to_owned()).or_default();
+            *sum += amount.parse::<i64>().unwrap();
+            assert_eq!(sum.to_string(), balance, "{line}");
+        }
+    }
+    assert!(sums.len() > 10, "{sums:?}");
 }
 
 fn resume_at(release: Release, source: Source, now: Timestamp) {

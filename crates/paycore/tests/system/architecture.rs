@@ -38,12 +38,13 @@ const ALLOWED: &[(&str, &str)] = &[
         "access app bank consensus gateway ingress ledger objects products shard transcode wire",
     ),
     ("import", "app client ledger spreadsheet wire"),
+    ("export", "client ledger objects wire"),
     ("wechatpay", "app client products wire"),
     ("launcher", ""),
     ("sandbox", "access app client launcher wire"),
     (
         "cli",
-        "access app bank books client consensus import ledger objects products spreadsheet storage transcode wire",
+        "access app bank books client consensus export import ledger objects products spreadsheet storage transcode wire",
     ),
     ("loadtest", "app bank client launcher ledger products wire"),
     (

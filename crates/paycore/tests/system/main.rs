@@ -27,6 +27,7 @@ mod deploy;
 mod directory;
 mod disks;
 mod envelopes;
+mod export;
 mod failpoints;
 mod features;
 mod feed;

@@ -1,5 +1,6 @@
 //! Answers a [`TransferQuestion`].
 
+mod export;
 mod names;
 
 use std::collections::BTreeMap;
@@ -34,6 +35,10 @@ pub(super) async fn answer(replica: &Replica, question: &[u8]) -> Result<Answer,
         }
         TransferQuestion::Payees(pairs) if pairs.len() <= TRANSFERS_ASKED_MAX => {
             rows(&payees(replica, &pairs).await.map_err(failure)?)
+        }
+        TransferQuestion::Export(tenant, after) => {
+            check_indexed(replica, 0)?;
+            Vec::from_iter(Box::pin(export::page(replica, tenant, after)).await?)
         }
         TransferQuestion::Records(_) | TransferQuestion::Payees(_) => {
             return Err(Failure::InvalidRecord);

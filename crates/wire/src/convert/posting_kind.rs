@@ -11,7 +11,7 @@ use crate::proto::v1;
 const INCOME: [AccountKind; 3] =
     [AccountKind::IncomePaid, AccountKind::DistributedIncome, AccountKind::IncomePayable];
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct PostingKind {
     /// A kind that every client can read.
     pub(super) listed: v1::JournalKind,
@@ -89,6 +89,12 @@ impl PostingKind {
             | AccountKind::IncomePaid
             | AccountKind::FundingReserve => v1::JournalKind::Unclaimed,
         })
+    }
+
+    /// Its exact name, as JSON spells it.
+    pub(super) fn name(self) -> String {
+        let listed = self.listed.as_str_name().trim_start_matches("JOURNAL_KIND_");
+        if self.exact.is_empty() { listed.to_ascii_lowercase() } else { self.exact.to_owned() }
     }
 
     const fn added(exact: &'static str) -> Self {

@@ -1,5 +1,7 @@
 //! A tenant's part of the journal, found through its pointers.
 
+mod bulk;
+
 use std::collections::BTreeSet;
 
 use ledger::{
@@ -117,7 +119,7 @@ impl Replica {
         self.follow_pointers(&Query { tenant, bounds, direction, limit, is_payments, detail }).await
     }
 
-    async fn follow_pointers<T>(&self, query: &Query<T>) -> Result<Vec<Row<T>>, ReadError> {
+    fn first_scan<T>(&self, query: &Query<T>) -> ChildScan {
         let (mut after, mut before) = query.bounds;
         if after.index > self.last_index_of_level_1() {
             // An entry's pointer sorts before its later postings.
@@ -127,7 +129,11 @@ impl Replica {
         let (at, index) = self.with_ledger(|ledger| (ledger.now(), ledger.index()));
         before = before.min(Sequence { at, index, number: u32::MAX });
         let (parent, limit) = (Parent::paid_by(query.tenant), FIRST_POINTERS);
-        let mut scan = ChildScan { parent, after, before, direction: query.direction, limit };
+        ChildScan { parent, after, before, direction: query.direction, limit }
+    }
+
+    async fn follow_pointers<T>(&self, query: &Query<T>) -> Result<Vec<Row<T>>, ReadError> {
+        let mut scan = self.first_scan(query);
         let (mut rows, mut round) = (Vec::new(), FIRST_ROUND);
         loop {
             let pointers = self.pointers(query, scan).await?;

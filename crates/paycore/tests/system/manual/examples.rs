@@ -28,6 +28,7 @@ const PAGES: &[&str] = &[
     "docs/tables.md",
     "docs/lists.md",
     "docs/feed.md",
+    "docs/export.md",
     "docs/freezes.md",
     "docs/audit-log.md",
     "docs/books.md",
