@@ -14,12 +14,12 @@ use app::exit::{Failure, USAGE};
 use app::options::{Connection, Global};
 use app::{Invocation, bare_screen};
 use cli::commands::{
-    account, alias, asset, audit, balance, bill, card, charge, clock, closure, cluster, code,
-    config, credential, credit, directory, envelope, event, export, feed, get_transfer, hold,
-    import, init, keys, list, local, log, lookup, multi_transfer, named_context, offer, password,
-    pay, payee, payroll, period, read_all, refund, repayment, reverse, score, service,
-    service_order, statement, tables, tenants, transaction, transfer, treasury, trial_balance,
-    unclaimed, wallet, webhook,
+    account, alias, asset, audit, balance, bank_account, bill, card, charge, clock, closure,
+    cluster, code, config, credential, credit, directory, envelope, event, export, feed,
+    get_transfer, hold, import, init, keys, list, local, log, lookup, multi_transfer,
+    named_context, offer, password, pay, payee, payroll, period, read_all, refund, repayment,
+    reverse, score, service, service_order, statement, tables, tenants, transaction, transfer,
+    treasury, trial_balance, unclaimed, wallet, webhook,
 };
 
 /// The release, and the feature levels that it supports.
@@ -104,6 +104,7 @@ pub(crate) enum Command {
     Tables(tables::Args),
     Tenants(tenants::Args),
     Transfer(transfer::Args),
+    Bank(bank_account::Args),
     Treasury(treasury::Args),
     Unclaimed(unclaimed::Args),
     Verify(loadtest::verify::Args),
@@ -215,6 +216,7 @@ fn dispatch(command: &Command, invocation: &Invocation) -> Result<(), Failure> {
         Command::Tables(args) => tables::run(args, invocation),
         Command::Tenants(args) => tenants::run(args, invocation),
         Command::Transfer(args) => transfer::run(args, invocation),
+        Command::Bank(args) => bank_account::run(args, invocation),
         Command::Treasury(args) => treasury::run(args, invocation),
         Command::Unclaimed(args) => unclaimed::run(args, invocation),
         Command::Verify(args) => loadtest::verify::run(args, invocation),

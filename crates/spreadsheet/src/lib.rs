@@ -26,7 +26,7 @@ mod workbook;
 pub use bad_row::{BadRow, ColumnName, shown};
 pub use cells::DateOrder;
 pub use delimited::split;
-pub use options::{DecimalMark, Delimiter, HiddenRows, Layout, Options, TotalsRow};
+pub use options::{DecimalMark, Delimiter, HiddenRows, Layout, Options, TotalsRow, parse_encoding};
 pub use payments::{Payment, PaymentColumns};
 pub use reader::Table;
 pub use record::{Record, clean, fold, plain};

@@ -10,7 +10,7 @@ use serde::Deserialize;
 #[group(skip)]
 pub struct Options {
     /// Text encoding, such as utf-8, gb18030, utf-16le or windows-1252 [default: detected]
-    #[arg(long, value_name = "NAME", value_parser = encoding)]
+    #[arg(long, value_name = "NAME", value_parser = parse_encoding)]
     pub encoding: Option<&'static Encoding>,
     /// Character between fields [default: detected]
     #[arg(long, value_enum)]
@@ -29,7 +29,7 @@ pub struct Options {
     pub hidden_rows: Option<HiddenRows>,
 }
 
-fn encoding(label: &str) -> Result<&'static Encoding, &'static str> {
+pub fn parse_encoding(label: &str) -> Result<&'static Encoding, &'static str> {
     Encoding::for_label_no_replacement(label.as_bytes())
         .ok_or("unknown encoding; try utf-8, gb18030, utf-16le, big5 or windows-1252")
 }

@@ -11,6 +11,7 @@ mod api_view;
 pub mod asset;
 pub mod audit;
 pub mod balance;
+pub mod bank_account;
 pub mod bill;
 pub mod card;
 mod certs;

@@ -10,6 +10,7 @@ use clap::{ArgMatches, Args as _, Command, FromArgMatches as _};
 /// Commands that do not call a gateway, or have flags of their own for it. An entry covers its subcommands.
 const EXCEPTIONS: &[&str] = &[
     "audit verify",
+    "bank read",
     "bench",
     "cluster",
     "completions",

@@ -35,6 +35,7 @@ const GROUPS: &[(&str, &[&str])] = &[
             "lookup",
             "import",
             "export",
+            "bank",
         ],
     ),
     (

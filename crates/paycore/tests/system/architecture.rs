@@ -32,6 +32,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("ingress", "access gateway ledger products runtime transcode wire"),
     ("app", "access client ledger products runtime wire"),
     ("spreadsheet", "app ledger"),
+    ("bank-files", "app client spreadsheet"),
     ("bank", "app client ledger products runtime spreadsheet wire"),
     (
         "server",
@@ -44,7 +45,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("sandbox", "access app client launcher wire"),
     (
         "cli",
-        "access app bank books client consensus export import ledger objects products spreadsheet storage transcode wire",
+        "access app bank bank-files books client consensus export import ledger objects products spreadsheet storage transcode wire",
     ),
     ("loadtest", "app bank client launcher ledger products wire"),
     (

@@ -9,6 +9,7 @@ mod archive;
 mod audit;
 mod backup;
 mod bad_days;
+mod bank_files;
 mod bench;
 mod bench_cluster;
 mod books;

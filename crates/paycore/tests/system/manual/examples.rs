@@ -17,6 +17,7 @@ const PAGES: &[&str] = &[
     "README.md",
     "docs/accounts.md",
     "docs/overdrafts.md",
+    "docs/bank-files.md",
     "docs/assets.md",
     "docs/income.md",
     "docs/trial-balance.md",

@@ -1,0 +1,114 @@
+//! Decodes a file, and recognises its format by its content.
+
+use std::path::Path;
+
+use app::exit::Failure;
+use app::input;
+use encoding_rs::{Encoding, GB18030, UTF_8, WINDOWS_1252};
+
+use super::fields::Fault;
+use super::pain002::{self, StatusReport};
+use super::xml::Xml;
+use super::{camt, mt940, trade_bill};
+use crate::statement::Statement;
+
+/// A file is read in memory. This holds about 50,000 entries of camt.
+const FILE_BYTES_MAX: u64 = 64 << 20;
+
+#[derive(Debug)]
+pub struct BankFile {
+    pub name: String,
+    pub content: Content,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub enum Content {
+    Statements(Vec<Statement>),
+    Statuses(StatusReport),
+}
+
+impl BankFile {
+    /// `encoding` applies only to a file that is not Unicode.
+    pub fn read(path: &Path, encoding: Option<&'static Encoding>) -> Result<Self, Failure> {
+        let name = path.display().to_string();
+        let bytes =
+            input::read_bytes(path, FILE_BYTES_MAX).map_err(|why| Failure::io(&name, &why))?;
+        Ok(Self { content: parse(&name, &bytes, encoding)?, name })
+    }
+}
+
+pub(super) fn parse(
+    name: &str,
+    bytes: &[u8],
+    encoding: Option<&'static Encoding>,
+) -> Result<Content, Failure> {
+    let refuse = |Fault { line, cause }| {
+        Failure::coded("INVALID_FIELD", format!("{name}, line {line}: {cause}"))
+            .with_hint("nothing was booked; use the file exactly as the bank issued it")
+    };
+    let text = decode(bytes, encoding).map_err(refuse)?;
+    let content = if text.trim_start().starts_with('<') {
+        read_xml(&text)
+    } else if mt940::is_in(&text) {
+        mt940::read(&text).map(Content::Statements)
+    } else if text.contains(trade_bill::TIME) {
+        trade_bill::read(&trade_bill::rows(name, &text)?).map(Content::Statements)
+    } else {
+        Err(unknown_format())
+    };
+    content.map_err(refuse)
+}
+
+fn unknown_format() -> Fault {
+    Fault::at(1, "this is not a camt.053, camt.054, pain.002, MT940 or WeChat Pay trade bill file")
+}
+
+fn read_xml(text: &str) -> Result<Content, Fault> {
+    let xml = Xml::parse(text)?;
+    let (mut statements, mut reports) = (None::<Vec<_>>, Vec::new());
+    // Some banks put the document into an envelope.
+    for element in xml.elements() {
+        match element.name() {
+            "Stmt" | "Ntfctn" => statements.get_or_insert_default().extend(camt::read(element)?),
+            "CstmrPmtStsRpt" => reports.push(element),
+            _ => {}
+        }
+    }
+    match (statements, reports.as_slice()) {
+        (Some(statements), []) => Ok(Content::Statements(statements)),
+        (None, [report]) => pain002::read(*report).map(Content::Statuses),
+        (_, [.., last]) => Err(last.fault("a status report must be in a file of its own")),
+        (None, []) => Err(unknown_format()),
+    }
+}
+
+/// The text, with LF as its line end.
+fn decode(bytes: &[u8], named: Option<&'static Encoding>) -> Result<String, Fault> {
+    let unicode = input::unicode_form(bytes).or_else(|| str::from_utf8(bytes).ok().map(|_| UTF_8));
+    let encoding = unicode.or(named).unwrap_or_else(|| legacy_encoding(bytes));
+    let (text, _, is_malformed) = encoding.decode(bytes);
+    let text = text.replace("\r\r\n", "\n").replace("\r\n", "\n").replace('\r', "\n");
+    if is_malformed {
+        let good = text.lines().take_while(|line| !line.contains(char::REPLACEMENT_CHARACTER));
+        let cause =
+            format!("the text is not {}; name its encoding with --encoding", encoding.name());
+        return Err(Fault::at(good.count() as u64 + 1, cause));
+    }
+    // Joined files have byte order marks inside, and DOS programs end a file with Ctrl-Z.
+    Ok(text.trim_end_matches(['\u{1a}', '\0']).replace('\u{feff}', ""))
+}
+
+fn legacy_encoding(bytes: &[u8]) -> &'static Encoding {
+    let head = bytes.get(..input::HEAD_BYTES).unwrap_or(bytes);
+    let (chinese, ..) = GB18030.decode(head);
+    if chinese.trim_start().starts_with('<') {
+        let label = chinese.split_once("encoding").and_then(|(_, it)| it.split(['"', '\'']).nth(1));
+        label.and_then(|label| Encoding::for_label(label.as_bytes())).unwrap_or(UTF_8)
+    } else if chinese.contains(trade_bill::TIME) {
+        GB18030
+    } else if String::from_utf8_lossy(head).contains(trade_bill::TIME) {
+        UTF_8
+    } else {
+        WINDOWS_1252
+    }
+}

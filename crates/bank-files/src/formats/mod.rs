@@ -1,0 +1,14 @@
+//! Readers of the files that a bank sends. Each refuses a file that does not add up, with its line.
+
+mod camt;
+mod fields;
+mod file;
+mod mt940;
+mod pain002;
+#[cfg(test)]
+mod tests;
+mod trade_bill;
+mod xml;
+
+pub use file::{BankFile, Content};
+pub(crate) use pain002::{Status, StatusReport, Verdict};

@@ -1,0 +1,257 @@
+//! SWIFT MT940 statements, as banks really write them.
+//!
+//! The grammar of the `mt940` crate (1.1) does not allow a blank entry date (Citi) or a reference of more than 16
+//! characters (ASN), and its sanitizers drop text that rules need. So the six tags that matter are read here.
+
+use client::Currency;
+use spreadsheet::shown;
+
+use super::fields::{self, Fault, reference};
+use crate::day::Day;
+use crate::statement::{Balance, Entry, Format, Statement};
+use crate::text::{squeeze, tidy};
+
+/// A line of this length was wrapped, possibly inside a word.
+const LINE_CHARS: usize = 65;
+
+struct Field<'a> {
+    line: u64,
+    tag: &'a str,
+    value: &'a str,
+    more: Vec<&'a str>,
+}
+
+pub(super) fn is_in(text: &str) -> bool {
+    text.lines().any(|line| matches!(tagged(line), Some(("25" | "60F", _))))
+}
+
+fn tagged(line: &str) -> Option<(&str, &str)> {
+    const TAGS: [&str; 15] = [
+        "20", "21", "25", "25P", "28", "28C", "60F", "60M", "61", "62F", "62M", "64", "65", "86",
+        "NS",
+    ];
+    let line = line.trim_start_matches(|c: char| c.is_control() || c == ' ');
+    line.strip_prefix(':')?.split_once(':').filter(|(tag, _)| TAGS.contains(tag))
+}
+
+fn split(text: &str) -> Vec<Field<'_>> {
+    let (mut fields, mut is_between_balances) = (Vec::<Field<'_>>::new(), false);
+    for (text, line) in text.lines().zip(1..) {
+        match (tagged(text), fields.last_mut()) {
+            // Wrapped text can begin like a tag, as the rest of a time of day does.
+            (Some(("20" | "21" | "25" | "28", _)), Some(last)) if is_between_balances => {
+                last.more.push(text);
+            }
+            (Some((tag, value)), _) => {
+                is_between_balances =
+                    tag.starts_with("60") || is_between_balances && !tag.starts_with("62");
+                fields.push(Field { line, tag, value, more: Vec::new() });
+            }
+            (None, Some(last)) => last.more.push(text),
+            (None, None) => {}
+        }
+    }
+    fields
+}
+
+pub(super) fn read(text: &str) -> Result<Vec<Statement>, Fault> {
+    let mut reader = Reader::default();
+    for field in split(text) {
+        reader.take(&field).map_err(|why| Fault::at(field.line, why))?;
+    }
+    if reader.open.is_some() || reader.account.is_some() {
+        let cause = "the file ends before the closing balance (:62F:)";
+        return Err(Fault::at(text.lines().count() as u64, cause));
+    }
+    Ok(reader.statements)
+}
+
+#[derive(Default)]
+struct Reader {
+    statements: Vec<Statement>,
+    account: Option<String>,
+    number: Option<u64>,
+    open: Option<Statement>,
+    is_next_page: bool,
+}
+
+impl Reader {
+    fn take(&mut self, field: &Field<'_>) -> Result<(), String> {
+        let value = field.value.trim();
+        match (field.tag, &mut self.open) {
+            ("25" | "25P", None) => self.account = Some(tidy(value)),
+            ("28" | "28C", None) => {
+                self.number = value.split('/').next().and_then(|it| it.parse().ok());
+            }
+            ("60F" | "60M", None) => {
+                let (opening, currency) = balance(value)?;
+                self.is_next_page = field.tag == "60M";
+                self.open = Some(Statement {
+                    format: Format::Mt940,
+                    account: self.account.take().ok_or("the statement has no account (:25:)")?,
+                    currency,
+                    number: self.number.take(),
+                    balances: Some([opening; 2]),
+                    entries: Vec::new(),
+                });
+            }
+            ("61", Some(open)) => open.entries.push(entry(field, open.currency)?),
+            ("86", Some(open)) => {
+                if let Some(entry) = open.entries.last_mut() {
+                    describe(entry, field);
+                }
+            }
+            ("62F" | "62M", _) => self.close(value)?,
+            ("61", None) => return Err("the entry is not between two balances".into()),
+            ("60F" | "60M", Some(_)) => {
+                return Err("the statement above has no closing balance (:62F:)".into());
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn close(&mut self, value: &str) -> Result<(), String> {
+        let mut page = self.open.take().ok_or("the statement has no opening balance (:60F:)")?;
+        let (closing, currency) = balance(value)?;
+        if currency != page.currency {
+            return Err(format!(
+                "the balance is in {currency}, but the account is in {}",
+                page.currency
+            ));
+        }
+        page.balances = page.balances.map(|[opening, _]| [opening, closing]);
+        fields::check_balances(&page)?;
+        if self.is_next_page
+            && let Some(last) = self.statements.last_mut()
+            && (&last.account, last.currency, last.number) == (&page.account, currency, page.number)
+            && let (Some([_, reached]), Some([opening, _])) = (&mut last.balances, page.balances)
+            && reached.amount == opening.amount
+        {
+            *reached = closing;
+            last.entries.append(&mut page.entries);
+        } else {
+            self.statements.push(page);
+        }
+        Ok(())
+    }
+}
+
+fn balance(value: &str) -> Result<(Balance, Currency), String> {
+    let (Some(side @ ("C" | "D")), Some(day), Some(code), Some(number)) =
+        (value.get(..1), value.get(1..7), value.get(7..10), value.get(10..))
+    else {
+        return Err(format!("`{}` is not a balance such as C260131EUR12,50", shown(value)));
+    };
+    let currency = fields::currency(code)?;
+    let amount = amount(number, currency)? * if side == "C" { 1 } else { -1 };
+    Ok((Balance { date: date(day)?, amount }, currency))
+}
+
+fn amount(number: &str, currency: Currency) -> Result<i128, String> {
+    fields::amount(&number.replace(',', "."), currency)
+}
+
+fn date(digits: &str) -> Result<Day, String> {
+    let [year, month, day] = [0, 2, 4].map(|at| digits.get(at..at + 2).unwrap_or_default());
+    let century = if year < "80" { 20 } else { 19 };
+    let of = |day: &str| Day::parse(&format!("{century}{year}-{month}-{day}"));
+    // German banks date interest by months of 30 days.
+    let date = if month == "02" && matches!(day, "29" | "30") {
+        of("29").or_else(|_| of("28"))
+    } else {
+        of(day)
+    };
+    date.map_err(|_| format!("`{}` is not a date as YYMMDD", shown(digits)))
+}
+
+/// Reads `:61:`: value date, optional booking day, side, optional funds code, amount, type and references.
+fn entry(field: &Field<'_>, currency: Currency) -> Result<Entry, String> {
+    let malformed =
+        || format!("`{}` is not an entry such as 2601310131C12,50NTRFNONREF", shown(field.value));
+    let (day, rest) = field.value.trim().split_at_checked(6).ok_or_else(malformed)?;
+    let value_date = date(day)?;
+    let (booked, rest) = rest.split_at(rest.find(['C', 'D', 'R']).ok_or_else(malformed)?);
+    let booking_date =
+        match (booked.trim().len(), day.get(..2).and_then(|it| it.parse::<u8>().ok())) {
+            (0, _) => None,
+            // The booking day has no year, and may lie across New Year from the value date.
+            (4, Some(year)) => {
+                let years =
+                    [99, 0, 1].map(|step| date(&format!("{:02}{booked}", (year + step) % 100)));
+                Some(
+                    years
+                        .into_iter()
+                        .flatten()
+                        .min_by_key(|it| it.distance(value_date))
+                        .ok_or_else(malformed)?,
+                )
+            }
+            _ => return Err(malformed()),
+        };
+    let is_reversal = rest.starts_with('R');
+    let mut sides = [("RC", -1), ("RD", 1), ("C", 1), ("D", -1)].into_iter();
+    let side = sides.find_map(|(mark, sign)| Some((sign, rest.strip_prefix(mark)?)));
+    let (sign, rest) = side.ok_or_else(malformed)?;
+    let rest = rest.strip_prefix(char::is_alphabetic).unwrap_or(rest);
+    let (number, rest) = rest.split_at(rest.find(char::is_alphabetic).ok_or_else(malformed)?);
+    let (kind, rest) = rest.split_at_checked(4).ok_or_else(malformed)?;
+    let (customer, bank) = rest.split_once("//").unwrap_or((rest, ""));
+    Ok(Entry {
+        line: field.line,
+        booking_date,
+        value_date,
+        amount: sign * amount(number, currency)?,
+        bank_reference: reference(bank),
+        other_references: vec![reference(customer)],
+        text: tidy(&field.more.join(" ")),
+        is_return: is_reversal || kind.ends_with("RTI"),
+        ..Entry::default()
+    })
+}
+
+/// Reads `:86:`: free text, German `?20` subfields, or `/EREF/` code words.
+fn describe(entry: &mut Entry, field: &Field<'_>) {
+    let is_german = field.value.get(3..4) == Some("?");
+    let mut text = String::new();
+    for line in [&field.value].into_iter().chain(&field.more) {
+        // Banks differ in whether the tag counts towards the first line.
+        let length = line.chars().count();
+        let is_wrapped = length == LINE_CHARS || text.is_empty() && length + 4 == LINE_CHARS;
+        text.push_str(line);
+        text.push_str(if is_german || is_wrapped { "" } else { " " });
+    }
+    if is_german {
+        text = read_subfields(entry, &text);
+    } else if let Some((_, rest)) = text.split_once("/IBAN/").or(text.split_once("/CNTP/")) {
+        entry.party_account = squeeze(rest.split('/').next().unwrap_or_default());
+    }
+    entry.is_return |= text.contains("/RTRN/");
+    // Where such a reference ends is not certain, so it is not taken as the end-to-end id.
+    if let Some((_, rest)) = text.split_once("/EREF/").or(text.split_once("EREF+")) {
+        entry.other_references.extend(rest.split(['/', '\n']).next().map(reference));
+    }
+    entry.text = tidy(&format!("{} {text}", entry.text));
+}
+
+/// Returns the text, with a line for each keyword such as `EREF+`.
+fn read_subfields(entry: &mut Entry, subfields: &str) -> String {
+    const SUBFIELD_CHARS: usize = 27;
+    // The business transaction code of a returned credit transfer.
+    entry.is_return |= subfields.starts_with("159");
+    let (mut text, mut party) = (String::new(), String::new());
+    for (code, value) in subfields.split('?').skip(1).filter_map(|it| it.split_at_checked(2)) {
+        match code.parse::<u8>() {
+            Ok(0 | 20..=29 | 60..=63) => {
+                text.push_str(if value.get(4..5) == Some("+") { "\n" } else { "" });
+                text.push_str(value);
+                text.push_str(if value.chars().count() == SUBFIELD_CHARS { "" } else { "\n" });
+            }
+            Ok(31) => entry.party_account = squeeze(value),
+            Ok(32 | 33) => party.push_str(value),
+            _ => {}
+        }
+    }
+    entry.party = tidy(&party);
+    text
+}

@@ -1,0 +1,124 @@
+use std::path::Path;
+
+use encoding_rs::{GB18030, WINDOWS_1252};
+
+use super::Verdict;
+use super::file::{Content, parse};
+use crate::statement::Statement;
+
+const MT940: &str = ":20:X\n:25:123\n:28C:7/1\n:60F:D251231EUR1,\n\
+    :61:2512310102CR12,5NTRFNONREF//B1\n:86:166?00GUTSCHRIFT?20SVWZ+Miete für 12\n:20:00?31DE02?32Café\n\
+    :61:260102RC0,50NMSCA7\n:62F:C260102EUR11,\n-";
+
+const BILL: &str = "交易时间,商户号,微信订单号,商户订单号,交易状态,货币种类,应结订单金额,微信退款单号,商户退款单号,退款金额,商品名称,商户数据包,手续费\n\
+    `2026-01-02 10:00:00,`19,`42,`A1,`SUCCESS,`CNY,`10.00,`0,`0,`0.00,`茶,`,`0.06000\n\
+    `2026-01-02 11:00:00,`19,`42,`A1,`REFUND,`CNY,`0.00,`50,`R1,`5.00,`茶,`,`-0.03000\n\
+    总交易单数,应结订单总金额,退款总金额,手续费总金额\n`2,`10.00,`5.00,`0.03\n";
+
+const NOTIFICATION: &str = r#"<?xml version="1.0" encoding="UTF-8"?>
+<Document><Ntfctn><Acct><Id><IBAN>X</IBAN></Id></Acct>
+<Ntry><Amt Ccy="EUR">3.00</Amt><CdtDbtInd>CRDT</CdtDbtInd><Sts>BOOK</Sts><BookgDt><Dt>2026-01-02</Dt></BookgDt>
+<NtryDtls><TxDtls><Amt Ccy="EUR">1</Amt><RmtInf><Ustrd>Café &amp; Co</Ustrd></RmtInf></TxDtls>
+<TxDtls><Amt Ccy="EUR">2.000</Amt></TxDtls></NtryDtls></Ntry>
+<Ntry><Amt Ccy="EUR">9.00</Amt><Sts><Cd>PDNG</Cd></Sts></Ntry></Ntfctn></Document>"#;
+
+/// Also checks that other line ends and encodings give the same result.
+fn read(text: &str) -> Result<Content, String> {
+    let read = |bytes: &[u8]| parse("f", bytes, None).map_err(|why| why.message().to_owned());
+    let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n");
+    let legacy = if text.contains('交') { GB18030 } else { WINDOWS_1252 };
+    let (expected, marked) = (read(text.as_bytes()), format!("\u{feff}{text}"));
+    for variant in [
+        text.replace('\n', "\r\n").into_bytes(),
+        text.replace('\n', "\r").into_bytes(),
+        marked.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+        marked.encode_utf16().flat_map(u16::to_be_bytes).collect(),
+        legacy.encode(&text.replace("UTF-8", "ISO-8859-1")).0.into_owned(),
+        marked.into_bytes(),
+    ] {
+        assert_eq!(read(&variant), expected);
+    }
+    expected
+}
+
+fn statement(text: &str) -> Statement {
+    let Content::Statements(mut all) = read(text).unwrap() else { panic!("{text}") };
+    all.remove(0)
+}
+
+#[test]
+fn each_format_gives_signed_entries() {
+    let amounts = |text| statement(text).entries.iter().map(|it| it.amount).collect::<Vec<_>>();
+    assert_eq!(amounts(MT940), [1_250, -50]);
+    assert_eq!(amounts(BILL), [1_000, -6, -500, 3]);
+    assert_eq!(amounts(NOTIFICATION), [300]);
+    let wire = &statement(MT940).entries[0];
+    assert_eq!(
+        [&wire.date().to_string(), &wire.bank_reference, &wire.party, &wire.text],
+        ["2026-01-02", "B1", "Café", "GUTSCHRIFT SVWZ+Miete für 12:20:00"]
+    );
+    assert_eq!(statement(NOTIFICATION).entries[0].parts[0].text, "Café & Co");
+}
+
+#[test]
+fn a_bad_file_is_refused_with_its_line_and_cause() {
+    let deep = format!("{}{}", "<a>".repeat(70), "</a>".repeat(70));
+    for (text, from, to, expected) in [
+        (MT940, "12,5", "12,6", "9: the closing balance is 11.00"),
+        (MT940, "12,5", "12,501", "5: `12.501` is too large, or has more decimals"),
+        (MT940, ":62F:", "", "10: the file ends before"),
+        (MT940, "0102CR", "1302CR", "5: `2512311302CR"),
+        (BILL, "`2,", "`3,", "5: 总交易单数 is 3"),
+        (BILL, "0.06000", "0.07000", "5: 手续费总金额 is 0.03"),
+        (BILL, "总交易单数", "", "5: the bill does not end"),
+        (NOTIFICATION, "2.000", "2.01", "3: the entry is 3.00, but its details add up to 3.01"),
+        (NOTIFICATION, "3.00", "-3.00", "3: `-3.00` is not an amount"),
+        (NOTIFICATION, "<Document>", "<!DOCTYPE a [<!ENTITY b 'c'>]><Document>", "2: a DOCTYPE"),
+        (NOTIFICATION, "&amp;", "&b;", "4: the XML is malformed"),
+        (NOTIFICATION, "&amp;", &deep, "4: elements are nested more than 64 deep"),
+        (NOTIFICATION, "</Document>", "", "6: the XML ends too early"),
+    ] {
+        let error = read(&text.replace(from, to)).unwrap_err();
+        assert!(error.starts_with(&format!("f, line {expected}")), "{error}");
+    }
+}
+
+#[test]
+#[ignore = "needs bank/ in PAYCORE_TEST_DATA; run by `make ignored`"]
+fn real_data_is_read_or_refused_for_its_own_fault() {
+    let folder = Path::new(&std::env::var_os("PAYCORE_TEST_DATA").unwrap()).join("bank");
+    let sample = |name: &str| read(&std::fs::read_to_string(folder.join(name)).unwrap());
+    for (name, entries) in [
+        ("camt053-v02-ing.xml", 9),
+        ("camt053-v02-nordea.xml", 6),
+        ("camt053-v02-two-statements.xml", 2),
+        ("camt054-v04-postfinance-returns.xml", 1),
+        ("camt054-v08.xml", 1),
+        ("mt940-asn.sta", 8),
+        ("mt940-citi.sta", 5),
+        ("mt940-german-sepa.sta", 97),
+        ("mt940-mbank.sta", 3),
+        ("wechatpay-trade-bill.csv", 45 + 8),
+    ] {
+        let Content::Statements(all) = sample(name).unwrap() else { panic!("{name}") };
+        assert_eq!(all.iter().map(|it| it.entries.len()).sum::<usize>(), entries, "{name}");
+    }
+    for (name, fault) in [
+        ("camt053-v02-five-decimals.xml", "is 27.05, but the opening balance of 18.15"),
+        ("camt053-v02-goldman-us.xml", "in `EUR`, but the account is in USD"),
+        ("camt053-v04-postfinance.xml", "entries of 4656.02 give 216649.21"),
+        ("camt053-v08.xml", "in `SEK`, but the account is in EUR"),
+        ("mt940-abnamro.sta", "is 876.84, but the opening balance of 3236.28"),
+    ] {
+        let error = sample(name).unwrap_err();
+        assert!(error.contains(fault), "{name}: {error}");
+    }
+    for (name, verdict) in [
+        ("pain002-goldman-accepted.xml", Verdict::Pending),
+        ("pain002-nordea-group-rejected.xml", Verdict::Duplicate),
+        ("pain002-nordea-payment-rejected.xml", Verdict::Rejected),
+    ] {
+        let Content::Statuses(report) = sample(name).unwrap() else { panic!("{name}") };
+        assert_eq!(report.payments.first().unwrap_or(&report.order).verdict(), verdict, "{name}");
+    }
+}

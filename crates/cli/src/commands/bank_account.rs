@@ -1,0 +1,160 @@
+//! `paycore bank`: a real bank account, by its files.
+
+mod view;
+
+use std::path::PathBuf;
+
+use app::Invocation;
+use app::exit::{self, Failure, Verdict};
+use bank_files::{BankFile, Filing, Mirror, Profile};
+use clap::Subcommand;
+use client::ValueDate;
+use encoding_rs::Encoding;
+use spreadsheet::Options;
+
+use super::context::CliContext;
+
+/// All files of a run are in memory at once.
+const RUN_BYTES_MAX: u64 = 256 << 20;
+
+/// Reconcile a real bank account with its statements, and pay out from it
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// Check a bank's files and list their entries. Needs no cluster
+    #[command(after_help = "Example:\n  paycore bank read examples/statement.sta")]
+    Read(Files),
+    Reconcile(Reconcile),
+    Payout(Payout),
+}
+
+#[derive(Debug, clap::Args)]
+struct Files {
+    /// camt.053, camt.054, MT940, pain.002 or WeChat Pay trade bill; up to 64 MiB each
+    #[arg(value_name = "FILE", required = true)]
+    files: Vec<PathBuf>,
+    /// Encoding of files that are not Unicode, such as windows-1250 [default: detected]
+    #[arg(long, value_name = "NAME", value_parser = spreadsheet::parse_encoding)]
+    encoding: Option<&'static Encoding>,
+}
+
+/// Match a bank's files with the books, book wires by rules, and settle payouts
+///
+/// Files may repeat, overlap and come in any order. Exits with 1 if the books and the bank differ.
+#[derive(Debug, clap::Args)]
+#[command(
+    after_help = "Example:\n  paycore bank reconcile examples/statement.sta --profile examples/bank.toml"
+)]
+struct Reconcile {
+    #[command(flatten)]
+    files: Files,
+    /// TOML file that names the bank account, its external account and the rules
+    #[arg(long, value_name = "FILE")]
+    profile: PathBuf,
+}
+
+/// Hold the money of payouts to bank accounts, and write a pain.001 file for the bank
+///
+/// Each id is paid once. Running a file again adds its new rows, and shows the state of the others.
+#[derive(Debug, clap::Args)]
+#[command(
+    after_help = "Example:\n  paycore bank payout examples/payouts.csv --profile examples/bank.toml --out outbox"
+)]
+struct Payout {
+    /// CSV or .xlsx file with the columns id, payer, name, bank_account and amount, and optionally bic and memo
+    #[arg(value_name = "FILE")]
+    file: PathBuf,
+    /// TOML file that names the bank account and its external account
+    #[arg(long, value_name = "FILE")]
+    profile: PathBuf,
+    /// Folder for the pain.001 file
+    #[arg(long, value_name = "DIR")]
+    out: PathBuf,
+    /// Day on which the bank is to pay, as YYYY-MM-DD [default: today]
+    #[arg(long, value_name = "DATE")]
+    date: Option<ValueDate>,
+    /// Write a lost file again, with the same message id, if all its money is still held
+    #[arg(long)]
+    rewrite: bool,
+    #[command(flatten)]
+    format: Options,
+}
+
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    match &args.command {
+        Command::Read(files) => invocation.screen.show(&view::files(&files.read()?)),
+        Command::Reconcile(args) => {
+            app::block_on(Box::pin(reconcile(args, &CliContext::new(invocation)?)))
+        }
+        Command::Payout(args) => {
+            app::block_on(Box::pin(payout(args, &CliContext::new(invocation)?)))
+        }
+    }
+}
+
+impl Files {
+    fn read(&self) -> Result<Vec<BankFile>, Failure> {
+        let bytes = self.files.iter().filter_map(|path| path.metadata().ok()).map(|it| it.len());
+        app::input::check_size(bytes.sum(), RUN_BYTES_MAX)
+            .map_err(|why| Failure::io("the files together", &why))?;
+        self.files.iter().map(|path| BankFile::read(path, self.encoding)).collect()
+    }
+}
+
+async fn reconcile(args: &Reconcile, context: &CliContext<'_>) -> Result<(), Failure> {
+    let (profile, files) = (Profile::load(&args.profile)?, args.files.read()?);
+    let resolve = |name: &str| context.account(name);
+    let mirror = Mirror::open(context.connect().await?, &profile, &resolve).await?;
+    let report = Box::pin(bank_files::reconcile(&mirror, &profile, &files, &resolve))
+        .await
+        .map_err(resumable)?;
+    context.screen().show(&view::reconciliation(&report, mirror.currency))?;
+    if !report.is_reconciled() {
+        return Err(Failure::verdict(Verdict::Violated, "the books and the bank differ").with_hint(if report.findings.is_empty() {
+            "the cause is before these files: run the earlier ones again, or book the opening balance with --value-date"
+        } else {
+            "resolve what is listed, then run the same files again"
+        }));
+    }
+    Ok(())
+}
+
+async fn payout(args: &Payout, context: &CliContext<'_>) -> Result<(), Failure> {
+    let profile = Profile::load(&args.profile)?;
+    let resolve = |name: &str| context.account(name);
+    let mirror = Mirror::open(context.connect().await?, &profile, &resolve).await?;
+    let table = bank_files::read_payouts(&args.file, &args.format, &mirror, &resolve)?;
+    context.screen().say(format_args!("read as {}", table.detected));
+    if let Some(warning) = &table.warning {
+        context.screen().warn(format_args!("{warning}"));
+    }
+    let filing = Filing { folder: &args.out, date: args.date, rewrites: args.rewrite };
+    let report = Box::pin(bank_files::pay_out(&mirror, &profile, &table, &filing))
+        .await
+        .map_err(resumable)?;
+    context.screen().show(&view::payouts(&report, mirror.currency))?;
+    if report.payouts.iter().any(|payout| payout.error.is_some()) {
+        return Err(Failure::new(
+            exit::REJECTED,
+            "some payouts could not be held, and are in no file",
+        )
+        .with_hint(
+            "send any file that was written; fix the cause, then run the same command again",
+        ));
+    }
+    Ok(())
+}
+
+fn resumable(failure: Failure) -> Failure {
+    match failure.exit() {
+        exit::TEMPORARY | exit::UNKNOWN => {
+            failure.with_hint("the run is incomplete; run the same command again")
+        }
+        _ => failure,
+    }
+}

@@ -1,0 +1,14 @@
+//! `paycore bank`, against a model of a bank that writes statements and reads payment orders.
+
+#![allow(
+    clippy::unwrap_used,
+    clippy::indexing_slicing,
+    clippy::arithmetic_side_effects,
+    reason = "a test that cannot go on has failed"
+)]
+
+mod model;
+mod month;
+mod payouts;
+mod tenant;
+mod wires;

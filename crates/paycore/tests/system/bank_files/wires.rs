@@ -1,0 +1,52 @@
+//! Matching entries with the books, and booking them by rules.
+
+use super::model::{camt053, camt054, entry, mt940};
+use super::tenant::Tenant;
+
+#[test]
+fn differences_are_listed_until_they_are_resolved() {
+    let tenant = Tenant::new();
+    let book = |rest: &str| {
+        let words =
+            format!("transfer acc_bank acc_near {rest} --currency EUR --value-date 2025-03-03");
+        tenant.0.json(&words)["transfer"].as_str().unwrap().to_owned()
+    };
+    let [.., short, twin, stray] =
+        ["10 --memo INV-1", "10", "30", "19 --memo INV-2", "30", "50"].map(book);
+    let entries = [
+        (10, "INV-1", "C-1"),
+        (10, "", "C-1"),
+        (20, "INV-2", "C-1"),
+        (30, "", "C-1"),
+        (40, "", "?"),
+    ];
+    let file =
+        camt053(0, &entries.map(|(amount, reference, text)| entry(3, amount, reference, text)));
+    let report =
+        tenant.reconcile(&[&file], &["different", "ambiguous", "only_at_bank", "only_in_books"]);
+    assert_eq!([&report["matched"], &report["booked"]], [2, 0]);
+
+    for transfer in [short, twin, stray] {
+        tenant.0.json(&format!("reverse {transfer} --value-date 2025-03-03"));
+    }
+    let id = report["findings"][2]["id"].as_str().unwrap();
+    tenant.0.json(&format!("transfer acc_bank acc_far 40 --currency EUR --metadata entry={id}"));
+    assert_eq!(tenant.reconcile(&[&file], &[])["booked"], 1);
+    assert_eq!(tenant.balance("acc_bank"), [-110, 0]);
+
+    let much_later = mt940(115, &[entry(3, 1, "", "C-1")]).replace("2503", "2509");
+    tenant.reconcile(&[&much_later], &["missing_statement"]);
+}
+
+#[test]
+fn new_rules_book_only_what_was_rejected() {
+    let tenant = Tenant::new();
+    let entries = [entry(3, 10, "", "C-1"), entry(3, 20, "", "C-2")];
+    tenant.0.json("account freeze acc_far --scope all --authority risk");
+    tenant.reconcile(&[&camt054(&entries)], &["not_booked"]);
+    tenant.0.json("account unfreeze acc_far --authority risk");
+    tenant.0.json("period --close-through 2025-03-31");
+    tenant.set_profile("rules = [{text = 'C-2', account = 'acc_near'}, {account = 'acc_far'}]");
+    tenant.reconcile(&[&mt940(0, &entries)], &[]);
+    assert_eq!(["acc_near", "acc_far"].map(|it| tenant.balance(it)[0]), [30, 0]);
+}
