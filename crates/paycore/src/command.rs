@@ -157,6 +157,7 @@ pub(crate) fn main() -> ExitCode {
     }
 }
 
+#[expect(clippy::too_many_lines, reason = "one line for each command")]
 fn dispatch(command: &Command, invocation: &Invocation) -> Result<(), Failure> {
     match command {
         Command::Account(args) => account::run(args, invocation),

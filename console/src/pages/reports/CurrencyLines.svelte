@@ -54,12 +54,13 @@
   {/snippet}
   <Sliced title={section.currency_code} {headings} {rows} size={100}>
     {#snippet row({ name, cells, total })}
-      <th scope="row" class={['prose', { total }]}>{name}</th>
+      <th scope="row" class={{ total }}>{name}</th>
       {#each cells as cell, index (index)}<td class={['number', { total }]}>{cell}</td>{/each}
     {/snippet}
   </Sliced>
 </Panel>
 
 <style>
+  th { min-width: 9rem; white-space: normal; overflow-wrap: anywhere; }
   .total { font-weight: 700; }
 </style>

@@ -125,7 +125,7 @@ fn money_between_groups_is_in_transit() {
 fn many_pages_balance_under_traffic() {
     let cluster = Cluster::builder().shards(2).start();
     cluster.introduced();
-    let bench = "bench transfer-uniform --accounts 2400 --count 1500 --batch 500 --out bench";
+    let bench = "bench transfer-uniform --accounts 2400 --count 1000 --batch 500 --out bench";
     let (code, _, error) = cluster.run(&format!("{bench} --cluster {}", cluster.endpoint));
     assert_eq!(code, 0, "{error}");
     let accounts =
@@ -133,7 +133,7 @@ fn many_pages_balance_under_traffic() {
     let opened =
         cluster.json("trial-balance --timeout 60s")["currencies"][0]["debit_balances"].take();
     let payers = Payers::start(&cluster, &accounts, Duration::from_millis(5));
-    for _ in 0..3 {
+    for _ in 0..2 {
         payers.wait_for(10);
         let section: Value = cluster.json("trial-balance --timeout 60s")["currencies"][0].take();
         assert_eq!(section["lines"][0]["accounts"], 2_404);

@@ -45,6 +45,7 @@ fn index_history(source: Source) {
     assert_eq!(rows(api, "transfers?limit=17&oldest_first=true"), listed);
     assert_statements_agree(api, recording, &listed);
     assert_events_and_orders_listed(api, recording);
+    assert_eq!(api.get("trial-balance")["currencies"][0]["is_balanced"], true);
     let returned = rows(api, "transfers?state=returned&limit=1");
     assert!(returned.values().eq(listed.values().filter(|row| row["state"] == "returned")));
     let holds = rows(api, "holds?limit=100");
