@@ -9,7 +9,7 @@ use wire::trial_balance::{AccountRow, PostingRow};
 
 use super::carried::Carried;
 
-/// Their ids take about 300 MB.
+/// Their ids take about 450 MB.
 const ACCOUNTS_MAX: usize = 5_000_000;
 
 /// With these two limits, a response stays under 2 MiB.
