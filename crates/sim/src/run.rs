@@ -27,7 +27,6 @@ use crate::owners::Owners;
 use crate::report::Report;
 use crate::session::Session;
 use crate::trace::Trace;
-use crate::work::Work;
 use crate::{credit, nights};
 
 /// The timeout for progress without faults, at the start and at the end of a run.

@@ -235,7 +235,7 @@ fn flexible_legs_hold_through_leader_deaths_splits_and_merges() {
 fn run_until_transactions_end(draw: &str, ends: &str) {
     let mut summary = Summary::default();
     for seed in 1..=SEEDS {
-        let report = run(seed, &draw.parse().unwrap(), false);
+        let report = run(seed, &draw.parse().expect("a draw"), false);
         assert!(report.broken.is_empty(), "{report}");
         summary.add(&report);
         let has = |end| summary.ends.contains_key(&format!("transaction:{end}"));
