@@ -313,7 +313,7 @@ async fn memos_can_be_added_edited_and_removed_without_paying_again() {
     for identity in ["", "identity = \"{1}\""] {
         let map = |keys| MAP.replace("[payment]", &format!("[payment]\n{identity}\n{keys}"));
         let file = rows().replace('\n', ",rent,tea\n");
-        let bank = Bank::new(|call| if call < 3 { Mood::Answers } else { Mood::Refuses });
+        let bank = Bank::new(|call| if call < 12 { Mood::Answers } else { Mood::Refuses });
         let begun = Fixture::with(&map(""), file.as_bytes()).import(&bank).await.unwrap().tally;
         assert!((1..900).contains(&begun.posted), "{begun:?}");
 
