@@ -205,7 +205,10 @@ impl<'a> Pairing<'a> {
 
     fn pair(&mut self, new: &[Sighting], evidence: Evidence) {
         let mut index = HashMap::<_, Vec<_>>::new();
-        for (at, movement) in self.free() {
+        let amounts: HashSet<_> = new.iter().map(|it| it.amount).collect();
+        let relevant =
+            self.free().filter(|(_, it)| it.iter().any(|old| amounts.contains(&old.amount)));
+        for (at, movement) in relevant {
             for (key, old) in movement.iter().filter_map(|old| Some((evidence.key(old)?, old))) {
                 index.entry(key).or_default().push((at, movement, old));
             }

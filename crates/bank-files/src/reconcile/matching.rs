@@ -11,7 +11,7 @@ use super::item::Item;
 use super::report::{Finding, Kind};
 use crate::day::Day;
 use crate::profile::Profile;
-use crate::register::{Action, Known};
+use crate::register::{Action, Known, movement_of};
 use crate::text::{clip, contradict, squeeze};
 
 /// Covers a weekend between the books and the bank.
@@ -62,20 +62,12 @@ impl Matcher<'_> {
         let (mut findings, mut contested) = (Vec::new(), HashSet::new());
         for pass in [Pass::Id, Pass::Reference, Pass::ReferenceWithOtherAmount, Pass::AmountAndDate]
         {
-            let mut index = HashMap::<String, Vec<_>>::new();
-            for (at, it) in free.iter().enumerate() {
-                let keys = if pass == Pass::AmountAndDate {
-                    [it.amount.to_string()].into()
-                } else {
-                    it.references.clone()
-                };
-                keys.into_iter().for_each(|key| index.entry(key).or_default().push((at, it)));
-            }
+            let index = index(pass, &free);
             let candidates = |item: &Item<'_>| -> BTreeMap<usize, &Candidate> {
                 let near = keys(pass, item).into_iter().filter_map(|key| index.get(&key)).flatten();
                 near.copied().filter(|(_, it)| self.fits(pass, item, it)).collect()
             };
-            let mut rivals = HashMap::<usize, usize>::new();
+            let (mut rivals, mut taken) = (HashMap::<usize, usize>::new(), HashSet::new());
             for (at, _) in open.iter().flat_map(candidates) {
                 *rivals.entry(at).or_default() += 1;
             }
@@ -97,7 +89,7 @@ impl Matcher<'_> {
                         Kind::Ambiguous,
                         format!("it has {} candidates: {}", found.len(), names.join(", ")),
                     )
-                } else if rivals.get(at) != Some(&1) {
+                } else if rivals.get(at) != Some(&1) || contested.contains(&first.name) {
                     (Kind::Ambiguous, format!("another entry fits {} too", first.name))
                 } else if pass == Pass::AmountAndDate && self.is_ruled_elsewhere(item, first) {
                     (
@@ -106,6 +98,7 @@ impl Matcher<'_> {
                     )
                 } else {
                     known.decide(&item.id, item.entry.amount, first.action.clone());
+                    taken.insert(*at);
                     return false;
                 };
                 findings.push(item.finding(kind, &why));
@@ -115,7 +108,7 @@ impl Matcher<'_> {
             free = free
                 .into_iter()
                 .enumerate()
-                .filter(|(at, _)| !rivals.contains_key(at))
+                .filter(|(at, _)| !taken.contains(at))
                 .map(|(_, it)| it)
                 .collect();
         }
@@ -126,6 +119,29 @@ impl Matcher<'_> {
             }
         }
         (findings, contested)
+    }
+
+    /// Replaces the parts of each untouched batch by the batch, if the books may have it as one sum.
+    pub(super) fn join_batches<'i>(
+        &self,
+        known: &Known,
+        movements: &[Item<'i>],
+        open: &mut Vec<Item<'i>>,
+        candidates: &[Candidate],
+    ) {
+        for batch in movements.iter().filter(|it| !it.entry.parts.is_empty()) {
+            let references = keys(Pass::Reference, batch);
+            let fits = |it: &Candidate| {
+                it.amount == batch.entry.amount
+                    && it.account.is_some()
+                    && (self.fits(Pass::AmountAndDate, batch, it)
+                        || references.iter().any(|key| it.references.contains(key)))
+            };
+            if known.decisions_of(&batch.id).next().is_none() && candidates.iter().any(fits) {
+                open.retain(|item| movement_of(&item.id) != batch.id);
+                open.push(batch.clone());
+            }
+        }
     }
 
     fn fits(&self, pass: Pass, item: &Item<'_>, candidate: &Candidate) -> bool {
@@ -166,6 +182,12 @@ impl Matcher<'_> {
                 "it cannot be told from the entries that another file has for this day".into(),
             ));
         }
+        if !entry.parts.is_empty() {
+            return Err((
+                Kind::Ambiguous,
+                "another entry has taken the posting that fits this batch".into(),
+            ));
+        }
         if entry.is_return {
             return Err((
                 Kind::OnlyAtBank,
@@ -194,6 +216,19 @@ impl Matcher<'_> {
             }
         }
     }
+}
+
+fn index(pass: Pass, candidates: &[Candidate]) -> HashMap<String, Vec<(usize, &Candidate)>> {
+    let mut index = HashMap::<_, Vec<_>>::new();
+    for (at, it) in candidates.iter().enumerate() {
+        let keys = if pass == Pass::AmountAndDate {
+            [it.amount.to_string()].into()
+        } else {
+            it.references.clone()
+        };
+        keys.into_iter().for_each(|key| index.entry(key).or_default().push((at, it)));
+    }
+    index
 }
 
 fn keys(pass: Pass, item: &Item<'_>) -> Vec<String> {

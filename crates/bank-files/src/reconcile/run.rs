@@ -157,6 +157,7 @@ impl Run<'_> {
             // Another run may have withdrawn a decision meanwhile.
             open.retain(|item| self.examined.contains(&item.id));
             let candidates = [books.candidates(known), payouts.clone()].concat();
+            matcher.join_batches(known, &self.movements.0, &mut open, &candidates);
             (unfinished, matcher.decide(known, open, candidates))
         });
         let (unfinished, (findings, contested)) = update.await?;

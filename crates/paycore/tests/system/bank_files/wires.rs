@@ -50,3 +50,19 @@ fn new_rules_book_only_what_was_rejected() {
     tenant.reconcile(&[&mt940(0, &entries)], &[]);
     assert_eq!(["acc_near", "acc_far"].map(|it| tenant.balance(it)[0]), [30, 0]);
 }
+
+#[test]
+fn no_rule_books_what_may_have_been_booked_by_hand() {
+    let tenant = Tenant::new();
+    tenant.set_profile("rules = [{account = 'acc_far'}]");
+    for rest in ["30", "7 --memo INV-1"] {
+        tenant.0.json(&format!(
+            "transfer acc_bank acc_near {rest} --currency EUR --value-date 2025-03-03"
+        ));
+    }
+    let parts = "<TxDtls><Amt Ccy='EUR'>10</Amt></TxDtls><TxDtls><Amt Ccy='EUR'>20</Amt>";
+    let batch = camt054(&[entry(3, 30, "", "")]).replace("<TxDtls>", parts);
+    let mixed_up = camt054(&[entry(3, 8, "INV-1", ""), entry(3, 7, "INV-2", "")]);
+    let report = tenant.reconcile(&[&batch, &mixed_up], &["different", "ambiguous"]);
+    assert_eq!([&report["matched"], &report["booked"]], [1, 0]);
+}
