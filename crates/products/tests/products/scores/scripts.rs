@@ -4,7 +4,6 @@ use std::error::Error;
 
 use goldenscript::{ArgumentConsumer, Context};
 use jiff::civil::DateTime;
-use jiff::tz;
 use ledger::directory::{Name, Record};
 use ledger::{AccountId, ChildScan, Command, Direction, EventPlace, OrderId, Rejection, Time};
 use products::score::{
@@ -57,12 +56,12 @@ impl goldenscript::Runner for Script {
 impl Script {
     fn perform(&mut self, name: &str, args: &mut Args) -> Result<(), Rejection> {
         let shard = &mut self.shard;
-        let at = key(args, "at").map_or(shard.0.at, china_time);
+        let at = key(args, "at").map_or(shard.0.at, local_time);
         let (debit, credit) = (person(0), person(1));
         let pay = |units| Command::Transfer { debit, credit, amount: minor(units), currency: CNY };
         match name {
             "at" => {
-                shard.0.at = china_time(next(args));
+                shard.0.at = local_time(next(args));
                 shard.settle();
             }
             "verify" => {
@@ -199,6 +198,7 @@ fn inputs(args: &mut Args) -> Inputs {
     }
 }
 
-fn china_time(local: DateTime) -> Time {
-    Time(tz::offset(8).to_timestamp(local).unwrap().as_millisecond().try_into().unwrap())
+fn local_time(local: DateTime) -> Time {
+    let time: jiff::Timestamp = format!("{local}{}", ledger::DayOffset::current()).parse().unwrap();
+    Time(time.as_millisecond().try_into().unwrap())
 }

@@ -39,12 +39,14 @@ struct Script {
 #[test]
 fn golden_scripts() {
     let scripts = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/scripts/service_orders");
+    // Dates do not depend on the layout.
+    let layouts = ledger::DayOffset::current().unless_default().map_or(LAYOUTS.len(), |_| 1);
     for path in std::fs::read_dir(scripts).unwrap().map(|file| file.unwrap().path()) {
         // An account with buckets never closes.
         let applies = |layout: &Layout| {
             *layout != Layout::Buckets || !path.to_string_lossy().ends_with("closing")
         };
-        for layout in LAYOUTS.into_iter().filter(applies) {
+        for layout in LAYOUTS.into_iter().filter(applies).take(layouts) {
             let mut shop = Shop::new(layout);
             shop.scene.open(SAVINGS, 0);
             let mut script =
