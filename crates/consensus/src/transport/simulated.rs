@@ -244,7 +244,9 @@ async fn take_calls(responder: Arc<Responder>, mut calls: mpsc::Receiver<Call>) 
         let lane = Lane::from_number(greeting.lane);
         let (Ok(disk), Some(lane), false) = (admitted, lane, *responder.going_down.borrow()) else {
             // A node that is shutting down, or does not know the lane, sends no reply.
-            let _gone = admitted.err().map(|away| greeted.send(Err(away)));
+            if let Err(away) = admitted {
+                let _gone = greeted.send(Err(away));
+            }
             continue;
         };
         let asker = Requester { node: greeting.node, disk };
