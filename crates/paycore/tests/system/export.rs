@@ -13,6 +13,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use serde_json::json;
+use tonic::transport::Endpoint;
 use wire::proto::v1;
 use wire::proto::v1::transfers_client::TransfersClient;
 
@@ -124,7 +125,7 @@ fn each_row_appears_once_across_a_kill_scaling_archiving_and_a_restore() {
     // Their text does not fit into one page.
     pay(&old, &accounts, 600);
     let follower = old.start_beside("export", old.command(&format!("{export} --follow")));
-    let await_runs = |runs| {
+    let await_runs = |runs: usize| {
         until("a run", || old.log_of("export").matches("up to date").nth(runs - 1).map(drop))
     };
     await_runs(1);
@@ -173,8 +174,8 @@ fn each_row_appears_once_across_a_kill_scaling_archiving_and_a_restore() {
 fn a_wrong_shard_or_cursor_is_refused() {
     let cluster = Cluster::builder().nodes(1).shards(1).start();
     account_on_each(&cluster, 1);
-    let connect = TransfersClient::connect(format!("http://{}", cluster.endpoint));
-    let mut client = cluster.runtime.block_on(connect).unwrap();
+    let endpoint = Endpoint::from_shared(format!("http://{}", cluster.endpoint)).unwrap();
+    let mut client = TransfersClient::new(cluster.runtime.block_on(endpoint.connect()).unwrap());
     for (shard, time_ms, why) in
         [(1, 0, "not a shard"), (0, u64::MAX, "out of range"), (0, 1 << 42, "lost"), (0, 0, "lost")]
     {
