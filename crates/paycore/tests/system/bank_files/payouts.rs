@@ -60,7 +60,8 @@ fn the_statement_has_the_last_word() {
     tenant.reconcile(&[&late], &["different"]);
     assert_eq!(tenant.balance("acc_far"), [37, 0]);
     tenant.reconcile(&[&late, &camt053(37, &[entry(4, 35, "", "Return")])], &[]);
-    tenant.reconcile(&[&camt054(&[entry(5, -20, references[1], "Paid twice")])], &["different"]);
+    tenant
+        .reconcile(&[&camt053(72, &[entry(5, -20, references[1], "Paid twice")])], &["different"]);
     assert_eq!(tenant.balance("acc_far"), [72, 0]);
     assert_eq!(
         column(&tenant.0.json(&pay)["payouts"], "state"),
