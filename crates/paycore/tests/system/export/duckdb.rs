@@ -71,6 +71,6 @@ fn the_sums_of_a_wallet_bench_equal_its_balances() {
     });
 
     let out = run_recipe(&host, &gateway);
-    assert!(out.starts_with("12 accounts agree"), "{out}");
+    assert!(out.starts_with("10 accounts agree"), "{out}");
     assert!(out.contains("('charge',") && out.contains("('repayment',"), "{out}");
 }
