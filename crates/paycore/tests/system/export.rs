@@ -126,7 +126,7 @@ fn each_row_appears_once_across_a_kill_scaling_archiving_and_a_restore() {
     pay(&old, &accounts, 600);
     let follower = old.start_beside("export", old.command(&format!("{export} --follow")));
     let await_runs = |runs: usize| {
-        until("a run", || old.log_of("export").matches("up to date").nth(runs - 1).map(drop))
+        until("a run", || old.log_of("export").matches("up to date").nth(runs - 1).map(drop));
     };
     await_runs(1);
     assert!(old.run(&export).2.contains("another export is writing"));
