@@ -116,7 +116,7 @@ fn read_head(stream: &mut BufReader<TcpStream>) -> Option<Request> {
     };
     Some(Request {
         method,
-        name: url.path().strip_prefix("/bucket/live/").unwrap_or_default().to_owned(),
+        name: url.path().strip_prefix("/bucket/live/").unwrap_or_default().replace("%3D", "="),
         query: url.query_pairs().into_owned().collect(),
         headers: lines.filter_map(header).collect(),
     })
