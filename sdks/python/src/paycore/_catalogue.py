@@ -436,7 +436,7 @@ class ErrorCode(StrEnum):
     TOO_MANY_SHARES = "TOO_MANY_SHARES"
     """Stay within the profit-sharing limits: 50 receivers per request, and 50 requests and 300 receivers per charge."""
     TOO_MANY_VERIFICATIONS = "TOO_MANY_VERIFICATIONS"
-    """Start the verification after midnight (UTC+8), with a new idempotency key."""
+    """Start the verification on the next business day, with a new idempotency key."""
     TOTAL_INCREASED = "TOTAL_INCREASED"
     """Create another order for the difference."""
     TOTAL_MISMATCH = "TOTAL_MISMATCH"

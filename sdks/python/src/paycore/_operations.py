@@ -493,6 +493,10 @@ class Operations:
         """Get a transfer Takes any transfer name from a statement, or from the answer to a request that moved money."""
         return self._transport.json(Request("GET", "/v1/transfers/{id}", "read", [id]), options)
 
+    def get_trial_balance(self, query: m.GetTrialBalanceQuery | None = None, **options: Unpack[Options]) -> m.TrialBalance:
+        """Reads the tenant's trial balance with its turnover, now or at the end of a day."""
+        return self._transport.json(Request("GET", "/v1/trial-balance", "read", query=query), options)
+
     def get_wallet_defaults(self, **options: Unpack[Options]) -> m.WalletDefaults:
         """Reads the tenant's defaults."""
         return self._transport.json(Request("GET", "/v1/wallet-defaults", "read"), options)
@@ -822,7 +826,7 @@ class Operations:
         return self._transport.json(Request("POST", "/v1/holds/{id}:post", "keyed", [id], body=body or {}), options)
 
     def post_transaction(self, id: str, body: m.PostTransaction | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
-        """Post a held transaction Only a judicial freeze of a payer stops it, or a closed period that has its value date."""
+        """Post a held transaction Posts all of it, or a part and releases the rest."""
         return self._transport.json(Request("POST", "/v1/transactions/{id}:post", "keyed", [id], body=body or {}), options)
 
     def prepay_credit_plan(self, id: str, credit_line: str, plan: str, body: m.PrepayCreditPlan, **options: Unpack[WriteOptions]) -> m.Posted:

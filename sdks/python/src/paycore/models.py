@@ -1573,6 +1573,16 @@ class GetTableQuery(TypedDict):
     """The time. Defaults to now."""
 
 
+GetTrialBalanceQuery = TypedDict(
+    "GetTrialBalanceQuery",
+    {
+        "from": NotRequired[str],
+        "to": NotRequired[str],
+        "group_by": NotRequired[str],
+    },
+)
+
+
 class GrayRelease(TypedDict):
     """A release to a sample of the customers."""
 
@@ -2631,10 +2641,6 @@ class PostHold(TypedDict):
     """The amount, 1 to 10^15 minor units of the hold's currency. Defaults to the remaining amount."""
 
 
-class PostTransaction(TypedDict):
-    """Names a held transaction to post."""
-
-
 Power: TypeAlias = Literal["user", "risk", "judicial"]
 """The authority behind a freeze. Each can lift only its own freeze."""
 
@@ -2964,7 +2970,7 @@ class ReverseTransfer(TypedDict):
     credit_account: NotRequired[str]
     """An account that the transfer credited. Optional from feature level 2 on."""
     value_date: NotRequired[str]
-    """The day on which it counts, as `YYYY-MM-DD` in UTC+8: today or earlier. Needs feature level 3."""
+    """The business day on which it counts, as `YYYY-MM-DD`: today or earlier. Needs feature level 3."""
 
 
 class ReviewAppeal(TypedDict):
@@ -3347,7 +3353,7 @@ class SetAutopay(TypedDict):
     amount: NotRequired[Money]
     """The amount with its currency, which must match. An alternative to `units_minor`: do not send both."""
     day: int
-    """The day of the month in China Standard Time (UTC+8), 1 to 31. Shorter months use their last day."""
+    """The day of the month, 1 to 31. Shorter months use their last day."""
     hour: NotRequired[int]
     """The hour of that day, 0 to 23."""
     minute: NotRequired[int]
@@ -3845,6 +3851,11 @@ class TransactionLeg(TypedDict):
     """The payee: `accounts/acc_…`."""
     debit_account: str
     """The payer, an account of the tenant: `accounts/acc_…`."""
+    up_to: NotRequired[bool]
+    """
+    Takes as much as the payer has at this point, up to `amount` and without an overdraft. A leg that comes to nothing is left out.
+    Needs feature level 4.
+    """
 
 
 class TransactionLegDetails(TypedDict):
@@ -3856,6 +3867,8 @@ class TransactionLegDetails(TypedDict):
     """The payee."""
     debit_account: str
     """The payer."""
+    owed_by: NotRequired[str]
+    """If the leg pays the shortfall of a forced reversal: the account that owes this amount to `debit_account`."""
     reversed: NotRequired[Balance]
     """How much of it has been reversed, if any."""
 
@@ -3907,7 +3920,7 @@ class Transfer(TypedDict):
     metadata: NotRequired[dict[str, str]]
     """Up to 20 pairs for the caller's own use, with at most 2,048 bytes of keys and values. Other tenants never see them."""
     value_date: NotRequired[str]
-    """The day on which it counts, as `YYYY-MM-DD` in UTC+8: today or earlier. Needs feature level 3."""
+    """The business day on which it counts, as `YYYY-MM-DD`: today or earlier. Needs feature level 3."""
 
 
 class TransferLeg(TypedDict):
@@ -3932,6 +3945,28 @@ The state of a transfer or of one leg. A reversal does not change it.
 - `posted`: Every payee is credited.
 - `returned`: A payee's shard refused at least one leg, and that leg's money went back.
 """
+
+
+class TrialBalanceLine(TypedDict):
+    """Some of the tenant's accounts, or a counterpart of their postings. As on an account, a credit balance is positive."""
+
+    accounts: int
+    """The number of accounts at the cut, closed ones included. 0 for a counterpart."""
+    closing_balance: Balance
+    """The opening balance, less the debits, plus the credits."""
+    credits: Balance
+    """The credits of the days."""
+    debits: Balance
+    """The debits of the days."""
+    group: NotRequired[str]
+    """The metadata value, if the kind is `group`."""
+    kind: str
+    """
+    For accounts: `group`, `wallet`, `overdraft` or `external`. For a counterpart: `opening`, `in_transit`, `bank`,
+    `operator`, `other_tenants`, or a product such as `envelope` or `charge`. More may be added.
+    """
+    opening_balance: Balance
+    """The balance before the first day."""
 
 
 class UnbindCard(TypedDict):
@@ -4451,7 +4486,7 @@ class CheckTransaction(TypedDict):
     split: NotRequired[TransactionSplit]
     """An amount to divide by percentages."""
     value_date: NotRequired[str]
-    """The day on which it counts, as `YYYY-MM-DD` in UTC+8: today or earlier."""
+    """The business day on which it counts, as `YYYY-MM-DD`: today or earlier."""
 
 
 class CheckTransactionResponse(TypedDict):
@@ -4741,7 +4776,7 @@ class CreateTransaction(TypedDict):
     ttl_ms: NotRequired[int]
     """If set, the transaction is held for this long, at most 400 days, and expires unless it is posted or voided."""
     value_date: NotRequired[str]
-    """The day on which it counts, as `YYYY-MM-DD` in UTC+8: today or earlier."""
+    """The business day on which it counts, as `YYYY-MM-DD`: today or earlier."""
 
 
 class Credential(TypedDict):
@@ -5043,6 +5078,25 @@ class CreditReport(TypedDict):
     """The line today."""
     marks: list[CreditMark]
     """Its newest 200 marks, newest first."""
+
+
+class CurrencyTrialBalance(TypedDict):
+    """The trial balance of one currency."""
+
+    credit_balances: Balance
+    """The sum of the positive closing balances."""
+    credits: Balance
+    """The sum of the lines' credits."""
+    currency_code: str
+    """ISO 4217 currency code, or that of an asset."""
+    debit_balances: Balance
+    """The sum of the negative closing balances, as a positive amount."""
+    debits: Balance
+    """The sum of the lines' debits."""
+    is_balanced: bool
+    """Whether those two are equal. If not, the accounts' stored balances disagree with the journal."""
+    lines: list[TrialBalanceLine]
+    """The groups in the order of their values, then the other accounts, then the counterparts."""
 
 
 class DayBalances(TypedDict):
@@ -5438,6 +5492,15 @@ class LegDetails(TypedDict):
     """Whether the money has arrived."""
 
 
+class LegPost(TypedDict):
+    """What to post of one leg."""
+
+    amount: Money
+    """The amount, in the leg's currency."""
+    leg: int
+    """The leg's index in the held transaction, from 0."""
+
+
 class LegReversal(TypedDict):
     """What to reverse of one leg."""
 
@@ -5772,7 +5835,7 @@ class MultiTransfer(TypedDict):
     metadata: NotRequired[dict[str, str]]
     """Up to 20 pairs for the caller's own use, with at most 2,048 bytes of keys and values. Other tenants never see them."""
     value_date: NotRequired[str]
-    """The day on which it counts, as `YYYY-MM-DD` in UTC+8: today or earlier. Needs feature level 3."""
+    """The business day on which it counts, as `YYYY-MM-DD`: today or earlier. Needs feature level 3."""
 
 
 class Offer(TypedDict):
@@ -5890,6 +5953,15 @@ class PlanEntry(TypedDict):
     """The next attempt, while it is scheduled."""
     state: PlanEntryState
     """The current state."""
+
+
+class PostTransaction(TypedDict):
+    """Names a held transaction to post. With `amount` or `legs`, which need feature level 4, the rest is released."""
+
+    amount: NotRequired[Money]
+    """An amount to divide among the legs in proportion. Only if all legs have the same payer."""
+    legs: NotRequired[list[LegPost]]
+    """Amounts to post of single legs. The other legs post nothing."""
 
 
 class Posting(TypedDict):
@@ -6015,52 +6087,13 @@ class RepaymentProgress(TypedDict):
     """The stage."""
 
 
-class Request(TypedDict):
-    """
-    One request in a batch: an idempotency key, exactly one operation, and `name` if that operation's own route has an
-    id in its path.
-    """
-
-    accept_offer: NotRequired[AcceptOffer | None]
-    """The body of `POST /v1/offers/{id}:accept`."""
-    claim_envelope: NotRequired[ClaimEnvelope | None]
-    """The body of `POST /v1/envelopes/{id}:claim`."""
-    close_account: NotRequired[CloseAccount | None]
-    """The body of `POST /v1/accounts/{id}:close`."""
-    freeze_account: NotRequired[FreezeAccount | None]
-    """The body of `POST /v1/accounts/{id}:freeze`."""
-    idempotency_key: str
-    """Idempotency key."""
-    multi_transfer: NotRequired[MultiTransfer | None]
-    """The body of `POST /v1/multi-transfers`."""
-    name: NotRequired[str]
-    """
-    The account, hold, transfer, envelope or offer: `accounts/acc_…`, `holds/hold_…`, `transfers/tr_…`, `envelopes/env_…`,
-    `offers/off_…`, or the bare id.
-    """
-    open_account: NotRequired[OpenAccount | None]
-    """The body of `POST /v1/accounts`."""
-    place_hold: NotRequired[PlaceHold | None]
-    """The body of `POST /v1/holds`."""
-    post_hold: NotRequired[PostHold | None]
-    """The body of `POST /v1/holds/{id}:post`."""
-    return_offer: NotRequired[ReturnOffer | None]
-    """The body of `POST /v1/offers/{id}:return`."""
-    reverse_transfer: NotRequired[ReverseTransfer | None]
-    """The body of `POST /v1/transfers/{id}:reverse`."""
-    transfer: NotRequired[Transfer | None]
-    """The body of `POST /v1/transfers`."""
-    unfreeze_account: NotRequired[UnfreezeAccount | None]
-    """The body of `POST /v1/accounts/{id}:unfreeze`."""
-    void_hold: NotRequired[VoidHold | None]
-    """The body of `POST /v1/holds/{id}:void`."""
-
-
 class ReverseTransaction(TypedDict):
     """Says what to reverse of a transaction. Set one of `amount`, `legs` and `rest`."""
 
     amount: NotRequired[Money]
     """An amount to take from the legs in proportion to what is left of them. Only if all legs have the same payer."""
+    debt_account: NotRequired[str]
+    """Forces the reversal: this overdraft or external account of the tenant pays what the payees cannot. Needs feature level 4."""
     legs: NotRequired[list[LegReversal]]
     """Amounts to take from single legs."""
     memo: NotRequired[str]
@@ -6070,7 +6103,7 @@ class ReverseTransaction(TypedDict):
     rest: NotRequired[bool]
     """Reverses all that is left of every leg."""
     value_date: NotRequired[str]
-    """The day on which the reversal counts, as `YYYY-MM-DD` in UTC+8: from the original's value date to today."""
+    """The day on which the reversal counts, as `YYYY-MM-DD`: from the original's value date to today."""
 
 
 class ReviewService(TypedDict):
@@ -6346,8 +6379,10 @@ class Transaction(TypedDict):
     """The log time at which it was posted, was voided or expired."""
     expire_time: NotRequired[str]
     """When it expires unless it is posted or voided, if it was created as held."""
+    held_legs: NotRequired[list[TransactionLegDetails]]
+    """The legs as they were held, if a part of them was posted."""
     legs: list[TransactionLegDetails]
-    """Its legs, in order."""
+    """Its legs, in order. After a post in part, those that were posted."""
     memo: NotRequired[str]
     """The memo of the request."""
     metadata: NotRequired[dict[str, str]]
@@ -6393,6 +6428,17 @@ class TransferDetails(TypedDict):
     """Pending if any leg is; otherwise returned if any leg is; otherwise posted."""
     value_date: NotRequired[str]
     """The value date of the request, as `YYYY-MM-DD`, if it gave one."""
+
+
+TrialBalance = TypedDict(
+    "TrialBalance",
+    {
+        "currencies": list[CurrencyTrialBalance],
+        "cut_time": str,
+        "from": str,
+        "to": str,
+    },
+)
 
 
 class Account(TypedDict):
@@ -6467,20 +6513,13 @@ class Authorization(TypedDict):
     """Whether this is the result of an earlier request with the same key. It may have been used since."""
 
 
-class Batch(TypedDict):
-    """A batch of independent requests."""
-
-    reads: NotRequired[list[Read]]
-    """Up to 256 reads. They run after the requests have been answered."""
-    requests: list[Request]
-    """1 to 8,192 requests, at most 4 MiB in total. Beside `reads`, 0 to 256."""
-
-
 class CallerInfo(TypedDict):
     """The caller, as the gateway sees it."""
 
     credential: NotRequired[Credential]
     """The customer session or merchant key, if the caller sent one."""
+    day_offset: NotRequired[str]
+    """The offset from UTC at which the cluster's business days end, such as `+08:00`."""
     has_credit_safeguards: NotRequired[bool]
     """Only with a `credential`: whether its tenant has the setting `credit-safeguards`, which limits the terms of a restructuring."""
     is_demo: bool
@@ -6575,6 +6614,8 @@ class CreateTransferReversal(TypedDict):
 
     amount: NotRequired[Money]
     """An amount to take from the legs in proportion to what is left of them. Only if all legs have the same payer."""
+    debt_account: NotRequired[str]
+    """Forces the reversal: this overdraft or external account of the tenant pays what the payees cannot. Needs feature level 4."""
     legs: NotRequired[list[LegReversal]]
     """Amounts to take from single legs."""
     memo: NotRequired[str]
@@ -6584,7 +6625,7 @@ class CreateTransferReversal(TypedDict):
     rest: NotRequired[bool]
     """Reverses all that is left of every leg."""
     value_date: NotRequired[str]
-    """The day on which the reversal counts, as `YYYY-MM-DD` in UTC+8: from the original's value date to today."""
+    """The day on which the reversal counts, as `YYYY-MM-DD`: from the original's value date to today."""
 
 
 Customer = TypedDict(
@@ -6664,7 +6705,7 @@ class EventData(TypedDict):
     value_date: NotRequired[str]
     """
     For a posting or a transaction: its value date, such as `2026-12-31`. A posting without one counts on the day of
-    `time` in UTC+8.
+    `time`.
     """
 
 
@@ -6827,6 +6868,55 @@ class RepaymentList(TypedDict):
     """Pass this as `after` to get the next page, or to poll for new repayments later."""
 
 
+class Request(TypedDict):
+    """
+    One request in a batch: an idempotency key, exactly one operation, and `name` if that operation's own route has an
+    id in its path.
+    """
+
+    accept_offer: NotRequired[AcceptOffer | None]
+    """The body of `POST /v1/offers/{id}:accept`."""
+    claim_envelope: NotRequired[ClaimEnvelope | None]
+    """The body of `POST /v1/envelopes/{id}:claim`."""
+    close_account: NotRequired[CloseAccount | None]
+    """The body of `POST /v1/accounts/{id}:close`."""
+    create_transaction: NotRequired[CreateTransaction | None]
+    """The body of `POST /v1/transactions`."""
+    freeze_account: NotRequired[FreezeAccount | None]
+    """The body of `POST /v1/accounts/{id}:freeze`."""
+    idempotency_key: str
+    """Idempotency key."""
+    multi_transfer: NotRequired[MultiTransfer | None]
+    """The body of `POST /v1/multi-transfers`."""
+    name: NotRequired[str]
+    """
+    The account, hold, transfer, transaction, envelope or offer: `accounts/acc_…`, `holds/hold_…`, `transfers/tr_…`,
+    `transactions/tr_…`, `envelopes/env_…`, `offers/off_…`, or the bare id.
+    """
+    open_account: NotRequired[OpenAccount | None]
+    """The body of `POST /v1/accounts`."""
+    place_hold: NotRequired[PlaceHold | None]
+    """The body of `POST /v1/holds`."""
+    post_hold: NotRequired[PostHold | None]
+    """The body of `POST /v1/holds/{id}:post`."""
+    post_transaction: NotRequired[PostTransaction | None]
+    """The body of `POST /v1/transactions/{id}:post`."""
+    return_offer: NotRequired[ReturnOffer | None]
+    """The body of `POST /v1/offers/{id}:return`."""
+    reverse_transaction: NotRequired[ReverseTransaction | None]
+    """The body of `POST /v1/transactions/{id}:reverse`. The name may also be a transfer's."""
+    reverse_transfer: NotRequired[ReverseTransfer | None]
+    """The body of `POST /v1/transfers/{id}:reverse`."""
+    transfer: NotRequired[Transfer | None]
+    """The body of `POST /v1/transfers`."""
+    unfreeze_account: NotRequired[UnfreezeAccount | None]
+    """The body of `POST /v1/accounts/{id}:unfreeze`."""
+    void_hold: NotRequired[VoidHold | None]
+    """The body of `POST /v1/holds/{id}:void`."""
+    void_transaction: NotRequired[VoidTransaction | None]
+    """The body of `POST /v1/transactions/{id}:void`."""
+
+
 class Score(TypedDict):
     """A customer's report."""
 
@@ -6906,6 +6996,15 @@ class Statements(TypedDict):
     One entry per account, in the order of `parents`. If the tenant's rate limit is reached, the list is cut short, to
     no fewer than one entry. Request the remaining accounts again.
     """
+
+
+class Batch(TypedDict):
+    """A batch of independent requests."""
+
+    reads: NotRequired[list[Read]]
+    """Up to 256 reads. They run after the requests have been answered."""
+    requests: list[Request]
+    """1 to 8,192 requests, at most 4 MiB in total. Beside `reads`, 0 to 256."""
 
 
 class CloudEvent(TypedDict):

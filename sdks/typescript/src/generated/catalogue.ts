@@ -469,7 +469,7 @@ export const ErrorCode = {
   TOO_MANY_SERVICE_ORDERS: "TOO_MANY_SERVICE_ORDERS",
   /** Stay within the profit-sharing limits: 50 receivers per request, and 50 requests and 300 receivers per charge. */
   TOO_MANY_SHARES: "TOO_MANY_SHARES",
-  /** Start the verification after midnight (UTC+8), with a new idempotency key. */
+  /** Start the verification on the next business day, with a new idempotency key. */
   TOO_MANY_VERIFICATIONS: "TOO_MANY_VERIFICATIONS",
   /** Create another order for the difference. */
   TOTAL_INCREASED: "TOTAL_INCREASED",

@@ -582,6 +582,11 @@ export class Operations {
     return this.#transport.json({ method: "GET", route: "/v1/transfers/{id}", safety: "read", ids: [id] }, options);
   }
 
+  /** Reads the tenant's trial balance with its turnover, now or at the end of a day. */
+  getTrialBalance(query: Input<Schemas["GetTrialBalanceQuery"]> = {}, options?: Options): Promise<Schemas["TrialBalance"]> {
+    return this.#transport.json({ method: "GET", route: "/v1/trial-balance", safety: "read", query }, options);
+  }
+
   /** Reads the tenant's defaults. */
   getWalletDefaults(options?: Options): Promise<Schemas["WalletDefaults"]> {
     return this.#transport.json({ method: "GET", route: "/v1/wallet-defaults", safety: "read" }, options);
@@ -992,7 +997,7 @@ export class Operations {
     return this.#transport.json({ method: "POST", route: "/v1/holds/{id}:post", safety: "keyed", ids: [id], body }, options);
   }
 
-  /** Post a held transaction Only a judicial freeze of a payer stops it, or a closed period that has its value date. */
+  /** Post a held transaction Posts all of it, or a part and releases the rest. */
   postTransaction(id: string, body: Input<Schemas["PostTransaction"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/transactions/{id}:post", safety: "keyed", ids: [id], body }, options);
   }

@@ -571,6 +571,8 @@ export interface Schemas {
   CallerInfo: {
     /** The customer session or merchant key, if the caller sent one. */
     credential?: Schemas["Credential"];
+    /** The offset from UTC at which the cluster's business days end, such as `+08:00`. */
+    day_offset?: string;
     /** Only with a `credential`: whether its tenant has the setting `credit-safeguards`, which limits the terms of a restructuring. */
     has_credit_safeguards?: boolean;
     /** Whether this is the gateway of `paycore demo`, which also serves the fault routes. */
@@ -752,7 +754,7 @@ export interface Schemas {
     legs?: Schemas["TransactionLeg"][];
     /** An amount to divide by percentages. */
     split?: Schemas["TransactionSplit"];
-    /** The day on which it counts, as `YYYY-MM-DD` in UTC+8: today or earlier. */
+    /** The business day on which it counts, as `YYYY-MM-DD`: today or earlier. */
     value_date?: string;
   };
   /** The result of a dry run that succeeded. */
@@ -1316,13 +1318,15 @@ export interface Schemas {
     split?: Schemas["TransactionSplit"];
     /** If set, the transaction is held for this long, at most 400 days, and expires unless it is posted or voided. */
     ttl_ms?: bigint;
-    /** The day on which it counts, as `YYYY-MM-DD` in UTC+8: today or earlier. */
+    /** The business day on which it counts, as `YYYY-MM-DD`: today or earlier. */
     value_date?: string;
   };
   /** Says what to reverse of a transfer. Set one of `amount`, `legs` and `rest`. */
   CreateTransferReversal: {
     /** An amount to take from the legs in proportion to what is left of them. Only if all legs have the same payer. */
     amount?: Schemas["Money"];
+    /** Forces the reversal: this overdraft or external account of the tenant pays what the payees cannot. Needs feature level 4. */
+    debt_account?: string;
     /** Amounts to take from single legs. */
     legs?: Schemas["LegReversal"][];
     /** A text for every payer and payee, at most 256 bytes. */
@@ -1333,7 +1337,7 @@ export interface Schemas {
     };
     /** Reverses all that is left of every leg. */
     rest?: boolean;
-    /** The day on which the reversal counts, as `YYYY-MM-DD` in UTC+8: from the original's value date to today. */
+    /** The day on which the reversal counts, as `YYYY-MM-DD`: from the original's value date to today. */
     value_date?: string;
   };
   /** A customer session or a merchant key. */
@@ -1918,6 +1922,23 @@ export interface Schemas {
     /** The line. */
     line: string;
   };
+  /** The trial balance of one currency. */
+  CurrencyTrialBalance: {
+    /** The sum of the positive closing balances. */
+    credit_balances: Schemas["Balance"];
+    /** The sum of the lines' credits. */
+    credits: Schemas["Balance"];
+    /** ISO 4217 currency code, or that of an asset. */
+    currency_code: string;
+    /** The sum of the negative closing balances, as a positive amount. */
+    debit_balances: Schemas["Balance"];
+    /** The sum of the lines' debits. */
+    debits: Schemas["Balance"];
+    /** Whether those two are equal. If not, the accounts' stored balances disagree with the journal. */
+    is_balanced: boolean;
+    /** The groups in the order of their values, then the other accounts, then the counterparts. */
+    lines: Schemas["TrialBalanceLine"][];
+  };
   /** The customer profile of an account. */
   Customer: {
     /** The account: `accounts/acc_…`. */
@@ -2296,7 +2317,7 @@ export interface Schemas {
     shared?: Schemas["Balance"];
     /**
      * For a posting or a transaction: its value date, such as `2026-12-31`. A posting without one counts on the day of
-     *   `time` in UTC+8.
+     *   `time`.
      */
     value_date?: string;
   };
@@ -2587,6 +2608,14 @@ export interface Schemas {
     /** The time. Defaults to now. */
     at?: string;
   };
+  GetTrialBalanceQuery: {
+    /** The first business day of the turnover, such as `2026-12-01`. Defaults to `to`. */
+    from?: string;
+    /** The business day at whose end the balances stand. Defaults to today, which means now. */
+    to?: string;
+    /** A metadata key. The accounts that have it get one line for each of its values. */
+    group_by?: string;
+  };
   /** A release to a sample of the customers. */
   GrayRelease: {
     /** Those of them who have paid for an order. */
@@ -2825,6 +2854,13 @@ export interface Schemas {
     reversed?: Schemas["Balance"];
     /** Whether the money has arrived. */
     state: Schemas["TransferState"];
+  };
+  /** What to post of one leg. */
+  LegPost: {
+    /** The amount, in the leg's currency. */
+    amount: Schemas["Money"];
+    /** The leg's index in the held transaction, from 0. */
+    leg: bigint;
   };
   /** What to reverse of one leg. */
   LegReversal: {
@@ -3636,7 +3672,7 @@ export interface Schemas {
     metadata?: {
       [key: string]: string;
     };
-    /** The day on which it counts, as `YYYY-MM-DD` in UTC+8: today or earlier. Needs feature level 3. */
+    /** The business day on which it counts, as `YYYY-MM-DD`: today or earlier. Needs feature level 3. */
     value_date?: string;
   };
   /** One repayment of a new plan. */
@@ -4052,8 +4088,13 @@ export interface Schemas {
     /** The amount, 1 to 10^15 minor units of the hold's currency. Defaults to the remaining amount. */
     units_minor?: bigint | null;
   };
-  /** Names a held transaction to post. */
-  PostTransaction: Record<string, never>;
+  /** Names a held transaction to post. With `amount` or `legs`, which need feature level 4, the rest is released. */
+  PostTransaction: {
+    /** An amount to divide among the legs in proportion. Only if all legs have the same payer. */
+    amount?: Schemas["Money"];
+    /** Amounts to post of single legs. The other legs post nothing. */
+    legs?: Schemas["LegPost"][];
+  };
   /** The outcome of a request that the ledger applied. */
   Posted: {
     /** The created resource, if it has this type. Absent in batches and outcome lookups, and if it could not be read in time. */
@@ -4490,6 +4531,8 @@ export interface Schemas {
     claim_envelope?: Schemas["ClaimEnvelope"] | null;
     /** The body of `POST /v1/accounts/{id}:close`. */
     close_account?: Schemas["CloseAccount"] | null;
+    /** The body of `POST /v1/transactions`. */
+    create_transaction?: Schemas["CreateTransaction"] | null;
     /** The body of `POST /v1/accounts/{id}:freeze`. */
     freeze_account?: Schemas["FreezeAccount"] | null;
     /** Idempotency key. */
@@ -4497,8 +4540,8 @@ export interface Schemas {
     /** The body of `POST /v1/multi-transfers`. */
     multi_transfer?: Schemas["MultiTransfer"] | null;
     /**
-     * The account, hold, transfer, envelope or offer: `accounts/acc_…`, `holds/hold_…`, `transfers/tr_…`, `envelopes/env_…`,
-     *   `offers/off_…`, or the bare id.
+     * The account, hold, transfer, transaction, envelope or offer: `accounts/acc_…`, `holds/hold_…`, `transfers/tr_…`,
+     *   `transactions/tr_…`, `envelopes/env_…`, `offers/off_…`, or the bare id.
      */
     name?: string;
     /** The body of `POST /v1/accounts`. */
@@ -4507,8 +4550,12 @@ export interface Schemas {
     place_hold?: Schemas["PlaceHold"] | null;
     /** The body of `POST /v1/holds/{id}:post`. */
     post_hold?: Schemas["PostHold"] | null;
+    /** The body of `POST /v1/transactions/{id}:post`. */
+    post_transaction?: Schemas["PostTransaction"] | null;
     /** The body of `POST /v1/offers/{id}:return`. */
     return_offer?: Schemas["ReturnOffer"] | null;
+    /** The body of `POST /v1/transactions/{id}:reverse`. The name may also be a transfer's. */
+    reverse_transaction?: Schemas["ReverseTransaction"] | null;
     /** The body of `POST /v1/transfers/{id}:reverse`. */
     reverse_transfer?: Schemas["ReverseTransfer"] | null;
     /** The body of `POST /v1/transfers`. */
@@ -4517,6 +4564,8 @@ export interface Schemas {
     unfreeze_account?: Schemas["UnfreezeAccount"] | null;
     /** The body of `POST /v1/holds/{id}:void`. */
     void_hold?: Schemas["VoidHold"] | null;
+    /** The body of `POST /v1/transactions/{id}:void`. */
+    void_transaction?: Schemas["VoidTransaction"] | null;
   };
   /** Asks for restructuring. */
   RequestCreditRestructuring: {
@@ -4577,6 +4626,8 @@ export interface Schemas {
   ReverseTransaction: {
     /** An amount to take from the legs in proportion to what is left of them. Only if all legs have the same payer. */
     amount?: Schemas["Money"];
+    /** Forces the reversal: this overdraft or external account of the tenant pays what the payees cannot. Needs feature level 4. */
+    debt_account?: string;
     /** Amounts to take from single legs. */
     legs?: Schemas["LegReversal"][];
     /** A text for every payer and payee, at most 256 bytes. */
@@ -4587,14 +4638,14 @@ export interface Schemas {
     };
     /** Reverses all that is left of every leg. */
     rest?: boolean;
-    /** The day on which the reversal counts, as `YYYY-MM-DD` in UTC+8: from the original's value date to today. */
+    /** The day on which the reversal counts, as `YYYY-MM-DD`: from the original's value date to today. */
     value_date?: string;
   };
   /** Reverses a transfer in full. A transfer can be reversed only once, regardless of idempotency key. */
   ReverseTransfer: {
     /** An account that the transfer credited. Optional from feature level 2 on. */
     credit_account?: string;
-    /** The day on which it counts, as `YYYY-MM-DD` in UTC+8: today or earlier. Needs feature level 3. */
+    /** The business day on which it counts, as `YYYY-MM-DD`: today or earlier. Needs feature level 3. */
     value_date?: string;
   };
   /** Takes up an appeal. */
@@ -5127,7 +5178,7 @@ export interface Schemas {
   SetAutopay: {
     /** The amount with its currency, which must match. An alternative to `units_minor`: do not send both. */
     amount?: Schemas["Money"];
-    /** The day of the month in China Standard Time (UTC+8), 1 to 31. Shorter months use their last day. */
+    /** The day of the month, 1 to 31. Shorter months use their last day. */
     day: bigint;
     /** The hour of that day, 0 to 23. */
     hour?: bigint;
@@ -5603,7 +5654,9 @@ export interface Schemas {
     end_time?: string;
     /** When it expires unless it is posted or voided, if it was created as held. */
     expire_time?: string;
-    /** Its legs, in order. */
+    /** The legs as they were held, if a part of them was posted. */
+    held_legs?: Schemas["TransactionLegDetails"][];
+    /** Its legs, in order. After a post in part, those that were posted. */
     legs: Schemas["TransactionLegDetails"][];
     /** The memo of the request. */
     memo?: string;
@@ -5650,6 +5703,11 @@ export interface Schemas {
     credit_account: string;
     /** The payer, an account of the tenant: `accounts/acc_…`. */
     debit_account: string;
+    /**
+     * Takes as much as the payer has at this point, up to `amount` and without an overdraft. A leg that comes to nothing is left out.
+     *   Needs feature level 4.
+     */
+    up_to?: boolean;
   };
   /** One leg of a transaction. */
   TransactionLegDetails: {
@@ -5659,6 +5717,8 @@ export interface Schemas {
     credit_account: string;
     /** The payer. */
     debit_account: string;
+    /** If the leg pays the shortfall of a forced reversal: the account that owes this amount to `debit_account`. */
+    owed_by?: string;
     /** How much of it has been reversed, if any. */
     reversed?: Schemas["Balance"];
   };
@@ -5703,7 +5763,7 @@ export interface Schemas {
     metadata?: {
       [key: string]: string;
     };
-    /** The day on which it counts, as `YYYY-MM-DD` in UTC+8: today or earlier. Needs feature level 3. */
+    /** The business day on which it counts, as `YYYY-MM-DD`: today or earlier. Needs feature level 3. */
     value_date?: string;
   };
   /** A transfer and what became of it. */
@@ -5757,6 +5817,37 @@ export interface Schemas {
    *   - `returned`: A payee's shard refused at least one leg, and that leg's money went back.
    */
   TransferState: "unspecified" | "pending" | "posted" | "returned";
+  /** A tenant's balances and turnover. */
+  TrialBalance: {
+    /** One for each currency or asset, in the order of their codes. */
+    currencies: Schemas["CurrencyTrialBalance"][];
+    /** The log time at which the last shard was cut. Later bookings are left out, whatever their value date. */
+    cut_time: string;
+    /** The first day of the turnover. */
+    from: string;
+    /** Its last day. */
+    to: string;
+  };
+  /** Some of the tenant's accounts, or a counterpart of their postings. As on an account, a credit balance is positive. */
+  TrialBalanceLine: {
+    /** The number of accounts at the cut, closed ones included. 0 for a counterpart. */
+    accounts: bigint;
+    /** The opening balance, less the debits, plus the credits. */
+    closing_balance: Schemas["Balance"];
+    /** The credits of the days. */
+    credits: Schemas["Balance"];
+    /** The debits of the days. */
+    debits: Schemas["Balance"];
+    /** The metadata value, if the kind is `group`. */
+    group?: string;
+    /**
+     * For accounts: `group`, `wallet`, `overdraft` or `external`. For a counterpart: `opening`, `in_transit`, `bank`,
+     *   `operator`, `other_tenants`, or a product such as `envelope` or `charge`. More may be added.
+     */
+    kind: string;
+    /** The balance before the first day. */
+    opening_balance: Schemas["Balance"];
+  };
   /** Unbinds a card. */
   UnbindCard: Record<string, never>;
   /** A payout that could not be credited to its receiver. */
