@@ -88,14 +88,9 @@ impl Evidence {
     }
 
     fn holds(self, new: &Sighting, old: &Sighting) -> bool {
-        let quotes = |one: &Sighting, other: &Sighting| {
-            [&other.text, &other.end_to_end]
-                .iter()
-                .any(|it| !it.is_empty() && one.text.contains(*it))
-        };
         match self {
             Self::Repeated => new.format == old.format,
-            Self::PartOfText => quotes(new, old) || quotes(old, new),
+            Self::PartOfText => share_text(new, old),
             Self::ValueDate => {
                 [new, old].iter().any(|it| !it.has_booking_date || it.span.is_none())
             }
@@ -283,6 +278,8 @@ impl<'a> Pairing<'a> {
         }
         let rest: Vec<_> =
             new.iter().enumerate().filter(|(at, _)| !self.found.contains_key(at)).collect();
+        let is_guess = |movement: &&[Sighting]| matches!(movement, [first, later @ ..] if later.iter().any(|it| !share_text(first, it)));
+        let paired: Vec<_> = self.old.iter().copied().filter(is_guess).collect();
         let mut sums = HashMap::<_, i128>::new();
         for (_, it) in &rest {
             *sums.entry(side(it)).or_default() += it.amount;
@@ -306,7 +303,11 @@ impl<'a> Pairing<'a> {
                 Some((_, Some(format))) if *format != it.format => Identity::Redundant,
                 Some((span, Some(_))) if span.opening != span.closing => Identity::Unlisted,
                 _ => {
-                    if parts != 0 || wholes != 0 || overdue.contains(&(it.date, it.amount)) {
+                    if parts != 0
+                        || wholes != 0
+                        || overdue.contains(&(it.date, it.amount))
+                        || paired.iter().any(|old| may_be_mispaired(old, it))
+                    {
                         self.doubtful.insert(at);
                     }
                     continue;
@@ -315,6 +316,23 @@ impl<'a> Pairing<'a> {
             self.found.insert(at, identity);
         }
     }
+}
+
+fn share_text(new: &Sighting, old: &Sighting) -> bool {
+    let quotes = |one: &Sighting, other: &Sighting| {
+        [&other.text, &other.end_to_end].iter().any(|it| !it.is_empty() && one.text.contains(*it))
+    };
+    quotes(new, old) || quotes(old, new)
+}
+
+/// Whether a movement was paired with another entry by its date alone, although this one has its text.
+fn may_be_mispaired(movement: &[Sighting], new: &Sighting) -> bool {
+    movement.iter().any(|old| {
+        (old.amount, old.date) == (new.amount, new.date)
+            && old.format != new.format
+            && share_text(new, old)
+            && movement.iter().any(|rival| rival.format == new.format && !share_text(rival, old))
+    })
 }
 
 /// An entry that names no sender may be a sum.

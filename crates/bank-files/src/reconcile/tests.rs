@@ -97,6 +97,15 @@ fn a_wire_in_three_formats_is_booked_once() {
 }
 
 #[test]
+fn a_notified_wire_is_not_booked_again_in_place_of_an_equal_one() {
+    let (a, b) = (wire(5, "", "rent a"), wire(5, "", "rent b"));
+    let files = [file(Camt054, 0, &[&b]), file(Camt053, 0, &[&a]), file(Camt053, 5, &[&b])];
+    assert_booked(&files, &["ab", "a", "b"]);
+    let mut known = Known::default();
+    assert_eq!(files.map(|it| run(&mut known, &it)).concat(), [Kind::Ambiguous]);
+}
+
+#[test]
 fn identical_wires_are_counted() {
     let a = wire(5, "", "a");
     let [morning, evening] = [0, 5].map(|opening| file(Camt053, opening, &[&a]));
