@@ -181,6 +181,16 @@ impl<'de> Visitor<'de> for Member<'_> {
             state.path.push(items.len().to_string());
             let item = list.next_element_seed(Single { state, field })?;
             state.path.pop();
+            // The message could not tell an empty list from an absent one.
+            if item.is_none()
+                && items.is_empty()
+                && field.rule.min > Some(0)
+                && !field.rule.required
+            {
+                return Err(Error::custom(
+                    "is empty; send at least one item, or leave the field out",
+                ));
+            }
             let Some(item) = item else { return Ok(Some(Value::List(items))) };
             items.push(item);
         }

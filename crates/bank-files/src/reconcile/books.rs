@@ -117,6 +117,12 @@ impl Books {
         }
         Ok((balance, findings))
     }
+
+    /// The balance at the end of a day by the postings' own value dates.
+    pub(super) fn by_value_date(&self, day: Day) -> i128 {
+        self.opening
+            + self.lines.iter().filter(|it| Day::from(it.date) <= day).map(amount).sum::<i128>()
+    }
 }
 
 /// Drops the transfers that another shard returned, and those that were reversed before they had an entry.

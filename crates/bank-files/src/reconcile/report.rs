@@ -24,6 +24,8 @@ pub struct Closing {
     pub date: String,
     pub bank: i128,
     pub books: i128,
+    /// The part of `books` whose value dates lie on the other side of that day's end.
+    pub timing_difference: i128,
 }
 
 #[derive(Debug, Serialize)]

@@ -202,6 +202,7 @@ impl Run<'_> {
         let starts = complete.filter_map(|it| it.balances).map(|[opening, _]| opening.date.plus(1));
         let from = dates.chain(starts).chain(known.coverage.first().map(|it| it.span.date)).min();
         let books = Books::read(self.mirror, known, self.from).await?;
+        let by_value_date = books.by_value_date(to);
         let (books, mut findings) =
             books.compare(self.mirror, known, from.unwrap_or(to), to).await?;
         findings.retain(|it| it.id.as_ref().is_none_or(|id| !contested.contains(id)));
@@ -215,6 +216,7 @@ impl Run<'_> {
                 date: to.to_string(),
                 bank: if is_later { books } else { last.closing },
                 books,
+                timing_difference: books - by_value_date,
             }
         });
         Ok(())

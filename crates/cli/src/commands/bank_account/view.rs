@@ -101,7 +101,14 @@ pub(super) fn reconciliation(report: &Report, currency: Currency) -> View {
     }
     lines.extend(report.closing.iter().map(|it| {
         let [bank, books] = [it.bank, it.books].map(|minor| currency.display(minor));
-        format!("balance on {}: {bank} {currency} at the bank, {books} in the books", it.date)
+        let timing = match it.timing_difference {
+            0 => String::new(),
+            minor => format!(", after {} that they date on other days", currency.display(minor)),
+        };
+        format!(
+            "balance on {}: {bank} {currency} at the bank, {books} in the books{timing}",
+            it.date
+        )
     }));
     view(with_currency(json!(report), currency), &lines)
 }

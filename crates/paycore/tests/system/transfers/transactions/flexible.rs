@@ -49,6 +49,7 @@ fn post_a_part(http: &Http<'_>, buyer: &str, shop: &str) -> String {
     let name = held["resource"].as_str().unwrap();
     let too_much = http.post(&format!("{name}:post"), "much", &json!({"amount": cny(106)})).1;
     assert_eq!(too_much["code"], "HOLD_EXCEEDED");
+    assert_eq!(http.post(&format!("{name}:post"), "none", &json!({"legs": []})).0, 400);
     let part = json!({"legs": [{"leg": 1, "amount": cny(60)}]});
     batch(json!([{"idempotency_key": "part", "name": name, "post_transaction": part}]));
     let again =
