@@ -5498,7 +5498,7 @@ class LegPost(TypedDict):
     amount: Money
     """The amount, in the leg's currency."""
     leg: int
-    """The leg's index in the held transaction, from 0."""
+    """The leg's index in the held transaction's `legs`, from 0. Those lack the `up_to` legs that took nothing."""
 
 
 class LegReversal(TypedDict):
@@ -5961,7 +5961,7 @@ class PostTransaction(TypedDict):
     amount: NotRequired[Money]
     """An amount to divide among the legs in proportion. Only if all legs have the same payer."""
     legs: NotRequired[list[LegPost]]
-    """Amounts to post of single legs. The other legs post nothing."""
+    """Amounts to post of single legs. The other legs post nothing. Over gRPC, an empty list counts as absent."""
 
 
 class Posting(TypedDict):

@@ -2859,7 +2859,7 @@ export interface Schemas {
   LegPost: {
     /** The amount, in the leg's currency. */
     amount: Schemas["Money"];
-    /** The leg's index in the held transaction, from 0. */
+    /** The leg's index in the held transaction's `legs`, from 0. Those lack the `up_to` legs that took nothing. */
     leg: bigint;
   };
   /** What to reverse of one leg. */
@@ -4092,7 +4092,7 @@ export interface Schemas {
   PostTransaction: {
     /** An amount to divide among the legs in proportion. Only if all legs have the same payer. */
     amount?: Schemas["Money"];
-    /** Amounts to post of single legs. The other legs post nothing. */
+    /** Amounts to post of single legs. The other legs post nothing. Over gRPC, an empty list counts as absent. */
     legs?: Schemas["LegPost"][];
   };
   /** The outcome of a request that the ledger applied. */
