@@ -53,7 +53,10 @@ impl Site {
             assert!(address.contains(':'), "{word} needs a port to be moved to loopback");
             return format!("{scheme}://{}", self.translate(host, address));
         }
-        let Some((name, port)) = word.split_once(':') else { return word.to_owned() };
+        let is_day_offset = word.starts_with(['+', '-']);
+        let Some((name, port)) = word.split_once(':').filter(|_| !is_day_offset) else {
+            return word.to_owned();
+        };
         let name = if name == "0.0.0.0" { &host.name } else { name };
         let address = self.address(name, port.parse().unwrap());
         // paycore treats this spelling of loopback as a host name, and so requires --plaintext as
