@@ -13,6 +13,7 @@ mod orders;
 mod references;
 mod reports;
 mod statements;
+mod text;
 mod value_dates;
 
 use std::sync::Arc;

@@ -269,7 +269,7 @@ impl Ledger {
         &mut self,
         position: u16,
         request: &Request,
-        fingerprint: u128,
+        mut fingerprint: u128,
         fetched: &Fetched,
         mut neighbour: Option<&mut Self>,
     ) -> Said {
@@ -283,16 +283,16 @@ impl Ledger {
         }
         let scoped = request.scoped_key();
         let now = |outcome| Said::Now(Answer { outcome, replayed: false });
+        let is_retry = |stored| self.is_retry(stored, fingerprint, &request.command, fetched);
         if let Some((_, pending)) = self.channels.by_key(&scoped) {
-            let is_same = pending.fingerprint == fingerprint;
-            return if is_same {
+            return if is_retry(pending.fingerprint) {
                 Said::Later { replayed: true }
             } else {
                 now(Err(Rejection::KeyReused))
             };
         }
         match self.kept(&scoped, fetched) {
-            Some(kept) if kept.fingerprint == fingerprint => {
+            Some(kept) if is_retry(kept.fingerprint) => {
                 if let (Command::Act { order, action }, Ok(_)) =
                     (request.command.bare(), &kept.outcome)
                 {
@@ -306,22 +306,26 @@ impl Ledger {
                 if let Err(too_old) = self.check_key(request.key) {
                     return now(Err(too_old));
                 }
-                self.mark_key(request);
+                let is_plain = is_plain(&request.command);
+                if !is_plain {
+                    self.mark_key(request);
+                    fingerprint = self.begin_text(&request.command, fingerprint, fetched);
+                }
                 let executed =
                     match neighbour.take_if(|to| self.claim(position, request, fetched, to)) {
                         Some(_) => Ok(None),
                         None => self.execute_annotated(position, request, fetched),
                     };
-                if may_be_audited(&request.command) && executed.is_ok() {
-                    self.audit_request(position, request, fetched);
-                }
-                if request.command.is_reported() && executed.is_ok() {
-                    self.report_done(position, request, fetched);
-                    if scoped.operation.changes_freeze()
-                        && self.await_buckets(position, scoped, fingerprint)
-                    {
-                        return Said::Later { replayed: false };
-                    }
+                if !is_plain
+                    && self.finish_request(
+                        position,
+                        request,
+                        executed.is_ok(),
+                        fingerprint,
+                        fetched,
+                    )
+                {
+                    return Said::Later { replayed: false };
                 }
                 let is_paid =
                     neighbour.is_some_and(|to| self.pay_directly(position, &executed, to));
@@ -339,6 +343,27 @@ impl Ledger {
                 now(outcome)
             }
         }
+    }
+
+    /// Audits and reports an executed request. Returns whether it must wait for a merchant's buckets.
+    fn finish_request(
+        &mut self,
+        position: u16,
+        request: &Request,
+        is_done: bool,
+        fingerprint: u128,
+        fetched: &Fetched,
+    ) -> bool {
+        if is_done {
+            self.audit_request(position, request, fetched);
+        }
+        self.end_text();
+        if !(is_done && request.command.is_reported()) {
+            return false;
+        }
+        self.report_done(position, request, fetched);
+        let scoped = request.scoped_key();
+        scoped.operation.changes_freeze() && self.await_buckets(position, scoped, fingerprint)
     }
 
     /// Stores a rejection, unless the request can wait for a part of its lending cap.
@@ -587,11 +612,11 @@ impl Ledger {
     }
 }
 
-/// Plain transfers and claims are never privileged.
+/// Plain transfers and claims have no text, and are neither audited nor reported.
 #[inline]
-fn may_be_audited(command: &Command) -> bool {
+fn is_plain(command: &Command) -> bool {
     if let Command::Act { order, .. } = command {
-        return order.kind() != Some(AccountKind::Envelope);
+        return order.kind() == Some(AccountKind::Envelope);
     }
-    !matches!(command, Command::Transfer { .. })
+    matches!(command, Command::Transfer { .. })
 }

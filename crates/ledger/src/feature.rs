@@ -222,6 +222,8 @@ features! {
         LendingCaps,
         /// A leg pays exactly its amount: none takes what there is, is posted in part or leaves a debt.
         FlexibleLegs,
+        /// Text is stored in plain, and no wallet can be erased.
+        Erasure,
 
         // Products.
 

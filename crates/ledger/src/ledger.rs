@@ -35,6 +35,7 @@ use crate::orders::open_orders::Orders;
 use crate::orders::product::{NoProducts, Products};
 use crate::orders::sent::Sent;
 use crate::plant::Plant;
+use crate::privacy::keys::Keys;
 use crate::protocol::archive::Original;
 use crate::protocol::child::Parent;
 use crate::protocol::child::Sequence;
@@ -88,6 +89,7 @@ pub struct Ledger {
     pub(crate) holds: Holds,
     pub(crate) limits: Limits,
     pub(crate) lending: Lending,
+    pub(crate) keys: Keys,
     pub(crate) account_index: AccountIndex,
     pub(crate) live_index: LiveIndex,
     pub(crate) migration: Migration,
@@ -145,6 +147,7 @@ impl Ledger {
             holds: Holds::new(),
             limits: Limits::default(),
             lending: Lending::default(),
+            keys: Keys::new(),
             account_index: AccountIndex::default(),
             live_index: LiveIndex::new(),
             migration: Migration::default(),
@@ -280,7 +283,7 @@ impl Ledger {
         let facts = hash::part(&(self.now, &self.retention)).wrapping_add(self.chain.digest());
         let facts = facts.wrapping_add(self.backfill.as_ref().map_or(0, hash::part));
         let facts = self.unindexed.iter().map(|it| hash::part(&it)).fold(facts, u128::wrapping_add);
-        let facts = facts.wrapping_add(self.lending.digest());
+        let facts = facts.wrapping_add(self.lending.digest()).wrapping_add(self.keys.digest());
         let (channels, cuts) = (self.channels.digest(), self.cuts.digest());
         let dormant = self.deadlines.digest().wrapping_add(self.dormant_orders.into());
         let (recent, orders) = (self.recent.digest(), self.orders.digest().wrapping_add(dormant));

@@ -45,6 +45,7 @@
 //! | `cross_shard` | Channels to other shards |
 //! | `transactions` | Legs on several shards, posted whole or not at all |
 //! | `history` | Immutable records, from memory to the volumes |
+//! | [`privacy`] | Wallets' keys, which make their text in history erasable |
 //! | `snapshot` | Images of one shard, and consistent cuts of all |
 //! | [`directory`] | Cluster metadata and the feature level |
 //! | [`value_dates`] | Back-dated postings, closed periods, and balances by value date |
@@ -70,6 +71,7 @@ mod ledger;
 mod model;
 mod orders;
 pub mod plant;
+pub mod privacy;
 mod protocol;
 mod query;
 mod snapshot;

@@ -41,6 +41,10 @@ impl Products for Business {
         Some(&customer::wallet::WalletGuard)
     }
 
+    fn text_rules(&self) -> Option<&dyn ledger::privacy::TextRules> {
+        Some(self)
+    }
+
     fn owner(&self, order: &Order) -> Option<AccountId> {
         crate::privileged::owner(order)
     }

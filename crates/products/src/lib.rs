@@ -30,6 +30,7 @@ pub mod lists;
 pub mod merchant;
 pub mod offer;
 mod person;
+mod personal;
 mod privileged;
 mod rate;
 mod refused;

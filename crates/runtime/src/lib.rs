@@ -24,10 +24,12 @@ pub use blocking::block_on;
 pub use late::Late;
 #[cfg(not(feature = "simulated"))]
 pub use real::{
-    Instant, JoinHandle, random_between, sleep, sleep_until, spawn, timeout, timeout_at,
+    Instant, JoinHandle, random_between, random_bits, sleep, sleep_until, spawn, timeout,
+    timeout_at,
 };
 #[cfg(feature = "simulated")]
 pub use simulated::seam::{
-    Instant, JoinHandle, random_between, sleep, sleep_until, spawn, timeout, timeout_at,
+    Instant, JoinHandle, random_between, random_bits, sleep, sleep_until, spawn, timeout,
+    timeout_at,
 };
 pub use wall::{wall_ms, wall_time};

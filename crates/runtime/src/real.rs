@@ -40,3 +40,9 @@ pub async fn timeout_at<F: Future>(deadline: Instant, doing: F) -> Result<F::Out
 pub fn random_between(range: RangeInclusive<Duration>) -> Duration {
     rand::random_range(range)
 }
+
+/// Bits from a cryptographically secure generator.
+#[must_use]
+pub fn random_bits() -> u128 {
+    rand::random()
+}

@@ -14,6 +14,7 @@ mod archive;
 mod backfill;
 mod batching;
 mod claims;
+mod entropy;
 mod external_calls;
 mod relaying;
 mod sealing;
@@ -203,6 +204,9 @@ impl<A: AccountActor> GroupRuntime<A> {
                 self.relay.written(shard, unread.iter().filter(|to| !group.has(*to)).collect());
             }
             tracing::info!(shard, %group, term = self.leadership.term, "leads the shard");
+            // Ahead of all requests, so that a new cluster stores no text in plain.
+            self.shards[shard].entropy_due_ms = 0;
+            self.propose_entropy(shard);
         }
     }
 
@@ -284,6 +288,7 @@ impl<A: AccountActor> GroupRuntime<A> {
         for shard in self.group.id().shards() {
             self.continue_backfill(shard);
             self.propose_archived(shard);
+            self.propose_entropy(shard);
             self.continue_webhook_sweep(shard, now_ms);
         }
         if idle && !self.ticking && !self.draining {

@@ -5,6 +5,7 @@ mod transfers;
 mod batch;
 mod event_dates;
 mod lists;
+pub(crate) mod text;
 mod trial_balance;
 mod value_dates;
 
@@ -78,7 +79,8 @@ pub async fn answer(
         Question::Unclaimed(question) => Some(unclaimed(replica, &question)?),
         Question::Transfers(question) => Some(transfers::answer(replica, &question).await?),
         Question::Bucket(question) => Some(bucket(replica, &question)?),
-        Question::Children(scans) => Some(children(replica, &scans).await?),
+        Question::Children(scans) => Some(children(replica, &scans, false).await?),
+        Question::AuditRecords(scans) => Some(children(replica, &scans, true).await?),
         Question::List(question) => Some(ReplyAnswer::List(lists::rows(replica, &question).await?)),
         Question::Clock(question) => Some(clock(replica, question)?),
         Question::Statements(question) => Some(statements(replica, &question).await?),
@@ -202,12 +204,26 @@ fn group(replica: &Replica, question: &OrderQuestion) -> Result<ReplyAnswer, Fai
     Ok(ReplyAnswer::Order(bytes.into()))
 }
 
-async fn children(replica: &Replica, scans: &[u8]) -> Result<ReplyAnswer, Failure> {
+/// Audit records are decrypted only on request, because the books hash them as they are stored.
+async fn children(
+    replica: &Replica,
+    scans: &[u8],
+    decrypts_audit: bool,
+) -> Result<ReplyAnswer, Failure> {
     let scans: Vec<ChildScan> = codec::get_cold(scans).map_err(|_| Failure::InvalidRecord)?;
     if scans.len() > wire::limits::CHILD_SCANS_MAX {
         return Err(Failure::InvalidRecord);
     }
-    let results = replica.children(&scans).await.map_err(failure)?;
+    let mut results = replica.readable_children(&scans).await.map_err(failure)?;
+    for (scan, found) in scans.iter().zip(&mut results).filter(|_| decrypts_audit) {
+        for child in found {
+            if let Some(value) =
+                replica.with_ledger(|it| it.reveal_record(scan.parent, &child.value))
+            {
+                child.value = value.into();
+            }
+        }
+    }
     let rows = results.iter().flat_map(|found| found.iter().map(Some).chain([None]));
     let rows = rows.scan(wire::limits::CHILD_REPLY_BYTES, |room, row| {
         (*room > 0).then(|| {
@@ -288,8 +304,7 @@ async fn statement(
         cursor => Some(get_cursor(id, cursor).ok_or(Failure::InvalidRecord)?),
     };
     let postings = replica.postings(id, before, limit).await.map_err(failure)?;
-    let objects = postings.iter().flat_map(|it| Annotations::of_posting(it, replica.shard()));
-    *mentioned = Mentioned(account.tenant, objects.collect());
+    *mentioned = Mentioned(account.tenant, text::of_postings(replica, &postings));
     let page = Page {
         more: postings.len() == limit,
         postings,
@@ -351,9 +366,9 @@ async fn events(
         let seen = EventId { shard, place, at: Time(question.after_ms) };
         replica.events_since(id, seen, which).await
     };
-    let events = events.map_err(failure)?;
-    let objects = events.iter().flat_map(|(_, event)| Annotations::of_event(id, event));
-    *mentioned = Mentioned(account.tenant, objects.collect());
+    let mut events = events.map_err(failure)?;
+    let objects = text::of_events(replica, events.iter_mut().map(|(_, event)| (id, event)));
+    *mentioned = Mentioned(account.tenant, objects);
     let placed: Vec<_> = events.iter().map(|(place, event)| (id, *place, event)).collect();
     let dates = event_dates(replica, &placed).await.map_err(failure)?;
     let value_dates = events.iter().map(|(place, _)| put_day(dates.get(place).copied())).collect();

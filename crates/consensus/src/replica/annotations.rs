@@ -3,8 +3,9 @@
 mod bulk;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
-use ledger::{Annotated, Annotation, ChildScan, ColdName, Parent, StoredAnnotation, TenantId};
+use ledger::{Annotated, Annotation, ChildScan, ColdName, Parent, TenantId};
 
 use crate::group::reads::ReadError;
 use crate::replica::Replica;
@@ -29,10 +30,24 @@ impl Replica {
         }
         let scans: Vec<ChildScan> = objects.iter().map(|object| object.scan()).collect();
         let found = self.children(&scans).await?;
-        let annotations = objects.into_iter().zip(found).filter_map(|(object, children)| {
-            Some((object, StoredAnnotation::read(&children.first()?.value)?.seen_by(tenant)))
+        let found = objects.into_iter().zip(found);
+        let stored =
+            found.filter_map(|(object, mut children)| Some((object, children.pop()?.value)));
+        let stored: Vec<_> = stored.collect();
+        let hidden = self.hidden_objects(&stored).await?;
+        let shown = stored.into_iter().filter(|(object, _)| !hidden.contains(object));
+        Ok(self.read_annotations(tenant, shown))
+    }
+
+    fn read_annotations(
+        &self,
+        tenant: TenantId,
+        stored: impl IntoIterator<Item = (Annotated, Arc<[u8]>)>,
+    ) -> BTreeMap<Annotated, Annotation> {
+        let read = stored.into_iter().filter_map(|(object, value)| {
+            Some((object, self.with_ledger(|it| it.read_annotation(&value))?.seen_by(tenant)))
         });
-        Ok(annotations.collect())
+        read.collect()
     }
 
     /// Whether the parent may have a child record. Reads no disk. `false` is certain.

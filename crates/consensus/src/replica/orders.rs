@@ -8,7 +8,7 @@ use crate::group::reads::ReadError;
 use crate::replica::Replica;
 
 impl Replica {
-    /// An order of any tenant.
+    /// An order of any tenant, with its text decrypted.
     ///
     /// # Errors
     /// When a volume cannot be read; the node then stops.
@@ -21,6 +21,17 @@ impl Replica {
     /// # Errors
     /// When a volume cannot be read; the node then stops.
     pub async fn orders(&self, ids: &[OrderId]) -> Result<Vec<Option<Order>>, ReadError> {
+        let mut orders = self.stored_orders(ids).await?;
+        self.with_ledger(|ledger| {
+            orders.iter_mut().flatten().for_each(|it| ledger.reveal_order(it))
+        });
+        Ok(orders)
+    }
+
+    pub(super) async fn stored_orders(
+        &self,
+        ids: &[OrderId],
+    ) -> Result<Vec<Option<Order>>, ReadError> {
         let mut orders = vec![None; ids.len()];
         loop {
             let sealed = self.with_ledger(Ledger::sealed);

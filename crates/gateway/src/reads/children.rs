@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use bytes::Bytes;
 use ledger::{Child, ChildScan, codec};
 use runtime::Instant;
 use tonic::Status;
@@ -20,6 +21,17 @@ impl Reads {
         scans: &[ChildScan],
         deadline: Instant,
     ) -> Result<Vec<Vec<Child>>, Status> {
+        self.scan(Question::Children, group, scans, deadline).await
+    }
+
+    /// [`Self::children`] with another question that takes scans.
+    pub(crate) async fn scan(
+        &self,
+        question: fn(Bytes) -> Question,
+        group: u16,
+        scans: &[ChildScan],
+        deadline: Instant,
+    ) -> Result<Vec<Vec<Child>>, Status> {
         let link = self.group_link(group);
         let mut results: Vec<Vec<Child>> = Vec::with_capacity(scans.len());
         // The rows so far of a scan that the last reply cut off.
@@ -28,7 +40,7 @@ impl Reads {
             let asked = std::iter::once(first.continued(&begun)).chain(others.iter().copied());
             let mut bytes = Vec::new();
             codec::put_cold(&asked.take(CHILD_SCANS_MAX).collect::<Vec<_>>(), &mut bytes);
-            let (link, question) = (Arc::clone(&link), Question::Children(bytes.into()));
+            let (link, question) = (Arc::clone(&link), question(bytes.into()));
             let reply = self.ask(Ask { link, stale_ok: false, question, deadline }).await?;
             let Some(Answer::Children(page)) = reply.answer else { return read(None) };
             read(page.rows.first())?;

@@ -11,6 +11,7 @@ use runtime::{Instant, sleep};
 use tonic::{Request, Response, Status};
 use wire::convert::{Intent, Refusal, invalid, named_account};
 use wire::lists::Pager;
+use wire::proto::cluster::read_request::Question;
 use wire::proto::v1;
 use wire::proto::v1::audit_log_server::AuditLog;
 use wire::{Failure, audit_log, status};
@@ -35,6 +36,8 @@ struct Group<'a> {
     reads: &'a Reads,
     shard: u16,
     deadline: Instant,
+    /// Whether to decrypt the text of audit records. The books have it as it is stored.
+    decrypts: bool,
 }
 
 impl Source for Group<'_> {
@@ -45,7 +48,8 @@ impl Source for Group<'_> {
     }
 
     async fn children(&self, scans: &[ChildScan]) -> Result<Vec<Vec<Child>>, Status> {
-        self.reads.children(self.shard, scans, self.deadline).await
+        let question = if self.decrypts { Question::AuditRecords } else { Question::Children };
+        self.reads.scan(question, self.shard, scans, self.deadline).await
     }
 }
 
@@ -121,9 +125,10 @@ impl AuditLog for Api {
         let identity = ("audit", asked.action, tenant, subject, actor);
         let pager = Pager::new(asked.query.as_ref(), self.all_groups(), &identity);
         let is_filtered = tenant.is_some() || !subject.is_empty() || !actor.is_empty();
+        let decrypts = self.reads.has(Feature::Erasure, &[], deadline).await?;
         let fetch = |shard, window: Window| async move {
             let limit = if is_filtered { FILTERED_RECORDS } else { window.limit };
-            let group = Group { reads: &self.reads, shard, deadline };
+            let group = Group { reads: &self.reads, shard, deadline, decrypts };
             let found = books::audit_records(&group, actions, Window { limit, ..window }).await;
             Ok(found.map_err(failed)?.filter_map(|place, record| {
                 let is_wanted = tenant.is_none_or(|tenant| tenant == record.tenant.0)
@@ -144,7 +149,11 @@ impl AuditLog for Api {
         let (_, Caller { deadline, trace: _traced, .. }) = self.auditor(&call).await?;
         let pager = Pager::new(call.get_ref().query.as_ref(), self.all_groups(), &"seals");
         let fetch = |shard: u16, window| async move {
-            let found = books::seals(&Group { reads: &self.reads, shard, deadline }, window).await;
+            let found = books::seals(
+                &Group { reads: &self.reads, shard, deadline, decrypts: false },
+                window,
+            )
+            .await;
             Ok(found.map_err(failed)?.filter_map(|place, seal| {
                 let date = BusinessDate::at(place.at).to_string();
                 Some(v1::DaySeal { shard: shard.into(), date, hash: Hash(seal.hash).to_string() })
@@ -174,7 +183,8 @@ impl AuditLog for Api {
             && steps < PAGE_STEPS
             && lines.iter().map(String::len).sum::<usize>() < PAGE_BYTES
         {
-            match export.step(&Group { reads: &self.reads, shard, deadline }).await {
+            match export.step(&Group { reads: &self.reads, shard, deadline, decrypts: false }).await
+            {
                 Err(ReadError::Unsealed(_)) => sleep(SEAL_POLL).await,
                 step => {
                     lines.extend(step.map_err(failed)?);

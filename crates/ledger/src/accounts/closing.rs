@@ -25,6 +25,8 @@ pub enum Closing {
     Unfreeze,
     /// Closes the wallet, if the step has emptied it.
     Close,
+    /// Destroys the keys of a closed wallet, on every shard.
+    Erase,
 }
 
 impl Present<'_> {
@@ -58,6 +60,12 @@ impl Freezes {
 
 impl Ledger {
     pub(crate) fn change_closing(&mut self, order: &Order, id: AccountId, change: Closing) {
+        if change == Closing::Erase {
+            if self.owned(&id, order.tenant).is_ok_and(|it| it.closed) {
+                self.erase_everywhere(id);
+            }
+            return;
+        }
         let Some(account) = self.owned(&id, order.tenant).ok().filter(|it| !it.closed) else {
             return;
         };

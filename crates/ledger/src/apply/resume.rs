@@ -42,13 +42,9 @@ impl Ledger {
         let line = OrderId::from_u128(request.command.subject());
         let Some(pending) = self.channels.take_answered(&suspended_at, line) else { return };
         self.orders.unpin(line);
+        self.begin_text(&request.command, pending.fingerprint, fetched);
         let executed = self.execute_annotated(position, request, fetched);
-        if executed.is_ok() {
-            self.audit_request(position, request, fetched);
-            if request.command.is_reported() {
-                self.report_done(position, request, fetched);
-            }
-        }
+        self.finish_request(position, request, executed.is_ok(), pending.fingerprint, fetched);
         let posted = Posted { transfer: self.transfer_at(position), at: self.now };
         match executed {
             Ok(Some(away)) => self.dispatch(position, pending.scoped, pending.fingerprint, away),

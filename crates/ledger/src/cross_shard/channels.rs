@@ -111,6 +111,7 @@ impl Channel {
             | Message::Annotation(_)
             | Message::Order(_)
             | Message::Transaction(_)
+            | Message::Privacy(_)
             | Message::Notice(_) => None,
         });
         let markers = markers.collect();
@@ -274,6 +275,7 @@ impl Channel {
                 | Message::Annotation(_)
                 | Message::Order(_)
                 | Message::Transaction(_)
+                | Message::Privacy(_)
                 | Message::Notice(_) => None,
             },
         )
@@ -298,6 +300,7 @@ impl Channel {
                 | Message::Annotation(_)
                 | Message::Order(_)
                 | Message::Transaction(_)
+                | Message::Privacy(_)
                 | Message::Notice(_) => true,
             };
             if number > self.cursors.acked || !is_settled {

@@ -36,8 +36,7 @@ impl Ledger {
         message: Option<&(u64, Message)>,
     ) -> Answer {
         let refused = Answer { outcome: Err(Rejection::InvalidCommand), replayed: false };
-        let is_peer = from != self.books.shard && from <= self.books.shards.meta();
-        if tenant != TenantId(0) || !is_peer {
+        if tenant != TenantId(0) || from == self.books.shard || from > self.books.shards.meta() {
             return refused;
         }
         let posted = Posted { transfer: self.transfer_at(position), at: self.now };
@@ -78,13 +77,14 @@ impl Ledger {
                 self.output.unanswered.push((from, *number, None));
             }
             Message::Annotation(copy) => {
-                self.store_annotation(copy.0, &copy.1);
+                self.store_annotation(copy.0, &copy.1.bytes());
                 self.output.unanswered.push((from, *number, None));
             }
             Message::Order(message) => {
                 self.mailbox.0.push_back((**message).clone());
                 self.output.unanswered.push((from, *number, None));
             }
+            Message::Privacy(message) => self.take_privacy(from, *number, message),
             Message::Treasury(message) => self.take_treasury(position, from, *number, message),
             Message::Transaction(message) => {
                 self.deliver_transaction(position, from, message);

@@ -16,15 +16,17 @@ use crate::model::annotation::Annotation;
 use crate::model::id::{AccountId, OrderId, TenantId};
 use crate::model::posting::JournalKind;
 use crate::protocol::batch::{Attachments, Command, Request};
+use crate::protocol::message::privacy::PrivacyMessage;
 use crate::protocol::message::{Annotated, Message, StoredAnnotation};
 use crate::protocol::rejection::Rejection;
 
 /// The annotation of the request that is being executed.
 pub(crate) struct Annotating {
     object: Annotated,
-    stored: StoredAnnotation,
-    /// The index of a new annotation. `None` for an order's existing one, which is only copied.
-    index: Option<ObjectType>,
+    /// Its stored form.
+    value: Vec<u8>,
+    /// A new annotation and its index. `None` for an order's existing one, which is only copied.
+    new: Option<(StoredAnnotation, ObjectType)>,
 }
 
 impl Command {
@@ -73,8 +75,22 @@ impl Ledger {
         })
     }
 
-    fn stored_annotation(&self, of: Annotated, fetched: &Fetched) -> Option<StoredAnnotation> {
-        StoredAnnotation::read(self.newest_child(of.parent(), fetched)?)
+    /// Decodes an annotation's stored form. `None` if it was erased.
+    #[must_use]
+    pub fn read_annotation(&self, value: &[u8]) -> Option<StoredAnnotation> {
+        match StoredAnnotation::ciphertext(value) {
+            Some(ciphertext) => StoredAnnotation::read(&self.keys.decrypt(ciphertext)?),
+            None => StoredAnnotation::read(value),
+        }
+    }
+
+    /// The message that copies a stored annotation. `None` if it was erased.
+    fn copy_of(&self, object: Annotated, value: &[u8]) -> Option<Message> {
+        let Some(ciphertext) = StoredAnnotation::ciphertext(value) else {
+            return Some(Message::Annotation(Box::new((object, StoredAnnotation::read(value)?))));
+        };
+        let key = self.keys.key_of(ciphertext)?;
+        Some(Message::Privacy(Box::new(PrivacyMessage::Annotation(key, object, value.to_vec()))))
     }
 
     /// Runs before a request is executed. The result must be passed to [`Self::end_annotation`].
@@ -89,8 +105,7 @@ impl Ledger {
             return None;
         }
         let annotating = self.annotation_of(position, request, fetched)?;
-        let copy = Box::new((annotating.object, annotating.stored.clone()));
-        self.channels.set_preface(Some(Message::Annotation(copy)));
+        self.channels.set_preface(self.copy_of(annotating.object, &annotating.value));
         Some(Box::new(annotating))
     }
 
@@ -102,23 +117,22 @@ impl Ledger {
         fetched: &Fetched,
     ) -> Option<Annotating> {
         let command = request.command.bare();
-        let stored = if let Some(annotation) = request.command.annotation() {
-            StoredAnnotation { tenant: request.tenant, annotation }
+        let (value, stored) = if let Some(annotation) = request.command.annotation() {
+            let stored = StoredAnnotation { tenant: request.tenant, annotation };
+            (stored.protected(self.output.author)?, stored)
         } else {
             let object = self.possible_source(command)?;
-            let stored = self.stored_annotation(object, fetched);
+            let value = self.newest_child(object.parent(), fetched).map(<[u8]>::to_vec);
             if let Annotated::Order(order) = object {
-                self.orders.note_annotated(order, stored.is_some());
-                return Some(Annotating { object, stored: stored?, index: None });
+                self.orders.note_annotated(order, value.is_some());
+                return Some(Annotating { object, value: value?, new: None });
             }
-            stored?
+            let stored = self.read_annotation(value.as_deref()?)?;
+            (value?, stored)
         };
         let (object, index) = self.created_by(position, command, fetched)?;
-        (self.has(Feature::Attachments)).then_some(Annotating {
-            object,
-            stored,
-            index: Some(index),
-        })
+        let new = Some((stored, index));
+        self.has(Feature::Attachments).then_some(Annotating { object, value, new })
     }
 
     /// The object that a command creates if it succeeds.
@@ -155,7 +169,7 @@ impl Ledger {
     #[inline(never)]
     pub(crate) fn end_annotation(
         &mut self,
-        Annotating { object, stored, index }: &Annotating,
+        Annotating { object, value, new }: &Annotating,
         request: &Request,
         executed: &Result<Option<Dispatch>, Rejection>,
     ) {
@@ -165,8 +179,8 @@ impl Ledger {
             }
         }
         self.channels.set_preface(None);
-        if let (Ok(_), Some(index)) = (executed, index) {
-            self.store_annotation(*object, stored);
+        if let (Ok(_), Some((stored, index))) = (executed, new) {
+            self.store_annotation(*object, value);
             let entry = IndexEntry { object: *object, subject: request.command.subject() };
             self.index_pairs(stored.tenant, *index, entry, stored.annotation.metadata());
         }
@@ -177,9 +191,10 @@ impl Ledger {
     pub(crate) fn annotate_payer(&mut self, from: u16, delivery: &Command, fetched: &Fetched) {
         if let Some(charge) = delivery.annotation_source()
             && let Some((_, _, None)) = self.output.unanswered.last()
-            && let Some(stored) = self.stored_annotation(charge, fetched)
+            && let Some(value) = self.newest_child(charge.parent(), fetched)
+            && let Some(copy) = self.copy_of(charge, value)
         {
-            self.channels.send(from, Message::Annotation(Box::new((charge, stored))));
+            self.channels.send(from, copy);
         }
     }
 
@@ -199,17 +214,20 @@ impl Ledger {
         account.check_open()?;
 
         let object = Annotated::Account(account.id);
-        let old = self.stored_annotation(object, fetched).unwrap_or_else(|| {
+        let old =
+            self.newest_child(object.parent(), fetched).and_then(|it| self.read_annotation(it));
+        let old = old.unwrap_or_else(|| {
             // The first version is always the one that the account was opened with.
             let opened = StoredAnnotation { tenant, annotation: Annotation::default() };
-            self.store_annotation(object, &opened);
+            self.store_annotation(object, &opened.bytes());
             opened
         });
         let annotation = request.command.annotation().unwrap_or_default();
         let new = StoredAnnotation { tenant, annotation: annotation.with_memo_of(&old.annotation) };
-        self.store_annotation(object, &new);
+        let value = new.protected(self.output.author).ok_or(Rejection::AccountClosed)?;
+        self.store_annotation(object, &value);
         // The update's event shows this version, whatever comes later.
-        self.store_annotation(Annotated::Transfer(self.transfer_at(position)), &new);
+        self.store_annotation(Annotated::Transfer(self.transfer_at(position)), &value);
         let pairs = new.annotation.metadata().iter();
         let gained = pairs.filter(|(key, value)| old.annotation.get(key) != Some(value.as_str()));
         let entry = IndexEntry { object, subject };
@@ -218,10 +236,8 @@ impl Ledger {
         Ok(())
     }
 
-    pub(crate) fn store_annotation(&mut self, object: Annotated, stored: &StoredAnnotation) {
-        let mut value = Vec::with_capacity(64);
-        codec::put_cold(stored, &mut value);
-        self.add_child(object.parent(), &value);
+    pub(crate) fn store_annotation(&mut self, object: Annotated, value: &[u8]) {
+        self.add_child(object.parent(), value);
         if let Annotated::Order(order) = object {
             self.orders.note_annotated(order, true);
         }

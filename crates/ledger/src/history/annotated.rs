@@ -15,6 +15,7 @@ use crate::history::children::{ChildScan, Direction};
 use crate::model::account_kind::AccountKind;
 use crate::model::annotation::Annotation;
 use crate::model::id::{OrderId, TenantId, TransferId};
+use crate::privacy::Cipher;
 use crate::protocol::child::{Family, Parent};
 use crate::protocol::message::{Annotated, StoredAnnotation};
 
@@ -24,6 +25,9 @@ const OF_HOLD: Family = Family(31);
 const OF_PAYEE: Family = Family(32);
 const METADATA_INDEX: Family = Family(33);
 const SPANS: Family = Family(34);
+
+/// Begins an encrypted annotation. No tenant's number is encoded so.
+const ENCRYPTED: &[u8] = &[0xff];
 
 /// A span has 65,536 log entries, so that most pages of a statement fall into a few spans.
 const SPAN_BITS: u32 = 16;
@@ -46,6 +50,12 @@ impl Annotated {
         Parent { family, owner }
     }
 
+    /// The transfer whose annotation a parent holds.
+    #[must_use]
+    pub fn transfer_of(parent: Parent) -> Option<TransferId> {
+        (parent.family == OF_TRANSFER).then(|| TransferId::unpacked(parent.owner))
+    }
+
     #[must_use]
     pub fn scan(self) -> ChildScan {
         let is_first = matches!(self, Self::Opening(_));
@@ -66,6 +76,28 @@ impl StoredAnnotation {
     #[must_use]
     pub fn read(value: &[u8]) -> Option<Self> {
         codec::get_cold(value).ok()
+    }
+
+    #[must_use]
+    pub fn bytes(&self) -> Vec<u8> {
+        let mut value = Vec::with_capacity(64);
+        codec::put_cold(self, &mut value);
+        value
+    }
+
+    /// Its stored form. `None` if its wallet is erased.
+    pub(crate) fn protected(&self, cipher: Cipher) -> Option<Vec<u8>> {
+        match cipher {
+            Cipher::Plain => Some(self.bytes()),
+            Cipher::Key(key) => Some([ENCRYPTED, &key.encrypt(&self.bytes())].concat()),
+            Cipher::Erased => None,
+        }
+    }
+
+    /// The ciphertext in a stored form, unless that is plain.
+    #[must_use]
+    pub fn ciphertext(value: &[u8]) -> Option<&[u8]> {
+        value.strip_prefix(ENCRYPTED)
     }
 
     /// What a tenant may see: the memo is for both sides of a payment, the metadata for its author.

@@ -124,6 +124,7 @@ impl Ledger {
         match entry.clone() {
             AuditEntry::Action(what, by) => self.record(&AuditRecord { tenant, what, by }),
             AuditEntry::Archived(range) => self.keep_range(&range, fetched)?,
+            AuditEntry::Entropy(entropy) => self.add_entropy(entropy)?,
             AuditEntry::Seal(seal) => self.keep_seal(&seal)?,
             AuditEntry::Progress { number, state } => self.keep_progress(number, state)?,
             AuditEntry::OperatorWrite(_) if !self.has(Feature::OperatorWrites) => {
@@ -136,7 +137,7 @@ impl Ledger {
 
     pub(crate) fn record(&mut self, record: &AuditRecord) {
         let mut bytes = Vec::with_capacity(128);
-        codec::put_cold(record, &mut bytes);
+        codec::put_cold(&self.protect_record(record), &mut bytes);
         self.chain.last_record = Some(self.add_child(record.what.action.parent(), &bytes));
     }
 }

@@ -21,8 +21,8 @@ use crate::model::amount::Currency;
 use crate::model::id::{AccountId, IdError, OrderId, TenantId, Time};
 use crate::model::posting::PostingKey;
 
-/// The largest encoded report.
-pub const REPORT_BYTES_MAX: usize = 256;
+/// The largest encoded report: a refund with both numbers and an encrypted reason.
+pub const REPORT_BYTES_MAX: usize = 320;
 
 /// A journal's event numbers start at its position plus one, shifted left by this many bits.
 const POSITION_SHIFT: u32 = 16;

@@ -247,6 +247,11 @@ impl TransferId {
     pub(crate) fn packed(self) -> u128 {
         u128::from(self.shard) << 80 | u128::from(self.index) << 16 | u128::from(self.position)
     }
+
+    #[expect(clippy::cast_possible_truncation, reason = "each cast takes one field")]
+    pub(crate) const fn unpacked(bits: u128) -> Self {
+        Self { shard: (bits >> 80) as u16, index: (bits >> 16) as u64, position: bits as u16 }
+    }
 }
 
 impl fmt::Display for TransferId {

@@ -23,6 +23,7 @@ use crate::orders::new_share::NewShare;
 use crate::orders::order::Order;
 use crate::orders::step::{Report, Step};
 use crate::orders::unclaimed::Unclaimed;
+use crate::privacy::TextRules;
 use crate::protocol::audit::Privileged;
 use crate::protocol::batch::Command;
 use crate::protocol::child::{Family, Parent};
@@ -148,6 +149,17 @@ pub trait Product {
         None
     }
 
+    /// Whether an input has personal text or a date of birth.
+    fn has_text(&self, _input: Input<'_>) -> bool {
+        false
+    }
+
+    /// The wallet whose key protects an input's text, memo, metadata and fingerprint. `order` is
+    /// `None` if it does not exist. A read passes an empty action.
+    fn person(&self, _order: Option<&Order>, _input: Input<'_>) -> Option<AccountId> {
+        None
+    }
+
     /// Whether the payer's account, on any shard, stays open until the order ends. Such an order must
     /// end by itself, and report that to the payer ([`EventRules::is_last`]) with its last payout.
     fn keeps_payer(&self) -> bool {
@@ -164,6 +176,10 @@ pub trait Products: EventRules + Debug + Send + Sync {
 
     /// The rules of protected wallets. Without any, such a wallet cannot pay.
     fn guard(&self) -> Option<&dyn Guard> {
+        None
+    }
+
+    fn text_rules(&self) -> Option<&dyn TextRules> {
         None
     }
 

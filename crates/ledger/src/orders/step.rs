@@ -62,6 +62,11 @@ pub enum Effect {
     },
     /// Writes a decision of a product's policy into the audit log. Below feature level 4 it is dropped.
     Audit(Box<Privileged>),
+    /// Stores a wallet's key here, and on the shard of an account whose events will have its text.
+    ShareKey {
+        wallet: AccountId,
+        reader: AccountId,
+    },
     /// Tells the credit lines of a wallet on this shard that its means of payment have changed.
     TellLines(AccountId),
     /// Freezes, unfreezes or closes a wallet of the order's shard and tenant, after the step's
@@ -295,7 +300,11 @@ impl Effect {
             Self::Child(_, value) => value.len() <= CHILD_BYTES_MAX,
             Self::Send(_, message) => message.len() <= MESSAGE_BYTES_MAX,
             Self::AnswerLater => is_asked || matches!(trigger, Trigger::Made { .. }),
-            Self::ExternalCall | Self::Answer(..) | Self::CountPayment(..) | Self::Audit(_) => true,
+            Self::ExternalCall
+            | Self::Answer(..)
+            | Self::CountPayment(..)
+            | Self::Audit(_)
+            | Self::ShareKey { .. } => true,
             Self::Lend { needed, .. } => has_own_position || *needed == 0,
             Self::Meter(_) => matches!(trigger, Trigger::Made { .. }),
             Self::Share(_) | Self::Reject(_) | Self::Protect(..) => is_asked,

@@ -8,8 +8,9 @@ use crate::model::key::Key;
 use crate::protocol::archive::ArchivedRange;
 use crate::protocol::batch::{Command, Request};
 use crate::protocol::child::{Family, Parent};
+use crate::protocol::message::privacy::Secret;
 
-const AUDIT_RECORDS: Family = Family(65);
+pub(crate) const AUDIT_RECORDS: Family = Family(65);
 
 /// The kind of a privileged action. The numbers are stored, and are those of the public API.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
@@ -144,6 +145,8 @@ pub enum AuditEntry {
     OperatorWrite(AuditRecord),
     /// Needs feature level 4.
     Archived(ArchivedRange),
+    /// A leader's random bytes, from which wallets' keys are derived. Needs feature level 4.
+    Entropy(Secret),
 }
 
 impl AuditEntry {

@@ -1,6 +1,7 @@
 //! What one shard sends another over their channel. It enters the receiver's log as a command.
 
 pub(crate) mod payment;
+pub(crate) mod privacy;
 pub(crate) mod two_phase;
 
 use std::sync::Arc;
@@ -15,6 +16,7 @@ use crate::model::freeze::FreezeScope;
 use crate::model::id::{AccountId, HoldId, OrderId, TenantId, Time, TransferId};
 use crate::protocol::directory::{Name, Record};
 use crate::protocol::message::payment::Payment;
+use crate::protocol::message::privacy::PrivacyMessage;
 use crate::protocol::message::two_phase::TransactionMessage;
 use crate::protocol::rejection::Rejection;
 use crate::protocol::rejection::cause::Refusal;
@@ -75,6 +77,8 @@ pub enum Message {
     Treasury(Box<TreasuryMessage>),
     /// A step of a transaction, from feature level 3. It is settled like a notice.
     Transaction(Box<TransactionMessage>),
+    /// A message about a wallet's key, from feature level 4. It is settled like a notice.
+    Privacy(Box<PrivacyMessage>),
 }
 
 impl Message {
@@ -88,17 +92,18 @@ impl Message {
                 | Self::Order(_)
                 | Self::Treasury(_)
                 | Self::Transaction(_)
+                | Self::Privacy(_)
         )
     }
 
     /// Whether a caller may be waiting for it. A claim is answered before its share arrives. An
-    /// answer or an annotation is only as urgent as the message that it belongs to.
+    /// answer, annotation or key is only as urgent as the message that it belongs to.
     pub(crate) fn is_urgent(&self) -> bool {
         if let Self::Pay(payment) = self {
             let order = OrderId::of_payee(payment.debit);
             return order.is_none_or(|it| it.kind() != Some(AccountKind::Envelope));
         }
-        !matches!(self, Self::Settled { .. } | Self::Annotation(_))
+        !matches!(self, Self::Settled { .. } | Self::Annotation(_) | Self::Privacy(_))
     }
 
     pub(crate) const fn is_for_order(&self) -> bool {

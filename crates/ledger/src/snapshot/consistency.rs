@@ -114,6 +114,7 @@ impl Standing {
                 | Message::Annotation(_)
                 | Message::Order(_)
                 | Message::Transaction(_)
+                | Message::Privacy(_)
                 | Message::Notice(_) => None,
             },
         )
@@ -136,6 +137,7 @@ impl Standing {
             | Message::Annotation(_)
             | Message::Order(_)
             | Message::Transaction(_)
+            | Message::Privacy(_)
             | Message::Notice(_) => None,
         })
     }

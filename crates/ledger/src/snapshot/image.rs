@@ -31,6 +31,7 @@ use crate::orders::mailbox::Mailbox;
 use crate::orders::open_orders::StoredOrder;
 use crate::orders::order::Order;
 use crate::orders::sent::SentOrder;
+use crate::privacy::keys::KeysImage;
 use crate::protocol::message::{Message, OrderMessage};
 use crate::query::lists::{LiveEntry, Migration};
 use crate::snapshot::cuts::Cuts;
@@ -91,6 +92,7 @@ pub struct Image {
     migration: Migration,
     limits: Limits,
     lending: Vec<u8>,
+    keys: KeysImage,
     orders: Vec<Arc<Page<StoredOrder>>>,
     dormant_orders: u64,
     deadlines: Deadlines,
@@ -137,6 +139,7 @@ impl Ledger {
             migration: self.migration.clone(),
             limits: self.limits.clone(),
             lending: self.lending.stored(),
+            keys: self.keys.image(),
             orders: self.orders.image(),
             dormant_orders: self.dormant_orders,
             deadlines: self.deadlines.clone(),
@@ -255,6 +258,7 @@ impl Image {
             .chain(self.list_pages())
             .chain(self.freeze_pages())
             .chain(self.order_pages())
+            .chain(self.key_pages())
             .chain(self.mailbox_pages())
             .chain(self.sent_pages())
             .chain(unindexed)
@@ -274,6 +278,11 @@ impl Image {
             (!page.is_empty()).then(|| (page_name(b'z', number), page_bytes(&page)))
         });
         count.map(|count| (page_name(b'y', 0), page_bytes(&count))).into_iter().chain(deadlines)
+    }
+
+    fn key_pages(&self) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
+        let pages = (0_u32..).zip(self.keys.pages());
+        pages.map(|(number, page)| (page_name(b'p', number), page_bytes(&page)))
     }
 
     fn transaction_pages(&self) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
@@ -522,6 +531,7 @@ impl Restore {
             }
             Some(b'g') => self.lending.extend(read_page::<Vec<u8>>(value)?),
             Some(b'u') => self.ledger.unindexed.extend(read_page::<Vec<(PostingKey, _)>>(value)?),
+            Some(b'p') => self.ledger.keys.restore(read_page(value)?),
             Some(b't') => self.ledger.transactions.restore(read_page(value)?),
             Some(b'y') => self.ledger.dormant_orders = read_page(value)?,
             Some(b'z') => {

@@ -31,7 +31,8 @@ pub(crate) fn apply(
     let object = Annotated::Transfer(own.transfer_at(position));
     let stored =
         request.command.attachments().and_then(|_| own.recent.newest_child(object.parent()));
-    let mut annotation = stored.and_then(StoredAnnotation::read);
+    let key = stored.and_then(|value| own.keys.key_of(StoredAnnotation::ciphertext(value)?));
+    let mut annotation = stored.map(<[u8]>::to_vec);
     loop {
         let messages = shards.ledger(coordinator).output.direct.replace(Vec::new());
         let Some(messages) = messages.filter(|all| !all.is_empty()) else { break };
@@ -39,6 +40,7 @@ pub(crate) fn apply(
         for (peer, message) in messages {
             let other = shards.ledger(peer);
             if let Some(annotation) = &annotation {
+                key.into_iter().for_each(|key| other.keys.keep(key));
                 other.store_annotation(object, annotation);
             }
             if let Some(answer) = other.take_transaction(position, coordinator, message) {

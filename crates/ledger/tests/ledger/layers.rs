@@ -10,7 +10,7 @@ const LAYERS: [&str; 6] = [
     "codec feature hash plant",
     "collections",
     "protocol",
-    "accounts cross_shard directory entry_output history ledger orders query snapshot transactions \
+    "accounts cross_shard directory entry_output history ledger orders privacy query snapshot transactions \
      treasury value_dates",
     "apply audit",
 ];

@@ -248,6 +248,7 @@ fn name(command: &Command) -> &'static str {
         Command::SetMetadata { .. } => "set-metadata",
         Command::Deliver { message: Some((_, Message::Annotation(_))), .. } => "deliver-annotation",
         Command::Deliver { message: Some((_, Message::Order(_))), .. } => "deliver-order-message",
+        Command::Deliver { message: Some((_, Message::Privacy(_))), .. } => "deliver-privacy",
         Command::Defer(_) => "defer",
         Command::SetLimit { .. } => "set-limit",
         Command::PayIncome { .. } => "pay-income",

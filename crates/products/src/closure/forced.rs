@@ -52,7 +52,7 @@ impl Closure<'_> {
     }
 
     /// An owner who objects is not dormant, so an objection to a dormancy notice needs no review.
-    pub(super) fn object(mut self, statement: String) -> Result<Step, Rejection> {
+    pub(super) fn object(mut self, statement: &str) -> Result<Step, Rejection> {
         if !(1..=STATEMENT_BYTES_MAX).contains(&statement.len()) {
             return Err(Rejection::InvalidCommand);
         }
@@ -64,7 +64,8 @@ impl Closure<'_> {
             return Err(Rejection::AlreadyObjected);
         }
         let review_by = Some(days_after(self.present.now, REVIEW_DAYS));
-        notice.objection = Some(Objection { statement, review_by });
+        notice.objection =
+            Some(Objection { statement: self.present.protect(statement), review_by });
         Ok(self.announce(ClosureEvent::Objected))
     }
 

@@ -50,6 +50,15 @@ impl Product for Closures {
         }
     }
 
+    fn has_text(&self, input: Input<'_>) -> bool {
+        let Input::Action(action) = input else { return false };
+        matches!(codec::get_hot(action), Ok(Action::Object(_)))
+    }
+
+    fn person(&self, order: Option<&Order>, _: Input<'_>) -> Option<AccountId> {
+        Some(Body::read(order?)?.account)
+    }
+
     fn level(&self, _: Input<'_>) -> u32 {
         Feature::Closures.level()
     }
@@ -108,7 +117,7 @@ impl<'a> Closure<'a> {
             Action::Close { to_card, .. } => self.close(to_card),
             Action::SetDormancy(idle_days) => self.set_dormancy(idle_days),
             Action::ForceClose => self.give_notice(Cause::Risk),
-            Action::Object(statement) => self.object(statement),
+            Action::Object(statement) => self.object(&statement),
             Action::Cancel => self.cancel(),
             Action::Dismiss => self.dismiss(),
         }

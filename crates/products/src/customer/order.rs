@@ -242,6 +242,24 @@ impl Product for Customers {
         }
     }
 
+    fn has_text(&self, input: Input<'_>) -> bool {
+        let Input::Action(action) = input else { return false };
+        // A new kind of action counts as personal.
+        !matches!(
+            codec::get_hot(action),
+            Ok(Action::Pay(_)
+                | Action::Move(_)
+                | Action::Repay(..)
+                | Action::Owes(..)
+                | Action::Prove(_)
+                | Action::Wallet(_))
+        )
+    }
+
+    fn person(&self, order: Option<&Order>, _: Input<'_>) -> Option<AccountId> {
+        Some(Body::of(order?).account)
+    }
+
     fn level(&self, input: Input<'_>) -> u32 {
         feature::of_input::<Terms, Action>(input)
     }

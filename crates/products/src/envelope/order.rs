@@ -156,6 +156,13 @@ impl Product for Envelopes {
         Some(claims.take(share))
     }
 
+    fn person(&self, order: Option<&Order>, input: Input<'_>) -> Option<AccountId> {
+        match input {
+            Input::Terms(terms) => Some(codec::peek_hot::<Terms>(terms).ok()?.sender),
+            Input::Action(_) => Some(Body::of(order?).sender),
+        }
+    }
+
     fn level(&self, input: Input<'_>) -> u32 {
         feature::of_input::<NewEnvelope, Action>(input)
     }

@@ -73,6 +73,20 @@ impl Product for Charges {
         Ok(if moves_money { with_transfer(step, order, present) } else { step })
     }
 
+    fn has_text(&self, input: Input<'_>) -> bool {
+        let Input::Action(action) = input else { return false };
+        matches!(codec::get_hot(action), Ok(Action::RefundWith(it)) if !it.reason.is_empty())
+    }
+
+    fn person(&self, order: Option<&Order>, input: Input<'_>) -> Option<AccountId> {
+        // A charge's memo is the merchant's, and a refund's text is about the payer.
+        if let Input::Terms(terms) = input {
+            return Some(codec::peek_hot::<super::Terms>(terms).ok()?.merchant);
+        }
+        let (_, _, paid) = Body::head(order?);
+        paid.map(|(payer, _)| payer)
+    }
+
     fn level(&self, input: Input<'_>) -> u32 {
         feature::of_input::<NewCharge, Action>(input)
     }

@@ -172,6 +172,9 @@ pub(super) fn refund(
     let numbered = NumberedRefund { charge: order.id, transfer, amount };
     let index = number.as_ref().map(|number| child(number.parent(), &numbered));
     let out_refund_no = number.map(|number| number.out_refund_no).unwrap_or_default();
+    let reason = present.protect(&reason);
+    let reader = body.terms.merchant;
+    let key = (!reason.is_empty()).then_some(Effect::ShareKey { wallet: payer, reader });
     let refund = Refund { transfer, amount, returned_fee, out_refund_no, reason };
     let record = child(refunds_of(order.id), &refund);
     // Whatever a settled charge holds has been reported as the merchant's already.
@@ -183,7 +186,13 @@ pub(super) fn refund(
         ..EventDetails::costing(cost, returned_fee)
     };
     let event = body.report_with(EventKind::ChargeRefunded { amount, refunded }, details);
-    Ok(body.step(order.due).post(movement.strict()).with(record).with(index).report(event))
+    Ok(body
+        .step(order.due)
+        .post(movement.strict())
+        .with(record)
+        .with(index)
+        .with(key)
+        .report(event))
 }
 
 /// The most that a merchant key may refund while partners hold shares: what the merchant still has

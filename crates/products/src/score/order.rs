@@ -2,8 +2,8 @@
 
 use ledger::lists::{ListKind, ListState, Listing};
 use ledger::{
-    AuditAction, Currency, Feature, Input, Links, Order, OrderId, Present, Privileged, Product,
-    Rejection, Step, TenantId, Trigger,
+    AccountId, AuditAction, Currency, Feature, Input, Links, Order, OrderId, Present, Privileged,
+    Product, Rejection, Step, TenantId, Trigger,
 };
 
 use super::action::Action;
@@ -56,6 +56,18 @@ impl Product for Scores {
             Trigger::Told(_) | Trigger::Refused(_) | Trigger::Spent { .. } => return Err(INVALID),
         };
         Ok(update.finish())
+    }
+
+    fn has_text(&self, input: Input<'_>) -> bool {
+        let Input::Action(action) = input else { return true };
+        matches!(Action::read(action), Some(Action::Appeal { .. }))
+    }
+
+    fn person(&self, order: Option<&Order>, input: Input<'_>) -> Option<AccountId> {
+        match input {
+            Input::Terms(terms) => Some(Terms::read(terms)?.account),
+            Input::Action(_) => Some(Body::read(&order?.body)?.account),
+        }
     }
 
     fn level(&self, _: Input<'_>) -> u32 {

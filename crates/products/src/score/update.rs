@@ -223,6 +223,7 @@ impl<'a> Update<'a> {
             }
             Action::Blacklist { decision } => self.add_incident(Cause::Blacklist(decision), now),
             Action::Appeal { incident, statement } => {
+                let statement = self.present.protect(&statement);
                 self.change_appeal(incident, |it| it.submit(statement, now))?;
                 let open = self.body.incidents.iter().filter(|it| it.is_contested());
                 if open.count() > OPEN_APPEALS_MAX {

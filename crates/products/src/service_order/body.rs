@@ -3,10 +3,12 @@
 use std::fmt;
 
 use bincode::{Decode, Encode};
-use ledger::{AccountId, Order, OrderId, Rejection, ServiceOrderState, Time, TransferId};
+use ledger::{
+    AccountId, Effect, Order, OrderId, Present, Rejection, ServiceOrderState, Time, TransferId,
+};
 
 use super::ids::{charge_of, digest, is_service_order};
-use super::message::decode;
+use super::message::{decode, encode};
 use super::plan::{Collection, HOUR_MS};
 use super::terms::{Source, Terms};
 use crate::rate::Rate;
@@ -152,8 +154,35 @@ impl Body {
         self.created_at.plus_ms(CONFIRM_MS)
     }
 
-    pub(super) fn was_created_with(&self, terms: Terms) -> bool {
-        self.fingerprint == fingerprint(terms)
+    pub(super) fn was_created_with(&self, terms: Terms, present: Present<'_>) -> bool {
+        present.is_fingerprint(self.fingerprint, fingerprint(terms)) == Some(true)
+    }
+
+    /// The customer whom its text is about.
+    pub(super) fn person(&self) -> Option<AccountId> {
+        self.customer().or(self.terms.customer)
+    }
+
+    pub(crate) fn texts(&mut self) -> impl Iterator<Item = &mut String> {
+        let Terms { description, lines, .. } = &mut self.terms;
+        let items = lines.items.iter_mut().chain(&mut lines.discounts);
+        items
+            .flat_map(|it| [&mut it.name, &mut it.description])
+            .chain([description, &mut self.reason])
+    }
+
+    /// Encrypts the text of an order that is ending. Until then it is live state, and its customer
+    /// may be unknown.
+    pub(super) fn protect(&mut self, id: OrderId, present: Present<'_>) -> Option<Effect> {
+        let wallet = self.person()?;
+        let cipher = present.cipher(wallet);
+        self.texts().for_each(|text| *text = cipher.text(text));
+        self.fingerprint = cipher.fingerprint(self.fingerprint);
+        Some(Effect::ShareKey { wallet, reader: id.payee() })
+    }
+
+    pub(crate) fn stored(&self) -> Vec<u8> {
+        encode(self)
     }
 }
 

@@ -51,6 +51,21 @@ impl Product for ServiceOrders {
         Ok(next.into_step())
     }
 
+    fn has_text(&self, input: Input<'_>) -> bool {
+        let Input::Action(action) = input else { return true };
+        matches!(
+            Action::read(action),
+            Ok(Action::Cancel(_) | Action::Complete { .. } | Action::Modify { .. })
+        )
+    }
+
+    fn person(&self, order: Option<&Order>, input: Input<'_>) -> Option<AccountId> {
+        match input {
+            Input::Terms(terms) => Terms::read(terms).ok()?.customer,
+            Input::Action(_) => Body::read(order?)?.person(),
+        }
+    }
+
     fn level(&self, input: Input<'_>) -> u32 {
         if let Input::Action(action) = input
             && let Ok(Action::SyncPaidAt(_)) = Action::read(action)
@@ -99,10 +114,10 @@ impl Product for ServiceOrders {
         order: &Order,
         currency: Currency,
         terms: &[u8],
-        _: Present<'_>,
+        present: Present<'_>,
     ) -> Ruling {
         let body = Body::read(order).ok_or(Rejection::InvalidCommand)?;
-        if currency != order.currency || !body.was_created_with(Terms::read(terms)?) {
+        if currency != order.currency || !body.was_created_with(Terms::read(terms)?, present) {
             return Err(Rejection::TradeNoConflict);
         }
         if body.terms.customer.is_some() && matches!(body.stage, Stage::Confirming { .. }) {

@@ -195,6 +195,7 @@ impl Transition<'_> {
             if stage == Stage::Done { service::Outcome::Paid } else { service::Outcome::Cancelled };
         self.tell_service(outcome);
         (self.body.stage, self.body.ended_at) = (stage, Some(self.present.now));
+        self.effects.extend(self.body.protect(self.order.id, self.present));
         self.report(change);
     }
 }

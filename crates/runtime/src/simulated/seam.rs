@@ -111,3 +111,12 @@ pub async fn timeout_at<F: Future>(deadline: Instant, doing: F) -> Result<F::Out
 pub fn random_between(range: RangeInclusive<Duration>) -> Duration {
     Runtime::thread_rng().random_range(range)
 }
+
+/// Bits from the run's seeded RNG.
+///
+/// # Panics
+/// Outside a run.
+#[must_use]
+pub fn random_bits() -> u128 {
+    Runtime::thread_rng().random()
+}

@@ -18,6 +18,8 @@ pub(super) struct ShardDuties {
     pub(super) webhook_sweep: Sweep,
     pub(super) sealing: Sealing,
     pub(super) is_backfilling: bool,
+    /// The uptime from which entropy may be proposed again.
+    pub(super) entropy_due_ms: u64,
 }
 
 /// The shards of a group, indexed by their numbers.
@@ -34,6 +36,7 @@ impl GroupShards {
             webhook_sweep: Sweep::default(),
             sealing: Sealing::default(),
             is_backfilling: false,
+            entropy_due_ms: 0,
         };
         Self { first: group.id().first(), shards: group.replicas().map(duties).collect() }
     }

@@ -9,7 +9,7 @@ use wire::convert::Annotations;
 use wire::proto::v1::Event;
 
 use super::tenant_webhooks;
-use crate::reads::event_dates;
+use crate::reads::{event_dates, text};
 
 /// The work of one round.
 pub(super) enum Found {
@@ -67,7 +67,7 @@ async fn account_events(
         dates.extend(event_dates(replica, &placed).await.ok()?);
         found.extend(page);
     }
-    let objects = found.iter().flat_map(|(_, it)| Annotations::of_event(account, it)).collect();
+    let objects = text::of_events(replica, found.iter_mut().map(|(_, event)| (account, event)));
     let annotations = Annotations(replica.annotations(endpoint.tenant, objects).await.ok()?);
     let events = found.into_iter().map(|(place, event)| {
         let id = EventId { shard: replica.shard(), place, at: event.at };

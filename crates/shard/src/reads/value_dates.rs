@@ -5,7 +5,7 @@ use consensus::Replica;
 use ledger::value_dates::ValueStatement;
 use ledger::{AccountId, TenantId, codec};
 use wire::Failure;
-use wire::convert::{Annotations, get_day, put_day};
+use wire::convert::{get_day, put_day};
 use wire::proto::cluster::read_reply::Answer;
 use wire::proto::cluster::{DatedQuestion, PeriodQuestion, Posting, StatementPage};
 
@@ -45,8 +45,8 @@ pub(super) async fn answer(
     let wanted =
         ValueStatement::new(id, account.kind.side(), cursor, get_day(question.from), limit);
     let (lines, next) = replica.value_postings(wanted).await.map_err(failure)?;
-    let objects = lines.iter().flat_map(|line| Annotations::of_posting(&line.posting, shard));
-    *mentioned = Mentioned(account.tenant, objects.collect());
+    let objects = super::text::of_postings(replica, lines.iter().map(|line| &line.posting));
+    *mentioned = Mentioned(account.tenant, objects);
     page.postings.extend(lines.iter().map(|line| Posting {
         value_date: put_day(Some(line.date)),
         value_balance: balance_bytes(line.balance),

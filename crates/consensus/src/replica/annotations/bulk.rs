@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use ledger::{Annotated, Annotation, ColdName, Parent, StoredAnnotation, TenantId};
+use ledger::{Annotated, Annotation, ColdName, Parent, TenantId};
 use storage::store::{StoreError, Volume};
 
 use crate::group::reads::ReadError;
@@ -41,17 +41,14 @@ impl Replica {
             return Ok(others);
         }
 
-        let read = move |object, value: &[u8]| {
-            Some((object, StoredAnnotation::read(value)?.seen_by(tenant)))
-        };
-        let mut found = Vec::from_iter(others);
+        let mut found = Vec::new();
         // Read memory first. A record that is evicted meanwhile is already in a volume.
         for objects in spans.values_mut() {
             objects.sort_unstable();
             objects.dedup();
             objects.retain(|object| {
                 let recent = self.with_ledger(|ledger| ledger.recent_children(&object.scan()));
-                found.extend(recent.first().and_then(|child| read(*object, &child.value)));
+                found.extend(recent.first().map(|child| (*object, Arc::clone(&child.value))));
                 recent.is_empty()
             });
         }
@@ -62,12 +59,15 @@ impl Replica {
                     objects.iter().map(|it| (*it, it.scan().key_range())).collect();
                 // An annotation and its span's mark are written by one entry, and so share a volume.
                 for volume in cold.candidates(filter_of_name(&ColdName::Newest(span)))? {
-                    join(&volume, &wanted, |object, value| found.extend(read(object, value)))?;
+                    join(&volume, &wanted, |object, value| found.push((object, value.into())))?;
                 }
             }
-            Ok(BTreeMap::from_iter(found))
+            Ok(found)
         });
-        stored.await.map_err(|error: StoreError| self.failed(error))
+        let stored = stored.await.map_err(|error: StoreError| self.failed(error))?;
+        let mut annotations = self.read_annotations(tenant, stored);
+        annotations.extend(others);
+        Ok(annotations)
     }
 }
 

@@ -258,7 +258,9 @@ impl FakeNode {
                     units_minor,
                 }))
             }
-            Question::Children(scans) => Some(children(&ledger, &scans)),
+            Question::Children(scans) | Question::AuditRecords(scans) => {
+                Some(children(&ledger, &scans))
+            }
             Question::List(_) => Some(Told::List(wire::proto::cluster::ListRows::new(
                 ledger::lists::Slice::<()>::EMPTY,
             ))),

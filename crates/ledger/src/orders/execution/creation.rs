@@ -44,7 +44,9 @@ impl Ledger {
         let scoped = payment.scoped_key();
         let pending = self.channels.by_key(&scoped).map(|(_, it)| it.fingerprint);
         let used_for = pending.or_else(|| self.kept(&scoped, fetched).map(|it| it.fingerprint));
-        if used_for.is_some_and(|other| other != fingerprint) {
+        if used_for
+            .is_some_and(|other| !self.is_retry(other, fingerprint, &payment.command, fetched))
+        {
             return refuse(Rejection::KeyReused);
         }
         let (make, fingerprint) = creation.request(payment);

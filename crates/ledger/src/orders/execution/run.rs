@@ -191,6 +191,8 @@ impl Ledger {
                 self.count_lending(&order, change);
             } else if let Effect::Audit(what) = effect {
                 self.audit_policy(order.tenant, what);
+            } else if let Effect::ShareKey { wallet, reader } = *effect {
+                self.share_key(wallet, reader);
             }
         }
         let before = order.clone();

@@ -3,8 +3,8 @@
 use ledger::directory::is_name;
 use ledger::lists::{ListKind, ListState, Listing};
 use ledger::{
-    AuditAction, Effect, Feature, Input, Links, Order, OrderId, Present, Privileged, Product,
-    Purpose, Rejection, Report, Step, SubKind, Successor, TenantId, Trigger, codec,
+    AccountId, AuditAction, Effect, Feature, Input, Links, Order, OrderId, Present, Privileged,
+    Product, Purpose, Rejection, Report, Step, SubKind, Successor, TenantId, Trigger, codec,
 };
 
 use super::body::encode;
@@ -81,6 +81,17 @@ impl Product for Applications {
             }
         }
         Ok(effects.into_iter().fold(answer(order, &body), Step::with))
+    }
+
+    fn has_text(&self, input: Input<'_>) -> bool {
+        matches!(input, Input::Terms(_))
+    }
+
+    fn person(&self, order: Option<&Order>, input: Input<'_>) -> Option<AccountId> {
+        match input {
+            Input::Terms(terms) => Some(codec::get_cold::<Terms>(terms).ok()?.account),
+            Input::Action(_) => Some(Body::read(order?)?.account),
+        }
     }
 
     fn level(&self, input: Input<'_>) -> u32 {

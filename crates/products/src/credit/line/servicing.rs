@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 
 use bincode::{Decode, Encode};
+use ledger::privacy::text_len;
 use ledger::{Feature, Rejection, TransferId};
 
 use super::disputes::Dispute;
@@ -104,6 +105,15 @@ impl CaseKind {
 }
 
 impl Line {
+    /// The borrower's reasons in the open cases.
+    pub(crate) fn reasons(&mut self) -> impl Iterator<Item = &mut String> {
+        let Servicing { disputes, request, .. } = &mut self.servicing;
+        disputes
+            .iter_mut()
+            .map(|it| &mut it.reason)
+            .chain(request.as_mut().map(|it| &mut it.reason))
+    }
+
     /// A reopened line still gets the refunds of its earlier purchases.
     pub(super) fn keep_cases_of(&mut self, closed: &Self) {
         self.servicing = Servicing {
@@ -148,7 +158,7 @@ impl Line {
         reason: &str,
         change: impl FnOnce(&mut Outcome) -> Result<(CaseKind, u64), Rejection>,
     ) -> Result<Outcome, Rejection> {
-        if !(1..=REASON_BYTES_MAX).contains(&reason.len()) {
+        if !(1..=REASON_BYTES_MAX).contains(&text_len(reason)) {
             return Err(Rejection::InvalidCommand);
         }
         let mut next = Outcome::of(self);

@@ -1,6 +1,7 @@
 //! Amendments of the credit record. A mark never changes: its amendment is a later mark that names it.
 
 use bincode::{Decode, Encode};
+use ledger::privacy::text_len;
 use ledger::{Effect, Feature, Rejection, Sequence, Time};
 
 use super::draft::Draft;
@@ -95,7 +96,7 @@ impl Mark {
 
 impl Draft<'_> {
     pub(super) fn amend(&mut self, amendment: Amendment, reason: String) -> Result<(), Rejection> {
-        if !(1..=AMENDMENT_REASON_BYTES_MAX).contains(&reason.len()) {
+        if !(1..=AMENDMENT_REASON_BYTES_MAX).contains(&text_len(&reason)) {
             return Err(Rejection::InvalidCommand);
         }
         self.write_amendment(amendment, reason);

@@ -92,6 +92,17 @@ impl Product for CreditLines {
         draft.into_step(present)
     }
 
+    fn has_text(&self, input: Input<'_>) -> bool {
+        matches!(
+            action(input),
+            Some(Action::Service(_) | Action::AmendMark { .. } | Action::Import(_))
+        )
+    }
+
+    fn person(&self, order: Option<&Order>, _: Input<'_>) -> Option<AccountId> {
+        Some(Body::read(order?)?.account)
+    }
+
     fn level(&self, input: Input<'_>) -> u32 {
         let feature = match action(input) {
             Some(Action::AmendMark { .. }) => Feature::AmendedMarks,

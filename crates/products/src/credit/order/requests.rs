@@ -93,8 +93,10 @@ impl Draft<'_> {
                 self.hold_back_restructured()
             }
             Action::SetFrozen(is_frozen) => self.set_frozen(is_frozen),
-            Action::AmendMark { mark, amount, reason } => self
-                .amend(super::Amendment::Mark { mark, amount: amount.map(Amount::minor) }, reason),
+            Action::AmendMark { mark, amount, reason } => self.amend(
+                super::Amendment::Mark { mark, amount: amount.map(Amount::minor) },
+                present.protect(&reason),
+            ),
             Action::SetLimit { account, decision, limit } if account == self.body.account => {
                 self.set_limit(decision, limit, present)
             }

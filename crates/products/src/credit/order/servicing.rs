@@ -102,10 +102,11 @@ impl Draft<'_> {
                 return self.pay_price(Activity { card, ..activity }, operation, quoted, present);
             }
             Servicing::Dispute { purchase, amount, reason } => {
+                let reason = present.protect(&reason);
                 line.dispute(self.bought(purchase, present)?, amount.map(Amount::minor), &reason)?
             }
             Servicing::RequestRestructuring { periods, reason } => {
-                line.request_restructuring(periods, &reason)?
+                line.request_restructuring(periods, &present.protect(&reason))?
             }
             Servicing::Decide(decision, reason) => return self.decide(decision, &reason, present),
         };
@@ -136,7 +137,7 @@ impl Draft<'_> {
         reason: &str,
         present: Present<'_>,
     ) -> Result<(), Rejection> {
-        let outcome = self.body.line.decide(decision, reason)?;
+        let outcome = self.body.line.decide(decision, &present.protect(reason))?;
         let amount = outcome.records.iter().rev().find_map(|record| {
             if let Record::Case(case) = record { Some(case.amount) } else { None }
         });

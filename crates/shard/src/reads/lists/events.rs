@@ -7,7 +7,7 @@ use wire::convert::Annotations;
 use wire::lists::EventList;
 use wire::proto::v1;
 
-use crate::reads::event_dates;
+use crate::reads::{event_dates, text};
 
 pub(super) async fn rows(
     replica: &Replica,
@@ -33,10 +33,10 @@ pub(super) async fn rows(
     let posted = postings(replica, list, window).await?.filter_map(|_, posting| {
         Some((posting.key.account, replica.with_ledger(|ledger| ledger.event_of(&posting)).1))
     });
-    let events: Slice<(AccountId, Event)> = window.union([stored, posted]);
+    let mut events: Slice<(AccountId, Event)> = window.union([stored, posted]);
 
     let objects =
-        events.rows.iter().flat_map(|(_, (to, event))| Annotations::of_event(*to, event)).collect();
+        text::of_events(replica, events.rows.iter_mut().map(|(_, (to, event))| (*to, event)));
     let annotations = Annotations(replica.annotations(list.tenant, objects).await?);
     let placed: Vec<_> =
         events.rows.iter().map(|(at, (to, event))| (*to, EventPlace::from(*at), event)).collect();

@@ -176,7 +176,7 @@ impl Reader<'_> {
     }
 
     pub(super) async fn children(&self, parent: Parent) -> Rows<Child> {
-        let children = self.replica.children(&[self.window.scan(parent)]).await?;
+        let children = self.replica.readable_children(&[self.window.scan(parent)]).await?;
         Ok(self.window.children(children.concat()))
     }
 

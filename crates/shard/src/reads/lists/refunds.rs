@@ -43,7 +43,7 @@ impl Reader<'_> {
         };
         let scans = entries.rows.iter().map(|&(at, (id, _))| log_entry(at).scan(refunds_of(id)));
         let scans: Vec<_> = scans.collect();
-        let mut found = self.replica.children(&scans).await?.into_iter();
+        let mut found = self.replica.readable_children(&scans).await?.into_iter();
         Ok(entries.filter_map(|position, (charge, object)| {
             let is_meant = |child: &Child| match object {
                 Some(_) => annotated(child) == object,

@@ -9,7 +9,7 @@ use runtime::Instant;
 use wire::Failure;
 use wire::convert::{Annotations, ExportPage};
 
-use crate::reads::failure;
+use crate::reads::{failure, text};
 
 /// A slow archive shortens the page, which would otherwise miss the gateway's limit of 2 s.
 const READING_MAX: Duration = Duration::from_millis(300);
@@ -30,8 +30,7 @@ pub(super) async fn page(
         return Ok(None);
     }
 
-    let mut objects = Vec::with_capacity(rows.len());
-    rows.clone().for_each(|(posting, ..)| objects.extend(Annotations::of_posting(posting, shard)));
+    let objects = text::of_postings(replica, rows.clone().map(|(posting, ..)| posting));
     let annotations = replica.bulk_annotations(tenant, objects).await.map_err(failure)?;
     let mut page = ExportPage::new(shard, rows.len());
     while !page.is_full()

@@ -1,0 +1,133 @@
+//! Whose text a request carries, and the fingerprint that hides it.
+
+use crate::history::fetched::Fetched;
+use crate::ledger::Ledger;
+use crate::model::account_kind::AccountKind;
+use crate::model::id::{AccountId, HoldId, OrderId};
+use crate::model::key::Operation;
+use crate::orders::product::Input;
+use crate::privacy::Cipher;
+use crate::protocol::audit::AuditEntry;
+use crate::protocol::batch::{Attachments, Command};
+use crate::protocol::directory::{Name, Record};
+use crate::protocol::message::privacy::Person;
+
+impl Attachments {
+    fn has_text(&self) -> bool {
+        let by = self.attribution.as_ref().or(self.operator_write.as_ref().map(|it| &it.by));
+        !self.annotation.is_empty() || by.is_some_and(|by| !by.reason.is_empty())
+    }
+}
+
+impl Ledger {
+    /// Selects the cipher for a new request's text, and returns the fingerprint to store.
+    /// [`Self::end_text`] must follow its execution.
+    #[inline(never)]
+    pub(crate) fn begin_text(&mut self, command: &Command, plain: u128, fetched: &Fetched) -> u128 {
+        if matches!(command, Command::Audit { entry, .. } if matches!(**entry, AuditEntry::Entropy(_)))
+        {
+            // Its fingerprint would give the seed away.
+            return 0;
+        }
+        let wallet = self.keys.is_seeded().then(|| self.person_of(command, fetched)).flatten();
+        let Some(wallet) = wallet else { return plain };
+        self.output.author = self.kept_cipher(wallet);
+        if self.output.author == Cipher::Erased {
+            return Person::of(wallet).fingerprint([0; 6]);
+        }
+        self.output.author.fingerprint(plain)
+    }
+
+    pub(crate) const fn end_text(&mut self) {
+        self.output.author = Cipher::Plain;
+    }
+
+    /// Whether a command repeats the one whose fingerprint is stored under its key.
+    #[inline]
+    pub(crate) fn is_retry(
+        &self,
+        stored: u128,
+        plain: u128,
+        command: &Command,
+        fetched: &Fetched,
+    ) -> bool {
+        stored == plain || self.is_protected_retry(stored, plain, command, fetched)
+    }
+
+    /// An erased wallet's requests cannot be compared, so its keys replay for any text of that wallet.
+    #[cold]
+    fn is_protected_retry(
+        &self,
+        stored: u128,
+        plain: u128,
+        command: &Command,
+        fetched: &Fetched,
+    ) -> bool {
+        self.keys.is_fingerprint(stored, plain, self.books.shard).unwrap_or_else(|| {
+            self.person_of(command, fetched).map(Person::of) == Some(Person::of_fingerprint(stored))
+        })
+    }
+
+    /// The wallet whose text a command carries. `None` if it has no text, or names no wallet.
+    #[expect(clippy::wildcard_enum_match_arm, reason = "most commands have no text of their own")]
+    fn person_of(&self, command: &Command, fetched: &Fetched) -> Option<AccountId> {
+        let has_text = command.attachments().is_some_and(Attachments::has_text);
+        let of_order = |id: OrderId, input| {
+            let product = self.products.of(id).filter(|it| has_text || it.has_text(input))?;
+            product.person(self.any_order(&id, fetched), input)
+        };
+        let of_hold = |id: HoldId| {
+            let hold = self.hold(&id).or_else(|| fetched.hold(&id).copied())?;
+            self.author([(hold.debit, hold.credit)])
+        };
+        match command.bare() {
+            Command::Make { order, terms, .. } => of_order(*order, Input::Terms(terms)),
+            Command::Act { order, action } => of_order(*order, Input::Action(action)),
+            Command::SetMetadata { account } => self.personal(*account),
+            // It has the fingerprint of a request that may have had text.
+            Command::Deny { subject, operation: Operation::Transfer | Operation::Hold, .. } => {
+                self.personal(AccountId::from_u128(*subject))
+            }
+            Command::Direct { name: name @ Name::Alias(..), record, .. } => {
+                [Some(record), self.directory.get(name)].into_iter().find_map(|record| {
+                    if let Record::Alias(account) = record? { Some(*account) } else { None }
+                })
+            }
+            _ if !has_text => None,
+            Command::Open { account, kind, .. } => is_personal(*kind).then_some(*account),
+            Command::Transfer { debit, credit, .. } | Command::Hold { debit, credit, .. } => {
+                self.author([(*debit, *credit)])
+            }
+            Command::MultiTransfer { legs, .. } => {
+                self.author(legs.iter().map(|leg| (leg.debit, leg.credit)))
+            }
+            Command::Transaction { action, .. } => {
+                self.author(action.legs().iter().map(|leg| (leg.debit, leg.credit)))
+            }
+            Command::Post { hold, .. } | Command::Void { hold } => of_hold(*hold),
+            other => self.personal(AccountId::from_u128(other.subject())),
+        }
+    }
+
+    /// A payment's text is its first payer's. If that is an external account, it is the only payee's.
+    /// An account of another shard may be a wallet, and is taken for one.
+    fn author(&self, legs: impl IntoIterator<Item = (AccountId, AccountId)>) -> Option<AccountId> {
+        let mut legs = legs.into_iter();
+        let (payer, payee) = legs.next()?;
+        self.personal(payer)
+            .or_else(|| self.personal(payee).filter(|_| legs.all(|(_, other)| other == payee)))
+    }
+
+    /// The account, unless this shard knows that it is not a wallet.
+    pub(super) fn personal(&self, id: AccountId) -> Option<AccountId> {
+        let may_be = match self.accounts.get(&id) {
+            Some(stored) => is_personal(stored.account.kind),
+            None => !self.is_here(&id) && OrderId::of_payee(id).is_none(),
+        };
+        may_be.then_some(id)
+    }
+}
+
+const fn is_personal(kind: AccountKind) -> bool {
+    matches!(kind, AccountKind::Wallet | AccountKind::Overdraft)
+}

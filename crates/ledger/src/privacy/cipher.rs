@@ -1,0 +1,139 @@
+//! The encryption of text. Apply draws no random numbers, so it uses a synthetic IV: the tag is the
+//! text's HMAC-SHA-256, and the ChaCha20 key is the tag's. Equal texts of one wallet look equal.
+//!
+//! ```text
+//! ciphertext    person 10 · shard 2 · tag 12 · the encrypted bytes
+//! in a string   `enc:` and the ciphertext in URL-safe Base64
+//! fingerprint   person 10 · the plain fingerprint's HMAC 6
+//! ```
+
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use chacha20::ChaCha20;
+use chacha20::cipher::{KeyIvInit, StreamCipher};
+use hmac::{Hmac, KeyInit, Mac};
+use sha2::Sha256;
+
+use crate::hash;
+use crate::model::id::AccountId;
+use crate::protocol::message::privacy::{KeyId, Person, Secret, TextKey};
+
+/// What a read shows in place of an erased reason, statement or description.
+pub const ERASED: &str = "[erased]";
+
+const PREFIX: &str = "enc:";
+
+const TAG_BYTES: usize = 12;
+
+/// Keeps the values that are derived from one secret apart.
+#[derive(Clone, Copy)]
+pub(super) enum Purpose {
+    Tag,
+    Stream,
+    Fingerprint,
+    Key,
+    Seed,
+}
+
+/// How a wallet's text is stored.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Cipher {
+    /// It is no wallet's text, or the shard has no seed.
+    #[default]
+    Plain,
+    Key(TextKey),
+    /// It is not stored.
+    Erased,
+}
+
+impl Cipher {
+    /// The stored form of a text.
+    #[must_use]
+    pub fn text(self, text: &str) -> String {
+        match self {
+            _ if text.is_empty() => String::new(),
+            Self::Plain => text.to_owned(),
+            Self::Key(key) => {
+                [PREFIX, &URL_SAFE_NO_PAD.encode(key.encrypt(text.as_bytes()))].concat()
+            }
+            Self::Erased => ERASED.to_owned(),
+        }
+    }
+
+    /// The stored form of a hash of text, from which the text cannot be guessed without the key.
+    #[must_use]
+    pub fn fingerprint(self, plain: u128) -> u128 {
+        let Self::Key(TextKey { id, secret }) = self else { return plain };
+        id.person.fingerprint(secret.derive(Purpose::Fingerprint, &plain.to_le_bytes()))
+    }
+}
+
+/// The length of a text before it was encrypted, if it was.
+#[must_use]
+pub fn text_len(stored: &str) -> usize {
+    let body = ciphertext(stored).and_then(|bytes| Some(Ciphertext::read(&bytes)?.body.len()));
+    body.filter(|len| *len > 0).unwrap_or(stored.len())
+}
+
+pub(super) fn ciphertext(stored: &str) -> Option<Vec<u8>> {
+    URL_SAFE_NO_PAD.decode(stored.strip_prefix(PREFIX)?).ok()
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct Ciphertext<'a> {
+    pub(super) id: KeyId,
+    tag: [u8; TAG_BYTES],
+    body: &'a [u8],
+}
+
+impl<'a> Ciphertext<'a> {
+    pub(super) fn read(bytes: &'a [u8]) -> Option<Self> {
+        let (person, rest) = bytes.split_first_chunk()?;
+        let (shard, rest) = rest.split_first_chunk()?;
+        let (tag, body) = rest.split_first_chunk()?;
+        let id = KeyId { person: Person(*person), shard: u16::from_le_bytes(*shard) };
+        Some(Self { id, tag: *tag, body })
+    }
+
+    pub(super) fn decrypt(self, secret: Secret) -> Option<Vec<u8>> {
+        let plain = secret.stream(self.tag, self.body);
+        (secret.derive(Purpose::Tag, &plain) == self.tag).then_some(plain)
+    }
+}
+
+impl TextKey {
+    pub(crate) fn encrypt(self, plain: &[u8]) -> Vec<u8> {
+        let Self { id: KeyId { person, shard }, secret } = self;
+        let tag = secret.derive(Purpose::Tag, plain);
+        [person.0.as_slice(), &shard.to_le_bytes(), &tag, &secret.stream(tag, plain)].concat()
+    }
+}
+
+impl Secret {
+    pub(super) fn derive<const N: usize>(self, purpose: Purpose, input: &[u8]) -> [u8; N] {
+        let mac = Hmac::<Sha256>::new_from_slice(&self.0).expect("HMAC takes any key");
+        let mac = mac.chain_update([purpose as u8]).chain_update(input).finalize().into_bytes();
+        *mac.first_chunk().expect("nothing longer than a SHA-256 is derived")
+    }
+
+    fn stream(self, tag: [u8; TAG_BYTES], bytes: &[u8]) -> Vec<u8> {
+        let (key, mut bytes) = (self.derive::<32>(Purpose::Stream, &tag), bytes.to_vec());
+        ChaCha20::new(&key.into(), &tag.into()).apply_keystream(&mut bytes);
+        bytes
+    }
+}
+
+impl Person {
+    pub(super) fn of(wallet: AccountId) -> Self {
+        Self::of_fingerprint(hash::name(&wallet.to_u128().to_be_bytes()))
+    }
+
+    pub(super) const fn of_fingerprint(fingerprint: u128) -> Self {
+        let [person @ .., _, _, _, _, _, _] = fingerprint.to_be_bytes();
+        Self(person)
+    }
+
+    pub(super) fn fingerprint(self, mac: [u8; 6]) -> u128 {
+        self.0.into_iter().chain(mac).fold(0, |bits, byte| bits << 8 | u128::from(byte))
+    }
+}

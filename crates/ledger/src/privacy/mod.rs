@@ -1,0 +1,132 @@
+//! Erasure of a wallet's text from history that cannot be rewritten.
+//!
+//! Apply encrypts the text on its way into history, under a key of that wallet. Keys are live
+//! state: they are only in checkpoints and in the log, both of which nodes replace. Erasing a
+//! wallet destroys its keys on every shard.
+//!
+//! A shard derives a wallet's key from its own seed when it first needs it. A copy of the key goes
+//! ahead of the text to any other shard, so a read or a webhook never asks another shard for one.
+//! The seed comes from the leader, through the log. Until it has arrived, text is stored in plain.
+//!
+//! Invariants:
+//! - No record of history holds a key or the seed.
+//! - After an erasure, nothing in the ledger yields the wallet's keys, and a late copy is ignored.
+//! - A request without text touches no key.
+
+mod audit;
+mod author;
+mod cipher;
+pub(crate) mod keys;
+mod reveal;
+
+pub use self::cipher::{Cipher, ERASED, text_len};
+pub use self::reveal::{Rewrite, TextRules};
+pub use crate::protocol::message::privacy::{PrivacyMessage, Secret};
+
+use crate::feature::Feature;
+use crate::ledger::Ledger;
+use crate::model::id::AccountId;
+use crate::orders::product::Present;
+use crate::protocol::message::Message;
+use crate::protocol::message::privacy::Person;
+use crate::protocol::rejection::Rejection;
+
+impl Ledger {
+    /// Whether the leader should propose [`crate::AuditEntry::Entropy`].
+    #[must_use]
+    pub fn needs_entropy(&self) -> bool {
+        self.has(Feature::Erasure) && self.keys.needs_entropy(self.now)
+    }
+
+    pub(crate) fn add_entropy(&mut self, entropy: Secret) -> Result<(), Rejection> {
+        if !self.has(Feature::Erasure) {
+            return Err(Rejection::InvalidCommand);
+        }
+        self.keys.add_entropy(entropy, self.now);
+        Ok(())
+    }
+
+    #[must_use]
+    pub fn is_erased(&self, wallet: AccountId) -> bool {
+        self.erased_at().is_some() && self.keys.is_erased(Person::of(wallet))
+    }
+
+    /// The step of this ledger's latest erasure.
+    #[must_use]
+    pub const fn erased_at(&self) -> Option<u64> {
+        self.keys.head.erased_at
+    }
+
+    /// Runs [`crate::Closing::Erase`].
+    pub(crate) fn erase_everywhere(&mut self, wallet: AccountId) {
+        self.erase(wallet);
+        let own = self.books.shard;
+        for peer in self.books.shards.groups().filter(|peer| *peer != own) {
+            self.channels.send(peer, Message::Privacy(Box::new(PrivacyMessage::Erased(wallet))));
+        }
+    }
+
+    /// Runs on every shard and in the meta group.
+    fn erase(&mut self, wallet: AccountId) {
+        self.keys.erase(Person::of(wallet), self.books.shards, self.index);
+    }
+
+    /// Runs [`crate::Effect::ShareKey`].
+    #[cold]
+    pub(crate) fn share_key(&mut self, wallet: AccountId, reader: AccountId) {
+        if let Cipher::Key(key) = self.kept_cipher(wallet)
+            && !self.is_here(&reader)
+        {
+            let message = Message::Privacy(Box::new(PrivacyMessage::Key(key)));
+            self.channels.send(self.shard_of(&reader), message);
+        }
+    }
+
+    #[inline(never)]
+    pub(crate) fn take_privacy(&mut self, from: u16, number: u64, message: &PrivacyMessage) {
+        self.output.unanswered.push((from, number, None));
+        match message {
+            PrivacyMessage::Key(key) => self.keys.keep(*key),
+            PrivacyMessage::Annotation(key, object, value) => {
+                self.keys.keep(*key);
+                self.store_annotation(*object, value);
+            }
+            PrivacyMessage::Erased(wallet) => self.erase(*wallet),
+        }
+    }
+
+    /// A wallet's cipher, whose key is stored from now on.
+    fn kept_cipher(&mut self, wallet: AccountId) -> Cipher {
+        let cipher = self.keys.cipher(Person::of(wallet), self.books.shard);
+        if let Cipher::Key(key) = cipher {
+            self.keys.keep(key);
+        }
+        cipher
+    }
+}
+
+impl Present<'_> {
+    #[must_use]
+    pub fn is_erased(self, wallet: AccountId) -> bool {
+        self.ledger.is_erased(wallet)
+    }
+
+    /// The stored form of a text in the caller's input. See [`crate::Product::person`].
+    #[must_use]
+    pub fn protect(self, text: &str) -> String {
+        self.ledger.output.author.text(text)
+    }
+
+    /// A wallet's cipher, for text that is not the caller's. The step needs [`crate::Effect::ShareKey`].
+    #[must_use]
+    pub fn cipher(self, wallet: AccountId) -> Cipher {
+        self.ledger.keys.cipher(Person::of(wallet), self.ledger.books.shard)
+    }
+
+    /// Whether `stored` is the [protected](Cipher::fingerprint) or the plain form of a fingerprint.
+    /// `None` if an erasure has made that impossible to tell.
+    #[must_use]
+    pub fn is_fingerprint(self, stored: u128, plain: u128) -> Option<bool> {
+        self.ledger.keys.is_fingerprint(stored, plain, self.ledger.books.shard)
+    }
+}
