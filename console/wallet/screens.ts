@@ -42,7 +42,9 @@ import Withdraw from './screens/home/Withdraw.svelte';
 import Appeal from './screens/score/Appeal.svelte';
 import Authorize from './screens/score/Authorize.svelte';
 import Order from './screens/score/Order.svelte';
+import Return from './screens/score/Return.svelte';
 import Score from './screens/score/Score.svelte';
+import Claim from './screens/security/Claim.svelte';
 import Close from './screens/security/Close.svelte';
 import Closing from './screens/security/Closing.svelte';
 import Freeze from './screens/security/Freeze.svelte';
@@ -55,7 +57,7 @@ import Sessions from './screens/security/Sessions.svelte';
 const WITHOUT_ID: Record<string, Component> = {
   '': Home, notices: Notices, scan: Scan, code: PaymentCode, collect: Collect, transfer: Transfer, 'top-up': TopUp, withdraw: Withdraw,
   envelopes: Envelopes, cards: Cards, 'add-card': AddCard, credit: Credit, score: Score, bills: Bills,
-  me: Me, password: Password, limits: Limits, mandates: Mandates, sessions: Sessions, freeze: Freeze, close: Close, closing: Closing,
+  me: Me, password: Password, limits: Limits, mandates: Mandates, sessions: Sessions, freeze: Freeze, close: Close, closing: Closing, claim: Claim,
 };
 
 const WITH_ID: Record<string, Component<{ id: string }>> = {
@@ -63,7 +65,7 @@ const WITH_ID: Record<string, Component<{ id: string }>> = {
   card: Card, 'repay-card': RepayCard, autopay: Autopay, reminder: Reminder, 'card-plan': CardPlan, repayment: Repayment,
   apply: Apply, line: Line, 'line-autopay': LineAutopay, borrow: Borrow, 'repay-line': RepayLine, 'credit-bill': CreditBill,
   activity: Activity, dispute: Dispute, plan: Plan, prepay: Prepay, convert: Convert, restructure: Restructure, rates: Rates, decisions: Decisions, record: CreditRecord,
-  order: Order, authorize: Authorize, appeal: Appeal,
+  order: Order, return: Return, authorize: Authorize, appeal: Appeal,
 };
 
 export function screenOf(name: string, id: string): Component<{ id: string }> | undefined {

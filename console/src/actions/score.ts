@@ -1,8 +1,8 @@
 import { idOf, post } from '../api/http';
-import type { Incident, Posted, Service, ServiceOrder } from '../api/resources';
+import type { Incident, Money, Posted, Service, ServiceOrder } from '../api/resources';
 import { aliases } from '../state/aliases.svelte';
 import { t } from '../state/preferences.svelte';
-import { money } from '../text/money';
+import { decimal, money } from '../text/money';
 import { Report, action, amountOf, newKey, paycore } from './action.svelte';
 
 export const createOrder = (services: Service[]) =>
@@ -55,6 +55,15 @@ export const cancelOrder = ({ name, out_order_no }: ServiceOrder) =>
     fields: { reason: { label: t('Reason', '原因'), isOptional: true } },
     command: (values, key) => paycore('service-order cancel', [idOf(name)], values, key),
     run: (values, key) => post(`${name}:cancel`, values, key),
+  });
+
+export const confirmReturn = ({ name, out_order_no }: ServiceOrder, value: Money) =>
+  action({
+    title: t(`Confirm the return of order ${out_order_no}`, `确认订单 ${out_order_no} 的退货`),
+    hint: t(`The total falls by ${money(value)}. Confirm only once the goods are back.`, `订单总额将减少 ${money(value)}，请在收到退货后确认。`),
+    fields: {},
+    command: (_, key) => paycore('service-order return', [idOf(name), decimal(value)], {}, key),
+    run: (_, key) => post(`${name}:return`, { amount_minor: value.amount }, key),
   });
 
 export const complain = (account: string) =>

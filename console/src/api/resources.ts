@@ -52,7 +52,7 @@ export interface Posting {
   kind: string; exact_kind?: string; counter_resource?: string; memo?: string;
 }
 export interface Summary { opening: Money; closing: Money; lines: { side: string; amount: Money }[] }
-export interface Card { name: string; bank: string; brand: string; last_four: string; label: string }
+export interface Card { name: string; bank: string; brand: string; last_four: string; label: string; funding?: 'credit' | 'debit' }
 export interface Security {
   password: { is_set: boolean; attempts_left: number; unlock_time?: string }; protection: { is_protected: boolean };
   cards: Card[]; risk_decisions: { verdict: string; decide_time: string }[];
@@ -93,7 +93,7 @@ export interface CreditLine {
   name: string; state: string; limit: Money; available: Money; owed: Money; past_due: Money; next_bill_date?: string;
   open_bills: CreditBill[]; open_plans: number[]; autopay: string; autopay_card?: string; rates: CreditRates; date: string; days_past_due: number;
   is_autopay_blocked?: boolean; principal: Money; interest: Money; fees: Money; written_off: Money; pending: CreditActivity[]; disputed?: Money;
-  disputes?: (BorrowerRequest & { purchase: string; amount: Money })[]; restructuring_request?: BorrowerRequest & { periods: number };
+  disputes?: (BorrowerRequest & { purchase: string; amount: Money })[]; restructuring_request?: BorrowerRequest & { periods: number; cost_max?: Money };
 }
 export interface CreditDebt { line: string; kind: string; number?: number; amount: Money }
 export interface CreditActivity {
@@ -122,6 +122,7 @@ export interface Score {
 export interface ScoreChange { time: string; reason: string; previous_score: number; score: number; zone: string }
 export interface Service { name: string; code: string; title: string; stage: string; risk_cap: Money }
 export interface ServiceOrder {
+  requested_return?: Money;
   name: string; service: string; merchant_account: string; out_order_no: string; customer_account?: string; state: string;
   risk_fund: Money; total?: Money; deposit_paid: boolean; confirm_time?: string;
 }

@@ -74,6 +74,8 @@ export const ERRORS: Record<string, string> = {
   DISPUTE_NOT_FOUND: '该争议不存在，或已处理。',
   NO_RESTRUCTURING_REQUEST: '没有待处理的重组申请。',
   TERMS_NOT_AGREED: '借款人未同意该方案。请采用其申请的期数，或降低价格。',
+  RETURN_PERIOD_OVER: '已超过退货期限。',
+  RETURN_EXCEEDED: '退货金额超过订单总额。',
   LENDING_CAP_BUSY: '等待放款的请求过多，请稍后重试。',
   PAYEE_NOT_MERCHANT: '信用额度只能向商户付款，不能付给个人钱包。',
   BORROWER_UNDER_AGE: '借款人未满 18 周岁。',

@@ -13,7 +13,7 @@ const CHINESE: Record<string, string> = {
   debit: '仅支出', all: '全部', user: '用户', risk: '风控', judicial: '司法',
   funding: '扣款中', not_funded: '扣款失败', under_way: '银行处理中', paying: '付款中', done: '已完成', refunded: '已退款',
   billed: '已出账', overdue: '已逾期', minimum_paid: '已还最低额', converted: '已转分期', merged: '已并入下期', written_off: '已核销', disputed: '争议中',
-  green: '绿区', yellow: '黄区', red: '红区', opened: '开通', earlier_payments: '历史支付', daily_update: '每日更新', default: '违约',
+  green: '绿区', yellow: '黄区', red: '红区', opened: '开通', earlier_payments: '历史支付', daily_update: '每日更新', default: '违约', default_withdrawn: '违约已撤销',
   complaint: '投诉', blacklist: '黑名单', appeal_upheld: '申诉成立', checked: '服务查询', submitted: '已提交', reviewing: '审核中',
   upheld: '申诉成立', rejected: '已驳回', finally_rejected: '最终驳回', created: '已创建', confirmed: '已确认', completed: '待收款',
   revoked: '已取消', on: '投递中', off: '已停止', gone: '已失效', read: '只读', lender: '贷款方', tenant: '租户', admin: '管理员',
@@ -38,6 +38,8 @@ export function label(value: string): string {
   const english = value === 'api_key' ? 'API key' : value.replaceAll('_', ' ').replace(/^./, (first) => first.toUpperCase());
   return t(english, CHINESE[value] ?? value);
 }
+
+export const scoreReason = (change: { reason: string; is_default_withdrawn?: boolean }) => label(change.is_default_withdrawn ? 'default_withdrawn' : change.reason);
 
 export const toneOf = (value: string): Tone => TONES.find(([, values]) => values.split(' ').includes(value))?.[0] ?? 'plain';
 

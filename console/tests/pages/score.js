@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MARKUP, visit } from '../support/browser.js';
-import { api } from '../support/demo.js';
+import { api, fen } from '../support/demo.js';
 
 test('Pay Score: run an order, and appeal against a complaint', () =>
   visit('score', {}, async (user) => {
@@ -14,6 +14,14 @@ test('Pay Score: run an order, and appeal against a complaint', () =>
     await user.act('Create a service order', { service, number: 'R-2' });
     await user.act(user.button('Cancel', user.row('R-2')), {}, { message: 'Cancel order R-2' });
     await user.row('R-2', 'Revoked').waitFor();
+
+    const [boutique] = (await api('services?account=acc_boutique')).data;
+    const { resource: coat } = await api('service-orders', { service: boutique.name, out_order_no: 'P-9', risk_fund: fen(900), pay_later: true });
+    await api(`${coat}:confirm`, { customer_account: 'acc_lan', password: '246810' });
+    await api(`${coat}:complete`, { items: [{ name: 'Coat', amount_minor: 900 }], total_minor: 900 });
+    await api(`${coat}:return`, {}, (await api('accounts/acc_lan/sessions', {})).secret);
+    await user.act(user.button('Confirm return', user.row('P-9')), {}, { message: 'Confirm the return' });
+    await user.row('P-9', 'Revoked').waitFor();
 
     await user.act('Record a complaint', { id: 'C-1' });
     await user.row('Complaint', '−').waitFor();

@@ -57,9 +57,10 @@ export async function shell(line, more = {}) {
   return stdout.trim();
 }
 
-/** Calls the demo as its operator. A call with a body is a POST. */
-export async function api(path, body) {
+/** Calls the demo as its operator, or with a session. A call with a body is a POST. */
+export async function api(path, body, session) {
   const headers = { 'Content-Type': 'application/json', 'Idempotency-Key': randomUUID(), 'Grpc-Timeout': '60S' };
+  if (session) headers.Authorization = `Bearer ${session}`;
   const response = await fetch(`${origin}/v1/${path}`, body ? { method: 'POST', headers, body: JSON.stringify(body) } : {});
   if (!response.ok) throw new Error(`${path}: ${await response.text()}`);
   return response.json();

@@ -135,6 +135,7 @@ export class Phone {
 
   async audit(name) {
     await this.page.locator('[aria-busy=true]').first().waitFor({ state: 'detached' });
+    assert.equal(await this.page.locator(`a[href="${secure.SUPPORT_URL}"]`).count(), await this.page.getByText(/customer support|客服/i).count(), 'support has no link');
     await checkLook(this.page, `wallet-${name}`, false);
   }
 }

@@ -11,6 +11,7 @@ import { fen, freeAddress, home, shell, start } from './demo.js';
 
 export const PASSWORD = '246810';
 export const SIGN_IN_URL = 'https://tenant.example/sign-in';
+export const SUPPORT_URL = 'https://tenant.example/help';
 const TENANT = '7';
 
 const folder = join(home, 'secure');
@@ -60,12 +61,17 @@ async function startCluster() {
   const quota = fileURLToPath(new URL('../../../examples/cards-quota.json', import.meta.url));
   await shell(`paycore tables publish cards --effective 1970-01-01T00:00:00Z --file '${quota}' --timeout 60s`, env);
   await shell(`paycore treasury cap ${TENANT} 100000000 --currency CNY --lending`, env);
+  await call('wallet-defaults', { support_url: SUPPORT_URL });
   bankProcess = (await start(['bank-sim', '--listen', bank, '--secret', 'secure/bank.secret', '--test-clock'], 'stderr', /"listening"/, env)).child;
 }
 
 /** Calls the gateway as the operator, for the tenant. A call with a body is a POST. The first call starts the cluster. */
 export async function api(path, body) {
   await (started ??= startCluster());
+  return call(path, body);
+}
+
+async function call(path, body) {
   const ca = readFileSync(env.PAYCORE__CLIENT__CA);
   const headers = {
     Authorization: `Bearer ${env.PAYCORE_API_KEY}`, 'Paycore-Tenant': TENANT, 'Content-Type': 'application/json', 'Idempotency-Key': randomUUID(), 'Grpc-Timeout': '60S',

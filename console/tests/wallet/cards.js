@@ -19,6 +19,10 @@ test('Wallet cards: bind, label, repay with and without a fee, and set autopay',
     await phone.tap('Add the card');
     await phone.sees(MARKUP);
     await phone.audit('cards');
+    await phone.sees('Credit card');
+    await phone.tap('Salary Debit card');
+    await phone.sees('A debit card has no bill');
+    await phone.tap('Back');
 
     await phone.tap(MARKUP);
     await phone.fill({ Label: 'Travel' });
@@ -33,8 +37,11 @@ test('Wallet cards: bind, label, repay with and without a fee, and set autopay',
     assert.equal(await balanceOf(me), 1_000_000 - Number(minimum.replace('.', '')));
 
     await phone.tap('Repay');
-    await phone.fill({ Amount: '6000' });
+    await phone.fill({ Amount: '50000.01' });
     await phone.choose('Salary');
+    await phone.tap('Continue');
+    await phone.sees('One payment with this card can be at most ¥50,000.00.');
+    await phone.fill({ Amount: '6000' });
     await phone.tap('Continue');
     await phone.pay(/¥6,000\.00 To Travel \(1111\) From Salary \(0005\) Fee ¥1\.00 ¥6,001\.00 in all/);
     assert.deepEqual((await api(`${me}/repayments`)).data.map(({ state, fee }) => [state, fee.amount]), [['done', 0], ['done', 100]]);

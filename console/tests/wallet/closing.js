@@ -4,14 +4,15 @@ import { MARKUP } from '../support/browser.js';
 import { onPhone, signedIn } from '../support/phone.js';
 import { api, bindDeclinedCard, customer } from '../support/secure.js';
 
-test('Wallet closing: object to a notice, and find the money after a declined withdrawal and a declined payout', async () => {
+test('Wallet closing: object to a notice, find the money after a declined withdrawal and a declined payout, and claim it', async () => {
   const me = await customer('Lin', bindDeclinedCard);
   await api(`${me}/closure:force`, {});
-  await onPhone(await signedIn(me), { refusals: [/:object$/] }, async (phone) => {
+  await onPhone(await signedIn(me), { refusals: [/:object$/, /:claim$/] }, async (phone) => {
     await phone.sees('This follows a risk review.');
     await phone.tap('Withdraw');
     await phone.tap('Withdraw all');
     await phone.sees('This wallet is frozen.');
+    await phone.audit('frozen-withdrawal');
     await phone.tap('Back', 'Object');
     await phone.fill({ 'Why it should stay open': `Mine.\n${MARKUP}` });
     await phone.audit('object');
@@ -45,5 +46,17 @@ test('Wallet closing: object to a notice, and find the money after a declined wi
     await phone.tap('Home');
     await phone.sees('¥10,000.00 is kept for you');
     await phone.audit('closed');
+
+    await phone.tap('Claim it');
+    await phone.fill({ Amount: '10000.01' });
+    await phone.tap('Continue');
+    await phone.sees('at most ¥10,000.00');
+    await phone.audit('claim');
+    await phone.fill({ Amount: '7000' });
+    await phone.tap('Continue');
+    await phone.losingAnswer(/:claim$/, () => phone.approve(/¥7,000\.00 To Salary \(0005\) Fee Free/));
+    await phone.sees('¥3,000.00 is kept for you');
+    await phone.tap('Payout to your card');
+    await phone.sees('Successful');
   });
 });

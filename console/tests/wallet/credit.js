@@ -12,8 +12,9 @@ test('Wallet credit: apply, compare plans, borrow, repay a bill and then everyth
     await api('transfers', { debit_account: employer, credit_account: account, amount: fen(900_000) });
     await api(`${account}/score:open`, { birth_date: '1990-05-17', inputs: { social: 700, assets: 700, money_fund_minor: 1_000_000 } });
   });
-  await onPhone(await signedIn(me, '/credit'), {}, async (phone) => {
-    await phone.tap('Apply for Pay Later');
+  await onPhone(await signedIn(me, '/credit'), { refusals: [/operation=apply$/] }, async (phone) => {
+    await phone.openAfterOutage('Apply for Pay Later', /operation=apply$/);
+    await phone.sees(/18\.25% a year.*Penalty\s*0\.05% a day/s);
     await phone.fill({ 'Date of birth': '1990-05-17' });
     await phone.audit('apply');
     await phone.tap('Apply');

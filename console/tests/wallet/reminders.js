@@ -3,14 +3,22 @@ import { test } from 'node:test';
 import { onPhone, signedIn } from '../support/phone.js';
 import { advanceTo, api, balanceOf, customer, dateIn } from '../support/secure.js';
 
-test('Wallet reminders: set one, plan dated repayments, and get an autopay day that is in time', async () => {
+test('Wallet reminders: set and share one, plan dated repayments, and get an autopay day that is in time', async () => {
   // Other tests have paid the usual card's bill.
   const me = await customer('Lin', (account) => api(`${account}/cards`, { bank: 'sim', number: '4012888888881881', label: 'Travel' }));
   const [, { name: card }] = (await api(`${me}/customer`)).cards;
+  const partner = await customer('Wang');
   const route = `/card/${card.split('/').pop()}`;
   const [yesterday, tomorrow, late] = [await dateIn(-1), await dateIn(1), await dateIn(12)];
-  await onPhone(await signedIn(me, route), { refusals: [/:remind$/, /:plan$/] }, async (phone) => {
+  await onPhone(await signedIn(me, route), { refusals: [/:remind$/, /:plan$/, /:share-reminder$/] }, async (phone) => {
     await phone.tap('Remind me', 'Reminder 3 days before');
+    await phone.fill({ 'Phone number': me });
+    await phone.tap('Share');
+    await phone.sees('That is your own account.');
+    await phone.fill({ 'Phone number': partner });
+    await phone.tap('Share');
+    await phone.losingAnswer(/:share-reminder$/, () => phone.approve(/Card Travel \(1881\) With Wang/));
+    await phone.sees('Wang');
     await phone.fill({ 'Days before': '10' });
     await phone.audit('reminder');
     await phone.losingAnswer(/:remind$/, () => phone.tap('Save'));
@@ -43,7 +51,11 @@ test('Wallet reminders: set one, plan dated repayments, and get an autopay day t
     await phone.tap('A card bill is due', 'Planned repayments', 'Cancel the plan');
     await phone.control('Cancel the plan').waitFor({ state: 'detached' });
     assert.deepEqual([await balanceOf(me), (await api(card)).plan], [940_000, undefined]);
-    await phone.tap('Back', 'Reminder', 'Turn off');
+    await phone.tap('Back', 'Reminder', 'Stop');
+    await phone.control('Stop').waitFor({ state: 'detached' });
+    await phone.tap('Turn off');
     await phone.control('Remind me').waitFor();
+    await phone.page.goto(await signedIn(partner, '/notices'));
+    await phone.sees(/Lin\s*Their card bill is due/);
   });
 });

@@ -5,12 +5,12 @@ import { fen } from '../support/demo.js';
 import { onPhone, signedIn } from '../support/phone.js';
 import { api, balanceOf, customer, dateIn, service } from '../support/secure.js';
 
-test('Wallet Pay Score: open it, confirm and pay orders, appeal, and authorize a service', async () => {
+test('Wallet Pay Score: open it, confirm, return and pay orders, appeal, and authorize a service', async () => {
   const me = await customer('Zhou');
   const order = async (body) => (await api('service-orders', { out_order_no: 'R-1', risk_fund: fen(9900), ...body })).resource;
   const rental = await order({ service: await service('Power banks', 'deposit_free'), description: MARKUP });
   const coat = await order({ service: await service('Boutique', 'use_first'), pay_later: true });
-  await onPhone(await signedIn(me, '/score'), { refusals: [/\/score$/, /:authorize$/] }, async (phone) => {
+  await onPhone(await signedIn(me, '/score'), { refusals: [/\/score$/, /:authorize$/, /:return$/] }, async (phone) => {
     await phone.fill({ 'Date of birth': '1990-05-17' });
     await phone.audit('open-score');
     await phone.tap('Open my Pay Score');
@@ -28,9 +28,20 @@ test('Wallet Pay Score: open it, confirm and pay orders, appeal, and authorize a
     await phone.sees('Estimated cost');
     await phone.tap('Confirm the order');
     await phone.approve(/To Boutique/);
-    await api(`${coat}:complete`, { items: [{ name: 'Scarf', amount_minor: 3900 }], total_minor: 3900 });
-    await phone.sees(new RegExp(`${await dateIn(7)} 00:00\\s*Until then, you can ask the merchant for a return`));
+    await api(`${coat}:complete`, { items: [{ name: 'Scarf', amount_minor: 3900 }, { name: 'Hat', amount_minor: 2000 }], total_minor: 5900 });
+    await phone.sees(new RegExp(`${await dateIn(7)} 00:00\\s*Until then, you can return the goods`));
+    await phone.tap('Return the goods');
+    await phone.fill({ 'Value of the goods': '60' });
+    await phone.tap('Ask for the return');
+    await phone.sees('at most ¥59.00');
+    await phone.audit('return');
+    await phone.fill({ 'Value of the goods': '20' });
+    await phone.losingAnswer(/:return$/, () => phone.tap('Ask for the return'));
+    await phone.sees('You asked to return ¥20.00');
+    await phone.sees(`${await dateIn(14)} 00:00`);
     await phone.audit('pay-later-order');
+    await api(`${coat}:return`, { amount_minor: 2000 });
+    await phone.sees('Returned goods');
     await phone.tap('Pay now');
     await phone.approve(/¥39\.00 To Boutique .* From Balance Fee Free/);
     await phone.sees('Finished');
@@ -53,6 +64,6 @@ test('Wallet Pay Score: open it, confirm and pay orders, appeal, and authorize a
     await phone.audit('authorize');
     await phone.tap('Authorize');
     await phone.losingAnswer(/:authorize$/, () => phone.approve(/To Power banks .* Each day ¥150\.00 Valid for 90 days/));
-    await phone.sees('Pay Score service · ¥150.00 a day');
+    await phone.sees(/Power banks\s*Pay Score service · ¥150\.00 a day/);
   });
 });

@@ -88,12 +88,14 @@ test('Wallet servicing', async (context) => {
       assert.doesNotMatch(await phone.main.innerText(), /Available/);
       await phone.audit('overdue');
       await phone.tap('Pay Later', 'Trouble repaying?');
-      await phone.sees(/Costs at most\s*¥300\.00/);
+      await phone.sees(/Costs at most\s*¥75\.00/);
       await phone.fill({ 'Months that you propose': '5', 'Your reason': 'I lost my job.' });
+      await phone.sees('¥200.00 +');
       await phone.audit('restructure');
-      await phone.tap('Send the request');
-      await phone.losingAnswer(/:request-restructuring$/, () => phone.approve(/Plan 5 months Costs at most ¥238\.05 On today’s principal of ¥4,000\.00/));
+      await phone.tap('Accept and send');
+      await phone.losingAnswer(/:request-restructuring$/, () => phone.approve(/Principal ¥1,000\.00 Plan 5 months Costs at most ¥\d\d\.\d\d If granted today/));
       await phone.sees(`An answer is due by ${await dateIn(10)}`);
+      await phone.sees('Costs at most');
 
       await api(`${lineOf(late)}:restructure`, { instalments: { periods: 5, pricing: 'daily' } });
       await api(`${purchase}:decide-dispute`, { is_upheld: true, reason: 'No proof of delivery' });

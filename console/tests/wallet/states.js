@@ -50,6 +50,7 @@ async function createOrders(me) {
     activity: await at(`/activity/pay-later.${idOf(purchase)}`, purchase),
     statement: await at('/line/pay-later', `${line}/activities`, (real, fields) => firstRow(real, { kind: 'repayment', ...fields })),
     order: await named('order', await create('service-orders', { service: await service('Rentals', 'deposit_free'), out_order_no: 'R-1', risk_fund: amount })),
+    scoreChange: await at('/score', `${me}/score/history`, (real, { state: reason, ...fields }) => firstRow(real, { reason, ...fields })),
     appeal: await at('/score', `${me}/score`, (real, appeal) => ({ ...real, incidents: [{ ...real.incidents[0], appeal }] })),
   };
 }
@@ -87,7 +88,7 @@ async function show({ route, pattern, waitMs, ...staged }) {
 
 test('Wallet states: every state in the API has a row', async () => {
   const { schemas } = (await (await fetch(`${origin}/openapi.json`)).json()).components;
-  const enums = Object.keys(schemas).filter((name) => schemas[name].enum && /Sta[tg]e$/.test(name));
+  const enums = Object.keys(schemas).filter((name) => schemas[name].enum && /Sta[tg]e$|^ScoreChangeReason$/.test(name));
   assert.deepEqual(new Set([...TABLES.map(([name]) => name), ...Object.keys(NOT_SHOWN)]), new Set(enums));
   for (const [name, , rows] of TABLES) assert.deepEqual(new Set(['unspecified', ...rows.map(([state]) => state)]), new Set(schemas[name].enum));
 });

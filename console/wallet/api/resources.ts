@@ -10,7 +10,7 @@ export type {
 
 export interface Settings { sign_in_url: string | null; banks?: string[] }
 export interface Credential { name: string; account: string; label: string; create_time: string; expire_time?: string }
-export interface Caller { is_demo: boolean; day_offset: string; credential?: Credential; has_credit_safeguards?: boolean }
+export interface Caller { is_demo: boolean; day_offset: string; credential?: Credential; support_url?: string }
 export interface Payee { account: string; display_name: string }
 export interface Checkout {
   charge: string; merchant: Payee; amount: Money; state: 'unpaid' | 'closed' | 'paid'; is_paid_by_caller: boolean; memo?: string;
@@ -26,10 +26,11 @@ export interface Offer { name: string; sender_account: string; receiver_account:
 
 export interface PlanEntry { due_time: string; amount: Money; state: string }
 export interface Card extends shared.Card {
-  is_others: boolean; remind_days: number; autopay?: { day: number; part: string; amount?: Money; next_time: string; last_end: string };
+  is_others: boolean; remind_days: number; reminder_accounts: string[];
+  autopay?: { day: number; part: string; amount?: Money; next_time: string; last_end: string };
   plan?: { entries: PlanEntry[]; from_card?: string };
 }
-export interface CardFee { fee: Money; free_quota: Money; free_left: Money }
+export interface CardFee { fee: Money; free_quota: Money; free_left: Money; payment_max: Money; others_payment_max: Money }
 export interface Repayment extends shared.Repayment { payee?: string; from_card?: string; pay_time?: string; value_date?: string; manual_time?: string }
 export interface Customer { cards: Card[]; card_verification?: { card: string; last_four: string } }
 
@@ -41,6 +42,8 @@ export interface ServiceOrder extends shared.ServiceOrder {
   description?: string; risk_fund_kind: string; items: { name: string; amount_minor: bigint }[]; discounts: { name: string; amount_minor: bigint }[];
   pay_later: boolean; collection?: { in_progress: boolean; due_time: string; attempts: number; next_attempt_time?: string; overdue_day: number };
 }
+
+export interface ServiceAuthorization { service: string; authorized: boolean; merchant_account: string; service_title?: string; risk_cap: Money }
 
 export interface Summary { credit?: { kind: string; amount: Money }[] }
 export interface Limit { name: string; max: Money; left: Money }

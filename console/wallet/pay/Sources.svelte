@@ -7,6 +7,7 @@
   import { lends } from '../api/lines';
   import type { Account, CreditLine, Customer, Page } from '../api/resources';
   import { session } from '../state/session.svelte';
+  import { cardKind } from '../text/words';
   import Choices from '../ui/Choices.svelte';
   import { type Source, sourceName } from './facts';
 
@@ -16,9 +17,11 @@
   const account = query<Account>(() => (hasBalance ? session.account : ''));
   const customer = query<Customer>(() => `${session.account}/customer`);
   const lines = query<Page<CreditLine>>(() => (hasCredit ? `credit-lines?account=${session.account}` : ''));
+  // The first card is the default, and few people mean to withdraw to a credit card.
+  const cards = $derived((customer.data?.cards ?? []).toSorted((one, other) => Number(one.funding === 'credit') - Number(other.funding === 'credit')));
   const sources: Source[] = $derived([
     ...(hasBalance ? [{}] : []),
-    ...(customer.data?.cards ?? []).filter((card) => !card.is_others && card.name !== except).map((card) => ({ card })),
+    ...cards.filter((card) => !card.is_others && card.name !== except).map((card) => ({ card })),
     ...(lines.data?.data ?? []).filter((line, _, all) => lends(line, all) && idOf(line.name) !== 'cash-loan').map((line) => ({ line })),
   ]);
   const keyOf = (each?: Source) => (each?.card ?? each?.line)?.name ?? '';
@@ -26,8 +29,8 @@
 
   const choices = $derived(
     sources.map((each) => {
-      const available = each.card ? undefined : (each.line ?? account.data)?.available;
-      return { value: keyOf(each), title: sourceName(each), note: available && t(`${money(available)} available`, `可用 ${money(available)}`) };
+      const available = (each.line ?? account.data)?.available;
+      return { value: keyOf(each), title: sourceName(each), note: each.card ? cardKind(each.card) : available && t(`${money(available)} available`, `可用 ${money(available)}`) };
     }),
   );
 </script>

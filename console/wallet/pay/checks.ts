@@ -7,6 +7,7 @@ import type { Account, Money, Security } from '../api/resources';
 import { session } from '../state/session.svelte';
 import { Mistake } from '../text/problems';
 import { word } from '../text/words';
+import { cardFee } from './facts';
 
 const SPENDING = ['own_day', 'class_ever', 'class_year'];
 
@@ -14,9 +15,11 @@ const SPENDING = ['own_day', 'class_ever', 'class_year'];
 const LIMITS = {
   payment: SPENDING,
   printed_code: [...SPENDING, 'static_code_day'],
+  scanned_code: [...SPENDING, 'code_day'],
   own_card: [...SPENDING, 'card_day'],
   others_card: [...SPENDING, 'card_day', 'others_cards_month'],
   top_up: ['top_up_ever', 'top_up_year'],
+  loan: ['top_up_ever', 'top_up_year'],
 };
 
 export async function checkBalance(amount: Money, fee?: Money) {
@@ -27,12 +30,20 @@ export async function checkBalance(amount: Money, fee?: Money) {
   throw new Mistake(t(`Only ${has} is available, and ${needs} is needed${withFee}.`, `余额不足：可用 ${has}，需要 ${needs}${withFee}。`));
 }
 
+/** Checks the cap on one payment to or from a card. */
+export async function checkCardCap(amount: Money, isOthers = false) {
+  const { payment_max, others_payment_max } = await cardFee('withdrawal');
+  const most = isOthers ? others_payment_max : payment_max;
+  if (amount.amount > most.amount) throw new Mistake(t(`One payment with this card can be at most ${money(most)}.`, `该卡单笔限额 ${money(most)}。`));
+}
+
 /** Checks the wallet's freezes and limits. */
 export async function checkAllowed(use: keyof typeof LIMITS, amount: Money) {
   const { freezes, protection } = await get<Security>(`${session.account}/security`);
   if (freezes.some(({ scope }) => scope === 'all' || use !== 'top_up')) {
     throw new Mistake(t('This wallet is frozen. Contact customer support to unfreeze it.', '本钱包已冻结，如需解冻请联系客服。'));
   }
+  if (['own_card', 'others_card', 'top_up'].includes(use)) await checkCardCap(amount, use === 'others_card');
   const [tightest] = protection.limits.filter(({ name }) => LIMITS[use].includes(name)).sort((one, other) => Number(one.left.amount - other.left.amount));
   if (tightest && tightest.left.amount < amount.amount) {
     const [left, limit] = [money(tightest.left), word(tightest.name)];

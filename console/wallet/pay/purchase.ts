@@ -5,7 +5,7 @@ import type { Money, Payee } from '../api/resources';
 import { newKey } from '../api/write';
 import { session } from '../state/session.svelte';
 import { Mistake } from '../text/problems';
-import { checkAllowed, checkBalance } from './checks';
+import { checkAllowed, checkBalance, checkCardCap } from './checks';
 import type { Confirmation, Fact } from './confirmation';
 import { type Source, fee, from, instalments, quote, toPayee } from './facts';
 
@@ -18,11 +18,9 @@ export async function purchase(payee: string, owner: Payee, amount: Money, sourc
   const facts = [toPayee(owner), from(source)];
   const authorized = { payee, amount, order_key: key };
   const { card, line } = source;
-  if (!line) {
-    if (!card) await checkBalance(amount);
-    await checkAllowed(key ? 'printed_code' : 'payment', amount);
-    return { ...common, facts: [...facts, fee(amount)], authorized, path: `${session.account}:pay`, body: { payee, amount, from_card: card?.name } };
-  }
+  if (!line) await (card ? checkCardCap(amount) : checkBalance(amount));
+  await checkAllowed(key ? 'printed_code' : payee.startsWith('paycore:') ? 'scanned_code' : 'payment', amount);
+  if (!line) return { ...common, facts: [...facts, fee(amount)], authorized, path: `${session.account}:pay`, body: { payee, amount, from_card: card?.name } };
 
   const terms = periods ? { periods } : undefined;
   const { schedule } = await quote(line.name, 'pay', amount, terms);

@@ -18,6 +18,6 @@ export async function whereabouts({ name, kind, progress }: Partial<Repayment> =
   if (postings.some(({ side, counter_account }) => side === 'credit' && counter_account === name)) {
     return t('The bank declined it. The money went back to your balance.', '银行拒绝了交易，款项已退回余额。');
   }
-  if (closure.payout === name) return t('The bank declined it. The money is kept for you. Contact customer support to claim it.', '银行拒绝了交易，款项已代为保管，请联系客服领取。');
+  if (closure.payout === name) return t('The bank declined it. The money is kept for you. Home shows what you can claim.', '银行拒绝了交易，款项已代为保管，可在首页查看并领取。');
   return t('The bank declined it. Nothing reached the card.', '银行拒绝了交易，款项未到卡。');
 }

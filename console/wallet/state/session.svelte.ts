@@ -12,6 +12,7 @@ class Session {
   credential = $state.raw<Credential>();
   currency = $state('CNY');
   isDemo = $state(false);
+  supportUrl = $state('');
   account = $derived(this.credential?.account ?? '');
 
   /** Takes up the stored session, unless the address has brought one. */
@@ -31,11 +32,12 @@ class Session {
     if (!token) return this.forget('none');
     [credentials.apiKey, this.state, this.credential] = [token, 'loading', undefined];
     try {
-      const { credential, is_demo, day_offset } = await get<Caller>('caller');
+      const { credential, is_demo, day_offset, support_url = '' } = await get<Caller>('caller');
       adoptOffset(day_offset);
       if (!credential) return this.forget('ended');
       const { posted } = await get<Account>(credential.account);
-      if (credentials.apiKey === token) [this.credential, this.currency, this.isDemo, this.state] = [credential, posted.currency, is_demo, 'open'];
+      if (credentials.apiKey !== token) return;
+      [this.credential, this.currency, this.isDemo, this.supportUrl, this.state] = [credential, posted.currency, is_demo, support_url, 'open'];
     } catch (error) {
       if (!(error instanceof Problem)) throw error;
       if (credentials.apiKey === token) this.state = 'failed';

@@ -59,6 +59,9 @@ export const wordIn = (words: Words, value: string) => (words[value] ? t(...word
 
 export const cardName = (card: Card) => `${card.label || word(card.brand)} (${card.last_four})`;
 
+/** Empty if the bank has not said. */
+export const cardKind = ({ funding }: Card) => (funding ? { credit: t('Credit card', '信用卡'), debit: t('Debit card', '储蓄卡') }[funding] : '');
+
 export const productName = (line: string) => word(idOf(line));
 
 export const days = (count: number) => t(count === 1 ? '1 day' : `${count} days`, `${count} 天`);

@@ -2,6 +2,7 @@
 <script lang="ts">
   import type { Snippet } from 'svelte';
   import { caught } from '../text/problems';
+  import Message from './Message.svelte';
 
   interface Props { verb: string; run: () => unknown; look?: string; disabled?: boolean; children?: Snippet }
   let { verb, run, look = 'primary', disabled = false, children }: Props = $props();
@@ -24,6 +25,6 @@
 
 <form class="stack" {onsubmit} oninput={() => (error = '')}>
   {@render children?.()}
-  {#if error}<p class="error" role="alert">{error}</p>{/if}
+  {#if error}<p class="error" role="alert"><Message text={error} /></p>{/if}
   <button class={look} {disabled} aria-busy={isBusy}>{verb}</button>
 </form>

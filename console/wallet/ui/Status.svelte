@@ -1,5 +1,6 @@
 <script lang="ts">
   import Icon from './Icon.svelte';
+  import Message from './Message.svelte';
 
   let { tone, title, text }: { tone: 'good' | 'bad' | 'warn' | 'wait' | 'busy'; title: string; text?: string } = $props();
   const ICONS = { good: 'check', bad: 'close', warn: 'alert', wait: 'clock' } as const;
@@ -8,7 +9,7 @@
 <div>
   <span class={tone}>{#if tone !== 'busy'}<Icon name={ICONS[tone]} />{/if}</span>
   <h2>{title}</h2>
-  {#if text}<p class="note">{text}</p>{/if}
+  {#if text}<p class="note"><Message {text} /></p>{/if}
 </div>
 
 <style>

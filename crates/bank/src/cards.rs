@@ -10,7 +10,7 @@ use futures::future::BoxFuture;
 use products::bank::Word;
 use products::customer::{BankVerdict, CheckId};
 use products::repayment::Action;
-use wire::card_banks::{BankNews, BankSaid, CardBanks, CardBill, HolderCheck, News};
+use wire::card_banks::{BankNews, BankSaid, CardBanks, CardBill, CardToken, HolderCheck, News};
 use wire::convert::{CardNumber, key};
 
 use super::client::BankClient;
@@ -33,7 +33,7 @@ pub fn card_banks(
 }
 
 impl CardBanks for Banks {
-    fn token(&self, bank: u16, number: CardNumber) -> BoxFuture<'static, BankSaid<String>> {
+    fn token(&self, bank: u16, number: CardNumber) -> BoxFuture<'static, BankSaid<CardToken>> {
         let banks = Arc::clone(&self.0);
         async move {
             match banks.get(&bank) {

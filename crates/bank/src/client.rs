@@ -13,10 +13,10 @@ use bytes::Bytes;
 use http::header::{AUTHORIZATION, CONTENT_TYPE};
 use http::{Method, StatusCode};
 use ledger::{Currency, TenantId};
-use products::customer::{BankVerdict, Bill, CheckId};
+use products::customer::{BankVerdict, Bill, CardFunding, CheckId};
 use reqwest::{Client, Url};
 use serde::de::DeserializeOwned;
-use wire::card_banks::{BankSaid, CardBill, HolderCheck, News};
+use wire::card_banks::{BankSaid, CardBill, CardToken, HolderCheck, News};
 
 use super::protocol::{
     ANSWER_BYTES_MAX, Answer, CodeCheck, DayFile, FILE_BYTES_MAX, NameCheck, Named, Owed, Payment,
@@ -99,12 +99,15 @@ impl BankClient {
     }
 
     /// Exchanges a card number for a token.
-    pub(super) async fn token(&self, number: &str) -> BankSaid<String> {
+    pub(super) async fn token(&self, number: &str) -> BankSaid<CardToken> {
         let Ok(body) = serde_json::to_vec(&Named { number: number.to_owned() }) else {
             return BankSaid::Nothing;
         };
         let answer = self.ask((Method::POST, "/cards"), body, ANSWER_MAX, ANSWER_BYTES_MAX);
-        said(answer.await, |token: Token| Some(token.card).filter(|card| card != number))
+        said(answer.await, |Token { card, funding }| {
+            let funding = funding.as_str().and_then(CardFunding::from_name);
+            (card != number).then_some(CardToken { token: card, funding })
+        })
     }
 
     /// Asks the bank to verify a holder's name or code.

@@ -91,6 +91,9 @@ pub(super) struct Token {
     /// Visible ASCII characters that reveal nothing about the number. A card always gets the same
     /// token.
     pub(super) card: String,
+    /// `"credit"` or `"debit"`. Any other value is ignored, as unknown fields are.
+    #[serde(default)]
+    pub(super) funding: serde_json::Value,
 }
 
 /// Asks a bank to check a holder's name, and to send a code. It has no `Debug`, so that it cannot be logged.

@@ -202,6 +202,8 @@ features! {
         Exports,
         /// Tenants have no settings.
         TenantSettings,
+        /// Tenants have no support address.
+        SupportUrls,
         /// A post of a hold counts as posted when it is sent, even if another shard returns it.
         ConfirmedPosts,
         /// Each shard counts its side of a payment on its own day, and closing a period waits for no payment.
@@ -239,6 +241,12 @@ features! {
         ReliableAutopay,
         /// A service order's default outlasts its cancellation, and an upheld appeal leaves it overdue.
         ClearedOrders,
+        /// A customer cannot request the return of a pay-later order.
+        ReturnRequests,
+        /// A request for restructuring names no highest cost.
+        AcceptedCosts,
+        /// Whether a card is a credit card or a debit card is not stored.
+        CardFunding,
         /// An envelope is on a shard that its key selects, and one request cannot both create and pay it.
         LocalEnvelopes,
         /// A line keeps no facts of what was late or paid, so ending a case undoes neither.

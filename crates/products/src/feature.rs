@@ -11,6 +11,7 @@ use ledger::{Feature, Input, Present, Setting, TenantId, codec};
 use crate::credit::line::Line;
 use crate::credit::order::CreditEvent;
 use crate::event::EventKind;
+use crate::service_order::{Change, ServiceOrderEvent};
 use crate::{customer, endpoint, envelope, merchant, offer, repayment};
 
 impl Line {
@@ -181,6 +182,7 @@ impl Leveled for customer::Action {
             | Self::Remind(..)
             | Self::IdentifyAs(..)
             | Self::Repay(..) => LEVEL_FIRST,
+            Self::Card(customer::CardAction::SetFunding(..)) => Feature::CardFunding.level(),
             Self::Card(..) => Feature::CardPlans.level(),
             Self::Attest(..) => Feature::CreditSafeguards.level(),
             Self::Own(_) => Feature::Owners.level(),
@@ -288,6 +290,9 @@ impl Leveled for EventKind {
             Self::Service(_) => Feature::Onboarding.level(),
             Self::PlanMissed { .. } | Self::SharedCardOwes { .. } => Feature::CardPlans.level(),
             Self::Closure(_) => Feature::Closures.level(),
+            Self::ServiceOrder(ServiceOrderEvent { change: Change::ReturnRequested, .. }) => {
+                Feature::ReturnRequests.level()
+            }
             Self::ServiceOrder(_) => Feature::ServiceOrders.level(),
             Self::Score(_) => Feature::PayScore.level(),
             Self::Wallet(_) => Feature::ProtectedWallets.level(),

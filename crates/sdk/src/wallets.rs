@@ -103,6 +103,7 @@ impl Client {
         let message = v1::SetWalletDefaultsRequest {
             idempotency_key: key.to_owned(),
             is_protected: Some(is_on),
+            support_url: None,
         };
         self.write(Call::of(&message)).await
     }

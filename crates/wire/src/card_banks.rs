@@ -5,7 +5,7 @@ use std::fmt::Debug;
 
 use futures::future::BoxFuture;
 use ledger::{Currency, Key, OrderId};
-use products::customer::{BankVerdict, Bill, CheckId};
+use products::customer::{BankVerdict, Bill, CardFunding, CheckId};
 
 use crate::convert::{CardNumber, HolderSecret};
 
@@ -13,7 +13,7 @@ use crate::convert::{CardNumber, HolderSecret};
 /// number in the ledger.
 pub trait CardBanks: Debug + Send + Sync {
     /// The bank's token for a card number. The number goes nowhere else, and is not stored.
-    fn token(&self, bank: u16, number: CardNumber) -> BoxFuture<'static, BankSaid<String>>;
+    fn token(&self, bank: u16, number: CardNumber) -> BoxFuture<'static, BankSaid<CardToken>>;
 
     /// Asks a bank to check a holder's name or code. [`BankSaid::NotKnown`] means that it offers no
     /// such checks.
@@ -28,6 +28,12 @@ pub trait CardBanks: Debug + Send + Sync {
 
     /// Reads a callback: [`BankSaid::NotKnown`] if it is not from the bank, and [`BankSaid::Nothing`] if it changes no order.
     fn hear(&self, bank: u16, news: News<'_>) -> BankSaid<BankNews>;
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CardToken {
+    pub token: String,
+    pub funding: Option<CardFunding>,
 }
 
 /// A check of a card's holder by the bank.

@@ -123,8 +123,9 @@ pub(crate) use requests::intent;
 pub use requests::{Intent, ToIntent};
 pub use security::{password_status, risk_decision};
 pub use service_orders::{
-    KnownService, authorize_service, funding_order, new_service_order, service_authorization,
-    service_order, service_order_by_number, service_order_id, service_order_state,
+    KnownService, authorize_service, funding_order, new_service_order, request_return,
+    service_authorization, service_order, service_order_by_number, service_order_id,
+    service_order_state,
 };
 pub use settlement::bank_settlement;
 pub use statement::{Page, WantedPostings, get_cursor, sixteen};

@@ -13,7 +13,7 @@
 
 <div class="row">
   <div class="card">
-    <p class="row apart"><strong>{card.label}</strong><span>{card.bank}</span></p>
+    <p class="row apart"><strong>{card.label}</strong><span>{card.bank} {card.funding && t(card.funding, card.funding === 'debit' ? '储蓄卡' : '信用卡')}</span></p>
     <p class="row apart"><code>•••• {card.last_four}</code><span>{card.brand.toUpperCase()}</span></p>
   </div>
   <div class="bill">

@@ -65,6 +65,7 @@
     {/if}
     {#if request}
       {@render fact(t('Requested periods', '申请期数'), request.periods)}
+      {@render fact(t('Highest accepted cost', '借款人接受的费用上限'), request.cost_max)}
       {@render dates(request)}
     {/if}
     {#if line}

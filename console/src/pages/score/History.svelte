@@ -2,7 +2,7 @@
   import type { Page, ScoreChange } from '../../api/resources';
   import { t } from '../../state/preferences.svelte';
   import { query } from '../../state/query.svelte';
-  import { label } from '../../text/labels';
+  import { label, scoreReason } from '../../text/labels';
   import { date, time } from '../../text/time';
   import Chart from '../../ui/Chart.svelte';
   import Loaded from '../../ui/Loaded.svelte';
@@ -33,7 +33,7 @@
         shape="dots"
         height={190}
         series={[scores]}
-        captions={changes.map((change) => `${time(change.time)}: ${change.score}, ${label(change.reason)}`)}
+        captions={changes.map((change) => `${time(change.time)}: ${change.score}, ${scoreReason(change)}`)}
         ticks={[changes[0], changes.at(-1)].map((change) => (change ? date(change.time) : ''))}
         range={rangeOf(scores)}
         zones={bounds && [
@@ -49,7 +49,7 @@
     {#snippet row(change: ScoreChange)}
       {const by = $derived(change.reason === 'opened' ? 0 : change.score - change.previous_score)}
       <td class="muted">{time(change.time)}</td>
-      <td>{label(change.reason)}</td>
+      <td>{scoreReason(change)}</td>
       <td class={['number', { gain: by > 0 }]}>{by > 0 ? `+${by}` : by < 0 ? `−${-by}` : ''}</td>
       <td class="number">{change.score}</td>
     {/snippet}

@@ -1,6 +1,6 @@
 <!-- The tenant's service orders. A new order has no customer yet, so the list is not filtered by the one on the page. -->
 <script lang="ts">
-  import { cancelOrder, completeOrder, confirmOrder, createOrder } from '../../actions/score';
+  import { cancelOrder, completeOrder, confirmOrder, confirmReturn, createOrder } from '../../actions/score';
   import { scan } from '../../api/http';
   import type { Service, ServiceOrder } from '../../api/resources';
   import { t } from '../../state/preferences.svelte';
@@ -40,7 +40,8 @@
       <td class="number">
         {#if order.state === 'created'}<Act action={confirmOrder(order, customer)} text={t('Confirm', '确认')} />{/if}
         {#if order.state === 'confirmed'}<Act action={completeOrder(order)} text={t('Complete', '完结')} />{/if}
-        {#if ['created', 'confirmed', 'completed'].includes(order.state) || order.state === 'completed'}<Act action={cancelOrder(order)} text={t('Cancel', '取消')} />{/if}
+        {#if order.state === 'completed' && order.requested_return?.amount}<Act action={confirmReturn(order, order.requested_return)} text={t('Confirm return', '确认退货')} />{/if}
+        {#if ['created', 'confirmed', 'completed'].includes(order.state)}<Act action={cancelOrder(order)} text={t('Cancel', '取消')} />{/if}
       </td>
     {/snippet}
   </Paged>

@@ -4,6 +4,7 @@
   import { decimal, money } from '../../../src/text/money';
   import type { Card, CardBill, Clock } from '../../api/resources';
   import { write } from '../../api/write';
+  import { checkCardCap } from '../../pay/checks';
   import { amountOf, from, to } from '../../pay/facts';
   import { sheet } from '../../pay/sheet.svelte';
   import { session } from '../../state/session.svelte';
@@ -28,8 +29,9 @@
   let typed = $derived(autopay?.amount ? decimal(autopay.amount) : '');
   const title = $derived(t('Autopay', '自动还款'));
 
-  function set(target: Card) {
+  async function set(target: Card) {
     const fixed = part === 'fixed' ? amountOf(typed) : undefined;
+    if (fixed) await checkCardCap(fixed, target.is_others);
     sheet.open({
       title,
       facts: [

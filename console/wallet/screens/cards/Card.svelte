@@ -21,7 +21,8 @@
   const REMIND_DAYS = 3;
   const name = $derived(`${session.account}/cards/${id}`);
   const card = query<Card>(() => name);
-  const bill = query<CardBill>(() => `${name}/bill`);
+  const hasBill = $derived(card.data && card.data.funding !== 'debit');
+  const bill = query<CardBill>(() => (hasBill ? `${name}/bill` : ''));
   const history = new Query(() => `${session.account}/repayments?card=${id}`, (path) => scan<Repayment>(path, PAGES_MAX));
   let label = $derived(card.data?.label ?? '');
   let isRemoving = $state(false);
@@ -39,28 +40,35 @@
       {const { autopay, remind_days, plan } = $derived(current)}
       {const planned = $derived(plan?.entries.find(({ state }) => state === 'scheduled'))}
       <Face card={current} />
-      <section class="card stack" aria-label={t('Bill', '账单')}>
-        <Loaded query={bill}>{#snippet children(due)}<Bill bill={due} />{/snippet}</Loaded>
-        <a class="button primary" href="#/repay-card/{id}">{t('Repay', '立即还款')}</a>
-      </section>
-      {#if autopay?.last_end === 'missed'}<p class="warning">{t('The last autopay failed.', '上一次自动还款失败。')}</p>{/if}
-      <div class="list">
-        {#if remind_days}
-          <Row title={t('Reminder', '还款提醒')} note={t(`${days(remind_days)} before a bill is due`, `还款日前 ${days(remind_days)}`)} href="/reminder/{id}" />
-        {:else}
-          <Row title={t('Reminder', '还款提醒')} note={word('off')}>
-            <Form verb={t('Remind me', '提醒我')} look="small" run={() => write(`${name}:remind`, { remind_days: REMIND_DAYS })} />
-          </Row>
-        {/if}
-        <Row
-          title={t('Planned repayments', '预约还款')} href="/card-plan/{id}"
-          note={planned ? `${money(planned.amount)} · ${date(planned.due_time)}` : t('None to come', '暂无预约')}
-        />
-        <Row
-          title={t('Autopay', '自动还款')} href="/autopay/{id}"
-          note={autopay ? `${word(autopay.part)} · ${t('next on', '下次')} ${date(autopay.next_time)}` : t('Off', '未开启')}
-        />
-      </div>
+      {#if hasBill}
+        <section class="card stack" aria-label={t('Bill', '账单')}>
+          <Loaded query={bill}>{#snippet children(due)}<Bill bill={due} />{/snippet}</Loaded>
+          <a class="button primary" href="#/repay-card/{id}">{t('Repay', '立即还款')}</a>
+        </section>
+      {:else}
+        <p class="card">{t('A debit card has no bill to repay.', '储蓄卡没有账单，无需还款。')}</p>
+      {/if}
+      <!-- The API can schedule repayments of any card, and the customer must be able to stop them. -->
+      {#if hasBill || autopay || plan || remind_days}
+        {#if autopay?.last_end === 'missed'}<p class="warning">{t('The last autopay failed.', '上一次自动还款失败。')}</p>{/if}
+        <div class="list">
+          {#if remind_days}
+            <Row title={t('Reminder', '还款提醒')} note={t(`${days(remind_days)} before a bill is due`, `还款日前 ${days(remind_days)}`)} href="/reminder/{id}" />
+          {:else}
+            <Row title={t('Reminder', '还款提醒')} note={word('off')}>
+              <Form verb={t('Remind me', '提醒我')} look="small" run={() => write(`${name}:remind`, { remind_days: REMIND_DAYS })} />
+            </Row>
+          {/if}
+          <Row
+            title={t('Planned repayments', '预约还款')} href="/card-plan/{id}"
+            note={planned ? `${money(planned.amount)} · ${date(planned.due_time)}` : t('None to come', '暂无预约')}
+          />
+          <Row
+            title={t('Autopay', '自动还款')} href="/autopay/{id}"
+            note={autopay ? `${word(autopay.part)} · ${t('next on', '下次')} ${date(autopay.next_time)}` : t('Off', '未开启')}
+          />
+        </div>
+      {/if}
       {#if history.data?.rows.length}
         <h2 class="heading">{t('History', '交易记录')}</h2>
         <div class="list">

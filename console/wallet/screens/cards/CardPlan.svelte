@@ -8,6 +8,7 @@
   import type { Card, CardBill, Clock } from '../../api/resources';
   import { write } from '../../api/write';
   import Portions from '../../pay/Portions.svelte';
+  import { checkCardCap } from '../../pay/checks';
   import type { Fact } from '../../pay/confirmation';
   import { amountOf, from, to } from '../../pay/facts';
   import { sheet } from '../../pay/sheet.svelte';
@@ -42,6 +43,7 @@
     if (coming.some(({ due_time }) => Date.parse(due_time) <= Date.parse(now))) {
       throw new Mistake(t('A repayment is being tried now. Wait for it, or cancel the plan.', '有一笔预约正在扣款，请稍后再试或先取消预约。'));
     }
+    await checkCardCap(amountOf(typed), target.is_others);
     const entries = [...coming.map(({ due_time, amount }) => ({ due_time, amount })), { due_time: runTimeOn(day), amount: amountOf(typed) }];
     const from_card = coming.length ? target.plan?.from_card : undefined;
     const source = from({ card: from_card ? await get<Card>(from_card) : undefined });

@@ -10,6 +10,7 @@
   import Loaded from '../../ui/Loaded.svelte';
   import Row from '../../ui/Row.svelte';
   import Screen from '../../ui/Screen.svelte';
+  import Sharing from './Sharing.svelte';
 
   let { id }: { id: string } = $props();
   const name = $derived(`${session.account}/cards/${id}`);
@@ -29,6 +30,7 @@
       <Form verb={t('Save', '保存')} run={() => set(days)}>
         <label class="card">{t('Days before the due date', '提前天数')}<input type="number" bind:value={days} min="1" max="25" required /></label>
       </Form>
+      <Sharing card={current} />
       {#if current.remind_days}<Form verb={t('Turn off', '关闭提醒')} look="danger" run={() => set(0)} />{/if}
     {/snippet}
   </Loaded>

@@ -1,17 +1,21 @@
 <script lang="ts">
   import { t } from '../../../src/state/preferences.svelte';
+  import { query } from '../../../src/state/query.svelte';
   import { money } from '../../../src/text/money';
-  import type { CreditApplication } from '../../api/resources';
+  import type { CreditApplication, CreditLine } from '../../api/resources';
   import { write } from '../../api/write';
   import { amountOf } from '../../pay/facts';
   import { replace } from '../../state/route.svelte';
   import { session } from '../../state/session.svelte';
   import { word } from '../../text/words';
   import Form from '../../ui/Form.svelte';
+  import Loaded from '../../ui/Loaded.svelte';
   import Screen from '../../ui/Screen.svelte';
   import Status from '../../ui/Status.svelte';
+  import RateTable from './RateTable.svelte';
 
   let { id }: { id: string } = $props();
+  const offer = query<{ line: CreditLine }>(() => `${session.account}/credit-lines/${id}/quote?operation=apply`);
   let born = $state('');
   let billDay = $state(1);
   let wanted = $state('');
@@ -34,7 +38,8 @@
     {#if isGranted}<a class="button" href="#/rates/{id}">{t('Rates and penalties', '利率与罚息')}</a>{/if}
     <a class="button primary" href={isGranted ? `#/line/${id}` : '#/credit'}>{t('Done', '完成')}</a>
   {:else}
-    <Form verb={t('Apply', '提交申请')} {run}>
+    <Loaded query={offer}>{#snippet children({ line })}<RateTable rates={line.rates} />{/snippet}</Loaded>
+    <Form verb={t('Apply', '提交申请')} {run} disabled={!offer.data}>
       <div class="card stack">
         <p>{t('Your limit follows from your Pay Score and six months of payments. Applying is free.', '额度依据支付分和近六个月的交易评估，申请不收费。')}</p>
         <label>{t('Date of birth', '出生日期')}<input type="date" bind:value={born} required /></label>

@@ -5,6 +5,7 @@
   import type { CreditLine } from '../../api/resources';
   import Plans from '../../pay/Plans.svelte';
   import Sources from '../../pay/Sources.svelte';
+  import { checkAllowed } from '../../pay/checks';
   import type { Fact } from '../../pay/confirmation';
   import { type Source, amountOf, from, instalments, quote, readAmount, sourceName, to } from '../../pay/facts';
   import { sheet } from '../../pay/sheet.svelte';
@@ -25,6 +26,7 @@
   async function borrow(line: CreditLine) {
     const [amount, card, terms] = [amountOf(typed), target?.card, periods ? { periods } : undefined];
     const { schedule } = await quote(line.name, 'draw', amount, terms);
+    await checkAllowed(card ? 'own_card' : 'loan', amount);
     const rate = percent(line.rates.annual_interest_ppm);
     const daily: Fact = [t('Cost', '利息'), t(`${rate} a year`, `年化 ${rate}（单利）`), t('By the day, until you repay', '按日计息，直至还清')];
     sheet.open({

@@ -8,6 +8,7 @@
   import { session } from '../../state/session.svelte';
   import { word } from '../../text/words';
   import Loaded from '../../ui/Loaded.svelte';
+  import Message from '../../ui/Message.svelte';
   import Row from '../../ui/Row.svelte';
   import Screen from '../../ui/Screen.svelte';
   import Activities from './Activities.svelte';
@@ -25,7 +26,7 @@
 
   function autopayOf({ autopay, autopay_card, is_autopay_blocked }: CreditLine) {
     if (autopay === 'off') return word('off');
-    if (is_autopay_blocked) return t('Stopped by a freeze. Contact customer support.', '钱包冻结，无法扣款，请联系客服。');
+    if (is_autopay_blocked) return t('Stopped by a freeze', '钱包冻结，无法扣款');
     return `${t('On', '已开启')} · ${word(autopay)} · ${autopay_card ? t('From card', '银行卡扣款') : t('From balance', '余额扣款')}`;
   }
 
@@ -50,6 +51,9 @@
         {#if lends(line, lines.data?.data)}<a class="button primary" href="#/borrow/{id}">{t('Borrow', '借款')}</a>{/if}
         {#if line.repayable.amount}<a class="button" href="#/repay-line/{id}">{t('Repay', '还款')}</a>{/if}
       </div>
+      {#if line.is_autopay_blocked}
+        <p class="warning"><Message text={t('Autopay cannot pay from a frozen wallet. Contact customer support.', '钱包冻结期间无法自动还款，请联系客服。')} /></p>
+      {/if}
       <div class="list">
         {#if line.owed.amount}
           <Row

@@ -1,20 +1,17 @@
-// The most that a requested restructuring can cost. The API quotes one only after the request, and its dates depend on the day of the grant.
-
-import type { CreditLine, Money } from '../../api/resources';
+import { sum } from '../../../src/text/money';
+import type { CreditLine, Money, Schedule } from '../../api/resources';
 
 const PPM = 1_000_000n;
-/** No month is longer, and no product's bill is due later. */
-const [MONTH_DAYS, DUE_DAYS] = [31n, 26n];
+/** A later grant moves the plan's due dates by less than a month, relative to its start. */
+const SHIFT_DAYS = 31n;
 
-const roundedUp = (millionths: bigint) => (millionths + PPM - 1n) / PPM;
+export const isListed = ({ rates }: CreditLine, periods: number) => rates.instalment_fees.some((fee) => fee.periods === periods);
 
-/** The listed fee for these periods, or else daily interest on equal parts. Disputed principal counts, since a rejection brings it back. */
-export function highestCost({ principal, rates }: CreditLine, periods: number): Money {
-  const listed = rates.instalment_fees.find((fee) => fee.periods === periods);
-  if (listed) return { ...principal, amount: roundedUp(principal.amount * BigInt(listed.fee_ppm)) };
-  const [daily, part] = [BigInt(rates.daily_interest_ppm), principal.amount / BigInt(periods)];
-  // The ledger allows each period one minor unit of rounding.
-  let amount = BigInt(periods) + roundedUp(principal.amount * DUE_DAYS * daily);
-  for (let paid = 0n; paid < periods; paid++) amount += roundedUp((principal.amount - paid * part) * MONTH_DAYS * daily);
-  return { ...principal, amount };
+export const principalOf = ({ periods, total_cost }: Schedule) => sum(periods.map(({ principal }) => principal), total_cost.currency);
+
+/** The cost that the customer accepts. A listed fee is exact, but daily interest depends on the day of the grant. */
+export function highestCost(line: CreditLine, plan: Schedule): Money {
+  if (isListed(line, plan.periods.length)) return plan.total_cost;
+  const margin = (principalOf(plan).amount * SHIFT_DAYS * BigInt(line.rates.daily_interest_ppm)) / PPM;
+  return { ...plan.total_cost, amount: plan.total_cost.amount + margin };
 }

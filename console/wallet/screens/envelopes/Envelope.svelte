@@ -9,6 +9,7 @@
   import { session } from '../../state/session.svelte';
   import { caught } from '../../text/problems';
   import Loaded from '../../ui/Loaded.svelte';
+  import Message from '../../ui/Message.svelte';
   import Name from '../../ui/Name.svelte';
   import Row from '../../ui/Row.svelte';
   import Screen from '../../ui/Screen.svelte';
@@ -59,7 +60,7 @@
           <p>{isSender && state === 'empty' ? t('Every share is taken.', '红包已被领完。') : ENDS[state]}</p>
         {/if}
       </section>
-      {#if error && isSealed}<p class="error" role="alert">{error}</p>{/if}
+      {#if error && isSealed}<p class="error" role="alert"><Message text={error} /></p>{/if}
       {#if isSender || !isSealed}
         <h2 class="heading">{t(`${shares.length} of ${share_count} opened, ${money(amount)} in all`, `已领取 ${shares.length}/${share_count} 个，共 ${money(amount)}`)}</h2>
         {#if shares.length}

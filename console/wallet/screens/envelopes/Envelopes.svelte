@@ -7,7 +7,7 @@
   import type { Envelope, Page } from '../../api/resources';
   import { newKey } from '../../api/write';
   import Sources from '../../pay/Sources.svelte';
-  import { checkAllowed, checkBalance } from '../../pay/checks';
+  import { checkAllowed, checkBalance, checkCardCap } from '../../pay/checks';
   import { type Source, amountOf, fee, from, to } from '../../pay/facts';
   import { sheet } from '../../pay/sheet.svelte';
   import { session } from '../../state/session.svelte';
@@ -32,7 +32,7 @@
       const [least, most] = [1n, SHARE_MAX].map((minor) => money({ ...amount, amount: minor }));
       throw new Mistake(t(`Each share must be ${least} to ${most}.`, `单个红包须在 ${least} 至 ${most} 之间。`));
     }
-    if (!source?.card) await checkBalance(amount);
+    await (source?.card ? checkCardCap(amount) : checkBalance(amount));
     await checkAllowed('payment', amount);
     sheet.open({
       title: t('Red envelope', '发红包'), amount, key,

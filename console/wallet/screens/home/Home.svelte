@@ -8,6 +8,7 @@
   import Icon, { type IconName } from '../../ui/Icon.svelte';
   import Language from '../../ui/Language.svelte';
   import Loaded from '../../ui/Loaded.svelte';
+  import Message from '../../ui/Message.svelte';
   import Screen from '../../ui/Screen.svelte';
   import PostingRow from '../bills/PostingRow.svelte';
   import ClosureStatus from '../security/ClosureStatus.svelte';
@@ -58,7 +59,7 @@
   {:else if isClosed}
     <div class="card"><Loaded query={closure}>{t('This wallet is closed.', '钱包已注销。')}</Loaded></div>
   {:else if account.data?.freezes.length}
-    <p class="warning">{t('Your wallet is frozen, and cannot pay. Contact customer support to unfreeze it.', '钱包已冻结，暂不能付款。如需解冻，请联系客服。')}</p>
+    <p class="warning"><Message text={t('Your wallet is frozen, and cannot pay. Contact customer support to unfreeze it.', '钱包已冻结，暂不能付款。如需解冻，请联系客服。')} /></p>
   {/if}
   <h2 class="heading">{t('Notices', '消息')}<a href="#/notices">{t('All notices', '全部消息')}</a></h2>
   <NoticeList count={2} />

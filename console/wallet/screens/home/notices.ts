@@ -23,7 +23,7 @@ const NOTICES: Record<string, [english: string, chinese: string, icon: IconName,
   'customer.password_locked': ['Your password was locked', '支付密码已锁定', 'shield', '/me'],
   'card.bound': ['A card was added', '已添加银行卡', 'card', '/cards'],
   'card.owes': ['A card bill is due', '信用卡账单待还', 'card', '/card/'],
-  'card.owes_shared': ['Someone else’s card bill is due', '他人共享的信用卡账单待还', 'bell'],
+  'card.owes_shared': ['Their card bill is due', '对方的信用卡账单待还', 'bell'],
   'card.plan_missed': ['A planned repayment failed', '预约还款失败', 'card', '/card-plan/'],
   'card.autopay_missed': ['A card’s autopay failed', '信用卡自动还款失败', 'card', '/card/'],
   'repayment.done': ['Your card was repaid', '信用卡还款到账', 'card', '/repayment/'],
@@ -65,6 +65,7 @@ const NOTICES: Record<string, [english: string, chinese: string, icon: IconName,
   'score.opened': ['Your Pay Score is ready', '支付分已开通', 'score', '/score'],
   'score.zone_changed': ['Your Pay Score changed zone', '支付分等级变化', 'score', '/score'],
   'service_order.completed': ['A Pay Score order was billed', '支付分订单已结算', 'score', '/order/'],
+  'service_order.return_requested': ['You asked for a return', '已申请退货', 'score', '/order/'],
   'service_order.returned': ['Your return was recorded', '退货已登记', 'score', '/order/'],
   'service_order.revoked': ['A Pay Score order was cancelled', '支付分订单已取消', 'score', '/order/'],
   'service_order.defaulted': ['An unpaid order became a default', '支付分订单已记为违约', 'score', '/order/'],
@@ -96,5 +97,6 @@ export function describeNotice({ type, subject }: Notice) {
   const known = NOTICES[type.replace(/^paycore\.|\.v1$/g, '')];
   if (!known) return undefined;
   const [english, chinese, icon, route] = known;
-  return { title: t(english, chinese), icon, href: route?.endsWith('/') ? route + idOf(subject) : route };
+  const payee = type.includes('.owes_shared.') ? subject.split('/cards/')[0] : undefined;
+  return { title: t(english, chinese), payee, icon, href: route?.endsWith('/') ? route + idOf(subject) : route };
 }

@@ -7,7 +7,7 @@
   import { time } from '../../../src/text/time';
   import type { Payee, ServiceOrder } from '../../api/resources';
   import Sources from '../../pay/Sources.svelte';
-  import { checkBalance } from '../../pay/checks';
+  import { checkBalance, checkCardCap } from '../../pay/checks';
   import type { Fact } from '../../pay/confirmation';
   import { type Source, fee, from, toPayee } from '../../pay/facts';
   import { sheet } from '../../pay/sheet.svelte';
@@ -15,16 +15,18 @@
   import Facts from '../../ui/Facts.svelte';
   import Form from '../../ui/Form.svelte';
   import Loaded from '../../ui/Loaded.svelte';
+  import Message from '../../ui/Message.svelte';
   import Name from '../../ui/Name.svelte';
   import Reference from '../../ui/Reference.svelte';
   import Row from '../../ui/Row.svelte';
   import Screen from '../../ui/Screen.svelte';
-  import { orderState } from './orderState';
+  import { inReturnPeriod, orderState } from './orderState';
 
   let { id }: { id: string } = $props();
   const POLL_MS = 3000;
   const order = query<ServiceOrder>(() => `service-orders/${id}`, POLL_MS);
   const isEstimate = $derived(order.data?.risk_fund_kind === 'estimate_order_cost');
+  const isReturnable = $derived(order.data && inReturnPeriod(order.data) && !order.data.requested_return);
   let source = $state.raw<Source>();
   const merchantOf = async ({ merchant_account }: ServiceOrder) => toPayee(await get<Payee>(`${merchant_account}/payee`));
 
@@ -42,7 +44,7 @@
     if (state !== 'completed' || !collection || collection.in_progress) return [label, ''];
     const next = time(collection.next_attempt_time ?? collection.due_time).slice(0, 16);
     if (collection.attempts && Date.parse(collection.next_attempt_time ?? '') > Date.parse(collection.due_time)) return [label, next, t('The last attempt failed', '上次扣款失败')];
-    return [label, next, pay_later ? t('Until then, you can ask the merchant for a return', '此前可向商户申请退货') : undefined];
+    return [label, next, isReturnable ? t('Until then, you can return the goods', '此前可申请退货') : undefined];
   }
 
   async function confirm(current: ServiceOrder) {
@@ -55,7 +57,7 @@
 
   async function pay(current: ServiceOrder) {
     const amount = current.total ?? current.risk_fund;
-    if (!source?.card) await checkBalance(amount);
+    await (source?.card ? checkCardCap(amount) : checkBalance(amount));
     sheet.open({
       title: t('Payment', '付款'), amount, facts: [await merchantOf(current), from(source ?? {}), fee(amount)],
       path: `${current.name}:pay`, body: { source: source?.card ? idOf(source.card.name) : 'wallet' }, password: 'field', skipsReceipt: true, next: `/order/${id}`,
@@ -76,10 +78,20 @@
         </div>
         <Facts facts={[[t('State', '状态'), orderState(current)], collectionOf(current), fundOf(current), [t('Order', '商户单号'), current.out_order_no]]} />
       </div>
+      {#if current.requested_return?.amount && current.state !== 'revoked'}
+        {const value = $derived(money(current.requested_return))}
+        <p class="warning" role="status">
+          <Message
+            text={inReturnPeriod(current)
+              ? t(`You asked to return ${value}. You owe it until the merchant confirms the return. If it refuses, it may collect from the original date.`, `已申请退货 ${value}。商户确认后才会减免；商户拒绝的，可自原扣款日起扣款。`)
+              : t(`Your return of ${value} was not deducted. Ask the merchant about a refund, or contact customer support.`, `申请退货的 ${value} 未从订单中减免，请向商户询问退款或联系客服。`)}
+          />
+        </p>
+      {/if}
       {#if current.items.length}
         <div class="list">
           {#each current.items as { name, amount_minor }, index (index)}<Row title={name} end={priced(amount_minor)} />{/each}
-          {#each current.discounts as { name, amount_minor }, index (index)}<Row title={name} end={priced(-amount_minor)} isIncome />{/each}
+          {#each current.discounts as { name, amount_minor }, index (index)}<Row title={name === 'Returned goods' ? t(name, '退货') : name} end={priced(-amount_minor)} isIncome />{/each}
         </div>
       {/if}
       {#if current.state === 'created'}
@@ -90,8 +102,9 @@
       {:else if current.state === 'completed'}
         <Form verb={t('Pay now', '立即支付')} run={() => pay(current)}><Sources bind:source /></Form>
       {/if}
+      {#if isReturnable}<a class="button" href="#/return/{id}">{t('Return the goods', '申请退货')}</a>{/if}
       {#if current.customer_account}
-        <div class="list"><Row icon="shield" title={t('Authorize this service', '授权此服务')} note={t('Order next time without confirming', '下次下单无需确认')} href="/authorize/{id}" /></div>
+        <div class="list"><Row icon="shield" title={t('Authorize this service', '授权此服务')} note={t('Order next time without confirming', '下次下单无需确认')} href="/authorize/{idOf(current.service)}" /></div>
       {/if}
       <Reference of={id} />
     {/snippet}

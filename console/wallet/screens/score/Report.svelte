@@ -3,6 +3,7 @@
   import { idOf } from '../../../src/api/http';
   import { t } from '../../../src/state/preferences.svelte';
   import { query } from '../../../src/state/query.svelte';
+  import { scoreReason } from '../../../src/text/labels';
   import { date } from '../../../src/text/time';
   import Chart from '../../../src/ui/Chart.svelte';
   import type { Page, Score, ScoreChange } from '../../api/resources';
@@ -50,7 +51,7 @@
 <h2 class="heading">{t('Why it changed', '变动原因')}</h2>
 <div class="list">
   {#each changes.slice(0, REASONS_MAX) as change, index (index)}
-    <Row title={word(change.reason)} note={date(change.time)} end={difference(change)} isIncome={change.score > change.previous_score} />
+    <Row title={scoreReason(change)} note={date(change.time)} end={difference(change)} isIncome={change.score > change.previous_score} />
   {/each}
 </div>
 {#if score.incidents.length}

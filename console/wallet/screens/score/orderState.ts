@@ -7,3 +7,7 @@ const STATES: Words = {
 };
 
 export const orderState = ({ state, collection }: ServiceOrder) => (state === 'completed' && collection?.overdue_day ? word('overdue') : wordIn(STATES, state));
+
+/** An attempt by hand also counts in `attempts`, so the period is over once the next attempt is no longer the first. */
+export const inReturnPeriod = ({ state, pay_later, collection }: ServiceOrder) =>
+  state === 'completed' && pay_later && !collection?.in_progress && collection?.next_attempt_time === collection?.due_time;

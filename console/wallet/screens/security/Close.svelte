@@ -27,7 +27,7 @@
     const { total } = await get<{ total: Money }>(`${session.account}/credit-debts`);
     if (total.amount) throw new Mistake(t(`Repay the ${money(total)} that you owe first.`, `请先还清欠款 ${money(total)}。`));
     if (card) await checkAllowed('own_card', amount);
-    const kept = to(t('Kept for you', '暂为保管'), t('Claim it from customer support', '可联系客服领取'));
+    const kept = to(t('Kept for you', '暂为保管'), t('Claim it to a card at any time', '可随时领取到银行卡'));
     sheet.open({
       title, amount, facts: amount.amount ? [card ? to(cardName(card)) : kept, from({}), fee(amount)] : [],
       authorized: card && { payee: card.name, amount },

@@ -6,6 +6,7 @@
   import { date } from '../../../src/text/time';
   import type { Closure } from '../../api/resources';
   import { word } from '../../text/words';
+  import Message from '../../ui/Message.svelte';
   import Row from '../../ui/Row.svelte';
   import Status from '../../ui/Status.svelte';
 
@@ -35,7 +36,12 @@
     <div class="stack">
       <h2>{t('This wallet is closed.', '钱包已注销。')}</h2>
       {#if unclaimed.amount}
-        <p class="warning">{t(`${money(unclaimed)} is kept for you, and does not expire. Contact customer support to claim it.`, `${money(unclaimed)} 已代为保管，不会过期，请联系客服领取。`)}</p>
+        <p class="warning">{t(`${money(unclaimed)} is kept for you, and does not expire.`, `${money(unclaimed)} 已代为保管，不会过期。`)}</p>
+        {#if notice.cause === 'risk'}
+          <p><Message text={t('After a risk review, only customer support can pay it out.', '因风险审核注销，须联系客服领取。')} /></p>
+        {:else}
+          <a class="button primary" href="#/claim">{t('Claim it', '领取到银行卡')}</a>
+        {/if}
       {/if}
       {#if payout}<Row icon="out" title={t('Payout to your card', '余额转出到卡')} note={pending_payouts ? word('under_way') : t('See the result', '查看结果')} href="/repayment/{idOf(payout)}" />{/if}
     </div>

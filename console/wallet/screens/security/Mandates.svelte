@@ -1,11 +1,9 @@
 <!-- Everything that can take money without the password. -->
 <script lang="ts">
-  import { idOf, scan } from '../../../src/api/http';
   import { t } from '../../../src/state/preferences.svelte';
-  import { Query, query } from '../../../src/state/query.svelte';
-  import { shortId } from '../../../src/text/labels';
+  import { query } from '../../../src/state/query.svelte';
   import { money } from '../../../src/text/money';
-  import type { Money, Security, ServiceOrder } from '../../api/resources';
+  import type { Money, Security } from '../../api/resources';
   import { write } from '../../api/write';
   import { session } from '../../state/session.svelte';
   import { cardName, productName, word } from '../../text/words';
@@ -17,8 +15,6 @@
   interface Mandate { title: string; payee?: string; notes: (string | undefined)[]; path: string; body?: object }
 
   const security = query<Security>(() => `${session.account}/security`);
-  // A session cannot read a service, but its orders name the merchant.
-  const orders = new Query(() => (security.data?.service_authorizations.length ? `service-orders?account=${session.account}` : ''), (path) => scan<ServiceOrder>(path, 1));
   const each = (max?: Money) => max && t(`${money(max)} at a time`, `单笔 ${money(max)}`);
   const daily = (max?: Money) => max && t(`${money(max)} a day`, `每日 ${money(max)}`);
 
@@ -28,7 +24,7 @@
       return { title: word(scope), payee: scope === 'account' ? payee : undefined, notes: [card && cardName(card), each(payment_max), daily(day_max)], path: `${name}:revoke` };
     });
     const services = service_authorizations.filter(({ authorized }) => authorized).map(({ service, day_max }) => ({
-      title: shortId(idOf(service)), payee: orders.data?.rows.find((order) => order.service === service)?.merchant_account,
+      title: '', payee: `${session.account}/${service}`,
       notes: [t('Pay Score service', '支付分服务'), daily(day_max)], path: `${session.account}/${service}:withdraw`,
     }));
     const lines = credit_autopays.map(({ line, autopay }) => ({

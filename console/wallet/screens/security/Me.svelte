@@ -38,5 +38,6 @@
     <Row title={t('Freeze the wallet', '冻结钱包')} note={security.data?.freezes.length ? t('Frozen', '已冻结') : ''} href="/freeze" />
     <Row title={t('Close the wallet', '注销钱包')} href="/close" />
   </div>
+  {#if session.supportUrl}<a class="button" href={session.supportUrl} target="_blank" rel="noreferrer">{t('Contact customer support', '联系客服')}</a>{/if}
   <Form verb={t('Sign out', '退出登录')} look="" run={signOut} />
 </Screen>

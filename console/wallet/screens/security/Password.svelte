@@ -8,6 +8,7 @@
   import { Mistake } from '../../text/problems';
   import Form from '../../ui/Form.svelte';
   import Loaded from '../../ui/Loaded.svelte';
+  import Message from '../../ui/Message.svelte';
   import Screen from '../../ui/Screen.svelte';
 
   const security = query<Security>(() => `${session.account}/security`);
@@ -36,7 +37,7 @@
           <label>{t('New password, at least 6 characters', '新密码（至少 6 位）')}<input type="password" bind:value={body.new_password} autocomplete="new-password" minlength="6" maxlength="64" required /></label>
           <label>{t('Repeat it', '再次输入')}<input type="password" bind:value={again} autocomplete="new-password" required /></label>
         </div>
-        <p class="note">{t('A new password signs out every device, and turns off the payment code. If you forgot yours, contact customer support.', '修改密码后所有设备将退出登录，付款码也会关闭。忘记密码请联系客服。')}</p>
+        <p class="note"><Message text={t('A new password signs out every device, and turns off the payment code. If you forgot yours, contact customer support.', '修改密码后所有设备将退出登录，付款码也会关闭。忘记密码请联系客服。')} /></p>
       </Form>
     {/snippet}
   </Loaded>

@@ -161,7 +161,10 @@ impl Bank {
             };
             // The number is not stored. The token is a keyed hash, so it is always the same.
             let card = format!("tok_{}", self.secret.name(number.as_bytes()));
-            return json(StatusCode::OK, &Token { card });
+            // The demo's credit cards are UnionPay cards that end in 6625.
+            let is_debit = number.starts_with("62") && !number.ends_with("6625");
+            let funding = if is_debit { "debit" } else { "credit" };
+            return json(StatusCode::OK, &Token { card, funding: funding.into() });
         }
         if (method, path) == (&Method::POST, "/verifications") {
             let Ok(check) = serde_json::from_slice(body) else {

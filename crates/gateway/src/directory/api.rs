@@ -7,7 +7,7 @@ use std::time::Duration;
 use access::ApiKey;
 use access::keyring::Scope;
 use ledger::directory::Name;
-use ledger::{Feature, Setting, TenantId};
+use ledger::{Feature, TenantId};
 use tonic::metadata::MetadataValue;
 use tonic::{Request, Response, Status};
 use wire::convert::{
@@ -198,8 +198,7 @@ impl Directory for DirectoryApi {
             is_demo: self.is_demo,
             day_offset: ledger::DayOffset::current().to_string(),
             credential: grant.credential().cloned(),
-            has_credit_safeguards: grant.credential().is_some()
-                && self.api.follower.known().is_on(Setting::CreditSafeguards, grant.tenant),
+            support_url: self.api.follower.known().support_url(grant.tenant).to_owned(),
         }))
     }
 

@@ -53,6 +53,8 @@ impl Api {
             fee: money(quote.fee),
             free_quota: money(quote.quota),
             free_left: money(quote.quota_left),
+            payment_max: money(table.order_max(false)),
+            others_payment_max: money(table.order_max(true)),
         })
     }
 

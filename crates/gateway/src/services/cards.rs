@@ -5,11 +5,11 @@
 //! so a retry continues wherever the first attempt stopped.
 
 use access::MacKey;
-use ledger::{AccountId, Key, Rejection, TenantId, codec};
-use products::customer::{BankVerdict, Body, Card, CardAction, CheckId};
+use ledger::{AccountId, Feature, Key, Rejection, TenantId, codec};
+use products::customer::{BankVerdict, Body, Card, CardAction, CardFunding, CheckId};
 use runtime::Instant;
 use tonic::{Request, Response, Status};
-use wire::card_banks::{BankSaid, HolderCheck};
+use wire::card_banks::{BankSaid, CardToken, HolderCheck};
 use wire::convert::{self, CardCall, CardNumber, Refusal, invalid};
 use wire::proto::v1;
 use wire::proto::v1::cards_server::Cards;
@@ -53,6 +53,29 @@ impl Api {
             return Err(status::rejection(&Rejection::TooManyCards, false));
         }
         Ok(card.is_others)
+    }
+
+    /// This is a request of its own, so that a retried binding is the same request whatever the bank
+    /// reports. The binding has succeeded by now, and a failure here only leaves the funding unknown.
+    pub(super) async fn record_funding(
+        &self,
+        call: CardCall,
+        funding: Option<CardFunding>,
+        deadline: Instant,
+    ) {
+        let Some(funding) = funding else { return };
+        let record = async {
+            if self.reads.has(Feature::CardFunding, &[call.account.slot()], deadline).await? {
+                let action = CardAction::SetFunding(call.card, funding);
+                let key = convert::key(&format!("card funding {:x}", call.key.to_u128()));
+                self.carry_out(key.map(|key| CardCall { key, ..call }.intent(action)), deadline)
+                    .await?;
+            }
+            Ok::<_, Status>(())
+        };
+        if let Err(why) = record.await {
+            tracing::warn!(%why, "a card's funding could not be recorded");
+        }
     }
 
     async fn check_holder(
@@ -115,7 +138,8 @@ impl Cards for Api {
         self.make_customer(&grant, &asked.idempotency_key, &asked.account, &caller).await?;
         let (key, tenant, account, number) = (new.key, new.tenant, new.account, new.number.clone());
         let token = self.card_banks()?.token(new.bank.number, number.clone());
-        let token = known_card(in_time(token, caller.deadline).await, "number")?;
+        let CardToken { token, funding } =
+            known_card(in_time(token, caller.deadline).await, "number")?;
         let mut card = new.card(token, Some(fingerprint(secret, tenant, &number)));
         if grant.token_kind().is_some() {
             card.is_others =
@@ -123,9 +147,11 @@ impl Cards for Api {
         }
         let call = CardCall { key, tenant, account, card: card.id };
         let count = |id| CardAction::CheckName(card, id);
-        self.check_holder(call, HolderCheck::Name(number, name), count, caller)
-            .await
-            .map(Response::new)
+        let deadline = caller.deadline;
+        let posted =
+            self.check_holder(call, HolderCheck::Name(number, name), count, caller).await?;
+        self.record_funding(call, funding, deadline).await;
+        Ok(Response::new(posted))
     }
 
     async fn confirm_card(

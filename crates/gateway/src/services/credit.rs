@@ -218,8 +218,12 @@ impl Credit for Api {
     ) -> Reply<v1::CreditQuote> {
         let reader = Reader::new(self, &call)?;
         let quoted = Quoted::read(call.get_ref(), reader.context()).map_err(refused)?;
-        let quote = quoted.on(reader.line(&quoted.line).await?);
-        quote.map(Response::new).map_err(|why| status::rejection(&why, false))
+        let line = if quoted.is_application() {
+            reader.offered(&quoted.line).await?
+        } else {
+            reader.line(&quoted.line).await?
+        };
+        quoted.on(line).map(Response::new).map_err(|why| status::rejection(&why, false))
     }
 
     async fn get_credit_debts(

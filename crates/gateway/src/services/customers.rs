@@ -8,7 +8,7 @@ use products::BusinessDate;
 use products::score::BirthDate;
 use runtime::{Instant, timeout_at};
 use tonic::{Request, Response, Status};
-use wire::card_banks::{BankSaid, CardBanks, CardBill};
+use wire::card_banks::{BankSaid, CardBanks, CardBill, CardToken};
 use wire::convert::{
     self, BoundCard, CardNumber, Refusal, ToIntent, customer_intent, named_account, named_card,
     new_card,
@@ -75,13 +75,15 @@ impl Api {
         let new = new_card(asked, grant.context(), &self.banks).map_err(refused)?;
         let currency = self.currency_of(grant, &asked.account, &caller).await?;
         let asked = self.card_banks()?.token(new.bank.number, new.number.clone());
-        let token = in_time(asked, caller.deadline).await;
+        let deadline = caller.deadline;
+        let CardToken { token, funding } = known_card(in_time(asked, deadline).await, "number")?;
         let secret = self.passwords.as_ref().map(|passwords| passwords.secrets().current());
         let fingerprint = secret.map(|secret| fingerprint(secret, new.tenant, &new.number));
-        let BoundCard { make, bind } =
-            new.bound(known_card(token, "number")?, fingerprint, currency);
+        let BoundCard { make, bind, call } = new.bound(token, fingerprint, currency);
         ignore_existing(self.carry_out(Ok(make), caller.deadline).await)?;
-        self.carry_out(Ok(bind), caller).await
+        let posted = self.carry_out(Ok(bind), caller).await?;
+        self.record_funding(call, funding, deadline).await;
+        Ok(posted)
     }
 
     /// Changes a customer record, and creates it first if needed.

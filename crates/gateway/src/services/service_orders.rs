@@ -1,6 +1,7 @@
 //! The `ServiceOrders` service. Each write is one ledger request; the orders do the rest among themselves.
 
-use ledger::{Command, Order, OrderId, Rejection, Time};
+use access::TokenKind;
+use ledger::{Command, Feature, Order, OrderId, Rejection, Time};
 use products::customer;
 use products::service::{self, Admit};
 use products::service_order::{Terms, authorization, authorization_id};
@@ -202,7 +203,14 @@ impl ServiceOrders for Api {
         &self,
         call: Request<v1::ReturnServiceOrderRequest>,
     ) -> Answer<v1::Posted> {
-        self.one(call).await
+        let (grant, caller) = self.authorize_write(&call)?;
+        let intent = if grant.token_kind() == Some(TokenKind::Session) {
+            self.reads.require(Feature::ReturnRequests, caller.deadline).await?;
+            convert::request_return(call.get_ref(), grant.context())
+        } else {
+            grant.read(call.get_ref())
+        };
+        self.carry_out(intent, caller).await.map(Response::new)
     }
 
     async fn sync_service_order(
@@ -299,14 +307,21 @@ impl ServiceOrders for Api {
         let ((grant, caller), asked) = (self.authorize_read(&call)?, call.get_ref());
         let customer =
             named_account("account", &asked.account, grant.context()).map_err(refused)?;
-        let KnownService { id: service, merchant, currency, .. } =
-            self.ordered_service(&grant, &asked.service, &caller).await?.known();
+        let record = self.ordered_service(&grant, &asked.service, &caller).await?;
+        let KnownService { id: service, merchant, currency, .. } = record.known();
         // An account that does not exist is an error, and not merely unauthorized.
         self.currency_of(&grant, &asked.account, &caller).await?;
         let parties = authorization::Parties { customer, service, merchant };
         let body = self.authorization_record(&grant, parties, &caller).await?;
         let now = self.now(caller.deadline).await?;
-        Ok(Response::new(convert::service_authorization(body, currency, now)))
+        let terms = record.body.terms;
+        let units_minor = terms.policy.risk_cap.minor().cast_signed();
+        Ok(Response::new(v1::ServiceAuthorization {
+            merchant_account: convert::account_name(merchant),
+            service_title: terms.title,
+            risk_cap: Some(v1::Money { units_minor, currency_code: currency.code().to_string() }),
+            ..convert::service_authorization(body, currency, now)
+        }))
     }
 
     async fn list_service_authorizations(

@@ -2,17 +2,35 @@
 
 use ledger::Feature;
 use ledger::Rejection;
-use ledger::directory::Name;
+use ledger::directory::{Name, SUPPORT_URL_BYTES_MAX};
 use products::customer::Action;
 use products::customer::wallet::WalletAction;
 use tonic::{Code, Request, Response, Status};
-use wire::convert::{self, Forbidden, NewAuthorization, NewStanding, Refusal};
+use wire::convert::{self, Forbidden, NewAuthorization, NewStanding, Refusal, invalid};
 use wire::proto::v1;
 use wire::proto::v1::wallets_server::Wallets;
 
 use crate::api::{Api, refused};
 use crate::reads::ReadOptions;
+use crate::services::checkouts::web_address;
 use crate::services::passwords::no_record_as;
+
+/// The wallet makes a link of the address, so it must not be one that runs a script.
+fn check_support_url(url: &str) -> Result<(), String> {
+    if url.len() > SUPPORT_URL_BYTES_MAX {
+        return Err(format!("has {} bytes; send at most {SUPPORT_URL_BYTES_MAX}", url.len()));
+    }
+    let is_link = match url.split_once(':') {
+        Some(("mailto" | "tel", contact)) => !contact.is_empty(),
+        Some((_, rest)) => rest.starts_with("//") && web_address(url).is_ok(),
+        None => url.is_empty(),
+    };
+    if is_link && !url.contains(|it: char| it.is_whitespace() || it.is_control()) {
+        return Ok(());
+    }
+    let expected = "https://HOST/PATH, mailto:ADDRESS or tel:NUMBER, without spaces";
+    Err(invalid::text(url, "is not a support address", expected))
+}
 
 #[tonic::async_trait]
 impl Wallets for Api {
@@ -124,6 +142,12 @@ impl Wallets for Api {
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, caller) = self.authorize_write(&call)?;
         let deadline = caller.deadline;
+        if let Some(url) = &call.get_ref().support_url {
+            check_support_url(url).map_err(|why| refused(Refusal::field("support_url", why)))?;
+            self.reads.require(Feature::SupportUrls, deadline).await?;
+            let posted = self.change_directory(grant.read(call.get_ref()), caller).await;
+            return posted.map(Response::new);
+        }
         let posted = self.change_directory(grant.read(call.get_ref()), caller).await?;
         self.await_shards(&Name::ProtectedByDefault(grant.context().tenant), deadline).await?;
         Ok(Response::new(posted))
@@ -136,6 +160,7 @@ impl Wallets for Api {
         let (grant, caller) = self.authorize_read(&call)?;
         self.follower.look(caller.deadline).await?;
         let is_protected = self.follower.known().protects_by_default(grant.context().tenant);
-        Ok(Response::new(v1::WalletDefaults { is_protected }))
+        let support_url = self.follower.known().support_url(grant.tenant).to_owned();
+        Ok(Response::new(v1::WalletDefaults { is_protected, support_url }))
     }
 }

@@ -51,7 +51,7 @@ impl Ledger {
         if !self.is_meta() || !name.takes(record) || is_too_new {
             return Err(Rejection::InvalidCommand);
         }
-        let is_own = matches!(name, Name::Alias(owner, _) | Name::Asset(owner, _) | Name::ProtectedByDefault(owner) | Name::ClosedThrough(owner) if *owner == tenant);
+        let is_own = matches!(name, Name::Alias(owner, _) | Name::Asset(owner, _) | Name::ProtectedByDefault(owner) | Name::SupportUrl(owner) | Name::ClosedThrough(owner) if *owner == tenant);
         if tenant != TenantId(0) && !is_own {
             return Err(Rejection::InvalidCommand);
         }
@@ -106,7 +106,11 @@ impl Ledger {
             Name::LendingCap(..) if !self.has(Feature::LendingCaps) => {
                 Err(Rejection::InvalidCommand)
             }
+            Name::SupportUrl(_) if !self.has(Feature::SupportUrls) => {
+                Err(Rejection::InvalidCommand)
+            }
             Name::Tenant(_)
+            | Name::SupportUrl(_)
             | Name::LendingCap(..)
             | Name::Setting(..)
             | Name::AllTenants

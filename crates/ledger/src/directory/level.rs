@@ -156,6 +156,7 @@ impl Command {
             Self::Direct { name: Name::Setting(..) | Name::EarlierTenant(_), .. } => {
                 Feature::TenantSettings.level()
             }
+            Self::Direct { name: Name::SupportUrl(_), .. } => Feature::SupportUrls.level(),
             Self::Direct { name: Name::EnvelopesMoved, .. } => Feature::LocalEnvelopes.level(),
             Self::Direct { name: Name::LendingCap(..) | Name::LendingUsed(..), .. } => {
                 Feature::LendingCaps.level()

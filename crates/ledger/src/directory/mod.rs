@@ -33,7 +33,7 @@ pub use crate::feature::LEVEL_NEXT;
 pub use crate::feature::{LEVEL_2, LEVEL_3, LEVEL_FIRST, LEVEL_MAX};
 pub use crate::protocol::directory::{
     ADDRESS_BYTES_MAX, ApiKeyRecord, MEMBERS_MAX, NAME_BYTES_MAX, Name, NodeRecord, Placement,
-    Record, TABLE_BYTES_MAX, TenantRecord, is_name,
+    Record, SUPPORT_URL_BYTES_MAX, TABLE_BYTES_MAX, TenantRecord, is_name,
 };
 pub use level::LevelUnknown;
 pub use state::{

@@ -97,6 +97,12 @@ impl Directory {
         if let Record::Number(number) = self.get(name)? { Some(*number) } else { None }
     }
 
+    /// Empty if the tenant has set none.
+    #[must_use]
+    pub fn support_url(&self, tenant: TenantId) -> &str {
+        if let Some(Record::Table(url)) = self.get(&Name::SupportUrl(tenant)) { url } else { "" }
+    }
+
     pub(crate) fn names_from(&self, first: Name) -> impl Iterator<Item = &Name> {
         self.records.range(first..).map(|(name, _)| name)
     }

@@ -15,6 +15,9 @@ pub const TABLE_BYTES_MAX: usize = 3_072;
 /// A host name of 253 bytes and a port.
 pub const ADDRESS_BYTES_MAX: usize = 260;
 
+/// As long as a merchant's return address.
+pub const SUPPORT_URL_BYTES_MAX: usize = 512;
+
 /// The most members that are recorded for one group.
 pub const MEMBERS_MAX: usize = 32;
 
@@ -61,6 +64,8 @@ pub enum Name {
     LendingCap(TenantId, Currency),
     /// How much of that cap the shards have reported as used. No command writes it.
     LendingUsed(TenantId, Currency),
+    /// Where a tenant's customers reach its support, or empty. The tenant sets it.
+    SupportUrl(TenantId),
 }
 
 /// The value of a directory record. The enum is encoded, so new variants go at the end (A10).
@@ -74,7 +79,7 @@ pub enum Record {
     ApiKey(ApiKeyRecord),
     /// The account that an alias stands for.
     Alias(AccountId),
-    /// A table's content, which the ledger does not interpret.
+    /// A table's content or a support address, which the ledger does not interpret.
     Table(String),
     Level(u32),
     /// A permission that is in force. A command withdraws it with [`Self::Gone`].
@@ -164,6 +169,7 @@ impl Name {
                 (Self::Table(..), Record::Table(content)) => {
                     (1..=TABLE_BYTES_MAX).contains(&content.len())
                 }
+                (Self::SupportUrl(_), Record::Table(url)) => url.len() <= SUPPORT_URL_BYTES_MAX,
                 _ => false,
             }
     }
@@ -190,6 +196,7 @@ impl Name {
             | Self::Setting(..)
             | Self::EarlierTenant(_)
             | Self::EnvelopesMoved
+            | Self::SupportUrl(_)
             | Self::ProtectedByDefault(_) => true,
             Self::Asset(_, asset) => {
                 asset.is_asset() && Currency::from_code(asset.letters()).is_err()
@@ -229,6 +236,7 @@ impl Name {
             | Self::OverdraftUsed(..)
             | Self::EnvelopesMoved
             | Self::LendingUsed(..)
+            | Self::SupportUrl(_)
             | Self::Alias(..) => false,
         }
     }

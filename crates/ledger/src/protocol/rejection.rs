@@ -927,7 +927,7 @@ generate::rejections! {
         CredentialNotFound,
         #[code("TERMS_NOT_AGREED", 228, PRECONDITION)]
         #[error("the borrower has not agreed to a plan of this length and price")]
-        #[action("Grant a request with its periods, at the listed or daily price or less. Without a request, stay within the rate that the arrears bear.")]
+        #[action("Grant a request with its periods, at the listed or daily price or less, and within its cost_max. Without a request, stay within the rate that the arrears bear.")]
         TermsNotAgreed,
         #[code("LENDING_CAP_EXCEEDED", 600, PRECONDITION)]
         #[error("the tenant's lending cap has no room for {requested}")]
@@ -952,6 +952,10 @@ generate::rejections! {
         #[error("credit pays only merchants, and the payee is a personal wallet: it is protected or has a Pay Score")]
         #[action("Pay from the wallet, or draw the amount first. A shop needs an ordinary account, or one with buckets.")]
         PayeeNotMerchant,
+        #[code("RETURN_ALREADY_REQUESTED", 650, PRECONDITION)]
+        #[error("the customer has already requested a return of this service order")]
+        #[action("Agree any further return with the merchant.")]
+        ReturnAlreadyRequested,
     }
 }
 

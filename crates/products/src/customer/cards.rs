@@ -1,6 +1,7 @@
 //! What a customer's cards have besides their binding: holder verification, lasting marks, repayment
 //! plans and shared reminders.
 
+mod funding;
 mod loss;
 mod marks;
 mod plan;
@@ -10,6 +11,7 @@ mod verification;
 use bincode::{Decode, Encode};
 use ledger::{AccountId, Amount, Currency, Order, Present, Rejection, Step, Time};
 
+pub use funding::CardFunding;
 pub(super) use loss::release_lost_cards;
 pub(super) use marks::Mark;
 pub(super) use plan::EntryId;
@@ -36,6 +38,8 @@ pub enum CardAction {
     CancelPlan(CardId),
     /// Replaces the accounts that get a copy of a card's reminders.
     ShareReminder(CardId, Vec<AccountId>),
+    /// Records what the bank reported with the card's token.
+    SetFunding(CardId, CardFunding),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -64,6 +68,7 @@ pub(super) struct CardState {
 impl Body {
     /// Drops what belongs to a card that was unbound, including the plans that it pays for.
     pub(super) fn forget_card(&mut self, card: CardId) {
+        self.card_funding.remove(&card);
         let state = &mut self.card_state;
         state.verification.take_if(|verification| verification.card.id == card);
         state.verified.retain(|verified| *verified != card);
@@ -83,6 +88,10 @@ pub(super) fn ask(
         CardAction::CheckName(card, check) => return body.check_name(card, check, present),
         CardAction::CheckCode(card, check) => return body.check_code(card, check, now),
         CardAction::Checked(check, verdict) => return body.checked(check, verdict, now),
+        CardAction::SetFunding(card, funding) => {
+            body.set_card_funding(card, funding, now);
+            return Ok(body.step());
+        }
         CardAction::SetPlan(plan) => {
             body.set_plan(&plan, order, present)?;
             plan.card

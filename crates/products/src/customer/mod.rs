@@ -22,6 +22,7 @@ mod services;
 mod stored;
 pub mod wallet;
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 
@@ -30,9 +31,9 @@ use ledger::{AccountId, AccountKind, Limit, Order, Time, codec};
 
 pub use autopay::{Autopay, Bill, End, MINUTES_A_DAY, Part, Schedule, TRIES_MAX, TRY_AGAIN_MS};
 pub use cards::{
-    BankVerdict, CODE_ATTEMPTS_MAX, CardAction, CheckId, EntryState, NewPlan, PLAN_ENTRIES_MAX,
-    PLAN_MS_MAX, Plan, PlanEntry, SHARED_ACCOUNTS_MAX, VERIFICATION_MS, VERIFICATIONS_A_DAY_MAX,
-    Verification,
+    BankVerdict, CODE_ATTEMPTS_MAX, CardAction, CardFunding, CheckId, EntryState, NewPlan,
+    PLAN_ENTRIES_MAX, PLAN_MS_MAX, Plan, PlanEntry, SHARED_ACCOUNTS_MAX, VERIFICATION_MS,
+    VERIFICATIONS_A_DAY_MAX, Verification,
 };
 pub use counters::{Count, Counters};
 pub use cycle::DECLINES_MAX;
@@ -139,6 +140,7 @@ pub struct Body {
     preferred_sources: Vec<Source>,
     consents: Vec<wallet::Consented>,
     access: access::Access,
+    card_funding: BTreeMap<CardId, CardFunding>,
     /// The unbound cards that were marked as another person's, oldest first.
     unbound_marks: Vec<cards::Mark>,
     findings: Findings,
@@ -165,6 +167,7 @@ impl Body {
             preferred_sources: Vec::new(),
             consents: Vec::new(),
             access: access::Access::default(),
+            card_funding: BTreeMap::new(),
             unbound_marks: Vec::new(),
             findings: Findings::default(),
         }

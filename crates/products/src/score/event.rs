@@ -71,6 +71,8 @@ pub enum Reason {
     AppealUpheld(u32),
     /// A service order requested a benefit. The score is unchanged.
     Checked(OrderId, Decision),
+    /// The default with this number was withdrawn without an appeal.
+    Withdrawn(u32),
 }
 
 encoded!(Change);

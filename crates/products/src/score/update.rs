@@ -170,7 +170,11 @@ impl<'a> Update<'a> {
         while let Some(place) = self.body.incidents.iter().position(is_withdrawn) {
             let incident = self.body.incidents.remove(place).number;
             self.report(ScoreEvent::Reversed(incident));
-            self.rescore(Reason::AppealUpheld(incident));
+            self.rescore(if self.present.has(Feature::CreditFacts) {
+                Reason::Withdrawn(incident)
+            } else {
+                Reason::AppealUpheld(incident)
+            });
             self.body.sanctions = self.body.sanctions.shorter(self.justified());
         }
     }
@@ -327,7 +331,11 @@ impl<'a> Update<'a> {
         body.sub_scores = SubScores::of(body.evidence, &body.inputs, table);
         body.score = body.sub_scores.score(table);
         // Hysteresis must not keep a customer in a zone that a mistake led to.
-        let from = if matches!(reason, Reason::AppealUpheld(_)) { Zone::Green } else { old_zone };
+        let from = if matches!(reason, Reason::AppealUpheld(_) | Reason::Withdrawn(_)) {
+            Zone::Green
+        } else {
+            old_zone
+        };
         body.zone = from.after(body.score, table);
         if body.incidents.iter().any(|it| body.is_unpaid(it)) {
             body.zone = body.zone.min(Zone::Yellow);

@@ -46,6 +46,8 @@ pub struct Body {
     pub(super) is_counted: bool,
     /// Whether an appeal against its default was upheld. It then counts against nobody.
     pub(super) is_cleared: bool,
+    /// What the customer has asked to return and the merchant has not recorded, in minor units.
+    pub requested_return: Option<u64>,
 }
 
 /// The public states, and the waits between them. A `request` is a call that awaits its outcome.
@@ -107,6 +109,7 @@ impl Body {
             ended_at: None,
             is_counted: false,
             is_cleared: false,
+            requested_return: None,
         }
     }
 

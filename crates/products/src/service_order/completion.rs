@@ -1,6 +1,6 @@
 //! Setting an order's total, and lowering it.
 
-use ledger::{Amount, Plant, Rejection};
+use ledger::{Plant, Rejection};
 
 use super::body::{PaidBy, Stage};
 use super::event::Change;
@@ -43,29 +43,11 @@ impl Transition<'_> {
         }
         self.collection()?.total = total;
         (self.body.terms.lines, self.body.reason) = (lines, reason);
+        self.body.requested_return = self.body.requested_return.map(|it| it.min(total));
         self.report(Change::Modified);
         self.lower_default(total);
         if total == 0 {
             self.end(Stage::Done, Change::Waived);
-        }
-        Ok(())
-    }
-
-    pub(super) fn take_return(&mut self, value: Option<Amount>) -> Ruling {
-        if let Some(Collection { due_at: until, .. }) = self.body.collection
-            && until <= self.present.now
-        {
-            return Err(Rejection::ReturnPeriodOver { until });
-        }
-        self.check_unpaid()?;
-        let total = self.amount();
-        let requested = value.map_or(total, Amount::minor);
-        let rest = total.checked_sub(requested);
-        self.collection()?.total = rest.ok_or(Rejection::ReturnExceeded { total, requested })?;
-        self.body.terms.lines.add_return(requested);
-        self.report(Change::Returned);
-        if rest == Some(0) {
-            self.end(Stage::Revoked(None), Change::Revoked);
         }
         Ok(())
     }

@@ -47,6 +47,8 @@ pub enum Change {
     Expired,
     Granted,
     Withdrawn,
+    /// The customer asked to return goods.
+    ReturnRequested,
 }
 
 impl ServiceOrderEvent {

@@ -32,6 +32,7 @@ mod ids;
 mod message;
 mod order;
 mod plan;
+mod returns;
 mod stored;
 mod terms;
 mod transition;

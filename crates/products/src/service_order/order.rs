@@ -67,12 +67,12 @@ impl Product for ServiceOrders {
     }
 
     fn level(&self, input: Input<'_>) -> u32 {
-        if let Input::Action(action) = input
-            && let Ok(Action::SyncPaidAt(_)) = Action::read(action)
-        {
-            return Feature::ClearedOrders.level();
+        let Input::Action(action) = input else { return Feature::ServiceOrders.level() };
+        match Action::read(action) {
+            Ok(Action::SyncPaidAt(_)) => Feature::ClearedOrders.level(),
+            Ok(Action::RequestReturn(_)) => Feature::ReturnRequests.level(),
+            _ => Feature::ServiceOrders.level(),
         }
-        Feature::ServiceOrders.level()
     }
 
     fn recipients(&self, input: Input<'_>, each: &mut dyn FnMut(AccountId)) {
@@ -146,7 +146,8 @@ impl Transition<'_> {
             Action::Return(value) => self.take_return(value),
             Action::Sync => self.mark_paid_elsewhere(),
             Action::SyncPaidAt(at) => self.mark_paid_at(at),
-            Action::Collect => self.collect(),
+            Action::RequestReturn(value) => self.request_return(value),
+            Action::Collect => self.collect_for_merchant(),
             Action::Pay(source) => self.pay_by_hand(source),
         }
     }

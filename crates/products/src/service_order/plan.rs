@@ -37,10 +37,13 @@ pub struct Collection {
     pub is_defaulted: bool,
 }
 
+fn end_of_returns(from: Time) -> Time {
+    BusinessDate::at(from).plus_days(RETURN_DAYS).start()
+}
+
 impl Collection {
     pub(super) fn new(total: u64, is_pay_later: bool, now: Time) -> Self {
-        let due_at =
-            if is_pay_later { BusinessDate::at(now).plus_days(RETURN_DAYS).start() } else { now };
+        let due_at = if is_pay_later { end_of_returns(now) } else { now };
         Self {
             total,
             completed_at: now,
@@ -50,6 +53,17 @@ impl Collection {
             overdue_day: 0,
             is_defaulted: false,
         }
+    }
+
+    /// Adds a second return period.
+    pub(super) fn postpone(&mut self) {
+        self.due_at = end_of_returns(self.due_at);
+        self.next_attempt = self.due_at;
+    }
+
+    /// Makes the total due now, or at the end of the first return period if that is later.
+    pub(super) fn end_postponement(&mut self, now: Time) {
+        self.due_at = self.due_at.min(now.max(end_of_returns(self.completed_at)));
     }
 
     /// Plans the first attempt after `now`. Attempts that were missed are not made up.

@@ -10,7 +10,7 @@ layout! {
         collection, payments, paid_by, reason, ended_at,
     }
     then { is_counted }
-    numbered { 1: is_cleared }
+    numbered { 1: is_cleared, 2: requested_return }
 }
 
 layout! {

@@ -118,6 +118,8 @@ pub enum Action {
     Pay(Source),
     /// As [`Self::Sync`], with the time of the payment.
     SyncPaidAt(Time),
+    /// The customer asks to return goods of this value, or all of them.
+    RequestReturn(Option<Amount>),
 }
 
 impl Terms {
@@ -160,6 +162,7 @@ impl Action {
             | Self::Return(_)
             | Self::Sync
             | Self::SyncPaidAt(_)
+            | Self::RequestReturn(_)
             | Self::Collect
             | Self::Pay(_) => true,
         };

@@ -61,6 +61,7 @@ impl CreditRequest {
             idempotency_key: new_key(),
             name: line.borrow().to_string(),
             periods: periods.into(),
+            cost_max_minor: None,
             password: String::new(),
             reason: reason.to_owned(),
         }))

@@ -38,7 +38,11 @@ pub(crate) fn service_orders(done: &[(Posted, &Command)]) -> BTreeMap<OrderId, S
                     order.total = Some(total);
                 }
                 Action::Sync | Action::SyncPaidAt(_) => order.is_paid_elsewhere = true,
-                Action::Cancel(_) | Action::Return(_) | Action::Collect | Action::Pay(_) => {}
+                Action::Cancel(_)
+                | Action::Return(_)
+                | Action::RequestReturn(_)
+                | Action::Collect
+                | Action::Pay(_) => {}
             }
         }
     }

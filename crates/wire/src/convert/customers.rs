@@ -6,8 +6,8 @@ use std::fmt;
 use ledger::{AccountId, Amount, Command, Currency, Directory, Key, Order, TenantId, Time};
 use products::BusinessDate;
 use products::customer::{
-    Action, Autopay, Bill, Body, Card, CardId, Count, DAY_MAX, End, Identity, LABEL_BYTES_MAX,
-    Part, REMIND_DAYS_MAX, Schedule, Terms,
+    Action, Autopay, Bill, Body, Card, CardFunding, CardId, Count, DAY_MAX, End, Identity,
+    LABEL_BYTES_MAX, Part, REMIND_DAYS_MAX, Schedule, Terms,
 };
 use products::score::BirthDate;
 use products::tables::{BankDays, Cards, Payments};
@@ -112,6 +112,8 @@ pub struct NewCard {
 pub struct BoundCard {
     pub make: Intent,
     pub bind: Intent,
+    /// For further requests about the card.
+    pub call: cards::CardCall,
 }
 
 /// The error never contains the card number.
@@ -171,7 +173,8 @@ impl NewCard {
         let (order, action) = (customer_of(tenant, account), Action::Bind(card).encode());
         let bind = intent(key, tenant, Command::Act { order, action });
         let make = customer_intent(key, tenant, account, currency);
-        BoundCard { make, bind: Intent { made: Some(Made::Card(account, id)), ..bind } }
+        let call = cards::CardCall { key, tenant, account, card: id };
+        BoundCard { make, call, bind: Intent { made: Some(Made::Card(account, id)), ..bind } }
     }
 }
 
@@ -425,6 +428,7 @@ pub fn customer(
             is_others: card.is_others,
             autopay: autopay.map(|autopay| shown(autopay, body.account, order.currency)),
             remind_days: body.remind_days(card.id).into(),
+            funding: body.card_funding(card.id).map_or("", CardFunding::name).to_owned(),
             is_verified: body.is_verified(card.id),
             plan: cards::plan(&body, card.id, order.currency),
             reminder_accounts: body.shared_with(card.id).map(account_name).collect(),

@@ -57,7 +57,7 @@ const TYPES: &[(&str, &str)] = &[
     ("service_authorization", "granted withdrawn"),
     (
         "service_order",
-        "created confirmed completed modified returned collection_failed overdue defaulted paid waived revoked expired",
+        "created confirmed completed modified return_requested returned collection_failed overdue defaulted paid waived revoked expired",
     ),
     ("suspense", "released collected"),
     ("unclaimed", "kept paid"),

@@ -121,6 +121,8 @@ fn reason(row: &ScoreChange) -> String {
     let subject = id(&row.subject);
     if row.reason() == ScoreChangeReason::Checked {
         format!("checked by {subject}: {}", row.decision)
+    } else if row.is_default_withdrawn {
+        format!("default withdrawn, incident {subject}")
     } else if subject.is_empty() {
         let ScoreParts { payment, compliance, social, assets } = row.sub_scores.unwrap_or_default();
         format!(

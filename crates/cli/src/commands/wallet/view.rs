@@ -55,7 +55,7 @@ impl View {
 
     pub(super) fn defaults(is_protected: bool) -> Self {
         let text = format!("new accounts are {}", state(is_protected));
-        Self { json: to_json(&v1::WalletDefaults { is_protected }), text }
+        Self { json: to_json(&v1::WalletDefaults { is_protected, ..Default::default() }), text }
     }
 }
 

@@ -69,6 +69,19 @@ impl<'a> Reader<'a> {
         self.order(id.order(tenant), wallet.available()).await
     }
 
+    pub(super) async fn offered(&self, id: &LineId) -> Result<LineView, Status> {
+        let tenant = self.context().tenant;
+        let (wallet, _) = self.api.reads.account_by_id(tenant, id.account, self.options()).await?;
+        let earlier = match self.order(id.order(tenant), 0).await {
+            Err(status) if status.code() == Code::NotFound => None,
+            found => Some(found?),
+        };
+        let now = self.api.now(self.caller.deadline).await?;
+        let directory = self.api.reads.known(self.context())?;
+        LineView::offered(id.clone(), &wallet, earlier.as_ref(), &directory, now)
+            .map_err(|why| status::rejection(&why, false))
+    }
+
     async fn order(&self, id: OrderId, spendable: u64) -> Result<LineView, Status> {
         let (order, log_time, _) = self.api.reads.order(self.context(), id, self.options()).await?;
         // Log time stands still while a shard is idle, but interest does not.

@@ -36,9 +36,15 @@ impl CreditServicing for Api {
         &self,
         call: Request<v1::RequestCreditRestructuringRequest>,
     ) -> Reply<v1::Posted> {
-        let asked = call.get_ref();
-        let (posted, _) = self.change_line(&call, &asked.name, &asked.password).await?;
-        Ok(Response::new(posted))
+        let ((grant, caller), asked) = (self.authorize_lender_or_tenant(&call)?, call.get_ref());
+        let intent = grant.read(asked).map_err(refused)?;
+        let line = LineId::read(&asked.name, grant.context()).map_err(refused)?;
+        if asked.cost_max_minor.is_some() {
+            self.reads.require(Feature::AcceptedCosts, caller.deadline).await?;
+        }
+        self.carry_out_with_consent(&grant, intent, line.account, &asked.password, caller)
+            .await
+            .map(Response::new)
     }
 
     async fn refuse_credit_restructuring(

@@ -127,6 +127,10 @@ fn directory_change(name: &Name, record: &Record) -> Option<(TenantId, Privilege
         Name::ProtectedByDefault(tenant) => {
             of_tenant(*tenant, format!("protection of new wallets switched {switch}"))
         }
+        Name::SupportUrl(tenant) => {
+            let Record::Table(url) = record else { return None };
+            of_tenant(*tenant, format!("support address set to \"{url}\""))
+        }
         Name::Setting(tenant, setting) => {
             of_tenant(*tenant, format!("setting {} switched {switch}", setting.name()))
         }

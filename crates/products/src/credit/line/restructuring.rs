@@ -87,8 +87,13 @@ impl Line {
             // Each period's interest may be rounded up.
             share(sum(lent), self.mean_ppm(rate), PPM).saturating_add(terms.periods.into())
         };
-        let cost = sum(periods.iter().flat_map(|it| [it.interest, it.fee]));
-        asked.is_none_or(|periods| periods == terms.periods) && cost <= most
+        asked.is_none_or(|periods| periods == terms.periods)
+            && restructured.newest_plan_cost() <= most
+    }
+
+    pub(crate) fn newest_plan_cost(&self) -> u64 {
+        let periods = self.plans().last().map(|(number, _)| self.schedule(number));
+        sum(periods.iter().flatten().flat_map(|it| [it.interest, it.fee]))
     }
 
     /// The mean of a daily rate over the principal that a restructuring would cover.

@@ -48,6 +48,8 @@ pub struct Body {
     pub(super) earned: Earned,
     /// What the line has counted towards its tenant's lending cap.
     pub(super) counted: u64,
+    /// The highest cost in the latest request for restructuring, which may have ended.
+    pub(super) accepted_cost: Option<u64>,
 }
 
 /// Whether a bill was paid on time.
@@ -79,6 +81,7 @@ impl Body {
             personal: Personal::default(),
             earned: Earned::default(),
             counted: 0,
+            accepted_cost: None,
         }
     }
 
@@ -115,6 +118,12 @@ impl Body {
         draft.body.upgrade(level);
         draft.catch_up();
         Some(draft.body)
+    }
+
+    /// The most that the open request for restructuring lets its plan cost, in minor units.
+    #[must_use]
+    pub fn accepted_cost(&self) -> Option<u64> {
+        self.line.restructuring_request().and(self.accepted_cost)
     }
 
     /// The activities that wait for a bank or another shard, oldest first.

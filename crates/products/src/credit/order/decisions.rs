@@ -1,6 +1,6 @@
 //! What closing a line, or applying for another, must not undo.
 
-use ledger::{Feature, Present};
+use ledger::{Directory, Feature, Present};
 
 use super::Body;
 use super::draft::Draft;
@@ -16,11 +16,11 @@ impl Body {
         let since = BusinessDate::at(score::window_start(present.now));
         let has_unscored_default =
             self.unscored.iter().any(|it| it.overdue > 0 && it.date >= since);
-        is_lower || has_unscored_default || self.has_raised_rate(present)
+        is_lower || has_unscored_default || self.has_raised_rate(present.directory)
     }
 
-    fn has_raised_rate(&self, present: Present<'_>) -> bool {
-        let listed = CreditProduct::at(present.directory, &self.product, self.opened_at);
+    pub(super) fn has_raised_rate(&self, directory: &Directory) -> bool {
+        let listed = CreditProduct::at(directory, &self.product, self.opened_at);
         listed.is_some_and(|it| self.line.options().interest_ppm() > it.interest_ppm())
     }
 }
@@ -29,7 +29,7 @@ impl Draft<'_> {
     /// Takes over from the closed line that this new one replaces.
     pub(super) fn succeed(&mut self, closed: Body, present: Present<'_>) {
         (self.body.earned, self.body.counted) = (closed.earned, closed.counted);
-        if has_safeguards(self.order.tenant, present) && closed.has_raised_rate(present) {
+        if has_safeguards(self.order.tenant, present) && closed.has_raised_rate(present.directory) {
             self.body.line.keep_higher_rate_of(&closed.line);
         }
         if present.has(Feature::CreditSafeguards) {

@@ -24,6 +24,7 @@ mod history;
 mod import;
 mod journal;
 mod message;
+mod offer;
 mod pending;
 mod person;
 mod product;

@@ -106,6 +106,9 @@ impl Product for CreditLines {
     fn level(&self, input: Input<'_>) -> u32 {
         let feature = match action(input) {
             Some(Action::AmendMark { .. }) => Feature::AmendedMarks,
+            Some(Action::Service(super::Servicing::RequestRestructuringWithin { .. })) => {
+                Feature::AcceptedCosts
+            }
             Some(Action::Service(_)) => Feature::CreditServicing,
             Some(Action::Import(_)) => Feature::Lending,
             _ => Feature::CreditLines,

@@ -37,8 +37,13 @@ impl Draft<'_> {
         let request = || RequestDigest::new(line, encoded);
         let Some(borrower) = &mut self.borrower else { return Ok(()) };
         let converts_or_closes = converts || matches!(action, Action::Close);
-        let restructures =
-            matches!(action, Action::Service(Servicing::RequestRestructuring { .. }));
+        let restructures = matches!(
+            action,
+            Action::Service(
+                Servicing::RequestRestructuring { .. }
+                    | Servicing::RequestRestructuringWithin { .. }
+            )
+        );
         if let Action::SetAutopay { autopay, card } = *action
             && autopay != Autopay::Off
         {
@@ -255,9 +260,11 @@ impl Draft<'_> {
             self.check_plan_room()?;
         }
         let outcome = self.preview(operation)?;
+        let accepted = self.body.accepted_cost();
         if is_restructuring
-            && has_safeguards(self.order.tenant, present)
-            && !self.body.line.agrees_to(&outcome.line)
+            && (accepted.is_some() || has_safeguards(self.order.tenant, present))
+            && (!self.body.line.agrees_to(&outcome.line)
+                || accepted.is_some_and(|most| outcome.line.newest_plan_cost() > most))
         {
             return Err(Rejection::TermsNotAgreed);
         }

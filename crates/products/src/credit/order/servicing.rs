@@ -34,6 +34,13 @@ pub enum Servicing {
     },
     /// A lender's decision, and its reason.
     Decide(Decision, String),
+    /// As [`Self::RequestRestructuring`], with terms that bind the lender.
+    RequestRestructuringWithin {
+        periods: u16,
+        /// The most that the plan may cost, in minor units.
+        cost_max: u64,
+        reason: String,
+    },
 }
 
 impl Servicing {
@@ -106,6 +113,11 @@ impl Draft<'_> {
                 line.dispute(self.bought(purchase, present)?, amount.map(Amount::minor), &reason)?
             }
             Servicing::RequestRestructuring { periods, reason } => {
+                self.body.accepted_cost = None;
+                line.request_restructuring(periods, &present.protect(&reason))?
+            }
+            Servicing::RequestRestructuringWithin { periods, cost_max, reason } => {
+                self.body.accepted_cost = Some(cost_max);
                 line.request_restructuring(periods, &present.protect(&reason))?
             }
             Servicing::Decide(decision, reason) => return self.decide(decision, &reason, present),

@@ -23,6 +23,7 @@ impl Encode for Body {
             encode_numbered(1, &self.line.facts, encoder)?;
             encode_numbered(2, &self.counted, encoder)?;
             encode_numbered(4, &self.autopay, encoder)?;
+            encode_numbered(5, &self.accepted_cost, encoder)?;
         }
         Ok(())
     }
@@ -49,6 +50,7 @@ impl<C> Decode<C> for Body {
             personal: Personal::default(),
             earned: Earned::default(),
             counted: 0,
+            accepted_cost: None,
         };
         if has_more(decoder) {
             body.line.decode_upgrade(decoder)?;
@@ -56,6 +58,7 @@ impl<C> Decode<C> for Body {
             body.line.facts = decode_numbered(1, decoder)?;
             body.counted = decode_numbered(2, decoder)?;
             body.autopay = decode_numbered(4, decoder)?;
+            body.accepted_cost = decode_numbered(5, decoder)?;
         }
         Ok(body)
     }

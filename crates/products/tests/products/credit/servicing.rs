@@ -135,6 +135,34 @@ fn a_merchant_of_any_shard_and_tenant_refunds_a_direct_purchase() {
 }
 
 #[test]
+fn accepted_terms_bind_a_lender_without_safeguards() {
+    use ledger::directory::{Name, Record};
+    let mut it =
+        Borrower::of(Scene::new(ledger::Feature::AcceptedCosts.level(), Layout::SameShard, 1));
+    let setting = Name::Setting(it.scene.payer.tenant, ledger::Setting::CreditSafeguards);
+    it.scene.direct(setting, Record::Switch(false)).unwrap();
+    let grant =
+        |periods| Action::Restructure { waiver: 0, plan: Instalments { periods, ..THREE_PERIODS } };
+    let accept = |cost_max| {
+        Action::Service(Servicing::RequestRestructuringWithin {
+            periods: 6,
+            cost_max,
+            reason: "ill".into(),
+        })
+    };
+    it.shop(100_000, None, false).unwrap();
+    it.ask(&accept(4_499)).unwrap();
+    it.scene.restart();
+    assert_eq!(it.ask(&grant(6)), Err(Rejection::TermsNotAgreed), "one minor unit too much");
+    assert_eq!(it.ask(&grant(3)), Err(Rejection::TermsNotAgreed), "cheaper, but shorter");
+    it.ask(&decide(Decision::RefuseRestructuring)).unwrap();
+    it.ask(&accept(4_500)).unwrap();
+    it.ask(&grant(6)).unwrap();
+    it.ask(&request()).unwrap();
+    it.ask(&grant(12)).expect("a request without a cost binds nobody");
+}
+
+#[test]
 fn a_pay_off_by_card_is_one_repayment_that_can_bounce() {
     let mut it = borrower();
     let payer = it.scene.payer;

@@ -107,6 +107,18 @@ fn the_mark_of_another_persons_card_outlives_its_binding() {
 }
 
 #[test]
+fn only_a_bound_card_keeps_its_funding() {
+    let (mut run, debit) = (Run::new(), products::customer::CardFunding::Debit);
+    run.world.ledger.start_at_level(Feature::CardFunding.level()).unwrap();
+    let cards = [CardId(1), CardId(100), CardId(101)];
+    for card in cards {
+        run.on_card(CardAction::SetFunding(card, debit)).unwrap();
+    }
+    run.act(&Action::Unbind(CardId(100))).unwrap();
+    assert_eq!(cards.map(|card| run.body().card_funding(card)), [Some(debit), None, None]);
+}
+
+#[test]
 fn a_session_runs_out_of_marks_before_the_oldest_is_dropped() {
     let mut run = Run::new();
     run.world.ledger.start_at_level(Feature::LastingCardMarks.level()).unwrap();

@@ -282,6 +282,7 @@ fn action(shop: &Shop, name: &str, words: &[&str]) -> Action {
             Action::Modify { lines: lines(), total: fen(total), reason: String::new() }
         }
         ("return", _) => Action::Return(words.first().map(|word| minor(fen(word)))),
+        ("request-return", _) => Action::RequestReturn(words.first().map(|word| minor(fen(word)))),
         ("sync", []) => Action::Sync,
         ("collect", []) => Action::Collect,
         ("pay", [word]) => Action::Pay(source(word)),

@@ -91,6 +91,7 @@ impl LineView {
     pub fn restructuring_request(&self) -> Option<v1::CreditRestructuringRequest> {
         self.body.line.restructuring_request().map(|it| v1::CreditRestructuringRequest {
             periods: it.periods.into(),
+            cost_max: self.body.accepted_cost().and_then(|most| self.money(most)),
             reason: it.reason.clone(),
             open_date: it.opened.to_string(),
             decide_date: it.decide_by.to_string(),

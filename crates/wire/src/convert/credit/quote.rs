@@ -17,7 +17,9 @@ use crate::proto::v1::{self, QuotedOperation as Kind};
 #[derive(Clone, Debug)]
 pub struct Quoted {
     pub line: LineId,
-    operation: Operation,
+    kind: Kind,
+    /// `None` for an application, which leaves the offered line as it is.
+    operation: Option<Operation>,
     currency: Option<Currency>,
 }
 
@@ -31,7 +33,14 @@ impl Quoted {
         let code = Some(&asked.currency_code).filter(|code| !code.is_empty());
         let currency = code.and_then(|code| fields.currency("currency_code", code));
         let operation = operation(&mut fields, asked);
-        Ok(Self { line, currency, operation: fields.done(operation)? })
+        let kind = asked.operation();
+        let is_complete = operation.is_some() || kind == Kind::Apply;
+        fields.done(is_complete.then_some(Self { line, kind, operation, currency }))
+    }
+
+    /// Whether it is to be made on [`LineView::offered`].
+    pub fn is_application(&self) -> bool {
+        self.kind == Kind::Apply
     }
 
     /// What the operation would do to a line.
@@ -43,14 +52,22 @@ impl Quoted {
             return Err(Rejection::CurrencyMismatch);
         }
         let today = view.body.line.today();
-        let outcome = view.body.line.apply(today, self.operation)?;
+        let expire_time = Some(timestamp(today.plus_days(1).start()));
+        let Some(operation) = self.operation else {
+            let (price, line) = (view.money(0), Some(view.line()));
+            return Ok(v1::CreditQuote { price, line, expire_time, ..Default::default() });
+        };
+        if let (Kind::RequestRestructuring, Operation::StartPlan(plan)) = (self.kind, operation) {
+            view.body.line = view.body.line.request_restructuring(plan.periods, "quote")?.line;
+        }
+        let outcome = view.body.line.apply(today, operation)?;
         let waived = Some(outcome.debited(Account::PenaltyIncome)).filter(|it| *it > 0);
         let fee = Some(view.body.withdrawal_fee(outcome.debited(Account::Wallet)));
         let mut quote = v1::CreditQuote {
             withdrawal_fee: fee.filter(|it| *it > 0).and_then(|it| view.money(it)),
             price: view.money(outcome.debited(Account::Wallet)),
             waived: waived.and_then(|it| view.money(it)),
-            expire_time: Some(timestamp(today.plus_days(1).start())),
+            expire_time,
             ..Default::default()
         };
         for record in &outcome.records {
@@ -79,11 +96,15 @@ fn operation(fields: &mut Fields<'_>, asked: &v1::GetCreditQuoteRequest) -> Opti
     for (field, is_stray) in [
         (
             "amount_minor",
-            asked.amount_minor.is_some() && matches!(kind, Kind::Settle | Kind::PayOff),
+            asked.amount_minor.is_some()
+                && matches!(
+                    kind,
+                    Kind::Settle | Kind::PayOff | Kind::Apply | Kind::RequestRestructuring
+                ),
         ),
         (
             "instalments.periods",
-            has_terms && (is_of_plan || matches!(kind, Kind::Repay | Kind::PayOff)),
+            has_terms && (is_of_plan || matches!(kind, Kind::Repay | Kind::PayOff | Kind::Apply)),
         ),
         ("plan", asked.plan != 0 && !is_of_plan),
         ("dearest_first", asked.dearest_first && kind != Kind::Repay),
@@ -118,10 +139,14 @@ fn operation(fields: &mut Fields<'_>, asked: &v1::GetCreditQuoteRequest) -> Opti
         Kind::Prepay => {
             Some(Operation::Prepay(asked.plan, funds, amount?, prepayment(asked.lower_payment)))
         }
-        Kind::Restructure => plan(Financed::Arrears(amount.unwrap_or(0))),
+        Kind::Apply => None,
+        Kind::Restructure | Kind::RequestRestructuring => {
+            plan(Financed::Arrears(amount.unwrap_or(0)))
+        }
         Kind::PayOff => Some(Operation::PayOff(funds)),
         Kind::Unspecified => {
-            let expected = "pay, draw, repay, convert, settle, prepay, restructure or pay_off";
+            let expected = "pay, draw, repay, convert, settle, prepay, restructure, pay_off, \
+                            request_restructuring or apply";
             fields.wrong("operation", invalid::choice(asked.operation, expected));
             None
         }

@@ -106,7 +106,12 @@ impl LineRequest for v1::RequestCreditRestructuringRequest {
             if periods.is_none() {
                 read.fields.wrong("periods", invalid::required_number(self.periods, "1 to 360"));
             }
-            Some(Servicing::RequestRestructuring { periods: periods?, reason })
+            let cost_max = match self.cost_max_minor {
+                None => return Some(Servicing::RequestRestructuring { periods: periods?, reason }),
+                Some(0) => 0,
+                Some(minor) => read.fields.amount("cost_max_minor", minor)?.minor(),
+            };
+            Some(Servicing::RequestRestructuringWithin { periods: periods?, cost_max, reason })
         })
     }
 }

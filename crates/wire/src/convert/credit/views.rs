@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use ledger::{Currency, Order, OrderId, Time};
+use ledger::{Account, Currency, Directory, Order, OrderId, Rejection, Time};
 use products::Rate;
 use products::credit::line::{Autopay, Debt, LateCharge, OpenBill, Owed, Status};
 use products::credit::order::Body;
@@ -35,6 +35,18 @@ impl LineView {
         let body = Body::as_of(order, now, spendable, level)?;
         let id = LineId::new(body.account, &body.product);
         Some(Self { order: order.id, id, currency: order.currency, body })
+    }
+
+    /// See [`Body::offered`].
+    pub fn offered(
+        id: LineId,
+        wallet: &Account,
+        earlier: Option<&Self>,
+        directory: &Directory,
+        now: Time,
+    ) -> Result<Self, Rejection> {
+        let body = Body::offered(wallet, &id.product, earlier.map(|it| &it.body), directory, now)?;
+        Ok(Self { order: id.order(wallet.tenant), id, currency: wallet.currency, body })
     }
 
     pub fn line(&self) -> v1::CreditLine {

@@ -108,7 +108,9 @@ pub fn change(account: AccountId, row: &Child) -> Option<v1::ScoreChange> {
         Reason::Default(number) => (ScoreChangeReason::Default, incident(number)),
         Reason::Complaint(number) => (ScoreChangeReason::Complaint, incident(number)),
         Reason::Blacklist(number) => (ScoreChangeReason::Blacklist, incident(number)),
-        Reason::AppealUpheld(number) => (ScoreChangeReason::AppealUpheld, incident(number)),
+        Reason::AppealUpheld(number) | Reason::Withdrawn(number) => {
+            (ScoreChangeReason::AppealUpheld, incident(number))
+        }
         Reason::Checked(order, _) => (ScoreChangeReason::Checked, counter_name(order.payee())),
     };
     let (decision, decision_id) = if let Reason::Checked(_, decision) = change.reason {
@@ -128,6 +130,7 @@ pub fn change(account: AccountId, row: &Child) -> Option<v1::ScoreChange> {
         subject,
         decision: decision.to_owned(),
         decision_id,
+        is_default_withdrawn: matches!(change.reason, Reason::Withdrawn(_)),
     })
 }
 

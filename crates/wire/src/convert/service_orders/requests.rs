@@ -145,6 +145,17 @@ fn act<R>(
     Ok(Intent { made: Some(Made::ServiceOrder(id)), ..intent(key, context.tenant, command) })
 }
 
+/// What `ReturnServiceOrder` means when the customer sends it.
+pub fn request_return(
+    asked: &v1::ReturnServiceOrderRequest,
+    context: TenantContext<'_>,
+) -> Result<Intent, Refusal> {
+    act(asked, &asked.idempotency_key, &asked.name, context, |asked, fields| {
+        let value = asked.amount_minor.and_then(|it| fields.amount("amount_minor", it));
+        Some(Action::RequestReturn(value))
+    })
+}
+
 pub fn authorize_service(
     asked: &v1::AuthorizeServiceRequest,
     context: TenantContext<'_>,

@@ -43,6 +43,7 @@ pub fn service_order(order: &Order, now: Time, position: v1::Position) -> Option
             .map(|class| class.name().to_owned())
             .unwrap_or_default(),
         pay_later: body.terms.is_pay_later,
+        requested_return: body.requested_return.map(money),
         total: body.collection.map(|it| money(it.total)),
         collection: body.collection.map(|it| collection(it, &body)),
         charge: charge.map(|id| charge_name(id.into())).unwrap_or_default(),
@@ -105,6 +106,7 @@ pub fn service_authorization(
         authorize_time: body.granted_at.map(timestamp),
         withdraw_time: body.withdrawn_at.map(timestamp),
         open_orders: body.open_orders.into_iter().map(|id| service_order_name(id.into())).collect(),
+        ..Default::default()
     }
 }
 
@@ -145,6 +147,7 @@ pub(in crate::convert) fn event(
         | Change::Completed
         | Change::Modified
         | Change::Returned
+        | Change::ReturnRequested
         | Change::Defaulted
         | Change::Waived
         | Change::Revoked
@@ -160,6 +163,7 @@ pub(in crate::convert) const fn event_word(change: Change) -> &'static str {
         Change::Confirmed { .. } => "service_order.confirmed",
         Change::Completed => "service_order.completed",
         Change::Modified => "service_order.modified",
+        Change::ReturnRequested => "service_order.return_requested",
         Change::Returned => "service_order.returned",
         Change::CollectionFailed(_) => "service_order.collection_failed",
         Change::Overdue(_) => "service_order.overdue",

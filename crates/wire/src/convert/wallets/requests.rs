@@ -286,6 +286,13 @@ impl ToIntent for v1::RevokeAuthorizationRequest {
 impl ToIntent for v1::SetWalletDefaultsRequest {
     fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
         let (key, tenant) = (key(&self.idempotency_key)?, context.into().tenant);
+        if let Some(url) = &self.support_url {
+            if self.is_protected.is_some() {
+                let why = "cannot be set together with `is_protected`; send two requests";
+                return Err(Refusal::field("support_url", why));
+            }
+            return Ok(direct(key, tenant, Name::SupportUrl(tenant), Record::Table(url.clone())));
+        }
         let missing = || Refusal::field("is_protected", "missing; send true or false");
         let record = Record::Switch(self.is_protected.ok_or_else(missing)?);
         Ok(direct(key, tenant, Name::ProtectedByDefault(tenant), record))

@@ -1,6 +1,6 @@
 //! A service order counts against its customer only for what was owed and late.
 
-use ledger::{Command, OrderId, Outcome};
+use ledger::{ChildScan, Command, Direction, OrderId, Outcome};
 use products::score;
 use products::service_order::{Action, Item, Lines};
 
@@ -44,6 +44,11 @@ fn an_order_that_is_cancelled_or_lowered_to_nothing_leaves_no_default() {
         is_corrected_at_level_4(|case| {
             let (mut me, order) = defaulted(case);
             act(&mut me, order, &action).unwrap();
+            let history = score::history(score::record_id(me.it.scene.payer.tenant, me.wallets[0]));
+            let scan = ChildScan::new(history, Direction::NewestFirst, 1);
+            let row = me.it.scene.groups.iter().find_map(|group| group.children(&scan).pop());
+            let reason = score::Change::read(&row.unwrap().value).unwrap().reason;
+            ensure!(reason == score::Reason::Withdrawn(1), "the history shows no withdrawal");
             is_clear(&mut me, order)
         });
     }
