@@ -115,5 +115,5 @@ impl Replica {
 }
 
 fn is_plain(annotation: &[u8]) -> bool {
-    StoredAnnotation::ciphertext(annotation).is_none()
+    StoredAnnotation::encrypted(annotation).is_none()
 }

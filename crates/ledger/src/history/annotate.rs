@@ -16,7 +16,7 @@ use crate::model::annotation::Annotation;
 use crate::model::id::{AccountId, OrderId, TenantId};
 use crate::model::posting::JournalKind;
 use crate::protocol::batch::{Attachments, Command, Request};
-use crate::protocol::message::privacy::PrivacyMessage;
+use crate::protocol::message::privacy::{PrivacyMessage, TextKey};
 use crate::protocol::message::{Annotated, Message, StoredAnnotation};
 use crate::protocol::rejection::Rejection;
 
@@ -75,21 +75,27 @@ impl Ledger {
         })
     }
 
-    /// Decodes an annotation's stored form. `None` if it was erased.
+    /// Decodes an annotation's stored form. An erased one has only its references.
     #[must_use]
     pub fn read_annotation(&self, value: &[u8]) -> Option<StoredAnnotation> {
-        match StoredAnnotation::ciphertext(value) {
-            Some(ciphertext) => StoredAnnotation::read(&self.keys.decrypt(ciphertext)?),
-            None => StoredAnnotation::read(value),
-        }
+        let Some((references, ciphertext)) = StoredAnnotation::encrypted(value) else {
+            return StoredAnnotation::read(value);
+        };
+        let Some(plain) = self.keys.decrypt(ciphertext) else { return Some(references) };
+        let personal: Annotation = codec::get_cold(&plain).ok()?;
+        let annotation = personal.with_references(references.annotation);
+        Some(StoredAnnotation { annotation, ..references })
     }
 
-    /// The message that copies a stored annotation. `None` if it was erased.
+    pub(crate) fn key_of_annotation(&self, value: &[u8]) -> Option<TextKey> {
+        self.keys.key_of(StoredAnnotation::encrypted(value)?.1)
+    }
+
+    /// The message that copies a stored annotation.
     fn copy_of(&self, object: Annotated, value: &[u8]) -> Option<Message> {
-        let Some(ciphertext) = StoredAnnotation::ciphertext(value) else {
-            return Some(Message::Annotation(Box::new((object, StoredAnnotation::read(value)?))));
+        let Some(key) = self.key_of_annotation(value) else {
+            return Some(Message::Annotation(Box::new((object, self.read_annotation(value)?))));
         };
-        let key = self.keys.key_of(ciphertext)?;
         Some(Message::Privacy(Box::new(PrivacyMessage::Annotation(key, object, value.to_vec()))))
     }
 
@@ -119,7 +125,7 @@ impl Ledger {
         let command = request.command.bare();
         let (value, stored) = if let Some(annotation) = request.command.annotation() {
             let stored = StoredAnnotation { tenant: request.tenant, annotation };
-            (stored.protected(self.output.author)?, stored)
+            (stored.protected(self.output.author), stored)
         } else {
             let object = self.possible_source(command)?;
             let value = self.newest_child(object.parent(), fetched).map(<[u8]>::to_vec);
@@ -224,7 +230,7 @@ impl Ledger {
         });
         let annotation = request.command.annotation().unwrap_or_default();
         let new = StoredAnnotation { tenant, annotation: annotation.with_memo_of(&old.annotation) };
-        let value = new.protected(self.output.author).ok_or(Rejection::AccountClosed)?;
+        let value = new.protected(self.output.author);
         self.store_annotation(object, &value);
         // The update's event shows this version, whatever comes later.
         self.store_annotation(Annotated::Transfer(self.transfer_at(position)), &value);

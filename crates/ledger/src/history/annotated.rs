@@ -85,19 +85,25 @@ impl StoredAnnotation {
         value
     }
 
-    /// Its stored form. `None` if its wallet is erased.
-    pub(crate) fn protected(&self, cipher: Cipher) -> Option<Vec<u8>> {
-        match cipher {
-            Cipher::Plain => Some(self.bytes()),
-            Cipher::Key(key) => Some([ENCRYPTED, &key.encrypt(&self.bytes())].concat()),
-            Cipher::Erased => None,
+    /// Its stored form. An encrypted one has its references in plain, and then the ciphertext of the rest.
+    pub(crate) fn protected(&self, cipher: Cipher) -> Vec<u8> {
+        if cipher == Cipher::Plain {
+            return self.bytes();
         }
+        let (references, personal) = self.annotation.clone().split_references();
+        let references = Self { tenant: self.tenant, annotation: references }.bytes();
+        let Cipher::Key(key) = cipher else { return references };
+        let mut plain = Vec::with_capacity(64);
+        codec::put_cold(&personal, &mut plain);
+        [ENCRYPTED, &references, &key.encrypt(&plain)].concat()
     }
 
-    /// The ciphertext in a stored form, unless that is plain.
+    /// The references and the ciphertext in a stored form, unless that is plain.
     #[must_use]
-    pub fn ciphertext(value: &[u8]) -> Option<&[u8]> {
-        value.strip_prefix(ENCRYPTED)
+    pub fn encrypted(value: &[u8]) -> Option<(Self, &[u8])> {
+        let value = value.strip_prefix(ENCRYPTED)?;
+        let (references, length) = codec::take_cold(value).ok()?;
+        Some((references, value.get(length..)?))
     }
 
     /// What a tenant may see: the memo is for both sides of a payment, the metadata for its author.

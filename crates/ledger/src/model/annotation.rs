@@ -21,6 +21,11 @@ pub const METADATA_BYTES_MAX: usize = 2_048;
 /// The metadata key that names the payroll or import of a line.
 pub const BATCH_KEY: &str = "batch";
 
+/// The pairs that an erasure leaves. paycore's own programs recognise their payments by them: without
+/// its mark, a booked wire could be taken for another one.
+const REFERENCE_KEYS: [&str; 4] =
+    [BATCH_KEY, "bank_booking", "bank_payout", "wechatpay.out_refund_no"];
+
 /// A memo for people, and metadata for programs. Either may be empty.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Encode)]
 pub struct Annotation {
@@ -104,6 +109,18 @@ impl Annotation {
     #[must_use]
     pub fn without_metadata(self) -> Self {
         Self { metadata: BTreeMap::new(), ..self }
+    }
+
+    /// Splits it into what an erasure leaves, and the rest.
+    pub(crate) fn split_references(mut self) -> (Self, Self) {
+        let references = REFERENCE_KEYS.iter().filter_map(|key| self.metadata.remove_entry(*key));
+        (Self { memo: String::new(), metadata: references.collect() }, self)
+    }
+
+    /// Undoes [`Self::split_references`].
+    pub(crate) fn with_references(mut self, references: Self) -> Self {
+        self.metadata.extend(references.metadata);
+        self
     }
 
     pub(crate) fn with_memo_of(self, other: &Self) -> Self {

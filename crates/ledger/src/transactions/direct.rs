@@ -8,7 +8,7 @@
 use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
 use crate::protocol::batch::Request;
-use crate::protocol::message::{Annotated, StoredAnnotation};
+use crate::protocol::message::Annotated;
 use crate::protocol::outcome::{Answer, Said};
 
 /// The ledgers of a joint step.
@@ -31,7 +31,7 @@ pub(crate) fn apply(
     let object = Annotated::Transfer(own.transfer_at(position));
     let stored =
         request.command.attachments().and_then(|_| own.recent.newest_child(object.parent()));
-    let key = stored.and_then(|value| own.keys.key_of(StoredAnnotation::ciphertext(value)?));
+    let key = stored.and_then(|value| own.key_of_annotation(value));
     let mut annotation = stored.map(<[u8]>::to_vec);
     loop {
         let messages = shards.ledger(coordinator).output.direct.replace(Vec::new());

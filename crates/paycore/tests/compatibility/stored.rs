@@ -12,6 +12,7 @@ mod backfill;
 mod cursors;
 pub(crate) mod deployment;
 mod early_gateway;
+mod erasure;
 mod evidence;
 mod files;
 mod fixture;

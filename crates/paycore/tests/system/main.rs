@@ -28,6 +28,7 @@ mod deploy;
 mod directory;
 mod disks;
 mod envelopes;
+mod erasure;
 mod export;
 mod failpoints;
 mod features;

@@ -2,6 +2,8 @@
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic fails the test")]
 
+mod erasure;
+
 use std::collections::BTreeMap;
 
 use ledger::directory::{LEVEL_2, LEVEL_FIRST};

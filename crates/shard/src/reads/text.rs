@@ -2,7 +2,7 @@
 //! the lines of those whom it paid. That also hides text that was stored in plain.
 
 use consensus::Replica;
-use ledger::{AccountId, Annotated, Event, Ledger, Posting};
+use ledger::{AccountId, AccountKind, Annotated, Event, Ledger, Posting};
 use products::EventKind;
 use wire::convert::Annotations;
 
@@ -13,8 +13,7 @@ pub(crate) fn of_postings<'a, T: FromIterator<Annotated>>(
 ) -> T {
     replica.with_ledger(|ledger| {
         let shown = postings.into_iter().filter(|it| {
-            !(ledger.is_erased(it.key.account)
-                || it.key.is_credit() && ledger.is_erased(it.counter))
+            shows_text(ledger, it.key.account, || it.key.is_credit().then_some(it.counter))
         });
         shown.flat_map(|it| Annotations::of_posting(it, replica.shard())).collect()
     })
@@ -28,14 +27,27 @@ pub(crate) fn of_events<'a, T: FromIterator<Annotated>>(
     replica.with_ledger(|ledger| {
         let shown = events.into_iter().filter_map(|(account, event)| {
             ledger.reveal_event(event);
-            let is_hidden = ledger.is_erased(account) || has_erased_payer(ledger, event);
-            (!is_hidden).then(|| Annotations::of_event(account, event))
+            shows_text(ledger, account, || payer_of(event))
+                .then(|| Annotations::of_event(account, event))
         });
         shown.flatten().collect()
     })
 }
 
-fn has_erased_payer(ledger: &Ledger, event: &Event) -> bool {
-    let kind = ledger.erased_at().and_then(|_| EventKind::read(&event.what));
-    matches!(kind, Some(EventKind::Posted { is_credit: true, counter, .. }) if ledger.is_erased(counter))
+/// Reconciliation needs the references on an external account's lines.
+fn shows_text(
+    ledger: &Ledger,
+    account: AccountId,
+    payer: impl FnOnce() -> Option<AccountId>,
+) -> bool {
+    ledger.erased_at().is_none()
+        || !payer().into_iter().chain([account]).any(|it| ledger.is_erased(it))
+        || ledger.account(&account).is_some_and(|it| it.kind == AccountKind::External)
+}
+
+fn payer_of(event: &Event) -> Option<AccountId> {
+    let EventKind::Posted { is_credit, counter, .. } = EventKind::read(&event.what)? else {
+        return None;
+    };
+    is_credit.then_some(counter)
 }

@@ -1,0 +1,46 @@
+//! Text from before the raise is stored in plain. An erasure hides it from reads.
+
+use jiff::SignedDuration;
+use serde_json::{Value, json};
+
+use super::api::{eventually, text};
+use super::fixture::{Fixture, Source};
+use super::release::Release;
+use super::round::cny;
+
+const MARK: &str = "zqgone";
+
+#[test]
+fn an_erasure_hides_the_text_of_level_3() {
+    let mut fixture = Fixture::unpack(Release::V0_3);
+    fixture.set_clock(fixture.ended_at() + SignedDuration::from_secs(30));
+    let deployment = fixture.start(Source::DataDirectory);
+    let api = &deployment.api;
+    fixture.manifest.recording.await_directory(api);
+    let create = |path: &str, body: Value| text(&api.post(path, body)["resource"]);
+    let me = create(
+        "accounts",
+        json!({ "currency_code": "CNY", "opening_balance": cny(9), "memo": MARK }),
+    );
+    let shop = create("accounts", json!({ "currency_code": "CNY" }));
+    api.post(&format!("{me}:set-metadata"), json!({ "metadata": { "phone": MARK } }));
+    let charge = create("charges", json!({ "merchant_account": shop, "amount": cny(9) }));
+    api.post(&format!("{charge}:pay"), json!({ "payer_account": me, "amount": cny(9) }));
+    let refund = create(&format!("{charge}:refund"), json!({ "units_minor": 2, "reason": MARK }));
+    api.expect(&me, "/posted/amount", 2);
+    let mut payment =
+        json!({ "debit_account": me, "credit_account": shop, "amount": cny(1), "memo": MARK });
+    let transfer = text(&api.post("transfers", payment.clone())["transfer"]);
+    payment["ttl_ms"] = json!(3_600_000);
+    let hold = create("holds", payment);
+    api.post(&format!("{hold}:post"), json!({}));
+
+    deployment.raise_to_newest_level();
+    let lists = [format!("{me}/events"), format!("{me}/postings"), format!("{shop}/postings")];
+    let paths = || lists.iter().chain([&me, &refund, &transfer, &hold]);
+    let has_mark = |path: &&String| api.get(path).to_string().contains(MARK);
+    assert_eq!(paths().find(|path| !has_mark(path)), None);
+    api.post(&format!("{me}:close"), json!({}));
+    api.post(&format!("{me}/closure:erase"), json!({}));
+    eventually("every shard hides the text", || paths().find(has_mark).map_or(Ok(()), Err));
+}

@@ -1,0 +1,121 @@
+//! An erased customer's text is nowhere, and another's is whole. The steps are in `erasure.txt`.
+
+#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a test that panics has failed")]
+
+use std::path::{Path, PathBuf};
+
+use ledger::{AccountId, Shards};
+
+use crate::script::{Script, Step, lines};
+use crate::support::payments::account_on_each;
+use crate::support::sim::BankSim;
+use crate::support::{Cluster, free, until};
+
+const SHARDS: u16 = 4;
+const ERASED: &str = "zqgone";
+const KEPT: &str = "xjkept";
+
+/// 1990-05-17, as the log and the customer's record encode it.
+const ERASED_BIRTH_DATE: &[u8] = &[0xc6, 0x07, 5, 17];
+
+fn customer(cluster: &Cluster, table: &str, mark: &str, born: &str) -> Script {
+    let mut script = Script::new(&cluster.http);
+    for (name, value) in [("$mark", mark), ("$born", born), ("$digits", "0123456789abcdef")] {
+        script.set(name, value);
+    }
+    script.run(table, "open").unwrap();
+    let me: AccountId = script.fill("$me").trim_start_matches("accounts/").parse().unwrap();
+    let shard = usize::from(Shards::new(SHARDS).unwrap().shard(me.slot()));
+    let others = account_on_each(cluster, SHARDS);
+    script.set("$friend", &format!("accounts/{}", others[shard ^ 1]));
+    script.set("$shop", &format!("accounts/{}", others[shard ^ 2]));
+    for step in lines(table, "write") {
+        let is_personal = !step.contains("$service");
+        let sent = script.step_with(&Step::parse(step), |mut request| {
+            request
+                .headers
+                .extend(is_personal.then(|| ("paycore-reason", format!("{mark}-header"))));
+            request.send(&cluster.http)
+        });
+        sent.unwrap();
+    }
+    script.run(table, "read").unwrap();
+    script
+}
+
+/// Compression leaves the first occurrence in each block as it is.
+fn files_with(path: &Path, wanted: &[u8]) -> Vec<PathBuf> {
+    if let Ok(entries) = path.read_dir() {
+        return entries.flatten().flat_map(|entry| files_with(&entry.path(), wanted)).collect();
+    }
+    let bytes = std::fs::read(path).unwrap_or_default();
+    Vec::from_iter(memchr::memmem::find(&bytes, wanted).map(|_| path.to_owned()))
+}
+
+#[test]
+fn an_erased_customer_is_in_no_read_and_no_file() {
+    let (bank, archive) = (free(), tempfile::tempdir().unwrap());
+    let config = format!(
+        "[test_clock]\nstart = '2027-01-15'\n[passwords]\nsecret = 'secret'\n\
+         [archive]\nlocation = '{}'\nafter_days = 1\n\
+         [[banks]]\nname = 'sim'\nnumber = 1\naddress = '{bank}'\nsecret = 'bank.secret'\nwindow_s = 86400\n",
+        archive.path().display()
+    );
+    let builder = Cluster::builder().shards(SHARDS).groups(2).config(&config);
+    let mut cluster = builder.secret("bank.secret").secret("secret").start();
+    let _bank = BankSim::start(&cluster, &bank, &format!("--test-clock -e {}", cluster.endpoint));
+    cluster.introduced();
+    let home = cluster.home.path().to_owned();
+    let table = std::fs::read_to_string("tests/system/erasure.txt").unwrap();
+    let mut erased = customer(&cluster, &table, ERASED, "1990-05-17");
+    let mut kept = customer(&cluster, &table, KEPT, "1985-01-02");
+    for wanted in [ERASED.as_bytes(), ERASED_BIRTH_DATE] {
+        assert!(!files_with(&cluster.data(1), wanted).is_empty());
+    }
+    cluster.json("clock advance 3d");
+    until("the history is archived", || cluster.has_archived(1).then_some(()));
+
+    let balance =
+        erased.request(&Step::parse("$me")).send(&cluster.http).unwrap()["available"].take();
+    let sweep = format!(
+        r#"transfers {{"debit_account": "$me", "credit_account": "$friend", "amount": {balance}}}"#
+    );
+    for step in [
+        &sweep,
+        "$me/closure:sweep {}",
+        "$me/closure:erase {}",
+        "$me/events?limit=200 -> account.erased",
+    ] {
+        erased.step(step).unwrap();
+    }
+    let is_pending =
+        || cluster.metric("n1", "paycore_erasure_pending_seconds").iter().any(|it| *it > 0.0);
+    cluster.json("clock advance 1m");
+    until("the node knows of the erasure", || is_pending().then_some(()));
+    cluster.json("clock advance 1d");
+    until("the node's disk is clean", || (!is_pending()).then_some(()));
+
+    cluster.json("cluster backup backup --topology cluster.toml");
+    cluster.json("export tables --format csv");
+    let books = until("an export", || Some(cluster.run("audit export")).filter(|it| it.0 == 0)).1;
+    std::fs::write(home.join("books.jsonl"), books).unwrap();
+    cluster.json("audit verify books.jsonl");
+    for folder in [&home, archive.path()] {
+        for wanted in [ERASED.as_bytes(), ERASED_BIRTH_DATE] {
+            assert_eq!(files_with(folder, wanted), [] as [PathBuf; 0]);
+        }
+    }
+    for folder in ["n1", "backup", "tables"] {
+        assert!(!files_with(&home.join(folder), KEPT.as_bytes()).is_empty(), "{folder}");
+    }
+
+    cluster.kill_node(1);
+    cluster.start_node(1);
+    cluster.json("audit");
+    for step in lines(&table, "read") {
+        let answer = erased.request(&Step::parse(step)).send(&cluster.http).unwrap().to_string();
+        assert!(!answer.contains(ERASED) && !answer.contains("enc:"), "{step}: {answer}");
+    }
+    erased.run(&table, "stays").unwrap();
+    kept.run(&table, "read").unwrap();
+}
