@@ -28,6 +28,7 @@ import './wallet/score.js';
 import './wallet/security.js';
 import './wallet/checkout.js';
 import './wallet/interrupted.js';
+import './wallet/handles.js';
 import './wallet/offers.js';
 import './wallet/closing.js';
 import './wallet/reminders.js';

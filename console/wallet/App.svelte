@@ -49,7 +49,9 @@
     <Screen title={t('Wallet', '钱包')}>
       {#snippet end()}<Language />{/snippet}
       <div class="card">
-        {#if session.state === 'ended'}
+        {#if session.state === 'closed'}
+          <Status tone="good" title={t('This wallet is closed.', '钱包已注销。')} text={t('Any balance that it had has been paid to your card, and you are signed out.', '注销时如有余额，已转入你的银行卡。你已退出登录。')} />
+        {:else if session.state === 'ended'}
           <Status tone="warn" title={t('You are signed out', '你已退出登录')} text={t('The session has expired or was ended. A new password ends every session.', '登录已过期或已被终止。修改密码后，所有设备都需重新登录。')} />
         {:else}
           <div class="welcome"><h2>{t('Pay, borrow and send red envelopes.', '付款、借款、发红包')}</h2></div>

@@ -19,6 +19,15 @@ export const setPayee = ({ name }: Account, { display_name, return_url }: Payee)
     run: (values, key) => post(`${name}/payee:set`, values, key),
   });
 
+export const setHandle = ({ name }: Account, { handle }: Payee) =>
+  action({
+    title: t('Set the handle', '设置手机号或用户名'),
+    hint: t('Payers find the wallet by it. Leave it empty to remove it.', '付款方可凭此找到该钱包，留空则解除绑定。'),
+    fields: { handle: { label: t('Phone number or handle', '手机号或用户名'), value: handle, isOptional: true } },
+    command: (values, key) => `${paycore('payee handle', [aliases.of(name)], {}, key)} ${quote(values.handle)}`,
+    run: (values, key) => post(`${name}/handle:set`, values, key),
+  });
+
 export const createMerchantKey = ({ name }: Account) =>
   action({
     title: t('Create a merchant key', '创建商户密钥'),

@@ -36,7 +36,7 @@ export class Problem extends Error {
 }
 
 /** Who calls, which the session sets, and why, which an action sets while it runs. */
-export const credentials = { apiKey: '', tenant: '', reason: '', onRefused: (() => {}) as (apiKey: string) => void };
+export const credentials = { apiKey: '', tenant: '', reason: '', onRefused: (() => {}) as (apiKey: string, problem: Problem) => void };
 
 const unreachable = (detail: string) => new Problem({ code: 'UNREACHABLE', detail, outcome: 'unknown' });
 
@@ -58,8 +58,9 @@ async function call(path: string, init: RequestInit, headers: Record<string, str
   }
   if (response.ok) return text;
   if (!response.headers.get('Content-Type')?.includes('problem+json')) throw unreachable(`HTTP ${response.status}`);
-  if (response.status === 401) credentials.onRefused(apiKey);
-  throw new Problem(JSON.parse(text), currency);
+  const problem = new Problem(JSON.parse(text), currency);
+  if (response.status === 401) credentials.onRefused(apiKey, problem);
+  throw problem;
 }
 
 /** A download, which takes as long as it needs. */

@@ -44,7 +44,7 @@ export interface Account extends Annotated {
   overdraft_limit?: Money;
 }
 export interface Closure {
-  state: string; unclaimed: Money; payout?: string; pending_payouts: number;
+  state: string; unclaimed: Money; payout?: string; pending_payouts: number; erase_time?: string;
   notice?: { cause?: string; close_time?: string; blockers?: string[]; objection?: string; review_time?: string };
 }
 export interface Posting {
@@ -60,7 +60,7 @@ export interface Security {
   credit_autopays?: { line: string; autopay: string }[];
 }
 
-export interface Payee { display_name: string; return_url?: string }
+export interface Payee { display_name: string; return_url?: string; handle?: string }
 export interface Credential { name: string; kind: string; label: string; create_time: string; expire_time?: string }
 export interface IssuedCredential { secret: string; wallet_url?: string }
 

@@ -77,6 +77,10 @@ export const ERRORS: Record<string, string> = {
   RETURN_PERIOD_OVER: '已超过退货期限。',
   RETURN_EXCEEDED: '退货金额超过订单总额。',
   LENDING_CAP_BUSY: '等待放款的请求过多，请稍后重试。',
+  ACCOUNT_NOT_CLOSED: '钱包注销后才能删除个人信息。',
+  ACCOUNT_ERASED: '该钱包的个人信息已删除，不能再添加。',
+  HANDLE_TAKEN: '该手机号或用户名已绑定其他钱包。',
+  HANDLE_BUSY: '该钱包的手机号或用户名正在变更，请稍后重试。',
   PAYEE_NOT_MERCHANT: '信用额度只能向商户付款，不能付给个人钱包。',
   BORROWER_UNDER_AGE: '借款人未满 18 周岁。',
   BORROWER_IN_ARREARS: '借款人有逾期欠款。',
@@ -118,6 +122,6 @@ export const FIELDS: Record<string, string> = {
   greeting: '祝福语', bank: '银行', number: '卡号', label: '名称', name: '名称', id: '编号', product: '产品', bill_day: '账单日',
   decision_id: '决策编号', out_order_no: '商户订单号', case_id: '工单编号', statement: '申诉理由', url: '回调地址', value: '请求头的值',
   after: '事件', tenant: '租户', date: '日期', to_time: '日期', since_time: '日期', since: '开始日期', until: '结束日期',
-  expire_time: '有效期', requests_per_second: '每秒请求数', duration_ms: '持续时间（毫秒）',
+  expire_time: '有效期', requests_per_second: '每秒请求数', duration_ms: '持续时间（毫秒）', handle: '手机号或用户名',
   'Paycore-Reason': '操作原因', display_name: '收款名称', return_url: '返回地址', periods: '期数', rate_ppm: '利率', limit: '额度',
 };

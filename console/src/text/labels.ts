@@ -22,7 +22,7 @@ const CHINESE: Record<string, string> = {
   opening_balance: '期初余额', freeze: '冻结', password_reset: '重置密码', api_key: 'API 密钥', table: '参数表', suspense: '挂账',
   bank: '银行', membership: '集群成员', level: '功能级别', clock: '时钟', service: '服务', service_order: '服务订单', order: '订单',
   internal: '内部错误', unknown: '原因未知', unasked: '银行主动付款', clearing: '挂账清理', unlisted: '银行未列示', settlement: '银行结算',
-  treasury: '资金管理', income_payout: '收入提取',
+  treasury: '资金管理', erasure: '删除个人信息', income_payout: '收入提取',
   operator_write: '运营方代操作', full: '全额', minimum: '最低还款额',
   notified: '已通知', objected: '已提出异议', closing: '注销中', dormancy: '长期未使用',
   held: '已预留', voided: '已撤销', accepted: '已收款', customer_session: '用户会话', merchant_key: '商户密钥',

@@ -28,6 +28,7 @@ const TEMPLATES: Record<string, Texts> = {
   QUOTE_EXPIRED: ['Settling now costs {price}, which is more than {quoted}.', '当前结清需要 {price}，高于 {quoted}。'],
   PASSWORD_LOCKED: ['The payment password is locked until {until:time}.', '支付密码已锁定至 {until:time}。'],
   SERVICE_BREAKER_OPEN: ['The service’s circuit breaker admits no order until {until:time}.', '该服务已熔断，{until:time} 前不接受订单。'],
+  ERASURE_BLOCKED: ['The wallet cannot be erased while it has {blockers:blockers}.', '该钱包仍有{blockers:blockers}，暂不能删除个人信息。'],
   SERVICE_ORDER_STATE: ['The order’s state is "{state:label}", which does not allow this.', '订单状态为“{state:label}”，不能执行此操作。'],
 };
 
@@ -38,6 +39,13 @@ const LIMITS: Record<string, Texts> = {
   year: ['the yearly limit', '每年限额'],
   user: ['the customer’s own daily limit', '用户自设的每日限额'],
   ever: ['an unverified customer’s total limit', '未实名用户的累计限额'],
+};
+
+const BLOCKERS: Record<string, Texts> = {
+  debt: ['unpaid credit', '未结清的欠款'],
+  payout: ['a payout under way', '处理中的转出'],
+  unclaimed: ['unclaimed money', '待认领资金'],
+  court_order: ['a judicial freeze', '司法冻结'],
 };
 
 /** In the order of the numbers that `RETURNED` gives as `why`. */
@@ -52,6 +60,7 @@ const RETURN_REASONS: Texts[] = [
 
 const FORMATS: Record<string, (value: string) => string> = {
   label,
+  blockers: (value) => value.split(/\W+/).map((name) => t(...(BLOCKERS[name] ?? ['open orders', '未完结的订单']))).join(t(', ', '、')),
   time: (value) => time(Number(value)),
   limit: (value) => t(...(LIMITS[value] ?? ['the limit', '限额'])),
   why: (value) => t(...(RETURN_REASONS[Number(value)] ?? ['the payee could not be credited', '收款账户无法入账'])),

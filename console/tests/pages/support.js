@@ -7,10 +7,24 @@ import { api, fen, open, origin, shell } from '../support/demo.js';
 
 const idOf = (name) => name.split('/').at(-1);
 
-test('Support: a closed wallet shows its unclaimed money', async () => {
+test('Support: a closed wallet shows its unclaimed money, which blocks its erasure', async () => {
   const wallet = await open('acc_leaver', 300_000);
   await api(`${wallet}/closure:sweep`, {});
-  await visit(wallet, {}, (user) => user.sees(/Unclaimed\s*¥3,000\.00/, user.panel('Closure')));
+  await visit(wallet, { refusals: [/:erase$/] }, async (user) => {
+    await user.sees(/Unclaimed\s*¥3,000\.00/, user.panel('Closure'));
+    await user.isRefused('Erase personal data', {}, 'cannot be erased while it has unclaimed money');
+  });
+});
+
+test('Support: a wallet gets a handle, and is erased after its close', async () => {
+  const wallet = await open('acc_forgotten');
+  await visit(wallet, {}, async (user) => {
+    await user.act('Set the handle', { 'Phone number or handle': '+1 202 555 0199' });
+    await user.sees('+12025550199', user.panel('What payers see'));
+    await api(`${wallet}:close`, {});
+    await user.act('Erase personal data', {});
+    await user.sees('Personal data erased', user.panel('Closure'));
+  });
 });
 
 test('Support: one search finds any id, alias or order number', async () => {

@@ -35,7 +35,7 @@ test('Wallet home: top up, withdraw, transfer, and read the notices and the mont
     await phone.pay(/¥200\.00 To Salary \(0005\) From Balance Fee ¥0\.20 ¥200\.20 in all/);
 
     await phone.tap('Transfer');
-    await phone.fill({ 'Payee’s account': idOf(friend) });
+    await phone.fill({ 'Phone number, handle or account': idOf(friend) });
     await phone.audit('transfer');
     await phone.tap('Continue');
     await phone.fill({ Amount: '20000' });

@@ -76,7 +76,7 @@ test('Wallet security: a new wallet is sent to set a password before the keypad'
 
 test('Wallet security: signing out ends the session, and closing pays the balance to a card', async () => {
   const me = await customer('Lin');
-  await onPhone(await signedIn(me, '/me'), {}, async (phone) => {
+  await onPhone(await signedIn(me, '/me'), { refusals: [/\/v1\//] }, async (phone) => {
     await phone.tap('Sign out');
     await phone.control('Sign in').waitFor();
     assert.deepEqual(await labelsOf(me), []);
@@ -87,7 +87,9 @@ test('Wallet security: signing out ends the session, and closing pays the balanc
     await phone.audit('close');
     await phone.tap('Close it for good');
     await phone.approve(/¥10,000\.00 To Salary \(0005\) From Balance Fee Free/);
-    await phone.sees('This wallet is closed.');
+    await phone.sees('has been paid to your card, and you are signed out.');
+    await phone.audit('retired');
+    assert.doesNotMatch(await phone.page.evaluate(() => JSON.stringify([localStorage, sessionStorage])), /pcs_|Salary/);
     assert.equal(await phone.control('Transfer').count(), 0);
     assert.match((await api(`${me}/closure`)).payout, /^repayments\//);
   });

@@ -11,7 +11,7 @@ export type {
 export interface Settings { sign_in_url: string | null; banks?: string[] }
 export interface Credential { name: string; account: string; label: string; create_time: string; expire_time?: string }
 export interface Caller { is_demo: boolean; day_offset: string; credential?: Credential; support_url?: string }
-export interface Payee { account: string; display_name: string }
+export interface Payee { account: string; display_name: string; handle?: string }
 export interface Checkout {
   charge: string; merchant: Payee; amount: Money; state: 'unpaid' | 'closed' | 'paid'; is_paid_by_caller: boolean; memo?: string;
   out_trade_no?: string; expire_time: string; return_url?: string;

@@ -23,5 +23,6 @@ export const journal = {
     if (isPaid) sessionStorage.setItem(itemOf(account), stringify(entry));
     if (read(localStorage, account)?.key === entry.key) localStorage.removeItem(itemOf(account));
   },
+  forget: (account: string) => [localStorage, sessionStorage].forEach((storage) => storage.removeItem(itemOf(account))),
   seen: (account: string) => sessionStorage.removeItem(itemOf(account)),
 };

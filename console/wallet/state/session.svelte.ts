@@ -3,12 +3,13 @@
 import { Problem, credentials, get } from '../../src/api/http';
 import { adoptOffset } from '../../src/text/time';
 import type { Account, Caller, Credential } from '../api/resources';
+import { journal } from '../pay/journal';
 
 const ITEM = 'wallet.session';
 
 class Session {
-  /** `failed` means that the gateway could not be asked, and `ended` that it has refused the token. */
-  state = $state<'loading' | 'open' | 'none' | 'ended' | 'failed'>('loading');
+  /** `failed` means that the gateway could not be asked, and `ended` that it has refused the token. `closed` is a refusal because the wallet is closed and paid out. */
+  state = $state<'loading' | 'open' | 'none' | 'ended' | 'closed' | 'failed'>('loading');
   credential = $state.raw<Credential>();
   currency = $state('CNY');
   isDemo = $state(false);
@@ -44,7 +45,8 @@ class Session {
     }
   }
 
-  forget(state: 'none' | 'ended') {
+  forget(state: 'none' | 'ended' | 'closed') {
+    if (state === 'closed') journal.forget(this.account);
     localStorage.removeItem(ITEM);
     [credentials.apiKey, this.state, this.credential] = ['', state, undefined];
   }
@@ -53,6 +55,6 @@ class Session {
 export const session = new Session();
 
 // A late refusal of an earlier token must not end its successor.
-credentials.onRefused = (token) => token && token === credentials.apiKey && session.forget('ended');
+credentials.onRefused = (token, { metadata }) => token && token === credentials.apiKey && session.forget(metadata.cause === 'wallet_closed' ? 'closed' : 'ended');
 
 addEventListener('storage', ({ key }) => key === ITEM && session.resume());

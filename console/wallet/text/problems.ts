@@ -21,6 +21,8 @@ const TEXTS: Record<string, [english: string, chinese: string]> = {
   AUTHORIZATION_NEEDED: ['Your approval has expired, or the amount has changed. Try again.', '授权已过期或金额已变化，请重试。'],
   ACCOUNT_NOT_FOUND: NO_PAYEE,
   ALIAS_NOT_FOUND: NO_PAYEE,
+  HANDLE_NOT_FOUND: ['Nobody has this phone number or handle. Check it with the payee.', '未找到该手机号或用户名，请与收款方核对。'],
+  TOO_MANY_LOOKUPS: ['You have searched too often today. Use the payee’s code or account id, or try tomorrow.', '今日查找次数已达上限，请扫码、输入账号或明天再试。'],
   ACCOUNT_FROZEN: ['The wallet or the payee is frozen.', '钱包或收款方已被冻结。'],
   ACCOUNT_IN_USE: ['The wallet cannot be closed yet: {blockers}.', '暂时无法注销：{blockers}。'],
   SAME_ACCOUNT: ['You cannot pay yourself.', '不能向自己付款。'],

@@ -8,6 +8,7 @@ mod annotations;
 mod batcher;
 mod charges;
 mod children;
+mod closures;
 mod envelope_views;
 mod level;
 mod lists;
@@ -580,7 +581,11 @@ impl Reads {
         };
         let shards = self.router.shards();
         for shard in shards.shard(Slot::of(after))..shards.count() {
-            let question = Question::Unclaimed(UnclaimedQuestion { after: sixteen(after), limit });
+            let question = Question::Unclaimed(UnclaimedQuestion {
+                after: sixteen(after),
+                limit,
+                ..Default::default()
+            });
             let link = self.link(shards.first_slot(shard));
             let reply = self.ask(Ask { link, stale_ok: false, question, deadline }).await?;
             let Some(Answer::CutPage(page)) = reply.answer else { return read(None) };

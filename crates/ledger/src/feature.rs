@@ -229,6 +229,10 @@ features! {
 
         // Products.
 
+        /// A wallet has no phone number or handle by which payers find it.
+        Handles,
+        /// Tenants have no setting `retire-closed-wallets`: a closed wallet keeps its sessions and cards.
+        RetiredWallets,
         /// Unbinding a card forgets that it was marked as another person's.
         LastingCardMarks,
         /// A charge that a payer's scan creates is reported and listed even if it is never paid.

@@ -30,6 +30,7 @@ const REGISTRY: &[(OrderKind, &dyn Product)] = &[
     (OrderKind::Sub(SubKind::CreditApplication), &credit::application::Applications),
     (OrderKind::Sub(SubKind::Score), &score::Scores),
     (OrderKind::Sub(SubKind::PurchaseRefund), &credit::refund::PurchaseRefunds),
+    (OrderKind::Sub(SubKind::Handle), &crate::handle::Handles),
 ];
 
 /// The rules that a node passes to its ledgers.

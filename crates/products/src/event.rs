@@ -236,6 +236,8 @@ pub enum EventKind {
         id: TransferId,
         state: ledger::TransactionState,
     },
+    /// A closed wallet's personal data was erased.
+    AccountErased,
     /// An offer still waits for its receiver. Test build only; keep it last.
     #[cfg(next_level)]
     OfferWaiting {

@@ -10,6 +10,7 @@ use ledger::{Feature, Input, Present, Setting, TenantId, codec};
 
 use crate::credit::line::Line;
 use crate::credit::order::CreditEvent;
+use crate::customer::access::AccessAction;
 use crate::event::EventKind;
 use crate::service_order::{Change, ServiceOrderEvent};
 use crate::{customer, endpoint, envelope, merchant, offer, repayment};
@@ -186,6 +187,9 @@ impl Leveled for customer::Action {
             Self::Card(..) => Feature::CardPlans.level(),
             Self::Attest(..) => Feature::CreditSafeguards.level(),
             Self::Own(_) => Feature::Owners.level(),
+            Self::Access(AccessAction::SetHandle(_) | AccessAction::CountLookup) => {
+                Feature::Handles.level()
+            }
             Self::Access(_) => Feature::Sessions.level(),
             Self::Service(action) => action.level(),
             Self::Wallet(action) => action.level(),
@@ -289,6 +293,7 @@ impl Leveled for EventKind {
             Self::AccountUpdated { .. } => Feature::Attachments.level(),
             Self::Service(_) => Feature::Onboarding.level(),
             Self::PlanMissed { .. } | Self::SharedCardOwes { .. } => Feature::CardPlans.level(),
+            Self::AccountErased => Feature::Erasure.level(),
             Self::Closure(_) => Feature::Closures.level(),
             Self::ServiceOrder(ServiceOrderEvent { change: Change::ReturnRequested, .. }) => {
                 Feature::ReturnRequests.level()

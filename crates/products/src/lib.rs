@@ -26,6 +26,7 @@ pub mod envelope;
 mod event;
 mod external;
 mod feature;
+pub mod handle;
 pub mod lists;
 pub mod merchant;
 pub mod offer;

@@ -4,7 +4,7 @@ use std::fmt::Display;
 
 use wire::convert::{ChargeId, charge_name};
 pub use wire::proto::v1::{Checkout, Payee, SetPayeeRequest};
-use wire::proto::v1::{GetCheckoutRequest, GetPayeeRequest};
+use wire::proto::v1::{FindPayeeRequest, GetCheckoutRequest, GetPayeeRequest, SetHandleRequest};
 
 use crate::call::Call;
 use crate::client::Client;
@@ -26,6 +26,33 @@ impl Client {
     /// `ACCOUNT_NOT_FOUND`, or another [`Error`] if the call fails.
     pub async fn payee(&self, account: impl Display) -> Result<Payee, Error> {
         self.read(GetPayeeRequest { account: account.to_string() }).await
+    }
+
+    /// Sets the phone number or handle by which payers find a wallet. An empty one removes it.
+    /// `key` is the idempotency key. Needs feature level 4.
+    ///
+    /// # Errors
+    /// `HANDLE_TAKEN`, or as [`Client::send`].
+    pub async fn set_handle(
+        &self,
+        wallet: impl Display,
+        handle: &str,
+        key: &str,
+    ) -> Result<Posted, Error> {
+        let request = SetHandleRequest {
+            idempotency_key: key.to_owned(),
+            account: wallet.to_string(),
+            handle: Some(handle.to_owned()),
+        };
+        self.write(Call::of(&request)).await
+    }
+
+    /// Finds the wallet that has a phone number or handle.
+    ///
+    /// # Errors
+    /// `HANDLE_NOT_FOUND`, `TOO_MANY_LOOKUPS` for a session, or another [`Error`] if the call fails.
+    pub async fn find_payee(&self, handle: &str) -> Result<Payee, Error> {
+        self.read(FindPayeeRequest { handle: handle.to_owned() }).await
     }
 
     /// Reads what payers see of a charge.

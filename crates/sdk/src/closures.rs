@@ -31,6 +31,8 @@ pub enum ClosureRequest {
     Cancel,
     /// Dismisses the objection. Operators only.
     Dismiss,
+    /// Erases the closed wallet's personal data for good. Needs feature level 4.
+    Erase,
 }
 
 impl Client {
@@ -79,6 +81,7 @@ impl Client {
             ClosureRequest::Cancel => {
                 Call::of(&v1::CancelClosureRequest { idempotency_key, account })
             }
+            ClosureRequest::Erase => Call::of(&v1::EraseWalletRequest { idempotency_key, account }),
             ClosureRequest::Dismiss => {
                 Call::of(&v1::DismissObjectionRequest { idempotency_key, account })
             }

@@ -245,8 +245,13 @@ fn unclaimed(replica: &Replica, question: &UnclaimedQuestion) -> Result<ReplyAns
         codec::put_hot(order, &mut bytes);
         Bytes::from(bytes)
     };
-    let rows: Vec<_> =
-        replica.with_ledger(|ledger| ledger.unclaimed(after).take(limit).map(row).collect());
+    let receiver = (!question.receiver.is_empty()).then(|| read_u128(&question.receiver));
+    let receiver = receiver.transpose()?.map(AccountId::from_u128);
+    let is_wanted =
+        |order: &&Order| receiver.is_none() || ledger::unclaimed::receiver(order) == receiver;
+    let rows: Vec<_> = replica.with_ledger(|ledger| {
+        ledger.unclaimed(after).filter(is_wanted).take(limit).map(row).collect()
+    });
     Ok(ReplyAnswer::CutPage(CutPage { more: rows.len() == limit, rows, prepared: Vec::new() }))
 }
 

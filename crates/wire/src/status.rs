@@ -95,6 +95,9 @@ pub fn refusal(refusal: &Refusal) -> Status {
     if let Refusal::CursorLost { since, .. } = refusal {
         metadata.insert("since".to_owned(), crate::convert::timestamp(*since).to_string());
     }
+    if matches!(refusal, Refusal::Unauthenticated(crate::convert::CredentialFault::WalletClosed)) {
+        metadata.insert("cause".to_owned(), "wallet_closed".to_owned());
+    }
     let whole = coded(refusal.entry(), refusal.to_string(), metadata, &refusal.violations());
     if shorten::fits(&whole) {
         return whole;

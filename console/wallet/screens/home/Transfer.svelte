@@ -1,6 +1,6 @@
-<!-- Finds a payee by id, or among those of recent transfers. -->
+<!-- Finds a payee by phone number, handle or id, or among those of recent transfers. -->
 <script lang="ts">
-  import { get, idOf, nameOf } from '../../../src/api/http';
+  import { Problem, get, idOf, nameOf, post } from '../../../src/api/http';
   import { t } from '../../../src/state/preferences.svelte';
   import { query } from '../../../src/state/query.svelte';
   import { shortId } from '../../../src/text/labels';
@@ -20,15 +20,21 @@
 
   async function find() {
     const id = idOf(typed.trim());
-    if (!/^acc_[\w.-]{1,64}$/.test(id)) throw new Mistake(t('An account id starts with acc_.', '账号应以 acc_ 开头。'));
-    const { account } = await get<Payee>(`${nameOf('accounts', id)}/payee`);
-    go(`/pay/${idOf(account)}`);
+    try {
+      // Each search counts against the day's budget, so it is never repeated automatically.
+      const { account } = await (id.startsWith('acc_') ? get<Payee>(`${nameOf('accounts', id)}/payee`) : post<Payee>('payees:find', { handle: typed }));
+      if (account === session.account) throw new Mistake(t('That is your own wallet.', '不能向自己转账。'));
+      go(`/pay/${idOf(account)}`);
+    } catch (error) {
+      if (!(error instanceof Problem && error.fields.length)) throw error;
+      throw new Mistake(t('Enter a whole phone number, handle or account id.', '请输入完整的手机号、用户名或账号。'));
+    }
   }
 </script>
 
 <Screen title={t('Transfer', '转账')} back="/">
   <Form verb={t('Continue', '下一步')} run={find}>
-    <label class="card">{t('Payee’s account', '收款账号')}<input bind:value={typed} placeholder="acc_…" autocapitalize="off" autocomplete="off" required /></label>
+    <label class="card">{t('Phone number, handle or account', '手机号、用户名或账号')}<input bind:value={typed} spellcheck="false" autocapitalize="off" autocomplete="off" required /></label>
   </Form>
   {#if recent.length}
     <h2 class="heading">{t('Recent', '最近往来')}</h2>

@@ -3,7 +3,7 @@
   import { t } from '../../../src/state/preferences.svelte';
   import { query } from '../../../src/state/query.svelte';
   import { time } from '../../../src/text/time';
-  import type { Security } from '../../api/resources';
+  import type { Payee, Security } from '../../api/resources';
   import { write } from '../../api/write';
   import { replace } from '../../state/route.svelte';
   import { session } from '../../state/session.svelte';
@@ -13,6 +13,7 @@
   import Screen from '../../ui/Screen.svelte';
 
   const security = query<Security>(() => `${session.account}/security`);
+  const payee = query<Payee>(() => `${session.account}/payee`);
   const password = $derived(security.data?.password);
   const lock = $derived(password?.unlock_time && time(password.unlock_time).slice(5, 16));
   const unset = $derived(password && !password.is_set ? t('Not set', '未设置') : '');
@@ -27,6 +28,7 @@
 <Screen title={t('Me', '我的')}>
   {#snippet end()}<Language />{/snippet}
   <div class="list"><Row icon="person" payee={session.account} note={idOf(session.account)} /></div>
+  {#if payee.data?.handle}<p class="note center">{t('Others can pay you at', '他人可凭此向你转账：')} <b>{payee.data.handle}</b></p>{/if}
   <h2 class="heading">{t('Security', '安全')}</h2>
   <div class="list">
     <Row icon="lock" title={t('Payment password', '支付密码')} note={lock ? t(`Locked until ${lock}`, `已锁定至 ${lock}`) : unset} href="/password" />

@@ -1,4 +1,4 @@
-//! `paycore closure`: sweeps, claims and forced closes.
+//! `paycore closure`: sweeps, claims, forced closes and erasure.
 
 use app::Invocation;
 use app::exit::Failure;
@@ -13,7 +13,7 @@ use super::context::{CliContext, read_money};
 use super::password::Password;
 use super::views::{Amount, Done};
 
-/// Close a wallet that has a balance, or close one by force
+/// Close a wallet that has a balance, close one by force, or erase one
 #[derive(Debug, clap::Args)]
 pub struct Args {
     #[command(subcommand)]
@@ -68,6 +68,9 @@ enum Command {
     /// Dismiss an objection (operators only)
     #[command(after_help = "Example:\n  paycore closure dismiss acc_mei")]
     Dismiss(Change),
+    /// Erase a closed wallet's personal data permanently. Lists whatever blocks it
+    #[command(after_help = "Example:\n  paycore closure erase acc_mei")]
+    Erase(Change),
     /// Show a wallet's notice, blockers and unclaimed money
     #[command(after_help = "Example:\n  paycore closure show acc_mei")]
     Show(Target),
@@ -128,7 +131,8 @@ impl Args {
             | Command::Force(change)
             | Command::Object { change, .. }
             | Command::Cancel(change)
-            | Command::Dismiss(change) => &change.target,
+            | Command::Dismiss(change)
+            | Command::Erase(change) => &change.target,
             Command::Show(target) => target,
         }
     }
@@ -164,6 +168,7 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
         }
         Command::Cancel(change) => ("cancelled", change, ClosureRequest::Cancel),
         Command::Dismiss(change) => ("dismissed", change, ClosureRequest::Dismiss),
+        Command::Erase(change) => ("erased", change, ClosureRequest::Erase),
         Command::Show(_) => {
             return app::block_on(async {
                 context.screen().show(&View(context.connect().await?.closure(wallet).await?))
@@ -207,6 +212,7 @@ impl Show for View {
         let pending = closure.pending_payouts;
         let rows = [
             ("state", text("/state")),
+            ("erased", text("/erase_time")),
             ("dormant after", closure.idle_days.map(|days| format!("{days} days"))),
             ("cause", text("/notice/cause")),
             ("notice ends", text("/notice/close_time")),

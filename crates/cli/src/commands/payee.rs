@@ -9,7 +9,7 @@ use client::{Payee, SetPayeeRequest};
 use super::api_view::{View, id};
 use super::context::CliContext;
 
-/// Set or show the name that payers see, and a checkout's return address
+/// Set or show the name that payers see, a wallet's handle, and a checkout's return address
 #[derive(Debug, clap::Args)]
 pub struct Args {
     #[command(subcommand)]
@@ -37,6 +37,22 @@ enum Command {
         #[command(flatten)]
         key: KeyArg,
     },
+    /// Set the phone number or handle by which payers find a wallet
+    #[command(after_help = "Example:\n  paycore payee handle acc_mei mei.lin")]
+    Handle {
+        /// Account alias or id
+        account: String,
+        /// Phone number or handle, unique in the tenant; an empty one removes it
+        handle: String,
+        #[command(flatten)]
+        key: KeyArg,
+    },
+    /// Find the wallet that has a phone number or handle
+    #[command(after_help = "Example:\n  paycore payee find @lan")]
+    Find {
+        /// Phone number or handle
+        handle: String,
+    },
     /// Show what payers see of an account
     #[command(after_help = "Example:\n  paycore payee show acc_shop")]
     Show {
@@ -47,10 +63,9 @@ enum Command {
 
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(invocation)?;
-    let (Command::Set { account, .. } | Command::Show { account, .. }) = &args.command;
-    let account = context.account(account)?;
     match &args.command {
-        Command::Set { name, return_url, key, .. } => {
+        Command::Set { account, name, return_url, key } => {
+            let account = context.account(account)?;
             context.change(key, |client, idempotency_key| async move {
                 let request = SetPayeeRequest {
                     idempotency_key,
@@ -61,16 +76,29 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
                 client.set_payee(&request).await
             })
         }
-        Command::Show { .. } => block_on(async {
-            context.screen().show(&view(&context.connect().await?.payee(account).await?))
+        Command::Handle { account, handle, key } => {
+            let account = context.account(account)?;
+            context.change(key, |client, key| async move {
+                client.set_handle(account, handle, &key).await
+            })
+        }
+        Command::Find { handle } => block_on(async {
+            context.screen().show(&view(&context.connect().await?.find_payee(handle).await?))
         }),
+        Command::Show { account } => {
+            let account = context.account(account)?;
+            block_on(async {
+                context.screen().show(&view(&context.connect().await?.payee(account).await?))
+            })
+        }
     }
 }
 
 fn view(payee: &Payee) -> View {
-    let rows: [(&str, &str); 4] = [
+    let rows: [(&str, &str); 5] = [
         ("account", id(&payee.account)),
         ("name", &payee.display_name),
+        ("handle", &payee.handle),
         ("currency", &payee.currency_code),
         ("returns to", &payee.return_url),
     ];

@@ -19,6 +19,7 @@ use wire::status::{self, GatewayLimit};
 use super::{Access, Grant, read_tenant};
 use crate::api::{Api, refused};
 use crate::call::Sender;
+use crate::reads::ReadOptions;
 
 /// A request extension: the listener has checked that this caller may send this request. No remote caller can set it.
 #[derive(Clone, Debug)]
@@ -68,6 +69,9 @@ impl Api {
             let record = self.customer_record(token.tenant, account, deadline).await?;
             let record = record.ok_or_else(ended)?;
             let found = record.credentials(now).find(|one| one.id.0 == token.id);
+            if found.is_none() && token.kind == TokenKind::Session {
+                return Err(unauthenticated(Box::pin(self.why_ended(&token, deadline)).await?));
+            }
             Some(credential(account, found.ok_or_else(ended)?))
         };
         let grant = self.access.restricted(Restriction { token, credential });
@@ -80,6 +84,18 @@ impl Api {
             bucket.take_from_share(AccountId::from_u128(token.subject)).map_err(too_fast)?;
         }
         Ok(grant)
+    }
+
+    /// Closing can end the session that asked for it, which must still learn the result.
+    async fn why_ended(
+        &self,
+        session: &Token,
+        deadline: Instant,
+    ) -> Result<CredentialFault, Status> {
+        let (id, options) = (AccountId::from_u128(session.subject), ReadOptions::fresh(deadline));
+        let (wallet, _) = self.reads.account_by_id(session.tenant, id, options).await?;
+        let is_closed = self.reads.is_paid_out(&wallet, deadline).await?;
+        Ok(if is_closed { CredentialFault::WalletClosed } else { CredentialFault::Ended })
     }
 }
 

@@ -59,7 +59,7 @@ impl Reads {
     }
 
     /// An order, if the tenant has it.
-    pub(super) async fn own_order(
+    pub(crate) async fn own_order(
         &self,
         tenant: TenantId,
         id: OrderId,

@@ -1,17 +1,21 @@
 //! The `Checkouts` service, and the addresses at which a charge is paid.
 
 use access::{Token, TokenKind};
-use ledger::{AccountId, TenantId};
+use ledger::{Account, AccountId, Feature, Rejection, Setting, TenantId};
+use products::customer::Body;
 use products::customer::access::Profile;
+use products::handle::{Handle, holder};
 use runtime::Instant;
 use tonic::{Request, Response, Status};
 use url::{Host, Url};
-use wire::convert::credentials::AccessChange;
+use wire::convert::credentials::{self, AccessChange};
 use wire::convert::{CODE, Refusal, account_name, charge_id, invalid, named_account};
 use wire::proto::v1;
 use wire::proto::v1::checkouts_server::Checkouts;
+use wire::status;
 
 use crate::api::{Api, refused};
+use crate::auth::Grant;
 use crate::call::Caller;
 use crate::reads::ReadOptions;
 
@@ -39,17 +43,52 @@ impl Api {
 
     async fn payee(
         &self,
-        tenant: TenantId,
+        grant: &Grant,
         id: AccountId,
         deadline: Instant,
     ) -> Result<v1::Payee, Status> {
         let (account, _) =
-            self.reads.account_by_id(tenant, id, ReadOptions::fresh(deadline)).await?;
+            self.reads.account_by_id(grant.tenant, id, ReadOptions::fresh(deadline)).await?;
+        let is_hidden = account.closed
+            && is_stranger(grant, id)
+            && self.reads.known(grant.context())?.is_on(Setting::RetireClosedWallets, grant.tenant)
+            && self.reads.is_paid_out(&account, deadline).await?;
+        let record = self.customer_record(grant.tenant, id, deadline).await?;
+        Ok(show_payee(grant, &account, record.as_ref().filter(|_| !is_hidden)))
+    }
+
+    async fn payee_by_handle(
+        &self,
+        grant: &Grant,
+        handle: &Handle,
+        deadline: Instant,
+    ) -> Result<Option<v1::Payee>, Status> {
+        let (tenant, options) = (grant.tenant, ReadOptions::fresh(deadline));
+        let entry = self.reads.own_order(tenant, handle.entry(tenant), options).await?;
+        let Some(id) = entry.as_ref().and_then(holder) else { return Ok(None) };
+        let (account, _) = self.reads.account_by_id(tenant, id, options).await?;
         let record = self.customer_record(tenant, id, deadline).await?;
-        let Profile { display_name, return_url } =
-            record.map(|record| record.profile().clone()).unwrap_or_default();
-        let currency_code = account.currency.code().to_string();
-        Ok(v1::Payee { account: account_name(id), display_name, currency_code, return_url })
+        // While a handle changes, both entries name the wallet, and its record decides.
+        let is_found = record.as_ref().and_then(Body::handle) == Some(handle)
+            && !(account.closed && is_stranger(grant, id));
+        Ok(is_found.then(|| show_payee(grant, &account, record.as_ref())))
+    }
+}
+
+fn is_stranger(grant: &Grant, account: AccountId) -> bool {
+    grant.token_kind().is_some() && !grant.owns(&account_name(account))
+}
+
+fn show_payee(grant: &Grant, account: &Account, record: Option<&Body>) -> v1::Payee {
+    let Profile { display_name, return_url } =
+        record.map(Body::profile).cloned().unwrap_or_default();
+    let handle = record.and_then(Body::handle).filter(|_| !is_stranger(grant, account.id));
+    v1::Payee {
+        account: account_name(account.id),
+        display_name,
+        currency_code: account.currency.code().to_string(),
+        return_url,
+        handle: handle.map(Handle::as_str).unwrap_or_default().to_owned(),
     }
 }
 
@@ -106,7 +145,36 @@ impl Checkouts for Api {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
         let id =
             named_account("account", &call.get_ref().account, grant.context()).map_err(refused)?;
-        self.payee(grant.tenant, id, deadline).await.map(Response::new)
+        self.payee(&grant, id, deadline).await.map(Response::new)
+    }
+
+    async fn set_handle(
+        &self,
+        call: Request<v1::SetHandleRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        let (grant, caller) = self.authorize_write(&call)?;
+        let asked = call.get_ref();
+        let change = AccessChange::set_handle(asked, grant.context()).map_err(refused)?;
+        self.reads.require(Feature::Handles, caller.deadline).await?;
+        self.change_access(&grant, &asked.idempotency_key, &change, caller).await.map(Response::new)
+    }
+
+    async fn find_payee(
+        &self,
+        call: Request<v1::FindPayeeRequest>,
+    ) -> Result<Response<v1::Payee>, Status> {
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
+        let handle = credentials::handle(&call.get_ref().handle).map_err(refused)?;
+        self.reads.require(Feature::Handles, deadline).await?;
+        // The ledger counts first, so concurrent lookups cannot exceed the budget.
+        if let Some(session) = grant.credential() {
+            let wallet =
+                named_account("account", &session.account, grant.context()).map_err(refused)?;
+            self.send(AccessChange::count_lookup(grant.tenant, wallet).intent(), deadline.into())
+                .await?;
+        }
+        let found = self.payee_by_handle(&grant, &handle, deadline).await?;
+        found.map(Response::new).ok_or_else(|| status::rejection(&Rejection::HandleNotFound, false))
     }
 
     async fn get_checkout(
@@ -119,11 +187,11 @@ impl Checkouts for Api {
             self.reads.charge_by_id(grant.context(), id, ReadOptions::fresh(deadline)).await?;
         let merchant =
             named_account("charge", &charge.merchant_account, grant.context()).map_err(refused)?;
-        let merchant = self.payee(grant.tenant, merchant, deadline).await?;
+        let merchant = self.payee(&grant, merchant, deadline).await?;
         let is_settled = charge.state() == v1::ChargeState::Settled;
         Ok(Response::new(v1::Checkout {
             return_url: return_url(&merchant, &charge).unwrap_or_default(),
-            merchant: Some(merchant),
+            merchant: Some(v1::Payee { handle: String::new(), ..merchant }),
             state: if is_settled { v1::ChargeState::Paid.into() } else { charge.state },
             is_paid_by_caller: grant.owns(&charge.payer_account),
             charge: charge.name,

@@ -1,10 +1,13 @@
 //! The `Closures` service.
 
-use products::closure::{Action, Wallet};
-use tonic::{Code, Request, Response, Status};
+use ledger::{Account, Blocker, Blockers, Feature, Rejection};
+use products::closure::{Action, Body, Wallet};
+use runtime::Instant;
+use tonic::{Request, Response, Status};
 use wire::convert::{self, ClosureRequest};
 use wire::proto::v1;
 use wire::proto::v1::closures_server::Closures;
+use wire::status;
 
 use crate::api::{Api, refused};
 use crate::reads::ReadOptions;
@@ -33,16 +36,48 @@ impl Api {
                 *is_approved = grant.check_operates().is_ok();
                 *is_approved
             }
+            Action::Erase(_) => {
+                self.reads.require(Feature::Erasure, caller.deadline).await?;
+                true
+            }
             Action::Close { .. } | Action::SetDormancy(_) | Action::Object(_) => false,
         };
         let Wallet { tenant, account } = call.wallet;
         let (wallet, _) =
             self.reads.account_by_id(tenant, account, ReadOptions::fresh(caller.deadline)).await?;
+        if wallet.closed {
+            self.check_closed(&wallet, &call.action, caller.deadline).await?;
+        }
         self.send(call.make(wallet.currency), caller.deadline.into()).await?;
         let intent = if is_privileged { grant.attribute(call.act()) } else { call.act() };
         self.carry_out_with_consent(&grant, intent, account, password, caller)
             .await
             .map(Response::new)
+    }
+
+    /// Only an erasure creates the closure of a closed wallet. It must wait for unclaimed funds,
+    /// which the wallet's own shard cannot see.
+    async fn check_closed(
+        &self,
+        wallet: &Account,
+        action: &Action,
+        deadline: Instant,
+    ) -> Result<(), Status> {
+        let reject = |why| Err(status::rejection(&why, false));
+        let closure = self.reads.closure(wallet, deadline).await?.as_ref().and_then(Body::read);
+        if !matches!(action, Action::Erase(_)) {
+            return if closure.is_some() { Ok(()) } else { reject(Rejection::AccountClosed) };
+        }
+        if !wallet.is_wallet() {
+            return reject(Rejection::NotAWallet);
+        }
+        let is_first = closure.is_none_or(|it| it.erased_at.is_none());
+        if is_first && self.reads.has_unclaimed_funds(wallet.id, deadline).await? {
+            return reject(Rejection::ErasureBlocked {
+                blockers: Blockers::from_iter([Blocker::Unclaimed]),
+            });
+        }
+        Ok(())
     }
 }
 
@@ -98,6 +133,13 @@ impl Closures for Api {
         self.change_closure(call).await
     }
 
+    async fn erase_wallet(
+        &self,
+        call: Request<v1::EraseWalletRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        self.change_closure(call).await
+    }
+
     async fn get_closure(
         &self,
         call: Request<v1::GetClosureRequest>,
@@ -108,12 +150,7 @@ impl Closures for Api {
             convert::named_account("account", &call.get_ref().account, context).map_err(refused)?;
         // The account is read first, so a closed wallet is never shown without its swept money.
         let (wallet, _) = self.reads.account_by_id(context.tenant, account, options).await?;
-        let id = Wallet { tenant: context.tenant, account }.closure();
-        let order = match self.reads.order(context, id, options).await {
-            Ok((order, ..)) => Some(order),
-            Err(status) if status.code() == Code::NotFound => None,
-            Err(status) => return Err(status),
-        };
+        let order = self.reads.closure(&wallet, caller.deadline).await?;
         Ok(Response::new(convert::closure(&wallet, order.as_ref())))
     }
 }

@@ -17,6 +17,7 @@ use crate::orders::order::Order;
 use crate::orders::product::Present;
 use crate::protocol::batch::Leg;
 use crate::protocol::message::MessageKind;
+use crate::protocol::setting::Setting;
 
 /// A change to a wallet that is being closed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -79,11 +80,18 @@ impl Ledger {
     }
 
     /// Lists an account as closed. Each of its credit lines is sent an empty message from itself,
-    /// which makes the line cancel its limit.
+    /// which makes the line cancel its limit. So is its customer record, if the tenant retires wallets.
     pub(crate) fn finish_close(&mut self, account: &Account) {
         self.list_account(&account.id);
         self.send_freeze_at_close(account.id);
         self.end_limit(account);
+        if self.directory.is_on(Setting::RetireClosedWallets, account.tenant)
+            && let Some(guard) = self.products.guard()
+            && let Some(record) =
+                self.orders.get(&guard.record(account.tenant, account.id)).cloned()
+        {
+            self.send_message(&record, record.id, MessageKind::Sent, &[]);
+        }
         let product = self.products.product(SubKind::CreditLine.into());
         let Some(find) = product.and_then(|product| product.of_account()) else { return };
         for id in find(&self.directory, account.tenant, account.id) {

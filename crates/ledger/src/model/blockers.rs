@@ -96,14 +96,17 @@ impl Blockers {
     /// Unpaid credit. [`Blocker`] is a closed enum of the SDK, so newer blockers are constants.
     pub const DEBT: Self = Self(1 << 9);
     pub const SERVICE_ORDERS: Self = Self(1 << 10);
-    /// A court's freeze. It blocks only a forced close.
+    /// A court's freeze. It blocks only a forced close or an erasure.
     pub const COURT_ORDER: Self = Self(1 << 11);
+    /// A closed wallet's payout that a bank may still decline. It blocks only an erasure.
+    pub const PAYOUT: Self = Self(1 << 12);
 
     /// The newer blockers, each with its name and description.
-    const ADDED: [(Self, &'static str, &'static str); 3] = [
+    const ADDED: [(Self, &'static str, &'static str); 4] = [
         (Self::DEBT, "debt", "unpaid credit"),
         (Self::SERVICE_ORDERS, "service_orders", "open service orders"),
         (Self::COURT_ORDER, "court_order", "a judicial freeze"),
+        (Self::PAYOUT, "payout", "a payout under way"),
     ];
 
     #[must_use]

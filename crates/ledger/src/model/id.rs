@@ -164,6 +164,15 @@ impl OrderId {
         self.kind().map(OrderKind::Main).or_else(sub)
     }
 
+    /// Whether the id is derived from a person's phone number or handle, which can be guessed from
+    /// it. Such an order leaves no history when it ends, and its id can then be used again.
+    #[inline]
+    #[must_use]
+    pub const fn is_handle(self) -> bool {
+        self.0 & (CONTROL_BITS | SUB_KIND_BITS)
+            == SUB_KIND_MARK | (SubKind::Handle as u128) << SUB_KIND_SHIFT
+    }
+
     /// The order that a payee id refers to. `None` for an account.
     #[must_use]
     pub fn of_payee(payee: AccountId) -> Option<Self> {

@@ -22,6 +22,8 @@ pub enum SubKind {
     Bookmark = 1,
     /// The closing of a wallet, with its unclaimed balance.
     Closure = 10,
+    /// The wallet that has a phone number or handle. Needs feature level 4.
+    Handle = 11,
     CreditLine = 20,
     /// An application for a credit line. Needs feature level 3.
     CreditApplication = 21,
@@ -40,7 +42,7 @@ pub enum SubKind {
 }
 
 impl SubKind {
-    pub const ALL: [Self; 10] = [
+    pub const ALL: [Self; 11] = [
         Self::Bookmark,
         Self::Closure,
         Self::Score,
@@ -51,6 +53,7 @@ impl SubKind {
         Self::CreditLine,
         Self::CreditApplication,
         Self::PurchaseRefund,
+        Self::Handle,
     ];
 }
 
@@ -68,6 +71,7 @@ impl OrderKind {
             // None of these holds money.
             Self::Sub(
                 SubKind::Bookmark
+                | SubKind::Handle
                 | SubKind::Service
                 | SubKind::ServiceUser
                 | SubKind::Score

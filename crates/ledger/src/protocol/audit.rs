@@ -45,10 +45,12 @@ pub enum AuditAction {
     OperatorWrite,
     /// An asset was created, an overdraft limit, a cap or a merchant's fee was changed, or income was paid out.
     Treasury,
+    /// A closed wallet's personal data was erased.
+    Erasure,
 }
 
 impl AuditAction {
-    pub const ALL: [Self; 15] = [
+    pub const ALL: [Self; 16] = [
         Self::OpeningBalance,
         Self::Freeze,
         Self::PasswordReset,
@@ -64,6 +66,7 @@ impl AuditAction {
         Self::Credit,
         Self::OperatorWrite,
         Self::Treasury,
+        Self::Erasure,
     ];
 
     /// Its public name. It is hashed into the books, and so never changes.
@@ -85,6 +88,7 @@ impl AuditAction {
             Self::Service => "service",
             Self::OperatorWrite => "operator_write",
             Self::Treasury => "treasury",
+            Self::Erasure => "erasure",
         }
     }
 

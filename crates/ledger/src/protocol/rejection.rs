@@ -956,6 +956,40 @@ generate::rejections! {
         #[error("the customer has already requested a return of this service order")]
         #[action("Agree any further return with the merchant.")]
         ReturnAlreadyRequested,
+        #[code("ACCOUNT_NOT_CLOSED", 630, PRECONDITION)]
+        #[error("only a closed wallet can be erased")]
+        #[action("Close the wallet first, then use a new idempotency key.")]
+        AccountNotClosed,
+        #[code("ERASURE_BLOCKED", 631, PRECONDITION)]
+        #[error("the wallet cannot be erased while it has {blockers}")]
+        #[action("Have the debt repaid, the payout ended, unclaimed money claimed or released, or the judicial freeze lifted. Then use a new idempotency key.")]
+        ErasureBlocked {
+            /// What must end first.
+            blockers: Blockers,
+        },
+        #[code("ACCOUNT_ERASED", 632, PRECONDITION)]
+        #[error("the wallet's personal data was erased, and it takes no more")]
+        #[action("Open a new wallet for a customer who returns.")]
+        AccountErased,
+        #[code("HANDLE_TAKEN", 633, PRECONDITION)]
+        #[error("another wallet has this phone number or handle")]
+        #[action("To move it, find that wallet and remove its handle. Then use a new idempotency key.")]
+        HandleTaken,
+        #[code("HANDLE_BUSY", 634, PRECONDITION)]
+        #[error("another request is changing the wallet's handle")]
+        #[action("Wait for the outcome of that request, then use a new idempotency key.")]
+        HandleBusy,
+        #[code("HANDLE_NOT_FOUND", 635, NOT_FOUND)]
+        #[error("no wallet has this phone number or handle")]
+        #[action("Send it as the tenant has registered it, with the same country code or none.")]
+        HandleNotFound,
+        #[code("TOO_MANY_LOOKUPS", 636, PRECONDITION)]
+        #[error("the wallet has looked up 20 phone numbers or handles today")]
+        #[action("Pay by account id or code, or wait for the next business day.")]
+        TooManyLookups {
+            /// When the next business day begins.
+            until: Time,
+        },
     }
 }
 

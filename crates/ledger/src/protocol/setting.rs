@@ -60,6 +60,8 @@ settings! {
     JudgeDebtPayments("judge-debt-payments", OnFor::TenantsSince(Feature::JudgedDebtPayments)),
     /// Credit needs an attested age and a real history, pays only merchants, and gets dearer only by consent.
     CreditSafeguards("credit-safeguards", OnFor::TenantsSince(Feature::CreditSafeguards)),
+    /// A closed wallet whose money is paid out loses its sessions, cards and handle, and hides its name.
+    RetireClosedWallets("retire-closed-wallets", OnFor::TenantsSince(Feature::RetiredWallets)),
 }
 
 impl Setting {

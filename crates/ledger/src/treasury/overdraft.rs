@@ -103,7 +103,8 @@ bincode::impl_borrow_decode!(LimitedAccount);
 
 impl Account {
     /// Whether it may be protected, or have a wallet product.
-    pub(crate) fn is_wallet(&self) -> bool {
+    #[must_use]
+    pub fn is_wallet(&self) -> bool {
         self.kind == AccountKind::Wallet && !self.currency.is_asset()
     }
 

@@ -21,6 +21,9 @@ const SHOP: &str = "acc_teahouse";
 const CUSTOMERS: [(&str, &str); 3] =
     [("acc_lan", "小兰 Lan"), ("acc_jun", "小俊 Jun"), ("acc_zhou", "老周 Zhou")];
 
+/// Their handles. The phone number is from a range that is reserved for fiction.
+const HANDLES: [&str; 3] = ["@lan", "@jun", "202-555-0142"];
+
 /// A customer's opening balance, in fen.
 const OPENING: u64 = 1_200_000;
 
@@ -97,7 +100,24 @@ async fn open_all(client: &Client) -> Result<Vec<(&'static str, AccountId)>, Err
         }))
     });
     let (a, b, c) = tokio::try_join!(a, b, c)?;
+    Box::pin(set_handles(client, [a.1, b.1, c.1])).await?;
     Ok(vec![shop, a, b, c])
+}
+
+/// A restart replays these requests, so it keeps the user's changes.
+async fn set_handles(client: &Client, wallets: [AccountId; 3]) -> Result<(), Error> {
+    if !Feature::Handles.is_on_at(client.directory().await?.level) {
+        return Ok(());
+    }
+    let wallets = wallets.map(|id| id.to_string()).into_iter().zip(HANDLES);
+    for (wallet, handle) in wallets.chain([(wallet::ALIAS.to_owned(), "@mei")]) {
+        match client.set_handle(wallet, handle, &key("handle")).await {
+            // The user may have closed the wallet, or given its handle to another.
+            Ok(_) | Err(Error::Rejected { .. } | Error::Refused { .. }) => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(())
 }
 
 /// Gives an account a display name, unless it has one. Needs feature level 3.

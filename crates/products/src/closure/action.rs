@@ -76,6 +76,8 @@ pub enum Action {
     Cancel,
     /// The operator dismisses the objection.
     Dismiss,
+    /// Erases the closed wallet's personal data. It names the wallet as [`Self::Close`] does.
+    Erase(AccountId),
 }
 
 impl Terms {
@@ -101,7 +103,8 @@ impl Action {
             | Self::ForceClose
             | Self::Object(_)
             | Self::Cancel
-            | Self::Dismiss => None,
+            | Self::Dismiss
+            | Self::Erase(_) => None,
         }
     }
 }

@@ -68,9 +68,9 @@ pub struct Objection {
 }
 
 /// What the ledger keeps of a closure. The unclaimed money is the order's balance.
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Body {
-    version: Version2,
+    pub(super) version: Version2,
     pub account: AccountId,
     pub dormancy: Option<Dormancy>,
     /// The notice in force, or the one under which the wallet was closed.
@@ -79,6 +79,8 @@ pub struct Body {
     pub payout: Option<OrderId>,
     /// Withdrawals that a bank may still decline.
     pub payouts_pending: u32,
+    /// When the wallet's personal data was first erased.
+    pub erased_at: Option<Time>,
 }
 
 impl Dormancy {
@@ -105,6 +107,7 @@ impl Body {
             notice: None,
             payout: None,
             payouts_pending: 0,
+            erased_at: None,
         }
     }
 
@@ -141,6 +144,14 @@ impl Body {
     pub(super) fn closed(&self) -> Step {
         Step::new(encode(self), None)
     }
+}
+
+/// Whether a closed wallet, which may have no closure, has nothing to claim and no payout under way.
+#[must_use]
+pub fn is_paid_out(closure: Option<&Order>) -> bool {
+    closure.is_none_or(|order| {
+        order.balance == 0 && Body::read(order).is_some_and(|body| body.payouts_pending == 0)
+    })
 }
 
 pub(super) fn days_after(time: Time, days: u16) -> Time {

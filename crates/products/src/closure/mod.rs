@@ -18,13 +18,17 @@
 
 mod action;
 mod body;
+mod erasure;
 mod forced;
 mod order;
+mod stored;
 mod sweep;
 
 pub use action::{
     Action, CardPayout, ClosureEvent, IDLE_DAYS, IDLE_DAYS_DEFAULT, STATEMENT_BYTES_MAX, Terms,
     Wallet,
 };
-pub use body::{Body, Cause, Dormancy, NOTICE_DAYS, Notice, Objection, REVIEW_DAYS, State};
+pub use body::{
+    Body, Cause, Dormancy, NOTICE_DAYS, Notice, Objection, REVIEW_DAYS, State, is_paid_out,
+};
 pub(crate) use order::{Closures, holds_money, is_closure};

@@ -33,7 +33,15 @@ impl Product for Closures {
                 if order.id != (Wallet { tenant: order.tenant, account }).closure() {
                     return Err(Rejection::InvalidCommand);
                 }
-                Ok(Body::new(account).waiting(present.now).with(Effect::RequireOwner(account)))
+                // A wallet that was closed without a closure needs one to be erased.
+                let is_erasable = present.has(Feature::Erasure)
+                    && present.account(account).is_some_and(|it| {
+                        it.closed
+                            && it.is_wallet()
+                            && (it.tenant, it.currency) == (order.tenant, order.currency)
+                    });
+                let check = (!is_erasable).then_some(Effect::RequireOwner(account));
+                Ok(Body::new(account).waiting(present.now).with(check))
             }
             Trigger::Asked(action) => {
                 closure()?.act(codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)?)
@@ -59,12 +67,21 @@ impl Product for Closures {
         Some(Body::read(order?)?.account)
     }
 
-    fn level(&self, _: Input<'_>) -> u32 {
+    fn level(&self, input: Input<'_>) -> u32 {
+        if let Input::Action(action) = input
+            && let Ok(Action::Erase(_)) = codec::get_hot(action)
+        {
+            return Feature::Erasure.level();
+        }
         Feature::Closures.level()
     }
 
     fn closes(&self, input: &[u8]) -> Option<AccountId> {
-        let Action::Close { account, .. } = codec::get_hot(input).ok()? else { return None };
+        let (Action::Close { account, .. } | Action::Erase(account)) =
+            codec::get_hot(input).ok()?
+        else {
+            return None;
+        };
         Some(account)
     }
 
@@ -89,6 +106,7 @@ impl Product for Closures {
             Action::ForceClose => (AuditAction::Freeze, "gave notice of a forced close"),
             Action::Cancel => (AuditAction::Freeze, "cancelled the forced close"),
             Action::Dismiss => (AuditAction::Freeze, "dismissed the objection to a forced close"),
+            Action::Erase(_) => (AuditAction::Erasure, "erased the wallet's personal data"),
             Action::Claim { is_approved: true, .. } => {
                 (AuditAction::Suspense, "paid a claim on the closed wallet")
             }
@@ -110,6 +128,8 @@ impl<'a> Closure<'a> {
     fn act(self, action: Action) -> Result<Step, Rejection> {
         match action {
             Action::Claim { payout, is_approved } => self.claim(payout, is_approved),
+            Action::Erase(account) if account == self.wallet.id => self.erase(),
+            Action::Erase(_) => Err(Rejection::InvalidCommand),
             _ if self.wallet.closed => Err(Rejection::AccountClosed),
             Action::Close { account, .. } if account != self.wallet.id => {
                 Err(Rejection::InvalidCommand)

@@ -2,7 +2,7 @@
 
 use ledger::{
     AccountId, AccountKind, Amount, Authority, Blocker, Blockers, Closing, Draw, Effect, Feature,
-    Making, Movement, Posted, Rejection, Step,
+    Making, Movement, Posted, Rejection, Setting, Step,
 };
 
 use super::action::{Action, CardPayout, ClosureEvent, encode};
@@ -107,8 +107,11 @@ impl Closure<'_> {
     pub(super) fn end_payout(mut self) -> Step {
         self.body.payouts_pending = self.body.payouts_pending.saturating_sub(1);
         let left = Amount::from_minor(self.order.balance).ok();
+        let tenant = self.order.tenant;
+        let may_retire = self.present.directory.is_on(Setting::RetireClosedWallets, tenant);
         self.body
             .closed()
+            .with(may_retire.then(|| Effect::Send(record_id(tenant, self.wallet.id), Vec::new())))
             .report(left.and_then(|left| ClosureEvent::Unclaimed(left).to(self.wallet.id)))
     }
 }

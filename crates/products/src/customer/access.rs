@@ -9,10 +9,11 @@ use std::str::FromStr;
 
 use bincode::{Decode, Encode};
 pub use ledger::CredentialKind;
-use ledger::{Present, Rejection, Step, Time};
+use ledger::{Order, Present, Rejection, Step, Time};
 
 use super::Body;
 use crate::event::EventKind;
+use crate::handle::Handle;
 
 /// Maximum credentials of one kind per account. Every payment from the account reads them along
 /// with its record.
@@ -110,11 +111,21 @@ pub enum AccessAction {
         display_name: Option<String>,
         return_url: Option<String>,
     },
+    /// Sets or removes the handle by which payers find the wallet.
+    SetHandle(Option<Handle>),
+    /// Counts a lookup of a handle by one of the wallet's sessions. It does not say which handle.
+    CountLookup,
 }
 
 impl AccessAction {
-    pub(super) fn run(self, mut body: Body, present: Present<'_>) -> Result<Step, Rejection> {
+    pub(super) fn run(
+        self,
+        mut body: Body,
+        record: &Order,
+        present: Present<'_>,
+    ) -> Result<Step, Rejection> {
         let (now, account) = (present.now, body.account);
+        let is_retired = body.is_retired(record.tenant, present);
         let access = &mut body.access;
         access.drop_expired(now);
         match self {
@@ -122,6 +133,9 @@ impl AccessAction {
                 check_length(&label, NAME_BYTES_MAX)?;
                 if id.kind() == CredentialKind::Session {
                     ttl_ms.filter(|ms| *ms <= SESSION_MS_MAX).ok_or(Rejection::InvalidCommand)?;
+                    if is_retired {
+                        return Err(Rejection::AccountClosed);
+                    }
                     if !present.is_protected(account) {
                         return Err(Rejection::WalletNotProtected);
                     }
@@ -130,6 +144,8 @@ impl AccessAction {
                 access.add(Credential { id, label, created: now, expires })?;
                 Ok(body.step())
             }
+            Self::SetHandle(new) => body.set_handle(new, record, present),
+            Self::CountLookup => body.count_lookup(present),
             Self::Revoke(id) => {
                 let place = access.credentials.iter().position(|one| one.id == id);
                 access.credentials.remove(place.ok_or(Rejection::CredentialNotFound)?);

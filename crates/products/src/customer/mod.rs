@@ -7,10 +7,12 @@
 pub mod access;
 mod autopay;
 mod cards;
+mod closed;
 mod counters;
 pub(crate) mod credit;
 mod cycle;
 mod findings;
+mod handles;
 mod identity;
 mod money;
 mod order;
@@ -38,6 +40,7 @@ pub use cards::{
 pub use counters::{Count, Counters};
 pub use cycle::DECLINES_MAX;
 pub(crate) use findings::Findings;
+pub use handles::LOOKUPS_A_DAY_MAX;
 pub use identity::{CLASS_MAX, Identity};
 pub use money::FeeQuote;
 pub(crate) use order::Customers;
@@ -144,6 +147,8 @@ pub struct Body {
     /// The unbound cards that were marked as another person's, oldest first.
     unbound_marks: Vec<cards::Mark>,
     findings: Findings,
+    /// Boxed, because every payment moves the record.
+    handles: Option<Box<handles::HandleState>>,
 }
 
 impl Body {
@@ -170,6 +175,7 @@ impl Body {
             card_funding: BTreeMap::new(),
             unbound_marks: Vec::new(),
             findings: Findings::default(),
+            handles: None,
         }
     }
 

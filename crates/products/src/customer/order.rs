@@ -169,10 +169,13 @@ impl Body {
     }
 }
 
-/// The account that an action pays within its own step.
+/// The account that an action pays within its own step, or one on the shard of the handle that it claims.
 fn payee(action: &[u8]) -> Option<AccountId> {
     match codec::get_hot(action).ok()? {
         Action::Pay(Payment { payee, from: None, .. }) => Some(payee),
+        Action::Access(AccessAction::SetHandle(Some(new))) => {
+            Some(AccountId::in_slot(0, new.slot()))
+        }
         Action::Pay(_)
         | Action::Bind(_)
         | Action::Label { .. }
@@ -216,8 +219,20 @@ impl Product for Customers {
                 let may_lose_card =
                     matches!(action, Action::Bind(_) | Action::Unbind(_) | Action::Card(_))
                         && present.has(Feature::ReliableAutopay);
-                let step = ask(Body::of(order), action, order, present)?;
+                let body = Body::of(order);
+                // A payment from a closed wallet fails anyway, so it is spared the lookup.
+                if !matches!(action, Action::Pay(_)) && present.is_erased(body.account) {
+                    return Err(Rejection::AccountErased);
+                }
+                let step = ask(body, action, order, present)?;
                 Ok(if may_lose_card { cards::release_lost_cards(step, order) } else { step })
+            }
+            Trigger::Received { message: [], .. } => Ok(Body::of(order).retire(order, present)),
+            Trigger::Received { from, message } if from.is_handle() => {
+                Body::of(order).hear_entry(message, Ok(()), order)
+            }
+            Trigger::Undelivered { to, message, why } if to.is_handle() => {
+                Body::of(order).hear_entry(message, Err(why), order)
             }
             Trigger::Received { from, message } => services::receive(from, message, order, present),
             Trigger::Undelivered { message, why, .. } => {
@@ -350,7 +365,7 @@ fn ask(
             return attest(body, identity, owner, born, order, present);
         }
         Action::Own(owner) => body.own(owner, order, present)?,
-        Action::Access(action) => return action.run(body, present),
+        Action::Access(action) => return action.run(body, order, present),
         Action::Card(action) => return cards::ask(body, action, order, present),
         Action::Service(action) => return services::ask(body, action, order, present),
         Action::Remind(card, days) => body.set_reminder(card, days, now)?,

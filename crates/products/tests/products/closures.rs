@@ -10,16 +10,18 @@
 
 use std::error::Error;
 
-use ledger::directory::LEVEL_2;
+use ledger::directory::{LEVEL_2, Name, Record};
 use ledger::{
-    AccountKind, Authority, Command, Currency, EventPlace, FreezeScope, OrderId, Outcome,
+    AccountKind, Authority, Command, Currency, EventPlace, FreezeScope, OrderId, Outcome, Setting,
 };
 use products::bank::Word;
 use products::closure::{Action, Body, CardPayout, ClosureEvent, Terms, Wallet};
 use products::credit::line::Allocation;
 use products::credit::order::{self as credit, Purchase, line_id};
+use products::customer::access::{AccessAction, CredentialId};
 use products::customer::wallet::{Payee, Verification, WalletAction, record_id};
 use products::customer::{self, CardId, Proof};
+use products::handle::Handle;
 use products::tables::PAY_LATER;
 use products::{BusinessDate, EventKind, envelope};
 
@@ -35,6 +37,7 @@ struct Script {
     scene: Scene,
     wallet: Wallet,
     seen: EventPlace,
+    repaid: Option<ledger::TransferId>,
 }
 
 #[test]
@@ -96,6 +99,12 @@ impl goldenscript::Runner for Script {
         match command.name.as_str() {
             "reset" => *self = Self::new(),
             "show" => lines.push(self.show()),
+            "show_record" => lines.push(self.show_record()),
+            "raise" => self.scene.raise_level_to(number.try_into()?),
+            "retire_wallets" => {
+                let name = Name::Setting(self.wallet.tenant, Setting::RetireClosedWallets);
+                self.scene.direct(name, Record::Switch(true))?;
+            }
             "show_credit" => lines.push(self.show_credit()),
             "days" => (0..number).for_each(|_| self.pass_day()),
             "bind_card" => {
@@ -121,7 +130,7 @@ impl Script {
     fn new() -> Self {
         let scene = Scene::new(LEVEL_2, Layout::CrossShard, 1);
         let wallet = Wallet { tenant: scene.payer.tenant, account: scene.payer.account };
-        let mut script = Self { scene, wallet, seen: EventPlace::default() };
+        let mut script = Self { scene, wallet, seen: EventPlace::default(), repaid: None };
         script.account("pay", OPENING - 12_345).unwrap();
         script.make(wallet.closure(), Terms { account: wallet.account }.encode()).unwrap();
         script
@@ -156,6 +165,7 @@ impl Script {
             "force" => Action::ForceClose,
             "object" => Action::Object("These payments were mine".to_owned()),
             "cancel" => Action::Cancel,
+            "erase" => Action::Erase(self.wallet.account),
             "dismiss" => Action::Dismiss,
             _ => return self.credit(name, number),
         };
@@ -189,10 +199,15 @@ impl Script {
                 autopay: products::credit::line::Autopay::Full,
                 card: None,
             },
+            "bounce" => credit::Action::Bounce(credit::ActivityId::Request(self.repaid.unwrap())),
             "close_credit" => credit::Action::Close,
             _ => return self.customer(name, number),
         };
-        self.act(line, action.encode())
+        let posted = self.act(line, action.encode())?;
+        if name == "repay_by_card" {
+            self.repaid = Some(posted.transfer);
+        }
+        Ok(posted)
     }
 
     fn show_credit(&self) -> String {
@@ -209,11 +224,31 @@ impl Script {
         )
     }
 
+    fn show_record(&self) -> String {
+        let Wallet { tenant, account } = self.wallet;
+        let home = self.scene.home(account);
+        let record = customer::Body::of(&home.order(&record_id(tenant, account)).unwrap());
+        let entry = Handle::parse("lan").unwrap().entry(tenant);
+        format!(
+            "cards {}, sessions {}, password {}, handle taken {}",
+            record.cards.len(),
+            record.credentials(home.at).count(),
+            record.password.is_some(),
+            self.scene.home(entry.payee()).order(&entry).is_some(),
+        )
+    }
+
     fn customer(&mut self, name: &str, number: u64) -> Outcome {
         let action = match name {
             "set_password" => customer::Action::Password { old: None, new: Some(PASSWORD) },
             "check_password" => customer::Action::Prove(PASSWORD),
             "protect" => customer::Action::Wallet(WalletAction::Protect),
+            "set_handle" => customer::Action::Access(AccessAction::SetHandle(Handle::parse("lan"))),
+            "sign_in" => customer::Action::Access(AccessAction::Issue {
+                id: CredentialId(number * 2),
+                label: "Phone".to_owned(),
+                ttl_ms: Some(60_000),
+            }),
             "daily_limit" => customer::Action::Limit(Some(number)),
             "authorize" => customer::Action::Wallet(WalletAction::Authorize {
                 nonce: number,
@@ -284,6 +319,7 @@ impl Script {
                 Some(format!("Unclaimed {}", amount.minor()))
             }
             Some(EventKind::Closure(event)) => Some(format!("{event:?}")),
+            Some(EventKind::AccountErased) => Some("Erased".to_owned()),
             other => (other == Some(EventKind::AccountClosed)).then(|| "Closed".to_owned()),
         };
         let described =

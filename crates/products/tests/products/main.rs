@@ -13,6 +13,7 @@ mod dormancy;
 mod encoding;
 mod endpoints;
 mod envelopes;
+mod handles;
 mod holds;
 mod joint_steps;
 mod layouts;

@@ -77,6 +77,7 @@ closure_requests! {
     ForceCloseRequest => |_, _, _| Some(Action::ForceClose),
     CancelClosureRequest => |_, _, _| Some(Action::Cancel),
     DismissObjectionRequest => |_, _, _| Some(Action::Dismiss),
+    EraseWalletRequest => |_, _, account| Some(Action::Erase(account)),
 }
 
 fn sweep(
@@ -168,6 +169,7 @@ pub fn closure(wallet: &Account, order: Option<&Order>) -> v1::Closure {
         unclaimed: Some(money(wallet.currency, order.map_or(0, |order| order.balance))),
         payout: body.payout.map(|order| repayment_name(order.into())).unwrap_or_default(),
         pending_payouts: body.payouts_pending,
+        erase_time: body.erased_at.map(timestamp),
     }
 }
 

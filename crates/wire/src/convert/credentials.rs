@@ -6,6 +6,7 @@ use products::customer::access::{
     AccessAction, Credential, CredentialId, CredentialKind, NAME_BYTES_MAX, RETURN_URL_BYTES_MAX,
     SESSION_MS_MAX,
 };
+use products::handle::{HANDLE_FORMS, Handle};
 use prost_types::{Duration, Timestamp};
 
 use super::fields::Fields;
@@ -107,6 +108,31 @@ impl AccessChange {
         Ok(Self { account: fields.done(account)?, action, key, tenant })
     }
 
+    pub fn set_handle(
+        asked: &v1::SetHandleRequest,
+        context: TenantContext<'_>,
+    ) -> Result<Self, Refusal> {
+        let (key, tenant) = (key(&asked.idempotency_key)?, context.tenant);
+        let account = super::named_account("account", &asked.account, context)?;
+        let new = match asked.handle.as_deref() {
+            None => {
+                return Err(Refusal::field(
+                    "handle",
+                    "is missing; send it, or an empty one to remove it",
+                ));
+            }
+            Some("") => None,
+            Some(text) => Some(handle(text)?),
+        };
+        Ok(Self { account, action: AccessAction::SetHandle(new), key, tenant })
+    }
+
+    /// Counts a session's lookup. The key is always new, because a replay would be a free lookup.
+    #[must_use]
+    pub fn count_lookup(tenant: TenantId, account: AccountId) -> Self {
+        Self { account, action: AccessAction::CountLookup, key: super::untimed_key(), tenant }
+    }
+
     /// The request to the account's record.
     #[must_use]
     pub fn intent(&self) -> Intent {
@@ -124,6 +150,12 @@ impl AccessChange {
         let expires = ttl_ms.map(|ms| created.plus_ms(ms));
         Some(credential(self.account, &Credential { id, label, created, expires }))
     }
+}
+
+/// Reads a phone number or handle. The error omits the value, which is personal.
+pub fn handle(text: &str) -> Result<Handle, Refusal> {
+    Handle::parse(text)
+        .ok_or_else(|| Refusal::field("handle", format!("is malformed; expected {HANDLE_FORMS}")))
 }
 
 /// Reads one line of text. Bidirectional control characters are refused, because they could

@@ -193,6 +193,7 @@ fn with_details(
         | EventKind::AccountUnfrozen { .. }
         | EventKind::AccountOpened
         | EventKind::AccountUpdated { .. }
+        | EventKind::AccountErased
         | EventKind::AccountClosed => v1::Event { subject: account_name(account), ..shown },
         EventKind::AutopayMissed { card }
         | EventKind::CardBound { card }
@@ -252,6 +253,7 @@ fn word(event_kind: &EventKind) -> String {
         EventKind::AccountUnfrozen { .. } => "account.unfrozen",
         EventKind::Closure(event) => super::closures::event_word(event),
         EventKind::AccountClosed => "account.closed",
+        EventKind::AccountErased => "account.erased",
         EventKind::LimitSet { .. } => "account.limit_set",
         EventKind::AccountUpdated { .. } => "account.updated",
         EventKind::EnvelopeClosed { .. } => "envelope.closed",

@@ -87,6 +87,8 @@ pub enum CredentialFault {
     UnknownToken,
     #[error("the session, merchant key or checkout link has expired or was revoked")]
     Ended,
+    #[error("the session has ended: its wallet is closed and paid out")]
+    WalletClosed,
 }
 
 /// Why an authenticated caller may not make a call.

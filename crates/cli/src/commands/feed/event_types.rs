@@ -7,7 +7,7 @@ use products::endpoint::Types;
 const TYPES: &[(&str, &str)] = &[
     (
         "account",
-        "opened debited credited updated frozen unfrozen closed protected unprotected limit_set",
+        "opened debited credited updated frozen unfrozen closed erased protected unprotected limit_set",
     ),
     ("authorization", "created used revoked"),
     ("card", "bound changed unbound owes owes_shared autopay_missed plan_missed"),

@@ -67,7 +67,10 @@ impl Ledger {
     /// dormant targets.
     pub(crate) fn missing_for_messages(&self, ask: &mut impl FnMut(ColdName)) {
         for message in self.mailbox.front() {
-            if self.may_make_target(message) && self.order(&message.to).is_none() {
+            if self.may_make_target(message)
+                && !message.to.is_handle()
+                && self.order(&message.to).is_none()
+            {
                 ask(ColdName::Order(message.to));
             }
         }
@@ -84,7 +87,7 @@ impl Ledger {
             return false;
         }
         let needs_fetch = |message: &OrderMessage| {
-            self.orders.get(&message.to).is_none()
+            (self.orders.get(&message.to).is_none() && !message.to.is_handle())
                 || self
                     .products
                     .of(message.to)
@@ -148,7 +151,8 @@ impl Ledger {
             return (order.tenant == tenant || message.kind == MessageKind::Refund)
                 .then(|| order.clone());
         }
-        let is_new = self.may_make_target(message) && self.any_order(&to, fetched).is_none();
+        let is_new = self.may_make_target(message)
+            && (to.is_handle() || self.any_order(&to, fetched).is_none());
         is_new.then(|| Order::new(to, tenant, currency))
     }
 

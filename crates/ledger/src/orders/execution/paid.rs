@@ -99,7 +99,12 @@ impl Ledger {
             return Err(Rejection::OrderNotPayable);
         }
         if order.currency != currency {
-            return Err(Rejection::CurrencyMismatch);
+            // A payer must not learn whether a handle exists.
+            return Err(if id.is_handle() {
+                Rejection::OrderNotPayable
+            } else {
+                Rejection::CurrencyMismatch
+            });
         }
         let balance = order.balance.checked_add(amount.minor());
         let balance = balance.ok_or(Rejection::OrderNotPayable)?;

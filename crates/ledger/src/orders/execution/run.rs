@@ -202,6 +202,8 @@ impl Ledger {
             self.orders.remove(&order.id);
             if order.id.kind() == Some(AccountKind::Envelope) {
                 self.output.ended_envelopes.push(order.id);
+            } else if order.id.is_handle() {
+                return;
             }
             self.recent.keep_order(self.now, order);
         } else {

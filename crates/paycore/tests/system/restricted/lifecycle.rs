@@ -38,6 +38,7 @@ fn credentials_keep_their_promises() {
     a_session_is_rate_limited(fresh());
     let second = second_gateway(&site);
     a_revocation_holds_on_another_gateway(fresh(), &second);
+    a_wallet_has_one_budget_of_lookups(fresh(), &second);
     only_allowed_origins_may_call(&site.cluster, &second);
     for log in [site.cluster.log_of("gateway"), site.cluster.log_of("n1"), second.log_of("gateway")]
     {
@@ -152,6 +153,22 @@ fn a_revocation_holds_on_another_gateway(mut script: Script, second: &Cluster) {
         script.step("$name:revoke {}").unwrap();
         there.step(&format!("as {caller} !UNAUTHENTICATED {account}")).unwrap();
     }
+}
+
+fn a_wallet_has_one_budget_of_lookups(mut script: Script, second: &Cluster) {
+    let find = r#"payees:find {"handle": "nobody"}"#;
+    // All have the same idempotency key, and go to two gateways at once.
+    let request = &script.request(&Step::parse(&format!("as $session {find}")));
+    let answers = std::thread::scope(|scope| {
+        let gateways = [&script.http, &second.http].repeat(12).into_iter();
+        let calls: Vec<_> = gateways.map(|http| scope.spawn(|| request.send(http))).collect();
+        calls.into_iter().map(|it| it.join().unwrap().unwrap_err()).collect::<Vec<_>>()
+    });
+    let count = |code: &str| answers.iter().filter(|it| it["code"] == code).count();
+    assert_eq!((count("HANDLE_NOT_FOUND"), count("TOO_MANY_LOOKUPS")), (20, 4), "{answers:?}");
+    script.step("$second = $me/sessions {}").unwrap();
+    script.step(&format!("as $second !TOO_MANY_LOOKUPS {find}")).unwrap();
+    script.step(&format!("!HANDLE_NOT_FOUND {find}")).unwrap();
 }
 
 fn only_allowed_origins_may_call(cluster: &Cluster, second: &Cluster) {

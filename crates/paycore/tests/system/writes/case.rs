@@ -94,7 +94,14 @@ impl<'a> Case<'a> {
         let before = self.balance(to, party)?;
         match self.step(to, write, "") {
             Ok(_) if stops => return Err("was not stopped".to_owned()),
-            Err(why) if !(stops && why.to_lowercase().contains("frozen")) => return Err(why),
+            Err(why)
+                if !(stops
+                    && ["frozen", "while it has a judicial freeze"]
+                        .iter()
+                        .any(|it| why.to_lowercase().contains(it))) =>
+            {
+                return Err(why);
+            }
             Ok(_) => self.steps(to, waits)?,
             Err(_) => {}
         }
@@ -108,7 +115,12 @@ impl<'a> Case<'a> {
         let (Some(expected), None) = (&self.row.records, self.freeze) else { return Ok(()) };
         let (name, expected) = (self.name(), self.expand(expected));
         let expected: Vec<_> = expected.split(", ").map(|it| it.split_once(' ').unwrap()).collect();
-        let found: Vec<_> = log.iter().filter(|record| record.reason == name).collect();
+        // An erasure erases its own reason too.
+        let is_erasure = |record: &v1::AuditRecord| {
+            record.action() == v1::AuditAction::Erasure
+                && usize::try_from(record.tenant) == Ok(self.tenant)
+        };
+        let found: Vec<_> = log.iter().filter(|it| it.reason == name || is_erasure(it)).collect();
         let fits = |record: &v1::AuditRecord, (action, subject): (&str, &str)| {
             let is_described = record.detail.starts_with(self.row.method())
                 && usize::try_from(record.tenant).unwrap() == self.tenant;

@@ -44,6 +44,7 @@ pub(super) const KINDS: &[(&str, Decoder)] = &[
     ("envelope/body", decode::<envelope::Body>),
     ("envelope/terms", decode::<envelope::Terms>),
     ("event", decode::<products::EventKind>),
+    ("handle/message", decode::<products::handle::Message>),
     ("ledger/attachments", decode::<ledger::Attachments>),
     ("ledger/audit-entry", decode::<ledger::AuditEntry>),
     ("ledger/audit-record", decode::<ledger::AuditRecord>),
