@@ -161,6 +161,13 @@ groups:
         annotations:
           summary: "the last scheduled check of the continuous backup in {{ $labels.namespace }} failed"
           action: "The backup may not restore. Read `kubectl logs --all-containers --ignore-errors -l app.kubernetes.io/component=backup-check`."
+      - alert: PaycoreErasureLate
+        expr: paycore_erasure_pending_seconds > 20 * 3600
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "erased personal data has been on the disk of {{ $labels.instance }} for over 20 hours"
+          action: "It is due to be gone after 24 hours. The node's log gives the cause after `erased data is still on the disk`, such as a full disk or a group without a leader."
       - alert: PaycoreCertificateExpires
         expr: paycore_certificate_expiry_timestamp_seconds - time() < 30 * 86400
         labels: {severity: warning}

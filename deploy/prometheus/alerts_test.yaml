@@ -166,6 +166,7 @@ tests:
       - {series: 'paycore_in_transit_age_seconds{job="paycore",instance="n1",shard="0"}', values: '0+60x45'}
       - {series: 'paycore_archive_lag_seconds{job="paycore",instance="n1",shard="0"}', values: '90000x45'}
       - {series: 'paycore_archive_errors_total{job="paycore",instance="n1",shard="0"}', values: '1+1x45'}
+      - {series: 'paycore_erasure_pending_seconds{job="paycore",instance="n1"}', values: '72000+60x45'}
       - {series: 'paycore_backup_lag_seconds{job="paycore",instance="n1"}', values: '1+60x45'}
       - {series: 'paycore_certificate_expiry_timestamp_seconds{job="paycore",instance="n1",certificate="cert"}', values: '2000000x45'}
     promql_expr_test:
@@ -181,6 +182,7 @@ tests:
           - {labels: '{alertname="PaycoreDirectorySilent"}', value: 1}
           - {labels: '{alertname="PaycoreDiskFull"}', value: 1}
           - {labels: '{alertname="PaycoreDown"}', value: 1}
+          - {labels: '{alertname="PaycoreErasureLate"}', value: 1}
           - {labels: '{alertname="PaycoreFilesNearLimit"}', value: 1}
           - {labels: '{alertname="PaycoreGatewayWithoutLeader"}', value: 1}
           - {labels: '{alertname="PaycoreKeysReused"}', value: 1}

@@ -20,6 +20,7 @@ mod links;
 mod open;
 mod open_error;
 mod overview;
+mod purge;
 mod rebuild;
 mod redundancy;
 mod regroup;
@@ -132,6 +133,7 @@ pub(crate) struct Site {
     /// for one that is being made.
     sending: Mutex<BTreeSet<(GroupId, u64)>>,
     retention: Arc<Retention>,
+    erasures: Arc<purge::Backlog>,
     /// The queue of requests from peers, held until the node starts and a task takes it.
     calls: Mutex<Option<mpsc::Receiver<Call>>>,
 }
@@ -168,6 +170,7 @@ pub struct Vitals {
     clock: Arc<ClusterClock>,
     responder: Arc<Responder>,
     retention: Arc<Retention>,
+    erasures: Arc<purge::Backlog>,
 }
 
 impl Vitals {
@@ -200,6 +203,14 @@ impl Vitals {
     pub fn backup_lag(&self) -> Option<Duration> {
         let until_ms = self.retention.backed_up_ms.load(Ordering::Relaxed);
         (until_ms > 0).then(|| Duration::from_millis(self.clock.now().0.saturating_sub(until_ms)))
+    }
+
+    /// How long erased data has been on the node's disk, and at least a second. Zero if there is none.
+    #[must_use]
+    pub fn erasure_pending(&self) -> Duration {
+        self.erasures.look(&self.responder.hosts()).map_or(Duration::ZERO, |since| {
+            Duration::from_millis(self.clock.now().0.saturating_sub(since.0).max(1_000))
+        })
     }
 
     #[must_use]
@@ -284,6 +295,7 @@ impl Node {
             clock: Arc::clone(&self.0.clock),
             responder: Arc::clone(&self.0.responder),
             retention: Arc::clone(&self.0.retention),
+            erasures: Arc::clone(&self.0.erasures),
         }
     }
 

@@ -17,6 +17,7 @@ mod entry_cache {
         Purge { point: Bytes },
         Vote(Bytes),
         Committed(Bytes),
+        Rotate,
     }
 }
 

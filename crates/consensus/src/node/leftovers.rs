@@ -47,16 +47,24 @@ impl Site {
             let purged = self.log_of(group).purge_all().await;
             purged.map_err(|error| self.raft_failed(group, &error))?;
         }
+        let mut has_deleted = false;
         for shard in unused {
             let dir = shard_dir(&self.config.data_dir, self.config.shards, shard);
             let parts = self.parts.clone();
             match self.offload.run(move || storage::store::erase(&parts, &dir)).await {
-                Ok(true) => tracing::info!(shard, "deleted the files of a replica that has moved"),
+                Ok(true) => {
+                    has_deleted = true;
+                    tracing::info!(shard, "deleted the files of a replica that has moved");
+                }
                 Ok(false) => {}
                 Err(error) => {
                     tracing::warn!(shard, %error, "cannot delete a moved replica's files");
                 }
             }
+        }
+        // A node without groups hears of no erasure, so its active segment must not keep old entries.
+        if has_deleted && live.is_empty() && self.responder.has_room() {
+            self.log.rotate(Box::new(drop));
         }
         Ok(())
     }

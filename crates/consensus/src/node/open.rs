@@ -11,6 +11,7 @@ use storage::log::{DiskId, Log, LogWriter, RealDisk, Recovered, Wal, WriterOptio
 use storage::store::{Files, Parts, RealFiles, StateStore, Tiers};
 use tokio::sync::watch;
 
+use super::purge::Backlog;
 use super::{Found, Node, OpenError, Site, Turns};
 use crate::clock::{Clock, ClusterClock, SystemClocks, TimeSource};
 use crate::config::{ArchiveOptions, NodeConfig};
@@ -108,6 +109,8 @@ impl Node {
         note_found(&found, &responder);
         let responder = Arc::new(responder);
         roads.lead_to(&responder);
+        let (dir, files) = (config.data_dir.clone(), Arc::clone(&parts.files));
+        let erasures = Arc::new(offload.run(move || Backlog::open(dir, files)).await);
         let workers = config.workers.len();
         let lanes =
             |_| WorkerLanes::new(roads.clone(), Arc::clone(&roster), going_down.subscribe());
@@ -133,6 +136,7 @@ impl Node {
             found: Mutex::new(found),
             sending: Mutex::default(),
             retention: Arc::default(),
+            erasures,
             calls: Mutex::new(Some(calls)),
         })))
     }

@@ -117,6 +117,7 @@ impl Node {
                 runtime::spawn(spread::run(Arc::clone(site), delay));
             }
             site.begin_scrub();
+            site.begin_purges();
             site.watch_threads();
             let calls = site.calls.lock().unwrap_or_else(PoisonError::into_inner).take();
             if let Some(calls) = calls {

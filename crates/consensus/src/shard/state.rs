@@ -64,6 +64,11 @@ impl State {
         self.ledger.lock().ok().map(|ledger| ledger.now())
     }
 
+    /// The step of the ledger's latest erasure, and its log time now. `None` if it has panicked.
+    pub(crate) fn erased_at(&self) -> Option<(Option<u64>, Time)> {
+        self.ledger.lock().ok().map(|ledger| (ledger.erased_at(), ledger.now()))
+    }
+
     pub(crate) fn image_bytes(&self) -> u64 {
         self.image_bytes.load(Ordering::Relaxed)
     }

@@ -66,6 +66,23 @@ impl Ledger {
         self.channels.get(peer).map_or(0, |channel| channel.cursors().inbox)
     }
 
+    /// The number of the oldest message to a peer that is still kept, and may hold a person's text.
+    #[must_use]
+    pub fn oldest_with_text(&self, peer: u16) -> Option<u64> {
+        let channel = self.channels.get(peer)?;
+        let mut kept = (channel.cursors().dropped.saturating_add(1)..).zip(channel.kept());
+        let (number, _) = kept.find(|(_, message)| {
+            matches!(
+                message,
+                Message::Notice(_)
+                    | Message::Annotation(_)
+                    | Message::Order(_)
+                    | Message::Transaction(_)
+            )
+        })?;
+        Some(number)
+    }
+
     /// The number of the oldest payment to a peer that is not settled.
     #[must_use]
     pub fn oldest_unsettled(&self, peer: u16) -> Option<u64> {

@@ -53,6 +53,7 @@ mod outages;
 mod outbound_tls;
 mod payments;
 mod processes;
+mod purge;
 mod read_all;
 mod reference;
 mod refunds;

@@ -39,6 +39,7 @@ pub(crate) enum Change {
     Purge { index: u64, point: Bytes },
     Vote(Bytes),
     Committed(Bytes),
+    Rotate,
 }
 
 /// The maximum size of one request. Together with a frame's other requests, it stays far below the

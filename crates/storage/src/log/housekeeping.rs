@@ -6,7 +6,7 @@
 use std::{
     sync::{
         Arc,
-        atomic::{AtomicBool, Ordering},
+        atomic::{AtomicBool, AtomicU32, Ordering},
         mpsc,
     },
     thread::JoinHandle,
@@ -62,6 +62,8 @@ const REST_MAX: Duration = Duration::from_millis(200);
 pub(crate) struct SegmentFactory<D> {
     pub(crate) disk: Arc<D>,
     pub(crate) segment_bytes: u64,
+    /// The last segment that was removed since the log was opened.
+    pub(crate) removed: Arc<AtomicU32>,
 }
 
 impl<D: Disk> SegmentFactory<D> {
@@ -93,7 +95,9 @@ impl<D: Disk> SegmentFactory<D> {
     }
 
     fn unlink(&self, number: u32) -> Result<(), LogError> {
-        unlink(&*self.disk, &segment_name(number))
+        unlink(&*self.disk, &segment_name(number))?;
+        self.removed.store(number, Ordering::Release);
+        Ok(())
     }
 }
 

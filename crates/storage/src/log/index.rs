@@ -85,6 +85,11 @@ impl Index {
         self.end.load(Ordering::Relaxed)
     }
 
+    pub(crate) fn active_segment(&self) -> u32 {
+        let segments = self.segments.read().expect("the segments' lock is not poisoned");
+        segments.last_key_value().map_or(0, |(number, _)| *number)
+    }
+
     /// The segments in use, oldest first.
     pub(crate) fn segments(&self) -> Vec<OpenSegment> {
         let segments = self.segments.read().expect("the segments' lock is not poisoned");

@@ -36,7 +36,7 @@ impl Request {
             Change::Append { entries, .. } => {
                 entries.iter().map(|(_, body)| body.len() as u64).sum()
             }
-            Change::Truncate { .. } => 0,
+            Change::Truncate { .. } | Change::Rotate => 0,
             Change::Purge { point: body, .. } | Change::Vote(body) | Change::Committed(body) => {
                 body.len() as u64
             }

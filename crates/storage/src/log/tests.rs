@@ -56,6 +56,8 @@ enum Step {
         group: u32,
     },
     Commit,
+    /// Ends the segment with the next commit.
+    Rotate,
     /// Closes the log properly and opens it again.
     Reopen,
 }
@@ -102,6 +104,7 @@ impl Run {
                 let wal = self.wal.as_mut().expect("a log is open");
                 wal.append(group, entries).expect("the model has the next index");
             }
+            Step::Rotate => wal.put(0, super::entry_cache::Change::Rotate),
             Step::Truncate { group, count } => {
                 let last = self.attempted.group(group).last_after_dropping(count);
                 self.attempted.truncate_after(group, last);
@@ -170,6 +173,7 @@ fn script() -> Vec<Step> {
             7 if round > 14 => steps.push(Step::Purge { group: 3, count: 9 }),
             8 => steps.extend([Step::Purge { group: 2, count: 6 }, Step::Vote { group: 3 }]),
             9 if round < 14 => steps.push(Step::Reopen),
+            9 => steps.push(Step::Rotate),
             10 => steps.extend([Step::Truncate { group: 2, count: 2 }, Step::Vote { group: 1 }]),
             11 => steps.push(Step::Purge { group: 1, count: 12 }),
             12 => steps.push(Step::Append { group: 3, count: 1, size: 30 }),

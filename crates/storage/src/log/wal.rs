@@ -9,7 +9,7 @@
 
 use std::{
     collections::{BTreeMap, VecDeque},
-    sync::Arc,
+    sync::{Arc, atomic::AtomicU32},
 };
 
 use bytes::Bytes;
@@ -91,6 +91,9 @@ pub struct Wal<D: Disk> {
     places: Vec<Place>,
     /// A segment may have become removable.
     is_untidy: bool,
+    /// The frame being built is the last of the active segment.
+    ends_segment: bool,
+    pub(crate) removed: Arc<AtomicU32>,
     cached: VecDeque<CachedRun>,
     cached_bytes: u64,
     counts: Counts,
@@ -124,7 +127,12 @@ impl<D: Disk> Wal<D> {
         let segment_bytes = options.segment_bytes.min(SEGMENT_BYTES_MAX);
         let options = Options { segment_bytes, ..options };
         let disk = Arc::new(disk);
-        let factory = SegmentFactory { disk: Arc::clone(&disk), segment_bytes };
+        let removed = Arc::default();
+        let factory = SegmentFactory {
+            disk: Arc::clone(&disk),
+            segment_bytes,
+            removed: Arc::clone(&removed),
+        };
         let restored = restore(&factory, new_id)?;
         let mut wal = Self {
             disk,
@@ -142,6 +150,8 @@ impl<D: Disk> Wal<D> {
             pending: Vec::new(),
             places: Vec::new(),
             is_untidy: true,
+            ends_segment: false,
+            removed,
             cached: VecDeque::new(),
             cached_bytes: 0,
             counts: Counts::default(),
@@ -211,7 +221,7 @@ impl<D: Disk> Wal<D> {
         if let Some(error) = self.failure.get() {
             return Err(error.clone());
         }
-        if self.pending.is_empty() {
+        if self.pending.is_empty() && !self.ends_segment {
             return Ok(());
         }
         self.write_pending().inspect_err(|error| self.failure.set(error.clone()))
@@ -244,6 +254,7 @@ impl<D: Disk> Wal<D> {
         let factory = SegmentFactory {
             disk: Arc::clone(&self.disk),
             segment_bytes: self.options.segment_bytes,
+            removed: Arc::clone(&self.removed),
         };
         let helper =
             BackgroundHousekeeping::start(factory, self.house.release(), Arc::clone(&self.failure));
@@ -274,6 +285,10 @@ impl<D: Disk> Wal<D> {
             Change::Purge { index, point } => record(Kind::Purge, *index, point),
             Change::Vote(vote) => record(Kind::Vote, 0, vote),
             Change::Committed(committed) => record(Kind::Committed, 0, committed),
+            Change::Rotate => {
+                self.ends_segment = true;
+                return;
+            }
         }
         self.pending.push((group, change));
     }
@@ -283,6 +298,10 @@ impl<D: Disk> Wal<D> {
         let offset = self.write_frame()?;
         self.settle(offset);
         if has_vote {
+            self.write_frame()?;
+        }
+        if std::mem::take(&mut self.ends_segment) {
+            self.rotate(FRAME_LEN as u64)?;
             self.write_frame()?;
         }
         if std::mem::take(&mut self.is_untidy) {
@@ -401,6 +420,7 @@ impl<D: Disk> Wal<D> {
                     standing.vote = Some(vote);
                 }
                 Change::Committed(committed) => standing.committed = Some(committed),
+                Change::Rotate => {}
             }
         }
         self.places.clear();

@@ -11,7 +11,7 @@ use std::{
     collections::BTreeMap,
     sync::{
         Arc, Mutex,
-        atomic::{AtomicU64, Ordering},
+        atomic::{AtomicU32, AtomicU64, Ordering},
     },
     thread::JoinHandle,
     time::{Duration, Instant},
@@ -118,6 +118,7 @@ pub(crate) struct Shared {
     pub(crate) queue: Arc<Queue>,
     pub(crate) failure: Arc<Failure>,
     pub(crate) salt: u64,
+    removed: Arc<AtomicU32>,
     written: Arc<Written>,
     thread: Mutex<Option<JoinHandle<()>>>,
 }
@@ -188,6 +189,28 @@ impl Log {
             .collect()
     }
 
+    /// Starts a new segment. When `done` is called, all earlier requests are in older segments, which
+    /// are removed once their entries are purged.
+    pub fn rotate(&self, done: Done) {
+        let request = Request::new(0, Some(Change::Rotate), done);
+        if let Err((done, misuse)) = self.shared.queue.push(request) {
+            done(Err(misuse.into()));
+        }
+    }
+
+    /// The number of the segment that is being written.
+    #[must_use]
+    pub fn active_segment(&self) -> u32 {
+        self.shared.index.active_segment()
+    }
+
+    /// Whether all files before a segment are durably removed. That segment must have been started
+    /// since the log was opened.
+    #[must_use]
+    pub fn has_removed_before(&self, segment: u32) -> bool {
+        self.shared.removed.load(Ordering::Acquire).saturating_add(1) >= segment
+    }
+
     /// Refuses further requests, writes the queued ones, and ends the threads. With an
     /// [`InlineWriter`], the next drain writes them.
     pub fn close(&self) {
@@ -250,6 +273,7 @@ fn assemble<D: Disk>(wal: Wal<D>, options: WriterOptions) -> (Log, Core<D>) {
         queue: Arc::clone(&queue),
         failure: Arc::clone(wal.failure()),
         salt: wal.salt(),
+        removed: Arc::clone(&wal.removed),
         written: Arc::clone(&written),
         thread: Mutex::new(None),
     };

@@ -6,7 +6,7 @@
 //! ```
 //!
 //! These files are never read again. The prefix is the order in which they were found. Only the
-//! last two are kept, so move them elsewhere to keep more.
+//! last two are kept, and none after an erasure, so move them elsewhere to keep them.
 
 use std::path::{Component, Path};
 

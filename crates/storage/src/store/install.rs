@@ -24,7 +24,7 @@ use super::{
 };
 use crate::failpoint::Failpoint;
 
-const DIR_NAME: &str = "incoming";
+pub(super) const DIR_NAME: &str = "incoming";
 const OFFER_NAME: &str = "OFFER";
 
 /// The receiving side of a transfer. If it is dropped early, the received data stays on disk.
@@ -320,20 +320,26 @@ fn copy_page(
 /// Prepares the staging directory for this offer, and clears it if it held another.
 fn prepare(files: &dyn Files, dir: &Path, offer: &Offer) -> Result<(), StoreError> {
     let offer = offer.encode();
-    let path = dir.join(OFFER_NAME);
-    let mut staged = Vec::new();
-    if files.list(dir)?.iter().any(|entry| entry.name == OFFER_NAME) {
-        read_through(&*files.open(&path)?, |bytes| staged.extend_from_slice(bytes))?;
-    }
-    if staged == offer {
+    if staged_offer(files, dir)? == offer {
         return Ok(());
     }
     files::remove_tree(files, dir)?;
     files.create_dir(dir)?;
-    let mut file = files.create(&path)?;
+    let mut file = files.create(&dir.join(OFFER_NAME))?;
     file.write(&offer)?;
     file.sync()?;
     files.sync_dir(dir)
+}
+
+/// The bytes of the offer in the staging directory. Empty if there is none.
+pub(super) fn staged_offer(files: &dyn Files, dir: &Path) -> Result<Vec<u8>, StoreError> {
+    let mut staged = Vec::new();
+    if files.list(dir)?.iter().any(|entry| entry.name == OFFER_NAME) {
+        read_through(&*files.open(&dir.join(OFFER_NAME))?, |bytes| {
+            staged.extend_from_slice(bytes)
+        })?;
+    }
+    Ok(staged)
 }
 
 fn file_name(file: FileNumber) -> String {

@@ -3,9 +3,32 @@
 use std::path::Path;
 
 use super::{
-    Parts, StoreError,
+    Checkpoints, Offer, Parts, StoreError, aside,
     current::{self, Manifest},
+    files, install,
 };
+
+impl Checkpoints {
+    /// Removes the copies of state from before the oldest checkpoint: quarantined files, and a
+    /// snapshot that was partly received. Returns `false` if an older generation is left, as one is
+    /// while it is being sent.
+    pub fn remove_older_state(&self) -> Result<bool, StoreError> {
+        let _turn = self.turn("install")?;
+        let oldest = self.state().manifest.checkpoints.first().map(|it| (it.number, it.log_index));
+        let Some((number, log_index)) = oldest else { return Ok(false) };
+        let (files, incoming) = (&*self.parts.files, self.dir.join(install::DIR_NAME));
+        let offer = Offer::decode(&install::staged_offer(files, &incoming)?, &incoming);
+        if !offer.is_ok_and(|offer| offer.checkpoint.log_index >= log_index) {
+            files::remove_tree(files, &incoming)?;
+        }
+        files::remove_tree(files, &self.dir.join(aside::DIR_NAME))?;
+        let has_older = self.parts.store.list(&self.dir)?.iter().any(|name| {
+            name.starts_with(current::GENERATION_PREFIX) && current::number_of(name) < Some(number)
+        });
+        files.sync_dir(&self.dir)?;
+        Ok(!has_older)
+    }
+}
 
 /// Removes the leftovers of a crash or a damaged checkpoint. No write may be in progress.
 pub(super) fn sweep(parts: &Parts, dir: &Path, manifest: &Manifest) -> Result<(), StoreError> {
@@ -45,4 +68,26 @@ fn sweep_among(
         }
     }
     parts.files.sync_dir(dir)
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::store::sample::{self, dir, sim_parts};
+    use crate::store::{Files, SimFiles};
+
+    #[test]
+    fn snapshots_in_transit_are_older_state_only_after_two_checkpoints() {
+        let disk = SimFiles::default();
+        let (checkpoints, _) = sample::open(sim_parts(&disk), &dir()).unwrap();
+        let is_staged = || !disk.list(&dir().join("incoming")).unwrap().is_empty();
+        sample::write(&checkpoints, 1).unwrap();
+        let outgoing = checkpoints.snapshot().unwrap().unwrap();
+        drop(checkpoints.install(outgoing.offer().clone()).unwrap());
+        sample::write(&checkpoints, 2).unwrap();
+        assert!(checkpoints.remove_older_state().unwrap() && is_staged());
+        sample::write(&checkpoints, 3).unwrap();
+        assert!(!checkpoints.remove_older_state().unwrap() && !is_staged());
+        drop(outgoing);
+        assert!(checkpoints.remove_older_state().unwrap());
+    }
 }

@@ -341,3 +341,24 @@ fn without_threads_a_run_repeats_exactly() {
     };
     assert_eq!(run(), run());
 }
+
+#[test]
+fn a_rotation_lets_an_idle_log_remove_all_that_was_queued_before_it() {
+    let disk = SimDisk::new(1);
+    let (log, mut writer) = LogWriter::inline(wal(&disk), WriterOptions::default());
+    let group = log.group(7);
+    group.append(entry(0, "private"), answer().0);
+    log.rotate(answer().0);
+    writer.drain();
+    let segment = log.active_segment();
+    group.append(entry(1, "later"), answer().0);
+    writer.drain();
+    assert!(!log.has_removed_before(segment), "the older segment has the first entry");
+    group.purge(0, Bytes::new(), answer().0);
+    writer.drain();
+    assert!(log.has_removed_before(segment));
+
+    let log = started(&disk.power_on(crate::log::sim_disk::Keep::Nothing));
+    assert_eq!(log.groups(), [7]);
+    assert_eq!(log.group(7).read(1..9, u64::MAX).expect("the disk works"), entry(1, "later"));
+}
