@@ -46,6 +46,8 @@ pub(crate) struct SharedDirectory {
     looking: Mutex<Option<Instant>>,
     /// Whether the last periodic read failed.
     is_cut_off: AtomicBool,
+    /// The copy has missed the erasure of an alias, so the next poll reads everything again.
+    has_erased_alias: AtomicBool,
 }
 
 impl SharedDirectory {
@@ -95,9 +97,11 @@ impl Follower {
         loop {
             let next = runtime::sleep(LOOK_EVERY);
             let now = Instant::now();
-            let limit = if *self.shared.is_read.borrow() { LOOK_MAX } else { FIRST_LOOK_MAX };
+            let is_anew = self.shared.has_erased_alias.load(Ordering::Relaxed);
+            let limit =
+                if *self.shared.is_read.borrow() && !is_anew { LOOK_MAX } else { FIRST_LOOK_MAX };
             let deadline = now.checked_add(limit).unwrap_or(now);
-            let looked = self.look(deadline).await;
+            let looked = self.read(is_anew, deadline).await;
             self.shared.is_cut_off.store(looked.is_err(), Ordering::Relaxed);
             if let Err(why) = looked {
                 tracing::debug!(%why, "cannot read the directory; keeping the last copy");
@@ -108,16 +112,20 @@ impl Follower {
 
     /// Updates the copy with every change committed before this call.
     pub(crate) async fn look(&self, deadline: Instant) -> Result<(), Status> {
+        self.read(false, deadline).await
+    }
+
+    async fn read(&self, is_anew: bool, deadline: Instant) -> Result<(), Status> {
         let asked = Instant::now();
         let turn = runtime::timeout_at(deadline, self.shared.looking.lock()).await;
         let mut last = turn.map_err(|_| status::failure(Failure::NoLeader, None))?;
         // Callers that waited together share one read, so one tenant's lookups cannot queue up
         // ahead of other tenants'.
-        if last.is_some_and(|began| began > asked) {
+        if !is_anew && last.is_some_and(|began| began > asked) {
             return Ok(());
         }
         let began = Instant::now();
-        let mut known = self.known();
+        let mut known = if is_anew { Arc::default() } else { self.known() };
         let mut after = known.version();
         loop {
             let page = self.reads.directory(after, deadline).await?;
@@ -131,10 +139,15 @@ impl Follower {
                 let (name, version, record) =
                     read.ok_or_else(|| status::failure(Failure::InvalidRecord, None))?;
                 after = after.max(version);
+                if let (Name::ErasedAliases(_), Record::DeletedAlias(account)) = (&name, &record) {
+                    directory.remove_aliases(*account);
+                }
                 directory.take(name, version, record);
             }
             if page.changes.is_empty() || after >= page.version {
                 directory.follow(Time(page.told_ms), heard(&page));
+                let has_more = page.aliases.is_some_and(|count| count < directory.alias_count());
+                self.shared.has_erased_alias.store(has_more, Ordering::Relaxed);
                 break;
             }
         }
@@ -187,7 +200,13 @@ mod tests {
         known.take(Name::Level, 3, Record::Level(1));
         known.follow(Time(9), [(0, Heard { at: Time(8), version: 3 })]);
         let said = DirectoryHeard { shard: 0, time_ms: 8, version: 3 };
-        let page = DirectoryPage { version: 3, changes: vec![], told_ms: 9, heard: vec![said] };
+        let page = DirectoryPage {
+            version: 3,
+            changes: vec![],
+            told_ms: 9,
+            heard: vec![said],
+            aliases: None,
+        };
         assert!(is_known(&known, &page));
         let told = DirectoryPage { told_ms: 10, ..page.clone() };
         let changed = DirectoryPage { changes: vec![vec![].into()], ..page.clone() };

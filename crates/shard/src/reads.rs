@@ -486,6 +486,7 @@ fn directory(replica: &Replica, question: &DirectoryQuestion) -> ReplyAnswer {
         ReplyAnswer::Directory(DirectoryPage {
             version: directory.version(),
             changes: changes.collect(),
+            aliases: directory.has(ledger::Feature::Erasure).then(|| directory.alias_count()),
             told_ms: directory.told().0,
             heard: heard.collect(),
         })

@@ -1,9 +1,12 @@
 //! Lists a tenant's aliases from the gateway's copy of the directory.
 
 use ledger::directory::{Name, Record};
-use ledger::{Directory, TenantId};
+use ledger::{AccountId, Directory, TenantId};
+use tonic::Status;
 use wire::convert::{Refusal, account_name, invalid};
 use wire::proto::v1;
+
+use crate::api::Api;
 
 const PAGE_SIZE_DEFAULT: usize = 100;
 const PAGE_SIZE_MAX: usize = 1_000;
@@ -45,9 +48,27 @@ pub(super) fn page(
     Ok(page)
 }
 
+impl Api {
+    /// A tenant's aliases of an account, each with whether it is deleted.
+    pub async fn aliases_of(
+        &self,
+        tenant: TenantId,
+        account: AccountId,
+        deadline: runtime::Instant,
+    ) -> Result<Vec<(String, bool)>, Status> {
+        self.follower.look(deadline).await?;
+        let directory = self.follower.known();
+        let own = directory.aliases_of(account).filter_map(|name| {
+            let Name::Alias(owner, alias) = name else { return None };
+            (*owner == tenant).then(|| (format!("acc_{alias}"), directory.get(name).is_none()))
+        });
+        Ok(own.collect())
+    }
+}
+
 #[cfg(test)]
 mod tests {
-    use ledger::{AccountId, Slot};
+    use ledger::Slot;
 
     use super::*;
 

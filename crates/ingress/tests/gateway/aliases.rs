@@ -1,5 +1,8 @@
 //! Aliases over HTTP.
 
+use ledger::directory::{Name, Record};
+use ledger::privacy::PrivacyMessage;
+use ledger::{AccountId, Command, Key, Message, Request, TenantId};
 use serde_json::json;
 
 use crate::support::http::Http;
@@ -55,4 +58,30 @@ async fn an_alias_belongs_to_its_tenant_and_a_read_key_cannot_change_it() {
             status
         );
     }
+}
+
+#[tokio::test]
+async fn an_alias_that_is_moved_and_erased_between_two_polls_stops_resolving() {
+    let mut cluster = Cluster::start().await;
+    cluster.shared.meta.lock().unwrap().start_at_level(ledger::LEVEL_MAX).unwrap();
+    let alias = json!({ "alias": "acc_till", "account": cluster.wallet("lin", 1).await });
+    let mut http = Http::connect(&cluster.http).await;
+    assert_eq!(http.post("/v1/aliases", "create", &alias).await.status, 201);
+
+    let ([books, wang], tenant) = ([0, 1].map(AccountId::from_u128), TenantId(0));
+    let put = |record| Command::Direct { books, name: Name::Alias(tenant, "till".into()), record };
+    let message = Some((1, Message::Privacy(Box::new(PrivacyMessage::Erased(wang)))));
+    let erase = Command::Deliver { books, from: 0, acked: 0, message };
+    let requests = [(1, put(Record::Gone)), (2, put(Record::Alias(wang))), (3, erase)];
+    cluster.shared.apply_meta(&requests.map(|(key, command)| Request {
+        key: Key::from_u128(key),
+        tenant,
+        command,
+    }));
+    let gone = async {
+        while http.get("/v1/aliases/acc_till", &[]).await.status != 404 {
+            tokio::time::sleep(std::time::Duration::from_millis(50)).await;
+        }
+    };
+    tokio::time::timeout(std::time::Duration::from_secs(60), gone).await.unwrap();
 }

@@ -72,7 +72,7 @@ impl Ledger {
 
         self.open_census(name, record);
         self.begin_envelope_move(name, record);
-        self.write_record(name, record);
+        self.write_record(name, self.alias_tombstone(name, record).as_ref().unwrap_or(record));
         if let Name::LendingCap(tenant, currency) = *name {
             self.share_new_cap(LoanBook { tenant, currency });
         }
@@ -94,6 +94,7 @@ impl Ledger {
             | Name::OverdraftUsed(..)
             | Name::LendingUsed(..)
             | Name::EarlierTenant(_)
+            | Name::ErasedAliases(_)
             | Name::EnvelopesMoved => Err(Rejection::InvalidCommand),
             Name::Asset(tenant, asset) => self.directory.check_new_asset(*tenant, *asset),
             Name::OverdraftCap(tenant, of) => self.directory.check_cap(*tenant, *of, record),

@@ -157,6 +157,8 @@ impl Command {
                 Feature::TenantSettings.level()
             }
             Self::Direct { name: Name::SupportUrl(_), .. } => Feature::SupportUrls.level(),
+            Self::Direct { name: Name::ErasedAliases(_), .. }
+            | Self::Direct { record: Record::DeletedAlias(_), .. } => Feature::Erasure.level(),
             Self::Direct { name: Name::EnvelopesMoved, .. } => Feature::LocalEnvelopes.level(),
             Self::Direct { name: Name::LendingCap(..) | Name::LendingUsed(..), .. } => {
                 Feature::LendingCaps.level()

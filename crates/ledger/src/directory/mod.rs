@@ -21,6 +21,7 @@
 //! - The feature level is set when the cluster is created. It then only rises, step by step, and
 //!   never above what every node's release knows.
 
+mod aliases;
 mod changes;
 mod envelope_move;
 mod initial_tables;

@@ -1,6 +1,6 @@
 //! The records of a directory, each with the version of its last change.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 
 use bincode::{Decode, Encode};
@@ -8,7 +8,7 @@ use bincode::{Decode, Encode};
 use super::{LEVEL_FIRST, NodeRecord, Placement};
 use crate::feature::Feature;
 use crate::hash;
-use crate::model::id::{TenantId, Time};
+use crate::model::id::{AccountId, TenantId, Time};
 use crate::protocol::directory::{Name, Record};
 
 /// The most names in a directory, including tombstones: about 30 MB.
@@ -36,8 +36,10 @@ pub struct Directory {
     records: BTreeMap<Name, (u64, Record)>,
     /// The names by the version of their last change. Derived.
     by_version: BTreeMap<u64, Name>,
-    /// How many aliases each tenant has ever created. Derived.
+    /// How many aliases each tenant has, including tombstones. Derived.
     aliases: BTreeMap<TenantId, usize>,
+    /// The versions of each account's aliases, including tombstones. Derived.
+    by_account: BTreeSet<(AccountId, u64)>,
     /// The records' contribution to the digest. Derived.
     digest: u128,
     /// Cached, because every payment reads it.
@@ -89,7 +91,10 @@ impl Directory {
     /// The record under a name. `None` if it is absent or deleted.
     #[must_use]
     pub fn get(&self, name: &Name) -> Option<&Record> {
-        self.records.get(name).map(|(_, record)| record).filter(|record| **record != Record::Gone)
+        self.records
+            .get(name)
+            .map(|(_, record)| record)
+            .filter(|record| !matches!(record, Record::Gone | Record::DeletedAlias(_)))
     }
 
     #[must_use]
@@ -222,12 +227,16 @@ impl Directory {
         self.digest = self.digest.wrapping_add(part(&name, version, &record));
         if let Some((before, was)) = self.records.get(&name) {
             self.by_version.remove(before);
+            if let Some(account) = aliased(&name, was) {
+                self.by_account.remove(&(account, *before));
+            }
             self.digest = self.digest.wrapping_sub(part(&name, *before, was));
         } else if let Name::Alias(tenant, _) = &name {
             let given = self.aliases.entry(*tenant).or_default();
             *given = given.saturating_add(1);
         }
         self.by_version.insert(version, name.clone());
+        self.by_account.extend(aliased(&name, &record).map(|account| (account, version)));
         if name == Name::Level {
             self.level = if let Record::Level(level) = record { Some(level) } else { None };
         }
@@ -237,6 +246,35 @@ impl Directory {
             // A shard of a new cluster is isolated before its first message from the meta group.
             None => self.has(Feature::TenantIsolation) && self.version_of(&Name::Level) == 0,
         };
+    }
+
+    /// The number of aliases, including tombstones.
+    #[must_use]
+    pub fn alias_count(&self) -> u64 {
+        self.aliases.values().sum::<usize>() as u64
+    }
+
+    /// An account's aliases in every tenant, including tombstones.
+    pub fn aliases_of(&self, account: AccountId) -> impl Iterator<Item = &Name> {
+        let versions = self.by_account.range((account, 0)..=(account, u64::MAX));
+        versions.filter_map(|(_, version)| self.by_version.get(version))
+    }
+
+    /// Removes an account's aliases, and leaves no tombstones.
+    pub fn remove_aliases(&mut self, account: AccountId) {
+        for name in self.aliases_of(account).cloned().collect::<Vec<_>>() {
+            let (Name::Alias(tenant, _), Some((version, record))) =
+                (&name, self.records.remove(&name))
+            else {
+                continue;
+            };
+            self.by_version.remove(&version);
+            self.by_account.remove(&(account, version));
+            self.digest = self.digest.wrapping_sub(part(&name, version, &record));
+            if let Some(count @ 2..) = self.aliases.remove(tenant) {
+                self.aliases.insert(*tenant, count.saturating_sub(1));
+            }
+        }
     }
 
     pub(crate) fn record_heartbeat(&mut self, at: Time) {
@@ -288,6 +326,13 @@ impl Directory {
         digest == self.digest
             && by_version.last().is_none_or(|(last, _)| *last <= self.head.version)
             && by_version.iter().map(|(version, name)| (version, *name)).eq(&self.by_version)
+    }
+}
+
+const fn aliased(name: &Name, record: &Record) -> Option<AccountId> {
+    match (name, record) {
+        (Name::Alias(..), Record::Alias(account) | Record::DeletedAlias(account)) => Some(*account),
+        _ => None,
     }
 }
 

@@ -66,6 +66,8 @@ pub enum Name {
     LendingUsed(TenantId, Currency),
     /// Where a tenant's customers reach its support, or empty. The tenant sets it.
     SupportUrl(TenantId),
+    /// A recently erased account, whose aliases gateways must drop. No command writes it.
+    ErasedAliases(u8),
 }
 
 /// The value of a directory record. The enum is encoded, so new variants go at the end (A10).
@@ -90,6 +92,8 @@ pub enum Record {
     /// An amount or a rate, depending on the name.
     Number(u64),
     Date(ValueDate),
+    /// The tombstone of an alias, with the account whose erasure removes it. No command carries it.
+    DeletedAlias(AccountId),
 }
 
 /// A node, as it reports itself.
@@ -195,6 +199,7 @@ impl Name {
             | Self::ClosedThrough(_)
             | Self::Setting(..)
             | Self::EarlierTenant(_)
+            | Self::ErasedAliases(_)
             | Self::EnvelopesMoved
             | Self::SupportUrl(_)
             | Self::ProtectedByDefault(_) => true,
@@ -237,6 +242,7 @@ impl Name {
             | Self::EnvelopesMoved
             | Self::LendingUsed(..)
             | Self::SupportUrl(_)
+            | Self::ErasedAliases(_)
             | Self::Alias(..) => false,
         }
     }

@@ -15,9 +15,10 @@ use ledger::directory::{
     TABLE_NOTICE_MS, TenantRecord,
 };
 use ledger::feature::LEVEL_4;
+use ledger::privacy::{PrivacyMessage, Secret};
 use ledger::{
-    AccountId, AccountKind, Answer, Batch, Books, Command, Currency, Key, LEVEL_MAX, LevelUnknown,
-    Message, Rejection, Request, Said, Setting, Shards, TenantId, Time,
+    AccountId, AccountKind, Answer, AuditEntry, Batch, Books, Command, Currency, Key, LEVEL_MAX,
+    LevelUnknown, Message, Rejection, Request, Said, Setting, Shards, TenantId, Time,
 };
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -280,6 +281,41 @@ fn a_name_belongs_to_its_first_owner() {
     assert_eq!(cluster.direct(named(), Record::Gone), Ok(()));
     assert_eq!(cluster.direct(named(), Record::Gone), Err(Rejection::RecordNotFound));
     assert_eq!(cluster.meta().ledger.directory().get(&named()), None);
+}
+
+#[test]
+fn an_erasure_removes_aliases_and_their_tombstones() {
+    let mut cluster = Cluster::created_at(LEVEL_4);
+    let [books, lin, wang] = [0, 1, 2].map(AccountId::from_u128);
+    let entry = Box::new(AuditEntry::Entropy(Secret::default()));
+    cluster.ask(OPERATOR, Command::Audit { books, entry }).outcome.unwrap();
+    let alias = |name: &str| Name::Alias(OPERATOR, name.to_owned());
+    for name in ["live", "moved", "deleted"] {
+        cluster.direct(alias(name), Record::Alias(lin)).unwrap();
+    }
+    cluster.direct(alias("moved"), Record::Gone).unwrap();
+    cluster.direct(alias("moved"), Record::Alias(wang)).unwrap();
+    cluster.direct(alias("deleted"), Record::Gone).unwrap();
+    let deletion = cluster.keys;
+
+    let erased = Message::Privacy(Box::new(PrivacyMessage::Erased(lin)));
+    let message = Some((cluster.meta().ledger.inbox(0) + 1, erased));
+    cluster.ask(OPERATOR, Command::Deliver { books, from: 0, acked: 0, message }).outcome.unwrap();
+    let erased_at = cluster.meta().ledger.erased_at();
+    assert_eq!(cluster.direct(alias("late"), Record::Alias(lin)), Err(Rejection::AccountClosed));
+    assert!(cluster.meta().ledger.erased_at() > erased_at, "the log has the name again");
+    let directory = cluster.meta().ledger.directory();
+    let names = directory.changes(0).map(|(_, name, _)| name);
+    assert!(names.filter(|name| matches!(name, Name::Alias(..))).eq([&alias("moved")]));
+    assert_eq!(directory.alias_count(), 1);
+
+    // Any unknown name replays, so the stored fingerprint cannot confirm a guess.
+    assert_eq!(cluster.direct(alias("live"), Record::Gone), Err(Rejection::RecordNotFound));
+    for (key, name) in [(cluster.keys, "a-guess"), (deletion, "deleted")] {
+        cluster.keys = key - 1;
+        let answer = cluster.ask(OPERATOR, direct(alias(name), Record::Gone));
+        assert!(answer.replayed && answer.outcome.is_ok() == (key == deletion), "{answer:?}");
+    }
 }
 
 #[test]

@@ -223,7 +223,7 @@ fn name(command: &Command) -> &'static str {
             "deliver-freeze-confirmed"
         }
         Command::Direct { record, .. } | Command::Report { record, .. } => match record {
-            Record::Gone => "direct-gone",
+            Record::Gone | Record::DeletedAlias(_) => "direct-gone",
             Record::Node(_) => "report-node",
             Record::Placement(_) => "report-placement",
             Record::Tenant(_) => "direct-tenant",

@@ -229,6 +229,7 @@ impl FakeNode {
                     bytes.into()
                 });
                 Some(Told::Directory(DirectoryPage {
+                    aliases: Some(meta.directory().alias_count()),
                     version: meta.directory().version(),
                     changes: changes.collect(),
                     ..Default::default()

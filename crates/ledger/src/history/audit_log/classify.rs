@@ -109,6 +109,7 @@ fn directory_change(name: &Name, record: &Record) -> Option<(TenantId, Privilege
         | Name::Alias(..)
         | Name::OverdraftUsed(..)
         | Name::LendingUsed(..)
+        | Name::ErasedAliases(_)
         | Name::EnvelopesMoved
         | Name::EarlierTenant(_) => return None,
         Name::ApiKey(name) => {
