@@ -1,5 +1,6 @@
 import { getText, idOf, scan, withQuery } from '../api/http';
 import type { Posting } from '../api/resources';
+import { save } from '../api/save';
 import { aliases } from '../state/aliases.svelte';
 import { t } from '../state/preferences.svelte';
 import { decimal } from '../text/money';
@@ -9,14 +10,6 @@ import { InputError, action, paycore } from './action.svelte';
 
 /** An export is built in the browser's memory. A daily bill has no such limit. */
 const PAGES_MAX = 10;
-
-export function save(file: string, csv: string) {
-  const link = document.createElement('a');
-  link.href = URL.createObjectURL(new Blob([csv], { type: 'text/csv' }));
-  link.download = file;
-  link.click();
-  URL.revokeObjectURL(link.href);
-}
 
 /** A spreadsheet would run a text that starts like a formula. */
 const cell = (text: string) => `"${text.replace(/^[=+\-@\t\r]/, "'$&").replaceAll('"', '""')}"`;

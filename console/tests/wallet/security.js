@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { json } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { MARKUP } from '../support/browser.js';
 import { fen } from '../support/demo.js';
@@ -15,6 +16,12 @@ test('Wallet security: limits, mandates, devices, freezing and the password', as
   await signedIn(me, '/', MARKUP);
   await onPhone(await signedIn(me, '/me'), { refusals: anything }, async (phone) => {
     await phone.sees('Lin');
+    const saved = phone.page.waitForEvent('download');
+    await phone.page.route('**/personal-data', (route) => route.fulfill({ body: '{"account": [' }), { times: 1 });
+    await phone.tap('Download my data');
+    await phone.sees('There is no connection.');
+    await phone.tap('Download my data');
+    assert.equal((await json(await (await saved).createReadStream())).payee[0].display_name, 'Lin');
     await phone.audit('me');
     await phone.tap('Limits');
     await phone.fill({ 'Your own daily limit': '100' });

@@ -16,8 +16,10 @@ use tonic::service::Routes;
 use wire::convert::Refusal;
 use wire::proto::gateway::envelopes_server::{self, EnvelopesServer};
 use wire::proto::gateway::payments_server::{self, PaymentsServer};
+use wire::proto::v1::personal_data_server::{self, PersonalDataServer};
 
 use crate::AllowedHosts;
+use crate::personal_data::Downloads;
 
 type FutureOf<S> = <S as Service<Request<Body>>>::Future;
 
@@ -28,6 +30,7 @@ pub(crate) struct Services {
     pub(crate) others: Routes,
     pub(crate) api: Arc<Api>,
     pub(crate) hosts: AllowedHosts,
+    pub(crate) downloads: Arc<Downloads>,
 }
 
 impl Services {
@@ -51,6 +54,10 @@ impl Services {
         match call.uri().path().split('/').nth(1) {
             Some(payments_server::SERVICE_NAME) => Either::Left(self.payments.call(call)),
             Some(envelopes_server::SERVICE_NAME) => Either::Right(self.envelopes.call(call)),
+            // It calls the other services, so it cannot be one of them.
+            Some(personal_data_server::SERVICE_NAME) => {
+                Either::Right(PersonalDataServer::new(self.clone()).call(call))
+            }
             _ => Either::Right(Box::pin(self.others.call(call))),
         }
     }

@@ -3,7 +3,7 @@
 //! Every method refuses these credentials unless the call is [`Admitted`], and only this module
 //! admits calls. It does so if the proto opens the method to the credential and the request
 //! satisfies that [`AccessRule`]. It then removes from the response whatever the caller may not
-//! see. Calls with an API key never come here.
+//! see. Calls with an API key need no guard.
 
 use access::{Remote, TokenKind};
 use bytes::Bytes;
@@ -154,12 +154,42 @@ impl Services {
         let name = [collection.map_or("", |(_, collection)| collection), name].concat();
         let Some((route, ids)) = Route::reading(&name) else { return Ok(None) };
         let request = route.decode(&ids, "", None, &[]).map_err(refused)?.message;
+        let response = self.admit(grant, route, &request, outer).await?;
+        decode(&route.method, message_of(response).await?).map(Some)
+    }
+
+    /// Reads for an authenticated caller, with the checks and filters that its own call would pass.
+    pub(crate) async fn read_as(
+        &self,
+        grant: &Grant,
+        route: &Route,
+        request: &DynamicMessage,
+        outer: Outer,
+    ) -> Result<DynamicMessage, Status> {
+        let response = if grant.token_kind().is_some() {
+            let rule = rule(grant, &route.method).map_err(refused)?;
+            self.check(grant, &rule, request, outer.clone()).await?;
+            let response = self.admit(grant, route, request, outer).await?;
+            filter(grant, &rule, &route.method, response).await?
+        } else {
+            self.admit(grant, route, request, outer).await?
+        };
+        decode(&route.method, message_of(response).await?)
+    }
+
+    async fn admit(
+        &self,
+        grant: &Grant,
+        route: &Route,
+        request: &DynamicMessage,
+        outer: Outer,
+    ) -> Result<Response<Body>, Status> {
         let call = Request::post(route.grpc_path())
             .extension(Admitted(grant.clone()))
-            .body(Body::new(Full::new(frame(&request))))
+            .body(Body::new(Full::new(frame(request))))
             .map_err(|why| Status::internal(why.to_string()))?;
         let Ok(response) = outer.scope(async { self.clone().route(call).await }).await;
-        decode(&route.method, message_of(response).await?).map(Some)
+        Ok(response)
     }
 }
 

@@ -46,6 +46,7 @@ mod openapi;
 mod outcome;
 mod pages;
 mod payroll;
+mod personal_data;
 mod place;
 mod posted;
 mod problem;

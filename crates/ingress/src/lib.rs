@@ -9,6 +9,7 @@ mod guard;
 mod hosts;
 mod http;
 mod in_process;
+mod personal_data;
 mod routes;
 mod server;
 mod threads;

@@ -162,6 +162,7 @@ impl Gateway {
             is_checked: Arc::new(AtomicBool::new(self.check.is_none())),
             standing: self.setup.vitals().standing,
             batches: Arc::default(),
+            downloads: Arc::default(),
         };
         let mut check = self.check;
         let mut workers = Vec::new();

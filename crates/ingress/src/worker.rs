@@ -20,6 +20,7 @@ use wire::proto::gateway::envelopes_server::EnvelopesServer;
 use wire::proto::gateway::payments_server::SERVICE_NAME;
 
 use crate::dispatch::Services;
+use crate::personal_data::Downloads;
 use crate::{AllowedHosts, Web, http, routes};
 
 /// How long a stopping gateway waits for requests in flight. It is below the 30 s that a supervisor
@@ -77,6 +78,7 @@ pub(crate) struct Shared {
     pub(crate) is_checked: Arc<AtomicBool>,
     /// The standing of the whole gateway, not of this worker.
     pub(crate) standing: watch::Receiver<Standing>,
+    pub(crate) downloads: Arc<Downloads>,
     pub(crate) batches: Arc<http::Batches>,
 }
 
@@ -88,8 +90,17 @@ impl Worker {
         shutdown: LocalBoxFuture<'_, ()>,
     ) -> Result<(), ServeError> {
         let Self { setup, grpc: incoming, http, check, shared } = self;
-        let Shared { identity, hosts, web, addresses, faults, is_checked, standing, batches } =
-            shared;
+        let Shared {
+            identity,
+            hosts,
+            web,
+            addresses,
+            faults,
+            is_checked,
+            standing,
+            batches,
+            downloads,
+        } = shared;
         let (limits, is_tls) = (setup.config().limits, identity.is_some());
         let nodes = Arc::new(Nodes::new(&setup.config().topology, identity).gated_by(is_checked));
         if let Some(addresses) = addresses {
@@ -106,6 +117,7 @@ impl Worker {
             others: routes::others(&api, Arc::clone(&nodes), faults)?.add_service(health).prepare(),
             api: Arc::clone(&api),
             hosts,
+            downloads,
         };
         let http = http::serve(http, services.clone(), web, batches, is_tls);
         let grpc = Server::builder()

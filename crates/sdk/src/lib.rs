@@ -65,6 +65,7 @@ mod onboarding;
 mod passwords;
 mod payments;
 mod payroll;
+mod personal_data;
 mod posted;
 mod read_all;
 mod read_batch;

@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { save } from '../../actions/exports';
+  import { save } from '../../api/save';
   import { type AmountName, type PortfolioRow, amountIn, portfolioCsv, readPortfolio } from '../../api/portfolio';
   import { t } from '../../state/preferences.svelte';
   import { Query } from '../../state/query.svelte';

@@ -11,6 +11,7 @@
   import Language from '../../ui/Language.svelte';
   import Row from '../../ui/Row.svelte';
   import Screen from '../../ui/Screen.svelte';
+  import Download from './Download.svelte';
 
   const security = query<Security>(() => `${session.account}/security`);
   const payee = query<Payee>(() => `${session.account}/payee`);
@@ -41,5 +42,6 @@
     <Row title={t('Close the wallet', '注销钱包')} href="/close" />
   </div>
   {#if session.supportUrl}<a class="button" href={session.supportUrl} target="_blank" rel="noreferrer">{t('Contact customer support', '联系客服')}</a>{/if}
+  <Download />
   <Form verb={t('Sign out', '退出登录')} look="" run={signOut} />
 </Screen>

@@ -1,6 +1,7 @@
 //! `paycore wallet`: protection and authorizations.
 
 mod authorize;
+mod download;
 mod view;
 
 use std::time::Duration;
@@ -42,6 +43,7 @@ enum Command {
     #[command(after_help = "Example:\n  paycore wallet security acc_mei")]
     Security(Show),
     Default(Defaults),
+    Download(download::Args),
 }
 
 #[derive(Debug, clap::Args)]
@@ -146,6 +148,7 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
             })
         }
         Command::Authorize(args) => authorize::run(args, context),
+        Command::Download(args) => download::run(args, context),
         Command::Allow(args) => allow(args, context),
         Command::Revoke(args) => {
             let id = view::id(&args.authorization);

@@ -18,7 +18,7 @@ use super::problem::Problem;
 use super::trace::Scheme;
 use super::{
     aliases, banks, batch, bills, clock, derived, events, feed, files, openapi, pages, payroll,
-    reads, transfers,
+    personal_data, reads, transfers,
 };
 use crate::Web;
 use crate::dispatch::Services;
@@ -86,13 +86,18 @@ fn handler(route: &'static transcode::Route) -> Route {
 }
 
 /// The routes that do not map onto a unary method.
-fn handwritten() -> [(Verb, &'static str, Route); 16] {
+fn handwritten() -> [(Verb, &'static str, Route); 17] {
     [
         (Verb::Post, "/v1/batches", web::to(batch::submit)),
         (Verb::Post, "/v1/aliases", web::to(aliases::create_alias)),
         (Verb::Post, "/v1/banks/{id}:notify", web::to(banks::notify)),
         (Verb::Get, "/v1/accounts/{id}/bills/{date}", web::to(bills::describe)),
         (Verb::Get, "/v1/accounts/{id}/bills/{date}/csv", web::to(bills::download)),
+        (
+            Verb::Get,
+            "/v1/accounts/{id}/personal-data",
+            web::to(personal_data::download_personal_data),
+        ),
         (Verb::Get, "/v1/feed", web::to(feed::watch)),
         (Verb::Get, "/openapi.json", web::to(openapi::document)),
         (Verb::Get, "/docs/errors", web::to(pages::errors)),

@@ -20,7 +20,7 @@ use utoipa_swagger_ui::{Config, SwaggerUi};
 use self::conventions::{Conventions, add_parameter, complete, header};
 use self::webhook::Webhook;
 use super::server_sent::{EVENT_STREAM, LAST_EVENT_ID};
-use super::{aliases, batch, bills, feed, problem};
+use super::{aliases, batch, bills, feed, personal_data, problem};
 
 #[derive(OpenApi)]
 #[openapi(
@@ -34,7 +34,10 @@ use super::{aliases, batch, bills, feed, problem};
         license(name = "Apache-2.0", identifier = "Apache-2.0"),
     ),
     servers((url = "/", description = "This gateway")),
-    paths(aliases::create_alias, batch::submit, bills::describe, bills::download, feed::watch),
+    paths(
+        aliases::create_alias, batch::submit, bills::describe, bills::download, feed::watch,
+        personal_data::download_personal_data,
+    ),
     components(schemas(problem::Document, bills::BillKind)),
     modifiers(&Conventions, &Webhook),
 )]

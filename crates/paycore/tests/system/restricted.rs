@@ -8,6 +8,7 @@
 )]
 
 mod access;
+mod download;
 mod lifecycle;
 mod narrow;
 mod transport;

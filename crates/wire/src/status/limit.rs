@@ -25,6 +25,8 @@ pub enum GatewayLimit {
     Watches,
     #[error("the tenant or the gateway has too many HTTP batches and payrolls in progress")]
     Batches,
+    #[error("the wallet, the tenant or the gateway has too many downloads in progress")]
+    Downloads,
 }
 
 impl GatewayLimit {
@@ -37,6 +39,7 @@ impl GatewayLimit {
             Self::GatewayPasswords => (Failure::Overloaded, "gateway_passwords"),
             Self::Watches => (Failure::Overloaded, "watches"),
             Self::Batches => (Failure::Overloaded, "batches"),
+            Self::Downloads => (Failure::Overloaded, "downloads"),
         }
     }
 }

@@ -68,6 +68,10 @@ fn message(method: &MethodDescriptor, request: &Request) -> DynamicMessage {
         let text = format!("account: '{account}' date: '{date}' kind: BILL_KIND_{kind}");
         return DynamicMessage::parse_text_format(method.input(), &text).unwrap();
     }
+    if let ("DownloadPersonalData", [_, _, _, account, ..]) = (method.name(), &segments[..]) {
+        let text = format!("account: '{account}'");
+        return DynamicMessage::parse_text_format(method.input(), &text).unwrap();
+    }
     let route = transcode::routes().iter().find(|it| it.method.name() == method.name()).unwrap();
     let pairs = route.path().split(['/', ':']).zip(segments);
     let ids: Vec<_> = pairs.filter(|(name, _)| name.starts_with('{')).map(|(_, id)| id).collect();
