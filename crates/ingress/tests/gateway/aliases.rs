@@ -73,7 +73,7 @@ async fn an_alias_that_is_moved_and_erased_between_two_polls_stops_resolving() {
     let message = Some((1, Message::Privacy(Box::new(PrivacyMessage::Erased(wang)))));
     let erase = Command::Deliver { books, from: 0, acked: 0, message };
     let requests = [(1, put(Record::Gone)), (2, put(Record::Alias(wang))), (3, erase)];
-    cluster.shared.apply_meta(&requests.map(|(key, command)| Request {
+    cluster.shared.direct(&requests.map(|(key, command)| Request {
         key: Key::from_u128(key),
         tenant,
         command,

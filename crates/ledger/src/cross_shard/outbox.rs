@@ -77,6 +77,7 @@ impl Ledger {
                 Message::Notice(_)
                     | Message::Annotation(_)
                     | Message::Order(_)
+                    | Message::Privacy(_)
                     | Message::Transaction(_)
             )
         })?;

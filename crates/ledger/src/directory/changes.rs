@@ -118,6 +118,9 @@ impl Ledger {
             | Name::ProtectedByDefault(_)
             | Name::MerchantFee(..)
             | Name::TenantPair(..) => Ok(()),
+            Name::Alias(..) if matches!(record, Record::Alias(it) if self.is_erased(*it)) => {
+                Err(Rejection::AccountClosed)
+            }
             // A name must be deleted before it is reassigned.
             Name::ApiKey(_) | Name::Alias(..) => {
                 if is_taken {

@@ -254,6 +254,11 @@ impl Directory {
         self.aliases.values().sum::<usize>() as u64
     }
 
+    /// The account of an alias, or of its tombstone.
+    pub(crate) fn alias_owner(&self, name: &Name) -> Option<AccountId> {
+        aliased(name, &self.records.get(name)?.1)
+    }
+
     /// An account's aliases in every tenant, including tombstones.
     pub fn aliases_of(&self, account: AccountId) -> impl Iterator<Item = &Name> {
         let versions = self.by_account.range((account, 0)..=(account, u64::MAX));

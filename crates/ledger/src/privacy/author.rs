@@ -12,6 +12,9 @@ use crate::protocol::batch::{Attachments, Command};
 use crate::protocol::directory::{Name, Record};
 use crate::protocol::message::privacy::Person;
 
+/// The fingerprint of deleting an alias that does not exist. It may have been an erased wallet's.
+const UNKNOWN_ALIAS: u128 = 1;
+
 impl Attachments {
     fn has_text(&self) -> bool {
         let by = self.attribution.as_ref().or(self.operator_write.as_ref().map(|it| &it.by));
@@ -30,7 +33,13 @@ impl Ledger {
             return 0;
         }
         let wallet = self.keys.is_seeded().then(|| self.person_of(command, fetched)).flatten();
-        let Some(wallet) = wallet else { return plain };
+        let Some(wallet) = wallet else {
+            return if self.keys.is_seeded() && deletes_alias(command) {
+                UNKNOWN_ALIAS
+            } else {
+                plain
+            };
+        };
         self.output.author = self.kept_cipher(wallet);
         if self.output.author == Cipher::Erased {
             return Person::of(wallet).fingerprint([0; 6]);
@@ -63,8 +72,13 @@ impl Ledger {
         command: &Command,
         fetched: &Fetched,
     ) -> bool {
+        if stored == UNKNOWN_ALIAS {
+            return deletes_alias(command);
+        }
         self.keys.is_fingerprint(stored, plain, self.books.shard).unwrap_or_else(|| {
-            self.person_of(command, fetched).map(Person::of) == Some(Person::of_fingerprint(stored))
+            deletes_alias(command)
+                || self.person_of(command, fetched).map(Person::of)
+                    == Some(Person::of_fingerprint(stored))
         })
     }
 
@@ -88,10 +102,9 @@ impl Ledger {
             Command::Deny { subject, operation: Operation::Transfer | Operation::Hold, .. } => {
                 self.personal(AccountId::from_u128(*subject))
             }
-            Command::Direct { name: name @ Name::Alias(..), record, .. } => {
-                [Some(record), self.directory.get(name)].into_iter().find_map(|record| {
-                    if let Record::Alias(account) = record? { Some(*account) } else { None }
-                })
+            Command::Direct { record: Record::Alias(account), .. } => Some(*account),
+            Command::Direct { name: name @ Name::Alias(..), .. } => {
+                self.directory.alias_owner(name)
             }
             _ if !has_text => None,
             Command::Open { account, kind, .. } => is_personal(*kind).then_some(*account),
@@ -126,6 +139,10 @@ impl Ledger {
         };
         may_be.then_some(id)
     }
+}
+
+fn deletes_alias(command: &Command) -> bool {
+    matches!(command.bare(), Command::Direct { name: Name::Alias(..), record: Record::Gone, .. })
 }
 
 const fn is_personal(kind: AccountKind) -> bool {

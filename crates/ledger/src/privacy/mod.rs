@@ -51,7 +51,7 @@ impl Ledger {
         self.erased_at().is_some() && self.keys.is_erased(Person::of(wallet))
     }
 
-    /// The step of this ledger's latest erasure.
+    /// The step of this ledger's latest erasure, or of a later entry with an erased wallet's text.
     #[must_use]
     pub const fn erased_at(&self) -> Option<u64> {
         self.keys.head.erased_at
@@ -69,6 +69,14 @@ impl Ledger {
     /// Runs on every shard and in the meta group.
     fn erase(&mut self, wallet: AccountId) {
         self.keys.erase(Person::of(wallet), self.books.shards, self.index);
+        self.erase_aliases(wallet);
+    }
+
+    /// An erased wallet's text or key has entered the log again, so nodes must purge it again.
+    fn note_if_erased(&mut self, person: Person) {
+        if self.erased_at().is_some() && self.keys.is_erased(person) {
+            self.keys.head.erased_at = Some(self.index);
+        }
     }
 
     /// Runs [`crate::Effect::ShareKey`].
@@ -85,6 +93,9 @@ impl Ledger {
     #[inline(never)]
     pub(crate) fn take_privacy(&mut self, from: u16, number: u64, message: &PrivacyMessage) {
         self.output.unanswered.push((from, number, None));
+        if let PrivacyMessage::Key(key) | PrivacyMessage::Annotation(key, ..) = message {
+            self.note_if_erased(key.id.person);
+        }
         match message {
             PrivacyMessage::Key(key) => self.keys.keep(*key),
             PrivacyMessage::Annotation(key, object, value) => {
@@ -100,6 +111,8 @@ impl Ledger {
         let cipher = self.keys.cipher(Person::of(wallet), self.books.shard);
         if let Cipher::Key(key) = cipher {
             self.keys.keep(key);
+        } else {
+            self.note_if_erased(Person::of(wallet));
         }
         cipher
     }

@@ -336,7 +336,7 @@ pub(super) fn staged_offer(files: &dyn Files, dir: &Path) -> Result<Vec<u8>, Sto
     let mut staged = Vec::new();
     if files.list(dir)?.iter().any(|entry| entry.name == OFFER_NAME) {
         read_through(&*files.open(&dir.join(OFFER_NAME))?, |bytes| {
-            staged.extend_from_slice(bytes)
+            staged.extend_from_slice(bytes);
         })?;
     }
     Ok(staged)

@@ -146,7 +146,7 @@ impl Shared {
         requests
     }
 
-    fn direct(&self, requests: &[Request]) -> Vec<Reply> {
+    pub(crate) fn direct(&self, requests: &[Request]) -> Vec<Reply> {
         apply(&mut self.meta.lock().unwrap(), requests)
     }
 
