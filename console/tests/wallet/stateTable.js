@@ -125,7 +125,7 @@ export const TABLES = [
     ['created', 'Waiting for you.*Confirm the order', '待确认.*确认订单'],
     ['confirmed', 'In use.*7 days after receipt', '使用中.*收货 7 天后', { pay_later: true }],
     ['completed', 'To be paid.*2030-01-10 00:00.*return', '待支付.*申请退货', { pay_later: true, ...collection() }],
-    ['completed', but('asked to return ¥20.00', 'Return the goods'), '已申请退货 ¥20.00', { pay_later: true, requested_return: fen(2000), ...collection() }],
+    ['completed', but('asked to return ¥20.00.*from 2030-01-03', 'Return the goods'), '已申请退货 ¥20.00', { pay_later: true, requested_return: fen(2000), ...collection() }],
     ['completed', but('To be paid', '[Rr]eturn'), but('待支付', '退货'), { pay_later: true, requested_return: fen(0), ...collection() }],
     ['done', '¥20.00 was not deducted', '¥20.00 未从订单中减免', { pay_later: true, requested_return: fen(2000), ...collection() }],
     ['completed', but('in progress', 'Pay now'), but('正在扣款', '立即支付'), collection({ in_progress: true })],

@@ -8,7 +8,10 @@
 
 <!-- The colour helps to tell cards apart. -->
 <div class={['', 'red', 'blue', 'bronze'][Number(card.last_four) % 4]}>
-  <p><b class="grow"><bdi>{card.label || cardName(card)}</bdi></b><span class="kind">{cardKind(card)}</span>{#if card.label}<i>{word(card.brand)}</i>{/if}</p>
+  <p>
+    <span class="grow"><b><bdi>{card.label || cardName(card)}</bdi></b><span class="kind">{cardKind(card)}</span></span>
+    {#if card.label}<i>{word(card.brand)}</i>{/if}
+  </p>
   <p>
     <span class="grow number">**** **** {card.last_four}</span>
     {#if card.autopay}{t('Autopay', '自动还款')}{:else if card.is_others}{t('Someone else’s', '他人卡')}{/if}
@@ -22,6 +25,6 @@
   .bronze { background: linear-gradient(120deg, #3a2a17, #8a5a17); }
   p { display: flex; align-items: baseline; gap: 0.5rem; }
   i { font-weight: 700; }
-  .kind { flex: none; font-size: 0.875rem; }
+  .kind { display: block; font-size: 0.875rem; }
   .number { font-size: 1.3rem; letter-spacing: 0.08em; }
 </style>

@@ -30,8 +30,8 @@
       <Form verb={t('Save', '保存')} run={() => set(days)}>
         <label class="card">{t('Days before the due date', '提前天数')}<input type="number" bind:value={days} min="1" max="25" required /></label>
       </Form>
-      <Sharing card={current} />
       {#if current.remind_days}<Form verb={t('Turn off', '关闭提醒')} look="danger" run={() => set(0)} />{/if}
+      <Sharing card={current} />
     {/snippet}
   </Loaded>
 </Screen>

@@ -1,10 +1,11 @@
 <!-- Finds a payee by phone number, handle or id, or among those of recent transfers. -->
 <script lang="ts">
-  import { Problem, get, idOf, nameOf, post } from '../../../src/api/http';
+  import { idOf } from '../../../src/api/http';
   import { t } from '../../../src/state/preferences.svelte';
   import { query } from '../../../src/state/query.svelte';
   import { shortId } from '../../../src/text/labels';
-  import type { Page, Payee, Posting } from '../../api/resources';
+  import { findPayee } from '../../api/payees';
+  import type { Page, Posting } from '../../api/resources';
   import { go } from '../../state/route.svelte';
   import { session } from '../../state/session.svelte';
   import { Mistake } from '../../text/problems';
@@ -19,16 +20,9 @@
   let typed = $state('');
 
   async function find() {
-    const id = idOf(typed.trim());
-    try {
-      // Each search counts against the day's budget, so it is never repeated automatically.
-      const { account } = await (id.startsWith('acc_') ? get<Payee>(`${nameOf('accounts', id)}/payee`) : post<Payee>('payees:find', { handle: typed }));
-      if (account === session.account) throw new Mistake(t('That is your own wallet.', '不能向自己转账。'));
-      go(`/pay/${idOf(account)}`);
-    } catch (error) {
-      if (!(error instanceof Problem && error.fields.length)) throw error;
-      throw new Mistake(t('Enter a whole phone number, handle or account id.', '请输入完整的手机号、用户名或账号。'));
-    }
+    const { account } = await findPayee(typed);
+    if (account === session.account) throw new Mistake(t('That is your own wallet.', '不能向自己转账。'));
+    go(`/pay/${idOf(account)}`);
   }
 </script>
 

@@ -4,7 +4,7 @@
   import { t } from '../../../src/state/preferences.svelte';
   import { query } from '../../../src/state/query.svelte';
   import { money } from '../../../src/text/money';
-  import { time } from '../../../src/text/time';
+  import { date, plusDays, time } from '../../../src/text/time';
   import type { Payee, ServiceOrder } from '../../api/resources';
   import Sources from '../../pay/Sources.svelte';
   import { checkBalance, checkCardCap } from '../../pay/checks';
@@ -23,7 +23,7 @@
   import { inReturnPeriod, orderState } from './orderState';
 
   let { id }: { id: string } = $props();
-  const POLL_MS = 3000;
+  const [POLL_MS, POSTPONED_DAYS] = [3000, 7];
   const order = query<ServiceOrder>(() => `service-orders/${id}`, POLL_MS);
   const isEstimate = $derived(order.data?.risk_fund_kind === 'estimate_order_cost');
   const isReturnable = $derived(order.data && inReturnPeriod(order.data) && !order.data.requested_return);
@@ -80,10 +80,11 @@
       </div>
       {#if current.requested_return?.amount && current.state !== 'revoked'}
         {const value = $derived(money(current.requested_return))}
+        {const original = $derived(plusDays(date(current.collection?.due_time ?? 0), -POSTPONED_DAYS))}
         <p class="warning" role="status">
           <Message
             text={inReturnPeriod(current)
-              ? t(`You asked to return ${value}. You owe it until the merchant confirms the return. If it refuses, it may collect from the original date.`, `已申请退货 ${value}。商户确认后才会减免；商户拒绝的，可自原扣款日起扣款。`)
+              ? t(`You asked to return ${value}. You owe it until the merchant confirms the return. If it refuses, it may collect from ${original}.`, `已申请退货 ${value}。商户确认后才会减免；商户拒绝的，可自 ${original} 起扣款。`)
               : t(`Your return of ${value} was not deducted. Ask the merchant about a refund, or contact customer support.`, `申请退货的 ${value} 未从订单中减免，请向商户询问退款或联系客服。`)}
           />
         </p>

@@ -57,7 +57,9 @@ impl Quoted {
             let (price, line) = (view.money(0), Some(view.line()));
             return Ok(v1::CreditQuote { price, line, expire_time, ..Default::default() });
         };
-        if let (Kind::RequestRestructuring, Operation::StartPlan(plan)) = (self.kind, operation) {
+        if let (Kind::RequestRestructuring, Operation::StartPlan(plan)) = (self.kind, operation)
+            && view.body.line.restructuring_request().is_none()
+        {
             view.body.line = view.body.line.request_restructuring(plan.periods, "quote")?.line;
         }
         let outcome = view.body.line.apply(today, operation)?;
