@@ -44,7 +44,8 @@ fn an_order_that_is_cancelled_or_lowered_to_nothing_leaves_no_default() {
         is_corrected_at_level_4(|case| {
             let (mut me, order) = defaulted(case);
             act(&mut me, order, &action).unwrap();
-            let history = score::history(score::record_id(me.it.scene.payer.tenant, me.wallets[0]));
+            let history =
+                score::history(score::record_id(me.wallets[0].tenant, me.wallets[0].account));
             let scan = ChildScan::new(history, Direction::NewestFirst, 1);
             let row = me.it.scene.groups.iter().find_map(|group| group.children(&scan).pop());
             let reason = score::Change::read(&row.unwrap().value).unwrap().reason;
