@@ -27,6 +27,7 @@ import './wallet/credit.js';
 import './wallet/score.js';
 import './wallet/security.js';
 import './wallet/checkout.js';
+import './wallet/household.js';
 import './wallet/interrupted.js';
 import './wallet/handles.js';
 import './wallet/offers.js';

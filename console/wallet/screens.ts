@@ -39,6 +39,10 @@ import Scan from './screens/home/Scan.svelte';
 import TopUp from './screens/home/TopUp.svelte';
 import Transfer from './screens/home/Transfer.svelte';
 import Withdraw from './screens/home/Withdraw.svelte';
+import AddBillLink from './screens/household/AddBillLink.svelte';
+import BillLink from './screens/household/BillLink.svelte';
+import Household from './screens/household/Household.svelte';
+import HouseholdBill from './screens/household/HouseholdBill.svelte';
 import Appeal from './screens/score/Appeal.svelte';
 import Authorize from './screens/score/Authorize.svelte';
 import Order from './screens/score/Order.svelte';
@@ -55,12 +59,14 @@ import Password from './screens/security/Password.svelte';
 import Sessions from './screens/security/Sessions.svelte';
 
 const WITHOUT_ID: Record<string, Component> = {
+  household: Household, 'add-bill-link': AddBillLink,
   '': Home, notices: Notices, scan: Scan, code: PaymentCode, collect: Collect, transfer: Transfer, 'top-up': TopUp, withdraw: Withdraw,
   envelopes: Envelopes, cards: Cards, 'add-card': AddCard, credit: Credit, score: Score, bills: Bills,
   me: Me, password: Password, limits: Limits, mandates: Mandates, sessions: Sessions, freeze: Freeze, close: Close, closing: Closing, claim: Claim,
 };
 
 const WITH_ID: Record<string, Component<{ id: string }>> = {
+  'bill-link': BillLink, 'household-bill': HouseholdBill,
   pay: Pay, offer: Offer, posting: PostingDetail, envelope: Envelope,
   card: Card, 'repay-card': RepayCard, autopay: Autopay, reminder: Reminder, 'card-plan': CardPlan, repayment: Repayment,
   apply: Apply, line: Line, 'line-autopay': LineAutopay, borrow: Borrow, 'repay-line': RepayLine, 'credit-bill': CreditBill,

@@ -33,6 +33,18 @@ export const TABLES = [
     ['closed', but('only customer support', 'Claim it'), but('联系客服领取', '领取到'), { unclaimed: fen(300_000), notice: { cause: 'risk' } }],
     ['closed', but('With the bank', 'kept'), '银行处理中', { payout: 'repayments/rep_1', pending_payouts: 1 }],
   ]],
+  ['ChargeState', 'household', [
+    ['unpaid', 'Autopay off To pay Due date 2030-01-10', '未开启 待缴费 缴费截止 2030-01-10'],
+    ['unpaid', 'Autopay on Autopay has not paid', '已开启 尚未自动扣款', { mandate: {} }],
+    ['unpaid', 'Overdue', '已逾期', { is_overdue: true }],
+    ...['paid', 'settled', 'closed'].map((state) => [state, 'No unpaid bills', '暂无待缴账单']),
+  ]],
+  ['ChargeState', 'householdBill', [
+    ['unpaid', but('Pay ¥1.00', 'Pay by'), but('支付 ¥1.00', '支付截止')],
+    ['paid', 'Paid', '支付成功', { is_paid_by_caller: true }],
+    ['settled', 'Someone else has paid', '已由他人支付'],
+    ['closed', 'whether you still owe it', '是否仍需缴费'],
+  ]],
   ['ChargeState', 'charge', [
     ['unpaid', 'Pay ¥1.00', '支付 ¥1.00'],
     ['closed', 'order is closed', '订单已关闭'],

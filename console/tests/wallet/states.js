@@ -36,6 +36,10 @@ async function createOrders(me) {
     account: await at('/', me),
     closure: await at('/closing', `${me}/closure`),
     charge: await at(`/checkout/${idOf(charge)}`, `${charge}/checkout`),
+    householdBill: await at(`/household-bill/${idOf(charge)}`, `${charge}/checkout`),
+    household: await at('/household', `${me}/household`, (real, { state, mandate, is_overdue }) => ({
+      ...real, links: [{ name: 'link_1', biller_account: shop, customer_number: '2048', mandate, bills: state === 'unpaid' ? [{ charge, amount, due_date: '2030-01-10', is_overdue }] : [] }],
+    })),
     envelope: await named('envelope', await create('envelopes', { sender_account: me, amount, share_count: 2, split: 'even' })),
     offer: await named('offer', await create('offers', { sender_account: me, receiver_account: shop, amount })),
     repayment: await named('repayment', repayment),

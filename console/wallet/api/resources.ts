@@ -21,7 +21,7 @@ export interface Posted {
   service_order?: ServiceOrder;
 }
 export interface Posting extends shared.Posting { leg: number; repayment_kind?: string }
-export interface Notice { id: string; type: string; subject: string; time: string; data: { amount?: Money; due_date?: string } }
+export interface Notice { id: string; type: string; subject: string; time: string; data: { amount?: Money; due_date?: string; reason?: string } }
 export interface Offer { name: string; sender_account: string; receiver_account: string; amount: Money; state: string; expire_time: string }
 
 export interface PlanEntry { due_time: string; amount: Money; state: string }

@@ -183,7 +183,10 @@ impl Part {
         if let Some(customer) = products::service_order::confirming_customer(order, action) {
             return Some(Self::of_service(customer, order));
         }
-        let payer = payer.filter(|_| order.kind() == Some(AccountKind::Customer))?;
+        Self::of_customer(action, payer.filter(|_| order.kind() == Some(AccountKind::Customer))?)
+    }
+
+    fn of_customer(action: &[u8], payer: AccountId) -> Option<Self> {
         let payees = Vec::new();
         match get_hot(action).ok()? {
             customer::Action::Move(wanted) | customer::Action::Repay(wanted, _) => {
@@ -212,6 +215,10 @@ impl Part {
                 customer::ServiceAction::Authorize { service, .. }
                 | customer::ServiceAction::AuthorizeWithin { service, .. },
             ) => Some(Self::of_service(payer, service)),
+            action @ customer::Action::Wallet(_) => {
+                let minor = Some(action.mandate_cap()?.minor());
+                Some(Self { by: "autopay", payer, payees, minor, currency: None })
+            }
             customer::Action::Bind(_)
             | customer::Action::Card(_)
             | customer::Action::Label { .. }
@@ -223,7 +230,7 @@ impl Part {
             | customer::Action::Password { .. }
             | customer::Action::Prove(_)
             | customer::Action::Identify(_)
-            | customer::Action::Wallet(_)
+            | customer::Action::BillLink(_)
             | customer::Action::Service(_)
             | customer::Action::IdentifyAs(..)
             | customer::Action::Attest(..)

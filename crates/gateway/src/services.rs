@@ -23,6 +23,7 @@ pub(crate) mod envelopes;
 pub(crate) mod events;
 pub(crate) mod faults;
 pub(crate) mod feed;
+pub(crate) mod households;
 mod lending;
 mod lists;
 pub(crate) mod offers;

@@ -27,6 +27,7 @@ use wire::proto::v1::directory_server::DirectoryServer;
 use wire::proto::v1::events_server::EventsServer;
 use wire::proto::v1::faults_server::FaultsServer;
 use wire::proto::v1::feed_server::FeedServer;
+use wire::proto::v1::households_server::HouseholdsServer;
 use wire::proto::v1::lending_server::LendingServer;
 use wire::proto::v1::lists_server::ListsServer;
 use wire::proto::v1::offers_server::OffersServer;
@@ -68,6 +69,7 @@ pub(crate) fn others(
         .add_service(CustomersServer::from_arc(api()))
         .add_service(CredentialsServer::from_arc(api()))
         .add_service(CheckoutsServer::from_arc(api()))
+        .add_service(HouseholdsServer::from_arc(api()))
         .add_service(CardsServer::from_arc(api()))
         .add_service(SecurityServer::from_arc(api()))
         .add_service(ClosuresServer::from_arc(api()))

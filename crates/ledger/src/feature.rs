@@ -251,6 +251,8 @@ features! {
         AcceptedCosts,
         /// Whether a card is a credit card or a debit card is not stored.
         CardFunding,
+        /// There are no billers, and no charge is a household bill.
+        HouseholdBills,
         /// An envelope is on a shard that its key selects, and one request cannot both create and pay it.
         LocalEnvelopes,
         /// A line keeps no facts of what was late or paid, so ending a case undoes neither.

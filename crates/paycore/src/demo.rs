@@ -5,6 +5,7 @@
 //! to try.
 
 mod bench;
+mod biller;
 mod customers;
 mod faults;
 mod history;

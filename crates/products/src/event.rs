@@ -238,6 +238,7 @@ pub enum EventKind {
     },
     /// A closed wallet's personal data was erased.
     AccountErased,
+    Household(crate::household::HouseholdEvent),
     /// An offer still waits for its receiver. Test build only; keep it last.
     #[cfg(next_level)]
     OfferWaiting {

@@ -104,8 +104,11 @@ impl Leveled for repayment::Terms {
 
 impl Leveled for merchant::NewCharge {
     fn level(&self) -> u32 {
-        let Self { terms, out_trade_no: _, ttl_ms } = self;
+        let Self { terms, out_trade_no: _, ttl_ms, bill } = self;
         let merchant::Terms { merchant: _, amount: _, fee: _, share_cap: _ } = terms;
+        if bill.is_some() {
+            return Feature::HouseholdBills.level();
+        }
         if ttl_ms.is_some() { Feature::ChargeDetails.level() } else { LEVEL_FIRST }
     }
 }
@@ -191,6 +194,7 @@ impl Leveled for customer::Action {
                 Feature::Handles.level()
             }
             Self::Access(_) => Feature::Sessions.level(),
+            Self::BillLink(_) => Feature::HouseholdBills.level(),
             Self::Service(action) => action.level(),
             Self::Wallet(action) => action.level(),
         }
@@ -218,6 +222,7 @@ impl Leveled for customer::wallet::WalletAction {
             Self::AuthorizeStanding { terms, .. } => match terms.scope {
                 Scope::PaymentCode | Scope::Account(_) => Feature::ProtectedWallets,
                 Scope::CreditCode(_) => Feature::CreditAuthorizations,
+                Scope::Bills(_) => Feature::HouseholdBills,
             },
             Self::Consent(..) => Feature::BoundConsent,
         };
@@ -299,6 +304,7 @@ impl Leveled for EventKind {
                 Feature::ReturnRequests.level()
             }
             Self::ServiceOrder(_) => Feature::ServiceOrders.level(),
+            Self::Household(_) => Feature::HouseholdBills.level(),
             Self::Score(_) => Feature::PayScore.level(),
             Self::Wallet(_) => Feature::ProtectedWallets.level(),
             Self::LimitSet { .. } => Feature::Overdrafts.level(),

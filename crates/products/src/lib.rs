@@ -27,6 +27,7 @@ mod event;
 mod external;
 mod feature;
 pub mod handle;
+pub mod household;
 pub mod lists;
 pub mod merchant;
 pub mod offer;

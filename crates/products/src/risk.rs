@@ -107,6 +107,8 @@ fn asked(order: &Order, action: &[u8], posted: Posted) -> Option<(AccountId, Jud
     ) = action
     {
         Judged::Order(service)
+    } else if action.mandate_cap().is_some() {
+        Judged::Transfer(posted.transfer)
     } else {
         return None;
     };

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ledger::{AccountId, Amount, Currency, Time, TransferId};
+use ledger::{AccountId, Amount, Currency, Time, TransferId, ValueDate};
 use wire::convert::{
     ChargeId, Metadata, account_id, account_name, charge_id, charge_name, transfer_id,
 };
@@ -98,6 +98,16 @@ impl ChargeRequest {
         if let Wanted::Create(message) = &mut self.wanted {
             let too_long = prost_types::Duration { seconds: i64::MAX, nanos: 0 };
             message.ttl = Some(ttl.try_into().unwrap_or(too_long));
+        }
+        self
+    }
+
+    /// Sends a created charge as a household bill to the link with this name. Its time to pay then starts at the end
+    /// of the due date, and is 30 days by default. Needs feature level 4.
+    #[must_use]
+    pub fn for_bill_link(mut self, link: impl Into<String>, due: ValueDate) -> Self {
+        if let Wanted::Create(message) = &mut self.wanted {
+            (message.bill_link, message.due_date) = (link.into(), due.to_string());
         }
         self
     }

@@ -55,6 +55,7 @@ mod error;
 mod events;
 pub mod feed;
 mod gateways;
+pub mod households;
 mod key;
 pub mod lending;
 mod list_query;

@@ -28,6 +28,7 @@ mod events;
 mod export;
 mod fields;
 mod funding;
+pub mod households;
 pub mod invalid;
 pub mod lending;
 mod names;

@@ -26,7 +26,7 @@
   import Status from '../../ui/Status.svelte';
   import SignIn from '../SignIn.svelte';
 
-  let { id }: { id: string } = $props();
+  let { id, billFacts }: { id: string; billFacts?: Fact[] } = $props();
 
   const POLL_MS = 1500;
   /** Long enough to read that it is paid. */
@@ -72,7 +72,8 @@
     return [
       [t('For', '商品'), memo ?? ''],
       [t('Order', '商户单号'), out_trade_no ?? ''],
-      [t('Pay by', '支付截止'), state === 'unpaid' ? `${time(expire_time).slice(0, 16)} ${zone()}` : ''],
+      [t('Pay by', '支付截止'), state === 'unpaid' && !billFacts ? `${time(expire_time).slice(0, 16)} ${zone()}` : ''],
+      ...(billFacts ?? []),
     ];
   }
 
@@ -82,7 +83,7 @@
   }
 </script>
 
-<Screen title={t('Checkout', '收银台')} back={session.account ? '/' : undefined}>
+<Screen title={billFacts ? t('Household bill', '缴费账单') : t('Checkout', '收银台')} back={billFacts ? '/household' : session.account ? '/' : undefined}>
   {#snippet end()}<Language />{/snippet}
   <Loaded query={checkout}>
     {#snippet children(current)}
@@ -97,7 +98,9 @@
       </div>
       {#if current.state !== 'unpaid'}
         <div class="card" role="status">
-          {#if current.state === 'closed'}
+          {#if current.state === 'closed' && billFacts}
+            <Status tone="warn" title={t('This bill is closed', '账单已关闭')} text={t('It cannot be paid here. Ask the biller whether you still owe it.', '已无法在此缴纳，是否仍需缴费请咨询缴费单位。')} />
+          {:else if current.state === 'closed'}
             <Status tone="bad" title={t('This order is closed', '订单已关闭')} text={t('It has expired, or the merchant has cancelled it.', '订单已过期，或已被商户取消。')} />
           {:else if session.account && !current.is_paid_by_caller}
             <Status tone="warn" title={t('Someone else has paid this order', '订单已由他人支付')} text={t('You do not need to pay.', '无需再次支付。')} />

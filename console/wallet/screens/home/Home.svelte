@@ -34,6 +34,7 @@
     ['top-up', 'in', t('Top up', '充值')],
     ['withdraw', 'out', t('Withdraw', '提现')],
     ['envelopes', 'envelope', t('Envelopes', '红包')],
+    ['household', 'home', t('Utilities', '生活缴费')],
     ['score', 'score', t('Pay Score', '支付分')],
   ]);
 </script>
@@ -78,7 +79,7 @@
   .hero p { padding-left: 0.15rem; }
   .hero .figure { margin-bottom: 1rem; font-size: 2.5rem; }
   .hero .disc { --icon: 1.7rem; width: 3rem; height: 3rem; border-radius: 16px; background: #ffffff24; color: #fff; }
-  .shortcuts { display: grid; grid-template-columns: repeat(4, 1fr); padding-inline: 0; }
+  .shortcuts { display: grid; grid-auto-flow: column; grid-auto-columns: 1fr; padding-inline: 0; }
   .shortcuts a { display: grid; justify-items: center; gap: 0.35rem; font-size: 0.875rem; }
   h2 { display: flex; justify-content: space-between; }
   h2 a { margin: -0.6rem; padding: 0.6rem; color: var(--jade); }

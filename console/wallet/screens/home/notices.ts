@@ -6,7 +6,7 @@ import type { Notice, Page, Posting } from '../../api/resources';
 import type { IconName } from '../../ui/Icon.svelte';
 import { CASES } from '../credit/cases';
 
-/** By the event's type. A route that ends in a slash takes the subject's id. */
+/** By the event's type, or its type and reason. A route that ends in a slash takes the subject's id. */
 const NOTICES: Record<string, [english: string, chinese: string, icon: IconName, route?: string]> = {
   'account.frozen': ['Your wallet was frozen', '钱包已冻结', 'lock'],
   'account.unfrozen': ['Your wallet was unfrozen', '钱包已解冻', 'lock'],
@@ -39,6 +39,15 @@ const NOTICES: Record<string, [english: string, chinese: string, icon: IconName,
   'refund.received': ['A merchant refunded you', '收到商户退款', 'shop', '/bills'],
   'card_refund.done': ['A refund reached your card', '退款已退回银行卡', 'card', '/repayment/'],
   'credit_refund.done': ['A merchant refunded to your credit', '商户退款已退回信用账户', 'credit', '/credit'],
+  'household_bill.issued': ['A household bill arrived', '收到生活缴费账单', 'home', '/household-bill/'],
+  'household_bill.due_soon': ['A household bill is due soon', '生活缴费账单即将到期', 'home', '/household-bill/'],
+  'household_bill.overdue': ['A household bill is overdue', '生活缴费账单已逾期', 'home', '/household-bill/'],
+  'household_bill.paid': ['A household bill was paid', '生活缴费成功', 'home', '/household-bill/'],
+  'household_bill.closed': ['A household bill was closed unpaid', '生活缴费账单未缴已关闭', 'home', '/household-bill/'],
+  'household_bill.autopay_missed': ['Autopay could not pay a bill', '自动缴费失败', 'home', '/household-bill/'],
+  'household_bill.autopay_missed.over_cap': ['A bill is over your autopay cap', '超出自动缴费限额，未扣款', 'home', '/household-bill/'],
+  'household_bill.autopay_missed.insufficient': ['Your balance is too low for a bill', '余额不足，自动缴费失败', 'home', '/household-bill/'],
+  'household_bill.autopay_missed.over_limit': ['A bill is over your payment limit', '超出支付限额，自动缴费失败', 'home', '/household-bill/'],
   'envelope.opened': ['You opened a red envelope', '领到一个红包', 'envelope', '/envelope/'],
   'envelope.emptied': ['Your envelope is empty', '红包已被领完', 'envelope', '/envelope/'],
   'envelope.expired': ['Your envelope expired', '红包过期退款', 'envelope', '/envelope/'],
@@ -93,8 +102,9 @@ export function openOffersFirst(newestFirst: Notice[]): Notice[] {
 }
 
 /** Undefined for an event that is no notice. */
-export function describeNotice({ type, subject }: Notice) {
-  const known = NOTICES[type.replace(/^paycore\.|\.v1$/g, '')];
+export function describeNotice({ type, subject, data }: Notice) {
+  const name = type.replace(/^paycore\.|\.v1$/g, '');
+  const known = NOTICES[`${name}.${data.reason ?? ''}`] ?? NOTICES[name];
   if (!known) return undefined;
   const [english, chinese, icon, route] = known;
   const payee = type.includes('.owes_shared.') ? subject.split('/cards/')[0] : undefined;

@@ -11,15 +11,21 @@
   import Loaded from '../../ui/Loaded.svelte';
   import Row from '../../ui/Row.svelte';
   import Screen from '../../ui/Screen.svelte';
+  import { type Household, monthly } from '../household/household';
 
   interface Mandate { title: string; payee?: string; notes: (string | undefined)[]; path: string; body?: object }
 
   const security = query<Security>(() => `${session.account}/security`);
+  const household = query<Household>(() => (security.data?.protection.standing_authorizations.some(({ scope }) => scope === 'bills') ? `${session.account}/household` : ''));
   const each = (max?: Money) => max && t(`${money(max)} at a time`, `单笔 ${money(max)}`);
   const daily = (max?: Money) => max && t(`${money(max)} a day`, `每日 ${money(max)}`);
 
   function mandatesOf({ protection, cards, service_authorizations, credit_autopays }: Security): Mandate[] {
     const standing = protection.standing_authorizations.map(({ name, scope, payee, payment_max, day_max }) => {
+      if (scope === 'bills') {
+        const link = household.data?.links.find((one) => one.name === payee);
+        return { title: t('Household bills', '生活缴费'), payee: link?.biller_account, notes: [link?.customer_number, payment_max && monthly(payment_max)], path: `${name}:revoke` };
+      }
       const card = cards.find((bound) => bound.name === payee);
       return { title: word(scope), payee: scope === 'account' ? payee : undefined, notes: [card && cardName(card), each(payment_max), daily(day_max)], path: `${name}:revoke` };
     });

@@ -70,6 +70,12 @@ struct Create {
     /// Time until the unpaid charge expires, such as 15m; at most 30d [default: 7d]
     #[arg(long, value_name = "TIME", value_parser = duration)]
     expires_in: Option<Duration>,
+    /// Send it as a household bill to this link; --expires-in then counts from the due date, and is 30d by default
+    #[arg(long, value_name = "LINK", requires = "due")]
+    bill_link: Option<String>,
+    /// Due date of the bill, such as 2027-01-31
+    #[arg(long, value_name = "DATE", requires = "bill_link")]
+    due: Option<client::ValueDate>,
     #[command(flatten)]
     annotation: AnnotationArgs,
     #[command(flatten)]
@@ -302,6 +308,10 @@ fn create(args: &Create, context: &CliContext<'_>) -> Result<(), Failure> {
     let request = ChargeRequest::create(merchant, money, args.shared).with_out_trade_no(number);
     let request = match args.expires_in {
         Some(ttl) => request.expiring_in(ttl),
+        None => request,
+    };
+    let request = match args.bill_link.as_ref().zip(args.due) {
+        Some((link, due)) => request.for_bill_link(link, due),
         None => request,
     };
     let request = annotated(request, &args.annotation)?;

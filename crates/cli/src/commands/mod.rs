@@ -31,6 +31,7 @@ pub mod export;
 pub mod feed;
 pub mod get_transfer;
 pub mod hold;
+pub mod household;
 pub mod import;
 pub mod init;
 pub mod keys;

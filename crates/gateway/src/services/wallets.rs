@@ -98,6 +98,9 @@ impl Wallets for Api {
     ) -> Result<Response<v1::StandingAuthorization>, Status> {
         let (grant, caller) = self.authorize_write(&call)?;
         let new = NewStanding::read(call.get_ref(), grant.context()).map_err(refused)?;
+        if call.get_ref().scope() == v1::StandingScope::Bills {
+            self.reads.require(Feature::HouseholdBills, caller.deadline).await?;
+        }
         let action = |proof| Action::Wallet(new.action(proof));
         let posted =
             self.ask_with_password(new.owner, new.password.clone(), action, caller).await?;

@@ -35,6 +35,7 @@ pub(super) const SECTIONS: &[(&str, &str, Subjects)] = &[
     ("envelopes", "ListEnvelopes", Wallet),
     ("offers", "GetOffer", Listed("ListEvents", new_offer)),
     ("repayments", "ListRepayments", Wallet),
+    ("household", "GetHousehold", Wallet),
     ("score", "GetScore", Wallet),
     ("score_changes", "ListScoreChanges", Wallet),
     ("funding_order", "GetFundingOrder", Wallet),

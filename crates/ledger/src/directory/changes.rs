@@ -51,7 +51,7 @@ impl Ledger {
         if !self.is_meta() || !name.takes(record) || is_too_new {
             return Err(Rejection::InvalidCommand);
         }
-        let is_own = matches!(name, Name::Alias(owner, _) | Name::Asset(owner, _) | Name::ProtectedByDefault(owner) | Name::SupportUrl(owner) | Name::ClosedThrough(owner) if *owner == tenant);
+        let is_own = matches!(name, Name::Alias(owner, _) | Name::Asset(owner, _) | Name::ProtectedByDefault(owner) | Name::SupportUrl(owner) | Name::ClosedThrough(owner) | Name::Biller(owner, _) if *owner == tenant);
         if tenant != TenantId(0) && !is_own {
             return Err(Rejection::InvalidCommand);
         }
@@ -110,6 +110,10 @@ impl Ledger {
             Name::SupportUrl(_) if !self.has(Feature::SupportUrls) => {
                 Err(Rejection::InvalidCommand)
             }
+            Name::Biller(..) if !self.has(Feature::HouseholdBills) => {
+                Err(Rejection::InvalidCommand)
+            }
+            Name::Biller(tenant, account) => self.directory.check_biller(*tenant, *account),
             Name::Tenant(_)
             | Name::SupportUrl(_)
             | Name::LendingCap(..)

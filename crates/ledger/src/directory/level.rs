@@ -159,6 +159,7 @@ impl Command {
             Self::Direct { name: Name::SupportUrl(_), .. } => Feature::SupportUrls.level(),
             Self::Direct { name: Name::ErasedAliases(_), .. }
             | Self::Direct { record: Record::DeletedAlias(_), .. } => Feature::Erasure.level(),
+            Self::Direct { name: Name::Biller(..), .. } => Feature::HouseholdBills.level(),
             Self::Direct { name: Name::EnvelopesMoved, .. } => Feature::LocalEnvelopes.level(),
             Self::Direct { name: Name::LendingCap(..) | Name::LendingUsed(..), .. } => {
                 Feature::LendingCaps.level()

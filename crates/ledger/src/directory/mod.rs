@@ -22,6 +22,7 @@
 //!   never above what every node's release knows.
 
 mod aliases;
+mod billers;
 mod changes;
 mod envelope_move;
 mod initial_tables;

@@ -68,6 +68,8 @@ pub enum Name {
     SupportUrl(TenantId),
     /// A recently erased account, whose aliases gateways must drop. No command writes it.
     ErasedAliases(u8),
+    /// An account that may send household bills, with the API's number for its kind. The tenant sets it.
+    Biller(TenantId, AccountId),
 }
 
 /// The value of a directory record. The enum is encoded, so new variants go at the end (A10).
@@ -159,6 +161,7 @@ impl Name {
                 | (Self::ProtectedByDefault(_) | Self::Setting(..), Record::Switch(_))
                 | (Self::Asset(..), Record::Allowed)
                 | (Self::MerchantFee(..), Record::Gone)
+                | (Self::Biller(..), Record::Number(_) | Record::Gone)
                 | (Self::ClosedThrough(_), Record::Date(_))
                 | (Self::Level, Record::Level(_)) => true,
                 (Self::OverdraftCap(..) | Self::LendingCap(..), Record::Number(cap)) => {
@@ -196,6 +199,7 @@ impl Name {
             | Self::Level
             | Self::AllTenants
             | Self::MerchantFee(..)
+            | Self::Biller(..)
             | Self::ClosedThrough(_)
             | Self::Setting(..)
             | Self::EarlierTenant(_)
@@ -231,6 +235,7 @@ impl Name {
             | Self::ProtectedByDefault(_)
             | Self::Asset(..)
             | Self::MerchantFee(..)
+            | Self::Biller(..)
             | Self::Setting(..)
             | Self::EarlierTenant(_)
             | Self::LendingCap(..)

@@ -990,6 +990,34 @@ generate::rejections! {
             /// When the next business day begins.
             until: Time,
         },
+        #[code("NOT_A_BILLER", 640, PRECONDITION)]
+        #[error("the account is not one of the tenant's billers")]
+        #[action("Register it with `paycore household biller`, then use a new idempotency key.")]
+        NotABiller,
+        #[code("TOO_MANY_BILLERS", 641, PRECONDITION)]
+        #[error("the tenant has registered 100 billers, counting those that it has removed")]
+        #[action("Use an account that was registered before.")]
+        TooManyBillers,
+        #[code("BILL_LINK_NOT_FOUND", 642, NOT_FOUND)]
+        #[error("no such bill link")]
+        #[action("Check the name. A link that was removed, is to another biller or belongs to a closed wallet is also reported as not found.")]
+        BillLinkNotFound,
+        #[code("BILL_LINK_EXISTS", 643, PRECONDITION)]
+        #[error("the wallet has already linked this customer number at this biller")]
+        #[action("Use the existing link, which `paycore household show` lists.")]
+        BillLinkExists,
+        #[code("TOO_MANY_BILL_LINKS", 644, PRECONDITION)]
+        #[error("the wallet already has 8 bill links")]
+        #[action("Remove one, then use a new idempotency key.")]
+        TooManyBillLinks,
+        #[code("TOO_MANY_OPEN_BILLS", 645, PRECONDITION)]
+        #[error("the link already has 4 unpaid bills")]
+        #[action("Close one, then send the bill with a new idempotency key and order number.")]
+        TooManyOpenBills,
+        #[code("DUE_DATE_OUT_OF_RANGE", 646, PRECONDITION)]
+        #[error("due_date is in the past, or more than 60 days ahead")]
+        #[action("Send a date from today to 60 days ahead, with a new idempotency key.")]
+        DueDateOutOfRange,
     }
 }
 

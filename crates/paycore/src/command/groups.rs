@@ -50,6 +50,7 @@ const GROUPS: &[(&str, &[&str])] = &[
             "repayment",
             "payroll",
             "service-order",
+            "household",
         ],
     ),
     ("Customers", &["wallet", "customer", "card", "password", "score", "closure"]),

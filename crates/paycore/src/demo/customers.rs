@@ -11,6 +11,7 @@ use client::service_orders::ServiceOrderState;
 use client::{AccountId, AliasState, Client, Error, PasswordRequest, SetPayeeRequest};
 use ledger::Feature;
 
+use super::biller;
 use super::history::{self, Customer, WAITING_ORDER};
 use super::services::{key, open_account, open_unnamed};
 use super::wallet::{self, PASSWORD};
@@ -69,7 +70,8 @@ impl Customers {
     }
 }
 
-/// Returns the shop, and then the customers. If the user has deleted one of their aliases, it does nothing and returns none.
+/// Returns the shop, the customers and the biller. If the user has deleted the shop's or a customer's
+/// alias, it does nothing and returns none.
 async fn open_all(client: &Client) -> Result<Vec<(&'static str, AccountId)>, Error> {
     for alias in CUSTOMERS.map(|(alias, _)| alias).into_iter().chain([SHOP]) {
         if client.alias_state(alias).await? == AliasState::Deleted {
@@ -101,7 +103,11 @@ async fn open_all(client: &Client) -> Result<Vec<(&'static str, AccountId)>, Err
     });
     let (a, b, c) = tokio::try_join!(a, b, c)?;
     Box::pin(set_handles(client, [a.1, b.1, c.1])).await?;
-    Ok(vec![shop, a, b, c])
+    let mut opened = vec![shop, a, b, c];
+    if Feature::HouseholdBills.is_on_at(client.directory().await?.level) {
+        opened.extend(Box::pin(biller::open(client, a.1)).await?);
+    }
+    Ok(opened)
 }
 
 /// A restart replays these requests, so it keeps the user's changes.

@@ -44,6 +44,8 @@ fn the_demos_customers_use_sessions_and_its_shop_a_merchant_key() {
     demo.restart_demo("--data data");
     assert_eq!(demo.json("credit show acc_lan")["available"], line["available"]);
     assert_eq!(demo.json("payee show acc_lan")["display_name"], "Lan", "a restart keeps a change");
+    let bills = &demo.json("household show acc_lan")["links"][0]["bills"];
+    assert_eq!(bills.as_array().map(Vec::len), Some(1), "a restart sends no second bill");
     a_session(&demo);
     a_merchant_key(&demo);
 }

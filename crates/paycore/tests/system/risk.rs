@@ -15,6 +15,7 @@ use std::net::{TcpListener, TcpStream};
 use client::{Currency, Money, Request};
 use serde_json::{Value, json};
 
+use crate::script::Script;
 use crate::support::Cluster;
 use crate::support::bank::Bank;
 
@@ -79,7 +80,11 @@ fn engine() -> String {
 fn cluster(otherwise: &str) -> Cluster {
     let url = engine();
     let risk = format!("[risk]\nurl = \"{url}\"\notherwise = \"{otherwise}\"\n");
-    let cluster = Cluster::builder().config(&risk).start();
+    let cluster = Cluster::builder()
+        .config(&risk)
+        .config("[passwords]\nsecret = 'secret'\n")
+        .secret("secret")
+        .start();
     cluster.introduced();
     cluster
 }
@@ -148,6 +153,15 @@ fn consent_to_a_service_is_judged() {
     }
     let (_, _, error) = cluster.run("service-order pay acc_shop/V-1");
     assert!(error.contains("RISK_CHALLENGED"), "{error}");
+}
+
+#[test]
+fn a_mandate_for_bills_is_judged() {
+    let cluster = DENYING.get(|| cluster("deny"));
+    let mut script = Script::new(&cluster.http);
+    script.step(r#"$me = accounts {"currency_code": "CNY"}"#).unwrap();
+    let mandate = r#"{"password": "834159", "scope": "bills", "payee": "$me/bill-links/link_0000000000000001", "payment_max": ¥5}"#;
+    script.step(&format!("!RISK_DENIED $me/standing-authorizations {mandate}")).unwrap();
 }
 
 #[test]

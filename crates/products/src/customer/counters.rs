@@ -11,6 +11,7 @@ use super::cycle::Attempt;
 use super::order::Portion;
 use super::wallet::AuthorizationId;
 use crate::calendar::BusinessDate;
+use crate::household::LinkId;
 use crate::refused::Refused;
 use crate::service_order::Ticket;
 use crate::used::Used;
@@ -43,6 +44,8 @@ pub enum Count {
     Biometric,
     /// Payments under a standing authorization in a day.
     Standing(AuthorizationId),
+    /// Bills that a link's mandates have paid in a month.
+    Bills(LinkId),
 }
 
 /// A counter, with the name and the size of its limit.
@@ -66,7 +69,7 @@ impl Count {
             | Self::OneTimeCode
             | Self::Biometric
             | Self::Standing(_) => one == other,
-            Self::ByCard | Self::Others => one.month() == other.month(),
+            Self::ByCard | Self::Others | Self::Bills(_) => one.month() == other.month(),
             Self::Year | Self::TopUpsYear => one.year() == other.year(),
             Self::Ever | Self::TopUpsEver => true,
         }

@@ -6,6 +6,7 @@
 
 pub mod access;
 mod autopay;
+mod bill_links;
 mod cards;
 mod closed;
 mod counters;
@@ -32,6 +33,7 @@ use bincode::{Decode, Encode};
 use ledger::{AccountId, AccountKind, Limit, Order, Time, codec};
 
 pub use autopay::{Autopay, Bill, End, MINUTES_A_DAY, Part, Schedule, TRIES_MAX, TRY_AGAIN_MS};
+pub use bill_links::{BillLink, LinkAction, OpenBill};
 pub use cards::{
     BankVerdict, CODE_ATTEMPTS_MAX, CardAction, CardFunding, CheckId, EntryState, NewPlan,
     PLAN_ENTRIES_MAX, PLAN_MS_MAX, Plan, PlanEntry, SHARED_ACCOUNTS_MAX, VERIFICATION_MS,
@@ -149,6 +151,7 @@ pub struct Body {
     findings: Findings,
     /// Boxed, because every payment moves the record.
     handles: Option<Box<handles::HandleState>>,
+    household: Option<Box<bill_links::Household>>,
 }
 
 impl Body {
@@ -176,6 +179,7 @@ impl Body {
             unbound_marks: Vec::new(),
             findings: Findings::default(),
             handles: None,
+            household: None,
         }
     }
 

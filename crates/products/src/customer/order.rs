@@ -8,14 +8,15 @@ use ledger::{
 
 use super::access::AccessAction;
 use super::autopay::{Autopay, Bill, End, Part, Schedule};
+use super::bill_links::{self, LinkAction};
 use super::cards::{self, CardAction};
 use super::counters::{Counted, Origin};
 use super::identity::Identity;
 use super::owner::owner_of;
 use super::password::{self, Proof};
-use super::payment::{self, Limits, Payment, Way};
+use super::payment::{self, Payment, Way};
 use super::services::{self, ServiceAction};
-use super::wallet::{Payee, RequestDigest, WalletAction};
+use super::wallet::{Payee, RequestDigest, Scope, WalletAction};
 use super::{Body, CARDS_MAX, Card, CardId, DAY_MAX, LABEL_BYTES_MAX, Owner, money};
 use crate::event::EventKind;
 use crate::feature;
@@ -77,6 +78,7 @@ pub enum Action {
     Access(AccessAction),
     /// As [`Self::Identify`] or [`Self::IdentifyAs`], and sets the person's date of birth.
     Attest(Identity, Option<Owner>, BirthDate),
+    BillLink(LinkAction),
 }
 
 /// How a customer chose the amount of a repayment 全额或部分还款. It is not checked, because the bill may
@@ -121,6 +123,13 @@ impl Terms {
 }
 
 impl Action {
+    /// The monthly cap, if it gives a mandate for household bills.
+    #[must_use]
+    pub fn mandate_cap(&self) -> Option<Amount> {
+        let Self::Wallet(WalletAction::AuthorizeStanding { terms, .. }) = self else { return None };
+        matches!(terms.scope, Scope::Bills(_)).then_some(terms.payment_max)
+    }
+
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         encode(self)
@@ -193,6 +202,7 @@ fn payee(action: &[u8]) -> Option<AccountId> {
         | Action::IdentifyAs(..)
         | Action::Attest(..)
         | Action::Wallet(_)
+        | Action::BillLink(_)
         | Action::Service(_)
         | Action::Own(_)
         | Action::Access(_)
@@ -233,6 +243,9 @@ impl Product for Customers {
             }
             Trigger::Undelivered { to, message, why } if to.is_handle() => {
                 Body::of(order).hear_entry(message, Err(why), order)
+            }
+            Trigger::Received { from, message } if from.kind() == Some(AccountKind::Charge) => {
+                bill_links::receive(from, message, order, present)
             }
             Trigger::Received { from, message } => services::receive(from, message, order, present),
             Trigger::Undelivered { message, why, .. } => {
@@ -351,10 +364,9 @@ fn ask(
         }
         Action::Password { old, new } => return Ok(password::change(body, old, new, now)),
         Action::Wallet(action) => return action.run(body, order, present),
+        Action::BillLink(action) => return action.run(body, order, present),
         Action::Prove(proof) => return password::prove(body, proof, now),
-        Action::Pay(wanted) => {
-            return payment::pay(&mut body, wanted, None, Limits::Enforce, order, present);
-        }
+        Action::Pay(wanted) => return payment::requested(&mut body, wanted, order, present),
         Action::Identify(identity) if identity.is_sound() => body.identity = identity,
         Action::Identify(_) => return Err(Rejection::InvalidCommand),
         Action::IdentifyAs(identity, owner) => {
@@ -440,6 +452,7 @@ const fn changed(action: &Action) -> Option<EventKind> {
         | Action::Password { .. }
         | Action::Prove(_)
         | Action::Wallet(_)
+        | Action::BillLink(_)
         | Action::Service(_)
         | Action::Card(_)
         | Action::Own(_)

@@ -11,6 +11,7 @@ use super::owner::Others;
 use super::wallet::{Consent, Payee};
 use super::{Body, CardId, money};
 use crate::calendar::BusinessDate;
+use crate::household::LinkId;
 use crate::repayment::{self, Kind};
 use crate::service_order::Ticket;
 use crate::tables::Payments;
@@ -70,13 +71,30 @@ pub(super) enum Limits {
     Collection,
 }
 
+/// Where the customer's consent to a payment comes from.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Grounds {
+    Request,
+    /// It was given when the order was confirmed.
+    ServiceOrder(Ticket),
+    Mandate(LinkId),
+}
+
+pub(super) fn requested(
+    body: &mut Body,
+    payment: Payment,
+    customer: &Order,
+    present: Present<'_>,
+) -> Result<Step, Rejection> {
+    pay(body, payment, Grounds::Request, Limits::Enforce, customer, present)
+}
+
 /// Makes a payment. Money from the account leaves in the entry that counts it. Money from a card is
-/// first requested from its bank. A service order, which has a ticket, got its consent when it was
-/// confirmed.
+/// first requested from its bank.
 pub(super) fn pay(
     body: &mut Body,
     payment: Payment,
-    ticket: Option<Ticket>,
+    grounds: Grounds,
     limits_apply: Limits,
     customer: &Order,
     present: Present<'_>,
@@ -94,13 +112,15 @@ pub(super) fn pay(
         return Err(Rejection::AccountNotFound);
     }
     let is_protected = present.is_protected(body.account);
-    let consent = match ticket {
-        Some(_) => Consent::default(),
-        None => body.authorize(Payee::of(payee), amount, way, present)?,
+    let consent = match grounds {
+        Grounds::ServiceOrder(_) => Consent::default(),
+        Grounds::Mandate(link) => body.use_mandate(link, Payee::of(payee), amount, now)?,
+        Grounds::Request => body.authorize(Payee::of(payee), amount, way, present)?,
     };
     let is_confirmed = consent.is_verified || (is_confirmed && !is_protected);
     let table = Payments::at(directory, now);
-    let mut limits = vec![body.own_limit()];
+    let mut limits = Vec::with_capacity(5);
+    limits.push(body.own_limit());
     limits.extend(way.limit(&table, is_confirmed));
     if from.is_none() || is_protected {
         limits.extend(body.class_limits(&table));
@@ -110,7 +130,9 @@ pub(super) fn pay(
         limits.iter_mut().for_each(|(_, (_, most))| *most = u64::MAX);
     }
     let mut counted = body.count(BusinessDate::at(now), amount.minor(), &limits, &others)?;
-    counted.origin = ticket.map(Origin::service_order).unwrap_or_default();
+    if let Grounds::ServiceOrder(ticket) = grounds {
+        counted.origin = Origin::service_order(ticket);
+    }
 
     let (account, note) = (body.account, counted.encode());
     let step = body.step().report(consent.event);

@@ -8,7 +8,7 @@ use bincode::{Decode, Encode};
 use ledger::{AccountId, Effect, Order, OrderId, Present, Rejection, Step};
 
 use super::counters::Counted;
-use super::payment::{self, Limits, Payment, Way};
+use super::payment::{self, Grounds, Limits, Payment, Way};
 use super::wallet::RequestDigest;
 use super::{Action, Body, money};
 use crate::event::EventKind;
@@ -150,8 +150,8 @@ pub(super) fn receive(
                 from: card,
                 until: None,
             };
-            let ticket = Some(Ticket { order: from, number });
-            let step = payment::pay(&mut body, payment, ticket, limits, record, present)?;
+            let grounds = Grounds::ServiceOrder(Ticket { order: from, number });
+            let step = payment::pay(&mut body, payment, grounds, limits, record, present)?;
             Ok(step.with(card.map(|_| Reply::BankAsked.to(from))))
         }
         ToCustomer::Granted(request) => Ok(unchanged.with(Effect::Answer(request, Ok(())))),

@@ -5,6 +5,7 @@ use ledger::{
     codec,
 };
 
+use super::bill::Bill;
 use super::deposit::Deposit;
 use super::funded::Funded;
 use super::refund::EventDetails;
@@ -47,6 +48,7 @@ pub struct Body {
     pub(super) transfers: Vec<TransferId>,
     /// Whether a payer's scan created it and has not paid it. It then has no events and is not listed.
     pub(super) is_unannounced: bool,
+    pub(super) bill: Option<Box<Bill>>,
 }
 
 impl Body {
@@ -72,6 +74,7 @@ impl Body {
             lender: None,
             transfers: Vec::new(),
             is_unannounced: false,
+            bill: None,
         }
     }
 
@@ -239,6 +242,17 @@ impl Body {
         let mut report = event_kind.to(self.terms.merchant)?;
         codec::put_hot(&Numbered(&self.out_trade_no, details), &mut report.what);
         Some(report)
+    }
+
+    /// Ends an unpaid charge.
+    pub(super) fn close(&self, order: &Order, now: Time) -> Step {
+        self.end_bill(self.step(now).report(self.report(EventKind::ChargeClosed)).end(), order)
+    }
+
+    #[inline]
+    pub(super) fn end_bill(&self, step: Step, order: &Order) -> Step {
+        let Some(bill) = &self.bill else { return step };
+        bill.end(step, self, order)
     }
 
     /// Stores the body. It is due at `due`, or earlier if a deposit must go back.

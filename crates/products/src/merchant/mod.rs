@@ -12,6 +12,7 @@
 //! - Shares total at most the cap. Together with the fee, they fit into what is left of the
 //!   payment.
 
+mod bill;
 mod body;
 mod deposit;
 mod funded;

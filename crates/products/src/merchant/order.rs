@@ -28,7 +28,9 @@ use ledger::{
 use super::body::{Body, State};
 use super::refund::{EventDetails, RefundRequest, refund};
 use super::terms::{Action, NewCharge, SCAN_SEED, TTL_MS_MAX, Terms, encode, is_trade_no};
-use super::{PARTNERS_MAX, Payment, RECEIVERS_MAX, REFUND_DAYS, REFUNDS, deposit, funded, stored};
+use super::{
+    PARTNERS_MAX, Payment, RECEIVERS_MAX, REFUND_DAYS, REFUNDS, bill, deposit, funded, stored,
+};
 use crate::calendar::BusinessDate;
 use crate::event::EventKind;
 use crate::feature;
@@ -62,11 +64,11 @@ impl Product for Charges {
                 let action = codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)?;
                 ask(order, action, present)
             }
-            Trigger::Told(_)
-            | Trigger::Received { .. }
-            | Trigger::Undelivered { .. }
-            | Trigger::Refused(_)
-            | Trigger::Spent { .. } => Err(Rejection::InvalidCommand),
+            Trigger::Received { .. } => bill::receive(order, None, present),
+            Trigger::Undelivered { why, .. } => bill::receive(order, Some(why), present),
+            Trigger::Told(_) | Trigger::Refused(_) | Trigger::Spent { .. } => {
+                Err(Rejection::InvalidCommand)
+            }
             Trigger::Due => on_deadline(order, present),
         }?;
         let moves_money = matches!(trigger, Trigger::Paid { .. }) || step.posts();
@@ -79,12 +81,13 @@ impl Product for Charges {
     }
 
     fn person(&self, order: Option<&Order>, input: Input<'_>) -> Option<AccountId> {
-        // A charge's memo is the merchant's, and a refund's text is about the payer.
+        // A charge's memo is the merchant's. A bill's and a refund's text are about the customer.
         if let Input::Terms(terms) = input {
-            return Some(codec::peek_hot::<super::Terms>(terms).ok()?.merchant);
+            let NewCharge { terms, bill, .. } = codec::get_hot(terms).ok()?;
+            return Some(bill.map_or(terms.merchant, |bill| bill.wallet));
         }
         let (_, _, paid) = Body::head(order?);
-        paid.map(|(payer, _)| payer)
+        paid.map(|(payer, _)| payer).or_else(|| Some(Body::of(order?).bill()?.wallet))
     }
 
     fn level(&self, input: Input<'_>) -> u32 {
@@ -94,9 +97,10 @@ impl Product for Charges {
     /// A refund names no recipient: only the charge knows its payer.
     fn recipients(&self, input: Input<'_>, each: &mut dyn FnMut(AccountId)) {
         if let Input::Terms(terms) = input
-            && let Ok(NewCharge { terms, .. }) = codec::get_hot(terms)
+            && let Ok(NewCharge { terms, bill, .. }) = codec::get_hot(terms)
         {
             each(terms.merchant);
+            bill.into_iter().for_each(|bill| each(bill.wallet));
         } else if let Input::Action(action) = input
             && let Ok(Action::Share(shares)) = codec::get_hot(action)
         {
@@ -163,7 +167,8 @@ impl Product for Charges {
         // Rates are not the merchant's choice, and may have changed since.
         let chosen = |body: &Body| {
             let Terms { merchant, amount, share_cap, .. } = body.terms;
-            (merchant, amount, share_cap == Rate::ZERO, body.ttl_ms())
+            let time = body.bill().map_or_else(|| body.ttl_ms(), |_| body.until.0);
+            (merchant, amount, share_cap == Rate::ZERO, body.bill(), time)
         };
         if currency != order.currency || chosen(&asked) != chosen(&body) {
             return Err(Rejection::TradeNoConflict);
@@ -188,7 +193,7 @@ fn with_transfer(step: Step, order: &Order, present: Present<'_>) -> Step {
 
 /// The new charge that encoded terms describe, with the rates in force.
 fn read_terms(tenant: TenantId, terms: &[u8], present: Present<'_>) -> Result<Body, Rejection> {
-    let NewCharge { mut terms, out_trade_no, ttl_ms } =
+    let NewCharge { mut terms, out_trade_no, ttl_ms, bill } =
         codec::get_hot(terms).map_err(|_| Rejection::InvalidCommand)?;
     let is_number_valid = out_trade_no.is_empty() || is_trade_no(&out_trade_no);
     if !is_number_valid || ttl_ms.is_some_and(|ms| !(1..=TTL_MS_MAX).contains(&ms)) {
@@ -200,7 +205,11 @@ fn read_terms(tenant: TenantId, terms: &[u8], present: Present<'_>) -> Result<Bo
         terms.share_cap = if terms.share_cap == Rate::ZERO { Rate::ZERO } else { share_cap };
     }
     terms.fee = tables::own_fee(present.directory, tenant, terms.merchant).unwrap_or(terms.fee);
-    Ok(Body::new(terms, out_trade_no, ttl_ms, present))
+    let mut body = Body::new(terms, out_trade_no, ttl_ms, present);
+    if let Some(bill) = bill {
+        body.set_bill(bill, present);
+    }
+    Ok(body)
 }
 
 fn make(
@@ -219,7 +228,10 @@ fn make(
         return Err(Rejection::InvalidCommand);
     }
     let event = body.report(EventKind::ChargeCreated { amount });
-    Ok(body.step(body.until).with(body.merchant_beside(id).map(Effect::RequireOwner)).report(event))
+    let owner = body.merchant_beside(id).map(Effect::RequireOwner);
+    let step = body.step(body.until).with(owner).report(event);
+    let Some(bill) = &body.bill else { return Ok(step) };
+    bill.issue(step, &body, order, present)
 }
 
 /// Accepts one payment of the exact amount, from any account but the merchant's.
@@ -232,7 +244,12 @@ fn pay(
 ) -> Result<Step, Rejection> {
     let (mut body, now) = (Body::upgraded(order, present), present.now);
     let Terms { merchant, fee, share_cap, .. } = body.terms;
-    if body.paid.is_some() || body.until <= now || payer == merchant || amount != body.terms.amount
+    let is_undelivered = body.bill.as_ref().is_some_and(|bill| bill.request.is_some());
+    if body.paid.is_some()
+        || body.until <= now
+        || is_undelivered
+        || payer == merchant
+        || amount != body.terms.amount
     {
         return Err(Rejection::OrderNotPayable);
     }
@@ -263,7 +280,7 @@ fn pay(
     if present.has(Feature::ChargeTransfers) {
         body.add_transfer(present.transfer());
     }
-    Ok(body.step(settlement(&payment)).report(created).report(event))
+    Ok(body.end_bill(body.step(settlement(&payment)).report(created).report(event), order))
 }
 
 /// A partner returns part of a share. After settlement it is passed on to the merchant at once.
@@ -298,7 +315,7 @@ fn ask(order: &Order, action: Action, present: Present<'_>) -> Result<Step, Reje
         (Action::Refund(amount), _) => refund(order, body, amount.into(), present),
         (Action::RefundWith(request), _) => refund(order, body, request, present),
         (Action::Close, None) if has_ended => Ok(Step::unchanged(order)),
-        (Action::Close, None) => Ok(close(&body, now)),
+        (Action::Close, None) => Ok(body.close(order, now)),
         (Action::Close, Some(_)) => Err(Rejection::ChargePaid),
         (Action::Share(_) | Action::Settle, None) => Err(Rejection::ChargeUnpaid),
         (Action::Share(_) | Action::Settle, _) if has_ended => Err(Rejection::SharingFinished),
@@ -308,10 +325,6 @@ fn ask(order: &Order, action: Action, present: Present<'_>) -> Result<Step, Reje
         }
         (Action::Settle, Some((payer, payment))) => settle(order, body, payer, payment, now),
     }
-}
-
-fn close(body: &Body, now: Time) -> Step {
-    body.step(now).report(body.report(EventKind::ChargeClosed)).end()
 }
 
 fn share(
@@ -381,7 +394,12 @@ fn over(payment: &Payment) -> Time {
 /// The step at a deadline. A step has one journal, so a second payout waits for the next millisecond.
 fn on_deadline(order: &Order, present: Present<'_>) -> Result<Step, Rejection> {
     let (body, now) = (Body::upgraded(order, present), present.now);
-    let Some((payer, payment)) = body.paid else { return Ok(close(&body, now)) };
+    let Some((payer, payment)) = body.paid else {
+        return Ok(match body.bill.as_deref() {
+            Some(&bill) if now < body.until => bill.collect(body, order, present),
+            Some(_) | None => body.close(order, now),
+        });
+    };
     let next = if payment.is_finished() { now } else { settlement(&payment) };
     let soon = next.max(now.plus_ms(1));
     if body.deposit.is_some_and(|held| held.until <= now) {

@@ -7,7 +7,7 @@ use bincode::{Decode, Encode};
 
 use super::{Body, NewCharge};
 use crate::event::WholeEvent;
-use crate::stored::{Version2, has_more, layout};
+use crate::stored::{self, Version2, has_more, layout};
 
 layout! {
     Body { terms, until, paid, fee_taken, partners }
@@ -15,7 +15,7 @@ layout! {
     then { funded }
     then Version2(has_details) { ttl_ms, paid_at, deposit, lender }
     then { transfers }
-    numbered { 1: is_unannounced }
+    numbered { 2: bill, 1: is_unannounced }
 }
 
 /// Reads one field of a stored body. It must stay last in the layout: then an ordinary charge, which
@@ -54,7 +54,8 @@ fn decode_numbered<D: Decoder, T: Decode<D::Context>>(
 
 impl Encode for NewCharge {
     fn encode<E: Encoder>(&self, encoder: &mut E) -> Result<(), EncodeError> {
-        (self.terms, Numbered(&self.out_trade_no, self.ttl_ms)).encode(encoder)
+        (self.terms, Numbered(&self.out_trade_no, self.ttl_ms)).encode(encoder)?;
+        stored::encode_numbered(1, &self.bill, encoder)
     }
 }
 
@@ -62,7 +63,7 @@ impl<C> Decode<C> for NewCharge {
     fn decode<D: Decoder<Context = C>>(decoder: &mut D) -> Result<Self, DecodeError> {
         let terms = Decode::decode(decoder)?;
         let (out_trade_no, ttl_ms) = decode_numbered(decoder)?;
-        Ok(Self { terms, out_trade_no, ttl_ms })
+        Ok(Self { terms, out_trade_no, ttl_ms, bill: stored::decode_numbered(1, decoder)? })
     }
 }
 

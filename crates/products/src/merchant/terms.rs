@@ -5,6 +5,7 @@ use ledger::{AccountId, AccountKind, Amount, OrderId, codec};
 
 use super::refund::RefundRequest;
 use super::stored::Numbered;
+use crate::household::BillTerms;
 use crate::rate::Rate;
 
 /// The default time to pay a charge: 7 days.
@@ -38,6 +39,8 @@ pub struct NewCharge {
     pub out_trade_no: String,
     /// The time to pay, if it is not [`PAY_MS`].
     pub ttl_ms: Option<u64>,
+    /// A bill always has a `ttl_ms`, which counts from the end of its due date.
+    pub bill: Option<BillTerms>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
@@ -81,6 +84,13 @@ impl Terms {
     pub fn encode_lasting(&self, out_trade_no: &str, ttl_ms: Option<u64>) -> Vec<u8> {
         encode(&(self, Numbered(out_trade_no, ttl_ms)))
     }
+
+    /// Encodes a household bill. By default it can be paid for 30 days after its due date.
+    #[must_use]
+    pub fn encode_bill(self, out_trade_no: &str, ttl_ms: Option<u64>, bill: BillTerms) -> Vec<u8> {
+        let (out_trade_no, ttl_ms) = (out_trade_no.to_owned(), ttl_ms.or(Some(TTL_MS_MAX)));
+        encode(&NewCharge { terms: self, out_trade_no, ttl_ms, bill: Some(bill) })
+    }
 }
 
 impl Action {
@@ -99,7 +109,8 @@ impl From<RefundRequest> for Action {
 }
 
 pub(super) fn encode(content: &impl Encode) -> Vec<u8> {
-    let mut bytes = Vec::with_capacity(128);
+    // Room for a paid charge's body.
+    let mut bytes = Vec::with_capacity(256);
     codec::put_hot(content, &mut bytes);
     bytes
 }

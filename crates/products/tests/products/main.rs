@@ -15,6 +15,7 @@ mod endpoints;
 mod envelopes;
 mod handles;
 mod holds;
+mod households;
 mod joint_steps;
 mod layouts;
 mod lines;

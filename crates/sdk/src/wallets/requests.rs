@@ -137,6 +137,21 @@ impl NewStandingAuthorization {
         Self { message }
     }
 
+    /// A mandate that pays the household bills of the link with this name, up to `month_max` in each calendar month,
+    /// for 366 days. Needs feature level 4.
+    pub fn for_bills(link: &str, password: &str, month_max: Money) -> Self {
+        let message = v1::CreateStandingAuthorizationRequest {
+            idempotency_key: crate::new_key(),
+            account: link.split_once("/bill-links/").map_or(link, |(wallet, _)| wallet).to_owned(),
+            password: password.to_owned(),
+            scope: StandingScope::Bills.into(),
+            payee: link.to_owned(),
+            payment_max: Some(month_max.into()),
+            ..Default::default()
+        };
+        Self { message }
+    }
+
     /// Covers the payment codes of a credit line instead of the wallet's own. Needs feature level 3.
     pub fn on_credit(mut self, line: &LineId) -> Self {
         self.message.credit_line = line.to_string();

@@ -114,6 +114,7 @@ fn of_customer(action: Action) -> Option<EventKind> {
         | Action::Pay(_)
         | Action::Prove(_)
         | Action::Wallet(_)
+        | Action::BillLink(_)
         | Action::Service(_)
         | Action::Card(_)
         | Action::Own(_)

@@ -2,6 +2,7 @@
 
 use ledger::{AccountId, Amount, Command, Currency, Key, Order, OrderId, TenantId, Time};
 use products::Rate;
+use products::household::BillTerms;
 use products::merchant::{Action, Body, RECEIVERS_MAX, State, TTL_MS_MAX, Terms, is_trade_no};
 
 use super::answers::{Made, timestamp};
@@ -10,7 +11,7 @@ use super::derive::{derived_charge, numbered_charge};
 use super::envelopes::money;
 use super::fields::Fields;
 use super::invalid;
-use super::names::{ChargeId, account_name, charge_name, key, transfer_name};
+use super::names::{ChargeId, account_name, bill_link_name, charge_name, key, transfer_name};
 use super::refusal::Refusal;
 use super::requests::{Intent, ToIntent, intent, whole_ms};
 use crate::proto::v1;
@@ -54,9 +55,10 @@ pub fn new_charge<'a>(
     if asked.ttl.is_some() && ttl_ms.is_none() {
         fields.wrong("ttl", invalid::ttl(asked.ttl.as_ref(), "30 days"));
     }
+    let bill = fields.bill_terms(asked);
     let (merchant, money) = fields.done(merchant.zip(money))?;
     let tariff = if asked.is_shared { tariff } else { tariff.unshared() };
-    let (make, _) = charged((key, tenant), (merchant, number), money, tariff, ttl_ms);
+    let (make, _) = charged((key, tenant), (merchant, number), money, tariff, ttl_ms, bill);
     make.annotated(&asked.memo, &asked.metadata)
 }
 
@@ -95,13 +97,18 @@ pub(super) fn charged(
     (amount, currency): (Amount, Currency),
     ChargeTariff { fee, share_cap }: ChargeTariff,
     ttl_ms: Option<u64>,
+    bill: Option<BillTerms>,
 ) -> (Intent, ChargeId) {
     let order = if number.is_empty() {
         derived_charge(tenant, key, merchant)
     } else {
         numbered_charge(tenant, merchant, number)
     };
-    let terms = Terms { merchant, amount, fee, share_cap }.encode_lasting(number, ttl_ms);
+    let terms = Terms { merchant, amount, fee, share_cap };
+    let terms = match bill {
+        Some(bill) => terms.encode_bill(number, ttl_ms, bill),
+        None => terms.encode_lasting(number, ttl_ms),
+    };
     // A charge needs no random seed.
     let make = intent(key, tenant, Command::Make { order, currency, terms, seed: [0; 32] });
     let charge = order.into();
@@ -239,6 +246,8 @@ pub fn charge(order: &Order, now: Time, position: v1::Position) -> v1::Charge {
         fee_ppm: body.terms.fee.ppm(),
         pay_time: body.paid_at().map(timestamp),
         transfers: body.transfers().iter().copied().map(transfer_name).collect(),
+        bill_link: body.bill().map(|it| bill_link_name(it.wallet, it.link)).unwrap_or_default(),
+        due_date: body.bill().map(|it| it.due.to_string()).unwrap_or_default(),
         ..v1::Charge::default()
     }
 }

@@ -108,6 +108,7 @@ fn with_details(
         EventKind::Closure(event) => super::closures::event(shown, event, currency),
         EventKind::ServiceOrder(event) => super::service_orders::event(shown, event, currency),
         EventKind::Score(event) => super::scores::event(shown, event, (account, currency)),
+        EventKind::Household(event) => super::households::event(shown, event, currency),
         EventKind::ChargeClosed => shown,
         EventKind::Credit(event) => credit::event(shown, event, (account, currency)),
         EventKind::Wallet(event) => wallets::event(shown, event, (account, currency)),
@@ -218,6 +219,7 @@ fn word(event_kind: &EventKind) -> String {
     let word = match event_kind {
         EventKind::ChargePaid { .. } => "charge.paid",
         EventKind::Score(event) => super::scores::event_word(event),
+        EventKind::Household(event) => super::households::event_word(event),
         EventKind::ChargeClosed => "charge.closed",
         EventKind::ChargeRefunded { .. } => "charge.refunded",
         EventKind::ChargeShared { .. } => "charge.shared",

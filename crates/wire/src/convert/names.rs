@@ -186,6 +186,12 @@ pub fn card_name(account: AccountId, card: CardId) -> String {
     format!("{ACCOUNTS}{account}/cards/{card}")
 }
 
+pub(super) const BILL_LINKS: &str = "/bill-links/";
+
+pub(super) fn bill_link_name(wallet: AccountId, link: products::household::LinkId) -> String {
+    format!("{}{BILL_LINKS}{link}", account_name(wallet))
+}
+
 /// The resource name of a posting's counterparty: an account, a product's order, or unclaimed
 /// funds.
 #[must_use]

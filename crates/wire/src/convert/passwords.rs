@@ -99,6 +99,8 @@ impl PasswordOwner {
     /// was right may have been changed since.
     fn asks_in(self, action: &Action, period: Option<u64>) -> Intent {
         let Self { tenant, account, key } = self;
+        // The risk engine judges a mandate, because it will not see its payments.
+        let payer = action.mandate_cap().map(|_| account);
         let (order, action) = (customer_of(tenant, account), action.encode());
         let hash = Sha256::new()
             .chain_update(b"paycore/password")
@@ -107,7 +109,7 @@ impl PasswordOwner {
             .chain_update(&action)
             .finalize();
         let key = Key::from_digest(half(hash.as_ref()));
-        intent(key, tenant, Command::Act { order, action })
+        Intent { payer, ..intent(key, tenant, Command::Act { order, action }) }
     }
 }
 

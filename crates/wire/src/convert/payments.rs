@@ -68,7 +68,8 @@ pub fn new_payment<'a>(
             // Another payer may use the same key.
             let own = derived(b"paycore/scan", &[key.to_u128(), payer.to_u128()]);
             let (money, tariff) = ((amount, currency), tariff.unshared());
-            let (mut make, charge) = charged((own, tenant), (merchant, ""), money, tariff, None);
+            let (mut make, charge) =
+                charged((own, tenant), (merchant, ""), money, tariff, None, None);
             if let Command::Make { seed, .. } = &mut make.request.command {
                 *seed = merchant::SCAN_SEED;
             }
@@ -114,7 +115,7 @@ pub fn collected_charge<'a>(
     let (merchant, money) = fields.done(merchant.zip(money))?;
 
     let tariff = if asked.is_shared { tariff } else { tariff.unshared() };
-    let (make, charge) = charged((key, tenant), (merchant, number), money, tariff, None);
+    let (make, charge) = charged((key, tenant), (merchant, number), money, tariff, None, None);
     let make = make.annotated(&asked.memo, &asked.metadata)?;
     let (amount, currency): (Amount, Currency) = money;
     let payment = Payment {

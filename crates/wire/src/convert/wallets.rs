@@ -7,4 +7,4 @@ mod views;
 pub(super) use requests::ttl;
 pub use requests::{NewAuthorization, NewStanding, unprotect_wallet};
 pub use views::protection;
-pub(super) use views::{event, event_word};
+pub(super) use views::{event, event_word, standing};

@@ -10,6 +10,7 @@ const TYPES: &[(&str, &str)] = &[
         "opened debited credited updated frozen unfrozen closed erased protected unprotected limit_set",
     ),
     ("authorization", "created used revoked"),
+    ("bill_link", "created removed"),
     ("card", "bound changed unbound owes owes_shared autopay_missed plan_missed"),
     ("charge", "created paid closed refunded shared share_returned settled"),
     ("closure", "notified objected objection_dismissed cancelled blocked unclaimed"),
@@ -37,6 +38,7 @@ const TYPES: &[(&str, &str)] = &[
     ("envelope", "created paid opened emptied expired closed"),
     ("hold", "placed posted released expired extended"),
     ("transaction", "held posted voided expired"),
+    ("household_bill", "issued due_soon overdue autopay_missed paid closed"),
     ("offer", "created paid accepted returned expired closed"),
     (
         "repayment top_up withdrawal payment card_refund unasked unlisted clearing settlement",

@@ -39,6 +39,8 @@ impl View {
                 "{text}, {left} of {max} left today, until {}",
                 field(&json, "expire_time")
             );
+        } else if field(&json, "scope") == "bills" {
+            text = format!("{text} month, until {}", field(&json, "expire_time"));
         }
         Self { json, text }
     }

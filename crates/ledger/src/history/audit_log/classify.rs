@@ -154,6 +154,9 @@ fn directory_change(name: &Name, record: &Record) -> Option<(TenantId, Privilege
             };
             (*tenant, AuditAction::Treasury.on(merchant.to_string(), detail))
         }
+        Name::Biller(tenant, account) => {
+            of_tenant(*tenant, format!("bills from {account} {permission}"))
+        }
         Name::ClosedThrough(tenant) => {
             let Record::Date(date) = record else { return None };
             of_tenant(*tenant, format!("books closed through {date}"))

@@ -7,7 +7,7 @@ use ledger::{
 
 use super::{
     AUTHORIZED_MAX, AUTHORIZED_MS_MAX, AuthorizationId, Authorized, Method, Payee, RequestDigest,
-    STANDING_MAX, STANDING_MS_MAX, Standing, StandingTerms,
+    STANDING_MAX, STANDING_MS_MAX, Scope, Standing, StandingTerms,
 };
 use crate::customer::{Body, Proof, password};
 use crate::event::EventKind;
@@ -145,7 +145,10 @@ impl WalletAction {
                 let expires = expiry(currency, ttl_ms, STANDING_MS_MAX)?;
                 let id = AuthorizationId::new(nonce, now);
                 add_standing(&mut body, Standing { id, terms, expires }, present)?;
-                WalletEvent::Created(id, Method::Password)
+                let step =
+                    body.step().report(WalletEvent::Created(id, Method::Password).to(body.account));
+                let Scope::Bills(link) = terms.scope else { return Ok(step) };
+                return Ok(body.bill_link(link)?.wake_bills(step));
             }
             Self::Consent(_, request) => {
                 body.add_consent(request, now);

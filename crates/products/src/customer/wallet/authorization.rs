@@ -8,6 +8,7 @@ use ledger::{AccountId, AccountKind, Amount, OrderId, Time};
 use crate::credit::order::Instalments;
 use crate::customer::CardId;
 use crate::envelope;
+use crate::household::LinkId;
 
 /// Maximum authorized payments waiting in one wallet: enough for the longest multi-leg transfer.
 pub const AUTHORIZED_MAX: usize = ledger::batch::LEGS_MAX;
@@ -149,6 +150,8 @@ pub enum Scope {
     Account(AccountId),
     /// Charges that a merchant collects with the payer's code, from this credit line.
     CreditCode(OrderId),
+    /// A link's household bills, which the record pays by itself. `payment_max` caps a calendar month.
+    Bills(LinkId),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]

@@ -8,6 +8,7 @@ use super::limits::attested_limit;
 use super::{Authorized, CreditTerms, Payee, Scope, Standing, WalletEvent};
 use crate::customer::counters::Cap;
 use crate::customer::{Body, Count, Way};
+use crate::household::LinkId;
 
 /// The part of a customer's record that protects the wallet.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
@@ -80,12 +81,36 @@ impl Body {
                             && payee.credit() == Some(CreditTerms { line, plan: None })
                     }
                     Scope::Account(named) => payee == Payee::Account(named),
+                    Scope::Bills(_) => false,
                 }
         };
         let Standing { id, terms, .. } =
             *self.standing(now).find(covers).ok_or(Rejection::AuthorizationNeeded)?;
         let limit = Some((Count::Standing(id), (Limit::Day, terms.day_max.minor())));
         Ok(Consent { is_verified: false, limit, event: used(id, None) })
+    }
+
+    /// The standing authorization that pays a link's bills.
+    #[must_use]
+    pub fn mandate(&self, link: LinkId, now: Time) -> Option<&Standing> {
+        self.standing(now).find(|one| one.terms.scope == Scope::Bills(link))
+    }
+
+    pub(in crate::customer) fn use_mandate(
+        &self,
+        link: LinkId,
+        payee: Payee,
+        amount: Amount,
+        now: Time,
+    ) -> Result<Consent, Rejection> {
+        let Standing { id, terms, .. } =
+            *self.mandate(link, now).ok_or(Rejection::AuthorizationNeeded)?;
+        self.check_unlocked(now)?;
+        Ok(Consent {
+            is_verified: false,
+            limit: Some((Count::Bills(link), (Limit::Month, terms.payment_max.minor()))),
+            event: WalletEvent::Used { id, method: None, payee, amount }.to(self.account),
+        })
     }
 
     /// A protected wallet needs one password check for each change that loosens its protection.
@@ -119,7 +144,7 @@ impl Body {
     }
 
     /// Removes standing authorizations with their counters.
-    pub(super) fn drop_standing(&mut self, is_dropped: impl Fn(&Standing) -> bool) {
+    pub(in crate::customer) fn drop_standing(&mut self, is_dropped: impl Fn(&Standing) -> bool) {
         let all = std::mem::take(&mut self.wallet.standing);
         let (dropped, kept): (Vec<_>, _) = all.into_iter().partition(is_dropped);
         self.wallet.standing = kept;

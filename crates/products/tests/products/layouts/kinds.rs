@@ -13,6 +13,7 @@ pub(super) const KINDS: &[(&str, Decoder)] = &[
     ("authorization/action", decode::<authorization::Action>),
     ("authorization/body", decode::<authorization::Body>),
     ("charge/action", decode::<merchant::Action>),
+    ("charge/bill-message", decode::<products::household::BillMessage>),
     ("charge/body", decode::<merchant::Body>),
     ("charge/event-details", decode::<merchant::EventDetails>),
     ("charge/numbered-refund", decode::<merchant::NumberedRefund>),

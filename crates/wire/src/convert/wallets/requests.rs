@@ -194,14 +194,23 @@ fn terms(
     let scope = match asked.scope() {
         StandingScope::Account => fields.account("payee", &asked.payee).map(Scope::Account),
         StandingScope::PaymentCode => Some(Scope::PaymentCode),
+        StandingScope::Bills => {
+            fields.bill_link("payee", &asked.payee).map(|(_, link)| Scope::Bills(link))
+        }
         StandingScope::Unspecified | StandingScope::Autopay | StandingScope::RepaymentPlan => {
-            fields
-                .wrong("scope", "must be payment_code or account; schedule repayments on the card");
+            fields.wrong(
+                "scope",
+                "must be payment_code, account or bills; schedule repayments on the card",
+            );
             None
         }
     };
     if scope == Some(Scope::PaymentCode) && !asked.payee.is_empty() {
         fields.wrong("payee", "a payment code pays any merchant; omit it");
+    }
+    let is_monthly = asked.scope() == StandingScope::Bills;
+    if is_monthly && asked.day_max.is_some() {
+        fields.wrong("day_max", "is not for bills, whose payment_max caps each month; omit it");
     }
     let mut money = |(field, code): (&'static str, &'static str), money: Option<&v1::Money>| {
         let Some(money) = money else {
@@ -212,7 +221,11 @@ fn terms(
         amount.zip(fields.currency(code, &money.currency_code))
     };
     let single = money(("payment_max", "payment_max.currency_code"), asked.payment_max.as_ref());
-    let day = money(("day_max", "day_max.currency_code"), asked.day_max.as_ref());
+    let day = if is_monthly {
+        single
+    } else {
+        money(("day_max", "day_max.currency_code"), asked.day_max.as_ref())
+    };
     let ((payment_max, currency), (day_max, day_currency)) = single.zip(day)?;
     if day_currency != currency || day_max.minor() < payment_max.minor() {
         fields.wrong("day_max", "must be at least payment_max, and in the same currency");

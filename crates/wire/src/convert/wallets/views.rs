@@ -9,6 +9,7 @@ use products::customer::{Body, Count};
 
 use crate::convert::credit::shown_instalments;
 use crate::convert::envelopes::money;
+use crate::convert::names::bill_link_name;
 use crate::convert::{account_name, card_name, counter_name, timestamp};
 use crate::proto::v1::{self, AuthorizedKind, StandingScope, VerificationMethod};
 
@@ -64,7 +65,7 @@ pub(super) fn authorization(
     }
 }
 
-pub(super) fn standing(
+pub(in crate::convert) fn standing(
     Standing { id, terms, expires }: &Standing,
     used: u64,
     (account, currency): Wallet,
@@ -72,18 +73,20 @@ pub(super) fn standing(
     let (scope, payee) = match terms.scope {
         Scope::PaymentCode | Scope::CreditCode(_) => (StandingScope::PaymentCode, String::new()),
         Scope::Account(payee) => (StandingScope::Account, account_name(payee)),
+        Scope::Bills(link) => (StandingScope::Bills, bill_link_name(account, link)),
     };
+    let day_max = (scope != StandingScope::Bills).then_some(terms.day_max.minor());
     v1::StandingAuthorization {
         name: name(account, *id),
         scope: scope.into(),
         payee,
         payment_max: Some(money(currency, terms.payment_max.minor())),
-        day_max: Some(money(currency, terms.day_max.minor())),
-        day_left: Some(money(currency, terms.day_max.minor().saturating_sub(used))),
+        day_max: day_max.map(|max| money(currency, max)),
+        day_left: day_max.map(|max| money(currency, max.saturating_sub(used))),
         expire_time: Some(timestamp(*expires)),
         credit_line: match terms.scope {
             Scope::CreditCode(line) => counter_name(line.payee()),
-            Scope::PaymentCode | Scope::Account(_) => String::new(),
+            Scope::PaymentCode | Scope::Account(_) | Scope::Bills(_) => String::new(),
         },
     }
 }
@@ -112,7 +115,7 @@ fn limit(Allowance { count, max, used }: Allowance, currency: Currency) -> Optio
         Count::Codes => "code_day",
         Count::OneTimeCode => "one_time_code_day",
         Count::Biometric => "biometric_day",
-        Count::ByCard | Count::Standing(_) => return None,
+        Count::ByCard | Count::Standing(_) | Count::Bills(_) => return None,
     };
     let [max, used, left] =
         [max, used, max.saturating_sub(used)].map(|it| Some(money(currency, it)));

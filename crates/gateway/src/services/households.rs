@@ -1,0 +1,75 @@
+//! The `Households` service.
+
+use access::TokenKind;
+use ledger::directory::Name;
+use ledger::{Feature, Rejection};
+use products::customer::Body;
+use tonic::{Request, Response, Status};
+use wire::convert::households::{NewLink, household};
+use wire::convert::named_account;
+use wire::proto::v1;
+use wire::proto::v1::households_server::Households;
+
+use crate::api::{Api, refused};
+use crate::reads::ReadOptions;
+use crate::services::passwords::no_record_as;
+
+#[tonic::async_trait]
+impl Households for Api {
+    async fn set_biller(
+        &self,
+        call: Request<v1::SetBillerRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        let (grant, caller) = self.authorize_write(&call)?;
+        let (asked, deadline) = (call.get_ref(), caller.deadline);
+        let intent = grant.read(asked).map_err(refused)?;
+        let id = named_account("account", &asked.account, grant.context()).map_err(refused)?;
+        self.reads.require(Feature::HouseholdBills, deadline).await?;
+        self.reads.account_by_id(grant.tenant, id, ReadOptions::fresh(deadline)).await?;
+        let posted = self.change_directory(Ok(intent), caller).await?;
+        self.await_shards(&Name::Biller(grant.tenant, id), deadline).await?;
+        Ok(Response::new(posted))
+    }
+
+    async fn create_bill_link(
+        &self,
+        call: Request<v1::CreateBillLinkRequest>,
+    ) -> Result<Response<v1::BillLink>, Status> {
+        let (grant, caller) = self.authorize_write(&call)?;
+        let new = NewLink::read(call.get_ref(), grant.context()).map_err(refused)?;
+        self.reads.require(Feature::HouseholdBills, caller.deadline).await?;
+        self.ensure_customer(&grant, &call.get_ref().idempotency_key, new.wallet, &caller).await?;
+        self.carry_out(Ok(grant.attribute(new.intent)), caller).await?;
+        Ok(Response::new(new.created))
+    }
+
+    async fn remove_bill_link(
+        &self,
+        call: Request<v1::RemoveBillLinkRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        let (grant, caller) = self.authorize_write(&call)?;
+        let intent = grant.read(call.get_ref()).map_err(refused)?;
+        self.reads.require(Feature::HouseholdBills, caller.deadline).await?;
+        let removed = self.carry_out(Ok(intent), caller).await;
+        no_record_as(Rejection::BillLinkNotFound, removed).map(Response::new)
+    }
+
+    async fn get_household(
+        &self,
+        call: Request<v1::GetHouseholdRequest>,
+    ) -> Result<Response<v1::Household>, Status> {
+        let (grant, caller) = self.authorize_read(&call)?;
+        let (context, deadline) = (grant.context(), caller.deadline);
+        let id = named_account("account", &call.get_ref().account, context).map_err(refused)?;
+        let (wallet, _) =
+            self.reads.account_by_id(grant.tenant, id, ReadOptions::fresh(deadline)).await?;
+        let record = self.customer_record(grant.tenant, id, deadline).await?;
+        let (body, now) = (record.unwrap_or_else(|| Body::new(id)), self.now(deadline).await?);
+        let mut found = household(&wallet, &body, &*self.reads.known(context)?, now);
+        // A biller should not know how much it could take unasked.
+        if grant.token_kind() == Some(TokenKind::MerchantKey) {
+            found.links.iter_mut().for_each(|link| link.mandate = None);
+        }
+        Ok(Response::new(found))
+    }
+}
