@@ -7,6 +7,7 @@ use crate::script::Step;
 
 const STORY: &str = r#"
 given $session = $me/sessions {}
+given $me/handle:set {"handle": "+1 202 555 0142"}
 given aliases {"alias": "acc_mine", "account": "$me"}
 given aliases {"alias": "acc_not-mine", "account": "$friend"}
 given transfers {"debit_account": "$friend", "credit_account": "$shop", "amount": ¥1, "memo": "not-mine"}
@@ -49,6 +50,7 @@ fn the_file_has_every_page_and_only_what_the_caller_may_see() {
         for section in ["offers", "purchases", "repayments", "credit_plans", "score", "aliases"] {
             assert_eq!(rows(section).len(), 1, "{section}");
         }
+        assert!(text.contains("2025550142"), "the handle is missing");
         for section in ["postings", "events"] {
             let gifts = rows(section).iter().filter(|row| row.to_string().contains("gift"));
             assert_eq!(gifts.count(), GIFTS, "{section}");
@@ -56,7 +58,7 @@ fn the_file_has_every_page_and_only_what_the_caller_may_see() {
         let step = Step { caller: secret, request: "$me/personal-data", ..Step::default() };
         for text in [text, script.request(&step).send(&script.http).unwrap().to_string()] {
             assert!(text.contains("acc_mine") && !text.contains("not-mine"));
-            assert_eq!([text.contains("internal"), text.contains("checkout_url")], [is_tenant; 2]);
+            assert_eq!([text.contains("internal"), text.contains("pay_time")], [is_tenant; 2]);
         }
     }
 }
