@@ -48,7 +48,7 @@ fn files_with(path: &Path, wanted: &[u8]) -> Vec<PathBuf> {
     if let Ok(entries) = path.read_dir() {
         return entries.flatten().flat_map(|entry| files_with(&entry.path(), wanted)).collect();
     }
-    let bytes = std::fs::read(path).unwrap_or_default();
+    let bytes = std::fs::read(path).unwrap_or_default().to_ascii_lowercase();
     Vec::from_iter(memchr::memmem::find(&bytes, wanted).map(|_| path.to_owned()))
 }
 
@@ -88,12 +88,12 @@ fn an_erased_customer_is_in_no_read_and_no_file() {
     ] {
         erased.step(step).unwrap();
     }
-    let is_pending =
-        || cluster.metric("n1", "paycore_erasure_pending_seconds").iter().any(|it| *it > 0.0);
+    // The first advance returns once every shard has the erasure.
     cluster.json("clock advance 1m");
-    until("the node knows of the erasure", || is_pending().then_some(()));
     cluster.json("clock advance 1d");
-    until("the node's disk is clean", || (!is_pending()).then_some(()));
+    until("the node's disk is clean", || {
+        (cluster.metric("n1", "paycore_erasure_pending_seconds") == [0.0]).then_some(())
+    });
 
     cluster.json("cluster backup backup --topology cluster.toml");
     cluster.json("export tables --format csv");
@@ -114,7 +114,10 @@ fn an_erased_customer_is_in_no_read_and_no_file() {
     cluster.json("audit");
     for step in lines(&table, "read") {
         let answer = erased.request(&Step::parse(step)).send(&cluster.http).unwrap().to_string();
-        assert!(!answer.contains(ERASED) && !answer.contains("enc:"), "{step}: {answer}");
+        assert!(
+            !answer.to_lowercase().contains(ERASED) && !answer.contains("enc:"),
+            "{step}: {answer}"
+        );
     }
     erased.run(&table, "stays").unwrap();
     kept.run(&table, "read").unwrap();
