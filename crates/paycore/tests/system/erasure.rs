@@ -30,7 +30,7 @@ fn customer(cluster: &Cluster, table: &str, mark: &str, born: &str) -> Script {
     script.set("$friend", &format!("accounts/{}", others[shard ^ 1]));
     script.set("$shop", &format!("accounts/{}", others[shard ^ 2]));
     for step in lines(table, "write") {
-        let is_personal = !step.contains("$service");
+        let is_personal = !step.contains("$service") && !step.starts_with("$shop");
         let sent = script.step_with(&Step::parse(step), |mut request| {
             request
                 .headers
@@ -44,7 +44,7 @@ fn customer(cluster: &Cluster, table: &str, mark: &str, born: &str) -> Script {
 }
 
 /// Compression leaves the first occurrence in each block as it is.
-fn files_with(path: &Path, wanted: &[u8]) -> Vec<PathBuf> {
+pub(crate) fn files_with(path: &Path, wanted: &[u8]) -> Vec<PathBuf> {
     if let Ok(entries) = path.read_dir() {
         return entries.flatten().flat_map(|entry| files_with(&entry.path(), wanted)).collect();
     }

@@ -23,11 +23,7 @@ erase !ACCOUNT_CLOSED aliases {"alias": "acc_new13800138000", "account": "$me"}
 "#;
 
 fn marked_files(path: &Path) -> Vec<PathBuf> {
-    if let Ok(entries) = path.read_dir() {
-        return entries.flatten().flat_map(|entry| marked_files(&entry.path())).collect();
-    }
-    let bytes = std::fs::read(path).unwrap_or_default();
-    Vec::from_iter(String::from_utf8_lossy(&bytes).contains(MARK).then(|| path.to_owned()))
+    crate::erasure::files_with(path, MARK.as_bytes())
 }
 
 #[test]
