@@ -50,7 +50,7 @@
       {#snippet end()}<Language />{/snippet}
       <div class="card">
         {#if session.state === 'closed'}
-          <Status tone="good" title={t('This wallet is closed.', '钱包已注销。')} text={t('Any balance that it had has been paid to your card, and you are signed out.', '注销时如有余额，已转入你的银行卡。你已退出登录。')} />
+          <Status tone="good" title={t('This wallet is closed.', '钱包已注销。')} text={t('Any remaining balance has been paid to your card, and you are signed out.', '注销时如有余额，已转入你的银行卡。你已退出登录。')} />
         {:else if session.state === 'ended'}
           <Status tone="warn" title={t('You are signed out', '你已退出登录')} text={t('The session has expired or was ended. A new password ends every session.', '登录已过期或已被终止。修改密码后，所有设备都需重新登录。')} />
         {:else}

@@ -97,7 +97,11 @@ export const erase = ({ name }: Account) =>
     title: t('Erase personal data', '删除个人信息'),
     hint: t('The customer’s name, cards, handle and texts are erased. Amounts stay. This cannot be undone.', '将删除该用户的名称、银行卡、手机号及文字信息，金额记录保留。此操作无法撤销。'),
     fields: {},
-    // The erasure removes the aliases, so a repeat needs the id.
+    // The erasure removes the aliases, so a repeat and the page need the id.
     command: (_, key) => paycore('closure erase', [idOf(name)], {}, key),
-    run: (_, key) => post(`${name}/closure:erase`, {}, key),
+    async run(_, key) {
+      const posted = await post<Posted>(`${name}/closure:erase`, {}, key);
+      go('accounts', idOf(name));
+      return posted;
+    },
   });

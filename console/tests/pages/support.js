@@ -19,7 +19,7 @@ test('Support: a closed wallet shows its unclaimed money, which blocks its erasu
 test('Support: a wallet gets a handle, and is erased after its close', async () => {
   const wallet = await open('acc_forgotten');
   await visit(wallet, {}, async (user) => {
-    await user.act('Set the handle', { 'Phone number or handle': '+1 202 555 0199' });
+    await user.act('Set the handle', { handle: '+1 202 555 0199' });
     await user.sees('+12025550199', user.panel('What payers see'));
     await api(`${wallet}:close`, {});
     await user.act('Erase personal data', {});
