@@ -166,6 +166,10 @@ class AsyncOperations:
         """Verifies the payer, and authorizes each of the given payments once."""
         return await self._transport.json(Request("POST", "/v1/accounts/{id}/authorizations", "keyed", [id], body=body), options)
 
+    async def create_bill_link(self, id: str, body: m.CreateBillLink, **options: Unpack[WriteOptions]) -> m.BillLink:
+        """Links a customer number at a biller to a wallet."""
+        return await self._transport.json(Request("POST", "/v1/accounts/{id}/bill-links", "keyed", [id], body=body), options)
+
     async def create_charge(self, body: m.CreateCharge, **options: Unpack[WriteOptions]) -> m.Posted:
         """Creates a charge."""
         return await self._transport.json(Request("POST", "/v1/charges", "keyed", body=body), options)
@@ -256,6 +260,10 @@ class AsyncOperations:
         """Download a daily bill."""
         return await self._transport.download(Request("GET", "/v1/accounts/{id}/bills/{date}/csv", "read", [id, date], query=query), options)
 
+    async def download_personal_data(self, id: str, **options: Unpack[Options]) -> bytes:
+        """Download all that is kept about a wallet."""
+        return await self._transport.download(Request("GET", "/v1/accounts/{id}/personal-data", "read", [id]), options)
+
     async def drain_node(self, body: m.DrainNode, **options: Unpack[Options]) -> m.ClusterChange:
         """Moves leadership off a node and keeps it off, also across restarts."""
         return await self._transport.json(Request("POST", "/v1/cluster:drain", "unkeyed", body=body), options)
@@ -263,6 +271,10 @@ class AsyncOperations:
     async def draw_credit(self, id: str, credit_line: str, body: m.DrawCredit, **options: Unpack[WriteOptions]) -> m.Posted:
         """Draws cash, or takes a loan."""
         return await self._transport.json(Request("POST", "/v1/accounts/{id}/credit-lines/{credit_line}:draw", "keyed", [id, credit_line], body=body), options)
+
+    async def erase_wallet(self, id: str, body: m.EraseWallet | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Erases a closed wallet's personal data for good."""
+        return await self._transport.json(Request("POST", "/v1/accounts/{id}/closure:erase", "keyed", [id], body=body or {}), options)
 
     async def export_books(self, query: m.ExportBooksQuery | None = None, **options: Unpack[Options]) -> m.ExportBooksResponse:
         """Exports the journals, audit records and balances of a range of days."""
@@ -283,6 +295,10 @@ class AsyncOperations:
     async def find_charge(self, id: str, out_trade_no: str, query: m.FindChargeQuery | None = None, **options: Unpack[Options]) -> m.Charge:
         """Finds a charge by the merchant's order number."""
         return await self._transport.json(Request("GET", "/v1/accounts/{id}/charges/{out_trade_no}", "read", [id, out_trade_no], query=query), options)
+
+    async def find_payee(self, body: m.FindPayee, **options: Unpack[Options]) -> m.Payee:
+        """Finds the wallet that has exactly this phone number or handle."""
+        return await self._transport.json(Request("POST", "/v1/payees:find", "unkeyed", body=body), options)
 
     async def find_refund(self, id: str, out_refund_no: str, **options: Unpack[Options]) -> m.Refund:
         """Finds a refund by the merchant's refund number."""
@@ -408,6 +424,10 @@ class AsyncOperations:
     async def get_hold(self, id: str, query: m.GetHoldQuery | None = None, **options: Unpack[Options]) -> m.Hold:
         """Reads a hold."""
         return await self._transport.json(Request("GET", "/v1/holds/{id}", "read", [id], query=query), options)
+
+    async def get_household(self, id: str, **options: Unpack[Options]) -> m.Household:
+        """Reads a wallet's links with their unpaid bills, and the tenant's billers."""
+        return await self._transport.json(Request("GET", "/v1/accounts/{id}/household", "read", [id]), options)
 
     async def get_instalment_quote(self, query: m.GetInstalmentQuoteQuery, **options: Unpack[Options]) -> m.InstalmentSchedule:
         """Calculates a schedule from its terms."""
@@ -869,6 +889,10 @@ class AsyncOperations:
         """Sets a reminder before a card's bill is due, with or without autopay."""
         return await self._transport.json(Request("POST", "/v1/accounts/{id}/cards/{card}:remind", "keyed", [id, card], body=body or {}), options)
 
+    async def remove_bill_link(self, id: str, bill_link: str, body: m.RemoveBillLink | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Removes a link with its customer number and its mandate, and closes its unpaid bills."""
+        return await self._transport.json(Request("POST", "/v1/accounts/{id}/bill-links/{bill_link}:remove", "keyed", [id, bill_link], body=body or {}), options)
+
     async def repay_credit(self, id: str, credit_line: str, body: m.RepayCredit, **options: Unpack[WriteOptions]) -> m.Posted:
         """Repays bills, the open cycle and written-off debt."""
         return await self._transport.json(Request("POST", "/v1/accounts/{id}/credit-lines/{credit_line}:repay", "keyed", [id, credit_line], body=body), options)
@@ -957,6 +981,10 @@ class AsyncOperations:
         """Sets up monthly autopay for a card, funded by the account."""
         return await self._transport.json(Request("POST", "/v1/accounts/{id}/cards/{card}:autopay", "keyed", [id, card], body=body), options)
 
+    async def set_biller(self, id: str, body: m.SetBiller, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Registers an account as a biller, or removes it."""
+        return await self._transport.json(Request("POST", "/v1/accounts/{id}/biller:set", "keyed", [id], body=body), options)
+
     async def set_credit_autopay(self, id: str, credit_line: str, body: m.SetCreditAutopay, **options: Unpack[WriteOptions]) -> m.Posted:
         """Sets what is collected on each due date."""
         return await self._transport.json(Request("POST", "/v1/accounts/{id}/credit-lines/{credit_line}:set-autopay", "keyed", [id, credit_line], body=body), options)
@@ -984,6 +1012,10 @@ class AsyncOperations:
     async def set_funding_order(self, id: str, body: m.SetFundingOrder | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Sets the sources from which a customer's service orders are collected."""
         return await self._transport.json(Request("POST", "/v1/accounts/{id}/funding-order", "keyed", [id], body=body or {}), options)
+
+    async def set_handle(self, id: str, body: m.SetHandle, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Sets or removes the phone number or handle by which payers find a wallet."""
+        return await self._transport.json(Request("POST", "/v1/accounts/{id}/handle:set", "keyed", [id], body=body), options)
 
     async def set_identity(self, id: str, body: m.SetIdentity, **options: Unpack[WriteOptions]) -> m.Posted:
         """Sets the customer's identity verification (KYC) class, which limits payments from the balance."""
@@ -1033,9 +1065,9 @@ class AsyncOperations:
         """Creates or replaces the tenant's webhook endpoint."""
         return await self._transport.json(Request("POST", "/v1/endpoint:set", "keyed", body=body), options)
 
-    async def set_wallet_defaults(self, body: m.SetWalletDefaults, **options: Unpack[WriteOptions]) -> m.Posted:
-        """Sets whether the tenant's new accounts are protected."""
-        return await self._transport.json(Request("POST", "/v1/wallet-defaults", "keyed", body=body), options)
+    async def set_wallet_defaults(self, body: m.SetWalletDefaults | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Sets whether the tenant's new accounts are protected, or its support address."""
+        return await self._transport.json(Request("POST", "/v1/wallet-defaults", "keyed", body=body or {}), options)
 
     async def settle_bank_day(self, body: m.SettleBankDay, **options: Unpack[WriteOptions]) -> m.Posted:
         """Books a bank's settlement for a business day: collections into the reserve, or payouts out of it."""

@@ -168,6 +168,7 @@ AuditAction: TypeAlias = Literal[
     "credit",
     "operator_write",
     "treasury",
+    "erasure",
 ]
 """
 The kind of a privileged action.
@@ -188,6 +189,7 @@ The kind of a privileged action.
 - `credit`: A lender decided on a credit line: its limit, a price, a freeze, a bounce or its arrears.
 - `operator_write`: The operator made any other write for a tenant. Needs feature level 3.
 - `treasury`: An asset was created, an overdraft limit, a cap or a merchant's fee was changed, or income was paid out.
+- `erasure`: A closed wallet's personal data was erased.
 """
 
 
@@ -349,6 +351,19 @@ BillKind: TypeAlias = Literal["trade", "funds"]
 """The kind of bill."""
 
 
+BillerKind: TypeAlias = Literal["unspecified", "none", "water", "power", "gas", "other"]
+"""
+What a biller bills for.
+
+- `unspecified`: Not valid.
+- `none`: The account is not a biller.
+- `water`: Water.
+- `power`: Electricity.
+- `gas`: Gas or heating.
+- `other`: Anything else, such as broadband.
+"""
+
+
 class BindCard(TypedDict):
     """Binds a card."""
 
@@ -458,6 +473,10 @@ class CardFee(TypedDict):
     """What is left of that before this payment, across all accounts of the same owner."""
     free_quota: Balance
     """What can be moved in a month without a fee. Withdrawals have no quota."""
+    others_payment_max: NotRequired[Balance]
+    """The largest single payment to another person's card."""
+    payment_max: NotRequired[Balance]
+    """The largest single payment to or from one of the customer's own cards."""
 
 
 class CardVerification(TypedDict):
@@ -730,6 +749,15 @@ class CreateAsset(TypedDict):
     """Three capital letters, such as `PTS`, that are not an ISO 4217 currency."""
     scale: NotRequired[int]
     """Digits after the decimal point: 0 to 2, or up to 9 if the code begins with X. Defaults to 0."""
+
+
+class CreateBillLink(TypedDict):
+    """Links a customer number."""
+
+    biller_account: str
+    """The biller: `accounts/acc_…`."""
+    customer_number: str
+    """The customer's number at the biller: 1 to 32 letters, digits or `_-|*`. Only the biller can verify it."""
 
 
 class CreateCustomerSession(TypedDict):
@@ -1150,6 +1178,8 @@ class CreditReceipt(TypedDict):
 class CreditRestructuring(TypedDict):
     """A request for restructuring that waits for the lender."""
 
+    cost_max: NotRequired[Balance]
+    """The highest cost that the borrower has accepted, if the request names one."""
     decide_date: str
     """When the lender should have answered."""
     open_date: str
@@ -1427,6 +1457,10 @@ The state of an envelope.
 """
 
 
+class EraseWallet(TypedDict):
+    """Erases a closed wallet."""
+
+
 ExportBooksQuery = TypedDict(
     "ExportBooksQuery",
     {
@@ -1470,6 +1504,13 @@ class ExportCreditReportsQuery(TypedDict):
 class FindChargeQuery(TypedDict):
     stale_ok: NotRequired[bool]
     """Allow a stale read. By default the response reflects every write acknowledged before the request."""
+
+
+class FindPayee(TypedDict):
+    """Finds a payee."""
+
+    handle: str
+    """The phone number or handle. Case, a leading `@`, and a number's spaces, hyphens and parentheses are ignored."""
 
 
 class ForceClose(TypedDict):
@@ -1608,6 +1649,19 @@ The state of a hold.
 - `voided`: Released by request.
 - `expired`: Released on expiry.
 """
+
+
+class HouseholdBill(TypedDict):
+    """An unpaid bill."""
+
+    amount: Balance
+    """The amount."""
+    charge: str
+    """The charge to pay: `charges/chg_…`."""
+    due_date: str
+    """The due date, such as `2026-12-31`."""
+    is_overdue: bool
+    """Whether that day has ended."""
 
 
 class ImportedLoan(TypedDict):
@@ -2495,7 +2549,9 @@ class Payee(TypedDict):
     currency_code: str
     """Its currency."""
     display_name: str
-    """Its name. Empty if the tenant has set none."""
+    """Its name. Empty if the tenant has set none. Only the tenant can read the name of a retired wallet."""
+    handle: NotRequired[str]
+    """Its phone number or handle. Only the tenant and the account's own credentials see it."""
     return_url: NotRequired[str]
     """The address to which its checkout returns."""
 
@@ -2674,6 +2730,8 @@ QuotedOperation: TypeAlias = Literal[
     "prepay",
     "restructure",
     "pay_off",
+    "request_restructuring",
+    "apply",
 ]
 """
 What a quote is for, and the fields that it takes.
@@ -2687,6 +2745,8 @@ What a quote is for, and the fields that it takes.
 - `prepay`: `plan`, `amount_minor` and `lower_payment`.
 - `restructure`: Instalments, and `amount_minor` for a waiver.
 - `pay_off`: Nothing else.
+- `request_restructuring`: Instalments. The plan that would result if the borrower requested it, and the lender granted it today.
+- `apply`: Nothing else. The line need not exist: the quote has the one that an application would open, with its rates and no limit.
 """
 
 
@@ -2808,6 +2868,10 @@ class ReleaseUnclaimed(TypedDict):
     """The payee: `accounts/acc_…`."""
 
 
+class RemoveBillLink(TypedDict):
+    """Removes a link."""
+
+
 class RepayCredit(TypedDict):
     """Repays debt."""
 
@@ -2894,6 +2958,11 @@ class ReplayTenantEvents(TypedDict):
 class RequestCreditRestructuring(TypedDict):
     """Asks for restructuring."""
 
+    cost_max_minor: NotRequired[int]
+    """
+    The most that the borrower accepts to pay in interest and fees, in minor units. With it, the lender can grant only
+    these periods, at no more than this cost and the line's own price. Needs feature level 4.
+    """
     password: NotRequired[str]
     """The payment password, as consent to exactly this request. A protected wallet needs it."""
     periods: int
@@ -3180,10 +3249,16 @@ class ServiceAuthorization(TypedDict):
     """The daily total, if it has one."""
     expire_time: NotRequired[str]
     """When it expires, if it does. It is then withdrawn."""
+    merchant_account: NotRequired[str]
+    """Only from `GetServiceAuthorization`: the service's merchant."""
     open_orders: list[str]
     """The customer's open orders for the service: at most 64."""
+    risk_cap: NotRequired[Balance]
+    """Only from `GetServiceAuthorization`: the largest order that the service may create."""
     service: str
     """The service."""
+    service_title: NotRequired[str]
+    """Only from `GetServiceAuthorization`: the service's name for customers."""
     withdraw_time: NotRequired[str]
     """When it was withdrawn, unless it was given again."""
 
@@ -3371,6 +3446,13 @@ class SetAutopay(TypedDict):
     """The monthly amount in minor units. Only with `AUTOPAY_PART_FIXED`."""
 
 
+class SetBiller(TypedDict):
+    """Registers or removes a biller."""
+
+    kind: BillerKind
+    """Its kind. `none` removes it."""
+
+
 class SetCreditAutopay(TypedDict):
     """Sets autopay."""
 
@@ -3441,6 +3523,16 @@ class SetFundingOrder(TypedDict):
     """
     The sources to try first: `wallet`, `credit` or `card_…`. The wallet and the customer's other cards follow. Credit
     is used only if it is listed.
+    """
+
+
+class SetHandle(TypedDict):
+    """Sets a wallet's handle."""
+
+    handle: str
+    """
+    A phone number of 5 to 15 digits, with or without `+`. Or 3 to 32 ASCII letters, digits, `.`, `_` or `-` that start with a
+    letter and not with `acc_`. It replaces the wallet's handle, and an empty one removes it.
     """
 
 
@@ -3574,8 +3666,13 @@ class SetTenantEndpoint(TypedDict):
 class SetWalletDefaults(TypedDict):
     """Sets the tenant's defaults."""
 
-    is_protected: bool
+    is_protected: NotRequired[bool]
     """Whether new accounts are protected unless `OpenAccount` says otherwise. Existing accounts do not change."""
+    support_url: NotRequired[str]
+    """
+    In place of `is_protected`: where customers reach the tenant's support. An `https:`, `mailto:` or `tel:` address, or
+    empty for none. Needs feature level 4.
+    """
 
 
 class SettleBankDay(TypedDict):
@@ -3650,7 +3747,7 @@ class SplitShare(TypedDict):
 
 
 StandingScope: TypeAlias = Literal[
-    "unspecified", "payment_code", "account", "autopay", "repayment_plan"
+    "unspecified", "payment_code", "account", "autopay", "repayment_plan", "bills"
 ]
 """
 What a standing authorization covers.
@@ -3660,6 +3757,8 @@ What a standing authorization covers.
 - `account`: Transfers and holds to one account.
 - `autopay`: One repayment of a card in a month. `SetAutopay` creates it.
 - `repayment_plan`: The dated repayments of a card. Setting the plan creates it.
+- `bills`: The household bills of one link, paid from the balance as they arrive. `payment_max` also caps each calendar
+month's total. Needs feature level 4.
 """
 
 
@@ -4067,6 +4166,8 @@ class WalletDefaults(TypedDict):
 
     is_protected: bool
     """Whether they are protected."""
+    support_url: NotRequired[str]
+    """Where customers reach the tenant's support."""
 
 
 class WalletLimit(TypedDict):
@@ -4118,6 +4219,7 @@ class WebhookEvent(TypedDict):
     - `account`: `opened`, `debited`, `credited`, `updated`, `frozen`, `unfrozen`, `closed`. `opened` is the first event, and
       carries any opening balance. Every other posting is `debited` or `credited`, with its transfer as the
       subject.
+    - `account`, when a closed wallet's personal data is erased: `erased`. Erase your own copies too.
     - `account`, when protection is switched: `protected`, `unprotected`.
     - `account`, with the new overdraft limit as the amount: `limit_set`.
     - `authorization`: `created`, `used`, `revoked`.
@@ -4131,6 +4233,8 @@ class WebhookEvent(TypedDict):
     - `offer`: `created` and `closed` (not paid in time) to the sender; `paid` to the receiver; `accepted`,
       `returned` and `expired` to both.
     - `card`: `bound`, `changed`, `unbound`, `owes`, `owes_shared`, `autopay_missed`, `plan_missed`.
+    - `bill_link`, to the wallet and the biller: `created`, `removed`.
+    - `household_bill`, to the wallet: `issued`, `due_soon`, `overdue`, `autopay_missed`, `paid`, `closed`.
     - `credit_line`: `opened`, `limit_set`, `autopay_set`, `autopay_blocked`, `suspended`, `frozen`, `reactivated`, `accelerated`,
       `written_off`, `closed_with_debt`, `closed`. The line is the subject of every `credit_` event.
     - `credit_bill`: `issued`, `due_soon`, `autopay_missed`, `overdue`, and its final state. `credit_plan`: its final state.
@@ -4391,6 +4495,15 @@ class Autopay(TypedDict):
     """How much of the bill autopay repays."""
 
 
+class Biller(TypedDict):
+    """An account that may send bills."""
+
+    biller_account: str
+    """`accounts/acc_…`."""
+    kind: BillerKind
+    """What it bills for."""
+
+
 class Bucket(TypedDict):
     """A partition of a merchant's charges."""
 
@@ -4418,6 +4531,8 @@ class Charge(TypedDict):
 
     amount: Balance
     """The amount charged."""
+    bill_link: NotRequired[str]
+    """For a household bill: its link."""
     checkout_url: NotRequired[str]
     """
     While it is unpaid: the page on which a customer pays it. It is a path alone, unless the gateway has a `public_url`.
@@ -4427,6 +4542,8 @@ class Charge(TypedDict):
     """While it is unpaid: the content of a QR code that the wallet can scan, `paycore:charges/chg_…`."""
     create_time: NotRequired[str]
     """When it was created, in log time."""
+    due_date: NotRequired[str]
+    """For a household bill: its due date."""
     expire_time: str
     """The payment deadline in log time, exclusive."""
     fee: Balance
@@ -4536,6 +4653,8 @@ class Closure(TypedDict):
 
     account: str
     """The wallet."""
+    erase_time: NotRequired[str]
+    """When the wallet's personal data was erased, if it was."""
     idle_days: NotRequired[int]
     """The idle period, while the dormancy timer is set."""
     notice: NotRequired[ClosureNotice]
@@ -4632,6 +4751,13 @@ class CreateCharge(TypedDict):
 
     amount: Money
     """The amount."""
+    bill_link: NotRequired[str]
+    """
+    Sends the charge as a household bill to this link: `accounts/acc_…/bill-links/link_…`. `ttl_ms` then counts from the
+    end of `due_date`, and is 30 days by default. If the wallet rejects the bill, the charge is closed. Needs feature level 4.
+    """
+    due_date: NotRequired[str]
+    """With `bill_link`: the due date, such as `2026-12-31`, from today to 60 days ahead."""
     is_shared: NotRequired[bool]
     """Enable profit sharing. Settlement then waits for `SettleCharge`, for at most 30 days."""
     memo: NotRequired[str]
@@ -4746,16 +4872,16 @@ class CreateStandingAuthorization(TypedDict):
 
     credit_line: NotRequired[str]
     """For payment codes: the line that pays instead of the wallet, `accounts/acc_…/credit-lines/PRODUCT`. Needs feature level 3."""
-    day_max: Money
-    """The total in a business day."""
+    day_max: NotRequired[Money]
+    """The total in a business day. Required, except for bills, which take none."""
     password: str
     """The payment password."""
     payee: NotRequired[str]
-    """The account, for that scope only."""
+    """The account or the bill link, for those scopes only."""
     payment_max: Money
     """The largest single payment. The `authorizations` table caps it, by default at 1,000.00."""
     scope: StandingScope
-    """Payment codes, or one account."""
+    """Payment codes, one account, or one link's bills."""
     ttl_ms: NotRequired[int]
     """How long it is valid. The default and the maximum are 366 days."""
 
@@ -6145,6 +6271,8 @@ class ScoreChange(TypedDict):
     """For a check: the decision's id."""
     evidence: ScoreEvidence
     """The source of payment behaviour and compliance."""
+    is_default_withdrawn: NotRequired[bool]
+    """For `appeal_upheld`: there was no appeal. A dispute, a lender's correction or the merchant withdrew the default."""
     previous_score: int
     """The score before."""
     reason: ScoreChangeReason
@@ -6271,6 +6399,8 @@ class ServiceOrder(TypedDict):
     """The log position that this response reflects."""
     reason: NotRequired[str]
     """The reason of the cancellation or of the last modification."""
+    requested_return: NotRequired[Balance]
+    """Set once the customer has requested a return: the part of it that the merchant has not recorded."""
     risk_fund: Balance
     """The deposit or the estimated cost."""
     risk_fund_kind: RiskFundKind
@@ -6302,13 +6432,13 @@ class StandingAuthorization(TypedDict):
     day_left: NotRequired[Balance]
     """What is left of that today."""
     day_max: NotRequired[Balance]
-    """The total in a business day. Absent for scheduled repayments."""
+    """The total in a business day. Absent for scheduled repayments and bills."""
     expire_time: NotRequired[str]
     """When it expires, in log time. Absent for scheduled repayments."""
     name: str
     """`accounts/acc_…/authorizations/auth_…`."""
     payee: NotRequired[str]
-    """The account or card that it pays. Empty for payment codes."""
+    """The account, card or bill link that it pays. Empty for payment codes."""
     payment_max: NotRequired[Balance]
     """The largest single payment."""
     scope: StandingScope
@@ -6513,6 +6643,21 @@ class Authorization(TypedDict):
     """Whether this is the result of an earlier request with the same key. It may have been used since."""
 
 
+class BillLink(TypedDict):
+    """A wallet's customer number at a biller."""
+
+    biller_account: str
+    """The biller."""
+    bills: list[HouseholdBill]
+    """The unpaid bills, oldest first. One that was just paid or closed can stay for a moment."""
+    customer_number: str
+    """The customer number."""
+    mandate: NotRequired[StandingAuthorization]
+    """The standing authorization that pays them, if there is one. A merchant key does not see it."""
+    name: str
+    """`accounts/acc_…/bill-links/link_…`."""
+
+
 class CallerInfo(TypedDict):
     """The caller, as the gateway sees it."""
 
@@ -6520,14 +6665,14 @@ class CallerInfo(TypedDict):
     """The customer session or merchant key, if the caller sent one."""
     day_offset: NotRequired[str]
     """The offset from UTC at which the cluster's business days end, such as `+08:00`."""
-    has_credit_safeguards: NotRequired[bool]
-    """Only with a `credential`: whether its tenant has the setting `credit-safeguards`, which limits the terms of a restructuring."""
     is_demo: bool
     """Whether this is the gateway of `paycore demo`, which also serves the fault routes."""
     key_name: str
     """The key's name. Empty on a gateway without keys."""
     scope: ApiKeyScope
     """The key's scope. On a gateway without keys, every caller has the scope `admin`."""
+    support_url: NotRequired[str]
+    """Where the tenant's customers reach its support, as set by `SetWalletDefaults`."""
     tenant: int
     """The tenant that the call acts for. 0 is the operator."""
 
@@ -6546,6 +6691,8 @@ class Card(TypedDict):
     A keyed hash of the card number, as 32 hexadecimal digits. It is the same across a tenant's accounts, regardless of
     the bank's token. Empty if the card was bound in a cluster without `[passwords]`.
     """
+    funding: NotRequired[str]
+    """`credit` or `debit`, as the bank reported it when the card was bound. Empty if it did not, or below feature level 4."""
     is_others: bool
     """Whether the card belongs to a third party. Such cards have a lower limit per repayment."""
     is_verified: bool
@@ -6689,9 +6836,12 @@ class EventData(TypedDict):
     pay_score: NotRequired[ScoreEvent]
     """For a Pay Score event: its details, if it has any."""
     payer_account: NotRequired[str]
-    """The account that paid a charge or an offer, or returned a share."""
+    """The account that paid a charge or an offer, or returned a share. For a bill link: its wallet."""
     reason: NotRequired[str]
-    """For a refund: its reason, if any."""
+    """
+    For a refund: its reason, if any. For `household_bill.autopay_missed`: `over_cap`, `insufficient`, `over_limit` or
+    `blocked`.
+    """
     refund: NotRequired[str]
     """For a refund: `refunds/ref_…`."""
     refunded: NotRequired[Balance]
@@ -6718,6 +6868,15 @@ class FaultStatus(TypedDict):
     """The latest rush. Absent before the first."""
     scaling: NotRequired[Scaling]
     """The latest scaling. Absent before the first."""
+
+
+class Household(TypedDict):
+    """A wallet's links, and the billers that it can link."""
+
+    billers: list[Biller]
+    """At most 100. `GetPayee` gives their names."""
+    links: list[BillLink]
+    """At most 8, oldest first."""
 
 
 class ListAccountsResponse(TypedDict):
@@ -7031,6 +7190,7 @@ class CloudEvent(TypedDict):
     - `account`: `opened`, `debited`, `credited`, `updated`, `frozen`, `unfrozen`, `closed`. `opened` is the first event, and
       carries any opening balance. Every other posting is `debited` or `credited`, with its transfer as the
       subject.
+    - `account`, when a closed wallet's personal data is erased: `erased`. Erase your own copies too.
     - `account`, when protection is switched: `protected`, `unprotected`.
     - `account`, with the new overdraft limit as the amount: `limit_set`.
     - `authorization`: `created`, `used`, `revoked`.
@@ -7044,6 +7204,8 @@ class CloudEvent(TypedDict):
     - `offer`: `created` and `closed` (not paid in time) to the sender; `paid` to the receiver; `accepted`,
       `returned` and `expired` to both.
     - `card`: `bound`, `changed`, `unbound`, `owes`, `owes_shared`, `autopay_missed`, `plan_missed`.
+    - `bill_link`, to the wallet and the biller: `created`, `removed`.
+    - `household_bill`, to the wallet: `issued`, `due_soon`, `overdue`, `autopay_missed`, `paid`, `closed`.
     - `credit_line`: `opened`, `limit_set`, `autopay_set`, `autopay_blocked`, `suspended`, `frozen`, `reactivated`, `accelerated`,
       `written_off`, `closed_with_debt`, `closed`. The line is the subject of every `credit_` event.
     - `credit_bill`: `issued`, `due_soon`, `autopay_missed`, `overdue`, and its final state. `credit_plan`: its final state.

@@ -2,35 +2,38 @@
 
 /** The codes that are final for an idempotency key. */
 export const REJECTIONS: ReadonlySet<string> = new Set([
-  "ACCOUNT_CLOSED", "ACCOUNT_EXISTS", "ACCOUNT_FROZEN", "ACCOUNT_IN_USE", "ACCOUNT_NOT_FOUND", "ALREADY_BLACKLISTED",
-  "ALREADY_BOUNCED", "ALREADY_DISPUTED", "ALREADY_OBJECTED", "ALREADY_REVERSED", "APPEAL_FINAL", "APPEAL_NOT_OPEN",
-  "APPEAL_OPEN", "APPLICATIONS_NOT_OFFERED", "APPLICATION_NOT_REFERRED", "ASSET_NOT_FOUND", "ASSET_NOT_SUPPORTED",
-  "AUTHORIZATION_NEEDED", "AUTHORIZATION_NOT_FOUND", "BALANCE_LIMIT", "BANK_MAY_STILL_PAY", "BILL_NOT_FOUND",
-  "BIRTH_DATE_NEEDED", "BORROWER_IN_ARREARS", "BORROWER_SANCTIONED", "BORROWER_UNDER_AGE", "BREAKER_NOT_CONFIGURED",
-  "CARD_NOT_FOUND", "CARD_REPAYMENT_NOT_FOUND", "CARD_VERIFICATION_NEEDED", "CHARGE_CLOSED", "CHARGE_PAID",
-  "CHARGE_UNPAID", "CLOSE_BLOCKED", "CLOSURE_UNDER_WAY", "CODE_EXPIRED", "COLLECTION_IN_PROGRESS", "COLLECTION_NOT_DUE",
-  "CONFIRMATION_IN_PROGRESS", "COST_CAP_EXCEEDED", "CREDENTIAL_NOT_FOUND", "CREDIT_CLOSED", "CREDIT_FROZEN",
-  "CREDIT_LIMIT_EXCEEDED", "CREDIT_NOT_OFFERED", "CREDIT_OUT_OF_RANGE", "CREDIT_PRODUCT_NOT_FOUND", "CREDIT_SUSPENDED",
-  "CURRENCY_MISMATCH", "CUSTOMER_NOT_IN_RELEASE", "DIRECTORY_FULL", "DISPUTE_NOT_FOUND", "ENVELOPE_EMPTY",
-  "ENVELOPE_EXPIRED", "ENVELOPE_FOR_OTHERS", "ENVELOPE_INDIVISIBLE", "EXPOSURE_CAP_EXCEEDED", "GRAY_GATE_NOT_MET",
-  "GUARDIAN_CONSENT_NEEDED", "HOLDER_NAME_MISMATCH", "HOLD_ENDED", "HOLD_EXCEEDED", "HOLD_EXISTS", "HOLD_NOT_FOUND",
-  "INCIDENT_NOT_FOUND", "INCOME_EXCEEDED", "INSUFFICIENT", "INVALID_AMOUNT", "INVALID_COMMAND", "KEY_REUSED",
-  "KEY_TOO_OLD", "LEGS_TOO_FAR", "LEG_REJECTED", "LENDING_CAP_BUSY", "LENDING_CAP_EXCEEDED", "LEVEL_NOT_READY",
-  "LICENCE_MISSING", "LIMIT_EXCEEDED", "LIMIT_IN_USE", "LIMIT_NOT_ALLOWED", "MARK_NOT_FOUND", "NAME_TAKEN",
-  "NOT_A_WALLET", "NOT_CANCELLABLE", "NOT_DISPUTABLE", "NOT_FROZEN", "NOT_OVERDUE", "NOT_REVERSIBLE",
-  "NO_CLOSURE_NOTICE", "NO_ELIGIBLE_DEBT", "NO_OBJECTION", "NO_RESTRUCTURING_REQUEST", "OFFER_ENDED",
+  "ACCOUNT_CLOSED", "ACCOUNT_ERASED", "ACCOUNT_EXISTS", "ACCOUNT_FROZEN", "ACCOUNT_IN_USE", "ACCOUNT_NOT_CLOSED",
+  "ACCOUNT_NOT_FOUND", "ALREADY_BLACKLISTED", "ALREADY_BOUNCED", "ALREADY_DISPUTED", "ALREADY_OBJECTED",
+  "ALREADY_REVERSED", "APPEAL_FINAL", "APPEAL_NOT_OPEN", "APPEAL_OPEN", "APPLICATIONS_NOT_OFFERED",
+  "APPLICATION_NOT_REFERRED", "ASSET_NOT_FOUND", "ASSET_NOT_SUPPORTED", "AUTHORIZATION_NEEDED",
+  "AUTHORIZATION_NOT_FOUND", "BALANCE_LIMIT", "BANK_MAY_STILL_PAY", "BILL_LINK_EXISTS", "BILL_LINK_NOT_FOUND",
+  "BILL_NOT_FOUND", "BIRTH_DATE_NEEDED", "BORROWER_IN_ARREARS", "BORROWER_SANCTIONED", "BORROWER_UNDER_AGE",
+  "BREAKER_NOT_CONFIGURED", "CARD_NOT_FOUND", "CARD_REPAYMENT_NOT_FOUND", "CARD_VERIFICATION_NEEDED", "CHARGE_CLOSED",
+  "CHARGE_PAID", "CHARGE_UNPAID", "CLOSE_BLOCKED", "CLOSURE_UNDER_WAY", "CODE_EXPIRED", "COLLECTION_IN_PROGRESS",
+  "COLLECTION_NOT_DUE", "CONFIRMATION_IN_PROGRESS", "COST_CAP_EXCEEDED", "CREDENTIAL_NOT_FOUND", "CREDIT_CLOSED",
+  "CREDIT_FROZEN", "CREDIT_LIMIT_EXCEEDED", "CREDIT_NOT_OFFERED", "CREDIT_OUT_OF_RANGE", "CREDIT_PRODUCT_NOT_FOUND",
+  "CREDIT_SUSPENDED", "CURRENCY_MISMATCH", "CUSTOMER_NOT_IN_RELEASE", "DIRECTORY_FULL", "DISPUTE_NOT_FOUND",
+  "DUE_DATE_OUT_OF_RANGE", "ENVELOPE_EMPTY", "ENVELOPE_EXPIRED", "ENVELOPE_FOR_OTHERS", "ENVELOPE_INDIVISIBLE",
+  "ERASURE_BLOCKED", "EXPOSURE_CAP_EXCEEDED", "GRAY_GATE_NOT_MET", "GUARDIAN_CONSENT_NEEDED", "HANDLE_BUSY",
+  "HANDLE_NOT_FOUND", "HANDLE_TAKEN", "HOLDER_NAME_MISMATCH", "HOLD_ENDED", "HOLD_EXCEEDED", "HOLD_EXISTS",
+  "HOLD_NOT_FOUND", "INCIDENT_NOT_FOUND", "INCOME_EXCEEDED", "INSUFFICIENT", "INVALID_AMOUNT", "INVALID_COMMAND",
+  "KEY_REUSED", "KEY_TOO_OLD", "LEGS_TOO_FAR", "LEG_REJECTED", "LENDING_CAP_BUSY", "LENDING_CAP_EXCEEDED",
+  "LEVEL_NOT_READY", "LICENCE_MISSING", "LIMIT_EXCEEDED", "LIMIT_IN_USE", "LIMIT_NOT_ALLOWED", "MARK_NOT_FOUND",
+  "NAME_TAKEN", "NOT_A_BILLER", "NOT_A_WALLET", "NOT_CANCELLABLE", "NOT_DISPUTABLE", "NOT_FROZEN", "NOT_OVERDUE",
+  "NOT_REVERSIBLE", "NO_CLOSURE_NOTICE", "NO_ELIGIBLE_DEBT", "NO_OBJECTION", "NO_RESTRUCTURING_REQUEST", "OFFER_ENDED",
   "OFFER_FOR_ANOTHER", "OPERATOR_DECIDES", "ORDER_EXISTS", "ORDER_NOT_FOUND", "ORDER_NOT_PAYABLE",
   "OVERDRAFT_CAP_EXCEEDED", "OWNER_CONFLICT", "PASSWORD_LOCKED", "PASSWORD_NEEDED", "PASSWORD_NOT_SET",
   "PASSWORD_WRONG", "PAYEE_NOT_MERCHANT", "PAYMENT_DECLINED", "PERIOD_CLOSED", "PERIOD_NOT_OVER", "PLAN_NOT_FOUND",
   "PLAN_TIME_OUT_OF_RANGE", "PURCHASE_FROM_SELF", "QUOTE_EXPIRED", "RATE_ABOVE_CAP", "RECORD_NOT_FOUND",
   "REFUND_EXCEEDED", "REFUND_EXISTS", "REFUND_NOT_FOUND", "REFUND_NO_CONFLICT", "REFUND_TOO_LATE", "REFUND_UNFUNDED",
-  "RESTRUCTURING_REQUESTED", "RETURNED", "RETURN_EXCEEDED", "RETURN_PERIOD_OVER", "REVERSAL_EXCEEDED",
-  "RISK_CAP_EXCEEDED", "RISK_DENIED", "RISK_FUND_EXCEEDED", "SAME_ACCOUNT", "SANDBOX_GATE_NOT_MET", "SCORE_CARD_NEEDED",
-  "SCORE_EXISTS", "SCORE_FACE_NEEDED", "SCORE_NAME_NEEDED", "SCORE_NOT_OPENED", "SCORE_REFUSED", "SERVICE_BREAKER_OPEN",
-  "SERVICE_EXISTS", "SERVICE_NOT_AUTHORIZED", "SERVICE_NOT_FOUND", "SERVICE_ORDER_STATE", "SERVICE_STAGE_CONFLICT",
-  "SERVICE_UNAVAILABLE", "SHARE_CAP_EXCEEDED", "SHARING_FINISHED", "TABLE_TOO_SOON", "TERMS_NOT_AGREED",
-  "TOO_MANY_APPEALS", "TOO_MANY_ASSETS", "TOO_MANY_AUTHORIZATIONS", "TOO_MANY_CARDS", "TOO_MANY_DISPUTES",
-  "TOO_MANY_HOLDS", "TOO_MANY_MERCHANT_KEYS", "TOO_MANY_PENDING", "TOO_MANY_PLANS", "TOO_MANY_REFUNDS",
+  "RESTRUCTURING_REQUESTED", "RETURNED", "RETURN_ALREADY_REQUESTED", "RETURN_EXCEEDED", "RETURN_PERIOD_OVER",
+  "REVERSAL_EXCEEDED", "RISK_CAP_EXCEEDED", "RISK_DENIED", "RISK_FUND_EXCEEDED", "SAME_ACCOUNT", "SANDBOX_GATE_NOT_MET",
+  "SCORE_CARD_NEEDED", "SCORE_EXISTS", "SCORE_FACE_NEEDED", "SCORE_NAME_NEEDED", "SCORE_NOT_OPENED", "SCORE_REFUSED",
+  "SERVICE_BREAKER_OPEN", "SERVICE_EXISTS", "SERVICE_NOT_AUTHORIZED", "SERVICE_NOT_FOUND", "SERVICE_ORDER_STATE",
+  "SERVICE_STAGE_CONFLICT", "SERVICE_UNAVAILABLE", "SHARE_CAP_EXCEEDED", "SHARING_FINISHED", "TABLE_TOO_SOON",
+  "TERMS_NOT_AGREED", "TOO_MANY_APPEALS", "TOO_MANY_ASSETS", "TOO_MANY_AUTHORIZATIONS", "TOO_MANY_BILLERS",
+  "TOO_MANY_BILL_LINKS", "TOO_MANY_CARDS", "TOO_MANY_DISPUTES", "TOO_MANY_HOLDS", "TOO_MANY_LOOKUPS",
+  "TOO_MANY_MERCHANT_KEYS", "TOO_MANY_OPEN_BILLS", "TOO_MANY_PENDING", "TOO_MANY_PLANS", "TOO_MANY_REFUNDS",
   "TOO_MANY_SERVICE_ORDERS", "TOO_MANY_SHARES", "TOO_MANY_VERIFICATIONS", "TOTAL_INCREASED", "TOTAL_MISMATCH",
   "TRADE_NO_CONFLICT", "TRANSACTION_BUSY", "TRANSACTION_ENDED", "TRANSACTION_NOT_FOUND", "TRANSACTION_TIMED_OUT",
   "TRANSFER_NOT_FOUND", "TRANSFER_TOO_OLD", "UNCLAIMED_STILL_OWED", "UNKNOWN_CURRENCY", "VALUE_DATE_IN_FUTURE",
@@ -41,12 +44,16 @@ export const REJECTIONS: ReadonlySet<string> = new Set([
 export const ErrorCode = {
   /** Use a different account. A closed account cannot be reopened. */
   ACCOUNT_CLOSED: "ACCOUNT_CLOSED",
+  /** Open a new wallet for a customer who returns. */
+  ACCOUNT_ERASED: "ACCOUNT_ERASED",
   /** Use a different account id, or use the existing account. If you cannot read it, it belongs to another tenant. */
   ACCOUNT_EXISTS: "ACCOUNT_EXISTS",
   /** Ask the authority that froze the account to lift the freeze, then retry with a new idempotency key. */
   ACCOUNT_FROZEN: "ACCOUNT_FROZEN",
   /** Clear every blocker that the error lists, then retry with a new idempotency key. SweepWallet closes a wallet that has only a balance. Envelopes and offers sent from the account end within 24 hours. An account with buckets cannot be closed; freeze it instead. */
   ACCOUNT_IN_USE: "ACCOUNT_IN_USE",
+  /** Close the wallet first, then use a new idempotency key. */
+  ACCOUNT_NOT_CLOSED: "ACCOUNT_NOT_CLOSED",
   /** Check the account id. Another tenant's accounts are also reported as not found. */
   ACCOUNT_NOT_FOUND: "ACCOUNT_NOT_FOUND",
   /** Use an alias that this tenant has registered, or the account id: `acc_` followed by 32 hexadecimal digits. */
@@ -97,6 +104,10 @@ export const ErrorCode = {
   BANK_SILENT: "BANK_SILENT",
   /** Send 1 to 8,192 requests per batch. */
   BATCH_TOO_LARGE: "BATCH_TOO_LARGE",
+  /** Use the existing link, which `paycore household show` lists. */
+  BILL_LINK_EXISTS: "BILL_LINK_EXISTS",
+  /** Check the name. A link that was removed, is to another biller or belongs to a closed wallet is also reported as not found. */
+  BILL_LINK_NOT_FOUND: "BILL_LINK_NOT_FOUND",
   /** Check the number in the line's list of bills. */
   BILL_NOT_FOUND: "BILL_NOT_FOUND",
   /** Record birth_date in the customer's identity with an API key, then use a new idempotency key. */
@@ -181,6 +192,8 @@ export const ErrorCode = {
   DIVERGED: "DIVERGED",
   /** Retry with the same idempotency key on another connection. This server is shutting down. */
   DRAINING: "DRAINING",
+  /** Send a date from today to 60 days ahead, with a new idempotency key. */
+  DUE_DATE_OUT_OF_RANGE: "DUE_DATE_OUT_OF_RANGE",
   /** Do not retry. All shares have been claimed. */
   ENVELOPE_EMPTY: "ENVELOPE_EMPTY",
   /** Do not retry. The unclaimed amount was refunded to the sender. */
@@ -189,12 +202,20 @@ export const ErrorCode = {
   ENVELOPE_FOR_OTHERS: "ENVELOPE_FOR_OTHERS",
   /** Change the total or the number of shares. Each share must be 1 to 20,000 minor units (0.01 to 200.00 CNY). */
   ENVELOPE_INDIVISIBLE: "ENVELOPE_INDIVISIBLE",
+  /** Have the debt repaid, the payout ended, unclaimed money claimed or released, or the judicial freeze lifted. Then use a new idempotency key. */
+  ERASURE_BLOCKED: "ERASURE_BLOCKED",
   /** Grant a lower limit, or lower one of the person's other lines. */
   EXPOSURE_CAP_EXCEEDED: "EXPOSURE_CAP_EXCEEDED",
   /** Wait until the gray release has enough users, and 15% of them have paid for an order. */
   GRAY_GATE_NOT_MET: "GRAY_GATE_NOT_MET",
   /** Send the id of a guardian's consent, with a new idempotency key. */
   GUARDIAN_CONSENT_NEEDED: "GUARDIAN_CONSENT_NEEDED",
+  /** Wait for the outcome of that request, then use a new idempotency key. */
+  HANDLE_BUSY: "HANDLE_BUSY",
+  /** Send it as the tenant has registered it, with the same country code or none. */
+  HANDLE_NOT_FOUND: "HANDLE_NOT_FOUND",
+  /** To move it, find that wallet and remove its handle. Then use a new idempotency key. */
+  HANDLE_TAKEN: "HANDLE_TAKEN",
   /** Check the holder's name and the card number, then start again with a new idempotency key. */
   HOLDER_NAME_MISMATCH: "HOLDER_NAME_MISMATCH",
   /** Do not retry. The hold was fully posted, was voided or has expired. */
@@ -273,6 +294,8 @@ export const ErrorCode = {
   NODE_UNREACHABLE: "NODE_UNREACHABLE",
   /** Pass --hook with a command that restarts the node. It has no supervisor to start it again. */
   NODE_UNSUPERVISED: "NODE_UNSUPERVISED",
+  /** Register it with `paycore household biller`, then use a new idempotency key. */
+  NOT_A_BILLER: "NOT_A_BILLER",
   /** Use a wallet instead of an overdraft account, an external account or an account in an asset. */
   NOT_A_WALLET: "NOT_A_WALLET",
   /** Repay the draw or settle the loan instead. */
@@ -383,6 +406,8 @@ export const ErrorCode = {
   RESTRUCTURING_REQUESTED: "RESTRUCTURING_REQUESTED",
   /** The payee could not be credited, so the money was returned to the payer. Fix the cause, then resend only what was returned, with a new idempotency key. In a multi-leg transfer that is the legs in `returned_legs`. The others stay paid, and sending them again would pay them twice. */
   RETURNED: "RETURNED",
+  /** Agree any further return with the merchant. */
+  RETURN_ALREADY_REQUESTED: "RETURN_ALREADY_REQUESTED",
   /** Return no more than the order's total. */
   RETURN_EXCEEDED: "RETURN_EXCEEDED",
   /** Lower the total if the order is unpaid, or refund its charge. */
@@ -441,7 +466,7 @@ export const ErrorCode = {
   TABLE_NOT_FOUND: "TABLE_NOT_FOUND",
   /** Use a later effective time and a new idempotency key. A table must be published or withdrawn at least one hour before it takes effect. */
   TABLE_TOO_SOON: "TABLE_TOO_SOON",
-  /** Grant a request with its periods, at the listed or daily price or less. Without a request, stay within the rate that the arrears bear. */
+  /** Grant a request with its periods, at the listed or daily price or less, and within its cost_max. Without a request, stay within the rate that the arrears bear. */
   TERMS_NOT_AGREED: "TERMS_NOT_AGREED",
   /** Create a new cluster with `paycore demo --test-clock`, or with a [test_clock] section in its topology. An existing cluster cannot get a test clock. */
   TEST_CLOCK_ABSENT: "TEST_CLOCK_ABSENT",
@@ -451,14 +476,22 @@ export const ErrorCode = {
   TOO_MANY_ASSETS: "TOO_MANY_ASSETS",
   /** Revoke an authorization of this wallet, or wait until one is used or expires. */
   TOO_MANY_AUTHORIZATIONS: "TOO_MANY_AUTHORIZATIONS",
+  /** Use an account that was registered before. */
+  TOO_MANY_BILLERS: "TOO_MANY_BILLERS",
+  /** Remove one, then use a new idempotency key. */
+  TOO_MANY_BILL_LINKS: "TOO_MANY_BILL_LINKS",
   /** Unbind a card first. An account can have at most 16 cards. */
   TOO_MANY_CARDS: "TOO_MANY_CARDS",
   /** Wait until the lender decides one, then use a new idempotency key. */
   TOO_MANY_DISPUTES: "TOO_MANY_DISPUTES",
   /** Post or void some of the account's holds, then retry with a new idempotency key. */
   TOO_MANY_HOLDS: "TOO_MANY_HOLDS",
+  /** Pay by account id or code, or wait for the next business day. */
+  TOO_MANY_LOOKUPS: "TOO_MANY_LOOKUPS",
   /** Revoke a key of this merchant, and use a new idempotency key. */
   TOO_MANY_MERCHANT_KEYS: "TOO_MANY_MERCHANT_KEYS",
+  /** Close one, then send the bill with a new idempotency key and order number. */
+  TOO_MANY_OPEN_BILLS: "TOO_MANY_OPEN_BILLS",
   /** Wait until one of them ends, then use a new idempotency key. */
   TOO_MANY_PENDING: "TOO_MANY_PENDING",
   /** Settle a plan first. */
@@ -513,6 +546,7 @@ export const EventType = {
   ACCOUNT_CLOSED: "paycore.account.closed.v1",
   ACCOUNT_CREDITED: "paycore.account.credited.v1",
   ACCOUNT_DEBITED: "paycore.account.debited.v1",
+  ACCOUNT_ERASED: "paycore.account.erased.v1",
   ACCOUNT_FROZEN: "paycore.account.frozen.v1",
   ACCOUNT_LIMIT_SET: "paycore.account.limit_set.v1",
   ACCOUNT_OPENED: "paycore.account.opened.v1",
@@ -523,6 +557,8 @@ export const EventType = {
   AUTHORIZATION_CREATED: "paycore.authorization.created.v1",
   AUTHORIZATION_REVOKED: "paycore.authorization.revoked.v1",
   AUTHORIZATION_USED: "paycore.authorization.used.v1",
+  BILL_LINK_CREATED: "paycore.bill_link.created.v1",
+  BILL_LINK_REMOVED: "paycore.bill_link.removed.v1",
   CARD_AUTOPAY_MISSED: "paycore.card.autopay_missed.v1",
   CARD_BOUND: "paycore.card.bound.v1",
   CARD_CHANGED: "paycore.card.changed.v1",
@@ -642,6 +678,12 @@ export const EventType = {
   HOLD_PLACED: "paycore.hold.placed.v1",
   HOLD_POSTED: "paycore.hold.posted.v1",
   HOLD_RELEASED: "paycore.hold.released.v1",
+  HOUSEHOLD_BILL_AUTOPAY_MISSED: "paycore.household_bill.autopay_missed.v1",
+  HOUSEHOLD_BILL_CLOSED: "paycore.household_bill.closed.v1",
+  HOUSEHOLD_BILL_DUE_SOON: "paycore.household_bill.due_soon.v1",
+  HOUSEHOLD_BILL_ISSUED: "paycore.household_bill.issued.v1",
+  HOUSEHOLD_BILL_OVERDUE: "paycore.household_bill.overdue.v1",
+  HOUSEHOLD_BILL_PAID: "paycore.household_bill.paid.v1",
   OFFER_ACCEPTED: "paycore.offer.accepted.v1",
   OFFER_CLOSED: "paycore.offer.closed.v1",
   OFFER_CREATED: "paycore.offer.created.v1",
@@ -709,6 +751,7 @@ export const EventType = {
   SERVICE_ORDER_MODIFIED: "paycore.service_order.modified.v1",
   SERVICE_ORDER_OVERDUE: "paycore.service_order.overdue.v1",
   SERVICE_ORDER_PAID: "paycore.service_order.paid.v1",
+  SERVICE_ORDER_RETURN_REQUESTED: "paycore.service_order.return_requested.v1",
   SERVICE_ORDER_RETURNED: "paycore.service_order.returned.v1",
   SERVICE_ORDER_REVOKED: "paycore.service_order.revoked.v1",
   SERVICE_ORDER_WAIVED: "paycore.service_order.waived.v1",

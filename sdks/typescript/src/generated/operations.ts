@@ -192,6 +192,11 @@ export class Operations {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/authorizations", safety: "keyed", ids: [id], body }, options);
   }
 
+  /** Links a customer number at a biller to a wallet. */
+  createBillLink(id: string, body: Input<Schemas["CreateBillLink"]>, options?: WriteOptions): Promise<Schemas["BillLink"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/bill-links", safety: "keyed", ids: [id], body }, options);
+  }
+
   /** Creates a charge. */
   createCharge(body: Input<Schemas["CreateCharge"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/charges", safety: "keyed", body }, options);
@@ -292,6 +297,11 @@ export class Operations {
     return this.#transport.download({ method: "GET", route: "/v1/accounts/{id}/bills/{date}/csv", safety: "read", ids: [id, date], query }, options);
   }
 
+  /** Download all that is kept about a wallet. */
+  downloadPersonalData(id: string, options?: Options): Promise<Uint8Array> {
+    return this.#transport.download({ method: "GET", route: "/v1/accounts/{id}/personal-data", safety: "read", ids: [id] }, options);
+  }
+
   /** Moves leadership off a node and keeps it off, also across restarts. */
   drainNode(body: Input<Schemas["DrainNode"]>, options?: Options): Promise<Schemas["ClusterChange"]> {
     return this.#transport.json({ method: "POST", route: "/v1/cluster:drain", safety: "unkeyed", body }, options);
@@ -300,6 +310,11 @@ export class Operations {
   /** Draws cash, or takes a loan. */
   drawCredit(id: string, creditLine: string, body: Input<Schemas["DrawCredit"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/credit-lines/{credit_line}:draw", safety: "keyed", ids: [id, creditLine], body }, options);
+  }
+
+  /** Erases a closed wallet's personal data for good. */
+  eraseWallet(id: string, body: Input<Schemas["EraseWallet"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/closure:erase", safety: "keyed", ids: [id], body }, options);
   }
 
   /** Exports the journals, audit records and balances of a range of days. */
@@ -325,6 +340,11 @@ export class Operations {
   /** Finds a charge by the merchant's order number. */
   findCharge(id: string, outTradeNo: string, query: Input<Schemas["FindChargeQuery"]> = {}, options?: Options): Promise<Schemas["Charge"]> {
     return this.#transport.json({ method: "GET", route: "/v1/accounts/{id}/charges/{out_trade_no}", safety: "read", ids: [id, outTradeNo], query }, options);
+  }
+
+  /** Finds the wallet that has exactly this phone number or handle. */
+  findPayee(body: Input<Schemas["FindPayee"]>, options?: Options): Promise<Schemas["Payee"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/payees:find", safety: "unkeyed", body }, options);
   }
 
   /** Finds a refund by the merchant's refund number. */
@@ -475,6 +495,11 @@ export class Operations {
   /** Reads a hold. */
   getHold(id: string, query: Input<Schemas["GetHoldQuery"]> = {}, options?: Options): Promise<Schemas["Hold"]> {
     return this.#transport.json({ method: "GET", route: "/v1/holds/{id}", safety: "read", ids: [id], query }, options);
+  }
+
+  /** Reads a wallet's links with their unpaid bills, and the tenant's billers. */
+  getHousehold(id: string, options?: Options): Promise<Schemas["Household"]> {
+    return this.#transport.json({ method: "GET", route: "/v1/accounts/{id}/household", safety: "read", ids: [id] }, options);
   }
 
   /** Calculates a schedule from its terms. */
@@ -1052,6 +1077,11 @@ export class Operations {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/cards/{card}:remind", safety: "keyed", ids: [id, card], body }, options);
   }
 
+  /** Removes a link with its customer number and its mandate, and closes its unpaid bills. */
+  removeBillLink(id: string, billLink: string, body: Input<Schemas["RemoveBillLink"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/bill-links/{bill_link}:remove", safety: "keyed", ids: [id, billLink], body }, options);
+  }
+
   /** Repays bills, the open cycle and written-off debt. */
   repayCredit(id: string, creditLine: string, body: Input<Schemas["RepayCredit"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/credit-lines/{credit_line}:repay", safety: "keyed", ids: [id, creditLine], body }, options);
@@ -1162,6 +1192,11 @@ export class Operations {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/cards/{card}:autopay", safety: "keyed", ids: [id, card], body }, options);
   }
 
+  /** Registers an account as a biller, or removes it. */
+  setBiller(id: string, body: Input<Schemas["SetBiller"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/biller:set", safety: "keyed", ids: [id], body }, options);
+  }
+
   /** Sets what is collected on each due date. */
   setCreditAutopay(id: string, creditLine: string, body: Input<Schemas["SetCreditAutopay"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/credit-lines/{credit_line}:set-autopay", safety: "keyed", ids: [id, creditLine], body }, options);
@@ -1195,6 +1230,11 @@ export class Operations {
   /** Sets the sources from which a customer's service orders are collected. */
   setFundingOrder(id: string, body: Input<Schemas["SetFundingOrder"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/funding-order", safety: "keyed", ids: [id], body }, options);
+  }
+
+  /** Sets or removes the phone number or handle by which payers find a wallet. */
+  setHandle(id: string, body: Input<Schemas["SetHandle"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/handle:set", safety: "keyed", ids: [id], body }, options);
   }
 
   /** Sets the customer's identity verification (KYC) class, which limits payments from the balance. */
@@ -1257,8 +1297,8 @@ export class Operations {
     return this.#transport.json({ method: "POST", route: "/v1/endpoint:set", safety: "keyed", body }, options);
   }
 
-  /** Sets whether the tenant's new accounts are protected. */
-  setWalletDefaults(body: Input<Schemas["SetWalletDefaults"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
+  /** Sets whether the tenant's new accounts are protected, or its support address. */
+  setWalletDefaults(body: Input<Schemas["SetWalletDefaults"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/wallet-defaults", safety: "keyed", body }, options);
   }
 

@@ -228,8 +228,9 @@ export interface Schemas {
    *   - `credit`: A lender decided on a credit line: its limit, a price, a freeze, a bounce or its arrears.
    *   - `operator_write`: The operator made any other write for a tenant. Needs feature level 3.
    *   - `treasury`: An asset was created, an overdraft limit, a cap or a merchant's fee was changed, or income was paid out.
+   *   - `erasure`: A closed wallet's personal data was erased.
    */
-  AuditAction: "unspecified" | "opening_balance" | "freeze" | "password_reset" | "api_key" | "table" | "tenant" | "suspense" | "bank" | "membership" | "level" | "clock" | "service" | "credit" | "operator_write" | "treasury";
+  AuditAction: "unspecified" | "opening_balance" | "freeze" | "password_reset" | "api_key" | "table" | "tenant" | "suspense" | "bank" | "membership" | "level" | "clock" | "service" | "credit" | "operator_write" | "treasury" | "erasure";
   /** An imbalance found by an audit. */
   AuditDiscrepancy: {
     /** ISO 4217 currency code. */
@@ -503,6 +504,37 @@ export interface Schemas {
    * The kind of bill.
    */
   BillKind: "trade" | "funds";
+  /** A wallet's customer number at a biller. */
+  BillLink: {
+    /** The biller. */
+    biller_account: string;
+    /** The unpaid bills, oldest first. One that was just paid or closed can stay for a moment. */
+    bills: Schemas["HouseholdBill"][];
+    /** The customer number. */
+    customer_number: string;
+    /** The standing authorization that pays them, if there is one. A merchant key does not see it. */
+    mandate?: Schemas["StandingAuthorization"];
+    /** `accounts/acc_…/bill-links/link_…`. */
+    name: string;
+  };
+  /** An account that may send bills. */
+  Biller: {
+    /** `accounts/acc_…`. */
+    biller_account: string;
+    /** What it bills for. */
+    kind: Schemas["BillerKind"];
+  };
+  /**
+   * What a biller bills for.
+   *
+   *   - `unspecified`: Not valid.
+   *   - `none`: The account is not a biller.
+   *   - `water`: Water.
+   *   - `power`: Electricity.
+   *   - `gas`: Gas or heating.
+   *   - `other`: Anything else, such as broadband.
+   */
+  BillerKind: "unspecified" | "none" | "water" | "power" | "gas" | "other";
   /** Binds a card. */
   BindCard: {
     /** The issuing bank's name in the cluster configuration. */
@@ -573,14 +605,14 @@ export interface Schemas {
     credential?: Schemas["Credential"];
     /** The offset from UTC at which the cluster's business days end, such as `+08:00`. */
     day_offset?: string;
-    /** Only with a `credential`: whether its tenant has the setting `credit-safeguards`, which limits the terms of a restructuring. */
-    has_credit_safeguards?: boolean;
     /** Whether this is the gateway of `paycore demo`, which also serves the fault routes. */
     is_demo: boolean;
     /** The key's name. Empty on a gateway without keys. */
     key_name: string;
     /** The key's scope. On a gateway without keys, every caller has the scope `admin`. */
     scope: Schemas["ApiKeyScope"];
+    /** Where the tenant's customers reach its support, as set by `SetWalletDefaults`. */
+    support_url?: string;
     /** The tenant that the call acts for. 0 is the operator. */
     tenant: bigint;
   };
@@ -613,6 +645,8 @@ export interface Schemas {
      *   the bank's token. Empty if the card was bound in a cluster without `[passwords]`.
      */
     fingerprint?: string;
+    /** `credit` or `debit`, as the bank reported it when the card was bound. Empty if it did not, or below feature level 4. */
+    funding?: string;
     /** Whether the card belongs to a third party. Such cards have a lower limit per repayment. */
     is_others: boolean;
     /** Whether the bank verified the holder's name and a one-time code. */
@@ -656,6 +690,10 @@ export interface Schemas {
     free_left: Schemas["Balance"];
     /** What can be moved in a month without a fee. Withdrawals have no quota. */
     free_quota: Schemas["Balance"];
+    /** The largest single payment to another person's card. */
+    others_payment_max?: Schemas["Balance"];
+    /** The largest single payment to or from one of the customer's own cards. */
+    payment_max?: Schemas["Balance"];
   };
   /** A card that waits for its one-time code. */
   CardVerification: {
@@ -674,6 +712,8 @@ export interface Schemas {
   Charge: {
     /** The amount charged. */
     amount: Schemas["Balance"];
+    /** For a household bill: its link. */
+    bill_link?: string;
     /**
      * While it is unpaid: the page on which a customer pays it. It is a path alone, unless the gateway has a `public_url`.
      *   Anyone who has it can read the charge's `Checkout`. Empty on a gateway without a password secret.
@@ -683,6 +723,8 @@ export interface Schemas {
     code_url?: string;
     /** When it was created, in log time. */
     create_time?: string;
+    /** For a household bill: its due date. */
+    due_date?: string;
     /** The payment deadline in log time, exclusive. */
     expire_time: string;
     /** The merchant's fee, net of refunded fees. */
@@ -848,6 +890,8 @@ export interface Schemas {
   Closure: {
     /** The wallet. */
     account: string;
+    /** When the wallet's personal data was erased, if it was. */
+    erase_time?: string;
     /** The idle period, while the dormancy timer is set. */
     idle_days?: bigint;
     /** The notice in force, or the one under which the wallet was closed. */
@@ -915,6 +959,7 @@ export interface Schemas {
      *   - `account`: `opened`, `debited`, `credited`, `updated`, `frozen`, `unfrozen`, `closed`. `opened` is the first event, and
      *     carries any opening balance. Every other posting is `debited` or `credited`, with its transfer as the
      *     subject.
+     *   - `account`, when a closed wallet's personal data is erased: `erased`. Erase your own copies too.
      *   - `account`, when protection is switched: `protected`, `unprotected`.
      *   - `account`, with the new overdraft limit as the amount: `limit_set`.
      *   - `authorization`: `created`, `used`, `revoked`.
@@ -928,6 +973,8 @@ export interface Schemas {
      *   - `offer`: `created` and `closed` (not paid in time) to the sender; `paid` to the receiver; `accepted`,
      *     `returned` and `expired` to both.
      *   - `card`: `bound`, `changed`, `unbound`, `owes`, `owes_shared`, `autopay_missed`, `plan_missed`.
+     *   - `bill_link`, to the wallet and the biller: `created`, `removed`.
+     *   - `household_bill`, to the wallet: `issued`, `due_soon`, `overdue`, `autopay_missed`, `paid`, `closed`.
      *   - `credit_line`: `opened`, `limit_set`, `autopay_set`, `autopay_blocked`, `suspended`, `frozen`, `reactivated`, `accelerated`,
      *     `written_off`, `closed_with_debt`, `closed`. The line is the subject of every `credit_` event.
      *   - `credit_bill`: `issued`, `due_soon`, `autopay_missed`, `overdue`, and its final state. `credit_plan`: its final state.
@@ -1126,10 +1173,24 @@ export interface Schemas {
     /** How long it is valid. The default and the maximum are five minutes. */
     ttl_ms?: bigint;
   };
+  /** Links a customer number. */
+  CreateBillLink: {
+    /** The biller: `accounts/acc_…`. */
+    biller_account: string;
+    /** The customer's number at the biller: 1 to 32 letters, digits or `_-|*`. Only the biller can verify it. */
+    customer_number: string;
+  };
   /** Creates a charge. */
   CreateCharge: {
     /** The amount. */
     amount: Schemas["Money"];
+    /**
+     * Sends the charge as a household bill to this link: `accounts/acc_…/bill-links/link_…`. `ttl_ms` then counts from the
+     *   end of `due_date`, and is 30 days by default. If the wallet rejects the bill, the charge is closed. Needs feature level 4.
+     */
+    bill_link?: string;
+    /** With `bill_link`: the due date, such as `2026-12-31`, from today to 60 days ahead. */
+    due_date?: string;
     /** Enable profit sharing. Settlement then waits for `SettleCharge`, for at most 30 days. */
     is_shared?: boolean;
     /** Optional text of up to 256 bytes. Needs feature level 2. */
@@ -1289,15 +1350,15 @@ export interface Schemas {
   CreateStandingAuthorization: {
     /** For payment codes: the line that pays instead of the wallet, `accounts/acc_…/credit-lines/PRODUCT`. Needs feature level 3. */
     credit_line?: string;
-    /** The total in a business day. */
-    day_max: Schemas["Money"];
+    /** The total in a business day. Required, except for bills, which take none. */
+    day_max?: Schemas["Money"];
     /** The payment password. */
     password: string;
-    /** The account, for that scope only. */
+    /** The account or the bill link, for those scopes only. */
     payee?: string;
     /** The largest single payment. The `authorizations` table caps it, by default at 1,000.00. */
     payment_max: Schemas["Money"];
-    /** Payment codes, or one account. */
+    /** Payment codes, one account, or one link's bills. */
     scope: Schemas["StandingScope"];
     /** How long it is valid. The default and the maximum are 366 days. */
     ttl_ms?: bigint;
@@ -1874,6 +1935,8 @@ export interface Schemas {
   };
   /** A request for restructuring that waits for the lender. */
   CreditRestructuring: {
+    /** The highest cost that the borrower has accepted, if the request names one. */
+    cost_max?: Schemas["Balance"];
     /** When the lender should have answered. */
     decide_date: string;
     /** When it was made. */
@@ -2260,6 +2323,8 @@ export interface Schemas {
    *   - `expired`: Expired. The remainder was refunded.
    */
   EnvelopeState: "unspecified" | "unpaid" | "open" | "empty" | "expired";
+  /** Erases a closed wallet. */
+  EraseWallet: Record<string, never>;
   /** An event's details. The fields present depend on its type. */
   EventData: {
     /** For `service.order_flagged`: the finding. */
@@ -2301,9 +2366,12 @@ export interface Schemas {
     out_trade_no?: string;
     /** For a Pay Score event: its details, if it has any. */
     pay_score?: Schemas["ScoreEvent"];
-    /** The account that paid a charge or an offer, or returned a share. */
+    /** The account that paid a charge or an offer, or returned a share. For a bill link: its wallet. */
     payer_account?: string;
-    /** For a refund: its reason, if any. */
+    /**
+     * For a refund: its reason, if any. For `household_bill.autopay_missed`: `over_cap`, `insufficient`, `over_limit` or
+     *   `blocked`.
+     */
     reason?: string;
     /** For a refund: `refunds/ref_…`. */
     refund?: string;
@@ -2399,6 +2467,11 @@ export interface Schemas {
   FindChargeQuery: {
     /** Allow a stale read. By default the response reflects every write acknowledged before the request. */
     stale_ok?: boolean;
+  };
+  /** Finds a payee. */
+  FindPayee: {
+    /** The phone number or handle. Case, a leading `@`, and a number's spaces, hyphens and parentheses are ignored. */
+    handle: string;
   };
   /** Gives notice. */
   ForceClose: Record<string, never>;
@@ -2666,6 +2739,24 @@ export interface Schemas {
    *   - `expired`: Released on expiry.
    */
   HoldState: "unspecified" | "active" | "posted" | "voided" | "expired";
+  /** A wallet's links, and the billers that it can link. */
+  Household: {
+    /** At most 100. `GetPayee` gives their names. */
+    billers: Schemas["Biller"][];
+    /** At most 8, oldest first. */
+    links: Schemas["BillLink"][];
+  };
+  /** An unpaid bill. */
+  HouseholdBill: {
+    /** The amount. */
+    amount: Schemas["Balance"];
+    /** The charge to pay: `charges/chg_…`. */
+    charge: string;
+    /** The due date, such as `2026-12-31`. */
+    due_date: string;
+    /** Whether that day has ended. */
+    is_overdue: boolean;
+  };
   /** A loan that was paid out elsewhere, and is still being repaid. */
   ImportLoan: {
     /** The amount that was lent. */
@@ -3924,8 +4015,10 @@ export interface Schemas {
     account: string;
     /** Its currency. */
     currency_code: string;
-    /** Its name. Empty if the tenant has set none. */
+    /** Its name. Empty if the tenant has set none. Only the tenant can read the name of a retired wallet. */
     display_name: string;
+    /** Its phone number or handle. Only the tenant and the account's own credentials see it. */
+    handle?: string;
     /** The address to which its checkout returns. */
     return_url?: string;
   };
@@ -4267,8 +4360,10 @@ export interface Schemas {
    *   - `prepay`: `plan`, `amount_minor` and `lower_payment`.
    *   - `restructure`: Instalments, and `amount_minor` for a waiver.
    *   - `pay_off`: Nothing else.
+   *   - `request_restructuring`: Instalments. The plan that would result if the borrower requested it, and the lender granted it today.
+   *   - `apply`: Nothing else. The line need not exist: the quote has the one that an application would open, with its rates and no limit.
    */
-  QuotedOperation: "unspecified" | "pay" | "draw" | "repay" | "convert" | "settle" | "prepay" | "restructure" | "pay_off";
+  QuotedOperation: "unspecified" | "pay" | "draw" | "repay" | "convert" | "settle" | "prepay" | "restructure" | "pay_off" | "request_restructuring" | "apply";
   /** One read in a batch. It has exactly one of these members. */
   Read: {
     /** Like `GET /v1/accounts/{id}`. */
@@ -4396,6 +4491,8 @@ export interface Schemas {
     /** The payee: `accounts/acc_…`. */
     credit_account: string;
   };
+  /** Removes a link. */
+  RemoveBillLink: Record<string, never>;
   /** Repays debt. */
   RepayCredit: {
     /** The amount. */
@@ -4569,6 +4666,11 @@ export interface Schemas {
   };
   /** Asks for restructuring. */
   RequestCreditRestructuring: {
+    /**
+     * The most that the borrower accepts to pay in interest and fees, in minor units. With it, the lender can grant only
+     *   these periods, at no more than this cost and the line's own price. Needs feature level 4.
+     */
+    cost_max_minor?: bigint;
     /** The payment password, as consent to exactly this request. A protected wallet needs it. */
     password?: string;
     /** The monthly periods that the borrower proposes. */
@@ -4788,6 +4890,8 @@ export interface Schemas {
     decision_id?: string;
     /** The source of payment behaviour and compliance. */
     evidence: Schemas["ScoreEvidence"];
+    /** For `appeal_upheld`: there was no appeal. A dispute, a lender's correction or the merchant withdrew the default. */
+    is_default_withdrawn?: boolean;
     /** The score before. */
     previous_score: bigint;
     /** Why. */
@@ -4988,10 +5092,16 @@ export interface Schemas {
     day_max?: Schemas["Balance"];
     /** When it expires, if it does. It is then withdrawn. */
     expire_time?: string;
+    /** Only from `GetServiceAuthorization`: the service's merchant. */
+    merchant_account?: string;
     /** The customer's open orders for the service: at most 64. */
     open_orders: string[];
+    /** Only from `GetServiceAuthorization`: the largest order that the service may create. */
+    risk_cap?: Schemas["Balance"];
     /** The service. */
     service: string;
+    /** Only from `GetServiceAuthorization`: the service's name for customers. */
+    service_title?: string;
     /** When it was withdrawn, unless it was given again. */
     withdraw_time?: string;
   };
@@ -5078,6 +5188,8 @@ export interface Schemas {
     position: Schemas["Position"];
     /** The reason of the cancellation or of the last modification. */
     reason?: string;
+    /** Set once the customer has requested a return: the part of it that the merchant has not recorded. */
+    requested_return?: Schemas["Balance"];
     /** The deposit or the estimated cost. */
     risk_fund: Schemas["Balance"];
     /** What the risk fund stands for. */
@@ -5196,6 +5308,11 @@ export interface Schemas {
     /** The monthly amount in minor units. Only with `AUTOPAY_PART_FIXED`. */
     units_minor?: bigint;
   };
+  /** Registers or removes a biller. */
+  SetBiller: {
+    /** Its kind. `none` removes it. */
+    kind: Schemas["BillerKind"];
+  };
   /** Sets autopay. */
   SetCreditAutopay: {
     /** What to collect. */
@@ -5254,6 +5371,14 @@ export interface Schemas {
      *   is used only if it is listed.
      */
     sources?: string[];
+  };
+  /** Sets a wallet's handle. */
+  SetHandle: {
+    /**
+     * A phone number of 5 to 15 digits, with or without `+`. Or 3 to 32 ASCII letters, digits, `.`, `_` or `-` that start with a
+     *   letter and not with `acc_`. It replaces the wallet's handle, and an empty one removes it.
+     */
+    handle: string;
   };
   /** Sets a customer's identity verification class. */
   SetIdentity: {
@@ -5372,7 +5497,12 @@ export interface Schemas {
   /** Sets the tenant's defaults. */
   SetWalletDefaults: {
     /** Whether new accounts are protected unless `OpenAccount` says otherwise. Existing accounts do not change. */
-    is_protected: boolean;
+    is_protected?: boolean;
+    /**
+     * In place of `is_protected`: where customers reach the tenant's support. An `https:`, `mailto:` or `tel:` address, or
+     *   empty for none. Needs feature level 4.
+     */
+    support_url?: string;
   };
   /** Reports a bank's total collections or payouts for a business day. */
   SettleBankDay: {
@@ -5440,13 +5570,13 @@ export interface Schemas {
     credit_line?: string;
     /** What is left of that today. */
     day_left?: Schemas["Balance"];
-    /** The total in a business day. Absent for scheduled repayments. */
+    /** The total in a business day. Absent for scheduled repayments and bills. */
     day_max?: Schemas["Balance"];
     /** When it expires, in log time. Absent for scheduled repayments. */
     expire_time?: string;
     /** `accounts/acc_…/authorizations/auth_…`. */
     name: string;
-    /** The account or card that it pays. Empty for payment codes. */
+    /** The account, card or bill link that it pays. Empty for payment codes. */
     payee?: string;
     /** The largest single payment. */
     payment_max?: Schemas["Balance"];
@@ -5461,8 +5591,10 @@ export interface Schemas {
    *   - `account`: Transfers and holds to one account.
    *   - `autopay`: One repayment of a card in a month. `SetAutopay` creates it.
    *   - `repayment_plan`: The dated repayments of a card. Setting the plan creates it.
+   *   - `bills`: The household bills of one link, paid from the balance as they arrive. `payment_max` also caps each calendar
+   *   month's total. Needs feature level 4.
    */
-  StandingScope: "unspecified" | "payment_code" | "account" | "autopay" | "repayment_plan";
+  StandingScope: "unspecified" | "payment_code" | "account" | "autopay" | "repayment_plan" | "bills";
   /** Starts a rush. */
   StartRush: {
     /** How long to send, from one second to ten minutes. */
@@ -5921,6 +6053,8 @@ export interface Schemas {
   WalletDefaults: {
     /** Whether they are protected. */
     is_protected: boolean;
+    /** Where customers reach the tenant's support. */
+    support_url?: string;
   };
   /** One limit in its current period. */
   WalletLimit: {
@@ -5966,6 +6100,7 @@ export interface Schemas {
      *   - `account`: `opened`, `debited`, `credited`, `updated`, `frozen`, `unfrozen`, `closed`. `opened` is the first event, and
      *     carries any opening balance. Every other posting is `debited` or `credited`, with its transfer as the
      *     subject.
+     *   - `account`, when a closed wallet's personal data is erased: `erased`. Erase your own copies too.
      *   - `account`, when protection is switched: `protected`, `unprotected`.
      *   - `account`, with the new overdraft limit as the amount: `limit_set`.
      *   - `authorization`: `created`, `used`, `revoked`.
@@ -5979,6 +6114,8 @@ export interface Schemas {
      *   - `offer`: `created` and `closed` (not paid in time) to the sender; `paid` to the receiver; `accepted`,
      *     `returned` and `expired` to both.
      *   - `card`: `bound`, `changed`, `unbound`, `owes`, `owes_shared`, `autopay_missed`, `plan_missed`.
+     *   - `bill_link`, to the wallet and the biller: `created`, `removed`.
+     *   - `household_bill`, to the wallet: `issued`, `due_soon`, `overdue`, `autopay_missed`, `paid`, `closed`.
      *   - `credit_line`: `opened`, `limit_set`, `autopay_set`, `autopay_blocked`, `suspended`, `frozen`, `reactivated`, `accelerated`,
      *     `written_off`, `closed_with_debt`, `closed`. The line is the subject of every `credit_` event.
      *   - `credit_bill`: `issued`, `due_soon`, `autopay_missed`, `overdue`, and its final state. `credit_plan`: its final state.
