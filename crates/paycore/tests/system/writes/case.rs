@@ -56,6 +56,7 @@ impl<'a> Case<'a> {
                     ("tenant".to_owned(), tenant.to_string()),
                     ("receiver".to_owned(), receiver.to_owned()),
                     ("number".to_owned(), card_number(tenant)),
+                    ("stray".to_owned(), bank_reference(tenant)),
                 ]);
                 cases.push(Self { row, freeze, tenant, variables, calls: 0 });
             }
@@ -206,4 +207,13 @@ fn card_number(tenant: usize) -> String {
     let [a, b, c, d] = [1_000, 100, 10, 1].map(|unit: usize| tenant / unit % 10);
     let sum = doubled(6) + 2 + doubled(a) + b + doubled(c) + d;
     format!("62000000000{}{tenant:04}", (10 - sum % 10) % 10)
+}
+
+/// A reference that is booked on the first shard. From another, a release to a frozen party would
+/// succeed, and wait as unclaimed money.
+fn bank_reference(tenant: usize) -> String {
+    let (tenant, shards) =
+        (ledger::TenantId(tenant.try_into().unwrap()), ledger::Shards::new(2).unwrap());
+    let is_near = |it: &String| shards.shard(wire::convert::unasked_id(tenant, 1, it).slot()) == 0;
+    (0..100).map(|number| format!("stray-{number}")).find(is_near).unwrap()
 }
