@@ -100,9 +100,6 @@ fn directory_change(name: &Name, record: &Record) -> Option<(TenantId, Privilege
     let is_set = *record != Record::Gone;
     let permission = if is_set { "allowed" } else { "forbidden" };
     let switch = if *record == Record::Switch(true) { "on" } else { "off" };
-    let of_tenant = |tenant: TenantId, detail: String| {
-        (tenant, AuditAction::Tenant.on(format!("tenants/{}", tenant.0), detail))
-    };
     Some(match name {
         Name::Node(_)
         | Name::Shard(_)
@@ -170,6 +167,10 @@ fn directory_change(name: &Name, record: &Record) -> Option<(TenantId, Privilege
             (CLUSTER, AuditAction::Level.on("cluster", format!("raised to {level}")))
         }
     })
+}
+
+fn of_tenant(tenant: TenantId, detail: String) -> (TenantId, Privileged) {
+    (tenant, AuditAction::Tenant.on(format!("tenants/{}", tenant.0), detail))
 }
 
 fn api_key(record: &Record) -> (TenantId, String) {
