@@ -116,6 +116,10 @@ impl Product for Unclaimed {
         Links { awaits: order.due.and_then(|_| receiver(order)), ..Links::default() }
     }
 
+    fn person(&self, order: Option<&Order>, _: Input<'_>) -> Option<AccountId> {
+        receiver(order?)
+    }
+
     fn privileged(&self, order: &Order, input: Input<'_>, _: bool) -> Option<Privileged> {
         let Input::Action(action) = input else { return None };
         let Action::Release(account) = codec::get_hot(action).ok()?;

@@ -88,7 +88,8 @@ impl Ledger {
         let has_text = command.attachments().is_some_and(Attachments::has_text);
         let of_order = |id: OrderId, input| {
             let product = self.products.of(id).filter(|it| has_text || it.has_text(input))?;
-            product.person(self.any_order(&id, fetched), input)
+            let order = self.any_order(&id, fetched);
+            product.person(order, input).or_else(|| self.products.owner(order?))
         };
         let of_hold = |id: HoldId| {
             let hold = self.hold(&id).or_else(|| fetched.hold(&id).copied())?;

@@ -82,6 +82,11 @@ impl Findings {
 }
 
 impl Body {
+    #[must_use]
+    pub fn birth_date(&self) -> Option<BirthDate> {
+        self.findings.born
+    }
+
     /// Sets or corrects the date of birth. The effects do so in the owner's other records.
     pub(super) fn attest(
         &mut self,

@@ -341,6 +341,10 @@ impl Product for Repayments {
         }
     }
 
+    fn person(&self, order: Option<&Order>, _: Input<'_>) -> Option<AccountId> {
+        Some(codec::get_hot::<Body>(&order?.body).ok()?.terms.account)
+    }
+
     fn privileged(
         &self,
         order: &Order,

@@ -1,5 +1,7 @@
 //! The preconditions for opening a score.
 
+use std::fmt;
+
 use bincode::{Decode, Encode};
 use jiff::civil::Date;
 use ledger::{AccountId, Effect, Order, OrderId, Present, Rejection, TenantId};
@@ -22,6 +24,12 @@ pub struct BirthDate {
     year: i16,
     month: i8,
     day: i8,
+}
+
+impl fmt::Display for BirthDate {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}-{:02}-{:02}", self.year, self.month, self.day)
+    }
 }
 
 impl BirthDate {
