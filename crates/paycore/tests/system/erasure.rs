@@ -29,18 +29,22 @@ fn customer(cluster: &Cluster, table: &str, mark: &str, born: &str) -> Script {
     let others = account_on_each(cluster, SHARDS);
     script.set("$friend", &format!("accounts/{}", others[shard ^ 1]));
     script.set("$shop", &format!("accounts/{}", others[shard ^ 2]));
-    for step in lines(table, "write") {
+    run_with_reason(&mut script, table, "write");
+    script.run(table, "read").unwrap();
+    script
+}
+
+/// Each step has a marked `Paycore-Reason`, unless it is the shop's own business.
+fn run_with_reason(script: &mut Script, table: &str, word: &str) {
+    let (http, reason) = (script.http.clone(), script.fill("$mark-header"));
+    for step in lines(table, word) {
         let is_personal = !step.contains("$service") && !step.starts_with("$shop");
         let sent = script.step_with(&Step::parse(step), |mut request| {
-            request
-                .headers
-                .extend(is_personal.then(|| ("paycore-reason", format!("{mark}-header"))));
-            request.send(&cluster.http)
+            request.headers.extend(is_personal.then(|| ("paycore-reason", reason.clone())));
+            request.send(&http)
         });
         sent.unwrap();
     }
-    script.run(table, "read").unwrap();
-    script
 }
 
 /// Compression leaves the first occurrence in each block as it is.
@@ -80,14 +84,8 @@ fn an_erased_customer_is_in_no_read_and_no_file() {
     let sweep = format!(
         r#"transfers {{"debit_account": "$me", "credit_account": "$friend", "amount": {balance}}}"#
     );
-    for step in [
-        &sweep,
-        "$me/closure:sweep {}",
-        "$me/closure:erase {}",
-        "$me/events?limit=200 -> account.erased",
-    ] {
-        erased.step(step).unwrap();
-    }
+    erased.step(&sweep).unwrap();
+    run_with_reason(&mut erased, &table, "erase");
     // The first advance returns once every shard has the erasure.
     cluster.json("clock advance 1m");
     cluster.json("clock advance 1d");
