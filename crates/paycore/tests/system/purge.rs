@@ -4,7 +4,7 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::script::Script;
+use crate::script::{Request, Script, Step, lines};
 use crate::support::{Cluster, until};
 
 const MARK: &str = "13800138000";
@@ -20,7 +20,22 @@ erase $me:close {}
 erase $me/closure:erase {}
 erase !ALIAS_NOT_FOUND aliases/acc_13800138000 ~> ALIAS_NOT_FOUND
 erase !ACCOUNT_CLOSED aliases {"alias": "acc_new13800138000", "account": "$me"}
+wait clock:advance {"to_time": "2027-01-16T00:00:00Z"}
 "#;
+
+/// Runs the steps that begin with `word`, and retries them through elections.
+fn run(script: &mut Script, word: &str) {
+    let http = script.http.clone();
+    let send = |request: Request| {
+        until(&request.path, || match request.send(&http) {
+            Err(error) if error.get("retryable").is_some_and(|it| it == true) => None,
+            answer => Some(answer),
+        })
+    };
+    for step in lines(STEPS, word) {
+        script.step_with(&Step::parse(step), send).unwrap();
+    }
+}
 
 fn marked_files(path: &Path) -> Vec<PathBuf> {
     crate::erasure::files_with(path, MARK.as_bytes())
@@ -28,7 +43,7 @@ fn marked_files(path: &Path) -> Vec<PathBuf> {
 
 #[test]
 fn a_day_after_an_erasure_no_file_has_the_data() {
-    let builder = Cluster::builder().nodes(3).shards(2).groups(2).fast_elections();
+    let builder = Cluster::builder().nodes(3).shards(2).groups(2);
     let mut cluster = builder.config("[test_clock]\nstart = '2027-01-15'\n").start();
     let is_clean = |cluster: &Cluster, id| {
         cluster.metric(&format!("n{id}"), "paycore_erasure_pending_seconds") == [0.0]
@@ -40,7 +55,7 @@ fn a_day_after_an_erasure_no_file_has_the_data() {
     };
     let mut script = Script::new(&cluster.http);
     until("the shards have leaders", || script.step("accounts").ok());
-    script.run(STEPS, "before").unwrap();
+    run(&mut script, "before");
     // This also makes nodes take checkpoints, and is a backup that then lags for good.
     assert!(!back_up(&cluster, "older", "--incremental").is_empty());
     for leftover in ["meta/bad", "shard-00/incoming"].map(|name| cluster.data(1).join(name)) {
@@ -49,11 +64,11 @@ fn a_day_after_an_erasure_no_file_has_the_data() {
     }
     assert!(is_clean(&cluster, 1));
     cluster.stop_node(3);
-    script.run(STEPS, "erase").unwrap();
+    run(&mut script, "erase");
     until("the gauge shows the erasure", || (!is_clean(&cluster, 1)).then_some(()));
     assert!(!marked_files(&cluster.data(1).join("log")).is_empty());
 
-    script.step(r#"clock:advance {"to_time": "2027-01-16T00:00:00Z"}"#).unwrap();
+    run(&mut script, "wait");
     for id in 1..=3 {
         if id == 3 {
             cluster.start_node(id);

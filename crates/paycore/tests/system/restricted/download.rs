@@ -51,6 +51,7 @@ fn the_file_has_every_page_and_only_what_the_caller_may_see() {
             assert_eq!(rows(section).len(), 1, "{section}");
         }
         assert!(text.contains("2025550142"), "the handle is missing");
+        assert_eq!(file.get("charges").is_some(), is_tenant);
         for section in ["postings", "events"] {
             let gifts = rows(section).iter().filter(|row| row.to_string().contains("gift"));
             assert_eq!(gifts.count(), GIFTS, "{section}");
@@ -58,7 +59,7 @@ fn the_file_has_every_page_and_only_what_the_caller_may_see() {
         let step = Step { caller: secret, request: "$me/personal-data", ..Step::default() };
         for text in [text, script.request(&step).send(&script.http).unwrap().to_string()] {
             assert!(text.contains("acc_mine") && !text.contains("not-mine"));
-            assert_eq!([text.contains("internal"), text.contains("pay_time")], [is_tenant; 2]);
+            assert_eq!(text.contains("internal"), is_tenant);
         }
     }
 }
