@@ -2,11 +2,12 @@
 
 use std::hint::black_box;
 
+use ledger::privacy::Secret;
 use ledger::{
     AccountId, AccountKind, Batch, Books, Command, Currency, Decided, Key, LEVEL_MAX, Ledger,
     Request, Said, Shards, Slot, TenantId,
 };
-use ledger::{GroupEntry, GroupId, Participant};
+use ledger::{AuditEntry, GroupEntry, GroupId, Participant};
 use products::Business;
 
 use crate::callgrind::count;
@@ -50,6 +51,10 @@ impl Cluster {
         let groups = shards.groups().map(group).collect();
         let mut cluster = Self { shards, groups, tally: Tally::default(), is_counting: false };
         cluster.apply(shards.meta(), Vec::new());
+        for shard in 0..shards.count() {
+            let entropy = AuditEntry::Entropy(Secret([7; 16]));
+            cluster.apply(shard, vec![entropy.request(Key::from_digest([7; 16]))]);
+        }
         cluster.submit((0..ACCOUNTS).map(opening));
         cluster
     }

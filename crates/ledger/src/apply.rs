@@ -612,11 +612,10 @@ impl Ledger {
     }
 }
 
-/// Plain transfers and claims have no text, and are neither audited nor reported.
+/// Without attachments, transfers, envelopes and claims have no text, and are neither audited nor reported.
 #[inline]
 fn is_plain(command: &Command) -> bool {
-    if let Command::Act { order, .. } = command {
-        return order.kind() == Some(AccountKind::Envelope);
-    }
     matches!(command, Command::Transfer { .. })
+        || matches!(command, Command::Make { order, .. } | Command::Act { order, .. }
+            if order.kind() == Some(AccountKind::Envelope))
 }

@@ -13,26 +13,6 @@ use crate::{
     score, service,
 };
 
-const REGISTRY: &[(OrderKind, &dyn Product)] = &[
-    (OrderKind::Main(AccountKind::Envelope), &envelope::Envelopes),
-    (OrderKind::Main(AccountKind::Offer), &offer::Offers),
-    (OrderKind::Main(AccountKind::Repayment), &repayment::Repayments),
-    (OrderKind::Main(AccountKind::Charge), &merchant::Charges),
-    (OrderKind::Main(AccountKind::Customer), &customer::Customers),
-    (OrderKind::Main(AccountKind::Endpoint), &endpoint::Endpoints),
-    (OrderKind::Sub(SubKind::Service), &service::Services),
-    (OrderKind::Sub(SubKind::ServiceUser), &service::ServiceUsers),
-    (OrderKind::Sub(SubKind::Closure), &crate::closure::Closures),
-    (OrderKind::Sub(SubKind::Bookmark), &bookmark::Bookmarks),
-    (OrderKind::Sub(SubKind::ServiceOrder), &ServiceOrders),
-    (OrderKind::Sub(SubKind::ServiceAuthorization), &Authorizations),
-    (OrderKind::Sub(SubKind::CreditLine), &credit::order::CreditLines),
-    (OrderKind::Sub(SubKind::CreditApplication), &credit::application::Applications),
-    (OrderKind::Sub(SubKind::Score), &score::Scores),
-    (OrderKind::Sub(SubKind::PurchaseRefund), &credit::refund::PurchaseRefunds),
-    (OrderKind::Sub(SubKind::Handle), &crate::handle::Handles),
-];
-
 /// The rules that a node passes to its ledgers.
 #[derive(Clone, Copy, Debug)]
 pub struct Business;
@@ -51,7 +31,26 @@ impl Products for Business {
     }
 
     fn product(&self, kind: OrderKind) -> Option<&dyn Product> {
-        REGISTRY.iter().find(|(registered, _)| *registered == kind).map(|(_, product)| *product)
+        Some(match kind {
+            OrderKind::Main(AccountKind::Envelope) => &envelope::Envelopes,
+            OrderKind::Main(AccountKind::Offer) => &offer::Offers,
+            OrderKind::Main(AccountKind::Repayment) => &repayment::Repayments,
+            OrderKind::Main(AccountKind::Charge) => &merchant::Charges,
+            OrderKind::Main(AccountKind::Customer) => &customer::Customers,
+            OrderKind::Main(AccountKind::Endpoint) => &endpoint::Endpoints,
+            OrderKind::Sub(SubKind::Service) => &service::Services,
+            OrderKind::Sub(SubKind::ServiceUser) => &service::ServiceUsers,
+            OrderKind::Sub(SubKind::Closure) => &crate::closure::Closures,
+            OrderKind::Sub(SubKind::Bookmark) => &bookmark::Bookmarks,
+            OrderKind::Sub(SubKind::ServiceOrder) => &ServiceOrders,
+            OrderKind::Sub(SubKind::ServiceAuthorization) => &Authorizations,
+            OrderKind::Sub(SubKind::CreditLine) => &credit::order::CreditLines,
+            OrderKind::Sub(SubKind::CreditApplication) => &credit::application::Applications,
+            OrderKind::Sub(SubKind::Score) => &score::Scores,
+            OrderKind::Sub(SubKind::PurchaseRefund) => &credit::refund::PurchaseRefunds,
+            OrderKind::Sub(SubKind::Handle) => &crate::handle::Handles,
+            OrderKind::Main(_) => return None,
+        })
     }
 }
 
