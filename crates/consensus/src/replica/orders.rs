@@ -23,7 +23,7 @@ impl Replica {
     pub async fn orders(&self, ids: &[OrderId]) -> Result<Vec<Option<Order>>, ReadError> {
         let mut orders = self.stored_orders(ids).await?;
         self.with_ledger(|ledger| {
-            orders.iter_mut().flatten().for_each(|it| ledger.reveal_order(it))
+            orders.iter_mut().flatten().for_each(|it| ledger.reveal_order(it));
         });
         Ok(orders)
     }

@@ -6779,6 +6779,7 @@ Customer = TypedDict(
     "Customer",
     {
         "account": str,
+        "birth_date": NotRequired[str],
         "card_verification": NotRequired[CardVerification],
         "cards": list[Card],
         "class": int,

@@ -2006,6 +2006,8 @@ export interface Schemas {
   Customer: {
     /** The account: `accounts/acc_…`. */
     account: string;
+    /** The attested date of birth, such as `1990-05-17`, if there is one. */
+    birth_date?: string;
     /** The card that waits for its one-time code, if there is one. */
     card_verification?: Schemas["CardVerification"];
     /** The bound cards, oldest first. */
