@@ -81,6 +81,8 @@
   .hero .disc { --icon: 1.7rem; width: 3rem; height: 3rem; border-radius: 16px; background: #ffffff24; color: #fff; }
   .shortcuts { display: grid; grid-auto-flow: column; grid-auto-columns: 1fr; padding-inline: 0; }
   .shortcuts a { display: grid; justify-items: center; gap: 0.35rem; font-size: 0.875rem; }
+  .card.shortcuts { grid-auto-columns: auto; padding-inline: 0.25rem; }
+  .card.shortcuts a { font-size: 0.75rem; }
   h2 { display: flex; justify-content: space-between; }
   h2 a { margin: -0.6rem; padding: 0.6rem; color: var(--jade); }
 </style>

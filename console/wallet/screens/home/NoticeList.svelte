@@ -20,7 +20,7 @@
       {#each openOffersFirst(data).filter(describeNotice).slice(0, count) as notice (notice.id)}
         {const { amount, due_date } = $derived(notice.data)}
         {const shown = $derived(describeNotice(notice))}
-        {const notes = $derived([shown?.payee && shown.title, time(notice.time).slice(5, 16), amount?.amount && money(amount), due_date && t(`due ${due_date}`, `到期日 ${due_date}`)])}
+        {const notes = $derived([shown?.payee && shown.title, time(notice.time).slice(5, 16), amount?.amount && money(amount), due_date && !/\.(paid|closed)\./.test(notice.type) && t(`due ${due_date}`, `到期日 ${due_date}`)])}
         <Row {...shown} note={notes.filter(Boolean).join(' · ')} />
       {:else}
         <p class="empty">{t('No notices.', '暂无消息。')}</p>
