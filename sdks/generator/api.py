@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from typing import Any, Literal
 
-from .overrides import NAMES, NESTED_IDS, OLD_NAMES, SAFETY
+from .overrides import NAMES, NESTED_IDS, OLD_NAMES, REQUIRED_BODIES, SAFETY
 
 Json = dict[str, Any]
 
@@ -108,7 +108,7 @@ class Api:
                 raise ValueError(f"{name}: the body is {', '.join(body['content'])}; the SDKs send only {JSON}")
             schema = self._name(f"{name}_body", body["content"][JSON]["schema"])
             is_required = body.get("required", False) or bool(self.schemas[schema].get("required"))
-            arguments.append(Argument("body", schema, is_required))
+            arguments.append(Argument("body", schema, is_required or schema in REQUIRED_BODIES))
         if query:
             required = [parameter["name"] for parameter in query if parameter.get("required")]
             properties = {one["name"]: {"description": one.get("description")} | one["schema"] for one in query}

@@ -76,3 +76,6 @@ NESTED_IDS = {
     "plan",
     "score_incident",
 }
+
+# These bodies need one of several fields, none of which is required by itself.
+REQUIRED_BODIES = {"SetWalletDefaults"}

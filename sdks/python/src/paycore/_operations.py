@@ -1065,9 +1065,9 @@ class Operations:
         """Creates or replaces the tenant's webhook endpoint."""
         return self._transport.json(Request("POST", "/v1/endpoint:set", "keyed", body=body), options)
 
-    def set_wallet_defaults(self, body: m.SetWalletDefaults | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
+    def set_wallet_defaults(self, body: m.SetWalletDefaults, **options: Unpack[WriteOptions]) -> m.Posted:
         """Sets whether the tenant's new accounts are protected, or its support address."""
-        return self._transport.json(Request("POST", "/v1/wallet-defaults", "keyed", body=body or {}), options)
+        return self._transport.json(Request("POST", "/v1/wallet-defaults", "keyed", body=body), options)
 
     def settle_bank_day(self, body: m.SettleBankDay, **options: Unpack[WriteOptions]) -> m.Posted:
         """Books a bank's settlement for a business day: collections into the reserve, or payouts out of it."""

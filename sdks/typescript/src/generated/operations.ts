@@ -1298,7 +1298,7 @@ export class Operations {
   }
 
   /** Sets whether the tenant's new accounts are protected, or its support address. */
-  setWalletDefaults(body: Input<Schemas["SetWalletDefaults"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
+  setWalletDefaults(body: Input<Schemas["SetWalletDefaults"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/wallet-defaults", safety: "keyed", body }, options);
   }
 
