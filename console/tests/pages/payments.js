@@ -34,7 +34,8 @@ test('Transfers and charges: reverse a transfer, and refund a charge', () =>
     await user.row('acc_shop', '¥100.00').waitFor();
     await user.page.getByLabel('State').selectOption('unpaid');
     await user.button('Filter').click();
-    await user.sees('Nothing here.');
+    await user.row('acc_shop', '¥100.00').waitFor({ state: 'detached' });
+    await user.row('acc_water').waitFor();
   }));
 
 test(`Transfers and charges: lists of ${TRANSFERS} transfers load a page at a time`, async (context) => {
