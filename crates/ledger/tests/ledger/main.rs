@@ -31,6 +31,7 @@ mod transactions;
 mod value_dates;
 mod whole_cuts;
 
+mod group_replay;
 mod hex;
 #[path = "../mutants/mod.rs"]
 mod mutants;

@@ -7,6 +7,7 @@
 //!
 //! A field that a level appends brings no new variant, and so no new sample. `level-3-bytes.txt`
 //! therefore has each longer record as release 0.3.0 wrote it. Its text is empty, so it names no field.
+//! A numbered field or a presence bit does count as a variant.
 //!
 //! The samples are generated and only have to decode. `replay` covers real values and private types.
 #![allow(

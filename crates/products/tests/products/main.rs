@@ -39,6 +39,8 @@ mod wallets;
 mod worked_examples;
 
 mod cluster;
+#[path = "../../../ledger/tests/ledger/group_replay.rs"]
+mod group_replay;
 #[path = "../../../ledger/tests/ledger/hex.rs"]
 #[allow(clippy::unwrap_used, reason = "a test that panics has failed")]
 mod hex;

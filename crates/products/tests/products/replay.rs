@@ -20,6 +20,8 @@
 //! | `treasury` | Overdrafts, an asset, a payout, value dates, a closed period, sessions, a merchant key and the operator's writes |
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a test that panics has failed")]
 
+mod level_4;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 

@@ -1,13 +1,13 @@
 //! Builds samples field by field, from the first value that the decoder accepts.
 //!
-//! Every optional or appended field is present, every collection has one element, and numbers
-//! depend on their offset. So samples that use every variant also show every field.
+//! Every optional, appended or numbered field is present, every collection has one element, and
+//! numbers depend on their offset. So samples that use every variant also show every field.
 
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 use bincode::error::DecodeError;
 
-use super::probe::{Coverage, Decoder, variants_after};
+use super::probe::{Coverage, Decoder, Marker, marker_after, variants_after};
 
 /// Far more than it takes to reach the most deeply nested variant by chance.
 const ATTEMPTS: u32 = 100_000;
@@ -32,6 +32,13 @@ pub(super) fn samples(kind: &str, decode: Decoder, coverage: Option<Coverage>) -
 fn sample(decode: Decoder, coverage: &Coverage, seed: u32) -> Option<Vec<u8>> {
     let mut bytes = Vec::new();
     loop {
+        if let Some(marker) = marker_after(decode, &bytes) {
+            bytes.push(match marker {
+                Marker::Numbers(numbers) => numbers[0],
+                Marker::Bits(count) => (1 << count) - 1,
+            });
+            continue;
+        }
         // The extra byte makes an appended field present.
         let fields = decode(&[&bytes[..], &[0]].concat()).fields;
         let Some(next) = fields.iter().find(|field| field.end > bytes.len()) else {
