@@ -102,9 +102,13 @@ impl Charged {
 }
 
 impl Timeline {
-    fn push(&mut self, entry: Charged) {
+    /// Late days join the last run only if it is still kept on `until`. Otherwise they would expire
+    /// with it, and how many did would depend on when the line was touched.
+    fn push(&mut self, entry: Charged, until: BusinessDate) {
         let goes_on = |last: &&mut Charged| {
-            [last.cause, entry.cause] == [Cause::Late; 2] && last.principal == entry.principal
+            [last.cause, entry.cause] == [Cause::Late; 2]
+                && last.principal == entry.principal
+                && until.days_since(last.date) <= DISPUTE_DAYS
         };
         match self.0.last_mut().filter(goes_on) {
             Some(last) => last.charges = last.charges.plus(entry.charges),
@@ -157,7 +161,7 @@ impl Timeline {
                 None => unmatched.push(gone),
             }
         }
-        to.0.iter().filter(|it| !from.0.contains(it)).for_each(|it| self.push(*it));
+        to.0.iter().filter(|it| !from.0.contains(it)).for_each(|it| self.push(*it, it.date));
         // Later payments kept these from arising, so the new entries overstate by as much.
         unmatched.iter().for_each(|it| self.discount(it.charges, it.plan()));
         self.0.sort_by_key(|it| it.date);
@@ -167,7 +171,7 @@ impl Timeline {
 impl Line {
     fn note(&mut self, date: BusinessDate, cause: Cause, principal: u64, charges: Charges) {
         if self.has(Feature::CreditFacts) {
-            self.facts.timeline.push(Charged { date, cause, principal, charges });
+            self.facts.timeline.push(Charged { date, cause, principal, charges }, self.next_bill);
         }
     }
 

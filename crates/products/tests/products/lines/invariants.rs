@@ -209,6 +209,21 @@ fn a_full_line_in_years_of_arrears_fits_an_order() {
 }
 
 #[test]
+fn arrears_that_outlast_the_dispute_period_do_not_depend_on_the_steps() {
+    let mut start = new_books();
+    start.line.upgrade();
+    start.line.start_facts(products::credit::line::Past::default());
+    start.apply(Operation::Spend(Spending::Purchase, 100_000)).unwrap();
+    let mut daily = start.clone();
+    for days in 1..500 {
+        let (mut lazy, date) = (start.clone(), start.line.today().plus_days(days));
+        lazy.reach(date);
+        daily.reach(date);
+        assert_eq!(lazy.line, daily.line, "on {date}");
+    }
+}
+
+#[test]
 fn an_operation_neither_skips_a_timer_nor_goes_back() {
     let mut books = new_books();
     books.apply(long_loan()).unwrap();
