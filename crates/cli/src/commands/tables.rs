@@ -19,13 +19,15 @@ use app::output::{Paint, Show};
 
 /// Publish and show fees and limits
 ///
-/// Operators only. A table is published at least an hour before it takes effect.
+/// Only operators publish a table, at least an hour before it takes effect.
 ///
 /// - cards: fees and limits for card repayments and withdrawals
 /// - payments: limits for payments by code and from a balance
 /// - charges: the merchant fee and the cap on profit sharing
 /// - score: Pay Score's weights, points and thresholds
 /// - bank_days: the banks' cut-off time and holidays
+/// - authorizations: daily limits for payments whose verification the tenant attests
+/// - credit.NAME: the prices and rules of a credit product
 ///
 /// `paycore tables show NAME` prints a table with all its values.
 /// Tables with other names are stored for your own programs.

@@ -563,7 +563,7 @@ generate::rejections! {
         BreakerNotConfigured,
         #[code("SERVICE_ORDER_STATE", 280, PRECONDITION)]
         #[error("the service order is {}, which does not allow this", state.name())]
-        #[action("Read the order. Confirm a created order, complete a confirmed one, and cancel only before completion.")]
+        #[action("Read the order. Confirm a created order, complete a confirmed one, and cancel only before it is paid.")]
         ServiceOrderState {
             /// The order's state.
             state: ServiceOrderState,
@@ -583,7 +583,7 @@ generate::rejections! {
         },
         #[code("RISK_FUND_EXCEEDED", 283, PRECONDITION)]
         #[error("the total of {requested} is above the order's cap of {cap}, in minor units")]
-        #[action("Keep the total within the deposit, or within the service's risk cap if the order has no deposit.")]
+        #[action("Keep the total within the deposit, or within the service's risk cap if the order has no deposit. A pay-later order, or one under a daily total, may also be capped at its risk fund.")]
         RiskFundExceeded {
             /// The largest total, in minor units.
             cap: u64,
