@@ -4,8 +4,8 @@
 //! the level in the replicated state decides what apply does, and the build never does. A rule asks
 //! for its [`Feature`], and only this file turns that into a comparison of levels.
 //!
-//! Each variant's comment says what holds *below* its level. `docs/upgrades.md` says the same for
-//! operators, and a test compares the two lists.
+//! The first sentence of each variant's comment says what holds *below* its level.
+//! `book/generate` copies it to `docs/reference/features.md`.
 
 /// The level of release 0.1.0, and of any state that records none.
 pub const LEVEL_FIRST: u32 = 1;
@@ -16,7 +16,7 @@ pub const LEVEL_2: u32 = 2;
 /// The level of release 0.3.0. For codecs and tests: a rule names a [`Feature`].
 pub const LEVEL_3: u32 = 3;
 
-/// The open level. For codecs and tests: a rule names a [`Feature`].
+/// The level of release 0.4.0. For codecs and tests: a rule names a [`Feature`].
 pub const LEVEL_4: u32 = 4;
 
 /// The newest level of an ordinary build.

@@ -1,8 +1,7 @@
-//! Rules name features, codecs keep layouts, and the upgrade page describes every feature.
+//! Rules name features, and only codecs know layouts.
 
 #![allow(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
 
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use ledger::Feature;
@@ -10,9 +9,6 @@ use ledger::Feature;
 /// The files that may compare levels: at most one in a crate.
 const COMPARING: [&str; 3] =
     ["ledger/src/feature.rs", "products/src/feature.rs", "cli/src/commands/cluster/level.rs"];
-
-/// The heading of the upgrade page under which a level's features are described.
-const HEADINGS: [(u32, &str); 3] = [(2, "At level 1"), (3, "Below level 3"), (4, "Below level 4")];
 
 fn crates() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().to_owned()
@@ -78,21 +74,6 @@ fn only_codecs_know_layouts() {
 }
 
 #[test]
-fn the_upgrade_page_describes_each_feature_under_its_level() {
-    let page = std::fs::read_to_string(crates().join("../docs/upgrades.md")).unwrap();
-    let is_name = |word: &&str| {
-        word.starts_with(char::is_uppercase)
-            && word.contains(char::is_lowercase)
-            && word.chars().all(char::is_alphabetic)
-    };
-    for (level, heading) in HEADINGS {
-        let section = page.split("\n## ").find(|it| it.starts_with(heading)).unwrap_or_default();
-        let quoted = section.split('`').skip(1).step_by(2);
-        let described: BTreeSet<_> = quoted.filter(is_name).map(str::to_owned).collect();
-        let features = Feature::ALL.iter().filter(|feature| feature.level() == level);
-        let features: BTreeSet<_> = features.map(|feature| format!("{feature:?}")).collect();
-        let differences: Vec<_> = described.symmetric_difference(&features).collect();
-        assert!(differences.is_empty(), "under \"{heading}\": {differences:?}");
-    }
+fn features_are_listed_in_the_order_of_their_levels() {
     assert!(Feature::ALL.is_sorted_by_key(|feature| feature.level()));
 }
