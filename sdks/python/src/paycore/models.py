@@ -223,7 +223,7 @@ class AuditRecord(TypedDict):
     action: AuditAction
     """Its kind."""
     actor: str
-    """`key:NAME`, `certificate:SHA256`, or `anonymous` if the server required neither. Empty if it is not known."""
+    """`key:NAME`, `certificate:SHA256`, `credential:ID`, `policy`, or `anonymous` if the server required none. Empty if it is not known."""
     create_time: NotRequired[str]
     """The log time."""
     detail: str
@@ -3173,7 +3173,7 @@ class ScoreEvidence(TypedDict):
     defaults: int
     """Defaults."""
     on_time: int
-    """Service orders and credit bills that were paid on time."""
+    """Service orders, credit bills and household bills that were paid on time."""
     payments: int
     """Payments."""
 
@@ -4222,6 +4222,7 @@ class WebhookEvent(TypedDict):
     - `account`, when a closed wallet's personal data is erased: `erased`. Erase your own copies too.
     - `account`, when protection is switched: `protected`, `unprotected`.
     - `account`, with the new overdraft limit as the amount: `limit_set`.
+    - `closure`: `notified`, `objected`, `objection_dismissed`, `cancelled`, `blocked`.
     - `authorization`: `created`, `used`, `revoked`.
     - `hold`, to the payer: `placed`, `posted`, `released`, `expired`, `extended`.
     - `transaction`, to the first payer of one that is held: `held`, `posted`, `voided`, `expired`.
@@ -7194,6 +7195,7 @@ class CloudEvent(TypedDict):
     - `account`, when a closed wallet's personal data is erased: `erased`. Erase your own copies too.
     - `account`, when protection is switched: `protected`, `unprotected`.
     - `account`, with the new overdraft limit as the amount: `limit_set`.
+    - `closure`: `notified`, `objected`, `objection_dismissed`, `cancelled`, `blocked`.
     - `authorization`: `created`, `used`, `revoked`.
     - `hold`, to the payer: `placed`, `posted`, `released`, `expired`, `extended`.
     - `transaction`, to the first payer of one that is held: `held`, `posted`, `voided`, `expired`.

@@ -88,9 +88,9 @@ export const ErrorCode = {
   AUTHORIZATION_NEEDED: "AUTHORIZATION_NEEDED",
   /** Check the name. The authorization may have been used, revoked or expired. */
   AUTHORIZATION_NOT_FOUND: "AUTHORIZATION_NOT_FOUND",
-  /** Use a different backup, and check the disk that stores this one. */
+  /** Use a different backup, and check the disk that stores this one. If its feature level is too new, use a newer binary. */
   BACKUP_DAMAGED: "BACKUP_DAMAGED",
-  /** Use a topology with the same number of shards as the backup. The numbers of nodes and replicas may differ. */
+  /** Use a topology with the backup's shards, banks and secrets; nodes and replicas may differ. Give each cluster its own location for a continuous backup. */
   BACKUP_MISMATCH: "BACKUP_MISMATCH",
   /** Run the backup again, into the same directory or another. The incomplete backup is not used. */
   BACKUP_UNFINISHED: "BACKUP_UNFINISHED",
@@ -128,7 +128,7 @@ export const ErrorCode = {
   CARD_REPAYMENT_NOT_FOUND: "CARD_REPAYMENT_NOT_FOUND",
   /** Bind the card with `VerifyCard` and `ConfirmCard` (`paycore card verify`). */
   CARD_VERIFICATION_NEEDED: "CARD_VERIFICATION_NEEDED",
-  /** Retry when the shard's current membership change has finished. `paycore cluster status` shows it. */
+  /** Retry when the current membership change or cluster command has finished. `paycore cluster status` shows it. */
   CHANGE_UNDER_WAY: "CHANGE_UNDER_WAY",
   /** Create a new charge with a different out_trade_no. */
   CHARGE_CLOSED: "CHARGE_CLOSED",
@@ -394,7 +394,7 @@ export const ErrorCode = {
   REFUND_TOO_LATE: "REFUND_TOO_LATE",
   /** The merchant's deposits for the refund kept expiring. Check the cluster's health, then send the refund under a new key. */
   REFUND_UNFUNDED: "REFUND_UNFUNDED",
-  /** Add a node first. The remaining nodes are too few to keep the replication factor. */
+  /** Add a node first. The remaining nodes are too few to keep the replication factor, or its spread over zones. */
   REPLICATION_AT_RISK: "REPLICATION_AT_RISK",
   /** Retry when the replica has caught up. It still needs log entries or a snapshot. */
   REPLICA_BEHIND: "REPLICA_BEHIND",
@@ -420,7 +420,7 @@ export const ErrorCode = {
   RISK_CHALLENGED: "RISK_CHALLENGED",
   /** Ask your risk team for the reason. The denial is final for this idempotency key; use a new key if the payment is approved later. */
   RISK_DENIED: "RISK_DENIED",
-  /** Keep the total within the deposit, or within the service's risk cap if the order has no deposit. */
+  /** Keep the total within the deposit, or within the service's risk cap if the order has no deposit. A pay-later order, or one under a daily total, may also be capped at its risk fund. */
   RISK_FUND_EXCEEDED: "RISK_FUND_EXCEEDED",
   /** Retry later with the same idempotency key. The risk review is pending, or the risk engine did not respond. Do not use a new key: an earlier attempt may still be applied. */
   RISK_HELD: "RISK_HELD",
@@ -450,7 +450,7 @@ export const ErrorCode = {
   SERVICE_NOT_AUTHORIZED: "SERVICE_NOT_AUTHORIZED",
   /** Check the service's name and its merchant. It may belong to another tenant. */
   SERVICE_NOT_FOUND: "SERVICE_NOT_FOUND",
-  /** Read the order. Confirm a created order, complete a confirmed one, and cancel only before completion. */
+  /** Read the order. Confirm a created order, complete a confirmed one, and cancel only before it is paid. */
   SERVICE_ORDER_STATE: "SERVICE_ORDER_STATE",
   /** Read the service, and take the step that its stage allows. */
   SERVICE_STAGE_CONFLICT: "SERVICE_STAGE_CONFLICT",

@@ -255,7 +255,7 @@ export interface Schemas {
   AuditRecord: {
     /** Its kind. */
     action: Schemas["AuditAction"];
-    /** `key:NAME`, `certificate:SHA256`, or `anonymous` if the server required neither. Empty if it is not known. */
+    /** `key:NAME`, `certificate:SHA256`, `credential:ID`, `policy`, or `anonymous` if the server required none. Empty if it is not known. */
     actor: string;
     /** The log time. */
     create_time?: string;
@@ -962,6 +962,7 @@ export interface Schemas {
      *   - `account`, when a closed wallet's personal data is erased: `erased`. Erase your own copies too.
      *   - `account`, when protection is switched: `protected`, `unprotected`.
      *   - `account`, with the new overdraft limit as the amount: `limit_set`.
+     *   - `closure`: `notified`, `objected`, `objection_dismissed`, `cancelled`, `blocked`.
      *   - `authorization`: `created`, `used`, `revoked`.
      *   - `hold`, to the payer: `placed`, `posted`, `released`, `expired`, `extended`.
      *   - `transaction`, to the first payer of one that is held: `held`, `posted`, `voided`, `expired`.
@@ -4944,7 +4945,7 @@ export interface Schemas {
     complaints: bigint;
     /** Defaults. */
     defaults: bigint;
-    /** Service orders and credit bills that were paid on time. */
+    /** Service orders, credit bills and household bills that were paid on time. */
     on_time: bigint;
     /** Payments. */
     payments: bigint;
@@ -6105,6 +6106,7 @@ export interface Schemas {
      *   - `account`, when a closed wallet's personal data is erased: `erased`. Erase your own copies too.
      *   - `account`, when protection is switched: `protected`, `unprotected`.
      *   - `account`, with the new overdraft limit as the amount: `limit_set`.
+     *   - `closure`: `notified`, `objected`, `objection_dismissed`, `cancelled`, `blocked`.
      *   - `authorization`: `created`, `used`, `revoked`.
      *   - `hold`, to the payer: `placed`, `posted`, `released`, `expired`, `extended`.
      *   - `transaction`, to the first payer of one that is held: `held`, `posted`, `voided`, `expired`.
