@@ -3,6 +3,7 @@
 //! Four tests run all commands against real clusters. A command's shape is the union over its runs, so a test runs a command
 //! again, or waits for a state, to bring out optional fields.
 
+mod files;
 mod operations;
 mod payments;
 mod products;

@@ -76,6 +76,7 @@ fn backups(cli: &mut Recorder) {
     cli.run("cluster backup continuous --incremental");
     cli.run("cluster list-backups continuous");
     cli.run("cluster check-backup continuous");
+    cli.run("cluster check-backup continuous --restore");
     cli.run("cluster restore continuous --node 1 --data drill --drill");
     cli.run("cluster prune-backups continuous --keep 1h");
 }

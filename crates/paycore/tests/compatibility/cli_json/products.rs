@@ -1,7 +1,7 @@
 //! Lists, webhooks, wallets, Pay Score, credit and the books, on a cluster with a test clock.
 
 use super::recorder::Recorder;
-use super::script;
+use super::{files, script};
 use crate::support::receiver::Receiver;
 use crate::support::sim::BankSim;
 use crate::support::{Cluster, free, get};
@@ -14,7 +14,7 @@ periods = 1
 exact_names = true
 file = { delimiter = "comma", header = true, quotes = true }
 columns = { number = { at = 1, shape = "digits" }, amount = { title = "Amount" } }
-payment = { amount = "amount", decimals = 2, identity = "{number}" }
+payment = { amount = "amount", decimals = 2, identity = "{number}", memo = "number", reference = "number" }
 payer = { account = "payer:{number}", owner = "{number}", existing = false, opening = "covers-all" }
 payee = { account = "payee:{number}", owner = "{number}", existing = false }
 "#;
@@ -41,11 +41,22 @@ fn product_commands_keep_their_json() {
     let cli = &mut Recorder::new(cluster);
     script::run(cli, "accounts", &[("receiver", &failing.url)]);
     verify_card(cli, &address);
-    for name in ["customers", "services", "transactions", "credit", "lending", "administration"] {
+    for name in [
+        "customers",
+        "households",
+        "services",
+        "transactions",
+        "credit",
+        "lending",
+        "administration",
+    ] {
         script::run(cli, name, &[("receiver", &accepting.url)]);
     }
     amend_mark(cli);
     export_books(cli);
+    files::bank_account(cli);
+    files::export_tables(cli);
+    files::download_wallet(cli);
     cli.surface.check("json-products.txt");
 }
 

@@ -25,6 +25,9 @@ fn setup_commands_keep_their_json() {
     cli.run("local start");
     cli.run("local stop");
     cli.run("config cert node-1 --dir local/certs --topology local/cluster.toml");
+    cli.run(
+        "config cert gateway-1 --dir local/certs --topology local/cluster.toml --hosts pay.example",
+    );
     cli.run("context add staging --endpoint https://127.0.0.1:1 --ca local/certs/ca.pem --topology local/cluster.toml");
     cli.run("context use staging");
     cli.run("context list");
