@@ -3,8 +3,12 @@
 //! Each fixture is a data directory and a backup of one cluster, with open and ended orders of every
 //! product. The scenario ran twice in it. The first round lies in checkpoints and volumes, so it
 //! tests their formats. The second lies only in the log, so it tests that apply still gives the
-//! same results at the release's feature level. At level 3 the second round has only the products
-//! that this level added, and the groups are merged and split before it.
+//! same results at the release's feature level. From level 3 on, the second round has only the
+//! products added since level 2, and the groups are merged and split before it. Level 4's products
+//! also ran two days earlier, and that history is archived.
+//!
+//! Every run opens each release's data directory, replays its keys and compares its reads. The
+//! rest is [sampled](sampling).
 
 pub(crate) mod api;
 mod archive;
@@ -23,6 +27,7 @@ mod record;
 pub(crate) mod recording;
 pub(crate) mod release;
 pub(crate) mod round;
+mod sampling;
 mod upgraded_charges;
 
 use std::path::{Path, PathBuf};
@@ -30,11 +35,12 @@ use std::path::{Path, PathBuf};
 use jiff::{SignedDuration, Timestamp};
 
 use self::deployment::{Deployment, offline_bank};
-use self::fixture::{BACKUP, DATA, Fixture, GroupLog, LIVE_BACKUP, Source};
+use self::fixture::{ARCHIVE, BACKUP, DATA, Fixture, GroupLog, LIVE_BACKUP, Source};
 use self::recording::{assert_replayed, assert_same_answers, compare};
 use self::release::Release;
 use self::round::time;
-use crate::support::{Cluster, sample, until};
+use self::sampling::is_skipped;
+use crate::support::{Cluster, until};
 
 const DAY: SignedDuration = SignedDuration::from_hours(24);
 
@@ -42,7 +48,33 @@ const DAY: SignedDuration = SignedDuration::from_hours(24);
 const KEY_RETENTION_DAYS: i32 = 400;
 
 /// Days after which every deadline that `products::expire` waits for has passed.
-const OVERDUE_DAYS: i32 = 32;
+const OVERDUE_DAYS: i32 = 39;
+
+/// How far a cluster's clock is ahead of this machine's.
+const TODAY: SignedDuration = SignedDuration::ZERO;
+const FIVE_YEARS: SignedDuration = SignedDuration::from_hours(5 * 365 * 24);
+
+/// The backups that are restored on their own day.
+const RESTORES: [(Release, Source); 6] = [
+    (Release::V0_1, Source::Backup),
+    (Release::V0_2, Source::Backup),
+    (Release::V0_3, Source::Backup),
+    (Release::V0_3, Source::ContinuousBackup),
+    (Release::V0_4, Source::Backup),
+    (Release::V0_4, Source::ContinuousBackup),
+];
+
+/// The clusters that start after their orders' deadlines.
+const LATE_STARTS: [(Release, Source, SignedDuration); 8] = [
+    (Release::V0_1, Source::DataDirectory, TODAY),
+    (Release::V0_1, Source::Backup, TODAY),
+    (Release::V0_1, Source::DataDirectory, FIVE_YEARS),
+    (Release::V0_2, Source::Backup, TODAY),
+    (Release::V0_2, Source::DataDirectory, FIVE_YEARS),
+    (Release::V0_3, Source::DataDirectory, FIVE_YEARS),
+    (Release::V0_4, Source::Backup, TODAY),
+    (Release::V0_4, Source::DataDirectory, FIVE_YEARS),
+];
 
 #[test]
 fn the_fixtures_have_checkpoints_volumes_and_a_log_tail() {
@@ -62,7 +94,7 @@ fn assert_has_every_kind_of_file(release: Release) {
         files.iter().any(|file| file.file_name().unwrap().to_str().unwrap().starts_with(prefix))
     };
     let shards = (0..release.shards).map(|shard| format!("shard-{shard:02}"));
-    for group in shards.chain(["meta".to_owned()]) {
+    for group in shards.clone().chain(["meta".to_owned()]) {
         for (copy, prefix) in
             [(DATA, "CURRENT"), (DATA, "vol-"), (BACKUP, "pages"), (BACKUP, "vol-")]
         {
@@ -71,6 +103,13 @@ fn assert_has_every_kind_of_file(release: Release) {
     }
     assert!(has(root.join(DATA), "db"), "no checkpoint in sled");
     assert!(has(root.join(DATA), "pages.redb"), "no checkpoint in redb");
+    if release.level >= 4 {
+        assert!(has(root.join(DATA), "PURGED"), "no erasure was purged");
+        for shard in shards {
+            assert!(has(root.join(DATA).join(&shard), "keys-"), "{shard} has no key index");
+            assert!(root.join(ARCHIVE).join(&shard).is_dir(), "{shard} has archived nothing");
+        }
+    }
 }
 
 #[test]
@@ -85,18 +124,18 @@ fn the_backup_restores_on_its_own_day() {
 
 #[test]
 fn the_data_directory_opens_today() {
-    resume_at(Release::V0_1, Source::DataDirectory, Timestamp::now());
+    resume(Release::V0_1, Source::DataDirectory, TODAY);
 }
 
 #[test]
 fn the_backup_restores_today() {
-    resume_at(Release::V0_1, Source::Backup, Timestamp::now());
+    resume(Release::V0_1, Source::Backup, TODAY);
 }
 
 /// By then the refund windows have closed and the keys' retention is over.
 #[test]
 fn the_data_directory_opens_in_five_years() {
-    resume_at(Release::V0_1, Source::DataDirectory, Timestamp::now() + DAY * 5 * 365);
+    resume(Release::V0_1, Source::DataDirectory, FIVE_YEARS);
 }
 
 #[test]
@@ -111,12 +150,12 @@ fn the_level_2_backup_restores_on_its_own_day() {
 
 #[test]
 fn the_level_2_backup_restores_today() {
-    resume_at(Release::V0_2, Source::Backup, Timestamp::now());
+    resume(Release::V0_2, Source::Backup, TODAY);
 }
 
 #[test]
 fn the_level_2_data_directory_opens_in_five_years() {
-    resume_at(Release::V0_2, Source::DataDirectory, Timestamp::now() + DAY * 5 * 365);
+    resume(Release::V0_2, Source::DataDirectory, FIVE_YEARS);
 }
 
 #[test]
@@ -134,17 +173,48 @@ fn the_level_3_continuous_backup_restores_on_its_own_day() {
     continue_on_the_same_day(Release::V0_3, Source::ContinuousBackup);
 }
 
-/// Only in a full run: the older fixtures already test the jump of the clock.
 #[test]
 fn the_level_3_data_directory_opens_in_five_years() {
-    if sample::is_full() {
-        resume_at(Release::V0_3, Source::DataDirectory, Timestamp::now() + DAY * 5 * 365);
-    }
+    resume(Release::V0_3, Source::DataDirectory, FIVE_YEARS);
 }
 
 #[test]
 fn the_level_3_backup_of_the_running_cluster_is_sound() {
-    let fixture = Fixture::unpack(Release::V0_3);
+    assert_live_backup_is_sound(Release::V0_3);
+}
+
+#[test]
+fn the_level_4_data_directory_opens_on_its_own_day() {
+    continue_on_the_same_day(Release::V0_4, Source::DataDirectory);
+}
+
+#[test]
+fn the_level_4_backup_restores_on_its_own_day() {
+    continue_on_the_same_day(Release::V0_4, Source::Backup);
+}
+
+#[test]
+fn the_level_4_continuous_backup_restores_on_its_own_day() {
+    continue_on_the_same_day(Release::V0_4, Source::ContinuousBackup);
+}
+
+#[test]
+fn the_level_4_backup_restores_today() {
+    resume(Release::V0_4, Source::Backup, TODAY);
+}
+
+#[test]
+fn the_level_4_data_directory_opens_in_five_years() {
+    resume(Release::V0_4, Source::DataDirectory, FIVE_YEARS);
+}
+
+#[test]
+fn the_level_4_backup_of_the_running_cluster_is_sound() {
+    assert_live_backup_is_sound(Release::V0_4);
+}
+
+fn assert_live_backup_is_sound(release: Release) {
+    let fixture = Fixture::unpack(release);
     let backup = fixture.directory.path().join(LIVE_BACKUP);
     let checked =
         Cluster::builder().build().json(&format!("cluster check-backup {}", backup.display()));
@@ -189,6 +259,9 @@ fn a_password_in_a_request_works_on_both_sides_of_the_raise() {
 }
 
 fn continue_on_the_same_day(release: Release, source: Source) {
+    if source != Source::DataDirectory && is_skipped(&(release, source), &RESTORES) {
+        return;
+    }
     let mut fixture = Fixture::unpack(release);
     fixture.set_clock(fixture.ended_at() + SignedDuration::from_secs(30));
     let mut deployment = fixture.start(source);
@@ -199,6 +272,11 @@ fn continue_on_the_same_day(release: Release, source: Source) {
     if let Some(prepared) = &fixture.manifest.prepared {
         prepared.assert_completes(&deployment);
         prepared.assert_replays(&deployment);
+    }
+    if source == Source::DataDirectory && is_skipped(&release, &Release::ALL) {
+        assert_replayed(&deployment.api, fixture.manifest.recording.writes());
+        fixture.manifest.recording.assert_same_reads(&deployment.api);
+        return;
     }
     assert_unchanged(&deployment, &fixture);
     let is_scaled = release.level == 2 && source == Source::DataDirectory;
@@ -226,6 +304,7 @@ fn continue_on_the_same_day(release: Release, source: Source) {
     fixture.manifest.recording.await_directory(&deployment.api);
     products::finish(&deployment, &fixture.manifest.recording);
     assert_nothing_lost(&deployment, &fixture);
+    products::erase_wallets(&deployment, &fixture.manifest.recording);
 }
 
 /// Each account's exported postings lead from zero through all of its balances.
@@ -246,7 +325,11 @@ fn assert_exported_whole(deployment: &Deployment) {
     assert!(sums.len() > 10, "{sums:?}");
 }
 
-fn resume_at(release: Release, source: Source, now: Timestamp) {
+fn resume(release: Release, source: Source, ahead: SignedDuration) {
+    if is_skipped(&(release, source, ahead), &LATE_STARTS) {
+        return;
+    }
+    let now = Timestamp::now() + ahead;
     let mut fixture = Fixture::unpack(release);
     let age = now.duration_since(fixture.ended_at());
     assert!(age > DAY * OVERDUE_DAYS, "this machine's clock is wrong: it shows {now}");
@@ -257,10 +340,11 @@ fn resume_at(release: Release, source: Source, now: Timestamp) {
     start_offline_banks(&mut deployment, &fixture);
     if source == Source::DataDirectory {
         // The cluster's clock stays on the fixture's day until the operator accepts the jump.
-        // Credit, wallet protection and credentials are left out: the gateway shows them as of its own clock.
+        // Credit, wallet protection, credentials and household bills are left out: the gateway
+        // shows them as of its own clock.
         let mut reads = recording.reads.clone();
         reads.retain(|read| {
-            !["/credit-", "/protection", "/credentials"]
+            !["/credit-", "/protection", "/credentials", "/household"]
                 .iter()
                 .any(|it| read.request.path.contains(it))
         });
@@ -283,7 +367,8 @@ fn resume_at(release: Release, source: Source, now: Timestamp) {
     let posted_at = time(&posted["post_time"]);
     assert!(before - slack <= posted_at && posted_at <= fixture.now() + slack, "{posted}");
 
-    if age < DAY * (KEY_RETENTION_DAYS - 1) {
+    // The oldest keys are from two days before the recording ended.
+    if age < DAY * (KEY_RETENTION_DAYS - 3) {
         assert_replayed(&deployment.api, recording.writes());
     }
     assert_nothing_lost(&deployment, &fixture);

@@ -4,20 +4,15 @@ use jiff::SignedDuration;
 use serde_json::json;
 
 use super::backfill::rows;
-use super::fixture::{Fixture, Source};
+use super::fixture::{Fixture, Source, enable_archive};
 use super::recording::assert_replayed;
 use super::release::Release;
 use super::{DAY, assert_nothing_lost};
 use crate::support::{sample, until};
 
 #[test]
-fn the_history_of_level_3_is_archived() {
-    archive(Release::V0_3);
-}
-
-#[test]
 fn the_history_of_earlier_levels_is_archived() {
-    sample::choose(1, [Release::V0_1, Release::V0_2]).into_iter().for_each(archive);
+    sample::choose(1, [Release::V0_1, Release::V0_2, Release::V0_3]).into_iter().for_each(archive);
 }
 
 fn archive(release: Release) {
@@ -30,9 +25,7 @@ fn archive(release: Release) {
     let transfers = rows(&deployment.api, "transfers?limit=100");
 
     deployment.restart(|cluster| {
-        std::fs::create_dir(cluster.home.path().join("archive")).unwrap();
-        let section = "[archive]\nlocation = 'archive'\nafter_days = 1\n[tls]";
-        cluster.edit_topology("cluster.toml", &[("[tls]", section)]);
+        enable_archive(cluster);
         fixture.set_clock(fixture.now() + DAY * 3);
     });
     until("the history is archived", || {

@@ -9,6 +9,7 @@ use super::api::{Api, Request, text};
 use super::fixture::{Fixture, Source};
 use super::recording::Recording;
 use super::release::Release;
+use super::sampling::is_skipped;
 
 #[test]
 fn the_history_of_the_data_directory_is_indexed() {
@@ -21,6 +22,9 @@ fn the_history_of_the_backup_is_indexed() {
 }
 
 fn index_history(source: Source) {
+    if is_skipped(&source, &[Source::DataDirectory, Source::Backup]) {
+        return;
+    }
     let mut fixture = Fixture::unpack(Release::V0_1);
     fixture.set_clock(fixture.ended_at() + SignedDuration::from_secs(30));
     let mut deployment = fixture.start(source);

@@ -159,6 +159,9 @@ impl Deployment {
     pub(crate) fn raise_to_newest_level(&self) -> String {
         let (level, newest) = self.levels()[0];
         assert_eq!(level, self.first_level, "only the operator raises the level");
+        if level == newest {
+            return String::new();
+        }
         // Refused until every node has reported its release to the directory.
         let words = format!("cluster raise-level {newest} --topology cluster.toml --yes");
         let messages = eventually(&words, || match self.cluster.run(&words) {

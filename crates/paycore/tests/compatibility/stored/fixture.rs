@@ -15,6 +15,9 @@
 //! | `continuous/` | an encrypted continuous backup, which goes on after the node's restart |
 //! | `continuous.key` | its private key |
 //! | `live-backup/` | a backup of the running cluster, from before that transaction |
+//!
+//! From level 4 on, `archive/` has the first day's history. The node and all backups need it. The
+//! continuous backup's log also has a split and a merge.
 
 use std::path::PathBuf;
 use std::process::Command;
@@ -36,6 +39,7 @@ pub(super) const BACKUP: &str = "backup";
 pub(super) const LIVE_BACKUP: &str = "live-backup";
 pub(super) const CONTINUOUS: &str = "continuous";
 pub(super) const CONTINUOUS_KEY: &str = "continuous.key";
+pub(super) const ARCHIVE: &str = "archive";
 pub(super) const MANIFEST: &str = "recorded.json";
 
 /// What the recorder saw.
@@ -78,7 +82,7 @@ impl GroupLog {
 }
 
 /// What a cluster starts from.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Source {
     DataDirectory,
     Backup,
@@ -141,6 +145,10 @@ impl Fixture {
             for name in KEY_FILES.into_iter().chain([stored]) {
                 std::fs::rename(files.join(name), home.join(name)).unwrap();
             }
+            if self.release.level >= 4 {
+                std::fs::rename(files.join(ARCHIVE), home.join(ARCHIVE)).unwrap();
+                enable_archive(cluster);
+            }
             match source {
                 Source::DataDirectory => {}
                 Source::Backup => self.restore(cluster, BACKUP),
@@ -161,6 +169,12 @@ impl Fixture {
             "cluster restore {backup} --topology cluster.toml --node 1 --data {DATA}"
         ));
     }
+}
+
+/// Has the nodes archive each day's history when the next day ends.
+pub(super) fn enable_archive(cluster: &Cluster) {
+    std::fs::create_dir_all(cluster.home.path().join(ARCHIVE)).unwrap();
+    cluster.append_config(&format!("[archive]\nlocation = '{ARCHIVE}'\nafter_days = 1\n"));
 }
 
 /// The arguments that name the continuous backup as it was at a time.

@@ -45,9 +45,12 @@ impl Prepared {
         };
         let (accounts, [payer, payee]) = (open(100), open(101));
         let [here, there] = &accounts;
-        let legs = [transfer(here, there, SENT), transfer(there, here, RETURNED)];
+        // With two payers in `legs`, the gateway would record their order first, and miss the escort.
+        let shares = [json!({ "credit_account": here, "percent": "100" })];
+        let split = json!({ "debit_account": there, "amount": cny(RETURNED), "shares": shares });
+        let body = json!({ "legs": [transfer(here, there, SENT)], "split": split });
         Self {
-            request: Request::post("transactions", "prepared", json!({ "legs": legs })),
+            request: Request::post("transactions", "prepared", body),
             escort: Request::post("transfers", "escort", transfer(&payer, &payee, 1)),
             accounts,
         }

@@ -15,8 +15,11 @@ mod directory;
 mod disputes;
 mod endpoints;
 mod envelopes;
+mod flexible_legs;
 mod holds;
+mod households;
 mod offers;
+mod privacy;
 mod refunds;
 mod scores;
 mod services;
@@ -37,6 +40,7 @@ use super::round::{RoundWriter, StoredRound};
 pub(super) use self::credit::expect_level_3;
 
 pub(crate) fn fill(round: &mut RoundWriter<'_>) {
+    allow_any_borrower(round);
     transfers::fill(round);
     directory::fill(round);
     holds::fill(round);
@@ -70,8 +74,23 @@ pub(super) fn fill_level_3(round: &mut RoundWriter<'_>) {
     disputes::fill(round);
 }
 
+/// What level 4 added.
+pub(super) fn fill_level_4(round: &mut RoundWriter<'_>) {
+    flexible_legs::fill(round);
+    households::fill(round);
+    privacy::fill(round);
+}
+
+/// The scenario's borrowers have no attested age, which a new tenant requires from level 4 on.
+fn allow_any_borrower(round: &RoundWriter<'_>) {
+    if round.deployment.first_level >= 4 {
+        round.deployment.cli("tenants set 0 credit-safeguards off");
+    }
+}
+
 /// Leaves a credit line that will have a bill by the time of the other rounds.
 pub(super) fn fill_earlier(round: &mut RoundWriter<'_>) {
+    allow_any_borrower(round);
     credit::fill(round);
 }
 
@@ -108,6 +127,7 @@ pub(crate) fn finish(deployment: &Deployment, recording: &Recording) {
     }
     finish_level_2(deployment, recording);
     finish_level_3(deployment, recording, [transactions::finish, sessions::finish]);
+    finish_level_4(deployment, recording, [flexible_legs::finish, households::finish]);
 }
 
 /// Waits until the overdue orders have ended. The offline banks must be back.
@@ -132,6 +152,14 @@ pub(crate) fn expire(deployment: &Deployment, recording: &Recording) {
     }
     finish_level_2(deployment, recording);
     finish_level_3(deployment, recording, [transactions::expire, sessions::expire]);
+    finish_level_4(deployment, recording, [flexible_legs::expire, households::expire]);
+}
+
+/// Erases wallets whose text the release encrypted. Their history then differs from the recording.
+pub(super) fn erase_wallets(deployment: &Deployment, recording: &Recording) {
+    for round in &recording.level_4 {
+        privacy::erase_named(&StoredRound { deployment, recording, round });
+    }
 }
 
 /// Finishes the level-2 orders that never end by themselves.
@@ -161,6 +189,21 @@ fn finish_level_3(
         treasury::finish(&round);
         value_dates::finish(&round);
         disputes::finish(&round);
+    }
+}
+
+/// The same for the rounds of level 4.
+fn finish_level_4(
+    deployment: &Deployment,
+    recording: &Recording,
+    steps: [fn(&StoredRound<'_>); 2],
+) {
+    for round in &recording.level_4 {
+        let round = StoredRound { deployment, recording, round };
+        for step in steps {
+            step(&round);
+        }
+        privacy::finish(&round);
     }
 }
 

@@ -11,11 +11,15 @@ use self::consent::Shop;
 use super::deployment::Deployment;
 use super::fixture::{Fixture, Source};
 use super::release::Release;
+use super::sampling::is_skipped;
 use crate::sdk;
 use crate::support::until;
 
 #[test]
 fn the_programs_of_0_1_run_on_its_raised_cluster() {
+    if is_skipped(&Release::V0_1, &Release::ALL) {
+        return;
+    }
     let (_fixture, deployment) = start_today(Release::V0_1);
     deployment.raise_to_newest_level();
     sdk::run_program(&deployment.cluster, Some(deployment.api.operator_key()));
@@ -24,6 +28,9 @@ fn the_programs_of_0_1_run_on_its_raised_cluster() {
 
 #[test]
 fn the_programs_of_0_2_run_on_its_raised_cluster() {
+    if is_skipped(&Release::V0_2, &Release::ALL) {
+        return;
+    }
     let (_fixture, deployment) = start_today(Release::V0_2);
     let shop = Shop::open(&deployment.api);
     shop.run_program_of_0_2();
@@ -46,6 +53,9 @@ fn the_programs_of_0_2_run_on_its_raised_cluster() {
 
 #[test]
 fn the_programs_of_0_3_run_on_its_raised_cluster() {
+    if is_skipped(&Release::V0_3, &Release::ALL) {
+        return;
+    }
     let (_fixture, deployment) = start_today(Release::V0_3);
     deployment.raise_to_newest_level();
     sdk::run_program(&deployment.cluster, Some(deployment.api.operator_key()));
@@ -56,6 +66,19 @@ fn the_programs_of_0_3_run_on_its_raised_cluster() {
     deployment.cli("tenants set 0 unbound-consent on");
     assert_eq!(unbound_consent(&deployment)["except_tenants"], json!([0]));
     shop.set_autopay_after_a_check();
+}
+
+#[test]
+fn the_programs_of_0_4_run_on_its_level_4_cluster() {
+    if is_skipped(&Release::V0_4, &Release::ALL) {
+        return;
+    }
+    let (_fixture, deployment) = start_today(Release::V0_4);
+    deployment.raise_to_newest_level();
+    sdk::run_program(&deployment.cluster, Some(deployment.api.operator_key()));
+    let shop = Shop::open(&deployment.api);
+    shop.run_program_of_0_3();
+    shop.assert_key_is_bound();
 }
 
 /// An SDK's idempotency keys hold today's time, so the cluster must have it too.

@@ -20,8 +20,8 @@ use serde_json::json;
 use super::deployment::{DECLINING_BANK, Deployment, KEY_FILES, PAYING_BANK, create_operator_key};
 use super::evidence::Evidence;
 use super::fixture::{
-    BACKUP, CONTINUOUS, CONTINUOUS_KEY, DATA, GroupLog, LIVE_BACKUP, MANIFEST, Manifest,
-    continuous_until,
+    ARCHIVE, BACKUP, CONTINUOUS, CONTINUOUS_KEY, DATA, GroupLog, LIVE_BACKUP, MANIFEST, Manifest,
+    continuous_until, enable_archive,
 };
 use super::prepared::Prepared;
 use super::recording::Recording;
@@ -43,23 +43,10 @@ const REDB_OFTEN: &str = "checkpoint_log_bytes = 16384\nkind = \"redb\"\n";
 #[ignore = "needs PAYCORE_RELEASED and faketime; replaces the fixture; run by hand"]
 fn record_the_fixture() {
     let release = Release::from_environment();
-    let (is_level_2, is_level_3) = (release.level >= 2, release.level >= 3);
+    let [is_level_2, is_level_3, is_level_4] = [2, 3, 4].map(|level| release.level >= level);
     let clock = tempfile::NamedTempFile::new().unwrap();
     set_clock(clock.path(), if is_level_2 { EARLIER } else { RECORDED_AT });
-    let builder = Cluster::builder().program(&released_binary()).env(&[
-        ("LD_PRELOAD", &faketime_library()),
-        ("FAKETIME_TIMESTAMP_FILE", clock.path().to_str().unwrap()),
-        ("FAKETIME_DONT_FAKE_MONOTONIC", "1"),
-    ]);
-    let mut deployment = Deployment::start(builder, release, |cluster| {
-        create_operator_key(cluster);
-        set_store(cluster, SLED_OFTEN);
-    });
-    assert_eq!(
-        deployment.levels(),
-        [(release.level, release.level)],
-        "PAYCORE_RELEASED is not a release"
-    );
+    let mut deployment = start(release, clock.path());
 
     let mut recording = Recording::default();
     if is_level_2 {
@@ -70,6 +57,9 @@ fn record_the_fixture() {
             deployment.start_bank(bank);
         }
     }
+    if is_level_4 {
+        await_archive_and_purge(&deployment.cluster);
+    }
 
     // The first round ends up in checkpoints and volumes, the second stays in the log.
     recording.add_round(&mut deployment);
@@ -79,15 +69,18 @@ fn record_the_fixture() {
     }
     push_into_checkpoints(&deployment, &Vec::from_iter(0..=release.shards));
     deployment.restart(|cluster| set_store(cluster, REDB_OFTEN));
-    push_into_checkpoints(&deployment, &[release.shards - 1]);
+    push_into_checkpoints(&deployment, &[if is_level_4 { 0 } else { release.shards - 1 }]);
     deployment.restart(|cluster| set_store(cluster, ""));
     let prepared = is_level_3.then(|| {
         begin_continuous_backup(&deployment);
+        if is_level_4 {
+            back_up_a_split_and_a_merge(&deployment);
+        }
         Prepared::open_accounts(&deployment)
     });
     let before = GroupLog::of_all(&deployment);
     if is_level_3 {
-        recording.add_level_3_round(&mut deployment);
+        recording.add_short_round(&mut deployment);
     } else {
         recording.add_round(&mut deployment);
     }
@@ -114,6 +107,36 @@ fn record_the_fixture() {
     pack(home, release);
 }
 
+/// Starts a new cluster of the released binary, at the time in the `clock` file.
+fn start(release: Release, clock: &Path) -> Deployment {
+    let builder = Cluster::builder().program(&released_binary()).env(&[
+        ("LD_PRELOAD", &faketime_library()),
+        ("FAKETIME_TIMESTAMP_FILE", clock.to_str().unwrap()),
+        ("FAKETIME_DONT_FAKE_MONOTONIC", "1"),
+    ]);
+    let deployment = Deployment::start(builder, release, |cluster| {
+        create_operator_key(cluster);
+        if release.level >= 4 {
+            enable_archive(cluster);
+        }
+        set_store(cluster, SLED_OFTEN);
+    });
+    assert_eq!(
+        deployment.levels(),
+        [(release.level, release.level)],
+        "PAYCORE_RELEASED is not a release"
+    );
+    deployment
+}
+
+/// Both take checkpoints, so they must end before the round that stays in the log.
+fn await_archive_and_purge(cluster: &Cluster) {
+    until("the first day is archived", || cluster.has_archived(1).then_some(()));
+    until("its erasure is purged", || {
+        (cluster.metric("n1", "paycore_erasure_pending_seconds") == [0.0]).then_some(())
+    });
+}
+
 /// Stores the base. What follows is restored from the backup's log.
 fn begin_continuous_backup(deployment: &Deployment) {
     #[allow(
@@ -125,6 +148,28 @@ fn begin_continuous_backup(deployment: &Deployment) {
     std::fs::write(file, identity.to_string().expose_secret()).unwrap();
     let key = identity.to_public();
     deployment.operate(&format!("backup {CONTINUOUS} --incremental --encrypt-to {key}"));
+}
+
+/// Only the last group takes part, so the first keeps its checkpoint in redb.
+fn back_up_a_split_and_a_merge(deployment: &Deployment) {
+    // Nodes keep an ended group's log only for a backup that has followed them.
+    let cluster = &deployment.cluster;
+    let words = format!("cluster backup {CONTINUOUS} --follow --topology cluster.toml");
+    let follower = cluster.start_beside("follower", cluster.command(&words));
+    until("the backup follows", || {
+        cluster.metric("n1", "paycore_backup_lag_seconds").into_iter().find(|lag| *lag < 3.0)
+    });
+    drop(follower);
+    for groups in [3, 2] {
+        deployment.scale(groups);
+        extend_continuous_backup(deployment);
+    }
+}
+
+fn extend_continuous_backup(deployment: &Deployment) {
+    deployment.operate(&format!("backup {CONTINUOUS} --incremental"));
+    let bases = deployment.cluster.home.path().join(CONTINUOUS).join("bases");
+    assert_eq!(bases.read_dir().unwrap().count(), 1, "the backup has missed some log");
 }
 
 /// Leaves the transaction unfinished in the data directory and in both backups. Returns a time at
@@ -141,7 +186,7 @@ fn end_between_phases(deployment: &mut Deployment, prepared: &Prepared, clock: &
     // Only a running node can give its log to the continuous backup.
     cluster.start_all();
     prepared.assert_completes(deployment);
-    deployment.operate(&format!("backup {CONTINUOUS} --incremental"));
+    extend_continuous_backup(deployment);
     deployment.cluster.kill_node(1);
     std::fs::remove_dir_all(&data).unwrap();
     std::fs::rename(copy, data).unwrap();
@@ -204,6 +249,9 @@ fn pack(home: &Path, release: Release) {
     tar.arg("-C").arg(home).args([MANIFEST, DATA, BACKUP]).args(KEY_FILES);
     if release.level >= 3 {
         tar.args([LIVE_BACKUP, CONTINUOUS, CONTINUOUS_KEY]);
+    }
+    if release.level >= 4 {
+        tar.arg(ARCHIVE);
     }
     assert!(tar.status().unwrap().success());
 }

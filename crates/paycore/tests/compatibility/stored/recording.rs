@@ -14,8 +14,9 @@ use super::round::RoundWriter;
 /// that a bank was asked about an open payment.
 const VOLATILE: [&str; 2] = ["position", "inquiries"];
 
-/// Above the number of any other round but the earlier one.
+/// Each level numbers its rounds in a range of its own.
 const LEVEL_3_ROUND_FIRST: u16 = 0x300;
+const LEVEL_4_ROUND_FIRST: u16 = 0x400;
 
 /// One pass through every product, on accounts of its own.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -37,6 +38,9 @@ pub(crate) struct Recording {
     /// Rounds through only what level 3 added.
     #[serde(default)]
     pub(crate) level_3: Vec<Round>,
+    /// Rounds through only what level 4 added.
+    #[serde(default)]
+    pub(crate) level_4: Vec<Round>,
     /// The answers to all rounds' reads after the last round.
     pub(crate) reads: Vec<Exchange>,
 }
@@ -46,6 +50,7 @@ impl Recording {
         let mut writer = RoundWriter::new(deployment, u16::MAX);
         products::fill_earlier(&mut writer);
         self.earlier = Some(writer.into_round());
+        self.add_level_4_round(deployment);
     }
 
     /// Adds a round to the cluster, and records all reads again.
@@ -55,23 +60,33 @@ impl Recording {
         products::fill(&mut writer);
         self.rounds.push(writer.into_round());
         if deployment.first_level >= 3 {
-            self.add_level_3_round(deployment);
+            self.add_short_round(deployment);
         } else {
             self.record_reads(deployment);
         }
     }
 
-    /// The same for only the products of level 3.
-    pub(super) fn add_level_3_round(&mut self, deployment: &mut Deployment) {
+    /// The same for only the products from level 3 on.
+    pub(super) fn add_short_round(&mut self, deployment: &mut Deployment) {
         let number = LEVEL_3_ROUND_FIRST + u16::try_from(self.level_3.len()).unwrap();
         let mut writer = RoundWriter::new(deployment, number);
         products::fill_level_3(&mut writer);
         self.level_3.push(writer.into_round());
+        self.add_level_4_round(deployment);
         self.record_reads(deployment);
     }
 
+    fn add_level_4_round(&mut self, deployment: &mut Deployment) {
+        if deployment.first_level >= 4 {
+            let number = LEVEL_4_ROUND_FIRST + u16::try_from(self.level_4.len()).unwrap();
+            let mut writer = RoundWriter::new(deployment, number);
+            products::fill_level_4(&mut writer);
+            self.level_4.push(writer.into_round());
+        }
+    }
+
     fn all_rounds(&self) -> impl Iterator<Item = &Round> {
-        self.earlier.iter().chain(&self.rounds).chain(&self.level_3)
+        self.earlier.iter().chain(&self.rounds).chain(&self.level_3).chain(&self.level_4)
     }
 
     fn record_reads(&mut self, deployment: &Deployment) {

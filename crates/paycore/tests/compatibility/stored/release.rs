@@ -18,7 +18,8 @@ impl Release {
     pub(crate) const V0_2: Self = Self { level: 2, shards: 4, archive: "cluster-level-2.tar.gz" };
     /// Commit 38957c62.
     pub(crate) const V0_3: Self = Self { level: 3, shards: 4, archive: "cluster-level-3.tar.gz" };
-    pub(crate) const ALL: [Self; 3] = [Self::V0_1, Self::V0_2, Self::V0_3];
+    pub(crate) const V0_4: Self = Self { level: 4, shards: 4, archive: "cluster-level-4.tar.gz" };
+    pub(crate) const ALL: [Self; 4] = [Self::V0_1, Self::V0_2, Self::V0_3, Self::V0_4];
 
     /// The release of [`released_binary`]. The first two both print the version 0.1.0, so they are
     /// told apart by their commands.
@@ -28,7 +29,8 @@ impl Release {
                 std::process::Command::new(released_binary()).args(["help", command]).output();
             help.unwrap().status.success()
         };
-        let newest_first = [("transaction", Self::V0_3), ("credit", Self::V0_2)];
+        let newest_first =
+            [("household", Self::V0_4), ("transaction", Self::V0_3), ("credit", Self::V0_2)];
         newest_first.into_iter().find(|(command, _)| has(command)).map_or(Self::V0_1, |it| it.1)
     }
 
