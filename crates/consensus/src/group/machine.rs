@@ -171,7 +171,7 @@ impl RaftStateMachine<Types> for Machine {
     }
 
     async fn install_snapshot(&mut self, meta: &SnapshotMeta, snapshot: Source) -> io::Result<()> {
-        let installed = snapshot.install(&self.state).await?;
+        let installed = Box::pin(snapshot.install(&self.state)).await?;
         if installed.last_log_id != meta.last_log_id {
             return Err(io::Error::other("the snapshot is not the one that was announced"));
         }

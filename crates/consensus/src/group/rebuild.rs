@@ -162,7 +162,7 @@ impl Rebuild {
             return Err(Refusal::OutOfStep);
         }
         // An error has stopped the node.
-        source.install(&self.state).await.map_err(|_stopped| Refusal::NotRunning)?;
+        Box::pin(source.install(&self.state)).await.map_err(|_stopped| Refusal::NotRunning)?;
         Ok(codec::encode(&vote))
     }
 
