@@ -109,10 +109,14 @@ compose: release
 	.ci/install-compose
 	PAYCORE=target/release/paycore deploy/tests/compose
 
+# At full size this test keeps six clusters busy, which would make the tests beside it time out.
+BACKUP_SEEDS = what_is_called_complete_restores
+
 # What is too long for CI. Run it before a release; it takes hours.
 full:
 	$(MAKE) clippy
-	PAYCORE_FULL=1 $(TEST)
+	PAYCORE_FULL=1 $(TEST) -- --skip $(BACKUP_SEEDS)
+	PAYCORE_FULL=1 $(TEST) --test system $(BACKUP_SEEDS)
 	PAYCORE_FULL=1 $(MAKE) ignored
 	PAYCORE_FULL=1 $(MAKE) seeds
 	$(MAKE) doc
