@@ -69,6 +69,9 @@ impl Objective {
             Comparison::Below => reached < self.bound,
             Comparison::Above => reached > self.bound,
         };
+        if !met && reached == u64::MAX {
+            return Some(format!("objective {self} missed: the run could not measure it"));
+        }
         let unit = if self.measure.is_latency() { " µs" } else { "" };
         (!met).then(|| format!("objective {self} missed: measured {reached}{unit}"))
     }
@@ -211,7 +214,7 @@ mod tests {
         assert_eq!(missed("p99>=99999us"), None);
         assert!(missed("pause_max<=5s").is_some() && missed("pause_max<=5001ms").is_none());
         assert!(missed("midnight_p99_percent<=500").is_some(), "there was none");
-        assert!(missed("failover_p99<=500ms").is_some(), "no leader was killed");
+        assert!(missed("failover_p99<=500ms").unwrap().ends_with("could not measure it"));
         assert!(missed("view_p99<=1s").unwrap().contains("cannot be judged"));
         for wrong in
             ["p99", "p99=1s", "p98<1s", "p99<100", "posted_per_s>1s", "p99<=", "unknown<=-1"]
