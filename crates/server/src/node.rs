@@ -48,7 +48,7 @@ pub fn serve(plan: Plan, supervisor: Supervisor, asked: StopSignal<'_>) -> Resul
     let span = tracing::info_span!("node", node = plan.id);
     let workers = Workers::start(plan.threads)
         .map_err(|why| Failure::io("cannot start a worker thread; lower --threads", &why))?;
-    actix::System::new().block_on(serve_until(plan, &workers, supervisor, asked).instrument(span))
+    workers::system().block_on(serve_until(plan, &workers, supervisor, asked).instrument(span))
 }
 
 async fn serve_until(

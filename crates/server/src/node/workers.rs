@@ -4,15 +4,30 @@ use std::io;
 use std::num::NonZeroUsize;
 use std::sync::Once;
 use std::thread::{self, JoinHandle};
+use std::time::Duration;
 
-use actix::{Arbiter, ArbiterHandle, System};
-use tokio::runtime::Handle;
+use actix::{Arbiter, ArbiterHandle, System, SystemRunner};
+use tokio::runtime::{Builder, Handle};
 use tokio::sync::oneshot;
 
 const NAME_PREFIX: &str = "worker-";
 
 /// The usual stack size of the main thread, which is where a single worker runs.
 const STACK_BYTES: usize = 8 << 20;
+
+/// How long a thread for disk reads waits for more work. The allocator keeps about 3 MB for each,
+/// and tokio wakes them in turn. With its default of ten seconds, a trickle of lookups would keep
+/// alive all threads of the largest burst so far.
+const BLOCKING_IDLE_MAX: Duration = Duration::from_millis(100);
+
+/// The runtime of a worker, or of the node's main thread.
+pub(super) fn system() -> SystemRunner {
+    System::with_tokio_rt(|| {
+        let runtime =
+            Builder::new_current_thread().enable_all().thread_keep_alive(BLOCKING_IDLE_MAX).build();
+        runtime.expect("the process can open a runtime's file descriptors")
+    })
+}
 
 /// Dropping this stops the threads and waits for them to exit.
 pub(super) struct Workers(Vec<Thread>);
@@ -65,7 +80,7 @@ impl Thread {
         let builder = thread::Builder::new().name(format!("{NAME_PREFIX}{number}"));
         // `Arbiter::new` cannot name its thread, so each worker is the only arbiter of a system.
         let joined = builder.stack_size(STACK_BYTES).spawn(move || {
-            System::new().block_on(async move {
+            system().block_on(async move {
                 drop(report.send((Arbiter::current(), Handle::current())));
                 let _dropped = ended.await;
             });
@@ -92,9 +107,37 @@ fn abort_on_panic() {
 
 #[cfg(test)]
 mod tests {
+    use std::cell::OnceCell;
     use std::os::unix::process::ExitStatusExt;
+    use std::sync::{Arc, Barrier};
+
+    use tokio::task::spawn_blocking;
 
     use super::*;
+
+    #[test]
+    fn the_threads_of_a_burst_end_although_lookups_go_on() {
+        const BURST: usize = 64;
+        thread_local!(static ALIVE: OnceCell<Arc<()>> = const { OnceCell::new() });
+        let (alive, all) = (Arc::new(()), Arc::new(Barrier::new(BURST)));
+        system().block_on(async {
+            let burst = (0..BURST).map(|_| {
+                let (alive, all) = (Arc::clone(&alive), Arc::clone(&all));
+                spawn_blocking(move || {
+                    ALIVE.with(|cell| cell.set(alive)).unwrap();
+                    all.wait();
+                })
+            });
+            futures::future::try_join_all(burst).await.unwrap();
+            let trickle = async {
+                while Arc::strong_count(&alive) > BURST / 4 {
+                    spawn_blocking(|| ()).await.unwrap();
+                    tokio::time::sleep(Duration::from_millis(50)).await;
+                }
+            };
+            tokio::time::timeout(Duration::from_secs(30), trickle).await.unwrap();
+        });
+    }
 
     #[tokio::test]
     async fn a_panic_on_a_worker_ends_the_process() {
