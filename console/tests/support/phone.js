@@ -121,6 +121,15 @@ export class Phone {
     await this.main.getByRole('alert').waitFor({ state: 'detached' });
   }
 
+  /** Taps a button while the wallet is frozen, which must be said before any password is asked for. */
+  async tapWhileFrozen(name, account) {
+    await secure.api(`${account}:freeze`, { scope: 'debit', authority: 'risk' });
+    await this.tap(name);
+    await this.sees('This wallet is frozen.');
+    assert.equal(await this.sheet.count(), 0);
+    await secure.api(`${account}:unfreeze`, { authority: 'risk' });
+  }
+
   async closeReceipt() {
     await this.sees('Successful', this.sheet);
     await this.control('Done', this.sheet).click();

@@ -9,7 +9,7 @@ const idOf = (name) => name.split('/').pop();
 
 test('Wallet home: top up, withdraw, transfer, and read the notices and the month', async () => {
   const [me, friend] = [await customer('Lin'), await customer(MARKUP)];
-  await onPhone(await signedIn(me), { refusals: [/\/authorizations$/] }, async (phone) => {
+  await onPhone(await signedIn(me), { refusals: [/\/authorizations$/, /\/postings\?/] }, async (phone) => {
     await phone.sees('¥10,000.00');
     await phone.tap('Top up');
     await phone.fill({ Amount: '1.005' });
@@ -63,7 +63,7 @@ test('Wallet home: top up, withdraw, transfer, and read the notices and the mont
     await phone.sees(/Other money in.*¥10,500\.00\s*Other money out.*¥200\.20/);
     await phone.page.getByRole('img', { name: 'Spending by day' }).waitFor();
     await phone.audit('bills');
-    await phone.tap(MARKUP);
+    await phone.openAfterOutage(MARKUP, /\/postings\?/);
     await phone.sees(idOf((await api(`${me}/postings`)).data[0].transfer));
     await phone.sees(idOf(friend));
     await phone.audit('posting');

@@ -20,6 +20,7 @@ test('Wallet Pay Score: open it, confirm, return and pay orders, appeal, and aut
     await phone.sees(MARKUP);
     assert(await phone.main.getByText('信用支付').evaluate((mark) => parseFloat(getComputedStyle(mark).fontSize) >= 14));
     await phone.audit('order');
+    await phone.tapWhileFrozen('Confirm the order', me);
     await phone.tap('Confirm the order');
     await phone.approve(/信用支付.* ¥99\.00 To Power banks .* Deposit ¥99\.00 Waived if/);
     await phone.sees(/^Waived$/);
@@ -42,6 +43,7 @@ test('Wallet Pay Score: open it, confirm, return and pay orders, appeal, and aut
     await phone.audit('pay-later-order');
     await api(`${coat}:return`, { amount_minor: 2000 });
     await phone.sees('Returned goods');
+    await phone.tapWhileFrozen('Pay now', me);
     await phone.tap('Pay now');
     await phone.approve(/¥39\.00 To Boutique .* From Balance Fee Free/);
     await phone.sees('Finished');

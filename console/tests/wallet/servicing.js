@@ -58,6 +58,7 @@ test('Wallet servicing', async (context) => {
       await phone.tap('Bill to pay', 'Pay in instalments');
       await phone.choose(/× 6 months/);
       await phone.audit('convert');
+      await phone.tapWhileFrozen('Continue', punctual);
       await phone.tap('Continue');
       await phone.losingAnswer(/:convert$/, () => phone.approve(/Amount ¥1,200\.00 Plan 6 months First ¥209\.00.* Cost ¥54\.00/));
       await phone.tap('6 of 6 months');
@@ -70,6 +71,7 @@ test('Wallet servicing', async (context) => {
       await phone.sees('out of range');
       await phone.fill({ Amount: '600' });
       await phone.audit('prepay');
+      await phone.tapWhileFrozen('See the price', punctual);
       await phone.tap('See the price');
       await phone.losingAnswer(/:prepay$/, () => phone.pay(/¥600\.00 .* Months left 6 ¥104\.50 next/));
       await phone.tap('Repay early', 'See the price');
@@ -82,7 +84,7 @@ test('Wallet servicing', async (context) => {
   const { open_bills: [{ due_date }], next_bill_date } = await api(lineOf(late));
   await advanceTo(next_bill_date);
   await context.test('be overdue, ask for restructuring, and hear of the decisions', async () =>
-    onPhone(await signedIn(late, '/credit'), { refusals: [/:request-restructuring$/, /\/marks\?/] }, async (phone) => {
+    onPhone(await signedIn(late, '/credit'), { refusals: [/:request-restructuring$/, /\/(marks|cases)\?/, /\/pay-later$/] }, async (phone) => {
       await phone.sees(/Overdue for 2\d days/);
       await phone.sees(`Was due on ${due_date}`);
       assert.doesNotMatch(await phone.main.innerText(), /Available/);
@@ -103,10 +105,10 @@ test('Wallet servicing', async (context) => {
       await phone.goTo('/notices');
       await phone.sees('Your debt was restructured');
       await phone.sees('Your interest rate changed');
-      await phone.tap('Your dispute was upheld');
+      await phone.openAfterOutage('Your dispute was upheld', /\/cases\?/);
       await phone.sees('No proof of delivery');
       await phone.audit('decisions');
-      await phone.tap('Your interest rate changed');
+      await phone.openAfterOutage('Your interest rate changed', /\/pay-later$/);
       await phone.sees(/0\.0425% a day\s*Penalty\s*0\.05% a day/);
       await phone.audit('rates');
       await phone.tap('Back');

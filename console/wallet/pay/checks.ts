@@ -37,12 +37,18 @@ export async function checkCardCap(amount: Money, isOthers = false) {
   if (amount.amount > most.amount) throw new Mistake(t(`One payment with this card can be at most ${money(most)}.`, `该卡单笔限额 ${money(most)}。`));
 }
 
+const frozen = () => new Mistake(t('This wallet is frozen. Contact customer support to unfreeze it.', '本钱包已冻结，如需解冻请联系客服。'));
+
+/** For what any freeze stops, and no limit counts. */
+export async function checkNotFrozen() {
+  const { freezes } = await get<Security>(`${session.account}/security`);
+  if (freezes.length) throw frozen();
+}
+
 /** Checks the wallet's freezes and limits. */
 export async function checkAllowed(use: keyof typeof LIMITS, amount: Money) {
   const { freezes, protection } = await get<Security>(`${session.account}/security`);
-  if (freezes.some(({ scope }) => scope === 'all' || use !== 'top_up')) {
-    throw new Mistake(t('This wallet is frozen. Contact customer support to unfreeze it.', '本钱包已冻结，如需解冻请联系客服。'));
-  }
+  if (freezes.some(({ scope }) => scope === 'all' || use !== 'top_up')) throw frozen();
   if (['own_card', 'others_card', 'top_up'].includes(use)) await checkCardCap(amount, use === 'others_card');
   const [tightest] = protection.limits.filter(({ name }) => LIMITS[use].includes(name)).sort((one, other) => Number(one.left.amount - other.left.amount));
   if (tightest && tightest.left.amount < amount.amount) {

@@ -5,6 +5,7 @@
   import { Query } from '../../../src/state/query.svelte';
   import { money, sum } from '../../../src/text/money';
   import type { CreditLine, Schedule } from '../../api/resources';
+  import { checkNotFrozen } from '../../pay/checks';
   import { instalments, quote } from '../../pay/facts';
   import { scheduleChoice, schedulesOf } from '../../pay/schedules';
   import { sheet } from '../../pay/sheet.svelte';
@@ -25,6 +26,7 @@
 
   // The bill may have changed since the plans were listed.
   async function run() {
+    await checkNotFrozen();
     const terms = { periods };
     const { schedule } = await quote(line, 'convert', undefined, terms);
     if (!schedule) return;

@@ -5,7 +5,7 @@ import { t } from '../../../src/state/preferences.svelte';
 import { money, sum } from '../../../src/text/money';
 import { splitLineId } from '../../api/lines';
 import type { Card, CreditLine, CreditQuote, Money } from '../../api/resources';
-import { checkBalance, checkCardCap } from '../../pay/checks';
+import { checkBalance, checkCardCap, checkNotFrozen } from '../../pay/checks';
 import type { Confirmation, Fact } from '../../pay/confirmation';
 import { fee, from, quote, to } from '../../pay/facts';
 import { Mistake } from '../../text/problems';
@@ -24,6 +24,8 @@ export const disputedOf = ({ disputes = [], owed }: CreditLine) => (disputes.len
 
 /** What every repayment of a quoted price checks and shows. */
 async function priced(line: string, card: Card | undefined, { price: amount, receipt, withdrawal_fee }: CreditQuote, more: Fact[]) {
+  // A frozen borrower can still repay by card.
+  if (!card) await checkNotFrozen();
   await (card ? checkCardCap(amount) : checkBalance(amount, withdrawal_fee));
   const charges = money({ ...amount, amount: receipt ? receipt.interest.amount + receipt.fees.amount : 0n });
   const facts: Fact[] = [to(productName(line)), from({ card }), [t('Includes interest and fees of', '其中利息和费用'), charges], fee(amount, card ? undefined : withdrawal_fee), ...more];

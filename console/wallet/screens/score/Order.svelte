@@ -7,7 +7,7 @@
   import { date, plusDays, time } from '../../../src/text/time';
   import type { Payee, ServiceOrder } from '../../api/resources';
   import Sources from '../../pay/Sources.svelte';
-  import { checkBalance, checkCardCap } from '../../pay/checks';
+  import { checkBalance, checkCardCap, checkNotFrozen } from '../../pay/checks';
   import type { Fact } from '../../pay/confirmation';
   import { type Source, fee, from, toPayee } from '../../pay/facts';
   import { sheet } from '../../pay/sheet.svelte';
@@ -48,6 +48,7 @@
   }
 
   async function confirm(current: ServiceOrder) {
+    await checkNotFrozen();
     sheet.open({
       title: t('信用支付 · Confirm the order', '信用支付 · 确认订单'), amount: current.risk_fund,
       facts: [await merchantOf(current), fundOf(current), [t('From', '付款方式'), t('Collected after use', '服务结束后自动扣款'), t('From your balance or cards', '从余额或银行卡')], fee(current.risk_fund)],
@@ -57,6 +58,7 @@
 
   async function pay(current: ServiceOrder) {
     const amount = current.total ?? current.risk_fund;
+    await checkNotFrozen();
     await (source?.card ? checkCardCap(amount) : checkBalance(amount));
     sheet.open({
       title: t('Payment', '付款'), amount, facts: [await merchantOf(current), from(source ?? {}), fee(amount)],
