@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+use jiff::Timestamp;
+
 use super::{BINARY, Cluster, free};
 
 #[must_use]
@@ -129,6 +131,23 @@ impl Builder {
         prepare(&cluster);
         cluster.start_all();
         cluster
+    }
+
+    /// Starts one node from a backup in the original's directory. A restored cluster cannot have a
+    /// test clock, so its wall clock is set to the original's time.
+    pub(crate) fn start_drill_of(self, original: &Cluster, backup: &str) -> Cluster {
+        let home = original.home.path();
+        let shown = original.json("clock show");
+        let now: Timestamp = shown.get("time").unwrap().as_str().unwrap().parse().unwrap();
+        let (clock, offset) = (home.join("clock"), now.duration_since(Timestamp::now()));
+        std::fs::write(&clock, offset.as_millis().to_string()).unwrap();
+        self.env(&[("PAYCORE_CLOCK_FILE", clock.to_str().unwrap())]).start_after(|new| {
+            let backup = home.join(backup);
+            new.json(&format!(
+                "cluster restore {} --topology cluster.toml --node 1 --data n1 --drill",
+                backup.display()
+            ));
+        })
     }
 
     /// Writes the cluster's files, and starts no server.

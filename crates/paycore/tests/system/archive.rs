@@ -13,7 +13,6 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use consensus::failpoint::Operation;
-use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use crate::support::bucket::{Bucket, Fault, LOCATION};
@@ -167,18 +166,7 @@ fn archived_history_reads_the_same_on_a_new_replica_and_after_a_restore() {
     cluster.json("cluster backup backup --topology cluster.toml");
     std::fs::rename(&away, folder.path()).unwrap();
 
-    let backup = cluster.home.path().join("backup");
-    // A restored cluster cannot have a test clock.
-    let now: Timestamp = cluster.json("clock show")["time"].as_str().unwrap().parse().unwrap();
-    let clock = cluster.home.path().join("clock");
-    std::fs::write(&clock, now.duration_since(Timestamp::now()).as_millis().to_string()).unwrap();
-    let environment = [("PAYCORE_CLOCK_FILE", clock.to_str().unwrap())];
-    let drill = without_test_clock(location).env(&environment).start_after(|new| {
-        let backup = backup.display();
-        new.json(&format!(
-            "cluster restore {backup} --topology cluster.toml --node 1 --data n1 --drill"
-        ));
-    });
+    let drill = without_test_clock(location).start_drill_of(&cluster, "backup");
     assert_eq!((history.pages(&drill), export(&drill)), before);
     // Both go on with other payments, and share the archive.
     for (cluster, first) in [(&cluster, 0), (&drill, 3)] {

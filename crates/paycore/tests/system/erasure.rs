@@ -60,13 +60,16 @@ pub(crate) fn files_with(path: &Path, wanted: &[u8]) -> Vec<PathBuf> {
 fn an_erased_customer_is_in_no_read_and_no_file() {
     let (bank, archive) = (free(), tempfile::tempdir().unwrap());
     let config = format!(
-        "[test_clock]\nstart = '2027-01-15'\n[passwords]\nsecret = 'secret'\n\
+        "[passwords]\nsecret = 'secret'\n\
          [archive]\nlocation = '{}'\nafter_days = 1\n\
          [[banks]]\nname = 'sim'\nnumber = 1\naddress = '{bank}'\nsecret = 'bank.secret'\nwindow_s = 86400\n",
         archive.path().display()
     );
-    let builder = Cluster::builder().shards(SHARDS).groups(2).config(&config);
-    let mut cluster = builder.secret("bank.secret").secret("secret").start();
+    let builder = || {
+        let builder = Cluster::builder().shards(SHARDS).groups(2).config(&config);
+        builder.secret("bank.secret").secret("secret")
+    };
+    let mut cluster = builder().config("[test_clock]\nstart = '2027-01-15'\n").start();
     let _bank = BankSim::start(&cluster, &bank, &format!("--test-clock -e {}", cluster.endpoint));
     cluster.introduced();
     let home = cluster.home.path().to_owned();
@@ -109,14 +112,18 @@ fn an_erased_customer_is_in_no_read_and_no_file() {
 
     cluster.kill_node(1);
     cluster.start_node(1);
-    cluster.json("audit");
-    for step in lines(&table, "read") {
-        let answer = erased.request(&Step::parse(step)).send(&cluster.http).unwrap().to_string();
-        assert!(
-            !answer.to_lowercase().contains(ERASED) && !answer.contains("enc:"),
-            "{step}: {answer}"
-        );
+    // The search of the files cannot see encrypted text. A key that the backup still had would show here.
+    let drill = builder().start_drill_of(&cluster, "backup");
+    for cluster in [&cluster, &drill] {
+        cluster.json("audit");
+        erased.http.clone_from(&cluster.http);
+        kept.http.clone_from(&cluster.http);
+        for step in lines(&table, "read") {
+            let answer = erased.request(&Step::parse(step)).send(&cluster.http).unwrap();
+            let answer = answer.to_string().to_lowercase();
+            assert!(!answer.contains(ERASED) && !answer.contains("enc:"), "{step}: {answer}");
+        }
+        erased.run(&table, "stays").unwrap();
+        kept.run(&table, "read").unwrap();
     }
-    erased.run(&table, "stays").unwrap();
-    kept.run(&table, "read").unwrap();
 }

@@ -209,8 +209,8 @@ fn a_mandate_pays_its_own_link_up_to_its_monthly_cap_until_it_is_revoked() {
 #[test]
 fn a_mandate_that_cannot_pay_says_why_and_tries_again() {
     for mut home in LAYOUTS.map(Home::new) {
-        let (customer, biller, authority) = (home.scene.payer, home.scene.payee, Authority::User);
-        let freeze = |Party { account, .. }, scope| {
+        let (customer, biller) = (home.scene.payer, home.scene.payee);
+        let freeze = |Party { account, .. }, scope, authority| {
             [
                 Command::Freeze { account, scope, authority },
                 Command::Unfreeze { account, authority },
@@ -224,12 +224,16 @@ fn a_mandate_that_cannot_pay_says_why_and_tries_again() {
             .map(|max| Command::Act { order: home.record(), action: Action::Limit(max).encode() });
         let remove = [Record::Gone, Record::Number(2)];
         home.act(&mandate(10_000)).unwrap();
-        for ([stop, resume], why) in [
-            (empty, Missed::Insufficient),
-            (limit, Missed::OverLimit),
-            (freeze(customer, FreezeScope::Debit), Missed::Blocked),
-            (freeze(biller, FreezeScope::All), Missed::Blocked),
-        ] {
+        let freezes = [Authority::User, Authority::Risk, Authority::Judicial].map(|by| {
+            [freeze(customer, FreezeScope::Debit, by), freeze(biller, FreezeScope::All, by)]
+        });
+        let by_operator = [Some(FreezeScope::Debit), None]
+            .map(|scope| Command::OperatorFreeze { account: customer.account, scope });
+        let blocks = freezes.into_iter().flatten().chain([by_operator]);
+        let others = [(empty, Missed::Insufficient), (limit, Missed::OverLimit)];
+        for ([stop, resume], why) in
+            others.into_iter().chain(blocks.map(|it| (it, Missed::Blocked)))
+        {
             home.ask(stop).unwrap();
             home.bill(500);
             home.pass_hours(4);
@@ -238,7 +242,7 @@ fn a_mandate_that_cannot_pay_says_why_and_tries_again() {
             home.pass_hours(4);
             assert_eq!(home.told(), [Paid]);
         }
-        home.bill(9_000);
+        home.bill(6_500);
         home.told();
         for (record, change) in remove.into_iter().zip([AutopayMissed(Missed::Blocked), Paid]) {
             home.register(record).unwrap();
