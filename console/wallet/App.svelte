@@ -3,8 +3,9 @@
   import { t } from '../src/state/preferences.svelte';
   import PasswordSheet from './pay/PasswordSheet.svelte';
   import { sheet } from './pay/sheet.svelte';
-  import { screenOf } from './screens';
+  import { FOR_OPEN_WALLETS, screenOf } from './screens';
   import SignIn from './screens/SignIn.svelte';
+  import WhileOpen from './screens/WhileOpen.svelte';
   import Checkout from './screens/checkout/Checkout.svelte';
   import { linkOf, route } from './state/route.svelte';
   import { session } from './state/session.svelte';
@@ -60,7 +61,7 @@
       <SignIn />
     </Screen>
   {:else if Current}
-    <Current id={route.id} />
+    {#if FOR_OPEN_WALLETS.includes(route.screen)}<WhileOpen><Current id={route.id} /></WhileOpen>{:else}<Current id={route.id} />{/if}
     <Tabs />
   {:else}
     <Screen title={t('Wallet', '钱包')} back="/"><Status tone="warn" title={t('There is no such page', '页面不存在')} /></Screen>

@@ -74,6 +74,9 @@ const WITH_ID: Record<string, Component<{ id: string }>> = {
   order: Order, return: Return, authorize: Authorize, appeal: Appeal,
 };
 
+/** The screens that are true only of an open wallet. */
+export const FOR_OPEN_WALLETS = ['household', 'add-bill-link', 'bill-link', 'mandates', 'scan', 'code', 'collect', 'transfer', 'pay', 'top-up', 'withdraw'];
+
 export function screenOf(name: string, id: string): Component<{ id: string }> | undefined {
   const screens = id ? WITH_ID : WITHOUT_ID;
   return Object.hasOwn(screens, name) ? screens[name] : undefined;

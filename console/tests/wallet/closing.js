@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MARKUP } from '../support/browser.js';
 import { onPhone, signedIn } from '../support/phone.js';
-import { api, bindDeclinedCard, customer } from '../support/secure.js';
+import { PASSWORD, api, bindDeclinedCard, customer } from '../support/secure.js';
 
 test('Wallet closing: object to a notice, find the money after a declined withdrawal and a declined payout, and claim it', async () => {
   const me = await customer('Lin', bindDeclinedCard);
@@ -58,5 +58,25 @@ test('Wallet closing: object to a notice, find the money after a declined withdr
     await phone.sees('¥3,000.00 is kept for you');
     await phone.tap('Payout to your card');
     await phone.sees('Successful');
+  });
+});
+
+test('Wallet closing: a wallet that is closed without a card names its sweep, and offers nothing that it cannot do', async () => {
+  const me = await customer('Lin');
+  await api(`${me}/handle:set`, { handle: 'lin.leaves' });
+  await onPhone(await signedIn(me, '/me'), {}, async (phone) => {
+    await phone.sees('Others can pay you at');
+    await api(`${me}/closure:sweep`, { password: PASSWORD });
+    await phone.goTo('/bills');
+    await phone.sees('Wallet closed');
+    await phone.sees(/Spending\s*¥0\.00/);
+    await phone.tap('Me');
+    await phone.control('Close the wallet').waitFor({ state: 'detached' });
+    assert.doesNotMatch(await phone.main.innerText(), /Others can pay you/);
+    await phone.tap('Mandates');
+    await phone.sees('its mandates take no money');
+    await phone.goTo('/household');
+    await phone.sees('This wallet is closed.');
+    await phone.audit('closed-household');
   });
 });

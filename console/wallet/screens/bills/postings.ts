@@ -12,12 +12,14 @@ export const isPassing = ({ repayment_kind }: Posting) => repayment_kind === 'pa
 export const otherOf = (posting: Posting) => posting.counter_resource ?? posting.counter_account;
 
 /** Whether it moves the customer's own or borrowed money, and so is neither income nor spending. */
-export const isOwnMoney = (posting: Posting) => posting.kind === 'opening' || /^repayments\/|\/credit-lines\/|\/closure$/.test(otherOf(posting));
+export const isOwnMoney = (posting: Posting) => ['opening', 'closure'].includes(kindOf(posting)) || /^repayments\/|\/credit-lines\/|\/closure$/.test(otherOf(posting));
 
 export function kindOf(posting: Posting): string {
   const isCredited = posting.side === 'credit';
   if (isPassing(posting)) return isCredited ? 'from_card' : 'to_card';
   if (posting.exact_kind === 'credit') return isCredited ? 'from_credit' : 'credit_repayment';
+  // Only closing moves a balance to unclaimed money.
+  if ((posting.exact_kind ?? posting.kind) === 'unclaimed' && !isCredited) return 'closure';
   return posting.exact_kind ?? (posting.kind === 'refund' ? 'refund' : (posting.repayment_kind ?? posting.kind));
 }
 

@@ -3,7 +3,7 @@
   import { t } from '../../../src/state/preferences.svelte';
   import { query } from '../../../src/state/query.svelte';
   import { time } from '../../../src/text/time';
-  import type { Payee, Security } from '../../api/resources';
+  import type { Account, Payee, Security } from '../../api/resources';
   import { write } from '../../api/write';
   import { replace } from '../../state/route.svelte';
   import { session } from '../../state/session.svelte';
@@ -15,6 +15,8 @@
 
   const security = query<Security>(() => `${session.account}/security`);
   const payee = query<Payee>(() => `${session.account}/payee`);
+  const account = query<Account>(() => session.account);
+  const isClosed = $derived(account.data?.state === 'closed');
   const password = $derived(security.data?.password);
   const lock = $derived(password?.unlock_time && time(password.unlock_time).slice(5, 16));
   const unset = $derived(password && !password.is_set ? t('Not set', '未设置') : '');
@@ -29,7 +31,7 @@
 <Screen title={t('Me', '我的')}>
   {#snippet end()}<Language />{/snippet}
   <div class="list"><Row icon="person" payee={session.account} note={idOf(session.account)} /></div>
-  {#if payee.data?.handle}<p class="note center">{t('Others can pay you at', '他人可凭此向你转账：')} <b>{payee.data.handle}</b></p>{/if}
+  {#if payee.data?.handle && account.data && !isClosed}<p class="note center">{t('Others can pay you at', '他人可凭此向你转账：')} <b>{payee.data.handle}</b></p>{/if}
   <h2 class="heading">{t('Security', '安全')}</h2>
   <div class="list">
     <Row icon="lock" title={t('Payment password', '支付密码')} note={lock ? t(`Locked until ${lock}`, `已锁定至 ${lock}`) : unset} href="/password" />
@@ -39,7 +41,7 @@
   </div>
   <div class="list">
     <Row title={t('Freeze the wallet', '冻结钱包')} note={security.data?.freezes.length ? t('Frozen', '已冻结') : ''} href="/freeze" />
-    <Row title={t('Close the wallet', '注销钱包')} href="/close" />
+    {#if !isClosed}<Row title={t('Close the wallet', '注销钱包')} href="/close" />{/if}
   </div>
   {#if session.supportUrl}<a class="button" href={session.supportUrl} target="_blank" rel="noreferrer">{t('Contact customer support', '联系客服')}</a>{/if}
   <Download />
