@@ -61,7 +61,7 @@ const CAUGHT: [(Plant, u64); 49] = [
     (Plant::PrepareWithoutHold, 1),
     (Plant::CloseWhilePrepared, 1),
     (Plant::AbortAlone, 1),
-    (Plant::TrustUpload, 1),
+    (Plant::TrustUpload, 2),
     (Plant::SkipUnreadable, 1),
     (Plant::MissOriginal, 1),
 ];
