@@ -1,4 +1,7 @@
 //! Runs each shard's [`Sealer`] beside apply, at most one bounded step per tick.
+//!
+//! A full step takes the worker about 10 ms, and after a restart all shards are behind. So shards
+//! that are behind take turns, and the worker serves payments while a step reads the disk.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -19,8 +22,8 @@ const REST_TICKS: u16 = 4;
 /// Ticks to skip after a failed read: a minute.
 const RETRY_TICKS: u16 = 3_000;
 
-/// Shards that may catch up in one tick. A full step takes about 10 ms, and after a restart all shards are behind.
-const CATCHING_UP_MAX: usize = 4;
+/// The longest turn: a second. A step that waits for the archive must not hold up other shards.
+const TURN_TICKS: u16 = 50;
 
 /// Days for which the replica remembers its own hash.
 const DAYS_KEPT: usize = 31;
@@ -29,6 +32,7 @@ pub(super) struct Sealing {
     /// `None` while a step or its proposal is under way.
     sealer: Option<Box<Sealer>>,
     rest_ticks: u16,
+    ticks_since_step: u16,
     /// Its next step may be a full one.
     is_behind: bool,
     days: VecDeque<DayHash>,
@@ -36,21 +40,41 @@ pub(super) struct Sealing {
 
 impl Default for Sealing {
     fn default() -> Self {
-        Self { sealer: Some(Box::default()), rest_ticks: 0, is_behind: true, days: VecDeque::new() }
+        Self {
+            sealer: Some(Box::default()),
+            rest_ticks: 0,
+            ticks_since_step: 0,
+            is_behind: true,
+            days: VecDeque::new(),
+        }
     }
 }
 
 impl Sealing {
-    /// Hands out the sealer if its step is due. A sealer that is behind uses up one of the tick's
-    /// `turns`.
-    fn tick(&mut self, turns: &mut usize) -> Option<Box<Sealer>> {
+    /// Hands out the sealer if its step is due.
+    fn tick(&mut self, has_turn: bool) -> Option<Box<Sealer>> {
+        self.ticks_since_step = self.ticks_since_step.saturating_add(1);
         if let Some(left) = self.rest_ticks.checked_sub(1) {
             self.rest_ticks = left;
             return None;
         }
-        *turns = turns.checked_sub(self.is_behind.into())?;
-        self.sealer.take()
+        let sealer = self.sealer.take_if(|_| has_turn || !self.is_behind)?;
+        self.ticks_since_step = 0;
+        Some(sealer)
     }
+}
+
+/// The shard that has waited longest to catch up, unless another's turn is under way.
+fn next_turn<'a>(shards: impl Iterator<Item = (u16, &'a Sealing)>) -> Option<u16> {
+    let mut next = None;
+    for (shard, sealing) in shards.filter(|(_, one)| one.is_behind && one.rest_ticks == 0) {
+        if sealing.sealer.is_some() {
+            next = next.max(Some((sealing.ticks_since_step, shard)));
+        } else if sealing.ticks_since_step < TURN_TICKS {
+            return None;
+        }
+    }
+    next.map(|(_, shard)| shard)
 }
 
 pub(super) type Stepped = Result<Step, books::ReadError<ReadError>>;
@@ -76,9 +100,11 @@ impl<A: AccountActor> GroupRuntime<A> {
     }
 
     pub(super) fn continue_sealing(&mut self) {
-        let mut turns = CATCHING_UP_MAX;
+        let shards = self.group.id().shards();
+        let turn = next_turn(shards.map(|shard| (shard, &self.shards[shard].sealing)));
         for shard in self.group.id().shards() {
-            let Some(mut sealer) = self.shards[shard].sealing.tick(&mut turns) else { continue };
+            let has_turn = turn == Some(shard);
+            let Some(mut sealer) = self.shards[shard].sealing.tick(has_turn) else { continue };
             self.shards.with_ledger(shard, |ledger| sealer.observe(ledger));
             let source = Local(Arc::clone(&self.shards[shard].replica));
             self.work(async move {
@@ -140,12 +166,33 @@ impl<A: AccountActor> GroupRuntime<A> {
 mod tests {
     use super::*;
 
+    fn sealings<const N: usize>(behind: [bool; N]) -> [Sealing; N] {
+        behind.map(|is_behind| Sealing { is_behind, ..Sealing::default() })
+    }
+
+    /// The shards whose step begins in this tick.
+    fn tick(shards: &mut [Sealing]) -> Vec<u16> {
+        let turn = next_turn((0..).zip(shards.iter()));
+        let steps = (0..).zip(shards);
+        steps.filter_map(|(shard, one)| one.tick(turn == Some(shard)).map(|_| shard)).collect()
+    }
+
     #[test]
     fn shards_that_are_behind_take_turns_and_delay_no_other() {
-        let mut turns = 2;
-        let stepped = [true, false, true, true, false].map(|is_behind| {
-            Sealing { is_behind, ..Sealing::default() }.tick(&mut turns).is_some()
-        });
-        assert_eq!(stepped, [true, true, true, false, true]);
+        let mut shards = sealings([true, false, true, true]);
+        assert_eq!(tick(&mut shards), [1, 3]);
+        assert_eq!(tick(&mut shards), [0; 0]);
+        for (ended, next) in [(3, 2), (2, 0), (0, 3)] {
+            shards[ended].sealer = Some(Box::default());
+            assert_eq!(tick(&mut shards), [next]);
+        }
+    }
+
+    #[test]
+    fn a_step_that_hangs_loses_its_turn() {
+        let mut shards = sealings([true, true]);
+        assert_eq!(tick(&mut shards), [1]);
+        assert!((0..TURN_TICKS).all(|_| tick(&mut shards).is_empty()));
+        assert_eq!(tick(&mut shards), [0]);
     }
 }
