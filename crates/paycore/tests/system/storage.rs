@@ -406,8 +406,8 @@ fn nothing_grows_without_a_bound() {
     {
         assert!(largest[what] <= most, "{what}: {largest:?}");
     }
-    // Merging starts at eight volumes, and such small ones merge quickly even on a busy machine.
-    assert!(largest["volumes"] <= 32 && largest["key files"] <= 16, "{largest:?}");
+    // Without an idle core, a merge waits for a backlog of 64 volumes. More arrive while it runs.
+    assert!(largest["volumes"] <= 80 && largest["key files"] <= 16, "{largest:?}");
     // The bound covers the log cache, sled's cache, and the allocator's per-thread free lists.
     assert!(resident.iter().all(|bytes| *bytes < 640 << 20), "it grows: {resident:?}");
 }
