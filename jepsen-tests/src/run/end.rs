@@ -19,11 +19,22 @@ const BANKS_MAX: Duration = Duration::from_secs(300);
 /// The polling interval for those results.
 const ASK_AGAIN: Duration = Duration::from_millis(500);
 
-/// How long after its deadline an envelope may take to expire, including elections.
+/// How long a charge in a bucket keeps the part of a merchant's deposit that no refund has used.
+const DEPOSIT: Duration = Duration::from_secs(5);
+
+/// How long after its deadline an envelope or a deposit may take to expire, including elections.
 const EXPIRED_MAX: Duration = Duration::from_secs(5);
 
 /// Concurrent final reads.
 const READERS: usize = 8;
+
+/// How long after a call a deadline may still move its money.
+fn time_to_deadline(call: &Call) -> Option<Duration> {
+    if matches!(call, Call::Envelope { ttl_ms: Some(_), .. }) {
+        return Some(Duration::from_millis(BRIEF_MS.1));
+    }
+    matches!(call, Call::Refund { .. }).then_some(DEPOSIT)
+}
 
 impl Shared {
     /// Waits until every call has an outcome, and no money is in transit.
@@ -35,9 +46,9 @@ impl Shared {
             caller.await??;
         }
         self.look_at_counters().await?;
-        let is_brief = |call: &Call| matches!(call, Call::Envelope { ttl_ms: Some(_), .. });
-        if self.sent.borrow().values().any(is_brief) {
-            tokio::time::sleep(Duration::from_millis(BRIEF_MS.1).saturating_add(EXPIRED_MAX)).await;
+        let longest = self.sent.borrow().values().filter_map(time_to_deadline).max();
+        if let Some(wait) = longest {
+            tokio::time::sleep(wait.saturating_add(EXPIRED_MAX)).await;
         }
         self.until_arrived().await
     }
