@@ -100,7 +100,7 @@ async fn a_transfer_resumes_and_damaged_pieces_are_requested_again() {
     assert!(receiver.finish(2, id).is_none(), "another node's");
     let (meta, received) = receiver.finish(1, id).unwrap();
     assert_eq!(meta.last_log_id, Some(log_id(2, 7)));
-    received.install(&to).await.unwrap();
+    Box::pin(received.install(&to)).await.unwrap();
     let mark = to.mark().unwrap();
     assert_eq!((mark.index, mark.purge_upto), (7, Some(7)));
     assert_eq!(ledgers(&to), ledgers(&from));
@@ -145,7 +145,7 @@ async fn two_checkpoints_of_one_sender_are_not_mixed() {
         "a different offer was received"
     );
     let (_, received) = receiver.finish(1, OfferId::of(&newer_offer)).unwrap();
-    received.install(&to).await.unwrap();
+    Box::pin(received.install(&to)).await.unwrap();
     let mark = to.mark().unwrap();
     assert_eq!((mark.index, ledgers(&to)), (9, ledgers(&from)));
 }
