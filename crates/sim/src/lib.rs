@@ -14,7 +14,7 @@
 //! The seed chooses the cluster's size, the workloads and the faults (`draw.rs`). A run (`run.rs`)
 //! starts a cluster, injects faults while clients work, heals the faults, and waits for everything
 //! to finish. It then checks the invariants (`invariants/`). Clients, `owners.rs` and
-//! `leader_terms.rs` check some of them during the run. With a [`Lasting`] fault, payments must
+//! `leader_terms.rs` check some of them during the run. With a `Lasting` fault, payments must
 //! also complete while the fault is in force.
 //!
 //! A client uses an SDK session (`sdk.rs`), calls gateways, or sends frames directly to the nodes

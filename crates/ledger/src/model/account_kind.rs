@@ -190,7 +190,7 @@ impl AccountKind {
         }
     }
 
-    /// Whether its balance must stay between zero (or its overdraft limit) and [`BALANCE_MAX`].
+    /// Whether its balance must stay between zero (or its overdraft limit) and `BALANCE_MAX`.
     #[must_use]
     pub const fn is_bounded(self) -> bool {
         !self.is_system()

@@ -18,7 +18,7 @@ pub struct IncomePayout {
     pub collected: Vec<i64>,
 }
 
-/// The content of [`Message::Treasury`]. The enum is encoded, so new variants go at the end (A10).
+/// The content of `Message::Treasury`. The enum is encoded, so new variants go at the end (A10).
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub enum TreasuryMessage {
     /// A shard asks the meta group for a part of a tenant's cap.

@@ -21,7 +21,7 @@ layout! {
 }
 
 impl Terms {
-    /// Encodes the terms with a lifetime, counted from the payment. It is at most [`OPEN_MS`], and
+    /// Encodes the terms with a lifetime, counted from the payment. It is at most `OPEN_MS`, and
     /// 0 means that maximum.
     #[must_use]
     pub fn encode_lasting(&self, ttl_ms: u64) -> Vec<u8> {
