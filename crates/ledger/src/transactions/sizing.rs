@@ -68,8 +68,16 @@ impl Sizing {
                 legs.push((number, counted(TransactionLeg { debit, amount, ..leg }, &mut funds)));
             }
         }
+        let unfunded =
+            |leg| Veto::debit(leg, Rejection::Insufficient { available: 0, requested: 1 });
         if legs.is_empty() {
-            return Err(Veto::debit(0, Rejection::Insufficient { available: 0, requested: 1 }));
+            return Err(unfunded(0));
+        }
+        // A post names legs by index. If one moved up, the request's index would pay another payee.
+        if matches!(whole.mode, TransactionMode::Hold { .. })
+            && let Some((gap, _)) = (0..=u8::MAX).zip(&legs).find(|(at, (number, _))| at != number)
+        {
+            return Err(unfunded(gap));
         }
         Ok(Part { legs, ..*whole })
     }

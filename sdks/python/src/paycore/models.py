@@ -3953,7 +3953,7 @@ class TransactionLeg(TypedDict):
     up_to: NotRequired[bool]
     """
     Takes as much as the payer has at this point, up to `amount` and without an overdraft. A leg that comes to nothing is left out.
-    Needs feature level 4.
+    A held transaction is rejected if that would change the index of a later leg. Needs feature level 4.
     """
 
 
@@ -5625,7 +5625,7 @@ class LegPost(TypedDict):
     amount: Money
     """The amount, in the leg's currency."""
     leg: int
-    """The leg's index in the held transaction's `legs`, from 0. Those lack the `up_to` legs that took nothing."""
+    """The leg's index in the held transaction's `legs`, from 0."""
 
 
 class LegReversal(TypedDict):

@@ -2953,7 +2953,7 @@ export interface Schemas {
   LegPost: {
     /** The amount, in the leg's currency. */
     amount: Schemas["Money"];
-    /** The leg's index in the held transaction's `legs`, from 0. Those lack the `up_to` legs that took nothing. */
+    /** The leg's index in the held transaction's `legs`, from 0. */
     leg: bigint;
   };
   /** What to reverse of one leg. */
@@ -5840,7 +5840,7 @@ export interface Schemas {
     debit_account: string;
     /**
      * Takes as much as the payer has at this point, up to `amount` and without an overdraft. A leg that comes to nothing is left out.
-     *   Needs feature level 4.
+     *   A held transaction is rejected if that would change the index of a later leg. Needs feature level 4.
      */
     up_to?: boolean;
   };

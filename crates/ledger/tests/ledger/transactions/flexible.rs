@@ -58,6 +58,20 @@ fn a_leg_takes_what_its_payer_has_at_that_point() {
 }
 
 #[test]
+fn a_held_leg_keeps_the_index_of_its_request() {
+    for mut net in nets() {
+        let (first, empty, last) = ((0, 3, 10), (2, 0, 9), (1, 3, 20));
+        let outcome = net.run(up_to(&[first, empty, last], 0b110, HOLD));
+        assert_eq!((cause(outcome), balances(&net)), ((1, "debit", "INSUFFICIENT"), UNTOUCHED));
+
+        let id = net.run(up_to(&[first, last, empty], 0b110, HOLD)).unwrap().transfer;
+        assert_eq!(net.run(post_legs(id, &[(2, 5)])), Err(Rejection::InvalidCommand));
+        net.run(post_legs(id, &[(1, 5)])).unwrap();
+        assert_eq!(balances(&net), [(100, 0), (95, 0), (0, 0), (5, 0)]);
+    }
+}
+
+#[test]
 fn a_reservation_keeps_the_money_until_the_transaction_ends() {
     let [mut net, _] = nets();
     let sweep = up_to(&[(0, 2, 1), (1, 2, 500)], 0b10, POST);
