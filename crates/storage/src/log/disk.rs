@@ -125,8 +125,12 @@ impl NamedFile {
             || LogError::Corrupt { file: self.name.to_string(), offset: 0, damage: Damage::Size };
         // Offsets in the index have 32 bits, and no segment is larger than that.
         let len = u32::try_from(len).map_err(|_| too_large())?;
-        buffer.clear();
-        buffer.resize(usize::try_from(len).map_err(|_| too_large())?, 0);
+        let len = usize::try_from(len).map_err(|_| too_large())?;
+        // `resize` would write every byte once more, which is slow without optimisation.
+        if buffer.len() < len {
+            *buffer = vec![0; len];
+        }
+        buffer.truncate(len);
         self.read(0, buffer)
     }
 }

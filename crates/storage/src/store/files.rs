@@ -200,9 +200,9 @@ pub(super) fn read_at_pace(
     mut visit: impl FnMut(&[u8]),
 ) -> Result<u64, StoreError> {
     let len = file.file_len()?;
-    let mut buffer = Vec::new();
+    let mut buffer = vec![0; usize::try_from(len).map_or(READ_LEN, |len| len.min(READ_LEN))];
     for (offset, want) in pieces(len, READ_LEN) {
-        buffer.resize(want, 0);
+        buffer.truncate(want);
         if pace.is_some() {
             file.forget(offset, want as u64);
         }
