@@ -171,12 +171,13 @@ next-level:
 	mkdir -p target/next-level
 	cp target/debug/paycore target/next-level/
 
+# The releases share their dependencies' builds. The files get new times, so that cargo does not reuse another release's crates.
 released: $(RELEASED:%=target/released/%/paycore)
 target/released/%/paycore:
 	mkdir -p $(@D)/source
-	git archive $* | tar -x -C $(@D)/source
-	cd $(@D)/source && cargo build --locked --bin paycore
-	cp $(@D)/source/target/debug/paycore $@
+	git archive $* | tar -xm -C $(@D)/source
+	cd $(@D)/source && CARGO_PROFILE_DEV_DEBUG=false cargo build --locked --bin paycore --target-dir ../../build
+	cp target/released/build/debug/paycore $@
 
 # Rolling upgrades under load: from each release to this one, and from this one to the next and back.
 upgrade: released next-level
