@@ -172,6 +172,8 @@ next-level:
 	cp target/debug/paycore target/next-level/
 
 # The releases share their dependencies' builds. The files get new times, so that cargo does not reuse another release's crates.
+# For the same reason, they must be unpacked and built one after another.
+.NOTPARALLEL:
 released: $(RELEASED:%=target/released/%/paycore)
 target/released/%/paycore:
 	mkdir -p $(@D)/source
