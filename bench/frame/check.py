@@ -145,7 +145,7 @@ class Tables(unittest.TestCase):
 
     def test_the_table(self):
         about = {"started": "2026-01-02T03:04:05", "commit": "0123456789", "cpu_model": "Some CPU", "cores": 2,
-                 "memory_bytes": 2**34, "kernel": "6.1", "file_system": "ext4", "load_average": "0 0 0", "quiet": False}
+                 "memory_bytes": 2**34, "kernel": "6.1", "file_system": "ext4", "busy_percent": 50, "quiet": False}
         result = {"environment": about, "rounds": 3, "seconds": 10.0, "names": self.names, "rows": self.rows}
         text = table.markdown(result)
         self.assertIn("| first | **paycore** | 100 / 200 / 300 |  | 2 (a 1, b 1) | 250 | 1 / 2 / – |", text)
@@ -159,7 +159,7 @@ class Tables(unittest.TestCase):
         run = unchecked.outcome([100, 300, 200], [{"n1": 5.0}, {"n1": 6.0}, {"n1": 7.0}]) | {"written": None, "round": 3}
         self.assertEqual((run["posted"], run["per_s"], run["cpu_s"]), (600, 200, {"n1": 3.0}))
         self.rows[0]["runs"]["ours"].append(run)
-        about = dict.fromkeys(("started", "commit", "cpu_model", "cores", "kernel", "file_system", "load_average"), "") | {"memory_bytes": 0}
+        about = dict.fromkeys(("started", "commit", "cpu_model", "cores", "kernel", "file_system", "busy_percent"), "") | {"memory_bytes": 0}
         text = table.markdown({"environment": about, "rounds": 3, "seconds": 3, "names": self.names, "rows": table.summarise(self.rows)})
         self.assertIn("give no latency: paycore (1).", text)
         with self.assertRaises(RuntimeError):
@@ -218,6 +218,9 @@ class LongRuns(unittest.TestCase):
         stats = [f"cpu  {n * 180} 0 {n * 10} 0 0 0 0 {n * 10} {n} 0\ncpu0 1 2 3" for n in range(60)]
         each = steady.minutes([second | {"ticks": proc.parse_stolen(stat)} for stat in stats])
         self.assertIn("| 0 | 5.0% | 80% |", steady.markdown(each, []))
+
+    def test_only_recent_work_makes_the_machine_busy(self):
+        self.assertEqual(environment.busy_percent("cpu  9000 0 900 100 0 0 0 0 0 0", "cpu  9010 0 905 280 5 0 0 0 7 0"), 10)
 
     def test_a_second_is_read(self):
         line = "  61 s  posted    99012/s  attempts    99012/s  rejected      0/s  failed      0/s  p50     12.5 ms  p99     40.1 ms  open 7"

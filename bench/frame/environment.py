@@ -4,16 +4,20 @@ import datetime
 import os
 import platform
 import subprocess
+import time
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-# Above so much load per core something else runs too.
-QUIET = 0.3
+# The load average would count the previous run for minutes after it has ended.
+SAMPLE_SECONDS = 2
+BUSY_PERCENT_MAX = 10
 
 
 def gather(data):
     data.mkdir(parents=True, exist_ok=True)
-    load = os.getloadavg()
+    before = Path("/proc/stat").read_text(encoding="utf-8")
+    time.sleep(SAMPLE_SECONDS)
+    busy = busy_percent(before, Path("/proc/stat").read_text(encoding="utf-8"))
     cores = len(os.sched_getaffinity(0))
     return {
         "started": datetime.datetime.now(datetime.timezone.utc).isoformat(timespec="seconds"),
@@ -23,9 +27,15 @@ def gather(data):
         "memory_bytes": os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES"),
         "kernel": platform.release(),
         "file_system": file_system(Path("/proc/mounts").read_text(encoding="utf-8"), data.resolve()),
-        "load_average": " ".join(f"{value:.2f}" for value in load),
-        "quiet": load[0] <= QUIET * cores,
+        "busy_percent": busy,
+        "quiet": busy <= BUSY_PERCENT_MAX,
     }
+
+
+def busy_percent(before: str, after: str) -> int:
+    """The cores' share of time that was not idle between two readings of /proc/stat. Waiting for the disk counts as busy."""
+    ticks = [int(new) - int(old) for old, new in zip(before.split()[1:9], after.split()[1:9])]
+    return round(100 * (1 - ticks[3] / sum(ticks)))
 
 
 def words(about):

@@ -110,7 +110,7 @@ def markdown(result):
     lines = [
         f"# {about['started'][:10]}, commit {about['commit']}",
         "",
-        f"{environment.words(about)}. Load average at the beginning: {about['load_average']}. "
+        f"{environment.words(about)}. Before the run, the cores were {about['busy_percent']}% busy. "
         f"{result['rounds']} rounds of {result['seconds']:g} s each, in turn. Every commit is synced.",
         "",
         "The ratio is ours to the other side's, or to another row of ours, as the median and range of the rounds' ratios: transfers "
