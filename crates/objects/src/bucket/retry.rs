@@ -43,13 +43,19 @@ impl Patience {
 
     /// Waits before the next attempt, or returns the error if there is to be none.
     pub(super) async fn pause(self, failing_since: Instant, why: Error) -> Result<(), Error> {
-        let failing = failing_since.elapsed();
-        let pause = rand::random_range(PAUSE_MIN..=failing.clamp(PAUSE_MIN, PAUSE_MAX));
-        if !is_transient(&why) || failing.saturating_add(pause) >= self.0 {
-            return Err(why);
+        match self.longest_pause(failing_since.elapsed()) {
+            Some(longest) if is_transient(&why) => {
+                tokio::time::sleep(rand::random_range(PAUSE_MIN..=longest)).await;
+                Ok(())
+            }
+            _ => Err(why),
         }
-        tokio::time::sleep(pause).await;
-        Ok(())
+    }
+
+    /// `None` once the patience is used up. Half of the time left is kept for the next attempt.
+    fn longest_pause(self, failing: Duration) -> Option<Duration> {
+        let left = self.0.checked_sub(failing).filter(|left| *left > PAUSE_MIN)?;
+        Some(failing.min(left.checked_div(2)?).clamp(PAUSE_MIN, PAUSE_MAX))
     }
 }
 
@@ -75,4 +81,20 @@ pub(super) fn is_transient(error: &Error) -> bool {
 /// A missing bucket is answered with 404 too.
 pub(super) fn is_missing(error: &Error) -> bool {
     matches!(error, Error::NotFound { .. }) && !has_code(error, "NoSuchBucket")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Duration, Patience};
+
+    #[test]
+    fn a_pause_leaves_time_for_another_attempt() {
+        let longest = |patience, failing| {
+            let patience = Patience(Duration::from_millis(patience));
+            patience.longest_pause(Duration::from_millis(failing)).map(|pause| pause.as_millis())
+        };
+        let pauses = [0, 400, 1_600, 2_940, 2_950, 4_000].map(|failing| longest(3_000, failing));
+        assert_eq!(pauses, [Some(50), Some(400), Some(700), Some(50), None, None]);
+        assert_eq!(longest(60_000, 30_000), Some(2_000));
+    }
 }
