@@ -77,3 +77,10 @@ fn only_codecs_know_layouts() {
 fn features_are_listed_in_the_order_of_their_levels() {
     assert!(Feature::ALL.is_sorted_by_key(|feature| feature.level()));
 }
+
+/// A feature added to a released level would change how that release's logs are replayed.
+#[test]
+fn released_levels_keep_their_features() {
+    let count = |level| Feature::ALL.iter().filter(|feature| feature.level() == level).count();
+    assert_eq!([2, 3, 4].map(count), [25, 33, 32], "a new feature needs a level above these");
+}
