@@ -13,7 +13,7 @@ SIMULATED = --features sim/run --config profile.test.package.paycore-consensus.o
 NEXT_LEVEL = RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/.ci/next-level
 
 # The released commits. Upgrades from each must always work.
-RELEASED = 314703a 05af7ef7 38957c62
+RELEASED = 314703a 05af7ef7 38957c62 3783fde9
 
 # Ignored tests that `make ignored` does not run: those of `make full`, recorders, a long measurement, and one that another test starts.
 NOT_IN_CI = operations:: upgrade:: stored::record:: store::sled:: slow_link::

@@ -18,6 +18,7 @@ impl Release {
     pub(crate) const V0_2: Self = Self { level: 2, shards: 4, archive: "cluster-level-2.tar.gz" };
     /// Commit 38957c62.
     pub(crate) const V0_3: Self = Self { level: 3, shards: 4, archive: "cluster-level-3.tar.gz" };
+    /// Commit 3783fde9.
     pub(crate) const V0_4: Self = Self { level: 4, shards: 4, archive: "cluster-level-4.tar.gz" };
     pub(crate) const ALL: [Self; 4] = [Self::V0_1, Self::V0_2, Self::V0_3, Self::V0_4];
 
