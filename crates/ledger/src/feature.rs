@@ -19,8 +19,11 @@ pub const LEVEL_3: u32 = 3;
 /// The level of release 0.4.0. For codecs and tests: a rule names a [`Feature`].
 pub const LEVEL_4: u32 = 4;
 
+/// The level of release 0.5.0. For codecs and tests: a rule names a [`Feature`].
+pub const LEVEL_5: u32 = 5;
+
 /// The newest level of an ordinary build.
-const LEVEL_NEWEST: u32 = LEVEL_4;
+const LEVEL_NEWEST: u32 = LEVEL_5;
 
 /// The level of the `next_level` test build, which stands in for a future release.
 #[cfg(next_level)]
@@ -259,6 +262,15 @@ features! {
         CreditFacts,
         /// Tenants have no setting `credit-safeguards`, and none of its refusals.
         CreditSafeguards,
+    }
+
+    LEVEL_5 {
+        // The ledger.
+
+        /// Only the first payer of a held transaction gets its events.
+        HeldPayerEvents,
+        /// Tenants have no setting `stable-leg-indexes`: a leg that posts nothing can renumber the later ones.
+        StableLegIndexes,
     }
 
     LEVEL_NEXT {

@@ -290,7 +290,7 @@ enum Command {
     ///
     /// Restarts, one at a time, each node whose running release does not support the level. Until the level is raised,
     /// you can roll back by installing the old release and running `paycore cluster restart`.
-    #[command(after_help = "Example:\n  paycore cluster upgrade 4 --stay --yes")]
+    #[command(after_help = "Example:\n  paycore cluster upgrade 5 --stay --yes")]
     Upgrade {
         /// Target feature level; the new release must support it
         #[arg(value_name = "LEVEL", value_parser = clap::value_parser!(u32).range(1..))]
@@ -304,7 +304,7 @@ enum Command {
     /// Raise the feature level permanently
     ///
     /// Every node must run a release that supports the level.
-    #[command(after_help = "Example:\n  paycore cluster raise-level 4 --yes")]
+    #[command(after_help = "Example:\n  paycore cluster raise-level 5 --yes")]
     RaiseLevel {
         /// Target feature level
         #[arg(value_name = "LEVEL", value_parser = clap::value_parser!(u32).range(1..))]

@@ -29,7 +29,7 @@ enum Command {
     /// Raise the feature level by one, or from 2 to 4, permanently
     ///
     /// Every node must run a release that supports the level.
-    #[command(after_help = "Example:\n  paycore directory raise-level 4")]
+    #[command(after_help = "Example:\n  paycore directory raise-level 5")]
     RaiseLevel {
         /// Target feature level
         #[arg(value_name = "LEVEL")]

@@ -47,7 +47,8 @@ fn compares_levels(line: &str) -> bool {
     let is_ordered = tokens.windows(3).any(|three| {
         matches!(three, [left, "<" | "<=" | ">" | ">=", right] if is_level(left) || is_level(right))
     });
-    is_ordered || words(line).any(|word| matches!(word, "LEVEL_2" | "LEVEL_3" | "LEVEL_4"))
+    is_ordered
+        || words(line).any(|word| matches!(word, "LEVEL_2" | "LEVEL_3" | "LEVEL_4" | "LEVEL_5"))
 }
 
 #[test]
