@@ -16,7 +16,7 @@ use crate::entry_output::EntryOutput;
 use crate::feature::Feature;
 use crate::hash;
 use crate::history::backfill::Backfill;
-use crate::history::cold::{ColdName, ColdValue, KeptOutcome};
+use crate::history::cold::{ColdName, ColdValue};
 use crate::history::days::Chain;
 use crate::history::fetched::Fetched;
 use crate::history::journal::{BlockWriter, Journal, LinePlace, Links, Row};
@@ -26,7 +26,6 @@ use crate::model::account_kind::AccountKind;
 use crate::model::amount::Currency;
 use crate::model::freeze::FreezeScope;
 use crate::model::id::{AccountId, TenantId, Time, TransferId};
-use crate::model::key::ScopedKey;
 use crate::model::posting::PostingKey;
 use crate::model::slots::Shards;
 use crate::orders::dormancy::Deadlines;
@@ -34,7 +33,6 @@ use crate::orders::mailbox::Mailbox;
 use crate::orders::open_orders::Orders;
 use crate::orders::product::{NoProducts, Products};
 use crate::orders::sent::Sent;
-use crate::plant::Plant;
 use crate::privacy::keys::Keys;
 use crate::protocol::archive::Original;
 use crate::protocol::child::Parent;
@@ -403,14 +401,6 @@ impl Ledger {
 
     pub(crate) fn is_here(&self, id: &AccountId) -> bool {
         self.books.shards.shard(id.slot()) == self.books.shard
-    }
-
-    pub(crate) fn kept(&self, scoped: &ScopedKey, fetched: &Fetched) -> Option<KeptOutcome> {
-        let cold = || {
-            let kept = fetched.outcome(scoped).filter(|kept| !self.retention.forgets(kept.at));
-            kept.filter(|_| !Plant::DropOutcomes.is_on()).copied()
-        };
-        self.recent.outcome(scoped).or_else(cold)
     }
 
     fn count_totals(&mut self, leg: &crate::history::journal::PostedLeg) {

@@ -13,8 +13,8 @@
 //! 2. [`Ledger::missing`] lists the records that the batch needs and that are not in memory, such
 //!    as an old key's outcome or an ended hold. The caller reads them from the history files,
 //!    called *volumes*, into a [`Fetched`].
-//! 3. [`Ledger::apply`] applies the batch. *Log time*, the ledger's only clock, advances to the
-//!    batch's timestamp and never goes back.
+//! 3. [`GroupEntry::apply`] applies it to the shards of a group, or [`Ledger::try_apply`] to one.
+//!    *Log time*, the ledger's only clock, advances to the batch's timestamp and never goes back.
 //! 4. Each request's key is looked up. If it has an outcome, that outcome is returned as
 //!    `replayed`. If it was used with different fields, the answer is [`Rejection::KeyReused`].
 //!    Neither changes anything.

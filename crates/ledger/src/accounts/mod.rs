@@ -11,6 +11,7 @@ pub(crate) mod account;
 pub(crate) mod active_holds;
 pub(crate) mod buckets;
 pub(crate) mod closing;
+mod expiry;
 #[cfg(next_level)]
 pub(crate) mod extend;
 pub(crate) mod funding;

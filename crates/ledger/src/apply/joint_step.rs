@@ -4,6 +4,7 @@
 //! entry. No other request has that position, so the payee's shard can use it for a [direct payment](super::direct).
 
 use crate::apply::lookahead::{Lookahead, Need};
+use crate::apply::transaction::{self, Neighbours};
 use crate::collections::index::Place;
 use crate::collections::prefetch::prefetch;
 use crate::directory::LevelUnknown;
@@ -14,7 +15,6 @@ use crate::model::id::{AccountId, Time};
 use crate::model::slots::Slot;
 use crate::protocol::batch::{Batch, BatchError, Command, Request};
 use crate::protocol::outcome::{Decided, Said};
-use crate::transactions::direct::{self, Neighbours};
 
 /// A log entry, split among the shards of a group. A shard's *place* is its index in the group. The
 /// buffers are reused across entries.
@@ -217,7 +217,7 @@ impl GroupEntry {
         own.ledger.unknown_level.map_or(Ok(said), Err)
     }
 
-    /// Applies a transaction [directly](direct), unless a message is in flight between its shards.
+    /// Applies a transaction [directly](transaction), unless a message is in flight between its shards.
     #[inline(never)]
     fn apply_transaction(
         &self,
@@ -232,7 +232,7 @@ impl GroupEntry {
         let own = group.get(coordinator);
         let peers = named_accounts(&request.command).map(|account| own.shard_of(&account));
         if peers.filter(|it| *it != coordinator).all(|it| own.is_settled_with(group.get(it))) {
-            direct::apply(&mut group, coordinator, position, request, fingerprint, fetched)
+            transaction::apply(&mut group, coordinator, position, request, fingerprint, fetched)
         } else {
             group.ledger(coordinator).apply_once(position, request, fingerprint, fetched, None)
         }

@@ -1,11 +1,11 @@
 //! Suspends a request that needs a part of its tenant's lending cap, and resumes it at the answer.
 
+use crate::apply::request::Attempt;
 use crate::cross_shard::dispatch::Dispatch;
 use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
 use crate::model::id::{OrderId, TransferId};
 use crate::protocol::batch::{Command, Request};
-use crate::protocol::outcome::Posted;
 use crate::protocol::rejection::Rejection;
 use crate::treasury::lending::Waiter;
 
@@ -13,14 +13,12 @@ impl Ledger {
     #[cold]
     pub(super) fn suspend(
         &mut self,
-        position: u16,
-        request: &Request,
-        fingerprint: u128,
+        &Attempt { position, request, key, fingerprint, .. }: &Attempt<'_>,
         requested: u64,
     ) -> Result<(), Rejection> {
         let book = self.wait_for_cap(position, Waiter::Request(request.clone()), requested)?;
         let dispatch = Dispatch::until_answered(book.currency);
-        self.dispatch(position, request.scoped_key(), fingerprint, dispatch);
+        self.dispatch(position, key, fingerprint, dispatch);
         Ok(())
     }
 
@@ -42,14 +40,13 @@ impl Ledger {
         let line = OrderId::from_u128(request.command.subject());
         let Some(pending) = self.channels.take_answered(&suspended_at, line) else { return };
         self.orders.unpin(line);
-        self.begin_text(&request.command, pending.fingerprint, fetched);
-        let executed = self.execute_annotated(position, request, fetched);
-        self.finish_request(position, request, executed.is_ok(), pending.fingerprint, fetched);
-        let posted = Posted { transfer: self.transfer_at(position), at: self.now };
-        match executed {
-            Ok(Some(away)) => self.dispatch(position, pending.scoped, pending.fingerprint, away),
-            Ok(None) => self.keep_final(&pending, Ok(posted)),
-            Err(why) => self.keep_final(&pending, Err(why)),
+        let (key, fingerprint) = (pending.scoped, pending.fingerprint);
+        let attempt = Attempt { position, request, key, fingerprint, fetched };
+        self.begin_text(&request.command, fingerprint, fetched);
+        let executed = self.run_annotated(position, request, fetched);
+        self.publish(&attempt, executed.is_ok());
+        if let Some(outcome) = self.record_outcome(&attempt, executed) {
+            self.output.finals.push((key, outcome));
         }
     }
 }

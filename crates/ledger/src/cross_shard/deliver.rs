@@ -7,7 +7,7 @@ use crate::accounts::account::Account;
 use crate::accounts::protection::DebitId;
 use crate::accounts::transfer::Draft;
 use crate::cross_shard::channels::{MessageOrdering, Pending, REFUSED_MAX};
-use crate::history::cold::{Incoming, KeptOutcome};
+use crate::history::cold::Incoming;
 use crate::history::journal::{BlockMode, Journal, PostedLeg, Remote};
 use crate::ledger::Ledger;
 use crate::model::account_kind::{AccountKind, Side};
@@ -286,8 +286,7 @@ impl Ledger {
     /// Stores the outcome of a request that was pending.
     #[inline]
     pub(crate) fn keep_final(&mut self, done: &Pending, outcome: Outcome) {
-        let kept = KeptOutcome { fingerprint: done.fingerprint, outcome, at: self.now };
-        self.recent.keep_outcome(done.scoped, kept);
+        self.keep_outcome(done.scoped, done.fingerprint, outcome);
         self.output.finals.push((done.scoped, outcome));
     }
 

@@ -32,7 +32,7 @@ impl Ledger {
     }
 
     /// Acts on a message, and returns the answer to it.
-    pub(super) fn take_transaction(
+    pub(crate) fn take_transaction(
         &mut self,
         position: u16,
         from: u16,

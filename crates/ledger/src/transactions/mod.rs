@@ -14,7 +14,7 @@
 //! in it, and a cut counts it like a payment, although its amount may be negative.
 //!
 //! A held transaction stops after the votes. Posting it takes one more vote, in which a court's freeze can still veto it.
-//! A reversal is a transaction with the legs inverted. Within a group, the messages skip the channels (`direct`).
+//! A reversal is a transaction with the legs inverted. Within a group, the messages skip the channels (`apply/transaction.rs`).
 //! Legs that take what their payers have need a round before all this (`sizing`).
 //!
 //! Invariants (I18):
@@ -23,7 +23,6 @@
 //! - The reversals of a leg, with those in progress, never exceed what it paid.
 
 mod coordinator;
-pub(crate) mod direct;
 pub(crate) mod message;
 pub(crate) mod open;
 mod participant;

@@ -2,10 +2,9 @@
 //!
 //! A trigger comes from a command (`calls`), a transfer (`paid`), another order (`messages`) or a deadline (`due`). `run` gets the
 //! product's step, validates it and carries it out, with `post` for its journal and `made` for an
-//! order that it creates. `creation` and `shares` are the short paths of an envelope.
+//! order that it creates. `shares` is the short path of an envelope's claim.
 
 mod calls;
-mod creation;
 mod due;
 mod financing;
 mod made;

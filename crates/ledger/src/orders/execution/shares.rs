@@ -23,7 +23,7 @@ impl Ledger {
     /// Pays a claim whose receiver is on a neighbour that is settled with this ledger. Returns
     /// whether it did. If not, nothing has changed.
     #[inline]
-    pub(crate) fn claim(
+    pub(crate) fn pay_claim(
         &mut self,
         position: u16,
         request: &Request,

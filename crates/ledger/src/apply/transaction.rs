@@ -12,12 +12,12 @@ use crate::protocol::message::Annotated;
 use crate::protocol::outcome::{Answer, Said};
 
 /// The ledgers of a joint step.
-pub(crate) trait Neighbours {
+pub(super) trait Neighbours {
     fn ledger(&mut self, shard: u16) -> &mut Ledger;
 }
 
 /// Applies a transaction's request on its coordinator, and runs the protocol to its end.
-pub(crate) fn apply(
+pub(super) fn apply(
     shards: &mut impl Neighbours,
     coordinator: u16,
     position: u16,

@@ -1,8 +1,8 @@
 //! Creates an envelope at the position of the request that pays it.
 
+use crate::apply::request::{Attempt, KeyUse};
 use crate::feature::Feature;
 use crate::history::cold::ColdName;
-use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
 use crate::model::account_kind::AccountKind;
 use crate::model::key::ScopedKey;
@@ -12,7 +12,7 @@ use crate::protocol::outcome::Answer;
 use crate::protocol::rejection::Rejection;
 
 impl Ledger {
-    pub(crate) fn missing_for_creation(
+    pub(super) fn missing_for_creation(
         &self,
         creation: &Creation,
         payment: &Request,
@@ -25,13 +25,11 @@ impl Ledger {
 
     /// Applies a payment's creation. Returns the rejection, if the payment must not follow.
     #[inline(never)]
-    pub(crate) fn create_first(
+    pub(super) fn create_first(
         &mut self,
-        position: u16,
+        payment: &Attempt<'_>,
         creation: &Creation,
-        payment: &Request,
-        fingerprint: u128,
-        fetched: &Fetched,
+        key_use: KeyUse,
     ) -> Option<Answer> {
         let refuse = |why| Some(Answer { outcome: Err(why), replayed: false });
         // Other orders can be dormant or answer later, which a shared position does not allow for.
@@ -41,16 +39,11 @@ impl Ledger {
         }
         // The key may have paid this envelope on another shard, before the feature was in force.
         // Such a retry must not create a second one.
-        let scoped = payment.scoped_key();
-        let pending = self.channels.by_key(&scoped).map(|(_, it)| it.fingerprint);
-        let used_for = pending.or_else(|| self.kept(&scoped, fetched).map(|it| it.fingerprint));
-        if used_for
-            .is_some_and(|other| !self.is_retry(other, fingerprint, &payment.command, fetched))
-        {
+        if key_use == KeyUse::Taken {
             return refuse(Rejection::KeyReused);
         }
-        let (make, fingerprint) = creation.request(payment);
-        let said = self.apply_once(position, &make, fingerprint, fetched, None);
+        let (make, fingerprint) = creation.request(payment.request);
+        let said = self.apply_once(payment.position, &make, fingerprint, payment.fetched, None);
         said.now().filter(|answer| answer.outcome.is_err())
     }
 }

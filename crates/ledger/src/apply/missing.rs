@@ -1,0 +1,109 @@
+//! Names the records that a batch needs from the volumes, because apply itself does no IO (A1).
+
+use crate::history::cold::ColdName;
+use crate::ledger::Ledger;
+use crate::model::key::{Operation, ScopedKey};
+use crate::orders::product::Input;
+use crate::protocol::batch::{Batch, Command};
+
+impl Ledger {
+    /// Calls `ask` for every record that the batch needs and that is not in memory. The caller
+    /// looks them up in the volumes and adds those it finds to the value from
+    /// [`Self::begin_fetch`]. Any other record is treated as nonexistent.
+    pub fn missing(&self, batch: &Batch, ask: impl FnMut(ColdName)) {
+        self.missing_among(batch, |_| true, ask);
+    }
+
+    /// Like [`Self::missing`], but skips the keys for which `may_be_cold` is false. It must be true
+    /// for every key that is in a volume, or that request is executed again.
+    pub fn missing_among(
+        &self,
+        batch: &Batch,
+        may_be_cold: impl Fn(&ScopedKey) -> bool,
+        mut ask: impl FnMut(ColdName),
+    ) {
+        self.missing_dormant(batch, &mut ask);
+        self.missing_for_messages(&mut ask);
+        self.missing_for_waiters(batch, &mut ask);
+        if !self.unindexed.is_empty() {
+            self.missing_nodes(&mut ask);
+        }
+        for request in batch.requests() {
+            self.missing_outcome(request.scoped_key(), &may_be_cold, &mut ask);
+            if let Some(creation) = request.creation() {
+                self.missing_for_creation(creation, request, &may_be_cold, &mut ask);
+            }
+            self.missing_annotation(&request.command, &mut ask);
+            match request.command.bare() {
+                Command::Hold { hold, .. }
+                | Command::Post { hold, .. }
+                | Command::Void { hold } => {
+                    if self.hold(hold).is_none() {
+                        ask(ColdName::Hold(*hold));
+                    }
+                }
+                #[cfg(next_level)]
+                Command::Extend { hold, .. } => {
+                    if self.hold(hold).is_none() {
+                        ask(ColdName::Hold(*hold));
+                    }
+                }
+                Command::Make { order, terms, .. } => {
+                    self.missing_order(*order, Input::Terms(terms), &mut ask);
+                }
+                Command::Act { order, action } => {
+                    self.missing_order(*order, Input::Action(action), &mut ask);
+                }
+                Command::Direct { name, .. } => {
+                    Self::missing_creation(name).into_iter().for_each(&mut ask);
+                }
+                Command::Reverse { credit, transfer } => {
+                    self.missing_transfer(*credit, *transfer, &mut ask);
+                    self.missing_value_date(*transfer, &mut ask);
+                    self.missing_range(&mut ask);
+                }
+                Command::Audit { .. } => self.missing_range(&mut ask),
+                Command::Transaction { action, .. } => {
+                    self.missing_for_transaction(action, &mut ask);
+                }
+                Command::Open { .. }
+                | Command::Freeze { .. }
+                | Command::Unfreeze { .. }
+                | Command::OperatorFreeze { .. }
+                | Command::Close { .. }
+                | Command::Transfer { .. }
+                | Command::MultiTransfer { .. }
+                | Command::ForgetKeys { .. }
+                | Command::Deliver { .. }
+                | Command::Cut { .. }
+                | Command::Backfill { .. }
+                | Command::Report { .. }
+                | Command::WholeCut { .. }
+                | Command::StateCut { .. }
+                | Command::Deny { .. }
+                | Command::Allow(_)
+                | Command::Attached(_)
+                | Command::SetMetadata { .. }
+                | Command::SetLimit { .. }
+                | Command::PayIncome { .. }
+                | Command::Defer(_) => {}
+            }
+        }
+    }
+
+    #[inline]
+    pub(super) fn missing_outcome(
+        &self,
+        scoped: ScopedKey,
+        may_be_cold: &impl Fn(&ScopedKey) -> bool,
+        ask: &mut impl FnMut(ColdName),
+    ) {
+        let is_missing = !matches!(scoped.operation, Operation::Deliver | Operation::Report)
+            && may_be_cold(&scoped)
+            && self.recent.outcome(&scoped).is_none()
+            && self.channels.by_key(&scoped).is_none();
+        if is_missing {
+            ask(ColdName::Outcome(scoped));
+        }
+    }
+}

@@ -1,0 +1,215 @@
+//! The phases of one request. [`Ledger::apply_once`] lists them in order.
+//!
+//! | Phase | What it does | Ends the request if |
+//! | --- | --- | --- |
+//! | Replay | Looks the idempotency key up (A4) | the key is in use |
+//! | Admit | Checks that the request can be decided now | it cannot; the key stays free |
+//! | Execute | Runs the command, audits it, and pays a shard of the same group | |
+//! | Record | Stores the outcome, or leaves the key pending | |
+//!
+//! A rejection is stored under the key like a success. It changes nothing else, except counters of failed attempts such as wrong
+//! passwords.
+
+use crate::cross_shard::dispatch::Dispatch;
+use crate::history::fetched::Fetched;
+use crate::ledger::Ledger;
+use crate::model::account_kind::AccountKind;
+use crate::model::id::Time;
+use crate::model::key::{KEY_SKEW_MS, ScopedKey};
+use crate::plant::Plant;
+use crate::protocol::batch::{Command, Request};
+use crate::protocol::outcome::{Answer, Outcome, Posted, Said};
+use crate::protocol::rejection::Rejection;
+
+/// A request at its position in an entry.
+pub(super) struct Attempt<'a> {
+    pub(super) position: u16,
+    pub(super) request: &'a Request,
+    pub(super) key: ScopedKey,
+    pub(super) fingerprint: u128,
+    pub(super) fetched: &'a Fetched,
+}
+
+/// What earlier requests have done with an attempt's key.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum KeyUse {
+    Free,
+    /// The same request waits for another shard.
+    Pending,
+    /// The same request has this outcome.
+    Answered(Outcome),
+    /// A different request has the key.
+    Taken,
+}
+
+/// The result of a command: done, or with payments that other shards must still take.
+pub(super) type Executed = Result<Option<Dispatch>, Rejection>;
+
+const PENDING: Said = Said::Later { replayed: false };
+
+const fn answer(outcome: Outcome) -> Said {
+    Said::Now(Answer { outcome, replayed: false })
+}
+
+impl Ledger {
+    /// Executes a request the first time its key is seen, and replays the outcome afterwards.
+    /// `neighbour` is the payee's ledger, if it may be paid directly.
+    pub(super) fn apply_once(
+        &mut self,
+        position: u16,
+        request: &Request,
+        fingerprint: u128,
+        fetched: &Fetched,
+        neighbour: Option<&mut Self>,
+    ) -> Said {
+        if let Some(answer) = self.apply_keyless(position, request, fetched) {
+            return Said::Now(answer);
+        }
+        let key = request.scoped_key();
+        let mut attempt = Attempt { position, request, key, fingerprint, fetched };
+        if let Some(said) = self.replay(&attempt) {
+            return said;
+        }
+        if let Err(said) = self.admit(&attempt) {
+            return said;
+        }
+        let Some(executed) = self.execute(&mut attempt, neighbour) else { return PENDING };
+        self.record_outcome(&attempt, executed).map_or(PENDING, answer)
+    }
+
+    /// Answers a request whose key is in use. A creation that travels with the request has a key of its own, and is decided first.
+    #[inline]
+    fn replay(&mut self, attempt: &Attempt<'_>) -> Option<Said> {
+        let Attempt { position, request, fetched, .. } = *attempt;
+        let key_use = self.key_use(attempt);
+        if let Some(creation) = request.creation()
+            && let Some(rejected) = self.create_first(attempt, creation, key_use)
+        {
+            return Some(Said::Now(rejected));
+        }
+        match key_use {
+            KeyUse::Free => None,
+            KeyUse::Taken => Some(answer(Err(Rejection::KeyReused))),
+            KeyUse::Pending => Some(Said::Later { replayed: true }),
+            KeyUse::Answered(outcome) => {
+                if let (Command::Act { order, action }, Ok(_)) = (request.command.bare(), outcome) {
+                    self.replay_share(position, *order, action, fetched);
+                }
+                Some(Said::Now(Answer { outcome, replayed: true }))
+            }
+        }
+    }
+
+    #[inline]
+    fn key_use(&self, attempt: &Attempt<'_>) -> KeyUse {
+        let Attempt { request, ref key, fingerprint, fetched, .. } = *attempt;
+        let (stored, if_same) = if let Some((_, pending)) = self.channels.by_key(key) {
+            (pending.fingerprint, KeyUse::Pending)
+        } else if let Some(kept) = self.kept(key, fetched) {
+            (kept.fingerprint, KeyUse::Answered(kept.outcome))
+        } else {
+            return KeyUse::Free;
+        };
+        let is_same = self.is_retry(stored, fingerprint, &request.command, fetched);
+        if is_same { if_same } else { KeyUse::Taken }
+    }
+
+    /// Stops a new request that cannot be decided. Nothing is stored for it.
+    #[inline]
+    fn admit(&self, &Attempt { request, fetched, .. }: &Attempt<'_>) -> Result<(), Said> {
+        if self.needs_original(request, fetched) {
+            return Err(Said::NeedsOriginal);
+        }
+        // The outcome of a key from before the retention cut-off may have been deleted.
+        let cut_off = self.retention.cut_off();
+        let is_too_old = |made| cut_off > Time(0) && made < cut_off.plus_ms(KEY_SKEW_MS);
+        if request.key.time().is_some_and(is_too_old) {
+            return Err(answer(Err(Rejection::KeyTooOld { cut_off })));
+        }
+        Ok(())
+    }
+
+    /// Runs a new request. `None` if it is now pending, on a merchant's buckets or on a lending cap.
+    #[inline]
+    fn execute(
+        &mut self,
+        attempt: &mut Attempt<'_>,
+        mut neighbour: Option<&mut Self>,
+    ) -> Option<Executed> {
+        let Attempt { position, request, fetched, .. } = *attempt;
+        if let Some(receiver) = neighbour.as_deref_mut()
+            && self.pay_claim(position, request, fetched, receiver)
+        {
+            return Some(Ok(None));
+        }
+
+        let is_plain = is_plain(&request.command);
+        if !is_plain {
+            self.mark_key(request);
+            attempt.fingerprint = self.begin_text(&request.command, attempt.fingerprint, fetched);
+        }
+        let executed = self.run_annotated(position, request, fetched);
+        if !is_plain && self.publish(attempt, executed.is_ok()) {
+            return None;
+        }
+
+        let is_paid = neighbour.is_some_and(|to| self.pay_directly(position, &executed, to));
+        match executed {
+            Ok(_) if is_paid => Some(Ok(None)),
+            Ok(away) => Some(Ok(away)),
+            Err(why) => self.reject(attempt, why).map(Err),
+        }
+    }
+
+    /// Audits and reports a request that has run. Returns whether it must wait for a merchant's buckets.
+    pub(super) fn publish(&mut self, attempt: &Attempt<'_>, is_done: bool) -> bool {
+        let Attempt { position, request, key, fingerprint, fetched } = *attempt;
+        if is_done {
+            self.audit_request(position, request, fetched);
+        }
+        self.end_text();
+        if !(is_done && request.command.is_reported()) {
+            return false;
+        }
+        self.report_done(position, request, fetched);
+        key.operation.changes_freeze() && self.await_buckets(position, key, fingerprint)
+    }
+
+    /// Audits a rejection and returns it, unless the request can wait for a part of its lending cap.
+    fn reject(&mut self, attempt: &Attempt<'_>, mut why: Rejection) -> Option<Rejection> {
+        if let Rejection::LendingCapExceeded { requested } = why {
+            why = self.suspend(attempt, requested).err()?;
+        }
+        self.audit_rejection(attempt.position, attempt.request, why, attempt.fetched);
+        Some(why)
+    }
+
+    /// Stores the outcome under the key, and returns it. `None` if it depends on other shards, whose payments are now on their way.
+    #[inline]
+    pub(super) fn record_outcome(
+        &mut self,
+        attempt: &Attempt<'_>,
+        executed: Executed,
+    ) -> Option<Outcome> {
+        let Attempt { position, key, fingerprint, .. } = *attempt;
+        let outcome = match executed {
+            Ok(Some(away)) => {
+                self.dispatch(position, key, fingerprint, away);
+                return None;
+            }
+            Ok(None) => Ok(Posted { transfer: self.transfer_at(position), at: self.now }),
+            Err(why) if Plant::ForgetRejections.is_on() => return Some(Err(why)),
+            Err(why) => Err(why),
+        };
+        self.keep_outcome(key, fingerprint, outcome);
+        Some(outcome)
+    }
+}
+
+/// Without attachments, transfers, envelopes and claims have no text, and are neither audited nor reported.
+#[inline]
+fn is_plain(command: &Command) -> bool {
+    matches!(command, Command::Transfer { .. })
+        || matches!(command, Command::Make { order, .. } | Command::Act { order, .. }
+            if order.kind() == Some(AccountKind::Envelope))
+}
