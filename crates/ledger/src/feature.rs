@@ -267,6 +267,12 @@ features! {
     LEVEL_5 {
         // The ledger.
 
+        /// A key that reads as a UUIDv7 from the future is refused.
+        EarlyKeys,
+        /// The ledger does not see that a key has paid for the same call from another source of funds.
+        OtherScopes,
+        /// A restricted credential's rejected transfer or denied payment keeps its key from other callers.
+        MarkedPayments,
         /// Only the first payer of a held transaction gets its events.
         HeldPayerEvents,
         /// Tenants have no setting `stable-leg-indexes`: a leg that posts nothing can renumber the later ones.

@@ -18,6 +18,7 @@ use crate::hash;
 use crate::history::backfill::Backfill;
 use crate::history::cold::{ColdName, ColdValue};
 use crate::history::days::Chain;
+use crate::history::early_keys::EarlyKeys;
 use crate::history::fetched::Fetched;
 use crate::history::journal::{BlockWriter, Journal, LinePlace, Links, Row};
 use crate::history::recent::Recent;
@@ -82,6 +83,7 @@ pub struct Ledger {
     pub(crate) index: u64,
     pub(crate) now: Time,
     pub(crate) retention: Retention,
+    pub(crate) early_keys: EarlyKeys,
     pub(crate) accounts: Table<StoredAccount>,
     pub(crate) system_rows: SystemRows,
     pub(crate) holds: Holds,
@@ -140,6 +142,7 @@ impl Ledger {
             index: 0,
             now: Time(0),
             retention: Retention::default(),
+            early_keys: EarlyKeys::new(),
             accounts: Table::new(),
             system_rows: SystemRows::default(),
             holds: Holds::new(),
@@ -282,6 +285,7 @@ impl Ledger {
         let facts = facts.wrapping_add(self.backfill.as_ref().map_or(0, hash::part));
         let facts = self.unindexed.iter().map(|it| hash::part(&it)).fold(facts, u128::wrapping_add);
         let facts = facts.wrapping_add(self.lending.digest()).wrapping_add(self.keys.digest());
+        let facts = facts.wrapping_add(self.early_keys.digest());
         let (channels, cuts) = (self.channels.digest(), self.cuts.digest());
         let dormant = self.deadlines.digest().wrapping_add(self.dormant_orders.into());
         let (recent, orders) = (self.recent.digest(), self.orders.digest().wrapping_add(dormant));

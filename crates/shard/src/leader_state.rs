@@ -23,8 +23,8 @@ use group_commit::{GroupCommit, Refused, Ticket, Weight};
 use ledger::batch::{get_record, records};
 use ledger::directory::TABLES_AGE_MS_MAX;
 use ledger::{
-    Answer, Decided, GroupId, KEY_SKEW_MS, Key, Operation, Outcome, Request, Said, ScopedKey,
-    Shards, Slot, Time,
+    Answer, Decided, Feature, GroupId, KEY_SKEW_MS, Key, Operation, Outcome, Request, Said,
+    ScopedKey, Shards, Slot, Time,
 };
 use wire::{Failure, Reply};
 
@@ -467,7 +467,10 @@ impl<A: AccountActor> LeaderState<A> {
         if request.command.is_internal() {
             return Err(Failure::InvalidRecord);
         }
-        if self.is_from_future(request.key, now) {
+        // While the clock is behind, fresh keys show that their payments would be dated in the past.
+        if self.is_from_future(request.key, now)
+            && (!Feature::EarlyKeys.is_on_at(books.level()) || books.is_clock_behind())
+        {
             return Err(Failure::KeyFromFuture);
         }
         if outgoing::waits_for_messages(command, books) {

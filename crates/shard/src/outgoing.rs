@@ -42,8 +42,8 @@ pub trait Books {
     fn order(&self, _id: &OrderId) -> Option<&Order> {
         None
     }
-    /// Whether memory has an outcome for a key.
-    fn has_outcome(&self, _key: &ScopedKey) -> bool {
+    /// See [`Ledger::may_remember`].
+    fn may_remember(&self, _key: &ScopedKey) -> bool {
         false
     }
     /// Whether a record may be in a volume. `false` is certain.
@@ -54,6 +54,10 @@ pub trait Books {
     fn told(&self) -> Time;
     /// The feature level in the shard's replicated state.
     fn level(&self) -> u32;
+    /// Whether the cluster clock is far behind its machines' clocks, and waits for an operator to accept the jump.
+    fn is_clock_behind(&self) -> bool {
+        false
+    }
     fn is_closed(&self, _account: AccountId) -> bool {
         false
     }
@@ -84,8 +88,8 @@ impl Books for Ledger {
         Self::order(self, id)
     }
 
-    fn has_outcome(&self, key: &ScopedKey) -> bool {
-        self.outcome(key).is_some()
+    fn may_remember(&self, key: &ScopedKey) -> bool {
+        Self::may_remember(self, key)
     }
 
     fn told(&self) -> Time {
@@ -131,8 +135,12 @@ impl Books for WholeBooks<'_> {
         self.ledger.order(id)
     }
 
-    fn has_outcome(&self, key: &ScopedKey) -> bool {
-        self.ledger.has_outcome(key)
+    fn may_remember(&self, key: &ScopedKey) -> bool {
+        self.ledger.may_remember(key)
+    }
+
+    fn is_clock_behind(&self) -> bool {
+        self.replica.clock().jump().is_some_and(|jump| jump.from < jump.to)
     }
 
     fn may_be_stored(&self, name: &ColdName) -> bool {

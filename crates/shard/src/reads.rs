@@ -265,17 +265,17 @@ async fn outcome(
         let reply = Reply::Failure(Failure::OutcomeUnknown);
         return Ok(Some(ReplyAnswer::Outcome(wire::reply::encode([reply].iter()).into())));
     }
-    let outcome = match replica.with_ledger(|ledger| ledger.outcome(&key)) {
-        Some(outcome) => Some(outcome),
-        None => match cold(replica, ColdName::Outcome(key)).await? {
+    let (mut outcome, alias) = replica.with_ledger(|it| (it.outcome(&key), it.key_alias(&key)));
+    for stored_as in std::iter::once(key).chain(alias) {
+        if outcome.is_none()
+            && let Some(ColdValue::Outcome(kept)) =
+                cold(replica, ColdName::Outcome(stored_as)).await?
+        {
             // An outcome before the cut-off is forgotten, even if a volume still has it.
-            Some(ColdValue::Outcome(kept)) => {
-                let cut_off = replica.with_ledger(Ledger::cut_off);
-                Some(kept.outcome).filter(|_| kept.at >= cut_off)
-            }
-            Some(_) | None => None,
-        },
-    };
+            let cut_off = replica.with_ledger(Ledger::cut_off);
+            outcome = Some(kept.outcome).filter(|_| kept.at >= cut_off);
+        }
+    }
     if let (None, Some(otherwise)) = (&outcome, &question.otherwise) {
         return order(replica, otherwise).await;
     }

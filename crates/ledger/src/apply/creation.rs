@@ -37,7 +37,7 @@ impl Ledger {
         if !is_envelope || !self.has(Feature::LocalEnvelopes) {
             return refuse(Rejection::InvalidCommand);
         }
-        // The key may have paid this envelope on another shard, before the feature was in force.
+        // The key may have paid for an envelope on another shard, before the feature was in force.
         // Such a retry must not create a second one.
         if key_use == KeyUse::Taken {
             return refuse(Rejection::KeyReused);

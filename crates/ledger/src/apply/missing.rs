@@ -30,6 +30,9 @@ impl Ledger {
         }
         for request in batch.requests() {
             self.missing_outcome(request.scoped_key(), &may_be_cold, &mut ask);
+            if let Some(other) = self.in_other_scope(request) {
+                self.missing_outcome(other, &may_be_cold, &mut ask);
+            }
             if let Some(creation) = request.creation() {
                 self.missing_for_creation(creation, request, &may_be_cold, &mut ask);
             }
@@ -98,12 +101,19 @@ impl Ledger {
         may_be_cold: &impl Fn(&ScopedKey) -> bool,
         ask: &mut impl FnMut(ColdName),
     ) {
-        let is_missing = !matches!(scoped.operation, Operation::Deliver | Operation::Report)
-            && may_be_cold(&scoped)
-            && self.recent.outcome(&scoped).is_none()
-            && self.channels.by_key(&scoped).is_none();
-        if is_missing {
+        if matches!(scoped.operation, Operation::Deliver | Operation::Report) {
+            return;
+        }
+        let is_missing = |key: &ScopedKey| {
+            may_be_cold(key)
+                && self.recent.outcome(key).is_none()
+                && self.channels.by_key(&scoped).is_none()
+        };
+        if is_missing(&scoped) {
             ask(ColdName::Outcome(scoped));
+        }
+        if let Some(alias) = self.key_alias(&scoped).filter(is_missing) {
+            ask(ColdName::Outcome(alias));
         }
     }
 }

@@ -11,6 +11,7 @@
 //! passwords.
 
 use crate::cross_shard::dispatch::Dispatch;
+use crate::feature::Feature;
 use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
 use crate::model::account_kind::AccountKind;
@@ -108,10 +109,20 @@ impl Ledger {
         } else if let Some(kept) = self.kept(key, fetched) {
             (kept.fingerprint, KeyUse::Answered(kept.outcome))
         } else {
-            return KeyUse::Free;
+            let is_used =
+                |other| self.pending(&other).is_some() || self.kept(&other, fetched).is_some();
+            let is_taken = self.in_other_scope(request).is_some_and(is_used);
+            return if is_taken { KeyUse::Taken } else { KeyUse::Free };
         };
         let is_same = self.is_retry(stored, fingerprint, &request.command, fetched);
         if is_same { if_same } else { KeyUse::Taken }
+    }
+
+    /// The request's key in the [other scope](crate::Attachments::other_scope) of its call, if it names one.
+    #[inline]
+    pub(super) fn in_other_scope(&self, request: &Request) -> Option<ScopedKey> {
+        let scope = request.command.attachments()?.other_scope?;
+        self.has(Feature::OtherScopes).then(|| request.scoped_key().in_scope(scope))
     }
 
     /// Stops a new request that cannot be decided. Nothing is stored for it.

@@ -177,6 +177,7 @@ impl Command {
             Self::Make { order, terms, .. } => products.level(*order, Input::Terms(terms)),
             Self::Act { order, action } => products.level(*order, Input::Action(action)),
             Self::Allow(allowed) => allowed.command.level(products),
+            Self::Attached(_) if self.is_denial() => Feature::MarkedPayments.level(),
             Self::Attached(attached) => {
                 attached.command.level(products).max(attached.attachments.level())
             }

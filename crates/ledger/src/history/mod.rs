@@ -16,6 +16,7 @@ pub(crate) mod backfill;
 pub(crate) mod children;
 pub(crate) mod cold;
 pub mod days;
+pub(crate) mod early_keys;
 pub(crate) mod fetched;
 mod forget;
 pub(crate) mod frozen;

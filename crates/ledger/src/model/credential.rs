@@ -8,7 +8,7 @@
 
 use bincode::{Decode, Encode};
 
-use crate::model::key::{Key, ScopedKey, VARIANT_SHIFT, VERSION_SHIFT};
+use crate::model::key::{ScopedKey, VARIANT_SHIFT, VERSION_SHIFT};
 
 /// A credential that is bound to one account.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
@@ -42,10 +42,6 @@ impl ScopedKey {
     pub fn spare(self, credential: Option<CredentialKind>) -> Self {
         self.flipped(credential.map_or(0b11, CredentialKind::bits) << VARIANT_SHIFT)
     }
-
-    const fn flipped(self, bits: u128) -> Self {
-        Self { key: Key::from_u128(self.key.to_u128() ^ bits), ..self }
-    }
 }
 
 #[cfg(test)]
@@ -54,10 +50,10 @@ mod tests {
 
     use super::*;
     use crate::model::id::TenantId;
-    use crate::model::key::Operation;
+    use crate::model::key::{Key, Operation};
 
     #[test]
-    fn marks_and_spares_differ_from_each_other_and_from_every_callers_key() {
+    fn marks_spares_and_untimed_keys_differ_from_each_other_and_from_every_callers_key() {
         let hashed = Key::from_digest([9; 16]);
         let timed = Key::from_uuid_v7(hashed.to_u128() ^ 0xf << VERSION_SHIFT).unwrap();
         let mut all = BTreeSet::new();
@@ -68,10 +64,11 @@ mod tests {
             for used in spares.into_iter().chain([own]) {
                 assert_eq!(used.key.time(), key.time());
                 all.extend(CredentialKind::ALL.map(|kind| used.mark(kind).key));
+                all.extend(key.time().map(|_| used.untimed().key));
             }
             all.extend(spares.map(|spare| spare.key));
         }
-        assert_eq!(all.len(), 22);
+        assert_eq!(all.len(), 26);
         for key in all {
             assert_eq!(Key::from_uuid_v7(key.to_u128()), None);
             assert_ne!(Key::from_digest(key.to_u128().to_be_bytes()), key);

@@ -15,7 +15,7 @@ use crate::model::id::{TenantId, Time};
 use crate::model::released::growing_enum;
 
 /// How far a UUIDv7 key's timestamp may be ahead of log time: 10 minutes. A key further ahead is
-/// not proposed.
+/// [early](crate::Feature::EarlyKeys).
 pub const KEY_SKEW_MS: u64 = 10 * 60 * 1_000;
 
 pub(super) const VERSION_SHIFT: u32 = 76;
@@ -123,6 +123,31 @@ pub struct ScopedKey {
     pub subject: u128,
     pub tenant: TenantId,
     pub operation: Operation,
+}
+
+/// A scope of a tenant's keys.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct KeyScope {
+    pub subject: u128,
+    pub operation: Operation,
+}
+
+impl ScopedKey {
+    /// The same key in another scope.
+    #[must_use]
+    pub const fn in_scope(self, KeyScope { subject, operation }: KeyScope) -> Self {
+        Self { subject, operation, ..self }
+    }
+
+    /// The key with other version or variant bits, which are fixed in every key that a caller can send.
+    pub(super) const fn flipped(self, bits: u128) -> Self {
+        Self { key: Key(self.key.0 ^ bits), ..self }
+    }
+
+    /// A key without a time that stands for this UUIDv7 alone.
+    pub(crate) const fn untimed(self) -> Self {
+        self.flipped(0b100 << VERSION_SHIFT)
+    }
 }
 
 /// The minimum retention of keys, ended holds and transfers: 400 days, which is a year plus a

@@ -35,7 +35,16 @@ impl Ledger {
     /// The outcome of a key, if memory has it.
     #[must_use]
     pub fn outcome(&self, scoped: &ScopedKey) -> Option<Outcome> {
-        self.recent.outcome(scoped).map(|kept| kept.outcome)
+        let under_alias = || self.recent.outcome(&self.key_alias(scoped)?);
+        self.recent.outcome(scoped).or_else(under_alias).map(|kept| kept.outcome)
+    }
+
+    /// Whether memory has a key's outcome, or a volume may have it under an [alias](Self::key_alias). If not, the key is new unless
+    /// a volume has it under its own name.
+    #[inline]
+    #[must_use]
+    pub fn may_remember(&self, scoped: &ScopedKey) -> bool {
+        self.recent.outcome(scoped).is_some() || self.key_alias(scoped).is_some()
     }
 
     /// The pending transfer of a key whose outcome waits for other shards.

@@ -16,6 +16,7 @@ use crate::directory::{Directory, Head, Row};
 use crate::history::backfill::Backfill;
 use crate::history::cold::Corrupt;
 use crate::history::days::Chain;
+use crate::history::early_keys::Minute;
 use crate::history::frozen::History;
 use crate::history::journal::LinePlace;
 use crate::history::retention::Retention;
@@ -65,6 +66,9 @@ const HEADER: &[u8] = b"f";
 /// sled 50 % more.
 const PAGE_ACCOUNT_PAGES: usize = 16;
 
+/// Table pages of early keys' minutes per image page: about 40 KiB.
+const PAGE_MINUTE_PAGES: usize = 64;
+
 const PAGE_MESSAGES: usize = 128;
 
 /// Overdraft limits in one page: about 24 KiB.
@@ -88,6 +92,7 @@ pub struct Image {
     facts: ImageHeader,
     accounts: Vec<Arc<Page<StoredAccount>>>,
     holds: Vec<Arc<Page<Hold>>>,
+    early_minutes: Vec<Arc<Page<Minute>>>,
     live_index: Vec<Arc<Page<LiveEntry>>>,
     migration: Migration,
     limits: Limits,
@@ -135,6 +140,7 @@ impl Ledger {
             facts,
             accounts: self.accounts.image(),
             holds: self.holds.image(),
+            early_minutes: self.early_keys.image(),
             live_index: self.live_index.image(),
             migration: self.migration.clone(),
             limits: self.limits.clone(),
@@ -253,6 +259,7 @@ impl Image {
             .chain(facts)
             .chain(lending)
             .chain(holds)
+            .chain(self.early_key_pages())
             .chain(self.backfill.iter().map(|backfill| (page_name(b'j', 0), page_bytes(backfill))))
             .chain(cuts)
             .chain(self.list_pages())
@@ -278,6 +285,13 @@ impl Image {
             (!page.is_empty()).then(|| (page_name(b'z', number), page_bytes(&page)))
         });
         count.map(|count| (page_name(b'y', 0), page_bytes(&count))).into_iter().chain(deadlines)
+    }
+
+    fn early_key_pages(&self) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
+        (0_u32..).zip(self.early_minutes.chunks(PAGE_MINUTE_PAGES)).map(|(number, pages)| {
+            let minutes: Vec<&Minute> = pages.iter().flat_map(|it| it.iter().flatten()).collect();
+            (page_name(b'i', number), page_bytes(&minutes))
+        })
     }
 
     fn key_pages(&self) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
@@ -527,6 +541,11 @@ impl Restore {
             Some(b'v') => {
                 for (account, limit) in read_page::<Vec<_>>(value)? {
                     self.ledger.limits.put(account, limit);
+                }
+            }
+            Some(b'i') => {
+                for minute in read_page::<Vec<Minute>>(value)? {
+                    self.ledger.early_keys.add_minute(minute);
                 }
             }
             Some(b'g') => self.lending.extend(read_page::<Vec<u8>>(value)?),

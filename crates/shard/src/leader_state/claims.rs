@@ -174,7 +174,7 @@ impl Crowd {
         }
         let Some(Late::Refused(why)) = late else { return Verdict::Submit };
         let key = claim.request.scoped_key();
-        if books.has_outcome(&key) {
+        if books.may_remember(&key) {
             Verdict::Submit
         } else if books.may_be_stored(&ColdName::Outcome(key)) && !Plant::RefuseUsedKey.is_on() {
             Verdict::LookUp(Doubt::Key(why))

@@ -168,7 +168,7 @@ impl Ledger {
     pub fn permanent_refusal(&self, request: &Request) -> Option<Rejection> {
         let Command::Act { order, action } = request.command.detached() else { return None };
         let order = self.order(order).filter(|order| order.tenant == request.tenant)?;
-        if order.ended_at.is_none() || self.outcome(&request.scoped_key()).is_some() {
+        if order.ended_at.is_none() || self.may_remember(&request.scoped_key()) {
             return None;
         }
         if !self.reads(order.id, Input::Action(action)).is_empty() {

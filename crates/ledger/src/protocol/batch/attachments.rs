@@ -15,7 +15,7 @@ use crate::model::annotation::Annotation;
 use crate::model::credential::CredentialKind;
 use crate::model::extended::extended;
 use crate::model::id::AccountId;
-use crate::model::key::Operation;
+use crate::model::key::{KeyScope, Operation};
 use crate::model::value_date::ValueDate;
 use crate::protocol::archive::OriginalLookup;
 use crate::protocol::audit::{Attribution, AuditRecord};
@@ -41,17 +41,24 @@ pub struct Attachments {
     pub value_date: Option<ValueDate>,
     /// The hash of a new account's owner, from feature level 3 on. The account's id already depends on the owner.
     pub owner: Option<u128>,
-    /// The restricted credential that sent a freeze, an action or a date of birth, from feature level 4 on.
+    /// The restricted credential that sent the request, from feature level 4 on. It is all that a denial can carry.
     pub credential: Option<CredentialKind>,
     /// The envelope to create before the command pays it, from feature level 4 on.
     pub creation: Option<Box<Creation>>,
     /// A reversal's archived original, from feature level 4 on. Only a leader attaches it.
     pub original: Option<Box<OriginalLookup>>,
+    /// The scope, on the same shard, in which the same call pays from another source of funds. If the key is in use there, a new
+    /// request gets `KEY_REUSED`. From feature level 5 on.
+    pub other_scope: Option<KeyScope>,
 }
 
-extended!(codec Attachments { annotation, batch, protected; attribution + operator_write + value_date + owner + credential + creation + original });
+extended!(codec Attachments { annotation, batch, protected; attribution + operator_write + value_date + owner + credential + creation + original + other_scope });
 
 impl Attachments {
+    fn of_denial(&self) -> Self {
+        Self { credential: self.credential, ..Self::default() }
+    }
+
     /// The feature level that a shard needs for them.
     ///
     /// A batch name or an attribution must not fail a request while the level is being raised.
@@ -59,6 +66,9 @@ impl Attachments {
     /// it yet ignores them. Likewise, they attach an operator's write or an owner only at level 3,
     /// and a credential only at level 4, when every node can read it.
     pub(crate) fn level(&self) -> u32 {
+        if self.other_scope.is_some() {
+            return Feature::OtherScopes.level();
+        }
         if self.creation.is_some() {
             return Feature::LocalEnvelopes.level();
         }
@@ -147,17 +157,20 @@ impl Command {
         }
     }
 
-    const fn takes_attachments(&self) -> bool {
-        !matches!(
-            self,
-            Self::Deliver { .. } | Self::Report { .. } | Self::Backfill { .. } | Self::Deny { .. }
-        )
+    /// Whether the risk engine has denied the request.
+    #[must_use]
+    pub const fn is_denial(&self) -> bool {
+        matches!(self.detached(), Self::Deny { .. })
+    }
+
+    const fn is_between_shards(&self) -> bool {
+        matches!(self, Self::Deliver { .. } | Self::Report { .. } | Self::Backfill { .. })
     }
 }
 
 impl Request {
     /// Changes the request's attachments. The command is wrapped only while at least one is set.
-    /// Denials and messages between shards take no attachments, and are left unchanged.
+    /// A denial takes only a credential, and a message between shards takes nothing.
     pub fn attach(&mut self, change: impl FnOnce(&mut Attachments)) {
         let placeholder = Command::Close { account: AccountId::from_u128(0) };
         let command = std::mem::replace(&mut self.command, placeholder);
@@ -167,10 +180,13 @@ impl Request {
             (Attachments::default(), command)
         };
         change(&mut attachments);
-        self.command = if command.takes_attachments() && attachments != Attachments::default() {
-            Command::Attached(Box::new(Attached::new(attachments, command)))
-        } else {
+        if command.is_denial() {
+            attachments = attachments.of_denial();
+        }
+        self.command = if command.is_between_shards() || attachments == Attachments::default() {
             command
+        } else {
+            Command::Attached(Box::new(Attached::new(attachments, command)))
         };
     }
 }
@@ -184,7 +200,10 @@ impl<C> Decode<C> for Attached {
         }
         let read = Self::new(attachments, Command::decode(decoder)?);
         let is_same = (read.subject, read.operation) == (subject, operation);
-        if !is_same || !read.command.takes_attachments() {
+        let Self { attachments, command, .. } = &read;
+        let is_marked =
+            || attachments.credential.is_some() && *attachments == attachments.of_denial();
+        if !is_same || command.is_between_shards() || (command.is_denial() && !is_marked()) {
             return Err(DecodeError::Other("attachments on the wrong command"));
         }
         Ok(read)

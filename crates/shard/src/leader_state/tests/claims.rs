@@ -30,8 +30,8 @@ impl Standing for Doubtful<'_> {
     fn order(&self, id: &OrderId) -> Option<&Order> {
         self.0.order(id)
     }
-    fn has_outcome(&self, key: &ScopedKey) -> bool {
-        self.0.has_outcome(key)
+    fn may_remember(&self, key: &ScopedKey) -> bool {
+        self.0.may_remember(key)
     }
     fn may_be_stored(&self, _: &ColdName) -> bool {
         self.0.sealed() != 0
