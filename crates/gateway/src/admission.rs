@@ -12,11 +12,10 @@ use wire::status;
 
 use crate::api::{Api, refused};
 use crate::auth::{AUTHORIZATION, Admitted, Grant, TENANT};
-use crate::call::Caller;
 use crate::deadline;
 use crate::outer::Outer;
-use crate::risk::PROOF;
 use crate::trace::About;
+use crate::write::{Caller, PROOF};
 
 /// A call without its message.
 #[derive(Clone, Copy)]

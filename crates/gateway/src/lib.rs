@@ -2,16 +2,16 @@
 //! leader. The listeners are in the `ingress` crate, and the network towards the nodes is a
 //! [`Dial`], so the simulator runs this code too.
 //!
-//! Unary calls, batches, sessions and HTTP requests all lead to one router. It validates a request
-//! and encodes it once, in the log's record format, directly into the queue for its group's leader.
-//! The leader returns a 24-byte reply at the same position of the same frame.
+//! Unary calls, batches, sessions and HTTP requests all lead to one [`Writer`], whose stages are listed
+//! in `write.rs`. Its router encodes a request once, in the log's record format, directly into the
+//! queue for its group's leader. The leader returns a 24-byte reply at the same position of the same frame.
 //!
 //! ```text
-//! unary ──┐                 ┌─▶ link of group 0 ══ stream of frames ══▶ its leader
-//! batch ──┼─▶ router ───────┼─▶ link of group 8 ══ …
-//! session ┤    ▲            └─▶ …
-//! HTTP ───┘    │
-//!              └── replies, each to its place in its call
+//! unary ──┐                       ┌─▶ link of group 0 ══ stream of frames ══▶ its leader
+//! batch ──┼─▶ writer ─▶ router ───┼─▶ link of group 8 ══ …
+//! session ┤               ▲       └─▶ …
+//! HTTP ───┘               │
+//!                         └── replies, each to its place in its call
 //! ```
 //!
 //! An idle link sends a request at once. Requests that arrive while a frame is in flight are
@@ -31,7 +31,6 @@ mod api;
 mod auth;
 mod budget;
 mod cached;
-mod call;
 mod cluster_check;
 mod config;
 pub mod deadline;
@@ -41,39 +40,31 @@ mod keys;
 mod link;
 pub mod meter;
 mod nodes;
-mod operator_write;
 mod outer;
 mod pool;
 mod reads;
-mod risk;
-mod router;
 mod services;
 mod session;
 mod setup;
 #[cfg(feature = "simulated")]
 pub mod simulated;
-mod spare_keys;
 mod trace;
 mod traffic;
-mod transactions;
 mod trial_balance;
 mod unread;
+mod write;
 
 pub use api::{Api, check_batch, check_batch_with_reads, refused};
 pub use auth::{AUTHORIZATION, Access, Admitted, Grant, TENANT};
-pub use call::{Caller, Sender};
 pub use cluster_check::{ClusterCheck, Findings};
 pub use config::{ConfigError, GatewayConfig, Limits, Topology};
 pub use dial::{Dial, Wire};
 pub use directory::DirectoryApi;
 pub use meter::{Meter, Standing, Vitals};
 pub use nodes::Nodes;
-pub use operator_write::OperatorWrite;
 pub use outer::Outer;
 pub use pool::{TenantPermit, TenantPool};
 pub use reads::{ReadResults, Reads};
-pub use risk::{PROOF, Payment, RiskEngine, Verdict};
-pub use router::{Halt, Router};
 pub use services::bills::Parts;
 pub use services::checkouts::web_address;
 pub use services::cluster::ClusterApi;
@@ -81,4 +72,7 @@ pub use services::faults::{FaultInjector, FaultsApi};
 pub use services::passwords::Passwords;
 pub use setup::{Options, Setup};
 pub use trace::{About, Sampling, TRACEPARENT, Traced};
-pub use transactions::Resolver;
+pub use write::{
+    Caller, Halt, OperatorWrite, PROOF, Payment, RiskEngine, Router, Sender, Transactions, Verdict,
+    WriteError, Writer, Written,
+};

@@ -25,12 +25,13 @@ use ledger::{BatchError, Directory, Request, Shards};
 use tokio::sync::watch;
 use wire::proto::cluster::Leader;
 
-use crate::call::Call;
 use crate::dial::Dial;
 use crate::meter::Meter;
 use driver::Driver;
 use routes::Routes;
 use search::Search;
+
+use crate::write::Call;
 
 pub(crate) use search::{pause, voters};
 

@@ -11,8 +11,8 @@ use metrics::{Counter, Histogram, Recorder, counter, histogram};
 use tokio::sync::watch;
 
 use crate::budget::Budget;
-use crate::risk::Verdict;
 use crate::traffic::Traffic;
+use crate::write::Verdict;
 
 const REQUESTS: &str = "paycore_gateway_requests_total";
 const CALL: &str = "paycore_gateway_call_duration_seconds";

@@ -15,6 +15,7 @@ mod lists;
 mod lost_cursors;
 mod many;
 mod order_names;
+mod outcomes;
 mod repayment_kinds;
 mod repayments;
 mod scores;
@@ -56,10 +57,9 @@ pub(crate) use self::envelope_views::EnvelopeViews;
 pub use self::many::ReadResults;
 use crate::api::refused;
 use crate::cached::Cached;
-use crate::call::Sender;
 use crate::dial::Dial;
 use crate::link::{Link, Suspicion, pause, voters};
-use crate::router::Router;
+use crate::write::{Router, Sender};
 
 /// The most attempts of a read, the same as for a write.
 const ASKS_MAX: u32 = 48;
@@ -385,7 +385,7 @@ impl Reads {
                 let order = read(ledger::codec::get_hot(&bytes).ok())?;
                 Ok(((order, now, convert::position(reply.index, now)), annotation))
             }
-            None => Err(status::naming(id, status::rejection(&Rejection::OrderNotFound, false))),
+            None => Err(status::rejection_of(id, &Rejection::OrderNotFound, false)),
             Some(_) => read(None),
         }
     }
@@ -462,73 +462,6 @@ impl Reads {
             None => Err(status::rejection(&Rejection::AccountNotFound, false)),
             Some(_) => read(None),
         }
-    }
-
-    /// Whether a key has an outcome, or may have one soon.
-    pub(crate) async fn is_known(
-        &self,
-        scoped: &ScopedKey,
-        deadline: Instant,
-    ) -> Result<bool, Status> {
-        Ok(self.ask_outcome(scoped, None, deadline).await?.is_some())
-    }
-
-    /// The key's outcome, or else the order `otherwise`, which must be on the same shard.
-    async fn ask_outcome(
-        &self,
-        scoped: &ScopedKey,
-        otherwise: Option<OrderId>,
-        deadline: Instant,
-    ) -> Result<Option<Answer>, Status> {
-        let mut bytes = Vec::new();
-        ledger::codec::put_hot(scoped, &mut bytes);
-        let tenant = scoped.tenant.0;
-        let otherwise = otherwise.map(|id| OrderQuestion { order: sixteen(id.to_u128()), tenant });
-        let question = Question::Outcome(OutcomeQuestion { scoped_key: bytes.into(), otherwise });
-        let link = self.link(Slot::of(scoped.subject));
-        Ok(self.ask(Ask { link, stale_ok: false, question, deadline }).await?.answer)
-    }
-
-    pub(crate) async fn outcome(
-        &self,
-        context: TenantContext<'_>,
-        sender: Sender,
-        asked: &v1::LookupOutcomeRequest,
-        deadline: Instant,
-    ) -> Result<v1::Outcome, Status> {
-        let scoped = convert::scoped_key(asked, context).map_err(refused)?;
-        let scoped = self.own_key(scoped, sender, deadline).await?;
-        let reply = if scoped.operation == Operation::Transfer {
-            self.payment_reply(&scoped, deadline).await?
-        } else {
-            self.final_reply(&scoped, deadline).await?
-        };
-        Ok(match self.explain_stored(scoped, reply, deadline).await {
-            Some(rejected) => v1::Outcome { result: Some(v1::outcome::Result::Rejected(rejected)) },
-            None => convert::outcome(&reply, None),
-        })
-    }
-
-    /// The outcome of a payer's key. That of a transaction which was resent in another order is with
-    /// the payer who came first originally.
-    async fn payment_reply(&self, scoped: &ScopedKey, deadline: Instant) -> Result<Reply, Status> {
-        match self.ask_outcome(scoped, Some(convert::forwarding_id(scoped)), deadline).await? {
-            Some(Answer::Order(bytes)) => {
-                let bookmark: Order = read(ledger::codec::get_hot(&bytes).ok())?;
-                let subject = read(convert::forwarded_to(&bookmark))?.to_u128();
-                self.kept_reply(&ScopedKey { subject, ..*scoped }, deadline).await
-            }
-            answer => read_reply(answer),
-        }
-    }
-
-    /// The stored outcome of a key.
-    pub(crate) async fn kept_reply(
-        &self,
-        scoped: &ScopedKey,
-        deadline: Instant,
-    ) -> Result<Reply, Status> {
-        read_reply(self.ask_outcome(scoped, None, deadline).await?)
     }
 
     pub(crate) async fn postings(
@@ -834,17 +767,6 @@ fn show(
         next_page_token: next.text(),
         position: Some(position),
     })
-}
-
-fn read_reply(answer: Option<Answer>) -> Result<Reply, Status> {
-    match answer {
-        Some(Answer::Outcome(bytes)) => {
-            let bytes = <&[u8; wire::reply::REPLY_BYTES]>::try_from(bytes.as_ref()).ok();
-            read(bytes.and_then(|bytes| wire::reply::get(bytes).ok()))
-        }
-        None => Err(refused(Refusal::OutcomeNotFound)),
-        Some(_) => read(None),
-    }
 }
 
 /// Fails on an answer that cannot be decoded, which means that the node runs a newer release.

@@ -17,13 +17,10 @@ use wire::{Failure, status};
 
 use crate::api::{Api, check_batch_with_reads};
 use crate::auth::{Access, Grant};
-use crate::call::{Caller, FrameDone, Way};
 use crate::deadline;
 use crate::reads::Reads;
-use crate::risk::RiskCheck;
-use crate::router::{Halt, Router};
 use crate::trace::{About, TRACEPARENT};
-use crate::transactions::{self, Resolver};
+use crate::write::{Caller, FrameDone, Halt, Router, Transactions, Way, Writer};
 
 /// The most requests that one session may have in flight or unread: four full frames. Beyond that,
 /// its next frame is not read, so that one session cannot use up the gateway's budget.
@@ -41,9 +38,6 @@ pub(crate) trait Frames:
 
 impl<S> Frames for S where S: Stream<Item = Result<Frame, Status>> + Send + Unpin + 'static {}
 
-/// The risk check, and how the session's payer was verified.
-type Judge = (RiskCheck, Option<Arc<str>>);
-
 type Told = mpsc::UnboundedSender<Result<FrameDone, Status>>;
 
 pub(crate) fn open(
@@ -58,22 +52,22 @@ pub(crate) fn open(
     let room = Arc::new(Semaphore::new(
         usize::try_from(REQUESTS_IN_FLIGHT_MAX).expect("32,768 fits in usize"),
     ));
-    let (router, reads, access) =
-        (Arc::clone(&api.router), Arc::clone(&api.reads), api.access.clone());
-    let risk = api.risk.clone().map(|risk| (risk, proof));
-    let reader = Reader { router, risk, reads, access, grant, told, room };
+    let (router, reads, writer) =
+        (Arc::clone(&api.router), Arc::clone(&api.reads), Arc::clone(&api.writer));
+    let access = api.access.clone();
+    let reader = Reader { router, reads, writer, access, grant, proof, told, room };
     let _goes_on = runtime::spawn(reader.run(frames, draining));
-    let reads = Arc::clone(&api.reads);
-    UnboundedReceiverStream::new(answers).then(move |told| answer(Arc::clone(&reads), told)).boxed()
+    let writer = Arc::clone(&api.writer);
+    UnboundedReceiverStream::new(answers)
+        .then(move |told| answer(Arc::clone(&writer), told))
+        .boxed()
 }
 
-async fn answer(reads: Arc<Reads>, told: Result<FrameDone, Status>) -> Result<Outcomes, Status> {
+async fn answer(writer: Arc<Writer>, told: Result<FrameDone, Status>) -> Result<Outcomes, Status> {
     let mut done = told?;
     let mut outcomes = match &mut done.requests {
         Some(finished) => {
-            if finished.has_splits() {
-                Box::pin(reads.explain_splits(finished)).await;
-            }
+            writer.complete(finished).await;
             finished.answer(done.id)
         }
         None => Outcomes::new(done.id, 0),
@@ -101,10 +95,12 @@ pub(crate) fn read_all(
 
 struct Reader {
     router: Arc<Router>,
-    risk: Option<Judge>,
     reads: Arc<Reads>,
+    writer: Arc<Writer>,
     access: Access,
     grant: Grant,
+    /// How the session's payer was verified.
+    proof: Option<Arc<str>>,
     told: Told,
     room: Arc<Semaphore>,
 }
@@ -158,7 +154,13 @@ impl Reader {
         let parent = head.traceparent.as_deref();
         let said = |name: &str| parent.filter(|_| name == TRACEPARENT);
         let trace = self.router.sampling().begin(said, about);
-        let caller = Caller { trace: trace.clone(), ..Caller::from(deadline) };
+        let caller = Caller {
+            deadline,
+            trace: trace.clone(),
+            proof: self.proof.clone(),
+            operator: grant.operator_write("SessionRequest"),
+            sender: Some(grant.sender()),
+        };
         let (id, answers) = (head.id, self.told.clone());
         if reads.is_empty() {
             self.route(requests, &grant, caller, Way::Session { id, answers, room }).await;
@@ -170,10 +172,14 @@ impl Reader {
             self.route(requests, &grant, caller, Way::Once(to)).await;
             written = Some(finished);
         }
-        let source = Arc::clone(&self.reads);
+        let (source, writer) = (Arc::clone(&self.reads), Arc::clone(&self.writer));
         let _goes_on = runtime::spawn(async move {
             // The sender is dropped only when the gateway stops.
-            let Ok(requests) = OptionFuture::from(written).await.transpose() else { return };
+            let Ok(mut requests) = OptionFuture::from(written).await.transpose() else { return };
+            // The reads must see the frame's writes, also those that are sent again.
+            if let Some(finished) = &mut requests {
+                writer.complete(finished).await;
+            }
             let reads = Some(source.many(&grant, &reads, deadline).await);
             drop(answers.send(Ok(FrameDone { id, requests, reads, _room: room })));
             drop(trace);
@@ -182,46 +188,17 @@ impl Reader {
     }
 
     async fn route(&self, wanted: Vec<Request>, grant: &Grant, caller: Caller, way: Way) {
-        let deadline = caller.deadline;
-        let mut call = self.router.open(caller, wanted.len(), way);
         if let Err(refusal) = grant.check_moves() {
-            (0..wanted.len()).for_each(|place| call.refuse(place, refusal.clone()));
-            return call.close();
+            let refused = wanted.iter().map(|_| Err(refusal.clone().into()));
+            return self.writer.start_frame(refused, None, caller, way).await;
         }
-        // Refusing must be cheap under overload, so it comes before validating the requests.
         if self.router.is_too_full_for(grant.tenant, wanted.len()) {
-            return call.fail(Failure::Overloaded);
+            return self.writer.fail_frame(wanted.len(), Failure::Overloaded, caller, way);
         }
         let needs_reads = wanted.iter().any(Request::needs_reads);
-        let transactions =
-            needs_reads.then(|| transactions::placed(wanted.iter().map(Request::transaction)));
-        let read = read_all(grant, wanted);
-        let operator = grant.operator_write("SessionRequest");
-        if needs_reads || self.risk.is_some() || operator.is_some() || self.reads.may_need_fitting()
-        {
-            let mut intents: Vec<_> = read.collect();
-            self.reads.fit_to_level(&mut intents, deadline).await;
-            if let Some(transactions) = transactions {
-                let resolver =
-                    Resolver { reads: &self.reads, router: &self.router, grant, deadline };
-                resolver.resolve_all(transactions, &mut intents).await;
-                self.reads.resolve_reversals(&mut intents, deadline).await;
-            }
-            if let Some((risk, proof)) = &self.risk {
-                intents = risk.judge(intents, proof.as_ref(), deadline).await;
-            }
-            if let Some(operator) = &operator {
-                Box::pin(operator.attach_all(&mut intents, &self.reads, deadline)).await;
-            }
-            for (place, read) in intents.into_iter().enumerate() {
-                self.router.route(&mut call, place, read);
-            }
-        } else {
-            for (place, read) in read.enumerate() {
-                self.router.route(&mut call, place, read);
-            }
-        }
-        call.close();
+        let transactions = needs_reads
+            .then(|| Transactions::among(wanted.iter().map(Request::transaction), grant));
+        self.writer.start_frame(read_all(grant, wanted), transactions, caller, way).await;
     }
 
     /// Ends the session with an error, after everything in flight is answered.

@@ -27,14 +27,13 @@ use crate::keys::Keys;
 use crate::link::{self, Link};
 use crate::meter::{Meter, Standing, Vitals};
 use crate::reads::{EnvelopeViews, Reads};
-use crate::risk::{RiskCheck, RiskEngine};
-use crate::router::Router;
 use crate::services::buckets::Merchants;
 use crate::services::events::Watchers;
 use crate::services::passwords::Passwords;
 use crate::services::turn::Turns;
 use crate::trace::Sampling;
 use crate::trial_balance::Reporter;
+use crate::write::{RiskCheck, RiskEngine, Router, Writer};
 
 /// The services' dependencies other than the cluster. By default every caller is the operator, and
 /// no external system is called.
@@ -203,10 +202,12 @@ impl Setup {
             router: Arc::clone(&router),
             is_directory_read: follower.is_read(),
         });
+        let writer = Arc::new(Writer::new(Arc::clone(&router), Arc::clone(&reads), risk));
         Arc::new(Api {
             access: Access { keys, directory, is_directory_read: Cached::new(follower.is_read()) },
             router,
             reads,
+            writer,
             follower,
             draining,
             banks: options.banks,
@@ -217,7 +218,6 @@ impl Setup {
             passwords: options.passwords,
             token_limits: shared.token_limits,
             public_url: options.public_url,
-            risk,
             has_test_clock: options.has_test_clock,
             watchers: shared.watchers,
             merchants: Merchants::default(),

@@ -12,16 +12,15 @@ use runtime::Instant;
 use tokio::sync::watch;
 use tonic::Status;
 use wire::Reply;
-use wire::convert::{Intent, Refusal};
 use wire::proto::v1::{SessionRequest, SessionResponse};
 
 use crate::api::Api;
-use crate::call::Finished;
 use crate::dial::Dial;
 use crate::meter::Vitals;
 use crate::services::payments::PaymentCodes;
 use crate::session;
 use crate::setup::Setup;
+use crate::write::Finished;
 
 /// A gateway without listeners. Every caller is the operator.
 #[derive(Debug)]
@@ -81,8 +80,7 @@ impl Edge {
         deadline: Instant,
         requests: Vec<Request>,
     ) -> impl Future<Output = Option<Vec<Reply>>> + Send + use<> {
-        let intent = |request| Ok::<_, Refusal>(Intent { request, made: None, payer: None });
-        let finished = self.api.router.send(deadline, requests.into_iter().map(intent));
+        let finished = self.api.writer.submit_raw(requests, deadline);
         finished.map(|finished| finished.ok().as_ref().map(Finished::replies))
     }
 

@@ -50,7 +50,7 @@ const HOLDS_MAX: u64 = 1_000_000;
 /// The number of posted transfers from which one is chosen for a reversal.
 const UNDONE_OF: usize = 40;
 
-/// The maximum skew of a client's clock: a little less than the ledger allows.
+/// The usual skew of a client's clock: a little less than what makes a key early.
 const KEY_AHEAD_MS: u64 = 8 * 60 * 1_000;
 
 pub(crate) struct Client {
@@ -209,9 +209,14 @@ impl Client {
         if self.session.is_sdk() { self.timed(command, 0) } else { self.numbered(command) }
     }
 
-    /// A request whose key's timestamp is ahead, within the allowed skew.
+    /// A request whose key's timestamp is ahead: mostly within the allowed skew, else early for a few seconds, or for centuries.
     fn request_from_ahead(&mut self, command: Command) -> Request {
-        let ahead = self.session.rng.below(KEY_AHEAD_MS);
+        let rng = &mut self.session.rng;
+        let ahead = match rng.below(8) {
+            0 => ledger::KEY_SKEW_MS.saturating_add(rng.below(5_000)),
+            1 => rng.below(1 << 44),
+            _ => rng.below(KEY_AHEAD_MS),
+        };
         self.timed(command, ahead)
     }
 

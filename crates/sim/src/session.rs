@@ -370,7 +370,7 @@ impl Session {
             Failure::DiskFull => self.oracle.heard_full(),
             // A shard's clock may skip days before the shard learns that the meta group's clock has
             // skipped too.
-            Failure::TablesStale if self.cluster.plan.calendar.skips => {}
+            Failure::TablesStale | Failure::KeyFromFuture if self.cluster.plan.calendar.skips => {}
             Failure::ArchiveUnavailable if self.cluster.plan.archive.is_some() => {
                 self.oracle.ended("archive", "reversal-refused");
             }

@@ -30,7 +30,7 @@ mod subject;
 mod tests;
 
 pub use limit::{GatewayLimit, exceeded, rate_limited};
-pub use subject::naming;
+pub use subject::rejection_of;
 
 /// The `ErrorInfo` domain of paycore's error codes.
 pub const DOMAIN: &str = "paycore";
@@ -47,13 +47,17 @@ pub const ALIAS_DELETED: &str = "paycore-alias-deleted";
 /// A rejection as a status. A test checks that every rejection is in the catalogue.
 #[must_use]
 pub fn rejection(rejection: &Rejection, replayed: bool) -> Status {
+    worded_rejection(rejection, replayed, rejection.to_string())
+}
+
+fn worded_rejection(rejection: &Rejection, replayed: bool, message: String) -> Status {
     let entry = catalogue::find(rejection.code()).expect("every rejection is in the catalogue");
     let mut metadata: HashMap<String, String> =
         reply::operands(rejection).map(|(name, value)| (name.to_owned(), value)).collect();
     if replayed {
         metadata.insert(REPLAYED.to_owned(), true.to_string());
     }
-    coded(entry, rejection.to_string(), metadata, &[])
+    coded(entry, message, metadata, &[])
 }
 
 /// A rejection that already has its message and metadata, as a status.

@@ -18,8 +18,8 @@ use wire::status::{self, GatewayLimit};
 
 use super::{Access, Grant, read_tenant};
 use crate::api::{Api, refused};
-use crate::call::Sender;
 use crate::reads::ReadOptions;
+use crate::write::Sender;
 
 /// A request extension: the listener has checked that this caller may send this request. No remote caller can set it.
 #[derive(Clone, Debug)]
@@ -130,7 +130,7 @@ impl Grant {
             // A link only reads its charge.
             Some(TokenKind::CheckoutLink) | None => None,
         };
-        Sender { credential }
+        Sender::new(credential)
     }
 
     /// The caller's session or merchant key.

@@ -19,8 +19,8 @@ use wire::status;
 
 use crate::api::Api;
 use crate::auth::Grant;
-use crate::call::Caller;
 use crate::deadline;
+use crate::write::Caller;
 
 /// The polling interval while a call waits for the shards to apply a change: about one round trip
 /// to them.
@@ -52,7 +52,7 @@ impl Api {
     ) -> Result<v1::Posted, Status> {
         let caller: Caller = caller.into();
         let deadline = caller.deadline;
-        let posted = self.carry_out(intent, caller).await?;
+        let posted = self.writer.write(intent, caller).await?;
         self.see(deadline).await;
         Ok(posted)
     }
@@ -252,7 +252,7 @@ impl Directory for DirectoryApi {
             self.api.reads.require(Feature::Lending, deadline).await?;
         }
         let intent = wire::convert::api_key_intent(&wanted, *mac.bytes(), key);
-        self.api.carry_out(intent.map(|it| grant.attribute(it)), deadline).await?;
+        self.api.writer.write(intent.map(|it| grant.attribute(it)), deadline).await?;
         self.api.see(deadline).await;
         Ok(Response::new(v1::CreateApiKeyResponse { secret: secret.reveal() }))
     }

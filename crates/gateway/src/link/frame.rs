@@ -9,15 +9,15 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use ledger::batch::{BatchError, put_record};
-use ledger::{Plant, Request};
+use ledger::batch::{BatchError, get_record, put_record, records};
+use ledger::{Answer, Plant, Rejection, Request};
 use runtime::Instant;
 use wire::limits::{FRAME_BYTES_MAX, FRAME_REQUESTS_MAX};
 use wire::proto::cluster::FrameAnswer;
 use wire::{Failure, Reply};
 
-use crate::call::Call;
 use crate::trace::Traced;
+use crate::write::Call;
 
 /// The most sends of one request. With backoff, this covers about ten seconds of elections.
 const SENDS_MAX: u8 = 48;
@@ -72,6 +72,10 @@ impl Entry {
         }
         Some(Reply::Failure(self.final_failure(failure)))
     }
+}
+
+const fn is_key_reused(reply: &Option<Reply>) -> bool {
+    matches!(reply, Some(Reply::Answer(Answer { outcome: Err(Rejection::KeyReused), .. })))
 }
 
 /// Whether a prompt retry with the same key may succeed.
@@ -239,6 +243,9 @@ impl Frame {
     /// Handles the replies to its records, in order. Final replies go to their calls, and retryable
     /// ones stay unsettled for a resend.
     pub(super) fn hear(&mut self, replies: &[Option<Reply>], now: Instant) -> Heard {
+        if replies.iter().any(is_key_reused) {
+            self.hand_back_reused(replies);
+        }
         let mut heard = Heard::default();
         let mut replies = replies.iter().copied();
         let sends_left = self.sends < SENDS_MAX;
@@ -259,6 +266,20 @@ impl Frame {
             call.reply(finals);
         }
         heard
+    }
+
+    /// Gives the calls their requests whose keys were reused, since some may be sent again under another key.
+    #[cold]
+    fn hand_back_reused(&self, replies: &[Option<Reply>]) {
+        for ((entry, reply), record) in self.entries.iter().zip(replies).zip(records(&self.records))
+        {
+            if is_key_reused(reply)
+                && !entry.settled
+                && let Ok(request) = record.and_then(|record| get_record(record, 0))
+            {
+                entry.call.note_reused(entry.place, request);
+            }
+        }
     }
 
     /// Moves the requests with retryable replies into a new frame, to be resent while the others

@@ -9,7 +9,7 @@ use wire::Failure;
 
 use super::Suspicion;
 use super::frame::{Draft, Frame};
-use crate::call::Call;
+use crate::write::Call;
 
 /// This many queued requests justify another frame beside one in flight. Each frame becomes a log
 /// entry, whose write, sync and messages cost a replica as much as applying some hundred requests.

@@ -22,9 +22,8 @@ use wire::proto::v1::outcome;
 use wire::{Failure, Reply, status};
 
 use super::Link;
-use crate::budget::{Budget, Permit};
-use crate::call::{Finished, Opening, Way};
 use crate::dial::{Dial, Wire};
+use crate::write::{Finished, test_call};
 
 const SHARDS: u16 = 8;
 const ALL_POSTED: [&str; 8] = ["posted"; 8];
@@ -185,17 +184,14 @@ async fn start(known: u64, replicas: &[(u64, GroupId, Role)]) -> (Nodes, Vec<Arc
 
 /// One call with a request to each shard. The tenant tells the scripted nodes the shard.
 fn send(links: &[Arc<Link>], key: u128, within_ms: u64) -> oneshot::Receiver<Finished> {
-    let (to, finished) = oneshot::channel();
     let deadline = Instant::now().checked_add(ms(within_ms)).unwrap();
-    let permit = Permit::empty(Budget::new(100, 100));
-    let opening = Opening::new(deadline, links.len(), permit, Arc::default(), Way::Once(to));
+    let (call, finished) = test_call(links.len(), deadline);
     for (place, link) in links.iter().enumerate() {
         let command = Command::Close { account: AccountId::from_u128(1) };
         let request =
             Request { key: Key::from_u128(key), tenant: TenantId(link.shard().into()), command };
-        link.push(&request, opening.call(), place).unwrap();
+        link.push(&request, &call, place).unwrap();
     }
-    opening.close();
     finished
 }
 

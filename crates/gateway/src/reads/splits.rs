@@ -13,7 +13,7 @@ use wire::proto::v1;
 use wire::split::SplitOutcome;
 
 use super::Reads;
-use crate::call::Finished;
+use crate::write::Finished;
 
 /// How long the read may delay an outcome: enough to ask a second node after one that is silent.
 const READ_MAX: Duration = Duration::from_secs(4);

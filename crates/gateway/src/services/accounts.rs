@@ -8,11 +8,10 @@ use wire::proto::v1;
 use wire::session::{Frame, READS_HEADER, Read, batch_response};
 use wire::{Encoded, Failure};
 
-use crate::api::{Api, check_batch_with_reads, refused};
-use crate::call::Caller;
-use crate::risk::PROOF;
+use crate::api::{Api, check_batch_with_reads, refused, respond};
 use crate::session::{self, Answers, read_all};
-use crate::{transactions, unread};
+use crate::unread;
+use crate::write::{Caller, PROOF, Transactions};
 
 #[tonic::async_trait]
 impl Payments for Api {
@@ -43,7 +42,7 @@ impl Payments for Api {
                 return Err(wire::status::rejection(&ledger::Rejection::AccountFrozen, false));
             }
         }
-        self.carry_out(grant.read(asked), caller).await.map(Response::new)
+        respond(self.writer.write(grant.read(asked), caller).await)
     }
 
     async fn unfreeze_account(
@@ -113,12 +112,10 @@ impl Payments for Api {
         let (deadline, _traced) = (caller.deadline, caller.trace.clone());
         let v1::SubmitBatchRequest { requests, reads } = call.into_inner();
         check_batch_with_reads(requests.len(), reads.len()).map_err(refused)?;
-        let transactions = transactions::placed(requests.iter().map(v1::Request::transaction));
-        let mut intents: Vec<_> = read_all(&grant, requests).collect();
-        if !transactions.is_empty() {
-            self.resolver(&grant, deadline).resolve_all(transactions, &mut intents).await;
-        }
-        let outcomes = self.carry_out_batch(intents, caller).await?;
+        let transactions =
+            Transactions::among(requests.iter().map(v1::Request::transaction), &grant);
+        let intents = read_all(&grant, requests).collect();
+        let outcomes = self.writer.write_batch(intents, Some(transactions), caller).await?;
         let reads: Vec<_> = reads.into_iter().map(Read::Message).collect();
         let read = self.reads.many(&grant, &reads, deadline).await;
         Ok(Response::new(batch_response(outcomes, &read.results)))

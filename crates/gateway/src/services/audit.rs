@@ -17,7 +17,7 @@ use wire::proto::v1::admin_server::Admin;
 use wire::{Failure, status};
 
 use crate::admission::reads_assets;
-use crate::api::{Api, refused};
+use crate::api::{Api, refused, respond};
 use crate::deadline;
 use crate::services::read_all::{Pieces, Walk};
 
@@ -76,7 +76,7 @@ impl Admin for Api {
         let grant = self.authenticate(&call)?;
         grant.check_operates().map_err(refused)?;
         let intent = grant.attribute(grant.read(call.get_ref()).map_err(refused)?);
-        self.send(intent, deadline::of_call(call.metadata()).into()).await.map(Response::new)
+        respond(self.writer.send(intent, deadline::of_call(call.metadata()).into()).await)
     }
 }
 
@@ -116,7 +116,7 @@ impl Api {
             command: command(books, cut),
         };
         let intent = Intent { request, made: None, payer: None };
-        self.send(intent, deadline.into()).await.map(|_| cut)
+        self.writer.send(intent, deadline).await.map(|_| cut)
     }
 
     /// Reads every shard's part, once it is finished.

@@ -18,9 +18,8 @@ use wire::{Failure, audit_log, status};
 
 use crate::api::{Api, refused};
 use crate::auth::Grant;
-use crate::call::Caller;
 use crate::reads::Reads;
-use crate::services::payments::is_rejected;
+use crate::write::{Caller, WriteResult};
 
 /// Records that a filter without an index examines in one read of a group.
 const FILTERED_RECORDS: u16 = 2_000;
@@ -68,12 +67,8 @@ impl Api {
         request: ledger::Request,
         deadline: Instant,
     ) -> Result<(), Status> {
-        let sent = self.send(Intent { request, made: None, payer: None }, deadline.into()).await;
-        if is_rejected(&sent) == Some(Rejection::KeyReused.code()) {
-            Ok(())
-        } else {
-            sent.map(drop)
-        }
+        let sent = self.writer.send(Intent { request, made: None, payer: None }, deadline).await;
+        Ok(sent.or_ignore(Rejection::KeyReused)?)
     }
 
     async fn auditor<T: Sync>(&self, call: &Request<T>) -> Result<(Grant, Caller), Status> {

@@ -23,9 +23,9 @@ use super::bill_rows::Layout;
 use super::credit::reads::Reader;
 use crate::api::{Api, refused};
 use crate::auth::Grant;
-use crate::call::Caller;
 use crate::reads::ReadOptions;
 use crate::reads::Reads;
+use crate::write::Caller;
 use crate::{deadline, unread};
 
 pub type Parts = Pin<Box<dyn Stream<Item = Result<v1::BillPart, Status>> + Send>>;

@@ -7,8 +7,8 @@ use wire::proto::v1;
 use wire::proto::v1::bookmarks_server::Bookmarks;
 
 use crate::api::{Api, refused};
-use crate::call::Caller;
 use crate::reads::ReadOptions;
+use crate::write::Caller;
 
 #[tonic::async_trait]
 impl Bookmarks for Api {

@@ -13,23 +13,18 @@ use wire::card_banks::{BankSaid, CardToken, HolderCheck};
 use wire::convert::{self, CardCall, CardNumber, Refusal, invalid};
 use wire::proto::v1;
 use wire::proto::v1::cards_server::Cards;
-use wire::status::Said;
 use wire::{Failure, status};
 
 use super::customers::{fingerprint, in_time, known_card};
-use crate::api::{Api, refused};
-use crate::call::Caller;
+use crate::api::{Api, refused, respond};
 use crate::reads::ReadOptions;
+use crate::write::{Caller, WriteResult, Written};
 
 /// A MAC of a request. Without the gateways' secret, the log's readers cannot test guesses against it.
 fn mac(secret: &MacKey, call: CardCall, purpose: &'static [u8], text: &str) -> [u8; 16] {
     let mut bytes = Vec::new();
     codec::put_hot(&(call.tenant, call.account, call.key, text), &mut bytes);
     *secret.derive(purpose, &bytes).first_chunk().expect("32 bytes have a first half")
-}
-
-fn is_rejection(status: &Status, rejection: Rejection) -> bool {
-    matches!(Said::read(status), Said::Coded { entry, .. } if entry.code == rejection.code())
 }
 
 impl Api {
@@ -68,7 +63,8 @@ impl Api {
             if self.reads.has(Feature::CardFunding, &[call.account.slot()], deadline).await? {
                 let action = CardAction::SetFunding(call.card, funding);
                 let key = convert::key(&format!("card funding {:x}", call.key.to_u128()));
-                self.carry_out(key.map(|key| CardCall { key, ..call }.intent(action)), deadline)
+                self.writer
+                    .write(key.map(|key| CardCall { key, ..call }.intent(action)), deadline)
                     .await?;
             }
             Ok::<_, Status>(())
@@ -84,12 +80,12 @@ impl Api {
         check: HolderCheck,
         count: impl FnOnce(CheckId) -> CardAction,
         caller: Caller,
-    ) -> Result<v1::Posted, Status> {
+    ) -> Written {
         let (secret, deadline) = (self.passwords()?.secrets().current(), caller.deadline);
         let (HolderCheck::Name(_, text) | HolderCheck::Code(text)) = &check;
         let id = CheckId(u128::from_be_bytes(mac(secret, call, b"holder check", text.reveal())));
         let key = Key::from_digest(mac(secret, call, b"holder check key", ""));
-        self.carry_out(Ok(CardCall { key, ..call }.intent(count(id))), deadline).await?;
+        self.writer.write(Ok(CardCall { key, ..call }.intent(count(id))), deadline).await?;
 
         let customer = convert::customer_of(call.tenant, call.account);
         let (order, now, _) =
@@ -101,26 +97,26 @@ impl Api {
             // The key already has an outcome, so these requests execute nothing. The one that
             // matches the original verdict replays it.
             for verdict in [BankVerdict::Match, BankVerdict::Mismatch, BankVerdict::Expired] {
-                let replay = self.carry_out(Ok(checked(verdict)), deadline).await;
-                if !replay.as_ref().is_err_and(|why| is_rejection(why, Rejection::KeyReused)) {
+                let replay = self.writer.write(Ok(checked(verdict)), deadline).await;
+                if !replay.is_rejected(Rejection::KeyReused) {
                     return replay;
                 }
             }
-            return Err(status::rejection(&Rejection::KeyReused, false));
+            return Err(Rejection::KeyReused.into());
         }
         let body = Body::of(&order);
         let Some(pending) = body.verification(now).filter(|pending| pending.has_counted(id)) else {
-            return self.carry_out(Ok(checked(BankVerdict::Expired)), caller).await;
+            return self.writer.write(Ok(checked(BankVerdict::Expired)), caller).await;
         };
         let asked = self.card_banks()?.check_holder(pending.card.bank, pending.reference, check);
         match in_time(asked, deadline).await {
-            BankSaid::This(verdict) => self.carry_out(Ok(checked(verdict)), caller).await,
+            BankSaid::This(verdict) => self.writer.write(Ok(checked(verdict)), caller).await,
             BankSaid::NotKnown => {
                 let (bank, cause) = (self.banks.name(pending.card.bank), "cannot verify holders");
                 let why = invalid::text(&bank, cause, "a card of another bank");
-                Err(refused(Refusal::field("bank", why)))
+                Err(Refusal::field("bank", why).into())
             }
-            BankSaid::Nothing => Err(status::failure(Failure::BankSilent, None)),
+            BankSaid::Nothing => Err(Failure::BankSilent.into()),
         }
     }
 }
@@ -163,7 +159,7 @@ impl Cards for Api {
             convert::card_to_confirm(call.get_ref(), grant.context()).map_err(refused)?;
         let count = |id| CardAction::CheckCode(call.card, id);
         let posted = self.check_holder(call, HolderCheck::Code(code), count, caller).await;
-        posted.map(Response::new).map_err(no_such_card)
+        of_card(posted)
     }
 
     async fn set_repayment_plan(
@@ -171,14 +167,14 @@ impl Cards for Api {
         call: Request<v1::SetRepaymentPlanRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
         let asked = call.get_ref();
-        self.schedule_repayments(&call, &asked.name, &asked.password).await.map_err(no_such_card)
+        of_card(self.schedule_repayments(&call, &asked.name, &asked.password).await)
     }
 
     async fn cancel_repayment_plan(
         &self,
         call: Request<v1::CancelRepaymentPlanRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        self.one(call).await.map_err(no_such_card)
+        of_card(self.write_one(call).await)
     }
 
     async fn share_card_reminder(
@@ -199,14 +195,11 @@ impl Cards for Api {
                 return Err(refused(Refusal::field("accounts", why)));
             }
         }
-        self.carry_out(Ok(intent), caller).await.map(Response::new).map_err(no_such_card)
+        of_card(self.writer.write(Ok(intent), caller).await)
     }
 }
 
 /// An account without a customer record has no cards.
-fn no_such_card(status: Status) -> Status {
-    if is_rejection(&status, Rejection::OrderNotFound) {
-        return status::rejection(&Rejection::CardNotFound, false);
-    }
-    status
+fn of_card(written: Written) -> Result<Response<v1::Posted>, Status> {
+    respond(written.or_missing(Rejection::CardNotFound))
 }

@@ -8,8 +8,8 @@ use wire::proto::v1::charges_server::Charges;
 
 use crate::api::{Api, refused};
 use crate::auth::Grant;
-use crate::call::Caller;
 use crate::reads::ReadOptions;
+use crate::write::Caller;
 
 impl Api {
     pub(crate) async fn create_charge(
@@ -23,7 +23,7 @@ impl Api {
             Box::pin(self.reads.require(Feature::HouseholdBills, caller.deadline)).await?;
         }
         self.check_merchant("merchant_account", &make, caller.deadline).await?;
-        self.carry_out(Ok(make), caller).await
+        Ok(self.writer.write(Ok(make), caller).await?)
     }
 }
 

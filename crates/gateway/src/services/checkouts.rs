@@ -16,8 +16,8 @@ use wire::status;
 
 use crate::api::{Api, refused};
 use crate::auth::Grant;
-use crate::call::Caller;
 use crate::reads::ReadOptions;
+use crate::write::Caller;
 
 /// How long a checkout link outlives its charge, so that a late visitor still sees the result.
 const LINK_GRACE_S: u64 = 24 * 60 * 60;
@@ -170,7 +170,8 @@ impl Checkouts for Api {
         if let Some(session) = grant.credential() {
             let wallet =
                 named_account("account", &session.account, grant.context()).map_err(refused)?;
-            self.send(AccessChange::count_lookup(grant.tenant, wallet).intent(), deadline.into())
+            self.writer
+                .send(AccessChange::count_lookup(grant.tenant, wallet).intent(), deadline)
                 .await?;
         }
         let found = self.payee_by_handle(&grant, &handle, deadline).await?;

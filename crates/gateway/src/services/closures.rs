@@ -9,7 +9,7 @@ use wire::proto::v1;
 use wire::proto::v1::closures_server::Closures;
 use wire::status;
 
-use crate::api::{Api, refused};
+use crate::api::{Api, refused, respond};
 use crate::reads::ReadOptions;
 
 impl Api {
@@ -48,11 +48,9 @@ impl Api {
         if wallet.closed {
             self.check_closed(&wallet, &call.action, caller.deadline).await?;
         }
-        self.send(call.make(wallet.currency), caller.deadline.into()).await?;
+        self.writer.send(call.make(wallet.currency), caller.deadline).await?;
         let intent = if is_privileged { grant.attribute(call.act()) } else { call.act() };
-        self.carry_out_with_consent(&grant, intent, account, password, caller)
-            .await
-            .map(Response::new)
+        respond(self.write_with_consent(&grant, intent, account, password, caller).await)
     }
 
     /// Only an erasure creates the closure of a closed wallet. It must wait for unclaimed funds,

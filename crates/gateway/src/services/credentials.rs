@@ -12,11 +12,10 @@ use wire::convert::{Forbidden, Refusal, customer_of, named_account};
 use wire::proto::v1;
 use wire::proto::v1::credentials_server::Credentials;
 
-use crate::api::{Api, refused};
+use crate::api::{Api, refused, respond};
 use crate::auth::Grant;
-use crate::call::Caller;
 use crate::reads::ReadOptions;
-use crate::services::passwords::no_record_as;
+use crate::write::{Caller, WriteResult};
 
 impl Api {
     pub(crate) async fn customer_record(
@@ -43,7 +42,7 @@ impl Api {
     ) -> Result<v1::Posted, Status> {
         self.reads.require(Feature::Sessions, caller.deadline).await?;
         self.ensure_customer(grant, key, change.account, &caller).await?;
-        self.carry_out(Ok(grant.attribute(change.intent())), caller).await
+        Ok(self.writer.write(Ok(grant.attribute(change.intent())), caller).await?)
     }
 
     async fn issue(
@@ -112,8 +111,8 @@ impl Credentials for Api {
         if !may_manage(&grant, id.kind()) {
             return Err(refused(Refusal::PermissionDenied(Forbidden::NotOwn("name"))));
         }
-        let revoked = self.carry_out(Ok(grant.attribute(change.intent())), caller).await;
-        no_record_as(Rejection::CredentialNotFound, revoked).map(Response::new)
+        let revoked = self.writer.write(Ok(grant.attribute(change.intent())), caller).await;
+        respond(revoked.or_missing(Rejection::CredentialNotFound))
     }
 
     async fn list_credentials(

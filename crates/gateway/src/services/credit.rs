@@ -16,7 +16,7 @@ use wire::proto::v1::credit_server::Credit;
 use wire::status;
 
 use self::reads::Reader;
-use crate::api::{Api, check_batch, refused};
+use crate::api::{Api, check_batch, refused, respond};
 use crate::auth::Grant;
 use crate::session::read_all;
 
@@ -40,7 +40,7 @@ impl Api {
         let intent = grant.read(call.get_ref()).map_err(refused)?;
         let line = LineId::within(name, grant.context()).map_err(refused)?;
         let posted =
-            self.carry_out_with_consent(&grant, intent, line.account, password, caller).await?;
+            self.write_with_consent(&grant, intent, line.account, password, caller).await?;
         Ok((posted, line))
     }
 }
@@ -83,7 +83,7 @@ impl Credit for Api {
         let resource = LineId::new(account, &asked.product).to_string();
         let intent = grant.read(asked).map_err(refused)?;
         self.link_owners(&grant, vec![account], caller.deadline).await?;
-        Ok(Response::new(v1::Posted { resource, ..self.carry_out(Ok(intent), caller).await? }))
+        Ok(Response::new(v1::Posted { resource, ..self.writer.write(Ok(intent), caller).await? }))
     }
 
     async fn set_credit_limit(
@@ -201,7 +201,8 @@ impl Credit for Api {
         let operations = call.into_inner().operations;
         check_batch(operations.len()).map_err(refused)?;
         self.link_batch(&grant, &operations, caller.deadline).await?;
-        let outcomes = self.carry_out_all(read_all(&grant, operations), caller).await?;
+        let outcomes =
+            self.writer.write_batch(read_all(&grant, operations).collect(), None, caller).await?;
         Ok(Response::new(v1::SubmitCreditBatchResponse { outcomes }))
     }
 
@@ -306,7 +307,7 @@ impl Credit for Api {
         let intent = grant.read(call.get_ref()).map_err(refused)?;
         let reader = Reader::of(self, grant, caller.deadline.into());
         reader.check_amendable(&call.get_ref().name).await?;
-        self.carry_out(Ok(intent), caller).await.map(Response::new)
+        respond(self.writer.write(Ok(intent), caller).await)
     }
 
     async fn export_credit_reports(

@@ -18,7 +18,7 @@ use crate::api::{Api, refused};
 use crate::auth::Grant;
 use crate::reads::ReadOptions;
 use crate::reads::read;
-use crate::services::payments::is_rejected;
+use crate::write::WriteResult;
 
 type Reply<T> = Result<Response<T>, Status>;
 
@@ -35,9 +35,9 @@ impl CreditApplications for Api {
         let today = BusinessDate::at(self.now(deadline).await?);
         let (id, mut make) =
             credit::new_application(asked, grant.context(), currency, today).map_err(refused)?;
-        self.name_credential(&mut make, grant.sender(), deadline).await?;
+        self.writer.name_credential(&mut make, grant.sender(), deadline).await?;
         self.link_owners(&grant, vec![id.account], deadline).await?;
-        let posted = self.carry_out(grant.allow(make), caller).await?;
+        let posted = self.writer.write(grant.allow(make), caller).await?;
         // The first step is in the log, so the caller must retry, whatever stops the second.
         let unfinished = |_| status::failure(Failure::OutcomeUnknown, None);
         self.assess(&grant, id, deadline).await.map_err(unfinished)?;
@@ -62,8 +62,7 @@ impl CreditApplications for Api {
             .order(grant.context(), id.order, ReadOptions::fresh(caller.deadline))
             .await?;
         let shown = credit::application(&order).filter(|it| it.name == id.to_string());
-        let missing =
-            || status::naming(id.order, status::rejection(&Rejection::OrderNotFound, false));
+        let missing = || status::rejection_of(id.order, &Rejection::OrderNotFound, false);
         shown.map(Response::new).ok_or_else(missing)
     }
 
@@ -94,9 +93,8 @@ impl Api {
         // A retry may come much later, and must not be decided on an old history.
         let until = self.now(deadline).await?.max(created_at);
         let action = self.reads.assessment(grant.context(), account, until, deadline).await?;
-        let assessed = self.send(credit::assess(&order, &action), deadline.into()).await;
+        let assessed = self.writer.send(credit::assess(&order, &action), deadline).await;
         // Another gateway completed the assessment first.
-        let is_done = is_rejected(&assessed) == Some(Rejection::ApplicationNotReferred.code());
-        if is_done { Ok(()) } else { assessed.map(drop) }
+        Ok(assessed.or_ignore(Rejection::ApplicationNotReferred)?)
     }
 }

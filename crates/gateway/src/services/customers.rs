@@ -15,12 +15,11 @@ use wire::convert::{
 };
 use wire::proto::v1;
 use wire::proto::v1::customers_server::Customers;
-use wire::status::Said;
 use wire::{Failure, status};
 
 use crate::api::{Api, refused};
 use crate::auth::Grant;
-use crate::call::Caller;
+use crate::write::{Caller, WriteResult, Written};
 
 /// The bank's answer about the card in `field`, or the error for the caller.
 pub(super) fn known_card<T>(answer: BankSaid<T>, field: &'static str) -> Result<T, Status> {
@@ -54,16 +53,6 @@ pub(super) fn fingerprint(
     u128::from_be_bytes(*mac.first_chunk().expect("32 bytes have a first half"))
 }
 
-/// Treats an existing customer record as success.
-fn ignore_existing(made: Result<v1::Posted, Status>) -> Result<(), Status> {
-    let exists = Rejection::OrderExists.code();
-    let is_known = |status: &Status| matches!(Said::read(status), Said::Coded { entry, .. } if entry.code == exists);
-    match made {
-        Err(status) if !is_known(&status) => Err(status),
-        Ok(_) | Err(_) => Ok(()),
-    }
-}
-
 impl Api {
     /// Binds a card: the bank exchanges its number for a token, and the ledger stores the token.
     pub(crate) async fn bind_card(
@@ -80,8 +69,8 @@ impl Api {
         let secret = self.passwords.as_ref().map(|passwords| passwords.secrets().current());
         let fingerprint = secret.map(|secret| fingerprint(secret, new.tenant, &new.number));
         let BoundCard { make, bind, call } = new.bound(token, fingerprint, currency);
-        ignore_existing(self.carry_out(Ok(make), caller.deadline).await)?;
-        let posted = self.carry_out(Ok(bind), caller).await?;
+        self.writer.write(Ok(make), caller.deadline).await.or_ignore(Rejection::OrderExists)?;
+        let posted = self.writer.write(Ok(bind), caller).await?;
         self.record_funding(call, funding, deadline).await;
         Ok(posted)
     }
@@ -98,7 +87,7 @@ impl Api {
         // Validate the request before the record is created.
         let intent = grant.read(asked).map_err(refused)?;
         self.make_customer(grant, key, account, &caller).await?;
-        self.carry_out(Ok(intent), caller).await
+        Ok(self.writer.write(Ok(intent), caller).await?)
     }
 
     /// Sets the autopay or the plan of the card with this name. The password may be empty.
@@ -107,13 +96,11 @@ impl Api {
         call: &Request<impl ToIntent>,
         name: &str,
         password: &str,
-    ) -> Result<Response<v1::Posted>, Status> {
+    ) -> Written {
         let (grant, caller) = self.authorize_write(call)?;
         let intent = grant.read(call.get_ref()).map_err(refused)?;
         let (account, _) = named_card("name", name, grant.context()).map_err(refused)?;
-        self.carry_out_with_consent(&grant, intent, account, password, caller)
-            .await
-            .map(Response::new)
+        self.write_with_consent(&grant, intent, account, password, caller).await
     }
 
     /// Creates an account's customer record, unless it exists.
@@ -128,7 +115,7 @@ impl Api {
         let key = convert::key(key).map_err(refused)?;
         let id = named_account("account", account, grant.context()).map_err(refused)?;
         let make = customer_intent(key, grant.context().tenant, id, currency);
-        ignore_existing(self.carry_out(Ok(make), caller.deadline).await)
+        Ok(self.writer.write(Ok(make), caller.deadline).await.or_ignore(Rejection::OrderExists)?)
     }
 
     pub(super) async fn currency_of(

@@ -1,13 +1,35 @@
 //! The `Envelopes` service.
 
-mod sending;
-
+use rand::TryRng;
+use rand::rngs::SysRng;
 use tonic::{Request, Response, Status};
+use wire::Failure;
+use wire::convert::{EnvelopeShard, new_envelope};
 use wire::proto::gateway::envelopes_server::Envelopes;
 use wire::proto::v1;
 
 use crate::api::Api;
-use crate::call::Caller;
+use crate::auth::Grant;
+use crate::write::{Caller, Written};
+
+impl Api {
+    async fn send_envelope(
+        &self,
+        grant: &Grant,
+        asked: &v1::CreateEnvelopeRequest,
+        caller: Caller,
+    ) -> Written {
+        let mut seed = [0; 32];
+        // Without a secure seed, a random split would be predictable.
+        SysRng.try_fill_bytes(&mut seed).map_err(|_| Failure::Overloaded)?;
+        let on = |shard| new_envelope(asked, grant.context(), seed, shard);
+        let local = on(EnvelopeShard::OfSender)?;
+        if let Some(payer) = local.pay.payer.filter(|_| asked.is_within_limits) {
+            Box::pin(self.ensure_customer(grant, &asked.idempotency_key, payer, &caller)).await?;
+        }
+        self.writer.send_envelope(local, on, caller).await
+    }
+}
 
 #[tonic::async_trait]
 impl Envelopes for Api {
@@ -16,7 +38,7 @@ impl Envelopes for Api {
         call: Request<v1::CreateEnvelopeRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, caller) = self.authorize_write(&call)?;
-        self.create_envelope(&grant, call.get_ref(), caller).await.map(Response::new)
+        Ok(Response::new(self.send_envelope(&grant, call.get_ref(), caller).await?))
     }
 
     async fn claim_envelope(

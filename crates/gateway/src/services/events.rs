@@ -21,13 +21,12 @@ use wire::Failure;
 use wire::convert::{self, Refusal, new_endpoint};
 use wire::proto::v1;
 use wire::proto::v1::events_server::Events;
-use wire::status::Said;
 use wire::status::{self, GatewayLimit};
 
 use crate::api::{Api, refused};
 use crate::auth::{Access, Grant};
-use crate::call::Caller;
 use crate::reads::Reads;
+use crate::write::{Caller, WriteResult};
 
 /// The most concurrent streams, in total and per tenant. Each polls a replica at least once a
 /// second.
@@ -182,16 +181,8 @@ impl Api {
             Currency::from_code(&code).map_err(|why| status::rejection(&why.into(), false))?;
         let index = account.position.map_or(0, |position| position.index);
         let [make, set] = new.after(currency, index);
-        // The endpoint may already exist.
-        if let Err(status) = self.carry_out(Ok(make), caller.deadline).await {
-            let exists = Rejection::OrderExists.code();
-            let is_known =
-                matches!(Said::read(&status), Said::Coded { entry, .. } if entry.code == exists);
-            if !is_known {
-                return Err(status);
-            }
-        }
-        self.carry_out(Ok(set), caller).await
+        self.writer.write(Ok(make), caller.deadline).await.or_ignore(Rejection::OrderExists)?;
+        Ok(self.writer.write(Ok(set), caller).await?)
     }
 
     /// The signing and encryption keys of an account's webhook endpoint.

@@ -24,8 +24,8 @@ use wire::status::{self, GatewayLimit};
 use super::events::Place;
 use crate::api::{Api, refused};
 use crate::auth::{Access, Grant};
-use crate::call::Caller;
 use crate::reads::Reads;
+use crate::write::Caller;
 
 /// Events that one poll reads from all shards together. This bounds a stream's memory.
 const POLL_EVENTS: u16 = 1_000;

@@ -10,9 +10,9 @@ use wire::convert::named_account;
 use wire::proto::v1;
 use wire::proto::v1::households_server::Households;
 
-use crate::api::{Api, refused};
+use crate::api::{Api, refused, respond};
 use crate::reads::ReadOptions;
-use crate::services::passwords::no_record_as;
+use crate::write::WriteResult;
 
 #[tonic::async_trait]
 impl Households for Api {
@@ -39,7 +39,7 @@ impl Households for Api {
         let new = NewLink::read(call.get_ref(), grant.context()).map_err(refused)?;
         self.reads.require(Feature::HouseholdBills, caller.deadline).await?;
         self.ensure_customer(&grant, &call.get_ref().idempotency_key, new.wallet, &caller).await?;
-        self.carry_out(Ok(grant.attribute(new.intent)), caller).await?;
+        self.writer.write(Ok(grant.attribute(new.intent)), caller).await?;
         Ok(Response::new(new.created))
     }
 
@@ -50,8 +50,8 @@ impl Households for Api {
         let (grant, caller) = self.authorize_write(&call)?;
         let intent = grant.read(call.get_ref()).map_err(refused)?;
         self.reads.require(Feature::HouseholdBills, caller.deadline).await?;
-        let removed = self.carry_out(Ok(intent), caller).await;
-        no_record_as(Rejection::BillLinkNotFound, removed).map(Response::new)
+        let removed = self.writer.write(Ok(intent), caller).await;
+        respond(removed.or_missing(Rejection::BillLinkNotFound))
     }
 
     async fn get_household(

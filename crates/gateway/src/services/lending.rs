@@ -15,10 +15,9 @@ use wire::status;
 
 use crate::api::{Api, refused};
 use crate::auth::Grant;
-use crate::call::Caller;
 use crate::reads::ReadOptions;
 use crate::reads::read;
-use crate::services::payments::is_rejected;
+use crate::write::{Caller, WriteResult, Written};
 
 type Reply<T> = Result<Response<T>, Status>;
 
@@ -140,21 +139,21 @@ impl Importer<'_> {
     /// Returns `true` if this call imported the loan, and `false` if a concurrent one did.
     async fn write(&self, opens_line: bool, caller: Caller) -> Result<bool, Status> {
         let Self { api, ref grant, ref loan, deadline } = *self;
-        let is_new = |sent: Result<v1::Posted, Status>| {
-            let exists = is_rejected(&sent) == Some(Rejection::OrderExists.code());
-            if exists { Ok(false) } else { sent.map(|_| true) }
+        let is_new = |sent: Written| {
+            let exists = sent.is_rejected(Rejection::OrderExists);
+            if exists { Ok(false) } else { sent.map(|_| true).map_err(Status::from) }
         };
         if opens_line {
             api.link_owners(grant, vec![loan.line.account], deadline).await?;
             let open = grant.allow(loan.open_line()).map_err(refused)?;
-            is_new(api.send(open, deadline.into()).await)?;
+            is_new(api.writer.send(open, deadline).await)?;
         }
         let bookmark = loan.bookmark().to_intent(grant.context()).map_err(refused)?;
-        if let Err(why) = api.send(bookmark, deadline.into()).await {
+        if let Err(why) = api.writer.send(bookmark, deadline).await {
             self.check_id().await?;
-            return Err(why);
+            return Err(why.into());
         }
-        is_new(api.carry_out(grant.allow(loan.intent()), caller).await)
+        is_new(api.writer.write(grant.allow(loan.intent()), caller).await)
     }
 
     /// Refuses an id that is tied to another line.

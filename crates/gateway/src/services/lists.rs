@@ -8,7 +8,7 @@ use wire::proto::v1::lists_server::Lists;
 
 use crate::admission::reads_assets;
 use crate::api::Api;
-use crate::call::Caller;
+use crate::write::Caller;
 
 impl Api {
     pub(super) async fn list_page<R: ListRequest>(

@@ -7,7 +7,7 @@ use wire::proto::v1::offers_server::Offers;
 
 use crate::api::{Api, refused};
 use crate::auth::Grant;
-use crate::call::Caller;
+use crate::write::Caller;
 
 impl Api {
     /// Creates an offer, then pays it.
@@ -21,7 +21,7 @@ impl Api {
         if let Some(payer) = new.pay.payer.filter(|_| asked.is_within_limits) {
             self.ensure_customer(grant, &asked.idempotency_key, payer, &caller).await?;
         }
-        self.make_and_pay(new, caller).await
+        Ok(self.writer.make_and_pay(new, caller).await?)
     }
 }
 

@@ -11,10 +11,9 @@ use wire::proto::v1;
 use wire::proto::v1::onboarding_server::Onboarding;
 use wire::status;
 
-use super::payments::is_rejected;
-use crate::api::{Api, refused};
-use crate::call::Caller;
+use crate::api::{Api, refused, respond};
 use crate::reads::ReadOptions;
+use crate::write::{Caller, WriteResult};
 
 type Reply<T> = Result<Response<T>, Status>;
 
@@ -57,11 +56,11 @@ impl Api {
     }
 
     async fn change_service(&self, intent: Intent, caller: Caller) -> Reply<v1::Posted> {
-        let sent = self.send(intent, caller).await;
-        if is_rejected(&sent) == Some(Rejection::OrderNotFound.code()) {
+        let sent = self.writer.send(intent, caller).await;
+        if sent.is_rejected(Rejection::OrderNotFound) {
             return Err(not_found());
         }
-        sent.map(Response::new)
+        respond(sent)
     }
 }
 

@@ -116,9 +116,8 @@ impl Api {
         let intents = owners.into_iter().map(|(account, it)| owner_intents(tenant, account, it));
         let (makes, links): (Vec<_>, Vec<_>) = intents.unzip();
         for step in [makes, links].into_iter().filter(|it| !it.is_empty()) {
-            for outcome in
-                self.carry_out_all(step.into_iter().map(Ok::<_, Refusal>), deadline).await?
-            {
+            let requests = step.into_iter().map(Ok).collect();
+            for outcome in self.writer.write_batch(requests, None, deadline.into()).await? {
                 match outcome.result {
                     Some(Outcome::Rejected(why)) if why.code == Rejection::OwnerConflict.code() => {
                         return Err(status::rejection(&Rejection::OwnerConflict, false));

@@ -21,10 +21,9 @@ use wire::{Failure, status};
 
 use crate::api::{Api, refused};
 use crate::auth::Grant;
-use crate::call::Caller;
 use crate::pool::{PerUser, TenantPermit, TenantPool};
 use crate::reads::ReadOptions;
-use crate::services::payments::is_rejected;
+use crate::write::{Caller, WriteError, WriteResult, Written};
 
 /// The Argon2id cost that OWASP's Password Storage Cheat Sheet recommends: 19 MiB and two passes.
 const MEMORY_KIB: u32 = 19 << 10;
@@ -108,21 +107,6 @@ fn requests(
     proofs.iter().map(|proof| owner.asks(&action(*proof), now)).collect()
 }
 
-/// Replaces the rejection for a missing customer record with `meaning`.
-pub(crate) fn no_record_as(
-    meaning: Rejection,
-    result: Result<v1::Posted, Status>,
-) -> Result<v1::Posted, Status> {
-    if is_rejected(&result) == Some(Rejection::OrderNotFound.code()) {
-        return Err(status::rejection(&meaning, false));
-    }
-    result
-}
-
-fn is_level_too_low(status: &Status) -> bool {
-    matches!(Said::read(status), Said::Coded { entry, .. } if entry.code == Failure::LevelTooLow.code())
-}
-
 impl Api {
     /// Sets a payment password. An operator does not need the current one.
     pub(crate) async fn set_password(
@@ -203,19 +187,19 @@ impl Api {
     }
 
     /// Carries out a request, after recording the owner's consent to it if there is a password.
-    pub(crate) async fn carry_out_with_consent(
+    pub(crate) async fn write_with_consent(
         &self,
         grant: &Grant,
         intent: Intent,
         account: AccountId,
         password: &str,
         caller: Caller,
-    ) -> Result<v1::Posted, Status> {
+    ) -> Written {
         if !password.is_empty() {
             Box::pin(self.record_consent(grant, &intent, account, password, caller.deadline))
                 .await?;
         }
-        self.carry_out(Ok(intent), caller).await
+        self.writer.write(Ok(intent), caller).await
     }
 
     async fn record_consent(
@@ -225,11 +209,12 @@ impl Api {
         account: AccountId,
         password: &str,
         deadline: Instant,
-    ) -> Result<(), Status> {
+    ) -> Result<(), WriteError> {
         let key = intent.request.scoped_key();
         let Command::Act { order, action } = intent.request.command.bare() else { return Ok(()) };
         // A retry replays, and would leave the consent unused.
-        if self.reads.is_known(&key, deadline).await? {
+        let own = self.reads.payment_key(key, grant.sender(), deadline).await?;
+        if self.reads.is_known(&own, deadline).await? {
             return Ok(());
         }
         let check = v1::CheckPasswordRequest {
@@ -247,11 +232,11 @@ impl Api {
         let caller = Caller { operator, ..Caller::from(deadline) };
         let mut result = self.ask_once(requests(owner, &proofs, consent, now), caller).await;
         // The customer's shard decides which rule applies, whatever level this gateway knows.
-        if result.as_ref().is_err_and(is_level_too_low) {
+        if matches!(result, Err(WriteError::Failed(Failure::LevelTooLow))) {
             let checks = requests(owner, &proofs, Action::Prove, now);
             result = self.ask_once(checks, deadline.into()).await;
         }
-        no_record_as(Rejection::PasswordNotSet, result).map(drop)
+        result.or_missing(Rejection::PasswordNotSet).map(drop)
     }
 
     /// Sends an action that carries the proof of a password.
@@ -265,15 +250,11 @@ impl Api {
         let proofs = self.shown_proofs(owner, password, caller.deadline).await?;
         let now = self.now(caller.deadline).await?;
         let asked = requests(owner, &proofs, action, now);
-        no_record_as(Rejection::PasswordNotSet, self.ask_once(asked, caller).await)
+        Ok(self.ask_once(asked, caller).await.or_missing(Rejection::PasswordNotSet)?)
     }
 
     /// Sends the first form of a request, unless an earlier attempt used another form.
-    async fn ask_once(
-        &self,
-        forms: Vec<PasswordIntent>,
-        caller: Caller,
-    ) -> Result<v1::Posted, Status> {
+    async fn ask_once(&self, forms: Vec<PasswordIntent>, caller: Caller) -> Written {
         let mut intents = Vec::new();
         for PasswordIntent { now, before } in forms {
             intents.push(now);
@@ -283,11 +264,11 @@ impl Api {
         let first = intents.next().expect("there is always a current secret");
         for earlier in intents {
             if self.reads.is_known(&earlier.request.scoped_key(), caller.deadline).await? {
-                return self.carry_out(Ok(earlier), caller).await;
+                return self.writer.write(Ok(earlier), caller).await;
             }
         }
-        let result = self.carry_out(Ok(first), caller).await;
-        if is_rejected(&result) == Some(Rejection::PasswordWrong { left: 0 }.code()) {
+        let result = self.writer.write(Ok(first), caller).await;
+        if matches!(result.rejection(), Some(Rejection::PasswordWrong { .. })) {
             // The password may have been set under a secret that this gateway lacks.
             self.findings.doubt();
         }

@@ -7,18 +7,16 @@ use ledger::directory::is_name;
 use ledger::{AccountId, Plant, Rejection, TenantId, Time};
 use runtime::Instant;
 use tonic::Status;
-use wire::catalogue::Kind;
 use wire::convert::{
     CODE, Intent, NewOrder, NewPayment, Refusal, account_name, collected_charge, given_up, invalid,
     named_account, new_payment, timestamp,
 };
 use wire::proto::v1;
-use wire::status::Said;
 use wire::{Failure, status};
 
 use crate::api::{Api, refused};
 use crate::auth::Grant;
-use crate::call::Caller;
+use crate::write::{Caller, WriteError, WriteResult, Written};
 
 /// The lifetime of a payment code.
 const CODE_GOOD_MS: u64 = 60_000;
@@ -79,12 +77,6 @@ impl PaymentCodes<'_> {
     }
 }
 
-/// The error code, if the result is a final rejection by the ledger.
-pub(crate) fn is_rejected(paid: &Result<v1::Posted, Status>) -> Option<&'static str> {
-    let Said::Coded { entry, .. } = Said::read(paid.as_ref().err()?) else { return None };
-    (entry.kind == Kind::Rejection).then_some(entry.code)
-}
-
 impl Api {
     /// Makes a payment through the payer's customer record, which is created if needed.
     pub(crate) async fn pay(
@@ -107,13 +99,12 @@ impl Api {
     ) -> Result<v1::Posted, Status> {
         self.ensure_customer(grant, key, new.payer, &caller).await?;
         let (paid, close) = self.charge_and_pay("payee", new.order, caller).await?;
-        let code = is_rejected(&paid);
         // With a reused key, the charge belongs to an earlier request. If closing fails, the charge
         // stays unpaid like any other.
-        if code.is_some_and(|code| code != Rejection::KeyReused.code()) {
+        if paid.rejection().is_some_and(|why| why != Rejection::KeyReused) {
             drop(self.close_unpaid(close).await);
         }
-        paid
+        Ok(paid?)
     }
 
     pub(crate) async fn create_payment_code(
@@ -162,16 +153,16 @@ impl Api {
             self.link_payee(grant, new.payer, new.payee(), make, caller.deadline).await?;
         }
         self.ensure_customer(grant, &asked.idempotency_key, new.payer, &caller).await?;
+        // The code is the payment's idempotency key, and has one attempt for all callers.
+        let caller = caller.without_spare_key();
         let (paid, close) = self.charge_and_pay("merchant_account", new.order, caller).await?;
-        let code = is_rejected(&paid);
-        if code.is_some() && !Plant::LeaveChargeOpen.is_on() {
+        if paid.rejection().is_some() && !Plant::LeaveChargeOpen.is_on() {
             self.close_unpaid(close).await?;
         }
-        // The code is the payment's idempotency key, so it has already paid for something else.
-        if code == Some(Rejection::KeyReused.code()) {
+        if paid.is_rejected(Rejection::KeyReused) {
             return Err(status::rejection(&Rejection::CodeExpired, false));
         }
-        paid
+        Ok(paid?)
     }
 
     fn payment_codes(&self) -> Result<PaymentCodes<'_>, Status> {
@@ -201,17 +192,17 @@ impl Api {
         merchant_field: &'static str,
         order: NewOrder,
         caller: Caller,
-    ) -> Result<(Result<v1::Posted, Status>, Option<Intent>), Status> {
+    ) -> Result<(Written, Option<Intent>), Status> {
         let close = given_up(&order);
         let NewOrder { make, pay } = order;
         // The charge is created and closed even for a denied payment. Another code may have paid it
         // already, and the caller must learn that.
-        let pay = self.judged(pay, &caller).await?;
+        let pay = self.writer.judge(pay, &caller).await?;
         let mut is_reused = false;
         if let Some(make) = make {
             self.check_merchant(merchant_field, &make, caller.deadline).await?;
-            let made = self.send(make, caller.deadline.into()).await;
-            is_reused = is_rejected(&made) == Some(Rejection::KeyReused.code());
+            let made = self.writer.send(make, caller.deadline).await;
+            is_reused = made.is_rejected(Rejection::KeyReused);
             // The tariff may have changed since the first attempt, so the creation no longer
             // matches its key. A retry must still replay the payment's outcome.
             let key = pay.request.scoped_key();
@@ -219,9 +210,10 @@ impl Api {
                 made?;
             }
         }
-        let paid = self.send(pay, caller).await;
+        let caller = if is_reused { caller.without_spare_key() } else { caller };
+        let paid = self.writer.send(pay, caller).await;
         // This is not a retry. The charge belongs to another request, and must not be closed.
-        if is_reused && is_rejected(&paid) == Some(Rejection::KeyReused.code()) {
+        if is_reused && paid.is_rejected(Rejection::KeyReused) {
             return Err(status::rejection(&Rejection::KeyReused, false));
         }
         Ok((paid, close))
@@ -233,11 +225,11 @@ impl Api {
     async fn close_unpaid(&self, close: Option<Intent>) -> Result<(), Status> {
         let soon = Instant::now().checked_add(Duration::from_secs(1));
         let Some((close, soon)) = close.zip(soon) else { return Ok(()) };
-        let closed = self.send(close, soon.into()).await;
-        match is_rejected(&closed) {
-            Some(code) if code == Rejection::ChargePaid.code() => closed.map(drop),
-            None if closed.is_err() => Err(status::failure(Failure::OutcomeUnknown, None)),
-            Some(_) | None => Ok(()),
+        let closed = self.writer.send(close, soon).await;
+        match closed {
+            Err(paid @ WriteError::Rejected { why: Rejection::ChargePaid, .. }) => Err(paid.into()),
+            Ok(_) | Err(WriteError::Rejected { .. }) => Ok(()),
+            Err(_) => Err(status::failure(Failure::OutcomeUnknown, None)),
         }
     }
 }

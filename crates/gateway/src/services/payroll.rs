@@ -10,8 +10,7 @@ use wire::{Failure, status};
 
 use crate::api::{Api, refused};
 use crate::auth::Grant;
-use crate::call::Caller;
-use crate::router::Halt;
+use crate::write::{Caller, Halt};
 
 /// Concurrent outcome look-ups. The longest payroll takes 128 rounds.
 const AT_ONCE: usize = 64;
@@ -32,7 +31,7 @@ impl Api {
         let transfers = transfers.into_iter().enumerate().map(|(place, transfer)| {
             if place < admitted { Ok(transfer) } else { Err(Halt::Failed(Failure::RateLimited)) }
         });
-        self.carry_out_all(transfers, caller).await
+        self.writer.write_batch(transfers.collect(), None, caller).await
     }
 
     /// A rejection is final, so do not start a batch that the payer clearly cannot afford. Rows

@@ -9,15 +9,15 @@ use ledger::{
 use products::merchant::Body;
 use runtime::Instant;
 use tonic::Status;
-use wire::convert::{self, FundedRefund, FundingStep, Intent, NewRefund, RefundId, Refusal};
+use wire::convert::{self, FundedRefund, FundingStep, Intent, NewRefund, RefundId};
 use wire::proto::v1;
-use wire::{Failure, Reply, status};
+use wire::{Reply, status};
 
 use crate::api::{Api, refused};
 use crate::auth::Grant;
-use crate::call::Caller;
 use crate::reads::ReadOptions;
 use crate::reads::{Reads, read};
+use crate::write::Caller;
 
 impl Api {
     /// Refunds all or part of a charge, on any shard.
@@ -30,14 +30,9 @@ impl Api {
         let new = NewRefund::read(asked, grant.context()).map_err(refused)?;
         let (charge, deadline) = (new.charge, caller.deadline);
         let merchant = self.claim_number(grant, &new, deadline).await?;
-        let mut refund = self.judged(new.into_intent(merchant), &caller).await?;
-        if let Some(operator) = &caller.operator {
-            Box::pin(operator.attach(&mut refund, &self.reads, deadline)).await?;
-        }
-        self.name_credential(&mut refund, grant.sender(), deadline).await?;
-        let key = refund.request.scoped_key();
         let had_records = self.reads.is_proven(Feature::ChargeDetails);
-        let first = self.answer(refund.clone(), caller).await?;
+        let (refund, first) = self.writer.ask(new.into_intent(merchant), caller).await?;
+        let key = refund.request.scoped_key();
         let last = self.fund(&refund, first, deadline).await?;
         let Answer { outcome, replayed } = self.reads.original(&key, last, deadline).await?;
         let posted = outcome.map_err(|why| status::rejection(&why, replayed))?;
@@ -69,7 +64,7 @@ impl Api {
         let merchant = Body::of(&charge).terms.merchant;
         if merchant.buckets() != Buckets::ONE {
             let claim = new.claim(merchant).map_err(refused)?;
-            if let Err(why) = self.answer(claim, deadline.into()).await?.outcome {
+            if let Err(why) = self.answer(claim, deadline).await?.outcome {
                 let why =
                     if why == Rejection::KeyReused { Rejection::RefundNoConflict } else { why };
                 return Err(status::rejection(&why, false));
@@ -105,14 +100,12 @@ impl Api {
                     again
                 }
             };
-            answer = self.answer(next, deadline.into()).await?;
+            answer = self.answer(next, deadline).await?;
         }
     }
 
-    async fn answer(&self, intent: Intent, caller: Caller) -> Result<Answer, Status> {
-        let intent = self.fitted(intent, caller.deadline).await?;
-        let finished = self.router.send(caller, std::iter::once(Ok::<_, Refusal>(intent)));
-        finished.await.map_err(|_| status::failure(Failure::OutcomeUnknown, None))?.only_answer()
+    async fn answer(&self, intent: Intent, deadline: Instant) -> Result<Answer, Status> {
+        Ok(self.writer.ask(intent, deadline.into()).await?.1)
     }
 }
 

@@ -12,12 +12,11 @@ use wire::proto::v1;
 use wire::proto::v1::repayments_server::Repayments;
 use wire::{Failure, status};
 
-use crate::api::{Api, refused};
+use crate::api::{Api, refused, unknown};
 use crate::auth::Grant;
-use crate::call::Caller;
-use crate::operator_write::OperatorWrite;
 use crate::reads::ReadOptions;
-use crate::services::payments::is_rejected;
+use crate::write::{Caller, OperatorWrite, OtherScope, WriteError, WriteResult};
+use wire::convert::derived_repayment;
 
 impl Api {
     /// Creates a repayment, then pays it.
@@ -37,7 +36,12 @@ impl Api {
         if new.make.is_some() {
             caller.operator = Some(Box::new(OperatorWrite::new(grant, "CreateRepaymentRequest")));
         }
-        self.make_and_pay(new, caller).await
+        // The same key must not repay both a bound card and an unbound one. Only the latter creates its order first.
+        let (other, ledger::Request { key, tenant, .. }) =
+            (OtherScope::of(&new.pay), &new.pay.request);
+        let unbound = new.make.is_none().then(|| derived_repayment(*tenant, *key, other.payer()));
+        let pay = self.writer.make_for_payment(new, &caller).await?;
+        Ok(self.writer.pay_once(pay, other, || Vec::from_iter(unbound), caller).await?)
     }
 
     /// Records a bank's result that the operator obtained manually.
@@ -49,7 +53,8 @@ impl Api {
     ) -> Result<v1::Posted, Status> {
         grant.check_operates().map_err(refused)?;
         let deadline = caller.deadline;
-        let heard = self.carry_out(grant.read(asked).map(|it| grant.attribute(it)), caller).await?;
+        let heard =
+            self.writer.write(grant.read(asked).map(|it| grant.attribute(it)), caller).await?;
         if asked.verdict() == v1::BankVerdict::Paid {
             self.book_if_late(grant, asked, deadline).await?;
         }
@@ -65,7 +70,7 @@ impl Api {
     ) -> Result<v1::Posted, Status> {
         grant.check_operates().map_err(refused)?;
         let intent = unasked_payment(asked, grant.context(), &self.banks);
-        self.carry_out(intent.map(|it| grant.attribute(it)), caller).await
+        Ok(self.writer.write(intent.map(|it| grant.attribute(it)), caller).await?)
     }
 
     /// Books the difference between a bank's file and a repayment to suspense.
@@ -86,7 +91,7 @@ impl Api {
         };
         let make =
             new.after(&booked, first.as_ref()).map_err(|why| status::rejection(&why, false))?;
-        self.send(grant.attribute(make), caller).await
+        Ok(self.writer.send(grant.attribute(make), caller).await?)
     }
 
     /// Books a bank's settlement of one side of a day.
@@ -99,7 +104,7 @@ impl Api {
         grant.check_operates().map_err(refused)?;
         let now = self.now(caller.deadline).await?;
         let intent = bank_settlement(asked, &self.banks, now);
-        self.carry_out(intent.map(|it| grant.attribute(it)), caller).await
+        Ok(self.writer.write(intent.map(|it| grant.attribute(it)), caller).await?)
     }
 
     /// Takes a bank's payment out of suspense.
@@ -112,11 +117,9 @@ impl Api {
         grant.check_operates().map_err(refused)?;
         let new = NewClearing::read(asked, grant.context(), &self.banks).map_err(refused)?;
         let [make, clear] = self.clearing(new, caller.deadline).await?;
-        let made = self.send(grant.attribute(make), caller.deadline.into()).await;
-        if is_rejected(&made) != Some(Rejection::OrderExists.code()) {
-            made?;
-        }
-        self.send(grant.attribute(clear), caller).await
+        let made = self.writer.send(grant.attribute(make), caller.deadline).await;
+        made.or_ignore(Rejection::OrderExists)?;
+        Ok(self.writer.send(grant.attribute(clear), caller).await?)
     }
 
     /// Finds the order that booked a payment to suspense. That order has ended, so the read cannot
@@ -148,15 +151,14 @@ impl Api {
         let id = repayment_id("name", &asked.name).map_err(refused)?.order();
         let side = if asked.is_funding { Bank::Payers } else { Bank::Cards };
         // The verdict is already in the log, so any later failure must be `OUTCOME_UNKNOWN`.
-        let unknown = |_| status::failure(Failure::OutcomeUnknown, None);
         let read = self.reads.order(grant.context(), id, ReadOptions::fresh(deadline)).await;
-        let (order, ..) = read.map_err(unknown)?;
+        let (order, ..) = read.map_err(|_| unknown())?;
         let Some(book) = late_payment(key, &order, side) else { return Ok(()) };
-        let booked = self.send(grant.attribute(book), deadline.into()).await;
-        match is_rejected(&booked) {
-            Some(code) if code == Rejection::OrderExists.code() => Ok(()),
-            Some(_) => booked.map(drop),
-            None => booked.map(drop).map_err(unknown),
+        let booked = self.writer.send(grant.attribute(book), deadline).await;
+        match booked.or_ignore(Rejection::OrderExists) {
+            Ok(()) => Ok(()),
+            Err(rejected @ WriteError::Rejected { .. }) => Err(rejected.into()),
+            Err(_) => Err(unknown()),
         }
     }
 }

@@ -16,11 +16,10 @@ use wire::proto::v1::outcome::Result as Outcome;
 use wire::proto::v1::scores_server::Scores;
 use wire::{Failure, status};
 
-use crate::api::{Api, refused};
+use crate::api::{Api, refused, respond};
 use crate::auth::Grant;
-use crate::services::passwords::no_record_as;
-use crate::services::payments::is_rejected;
 use crate::session::read_all;
+use crate::write::WriteResult;
 
 /// Statements that one batch scans at a time.
 const SCANS_AT_ONCE: usize = 32;
@@ -38,13 +37,13 @@ impl Scores for Api {
         let (asked, deadline) = (call.get_ref(), caller.deadline);
         let today = BusinessDate::at(self.now(deadline).await?);
         let mut intent = grant.read(&NewScore { asked, today }).map_err(refused)?;
-        self.name_credential(&mut intent, grant.sender(), deadline).await?;
+        self.writer.name_credential(&mut intent, grant.sender(), deadline).await?;
         self.link_named_owners(&grant, [&asked.account], deadline).await?;
-        let opened = self.carry_out(Ok(intent), caller).await;
-        if opened.is_ok() || is_rejected(&opened) == Some(Rejection::ScoreExists.code()) {
+        let opened = self.writer.write(Ok(intent), caller).await;
+        if opened.is_ok() || opened.is_rejected(Rejection::ScoreExists) {
             self.count_earlier(&grant, &asked.account, deadline).await.map_err(unfinished)?;
         }
-        opened.map(Response::new)
+        respond(opened)
     }
 
     async fn batch_open_scores(
@@ -63,7 +62,7 @@ impl Scores for Api {
         let new: Vec<_> = requests.iter().map(|asked| NewScore { asked, today }).collect();
         let intents: Vec<_> = read_all(&grant, new).collect();
         self.link_named_owners(&grant, requests.iter().map(|it| &it.account), deadline).await?;
-        let outcomes = self.carry_out_all(intents.into_iter(), caller).await?;
+        let outcomes = self.writer.write_batch(intents, None, caller).await?;
         let open = requests.iter().zip(&outcomes).filter(|(_, outcome)| is_open(outcome));
         let open: Vec<_> = open.map(|(asked, _)| asked.account.clone()).collect();
         if !open.is_empty() {
@@ -122,8 +121,7 @@ impl Api {
     async fn change_score<T: ToIntent>(&self, call: Request<T>) -> Posted {
         let (grant, caller) = self.authorize_lender_or_tenant(&call)?;
         let intent = grant.read(call.get_ref()).map(|intent| grant.attribute(intent));
-        no_record_as(Rejection::ScoreNotOpened, self.carry_out(intent, caller).await)
-            .map(Response::new)
+        respond(self.writer.write(intent, caller).await.or_missing(Rejection::ScoreNotOpened))
     }
 
     async fn count_earlier(
@@ -137,9 +135,9 @@ impl Api {
         if payments.total() == 0 {
             return Ok(());
         }
-        let counted = self.send(scores::count_earlier(&record, payments), deadline.into()).await;
+        let counted = self.writer.send(scores::count_earlier(&record, payments), deadline).await;
         // A rejection means that another gateway was first, or that the account was closed since.
-        if is_rejected(&counted).is_some() { Ok(()) } else { counted.map(drop) }
+        if counted.rejection().is_some() { Ok(()) } else { Ok(counted.map(drop)?) }
     }
 
     async fn count_all_earlier(

@@ -12,11 +12,10 @@ use wire::proto::v1;
 use wire::proto::v1::service_orders_server::ServiceOrders;
 use wire::status;
 
-use super::passwords::no_record_as;
-use crate::api::{Api, refused};
+use crate::api::{Api, refused, respond};
 use crate::auth::Grant;
-use crate::call::Caller;
 use crate::reads::ReadOptions;
+use crate::write::{Caller, WriteResult};
 
 type Answer<T> = Result<Response<T>, Status>;
 
@@ -136,9 +135,7 @@ impl Api {
         if check.password.is_empty() {
             self.make_customer(grant, &check.idempotency_key, &check.account, &caller).await?;
         }
-        self.carry_out_with_consent(grant, intent, account, &check.password, caller)
-            .await
-            .map(Response::new)
+        respond(self.write_with_consent(grant, intent, account, &check.password, caller).await)
     }
 }
 
@@ -154,7 +151,7 @@ impl ServiceOrders for Api {
             convert::new_service_order(asked, grant.context(), service.known(), self.tariff)
                 .map_err(refused)?;
         self.check_new_order(&grant, &make, &terms, &service, &caller).await?;
-        self.carry_out(Ok(make), caller).await.map(Response::new)
+        respond(self.writer.write(Ok(make), caller).await)
     }
 
     async fn confirm_service_order(
@@ -210,7 +207,7 @@ impl ServiceOrders for Api {
         } else {
             grant.read(call.get_ref())
         };
-        self.carry_out(intent, caller).await.map(Response::new)
+        respond(self.writer.write(intent, caller).await)
     }
 
     async fn sync_service_order(
@@ -246,7 +243,7 @@ impl ServiceOrders for Api {
                 return self.with_consent(&grant, intent, check, caller).await;
             }
         }
-        self.carry_out(Ok(intent), caller).await.map(Response::new)
+        respond(self.writer.write(Ok(intent), caller).await)
     }
 
     async fn get_service_order(
@@ -296,8 +293,7 @@ impl ServiceOrders for Api {
         &self,
         call: Request<v1::WithdrawServiceAuthorizationRequest>,
     ) -> Answer<v1::Posted> {
-        let result = self.one(call).await.map(Response::into_inner);
-        no_record_as(Rejection::ServiceNotAuthorized, result).map(Response::new)
+        respond(self.write_one(call).await.or_missing(Rejection::ServiceNotAuthorized))
     }
 
     async fn get_service_authorization(

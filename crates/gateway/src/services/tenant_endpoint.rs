@@ -8,14 +8,12 @@ use runtime::Instant;
 use tonic::{Code, Status};
 use wire::convert::{Intent, tenant_endpoint as convert};
 use wire::proto::v1;
-use wire::status::Said;
 
 use super::events::hide_path;
 use crate::api::{Api, refused};
 use crate::auth::Grant;
-use crate::call::Caller;
-use crate::operator_write::OperatorWrite;
 use crate::reads::ReadOptions;
+use crate::write::{Caller, OperatorWrite, WriteResult};
 
 pub(super) struct TenantEndpoint<'a> {
     api: &'a Api,
@@ -91,7 +89,7 @@ impl TenantEndpoint<'_> {
     /// Changes the primary, and copies it to every other part. A retry with the same key completes the copies.
     async fn change(&self, intent: Intent) -> Result<v1::Posted, Status> {
         let caller = Caller { operator: self.operator.clone(), ..Caller::from(self.deadline) };
-        let posted = self.api.send(intent, caller).await?;
+        let posted = self.api.writer.send(intent, caller).await?;
         let primary = Body::of(&self.part(Slot::of(0)).await?.0);
         if let Some(shared) = primary.shared() {
             let copy = Action::Part(PartAction::Copy(shared));
@@ -108,13 +106,8 @@ impl TenantEndpoint<'_> {
 
     /// Creates a part unless it exists.
     async fn create(&self, slot: Slot, url: &str) -> Result<(), Status> {
-        let Err(status) = self.send(convert::create(self.grant.tenant, slot, url.to_owned())).await
-        else {
-            return Ok(());
-        };
-        let code = Rejection::OrderExists.code();
-        let exists = matches!(Said::read(&status), Said::Coded { entry, .. } if entry.code == code);
-        if exists { Ok(()) } else { Err(status) }
+        let make = convert::create(self.grant.tenant, slot, url.to_owned());
+        Ok(self.api.writer.send(make, self.deadline).await.or_ignore(Rejection::OrderExists)?)
     }
 
     async fn part(&self, slot: Slot) -> Result<(Order, v1::Position), Status> {
@@ -136,7 +129,7 @@ impl TenantEndpoint<'_> {
     }
 
     async fn send(&self, intent: Intent) -> Result<v1::Posted, Status> {
-        self.api.send(intent, self.deadline.into()).await
+        Ok(self.api.writer.send(intent, self.deadline).await?)
     }
 
     fn other_slots(&self) -> impl Iterator<Item = Slot> + use<> {

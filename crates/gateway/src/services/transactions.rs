@@ -7,8 +7,7 @@ use wire::proto::v1;
 use wire::proto::v1::transactions_server::Transactions;
 use wire::status;
 
-use crate::api::{Api, refused};
-use crate::services::payments::is_rejected;
+use crate::api::{Api, refused, respond};
 
 #[tonic::async_trait]
 impl Transactions for Api {
@@ -17,19 +16,7 @@ impl Transactions for Api {
         call: Request<v1::CreateTransactionRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, caller) = self.authorize_write(&call)?;
-        let (request, deadline) = (call.get_ref(), caller.deadline);
-        let resolver = self.resolver(&grant, deadline);
-        let intent = resolver.create(request).await?;
-        let key = intent.request.scoped_key();
-        let mut posted = self.carry_out(Ok(intent), caller).await;
-        if is_rejected(&posted) == Some(Rejection::KeyReused.code()) {
-            let intent = convert::new_transaction(request, grant.context(), self.router.shards())
-                .map_err(refused)?;
-            if let Some(replay) = Box::pin(resolver.as_made(key, intent)).await? {
-                posted = Box::pin(self.send(replay, deadline.into())).await;
-            }
-        }
-        posted.map(Response::new)
+        respond(self.writer.create_transaction(&grant, call.get_ref(), caller).await)
     }
 
     async fn check_transaction(
@@ -40,10 +27,10 @@ impl Transactions for Api {
         let (key, shards) = (convert::untimed_key(), self.router.shards());
         let (request, deadline) = (call.get_ref(), caller.deadline);
         let intent = convert::dry_run(request, key, grant.context(), shards).map_err(refused)?;
-        let intent = self.resolver(&grant, deadline).in_force(intent).await?;
+        let intent = self.writer.resolver(&grant, deadline).in_force(intent).await?;
         let mut legs = intent.legs().to_vec();
         // It changes nothing, so it is not an operator's write.
-        let tried = self.carry_out(Ok(intent), deadline).await?;
+        let tried = self.writer.write(Ok(intent), deadline).await?;
         if request.legs.iter().any(|leg| leg.up_to) {
             let id = convert::transaction_id(&tried.transfer).map_err(refused)?;
             legs = self.reads.transfers(grant.tenant, deadline).dry_run_legs(id).await?;
@@ -56,8 +43,8 @@ impl Transactions for Api {
         call: Request<v1::PostTransactionRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, caller) = self.authorize_write(&call)?;
-        let intent = self.resolver(&grant, caller.deadline).post(call.get_ref()).await?;
-        self.carry_out(Ok(intent), caller).await.map(Response::new)
+        let intent = self.writer.resolver(&grant, caller.deadline).post(call.get_ref()).await?;
+        respond(self.writer.write(Ok(intent), caller).await)
     }
 
     async fn void_transaction(
@@ -65,8 +52,8 @@ impl Transactions for Api {
         call: Request<v1::VoidTransactionRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, caller) = self.authorize_write(&call)?;
-        let intent = self.resolver(&grant, caller.deadline).void(call.get_ref()).await?;
-        self.carry_out(Ok(intent), caller).await.map(Response::new)
+        let intent = self.writer.resolver(&grant, caller.deadline).void(call.get_ref()).await?;
+        respond(self.writer.write(Ok(intent), caller).await)
     }
 
     async fn reverse_transaction(
@@ -74,9 +61,9 @@ impl Transactions for Api {
         call: Request<v1::ReverseTransactionRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, caller) = self.authorize_write(&call)?;
-        let resolver = self.resolver(&grant, caller.deadline);
+        let resolver = self.writer.resolver(&grant, caller.deadline);
         let intent = resolver.reverse(call.into_inner(), Rejection::TransactionNotFound).await?;
-        self.carry_out(Ok(intent), caller).await.map(Response::new)
+        respond(self.writer.write(Ok(intent), caller).await)
     }
 
     async fn create_transfer_reversal(
@@ -84,10 +71,10 @@ impl Transactions for Api {
         call: Request<v1::CreateTransferReversalRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, caller) = self.authorize_write(&call)?;
-        let resolver = self.resolver(&grant, caller.deadline);
+        let resolver = self.writer.resolver(&grant, caller.deadline);
         let intent =
             resolver.reverse(call.into_inner().into(), Rejection::TransferNotFound).await?;
-        self.carry_out(Ok(intent), caller).await.map(Response::new)
+        respond(self.writer.write(Ok(intent), caller).await)
     }
 
     async fn get_transaction(

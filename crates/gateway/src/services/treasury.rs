@@ -9,7 +9,7 @@ use wire::proto::v1;
 use wire::proto::v1::treasury_server::Treasury;
 use wire::{Failure, status};
 
-use crate::api::{Api, refused};
+use crate::api::{Api, refused, respond};
 use crate::auth::Grant;
 use crate::reads::ReadOptions;
 
@@ -80,7 +80,7 @@ impl Treasury for Api {
                 |sum: i128| i64::try_from(sum).unwrap_or(if sum < 0 { i64::MIN } else { i64::MAX });
             payout.collected = collected.map(clamp).collect();
         }
-        self.send(intent, deadline.into()).await.map(Response::new)
+        respond(self.writer.send(intent, deadline).await)
     }
 
     async fn set_merchant_fee(

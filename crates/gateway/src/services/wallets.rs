@@ -10,10 +10,10 @@ use wire::convert::{self, Forbidden, NewAuthorization, NewStanding, Refusal, inv
 use wire::proto::v1;
 use wire::proto::v1::wallets_server::Wallets;
 
-use crate::api::{Api, refused};
+use crate::api::{Api, refused, respond};
 use crate::reads::ReadOptions;
 use crate::services::checkouts::web_address;
-use crate::services::passwords::no_record_as;
+use crate::write::WriteResult;
 
 /// The wallet makes a link of the address, so it must not be one that runs a script.
 fn check_support_url(url: &str) -> Result<(), String> {
@@ -72,7 +72,7 @@ impl Wallets for Api {
             self.reads.require(Feature::ProtectedWallets, caller.deadline).await?;
         }
         for order in &new.orders {
-            self.send(order.clone(), caller.deadline.into()).await?;
+            self.writer.send(order.clone(), caller.deadline).await?;
         }
         let slots = [new.owner.account.slot()];
         let has_local_envelope = new.pays_envelope()
@@ -81,10 +81,10 @@ impl Wallets for Api {
             let action = |proof| Action::Wallet(new.action(Some(proof)));
             self.ask_with_password(new.owner, password, action, caller).await?
         } else {
-            no_record_as(
-                Rejection::PasswordNotSet,
-                self.carry_out(Ok(new.attested()), caller).await,
-            )?
+            self.writer
+                .write(Ok(new.attested()), caller)
+                .await
+                .or_missing(Rejection::PasswordNotSet)?
         };
         if has_local_envelope {
             new.move_envelopes();
@@ -111,8 +111,7 @@ impl Wallets for Api {
         &self,
         call: Request<v1::RevokeAuthorizationRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        let revoked = self.one(call).await.map(Response::into_inner);
-        no_record_as(Rejection::AuthorizationNotFound, revoked).map(Response::new)
+        respond(self.write_one(call).await.or_missing(Rejection::AuthorizationNotFound))
     }
 
     async fn get_protection(

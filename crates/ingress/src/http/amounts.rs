@@ -61,7 +61,7 @@ impl Call {
         self.charge()?;
         self.resolve_amounts(&mut body, &name).await?;
         let intent = self.grant.read(&body.message(key.0, name));
-        self.respond(self.api.carry_out(intent, self.caller::<T::Message>()).await?, false).await
+        self.respond(self.api.writer.write(intent, self.caller::<T::Message>()).await?, false).await
     }
 
     /// Checks each `amount` and moves it to `units_minor`. The resource `name` is read only if there is an `amount`.

@@ -11,7 +11,7 @@ use actix_web::dev::Payload;
 use actix_web::web::{self, Data};
 use actix_web::{FromRequest, HttpRequest, HttpResponse};
 use futures::{StreamExt, stream};
-use gateway::{Api, Halt, TenantPermit, TenantPool, check_batch_with_reads};
+use gateway::{Api, Halt, TenantPermit, TenantPool, Transactions, check_batch_with_reads};
 use serde::{Deserialize, Serialize};
 use transcode::strict::{self, Bounded, object};
 use utoipa::ToSchema;
@@ -294,12 +294,10 @@ pub(super) async fn submit(call: Call, body: web::Payload) -> Answer {
         }
         call.grant.read(&message).map_err(Halt::Refused)
     });
-    let mut intents: Vec<_> = intents.collect();
-    if !transactions.is_empty() {
-        call.api.resolver(&call.grant, call.deadline).resolve_all(transactions, &mut intents).await;
-    }
-    let outcomes =
-        call.api.carry_out_batch(intents, call.caller::<v1::SubmitBatchRequest>()).await?;
+    let intents = intents.collect();
+    let transactions = Some(Transactions { grant: &call.grant, placed: transactions });
+    let caller = call.caller::<v1::SubmitBatchRequest>();
+    let outcomes = call.api.writer.write_batch(intents, transactions, caller).await?;
     let shown =
         outcomes.into_iter().zip(methods).enumerate().map(|(at, (outcome, method))| {
             Outcome::shown(outcome, |field| place(at, method, field))

@@ -29,7 +29,7 @@ impl Call {
         self.moves()?;
         self.charge()?;
         let intent = self.grant.read(&wanted.message(key.0, name));
-        self.respond(self.api.carry_out(intent, self.caller::<T::Message>()).await?, false).await
+        self.respond(self.api.writer.write(intent, self.caller::<T::Message>()).await?, false).await
     }
 }
 

@@ -1,11 +1,11 @@
 //! One key sends one envelope, also across the raise that moves new envelopes to their senders' shards.
 
-use ledger::directory::{LEVEL_3, LEVEL_MAX};
+use ledger::directory::{LEVEL_3, LEVEL_4, LEVEL_MAX};
 use ledger::{Slot, TenantId};
 use wire::convert::{EnvelopeShard, NewOrder, account_id, envelope_id, new_envelope};
 use wire::proto::v1;
 
-use crate::support::{Cluster, code, yuan};
+use crate::support::{Cluster, code, transfer, yuan};
 
 fn envelope(key: &str, sender: &str) -> v1::CreateEnvelopeRequest {
     v1::CreateEnvelopeRequest {
@@ -101,4 +101,49 @@ async fn an_envelope_keeps_its_keys_slot_until_the_raise() {
     let id = earlier(&asked).make.unwrap().request.command.subject();
     assert_eq!(send(&mut cluster, &asked).await, Ok((id, false)));
     assert_eq!(cluster.seen("old"), 2);
+}
+
+#[tokio::test]
+async fn a_send_has_one_outcome_whatever_funds_it() {
+    for level in [LEVEL_4, LEVEL_MAX] {
+        let (mut cluster, sender) = at_level(level).await;
+        let flipped = |asked: &v1::CreateEnvelopeRequest| v1::CreateEnvelopeRequest {
+            is_within_limits: !asked.is_within_limits,
+            ..asked.clone()
+        };
+        let old = envelope("old", &sender);
+        let NewOrder { make, pay } = earlier(&old);
+        cluster.shared.apply(&[make.unwrap().request, pay.request]);
+        let new = flipped(&envelope("new", &sender));
+        send(&mut cluster, &new).await.unwrap();
+        let poor =
+            v1::CreateEnvelopeRequest { amount: Some(yuan(5_000)), ..envelope("poor", &sender) };
+        assert_eq!(send(&mut cluster, &poor).await, Err("INSUFFICIENT"));
+        let denied = envelope("denied", &sender);
+        cluster.shared.apply(&[earlier(&denied).pay.request.denied().unwrap()]);
+
+        for asked in [&old, &new, &poor, &denied] {
+            assert_eq!(send(&mut cluster, &flipped(asked)).await, Err("KEY_REUSED"), "{asked:?}");
+            let cheaper = v1::CreateEnvelopeRequest { amount: Some(yuan(50)), ..flipped(asked) };
+            assert_eq!(send(&mut cluster, &cheaper).await, Err("KEY_REUSED"), "{asked:?}");
+        }
+        assert!(
+            send(&mut cluster, &old).await.unwrap().1 && send(&mut cluster, &new).await.unwrap().1
+        );
+        assert_eq!(cluster.balance(&sender), 800);
+    }
+}
+
+#[tokio::test]
+async fn a_transfer_under_the_same_key_does_not_block_a_send_within_limits() {
+    for level in [LEVEL_3, LEVEL_4, LEVEL_MAX] {
+        let (mut cluster, sender) = at_level(level).await;
+        let friend = cluster.wallet("friend", 0).await;
+        cluster.client.transfer(transfer("both", &sender, &friend, 1)).await.unwrap();
+        let asked =
+            v1::CreateEnvelopeRequest { is_within_limits: true, ..envelope("both", &sender) };
+        let (id, replayed) = send(&mut cluster, &asked).await.unwrap();
+        assert_eq!((replayed, send(&mut cluster, &asked).await), (false, Ok((id, true))));
+        assert_eq!(cluster.balance(&sender), 899);
+    }
 }

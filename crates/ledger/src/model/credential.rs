@@ -2,7 +2,7 @@
 //!
 //! A credential shares its account's keys with the tenant, so that a payment that both send pays once. It could thus take a key that
 //! the tenant is about to use for something else. So the ledger leaves a *mark* under each key that a credential is first to use, and
-//! a gateway that finds another caller's mark sends the request again under a *spare* key.
+//! a gateway that finds another caller's mark may send the request again under a *spare* key.
 //!
 //! Both differ from their key in the version or variant bits of a UUID, which are fixed in every key that a caller can send.
 

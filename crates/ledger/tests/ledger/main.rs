@@ -17,6 +17,7 @@ mod group_log;
 mod images;
 mod initial_tables;
 mod journal;
+mod keys;
 mod layers;
 mod levels;
 mod limits;

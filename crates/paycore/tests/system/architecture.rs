@@ -1,6 +1,7 @@
-//! Checks the crate graph: any dependency between crates that is not listed here fails.
+//! Checks the crate graph: any dependency between crates that is not listed here fails. Also checks the one way for a write.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
 
 use cargo_metadata::{DependencyKind, MetadataCommand};
 
@@ -145,4 +146,41 @@ fn the_tests_reuse_the_libraries_of_a_plain_build() {
         plain.len() > 100 && rebuilt.is_empty(),
         "add the tests' features in Cargo.toml: {rebuilt:#?}"
     );
+}
+
+/// A record reaches a leader only through `Link::push`, which needs a call. Only the router opens calls.
+#[test]
+fn only_the_write_module_submits_a_write() {
+    fn sources(folder: &Path) -> Vec<PathBuf> {
+        let entries = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
+        entries.flat_map(|path| if path.is_dir() { sources(&path) } else { vec![path] }).collect()
+    }
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../gateway/src");
+    let steps = [
+        ("link.push(", "write/router.rs"),
+        ("Opening::new(", "write/"),
+        ("router.open(", "write/"),
+        ("router.send(", "write/"),
+        ("router.submit(", "write/"),
+        ("put_record(", "link/frame.rs"),
+    ];
+    let mut unseen = BTreeSet::from(steps);
+    for file in sources(&root).iter().filter(|file| !file.ends_with("tests.rs")) {
+        let path = file.strip_prefix(&root).unwrap().to_str().unwrap();
+        let code: String = std::fs::read_to_string(file).unwrap().split_whitespace().collect();
+        for (step, home) in steps.into_iter().filter(|(step, _)| code.contains(step)) {
+            assert!(path.starts_with(home), "{path} calls {step}…), which belongs in {home}");
+            unseen.remove(&(step, home));
+        }
+        // The compiler then refuses whatever the search above would miss.
+        if path == "write/router.rs" {
+            for step in ["open", "send", "submit"] {
+                assert!(
+                    code.contains(&format!("pub(super)fn{step}(")),
+                    "{step} is visible outside"
+                );
+            }
+        }
+    }
+    assert!(unseen.is_empty(), "renamed, so no longer checked: {unseen:?}");
 }

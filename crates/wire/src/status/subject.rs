@@ -4,7 +4,7 @@
 use ledger::{AccountKind, OrderId, OrderKind, Rejection, SubKind};
 use tonic::Status;
 
-use super::{Said, coded};
+use super::{rejection, worded_rejection};
 
 const NOUNS: [(OrderKind, &str); 15] = [
     (OrderKind::Main(AccountKind::Envelope), "red envelope"),
@@ -24,15 +24,13 @@ const NOUNS: [(OrderKind, &str); 15] = [
     (OrderKind::Sub(SubKind::Service), "service"),
 ];
 
-/// Rewords `ORDER_NOT_FOUND` to say what kind of object `order` is. Other statuses are returned unchanged.
+/// A rejection of a request on an order. `ORDER_NOT_FOUND` says what kind of object that is.
 #[must_use]
-pub fn naming(order: OrderId, status: Status) -> Status {
-    if let Some((_, noun)) = NOUNS.iter().find(|(kind, _)| order.product() == Some(*kind))
-        && status.code() == tonic::Code::NotFound
-        && let Said::Coded { entry, metadata, .. } = Said::read(&status)
-        && entry.code == Rejection::OrderNotFound.code()
-    {
-        return coded(entry, format!("no such {noun}"), metadata.into_iter().collect(), &[]);
+pub fn rejection_of(order: OrderId, why: &Rejection, replayed: bool) -> Status {
+    match NOUNS.iter().find(|(kind, _)| order.product() == Some(*kind)) {
+        Some((_, noun)) if *why == Rejection::OrderNotFound => {
+            worded_rejection(why, replayed, format!("no such {noun}"))
+        }
+        Some(_) | None => rejection(why, replayed),
     }
-    status
 }

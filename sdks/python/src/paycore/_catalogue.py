@@ -206,7 +206,7 @@ class ErrorCode(StrEnum):
     KEYS_ABSENT = "KEYS_ABSENT"
     """Start the gateway with `--keys FILE`. `paycore keys new --file FILE` creates the file and the first operator key."""
     KEY_FROM_FUTURE = "KEY_FROM_FUTURE"
-    """Check the clock of the machine that generated the idempotency key: a UUIDv7 may be at most 10 minutes ahead. The same key is accepted once the cluster clock catches up. Operators: if the cluster clock is behind, as after more than seven days of downtime, run `paycore cluster accept-clock`."""
+    """The idempotency key reads as a UUIDv7 more than 10 minutes ahead of the cluster clock. Retry later with the same key. Operators: if the cluster clock is behind, as after more than seven days of downtime, run `paycore cluster accept-clock`. Otherwise raise the feature level to 5, which accepts keys of any time."""
     KEY_REUSED = "KEY_REUSED"
     """Use a new key for a new request. This idempotency key was already used with different fields."""
     KEY_TOO_OLD = "KEY_TOO_OLD"

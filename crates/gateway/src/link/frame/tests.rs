@@ -1,26 +1,14 @@
 use std::time::Duration;
 
-use ledger::batch::{get_record, records};
-use ledger::{AccountId, Answer, Command, Key, Posted, TenantId, Time, TransferId};
+use ledger::{AccountId, Command, Key, Posted, TenantId, Time, TransferId};
 use tokio::sync::oneshot;
 
 use super::*;
-use crate::budget::{Budget, Permit};
-use crate::call::{Finished, Opening, Way};
+use crate::write::{Finished, test_call as call};
 
 fn request(key: u128) -> Request {
     let command = Command::Close { account: AccountId::from_u128(1) };
     Request { key: Key::from_u128(key), tenant: TenantId(0), command }
-}
-
-/// A call with this many requests, and the receiver of its replies.
-fn call(requests: usize, deadline: Instant) -> (Arc<Call>, oneshot::Receiver<Finished>) {
-    let (to, finished) = oneshot::channel();
-    let permit = Permit::empty(Budget::new(100, 100));
-    let opening = Opening::new(deadline, requests, permit, Arc::default(), Way::Once(to));
-    let call = Arc::clone(opening.call());
-    opening.close();
-    (call, finished)
 }
 
 fn frame(requests: usize, deadline: Instant) -> (Frame, oneshot::Receiver<Finished>) {

@@ -7,15 +7,13 @@
 use futures::{StreamExt, stream};
 use ledger::{AccountId, Rejection, ScopedKey, TransferId};
 use runtime::Instant;
-use tonic::Status;
 use wire::Failure;
 use wire::convert::Intent;
-use wire::status::Said;
 use wire::transfers::LegState;
 
 use super::TransferReader;
 use crate::reads::Reads;
-use crate::router::Halt;
+use crate::write::Halt;
 
 /// Reversals of one batch that are looked up at once.
 const LOOK_UPS_MAX: usize = 32;
@@ -51,7 +49,7 @@ impl Reads {
 impl TransferReader<'_> {
     /// The account to name in the reversal of a transfer under this key.
     pub(crate) async fn payee(self, key: ScopedKey, id: TransferId) -> Result<AccountId, Halt> {
-        let view = self.views(&[id]).await.map_err(|status| unread(&status))?.pop();
+        let view = self.views(&[id]).await.map_err(|status| Halt::unread(&status))?.pop();
         let view = view.ok_or(Halt::Rejected(Rejection::TransferNotFound))?;
         let own: Vec<_> =
             view.legs.iter().filter(|leg| leg.is_payee_own).map(|leg| leg.payee).collect();
@@ -62,7 +60,7 @@ impl TransferReader<'_> {
                 .reads
                 .is_known(&scoped, self.deadline)
                 .await
-                .map_err(|status| unread(&status))?
+                .map_err(|status| Halt::unread(&status))?
             {
                 return Ok(payee);
             }
@@ -78,8 +76,4 @@ impl TransferReader<'_> {
         };
         Err(Halt::Rejected(rejection))
     }
-}
-
-fn unread(status: &Status) -> Halt {
-    Halt::Failed(Said::read(status).failure().unwrap_or(Failure::NoLeader))
 }

@@ -20,9 +20,9 @@ use wire::status;
 
 use crate::api::{Api, refused};
 use crate::auth::Grant;
-use crate::call::Caller;
 use crate::reads::ReadOptions;
 use crate::reads::read;
+use crate::write::Caller;
 
 /// A bill has two records, so this is a century of bills.
 const BILL_RECORDS_MAX: u16 = 2_400;

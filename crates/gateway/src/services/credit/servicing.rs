@@ -10,7 +10,7 @@ use wire::proto::v1::credit_servicing_server::CreditServicing;
 
 use super::reads::Reader;
 use super::{Reply, with_activity};
-use crate::api::{Api, refused};
+use crate::api::{Api, refused, respond};
 
 #[tonic::async_trait]
 impl CreditServicing for Api {
@@ -42,9 +42,9 @@ impl CreditServicing for Api {
         if asked.cost_max_minor.is_some() {
             self.reads.require(Feature::AcceptedCosts, caller.deadline).await?;
         }
-        self.carry_out_with_consent(&grant, intent, line.account, &asked.password, caller)
-            .await
-            .map(Response::new)
+        respond(
+            self.write_with_consent(&grant, intent, line.account, &asked.password, caller).await,
+        )
     }
 
     async fn refuse_credit_restructuring(
@@ -57,7 +57,7 @@ impl CreditServicing for Api {
     async fn correct_credit(&self, call: Request<v1::CorrectCreditRequest>) -> Reply<v1::Posted> {
         let ((grant, caller), asked) = (self.authorize_lender(&call)?, call.get_ref());
         let line = LineId::read(&asked.name, grant.context()).map_err(refused)?;
-        Ok(with_activity(self.carry_out(grant.read(asked), caller).await?, &line))
+        Ok(with_activity(self.writer.write(grant.read(asked), caller).await?, &line))
     }
 
     async fn set_credit_terms(
@@ -83,7 +83,7 @@ impl CreditServicing for Api {
             paying = refund.line;
         }
         let commands = refund.commands(&view, paying, grant.context()).map_err(refused)?;
-        self.make_and_pay(commands, caller).await.map(Response::new)
+        respond(self.writer.make_and_pay(commands, caller).await)
     }
 
     async fn get_credit_bill(

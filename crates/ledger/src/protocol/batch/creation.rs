@@ -23,7 +23,9 @@ pub struct Creation {
 }
 
 impl Creation {
-    pub(crate) const fn scoped_key(&self, payment: &Request) -> ScopedKey {
+    /// The key under which it is applied.
+    #[must_use]
+    pub const fn scoped_key(&self, payment: &Request) -> ScopedKey {
         let Request { key, tenant, .. } = *payment;
         ScopedKey { key, subject: self.order.to_u128(), tenant, operation: Operation::Make }
     }

@@ -32,13 +32,14 @@ use runtime::Instant;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use wire::Failure;
-use wire::convert::{Intent, Refusal, counter_name};
-use wire::status::Said;
+use wire::convert::{Intent, counter_name};
 
 pub(crate) use self::debts::DebtPayment;
+use super::call::Caller;
+use super::error::Halt;
+use super::router::Router;
 use crate::meter::Meter;
 use crate::reads::Reads;
-use crate::router::{Halt, Router};
 
 /// Concurrent key look-ups, and the timeout of each. It is short because other requests wait behind
 /// them.
@@ -331,51 +332,47 @@ pub(crate) struct RiskCheck {
 }
 
 /// A request, and its payments.
-struct Case {
-    read: Result<Intent, Halt>,
+struct Case<'a> {
+    request: &'a mut Result<Intent, Halt>,
     parts: Vec<Part>,
 }
 
 impl RiskCheck {
-    /// Judges the requests' payments. Returns each request as it should be sent, or why it is not.
-    pub(crate) async fn judge(
-        &self,
-        requests: Vec<Result<Intent, Halt>>,
-        proof: Option<&Arc<str>>,
-        deadline: Instant,
-    ) -> Vec<Result<Intent, Halt>> {
+    /// Judges the requests' payments. Leaves each request as it should be sent, or why it is not.
+    pub(super) async fn judge(&self, requests: &mut [Result<Intent, Halt>], caller: &Caller) {
+        let (proof, deadline) = (caller.proof.as_ref(), caller.deadline);
         let cases = self.cases(requests, deadline).await;
         let mut asked = Vec::new();
         for case in &cases {
-            if let Ok(intent) = &case.read {
+            if let Ok(intent) = &case.request {
                 asked.extend(case.parts.iter().map(|part| part.payment(&intent.request, proof)));
             }
         }
         if asked.is_empty() {
-            return cases.into_iter().map(|case| case.read).collect();
+            return;
         }
         let mut verdicts = self.engine.judge(asked).await.into_iter();
-        let judged = cases.into_iter().map(|case| {
+        let mut judged = Vec::new();
+        for case in cases {
             // The strictest verdict wins. A missing one counts as a hold.
             let verdict = case.parts.iter().map(|_| verdicts.next().unwrap_or(Verdict::Hold)).max();
-            (case, verdict)
-        });
-        let judged: Vec<_> = judged.collect();
-        stream::iter(judged)
-            .map(|(case, verdict)| self.after(case, verdict, deadline))
-            .buffered(LOOK_UPS)
-            .collect()
-            .await
+            judged.extend(verdict.map(|verdict| self.settle(case, verdict, deadline)));
+        }
+        stream::iter(judged).buffered(LOOK_UPS).collect::<()>().await;
     }
 
-    async fn cases(&self, requests: Vec<Result<Intent, Halt>>, deadline: Instant) -> Vec<Case> {
+    async fn cases<'a>(
+        &self,
+        requests: &'a mut [Result<Intent, Halt>],
+        deadline: Instant,
+    ) -> Vec<Case<'a>> {
         let mut cases = Vec::with_capacity(requests.len());
-        for read in requests {
-            cases.push(Case { parts: read.as_ref().map(parts).unwrap_or_default(), read });
+        for request in requests {
+            cases.push(Case { parts: request.as_ref().map(parts).unwrap_or_default(), request });
         }
         let mut look_ups = Vec::new();
         for case in &mut cases {
-            if let Some(payment) = case.read.as_ref().ok().and_then(DebtPayment::of) {
+            if let Some(payment) = case.request.as_ref().ok().and_then(DebtPayment::of) {
                 look_ups.push(self.add_debt(case, payment, deadline));
             }
         }
@@ -383,24 +380,27 @@ impl RiskCheck {
         cases
     }
 
-    async fn add_debt(&self, case: &mut Case, payment: DebtPayment, deadline: Instant) {
+    async fn add_debt(&self, case: &mut Case<'_>, payment: DebtPayment, deadline: Instant) {
         match self.debt_part(payment, deadline).await {
             Ok(part) => case.parts.extend(part),
-            Err(why) => {
-                let failure = Said::read(&why).failure().unwrap_or(Failure::NoLeader);
-                *case = Case { read: Err(Halt::Failed(failure)), parts: Vec::new() };
-            }
+            Err(why) => (*case.request, case.parts) = (Err(Halt::unread(&why)), Vec::new()),
         }
+    }
+
+    async fn settle(&self, Case { request, parts }: Case<'_>, verdict: Verdict, deadline: Instant) {
+        *request = match std::mem::replace(request, Err(Halt::Failed(Failure::RiskHeld))) {
+            Ok(intent) => self.after(intent, parts, verdict, deadline).await,
+            halted => halted,
+        };
     }
 
     async fn after(
         &self,
-        Case { read, parts }: Case,
-        verdict: Option<Verdict>,
+        intent: Intent,
+        parts: Vec<Part>,
+        verdict: Verdict,
         deadline: Instant,
     ) -> Result<Intent, Halt> {
-        let intent = read?;
-        let Some(verdict) = verdict else { return Ok(intent) };
         self.meter.judged(verdict);
         let (deferral, failure) = match verdict {
             Verdict::Allow | Verdict::AllowByDefault => {
@@ -441,7 +441,7 @@ impl RiskCheck {
         deadline: Instant,
     ) -> bool {
         let notes = parts.into_iter().map(|part| part.deferred(request, deferral));
-        let finished = self.router.send(deadline, notes.map(Ok::<_, Refusal>));
+        let finished = self.router.send(deadline, notes.map(Ok));
         finished.await.is_ok_and(|finished| finished.are_all_answered())
     }
 }

@@ -9,95 +9,78 @@ use futures::future::BoxFuture;
 use futures::{StreamExt, stream};
 use ledger::{Feature, Rejection, Slot, TransactionAction};
 use runtime::Instant;
-use tonic::Status;
 use wire::Failure;
-use wire::convert::{self, Intent, Refusal, ReversalRequest};
+use wire::convert::{self, Intent, ReversalRequest};
 use wire::proto::v1;
 use wire::proto::v1::request::Command;
-use wire::status::Said;
 
 use self::leg_order::has_several_payers;
+use super::error::{Halt, WriteError};
+use super::pipeline::Writer;
+use super::router::Router;
 use crate::auth::Grant;
 use crate::reads::Reads;
-use crate::router::{Halt, Router};
 
 /// Requests of one batch that are resolved at once, so that it cannot fill a shard's queue of reads.
 const RESOLVING_MAX: usize = 32;
 
 /// Converts the transactions of one call.
 #[derive(Debug)]
-pub struct Resolver<'a> {
-    pub(crate) reads: &'a Reads,
-    pub(crate) router: &'a Router,
-    pub(crate) grant: &'a Grant,
-    pub(crate) deadline: Instant,
+pub(crate) struct Resolver<'a> {
+    writer: &'a Writer,
+    reads: &'a Reads,
+    router: &'a Router,
+    grant: &'a Grant,
+    deadline: Instant,
 }
 
-/// Why a request did not become a command.
-pub(crate) enum Unresolved {
-    Halted(Halt),
-    /// A read failed.
-    Unread(Status),
+/// A batch's transactions, with their places among its requests.
+#[derive(Debug)]
+pub struct Transactions<'a> {
+    pub grant: &'a Grant,
+    pub placed: Vec<(usize, Command)>,
 }
 
-impl From<Refusal> for Unresolved {
-    fn from(refusal: Refusal) -> Self {
-        Self::Halted(Halt::Refused(refusal))
+impl<'a> Transactions<'a> {
+    /// Takes [`v1::Request::transaction`] of each request.
+    pub(crate) fn among<'b>(
+        all: impl Iterator<Item = Option<&'b Command>>,
+        grant: &'a Grant,
+    ) -> Self {
+        let placed = all.enumerate().filter_map(|(place, it)| Some((place, it?.clone()))).collect();
+        Self { grant, placed }
     }
 }
 
-impl From<Rejection> for Unresolved {
-    fn from(rejection: Rejection) -> Self {
-        Self::Halted(Halt::Rejected(rejection))
+impl Writer {
+    pub(crate) fn resolver<'a>(&'a self, grant: &'a Grant, deadline: Instant) -> Resolver<'a> {
+        Resolver { writer: self, reads: &self.reads, router: &self.router, grant, deadline }
     }
-}
 
-impl From<Status> for Unresolved {
-    fn from(status: Status) -> Self {
-        Self::Unread(status)
-    }
-}
-
-impl From<Unresolved> for Status {
-    fn from(why: Unresolved) -> Self {
-        match why {
-            Unresolved::Halted(halt) => halt.into(),
-            Unresolved::Unread(status) => status,
-        }
-    }
-}
-
-/// A batch's transactions with their places, from [`v1::Request::transaction`] of each request.
-pub(crate) fn placed<'a>(all: impl Iterator<Item = Option<&'a Command>>) -> Vec<(usize, Command)> {
-    all.enumerate().filter_map(|(place, command)| Some((place, command?.clone()))).collect()
-}
-
-impl Resolver<'_> {
     /// Puts a batch's transactions at their places among its `intents`, unless the rate limit has refused them.
-    pub fn resolve_all<'a>(
+    pub(super) fn resolve_transactions<'a>(
         &'a self,
-        mut transactions: Vec<(usize, Command)>,
+        Transactions { grant, mut placed }: Transactions<'a>,
         intents: &'a mut [Result<Intent, Halt>],
+        deadline: Instant,
     ) -> BoxFuture<'a, ()> {
-        transactions
-            .retain(|(place, _)| !matches!(intents.get(*place), Some(Err(Halt::Failed(_)))));
+        placed.retain(|(place, _)| !matches!(intents.get(*place), Some(Err(Halt::Failed(_)))));
         Box::pin(async move {
-            let mut resolved = stream::iter(transactions)
-                .map(|(place, command)| async move { (place, self.resolve(command).await) })
+            let resolver = &self.resolver(grant, deadline);
+            let mut resolved = stream::iter(placed)
+                .map(|(place, command)| async move { (place, resolver.resolve(command).await) })
                 .buffer_unordered(RESOLVING_MAX);
             while let Some((place, result)) = resolved.next().await {
-                let Some(intent) = intents.get_mut(place) else { continue };
-                *intent = result.map_err(|why| match why {
-                    Unresolved::Halted(halt) => halt,
-                    Unresolved::Unread(status) => {
-                        Halt::Failed(Said::read(&status).failure().unwrap_or(Failure::NoLeader))
-                    }
-                });
+                if let Some(intent) = intents.get_mut(place) {
+                    *intent = result.map_err(Halt::from);
+                }
             }
         })
     }
+}
 
-    async fn resolve(&self, command: Command) -> Result<Intent, Unresolved> {
+impl Resolver<'_> {
+    async fn resolve(&self, command: Command) -> Result<Intent, WriteError> {
         match command {
             Command::CreateTransaction(request) => self.create(&request).await,
             Command::PostTransaction(request) => self.post(&request).await,
@@ -109,15 +92,15 @@ impl Resolver<'_> {
         }
     }
 
-    pub(crate) async fn create(
+    pub(super) async fn create(
         &self,
         request: &v1::CreateTransactionRequest,
-    ) -> Result<Intent, Unresolved> {
+    ) -> Result<Intent, WriteError> {
         let intent = convert::new_transaction(request, self.grant.context(), self.router.shards())?;
         let intent = self.in_force(intent).await?;
         if has_several_payers(&intent, request.legs.len()) {
             // Boxed, so that other transactions do not carry the state of these steps.
-            return Ok(Box::pin(self.in_first_order(intent, request.legs.len())).await?);
+            return Box::pin(self.in_first_order(intent, request.legs.len())).await;
         }
         Ok(intent)
     }
@@ -125,7 +108,7 @@ impl Resolver<'_> {
     pub(crate) async fn post(
         &self,
         request: &v1::PostTransactionRequest,
-    ) -> Result<Intent, Unresolved> {
+    ) -> Result<Intent, WriteError> {
         let v1::PostTransactionRequest { idempotency_key: key, name, amount, legs } = request;
         let (tenant, shards) = (self.grant.tenant, self.router.shards());
         let mut intent =
@@ -143,7 +126,7 @@ impl Resolver<'_> {
     pub(crate) async fn void(
         &self,
         request: &v1::VoidTransactionRequest,
-    ) -> Result<Intent, Unresolved> {
+    ) -> Result<Intent, WriteError> {
         let v1::VoidTransactionRequest { idempotency_key: key, name } = request;
         let (tenant, shards) = (self.grant.tenant, self.router.shards());
         let intent = convert::end_transaction(TransactionAction::Void, key, name, tenant, shards)?;
@@ -154,7 +137,7 @@ impl Resolver<'_> {
         &self,
         request: v1::ReverseTransactionRequest,
         if_missing: Rejection,
-    ) -> Result<Intent, Unresolved> {
+    ) -> Result<Intent, WriteError> {
         let request = ReversalRequest::read(request)?;
         let reader = self.reads.transfers(self.grant.tenant, self.deadline);
         let original = reader.reversible(request.original, if_missing).await??;
@@ -162,17 +145,17 @@ impl Resolver<'_> {
     }
 
     /// Checks the level before a request is sent, because a node of an earlier release could not read it.
-    pub(crate) async fn in_force(&self, intent: Intent) -> Result<Intent, Unresolved> {
+    pub(crate) async fn in_force(&self, intent: Intent) -> Result<Intent, WriteError> {
         if let ledger::Command::Transaction { action, .. } = intent.request.command.bare() {
             self.require(action.feature(), &intent).await?;
         }
         Ok(intent)
     }
 
-    async fn require(&self, feature: Feature, intent: &Intent) -> Result<(), Unresolved> {
+    async fn require(&self, feature: Feature, intent: &Intent) -> Result<(), WriteError> {
         let slot = Slot::of(intent.request.command.subject());
         if !self.reads.has(feature, &[slot], self.deadline).await? {
-            return Err(Unresolved::Halted(Halt::Failed(Failure::LevelTooLow)));
+            return Err(Failure::LevelTooLow.into());
         }
         Ok(())
     }

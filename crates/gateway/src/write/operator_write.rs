@@ -13,15 +13,14 @@ use ledger::{
 use products::{closure, customer, merchant};
 use runtime::Instant;
 use tonic::Status;
-use wire::Failure;
 use wire::convert::{Intent, counter_name, untimed_key};
-use wire::status::Said;
 
+use super::error::{Halt, unread};
+use super::pipeline::Form;
+use super::risk::{Part, parts};
 use crate::api::Api;
 use crate::auth::{Grant, is_privileged};
 use crate::reads::Reads;
-use crate::risk::{Part, parts};
-use crate::router::Halt;
 
 /// A call whose writes go into the audit log.
 #[derive(Clone, Debug)]
@@ -47,41 +46,32 @@ impl OperatorWrite {
         Self { tenant: grant.tenant, by: grant.attribution(), message_type }
     }
 
-    /// Attaches its record to the only request of a call.
-    pub(crate) async fn attach(
-        &self,
-        intent: &mut Intent,
-        reads: &Reads,
-        deadline: Instant,
-    ) -> Result<(), Status> {
-        // The ledger records a privileged command by itself.
-        if !is_privileged(intent.request.command.bare())
-            && reads.has(Feature::OperatorWrites, &[slot(intent)], deadline).await?
-        {
-            self.attach_as(self.method(), intent);
-        }
-        Ok(())
-    }
-
-    /// Attaches its record to each request of a batch.
-    pub(crate) async fn attach_all(
+    /// Attaches its record to each request. In a batch the record also names the request's operation.
+    pub(super) async fn attach(
         &self,
         requests: &mut [Result<Intent, Halt>],
+        form: Form,
         reads: &Reads,
         deadline: Instant,
     ) {
-        let slots: Vec<Slot> = requests.iter().flatten().map(slot).collect();
+        // The ledger records a privileged command by itself.
+        let is_wanted =
+            |intent: &Intent| form == Form::Batch || !is_privileged(intent.request.command.bare());
+        let slots: Vec<Slot> =
+            requests.iter().flatten().filter(|it| is_wanted(it)).map(slot).collect();
+        if slots.is_empty() {
+            return;
+        }
         let is_recorded = reads.has(Feature::OperatorWrites, &slots, deadline).await;
-        let is_recorded =
-            is_recorded.map_err(|why| Said::read(&why).failure().unwrap_or(Failure::NoLeader));
-        let method = self.method();
+        let (is_recorded, method) = (is_recorded.map_err(|why| unread(&why)), self.method());
         for request in requests {
             let Ok(intent) = request else { continue };
             match is_recorded {
-                Ok(true) => {
+                Ok(true) if form == Form::Batch => {
                     let operation = intent.request.command.operation();
                     self.attach_as(format!("{method}/{operation:?}"), intent);
                 }
+                Ok(true) => self.attach_as(method.clone(), intent),
                 Ok(false) => {}
                 Err(failure) => *request = Err(Halt::Failed(failure)),
             }

@@ -2,18 +2,19 @@
 
 use std::sync::{Arc, Mutex, MutexGuard};
 
-use ledger::{Answer, CredentialKind, Rejection, ScopedKey, TenantId};
+use ledger::{AccountId, Answer, CredentialKind, Key, OrderId, Request, ScopedKey, TenantId};
 use runtime::Instant;
 use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
 use tonic::Status;
-use wire::convert::{self, Made, Refusal};
+use wire::convert::{self, Intent, Made, Refusal};
 use wire::proto::v1;
 use wire::session::Outcomes;
 use wire::{Failure, Reply, status};
 
+use super::error::{WriteError, Written};
+use super::operator_write::OperatorWrite;
 use crate::budget::Permit;
 use crate::meter::{CallKind, Meter, Told};
-use crate::operator_write::OperatorWrite;
 use crate::reads::ReadResults;
 use crate::trace::Traced;
 
@@ -110,6 +111,23 @@ pub struct Caller {
 pub struct Sender {
     /// `None` for an API key.
     pub(crate) credential: Option<CredentialKind>,
+    /// Whether another caller's use of the key may send the request to a spare key.
+    pub(super) may_use_spare: bool,
+}
+
+impl Sender {
+    pub(crate) const API_KEY: Self = Self::new(None);
+
+    pub(crate) const fn new(credential: Option<CredentialKind>) -> Self {
+        Self { credential, may_use_spare: true }
+    }
+}
+
+impl Caller {
+    /// For a request whose key also names something else, such as a payment code, and must not be replaced.
+    pub(crate) fn without_spare_key(self) -> Self {
+        Self { sender: self.sender.map(|it| Sender { may_use_spare: false, ..it }), ..self }
+    }
 }
 
 impl From<Instant> for Caller {
@@ -134,29 +152,40 @@ struct State {
     missing: usize,
     /// Bytes of validation errors so far.
     violation_bytes: usize,
+    /// The requests that were answered `KEY_REUSED`, with their places.
+    reused: Vec<(usize, Request)>,
     /// What to do once all replies are in. Set by [`Opening::close`].
     end: Option<End>,
 }
 
 #[derive(Debug)]
 struct End {
-    made: Vec<(usize, Made)>,
-    splits: Vec<Split>,
+    notes: Notes,
     permit: Permit,
     way: Way,
     begun: Instant,
     meter: Arc<Meter>,
 }
 
+/// What the stages after the log need to know about a call. The lists are in the order of places.
+#[derive(Debug)]
+struct Notes {
+    /// Without its trace and its audit record.
+    caller: Caller,
+    made: Vec<(usize, Made)>,
+    payers: Vec<(usize, AccountId)>,
+    splits: Vec<Split>,
+}
+
 /// A call whose requests are being routed: it cannot finish before [`Opening::close`].
 #[derive(Debug)]
-pub(crate) struct Opening {
+pub(super) struct Opening {
     call: Arc<Call>,
     end: End,
 }
 
 impl Opening {
-    pub(crate) fn new(
+    pub(super) fn new(
         caller: impl Into<Caller>,
         requests: usize,
         permit: Permit,
@@ -165,42 +194,49 @@ impl Opening {
     ) -> Self {
         let places = std::iter::repeat_with(|| Place::Waiting).take(requests).collect();
         let missing = requests.saturating_add(1);
-        let state = Mutex::new(State { places, missing, violation_bytes: 0, end: None });
-        let Caller { deadline, trace, .. } = caller.into();
+        let state = Mutex::new(State {
+            places,
+            missing,
+            violation_bytes: 0,
+            reused: Vec::new(),
+            end: None,
+        });
+        let Caller { deadline, trace, proof, sender, .. } = caller.into();
         let call = Arc::new(Call { deadline, trace, state });
-        let end =
-            End { made: Vec::new(), splits: Vec::new(), permit, way, begun: Instant::now(), meter };
+        let caller = Caller { proof, sender, ..deadline.into() };
+        let notes = Notes { caller, made: Vec::new(), payers: Vec::new(), splits: Vec::new() };
+        let end = End { notes, permit, way, begun: Instant::now(), meter };
         Self { call, end }
     }
 
-    pub(crate) const fn call(&self) -> &Arc<Call> {
+    pub(super) const fn call(&self) -> &Arc<Call> {
         &self.call
     }
 
     /// Whether the deadline had already passed when the call was opened. The link checks it again
     /// before sending.
-    pub(crate) fn is_late(&self) -> bool {
+    pub(super) fn is_late(&self) -> bool {
         self.call.deadline <= self.end.begun
     }
 
     /// Takes a share of the budget for one more request.
     #[must_use]
-    pub(crate) fn grow(&mut self, tenant: TenantId, bytes: usize) -> bool {
+    pub(super) fn grow(&mut self, tenant: TenantId, bytes: usize) -> bool {
         self.end.permit.grow(tenant, bytes)
     }
 
-    /// Records the object that the request at `place` creates. Call it in ascending order of
-    /// places.
-    pub(crate) fn makes(&mut self, place: usize, made: Option<Made>) {
-        self.end.made.extend(made.map(|made| (place, made)));
+    /// Keeps what the record of the request at `place` leaves out. Call it in ascending order of places.
+    pub(super) fn note(&mut self, place: usize, made: Option<Made>, payer: Option<AccountId>) {
+        self.end.notes.made.extend(made.map(|made| (place, made)));
+        self.end.notes.payers.extend(payer.map(|payer| (place, payer)));
     }
 
     #[cold]
-    pub(crate) fn note_split(&mut self, place: usize, key: ScopedKey, legs: usize) {
-        self.end.splits.push(Split { place, key, legs, deadline: self.call.deadline });
+    pub(super) fn note_split(&mut self, place: usize, key: ScopedKey, legs: usize) {
+        self.end.notes.splits.push(Split { place, key, legs, deadline: self.call.deadline });
     }
 
-    pub(crate) fn refuse(&self, place: usize, refusal: Refusal) {
+    pub(super) fn refuse(&self, place: usize, refusal: Refusal) {
         let mut state = self.call.lock();
         let refusal = state.bound(refusal);
         state.put(place, Place::Refused(refusal));
@@ -208,14 +244,14 @@ impl Opening {
     }
 
     /// Fails all requests without sending them.
-    pub(crate) fn fail(self, failure: Failure) {
+    pub(super) fn fail(self, failure: Failure) {
         let places = self.call.lock().places.len();
         self.call.reply((0..places).map(|place| (place, Reply::Failure(failure))));
         self.close();
     }
 
     /// Marks every request as queued or refused, so that the call can finish.
-    pub(crate) fn close(self) {
+    pub(super) fn close(self) {
         let mut state = self.call.lock();
         state.end = Some(self.end);
         state.missing = state.missing.saturating_sub(1);
@@ -246,7 +282,27 @@ impl State {
     }
 }
 
+/// A call that waits for this many replies, for the tests of links.
+#[cfg(test)]
+pub(crate) fn test_call(
+    requests: usize,
+    deadline: Instant,
+) -> (Arc<Call>, oneshot::Receiver<Finished>) {
+    let (to, finished) = oneshot::channel();
+    let permit = Permit::empty(crate::budget::Budget::new(100, 100));
+    let opening = Opening::new(deadline, requests, permit, Arc::default(), Way::Once(to));
+    let call = Arc::clone(opening.call());
+    opening.close();
+    (call, finished)
+}
+
 impl Call {
+    /// Hands back a request that is about to be answered `KEY_REUSED`. Keeping a copy of every request would slow all batches.
+    #[cold]
+    pub(crate) fn note_reused(&self, place: usize, request: Request) {
+        self.lock().reused.push((place, request));
+    }
+
     pub(crate) fn reply(&self, replies: impl IntoIterator<Item = (usize, Reply)>) {
         let mut state = self.lock();
         for (place, reply) in replies {
@@ -259,13 +315,14 @@ impl Call {
         if state.missing > 0 {
             return;
         }
-        let Some(End { made, splits, permit, way, begun, meter }) = state.end.take() else {
+        let Some(End { notes, permit, way, begun, meter }) = state.end.take() else {
             return;
         };
         let places = std::mem::take(&mut state.places);
+        let reused = std::mem::take(&mut state.reused);
         drop(state);
         meter.answered(way.kind(), begun.elapsed(), places.iter().map(Place::told));
-        let finished = Finished { places, made, splits, _held: permit };
+        let finished = Finished { places, notes, reused, spare_key: None, _held: permit };
         // A send fails only if the caller has disconnected.
         match way {
             Way::Once(to) => drop(to.send(finished)),
@@ -293,40 +350,50 @@ type Said = Result<Reply, Box<v1::Outcome>>;
 #[derive(Debug)]
 pub(crate) struct Finished {
     places: Vec<Place>,
-    made: Vec<(usize, Made)>,
-    splits: Vec<Split>,
+    notes: Notes,
+    reused: Vec<(usize, Request)>,
+    spare_key: Option<Key>,
     _held: Permit,
 }
 
 impl Finished {
     pub(crate) const fn has_splits(&self) -> bool {
-        !self.splits.is_empty()
+        !self.notes.splits.is_empty()
     }
 
     /// The multi-leg transfers that have a reply.
     pub(crate) fn splits(&self) -> impl Iterator<Item = (Split, Reply)> {
-        self.splits.iter().filter_map(|split| {
+        self.notes.splits.iter().filter_map(|split| {
             let Place::Replied(reply) = self.places.get(split.place)? else { return None };
             Some((*split, *reply))
         })
     }
 
-    pub(crate) fn reply(&self, place: usize) -> Option<Reply> {
-        if let Place::Replied(reply) = self.places.get(place)? { Some(*reply) } else { None }
+    pub(super) const fn has_reused_keys(&self) -> bool {
+        !self.reused.is_empty()
     }
 
-    pub(crate) fn is_key_reused(&self, place: usize) -> bool {
-        matches!(
-            self.reply(place),
-            Some(Reply::Answer(Answer { outcome: Err(Rejection::KeyReused), .. }))
-        )
+    /// The caller, and its requests that were answered `KEY_REUSED`, with their places.
+    pub(super) fn take_reused(&mut self) -> (Caller, Vec<(usize, Intent)>) {
+        let payers = &self.notes.payers;
+        let intent = |(place, request)| {
+            let at = payers.binary_search_by_key(&place, |(place, _)| *place).ok();
+            let payer = at.and_then(|at| payers.get(at)).map(|(_, payer)| *payer);
+            (place, Intent { request, made: None, payer })
+        };
+        (self.notes.caller.clone(), self.reused.drain(..).map(intent).collect())
     }
 
-    /// Replaces a reply with that of a second attempt.
-    pub(crate) fn replace(&mut self, place: usize, reply: Reply) {
-        if let Some(place) = self.places.get_mut(place) {
-            *place = Place::Replied(reply);
+    /// Replaces a reply with that of a second attempt, under a spare key.
+    pub(super) fn replace(&mut self, place: usize, spare_key: Key, mut retry: Self) {
+        if let Some((place, reply)) = self.places.get_mut(place).zip(retry.places.pop()) {
+            (*place, self.spare_key) = (reply, Some(spare_key));
         }
+    }
+
+    /// The spare key under which a call's only request was answered, if it needed one.
+    pub(super) const fn spare_key(&self) -> Option<Key> {
+        self.spare_key
     }
 
     /// Replaces a rejection with its detailed form.
@@ -336,9 +403,9 @@ impl Finished {
         }
     }
 
-    /// The result of a unary call's single request.
-    pub(crate) fn posted(mut self) -> Result<v1::Posted, Status> {
-        let made = self.made.first().map(|(_, made)| *made);
+    /// The result of a call's only request, which acted on `order` if on any.
+    pub(super) fn posted(mut self, order: Option<OrderId>) -> Written {
+        let made = self.notes.made.first().map(|(_, made)| *made);
         match self.places.pop() {
             Some(Place::Replied(Reply::Answer(Answer { outcome: Ok(posted), replayed }))) => {
                 Ok(convert::posted(&posted, replayed, made))
@@ -347,22 +414,22 @@ impl Finished {
                 let posted = convert::posted(&posted, replayed, made);
                 Ok(v1::Posted { share_minor: share.into(), ..posted })
             }
-            Some(Place::Replied(Reply::Answer(Answer { outcome: Err(no), replayed }))) => {
-                Err(status::rejection(&no, replayed))
+            Some(Place::Replied(Reply::Answer(Answer { outcome: Err(why), replayed }))) => {
+                Err(WriteError::Rejected { why, replayed, order })
             }
-            Some(Place::Replied(Reply::Failure(failure))) => Err(status::failure(failure, None)),
-            Some(Place::Refused(refusal)) => Err(status::refusal(&refusal)),
-            Some(Place::Explained(rejected)) => Err(status::rejected(*rejected)),
-            Some(Place::Waiting) | None => Err(status::failure(Failure::OutcomeUnknown, None)),
+            Some(Place::Replied(Reply::Failure(failure))) => Err(failure.into()),
+            Some(Place::Refused(refusal)) => Err(refusal.into()),
+            Some(Place::Explained(rejected)) => Err(status::rejected(*rejected).into()),
+            Some(Place::Waiting) | None => Err(Failure::OutcomeUnknown.into()),
         }
     }
 
     /// The ledger's answer to the one request of a call. Here a rejection is not an error.
-    pub(crate) fn only_answer(self) -> Result<Answer, Status> {
+    pub(super) fn only_answer(self) -> Result<Answer, WriteError> {
         if let Some(Place::Replied(Reply::Answer(answer))) = self.places.last() {
             return Ok(*answer);
         }
-        self.posted().and(Err(status::failure(Failure::OutcomeUnknown, None)))
+        self.posted(None).and(Err(Failure::OutcomeUnknown.into()))
     }
 
     /// Whether every request has a final outcome from the ledger.
@@ -400,7 +467,7 @@ impl Finished {
 
     /// Each request's reply, in order, with the object that it created.
     fn said(&self) -> impl Iterator<Item = (Said, Option<Made>)> {
-        let mut made = self.made.iter().peekable();
+        let mut made = self.notes.made.iter().peekable();
         self.places.iter().enumerate().map(move |(place, said)| {
             let said = match said {
                 Place::Replied(reply) => Ok(*reply),

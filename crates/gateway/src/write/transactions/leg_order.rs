@@ -13,12 +13,11 @@ use std::collections::BTreeSet;
 use futures::future::try_join_all;
 use ledger::{AccountId, Rejection, ScopedKey, TransactionLeg};
 use tonic::Status;
-use wire::convert::{self, Intent, LegSet, Refusal};
+use wire::convert::{self, Intent, LegSet};
 
 use super::Resolver;
-use crate::api::unknown;
 use crate::reads::{ReadOptions, read};
-use crate::services::payments::is_rejected;
+use crate::write::{WriteError, WriteResult};
 
 /// Whether the first payer depends on the order of the `listed` legs. Those of a split or an exchange always follow them.
 pub(super) fn has_several_payers(intent: &Intent, listed: usize) -> bool {
@@ -32,7 +31,7 @@ impl Resolver<'_> {
         &self,
         intent: Intent,
         listed: usize,
-    ) -> Result<Intent, Status> {
+    ) -> Result<Intent, WriteError> {
         let key = intent.request.scoped_key();
         let (own, derived) = read(intent.legs().split_at_checked(listed))?;
         let mut legs = match self.order_under_other_payer(key, own, derived.len()).await? {
@@ -43,7 +42,7 @@ impl Resolver<'_> {
         let first = read(legs.first())?.debit;
         if first.to_u128() != key.subject {
             // A key keeps the outcome that it has (A4).
-            if self.reads.is_known(&key, self.deadline).await? {
+            if self.reads.is_known(&self.payment_key(key).await?, self.deadline).await? {
                 return Ok(intent);
             }
             // The caller will look the key up under its own first payer.
@@ -53,14 +52,20 @@ impl Resolver<'_> {
     }
 
     /// The request in the order of the transaction that `key` has made, if that has the same legs.
-    pub(crate) async fn as_made(
+    pub(in crate::write) async fn as_made(
         &self,
         key: ScopedKey,
-        intent: Intent,
+        mut intent: Intent,
     ) -> Result<Option<Intent>, Status> {
+        let key = self.payment_key(key).await?;
+        intent.request.key = key.key;
         let made = self.reads.transfers(key.tenant, self.deadline).made_legs(key).await?;
         let same = made.filter(|legs| LegSet::of(legs) == LegSet::of(intent.legs()));
         Ok(same.map(|legs| intent.with_legs(legs, self.router.shards())))
+    }
+
+    async fn payment_key(&self, key: ScopedKey) -> Result<ScopedKey, Status> {
+        self.reads.payment_key(key, self.grant.sender(), self.deadline).await
     }
 
     /// Finds a transaction that has no bookmark, because a gateway of release 0.3.0 sent it.
@@ -87,21 +92,19 @@ impl Resolver<'_> {
         &self,
         key: ScopedKey,
         legs: &[TransactionLeg],
-    ) -> Result<Vec<TransactionLeg>, Status> {
+    ) -> Result<Vec<TransactionLeg>, WriteError> {
         let set = LegSet::of(legs);
         if self.write_once(set.record(&key, legs)).await? {
             return Ok(legs.to_vec());
         }
         let (id, options) = (set.bookmark(&key), ReadOptions::fresh(self.deadline));
         let (recorded, ..) = self.reads.order(key.tenant.into(), id, options).await?;
-        read(set.arrange(&recorded))
+        Ok(read(set.arrange(&recorded))?)
     }
 
     /// Writes a bookmark. Returns `false` if it has other content.
-    async fn write_once(&self, bookmark: Intent) -> Result<bool, Status> {
-        let sent = self.router.send(self.deadline, std::iter::once(Ok::<_, Refusal>(bookmark)));
-        let written = sent.await.map_err(|_| unknown())?.posted();
-        let is_taken = is_rejected(&written) == Some(Rejection::KeyReused.code());
-        if is_taken { Ok(false) } else { written.map(|_| true) }
+    async fn write_once(&self, bookmark: Intent) -> Result<bool, WriteError> {
+        let written = self.writer.send(bookmark, self.deadline).await;
+        if written.is_rejected(Rejection::KeyReused) { Ok(false) } else { written.map(|_| true) }
     }
 }

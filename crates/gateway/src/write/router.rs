@@ -3,14 +3,14 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use ledger::{Answer, Command, Rejection, Request, Shards, Slot, TenantId};
+use ledger::{Answer, Command, Request, Shards, Slot, TenantId};
 use tokio::sync::oneshot;
-use tonic::Status;
 use wire::convert::{Intent, Refusal};
-use wire::{Failure, Reply, status};
+use wire::{Failure, Reply};
 
+use super::call::{Caller, Finished, Opening, Way};
+use super::error::Halt;
 use crate::budget::{Budget, Permit};
-use crate::call::{Caller, Finished, Opening, Way};
 use crate::link::Link;
 use crate::meter::Meter;
 use crate::trace::Sampling;
@@ -20,33 +20,6 @@ const REQUEST_BYTES: usize = 128;
 
 /// Bytes that each leg adds.
 const LEG_BYTES: usize = 40;
-
-/// Why the gateway does not send a request.
-#[derive(Debug)]
-pub enum Halt {
-    /// A retry would be refused too.
-    Refused(Refusal),
-    /// A retry may succeed.
-    Failed(Failure),
-    /// A read showed that the ledger would reject it. Nothing is recorded under its key.
-    Rejected(Rejection),
-}
-
-impl From<Halt> for Status {
-    fn from(halt: Halt) -> Self {
-        match halt {
-            Halt::Refused(refusal) => status::refusal(&refusal),
-            Halt::Failed(failure) => status::failure(failure, None),
-            Halt::Rejected(rejection) => status::rejection(&rejection, false),
-        }
-    }
-}
-
-impl From<Refusal> for Halt {
-    fn from(refusal: Refusal) -> Self {
-        Self::Refused(refusal)
-    }
-}
 
 /// Checks requests against the gateway's bounds and hands them to their groups' links.
 #[derive(Debug)]
@@ -100,33 +73,38 @@ impl Router {
         Permit::empty(Arc::clone(&self.budget))
     }
 
-    pub(crate) fn open(&self, caller: impl Into<Caller>, requests: usize, way: Way) -> Opening {
+    pub(super) fn open(&self, caller: impl Into<Caller>, requests: usize, way: Way) -> Opening {
         Opening::new(caller, requests, self.permit(), Arc::clone(&self.meter), way)
     }
 
     /// Routes a call's requests. The receiver yields the finished call.
-    pub(crate) fn send(
+    pub(super) fn send(
         &self,
         caller: impl Into<Caller>,
-        requests: impl ExactSizeIterator<Item = Result<Intent, impl Into<Halt>>>,
+        requests: impl ExactSizeIterator<Item = Result<Intent, Halt>>,
     ) -> oneshot::Receiver<Finished> {
         let (to, finished) = oneshot::channel();
-        let mut opening = self.open(caller, requests.len(), Way::Once(to));
+        self.submit(caller.into(), requests, Way::Once(to));
+        finished
+    }
+
+    /// Routes a call's requests. The finished call arrives at `way`.
+    pub(super) fn submit(
+        &self,
+        caller: Caller,
+        requests: impl ExactSizeIterator<Item = Result<Intent, Halt>>,
+        way: Way,
+    ) {
+        let mut opening = self.open(caller, requests.len(), way);
         for (place, read) in requests.enumerate() {
             self.route(&mut opening, place, read);
         }
         opening.close();
-        finished
     }
 
     /// Queues one request of a call, or stores at its place why it is not sent.
-    pub(crate) fn route(
-        &self,
-        call: &mut Opening,
-        place: usize,
-        read: Result<Intent, impl Into<Halt>>,
-    ) {
-        let Intent { request, made, .. } = match read.map_err(Into::into) {
+    fn route(&self, call: &mut Opening, place: usize, read: Result<Intent, Halt>) {
+        let Intent { request, made, payer } = match read {
             Ok(intent) => intent,
             Err(Halt::Refused(refusal)) => return call.refuse(place, refusal),
             Err(Halt::Rejected(rejection)) => {
@@ -140,7 +118,7 @@ impl Router {
         if let Err(failure) = self.admit(call, &request) {
             return call.call().reply([(place, Reply::Failure(failure))]);
         }
-        call.makes(place, made);
+        call.note(place, made, payer);
         if let Command::MultiTransfer { legs, .. } = request.command.bare() {
             call.note_split(place, request.scoped_key(), legs.len());
         }
@@ -207,7 +185,8 @@ mod tests {
     async fn check(router: &Router, left: Duration, code: &str) {
         let command = Command::Close { account: AccountId::from_u128(1) };
         let request = Request { key: Key::from_u128(1), tenant: TenantId(0), command };
-        let reads = [Ok(Intent { request, made: None, payer: None }), Err(Refusal::MissingKey)];
+        let reads =
+            [Ok(Intent { request, made: None, payer: None }), Err(Refusal::MissingKey.into())];
         let deadline = Instant::now().checked_add(left).expect("soon");
         let finished = router.send(deadline, reads.into_iter()).await.expect("it finishes");
         let codes = finished.outcomes().into_iter().map(|outcome| match outcome.result {

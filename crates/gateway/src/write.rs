@@ -1,0 +1,43 @@
+//! The one way for a write. Single calls, batches and sessions, over gRPC and HTTP, all pass through the [`Writer`].
+//!
+//! | Stage | What it does | Where |
+//! | --- | --- | --- |
+//! | Resolve | Reads what a transaction or a reversal leaves out | `transactions` |
+//! | Judge | Asks the risk engine | `risk` |
+//! | Fit | Gives a request the form of an older feature level | `earlier` |
+//! | Attribute | Attaches the operator's audit record, and names a restricted credential | `operator_write`, `pipeline` |
+//! | Submit | Queues the request for its shard's leader, and waits for the reply | `router`, `call` |
+//! | Explain | Adds the reasons to a multi-leg transfer that was returned | `pipeline` |
+//! | Retry | Sends a request again if `KEY_REUSED` was not about it | `retries` |
+//!
+//! The order decides which error wins. A request that a stage stops keeps its place, and later stages pass over it. Most requests
+//! need no stage before submitting, and are encoded straight into their frame.
+//!
+//! Invariants:
+//! - Only this module submits a write.
+//! - A write's result is a typed [`WriteError`] until a service answers its caller.
+//! - No retry lets one key move money twice: see `retries`.
+
+mod call;
+mod earlier;
+mod error;
+mod operator_write;
+mod pipeline;
+mod retries;
+mod risk;
+mod router;
+mod transactions;
+
+#[cfg(test)]
+pub(crate) use call::test_call;
+pub(crate) use call::{Call, Finished, FrameDone, Way};
+pub use call::{Caller, Sender};
+pub(crate) use error::WriteResult;
+pub use error::{Halt, WriteError, Written};
+pub use operator_write::OperatorWrite;
+pub use pipeline::Writer;
+pub(crate) use retries::{OtherScope, is_contested};
+pub(crate) use risk::RiskCheck;
+pub use risk::{PROOF, Payment, RiskEngine, Verdict};
+pub use router::Router;
+pub use transactions::Transactions;

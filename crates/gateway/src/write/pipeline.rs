@@ -1,0 +1,263 @@
+//! The stages of a write, in their order.
+
+use std::iter::once;
+use std::sync::Arc;
+
+use ledger::{Answer, Command, Feature, Operation, Slot};
+use runtime::Instant;
+use tokio::sync::oneshot;
+use tonic::Status;
+use wire::Failure;
+use wire::convert::{Intent, NewOrder, Refusal};
+use wire::proto::v1;
+
+use super::call::{Caller, Finished, Sender, Way};
+use super::error::{Halt, WriteError, Written};
+use super::retries::is_contested;
+use super::risk::RiskCheck;
+use super::router::Router;
+use super::transactions::Transactions;
+use crate::reads::Reads;
+
+/// Carries out writes.
+#[derive(Debug)]
+pub struct Writer {
+    pub(super) router: Arc<Router>,
+    pub(super) reads: Arc<Reads>,
+    pub(super) risk: Option<RiskCheck>,
+}
+
+/// How requests come to the pipeline.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Form {
+    /// The only request of a call.
+    Single,
+    /// Like `Single`, but the risk engine has judged it already, or has no say in it.
+    Judged,
+    /// The requests of a batch, or of a session's frame.
+    Batch,
+}
+
+impl Writer {
+    pub(crate) const fn new(
+        router: Arc<Router>,
+        reads: Arc<Reads>,
+        risk: Option<RiskCheck>,
+    ) -> Self {
+        Self { router, reads, risk }
+    }
+
+    /// Carries out the only request of a call.
+    pub async fn write(
+        &self,
+        intent: Result<Intent, Refusal>,
+        caller: impl Into<Caller>,
+    ) -> Written {
+        self.single(intent?, caller.into(), Form::Single).await
+    }
+
+    /// Like [`Self::write`], without asking the risk engine.
+    pub async fn send(&self, intent: Intent, caller: impl Into<Caller>) -> Written {
+        self.single(intent, caller.into(), Form::Judged).await
+    }
+
+    /// Like [`Self::send`], for a caller that goes on after a rejection. Also returns the request as it was answered.
+    pub(crate) async fn ask(
+        &self,
+        intent: Intent,
+        caller: Caller,
+    ) -> Result<(Intent, Answer), WriteError> {
+        let mut requests = [Ok(intent)];
+        self.prepare(&mut requests, None, &caller, Form::Judged).await;
+        let [request] = requests;
+        let mut intent = request?;
+        let finished = self.finish(self.router.send(caller, once(Ok(intent.clone())))).await?;
+        intent.request.key = finished.spare_key().unwrap_or(intent.request.key);
+        Ok((intent, finished.only_answer()?))
+    }
+
+    /// Carries out independent requests, and returns their outcomes in order.
+    ///
+    /// # Errors
+    /// `OUTCOME_UNKNOWN` if the gateway stops first.
+    pub async fn write_batch(
+        &self,
+        mut requests: Vec<Result<Intent, Halt>>,
+        transactions: Option<Transactions<'_>>,
+        caller: Caller,
+    ) -> Result<Vec<v1::Outcome>, Status> {
+        if requests.is_empty() {
+            return Ok(Vec::new());
+        }
+        self.prepare(&mut requests, transactions, &caller, Form::Batch).await;
+        Ok(self.finish(self.router.send(caller, requests.into_iter())).await?.outcomes())
+    }
+
+    /// Starts a session's frame. It arrives at `way` once it has its replies, and must then be [completed](Self::complete).
+    /// `transactions` is `None` if no request of the frame needs a read.
+    pub(crate) async fn start_frame(
+        &self,
+        requests: impl ExactSizeIterator<Item = Result<Intent, Halt>>,
+        transactions: Option<Transactions<'_>>,
+        caller: Caller,
+        way: Way,
+    ) {
+        if transactions.is_none() && !self.needs_preparing(&caller, Form::Batch) {
+            return self.router.submit(caller, requests, way);
+        }
+        let mut requests: Vec<_> = requests.collect();
+        self.prepare(&mut requests, transactions, &caller, Form::Batch).await;
+        self.router.submit(caller, requests.into_iter(), way);
+    }
+
+    /// Fails a whole frame. Under overload that must be cheap, so its requests are not even read.
+    pub(crate) fn fail_frame(&self, requests: usize, failure: Failure, caller: Caller, way: Way) {
+        self.router.open(caller, requests, way).fail(failure);
+    }
+
+    /// Submits the simulator's own requests, which need no other stage.
+    #[cfg(feature = "simulated")]
+    pub(crate) fn submit_raw(
+        &self,
+        requests: Vec<ledger::Request>,
+        deadline: Instant,
+    ) -> oneshot::Receiver<Finished> {
+        let intent = |request| Ok(Intent { request, made: None, payer: None });
+        self.router.send(deadline, requests.into_iter().map(intent))
+    }
+
+    /// Creates an order, then pays it. The payment's risk check runs first, so a blocked payment
+    /// creates no order. A retry with the same key resumes after the last completed step. An unpaid
+    /// order expires at no cost.
+    pub(crate) async fn make_and_pay(&self, new: NewOrder, caller: Caller) -> Written {
+        let pay = self.make_for_payment(new, &caller).await?;
+        self.send(pay, caller).await
+    }
+
+    /// The first half of [`Self::make_and_pay`]. Returns the judged payment.
+    pub(crate) async fn make_for_payment(
+        &self,
+        NewOrder { make, pay }: NewOrder,
+        caller: &Caller,
+    ) -> Result<Intent, WriteError> {
+        let pay = self.judge(pay, caller).await?;
+        if let Some(make) = make.filter(|_| !pay.request.command.is_denial()) {
+            self.send(make, caller.deadline).await?;
+        }
+        Ok(pay)
+    }
+
+    /// Runs the risk check ahead of the other stages, and returns the request to [send](Self::send).
+    pub(crate) async fn judge(&self, intent: Intent, caller: &Caller) -> Result<Intent, Halt> {
+        let Some(risk) = &self.risk else { return Ok(intent) };
+        let mut requests = [Ok(intent)];
+        // Boxed, because this future would otherwise enlarge every call, even without a risk engine.
+        Box::pin(risk.judge(&mut requests, caller)).await;
+        let [judged] = requests;
+        judged
+    }
+
+    /// A single call is a batch of one.
+    async fn single(&self, intent: Intent, caller: Caller, form: Form) -> Written {
+        let order = match intent.request.command.bare() {
+            Command::Act { order, .. } => Some(*order),
+            _ => None,
+        };
+        let needs_read = intent.unresolved_reversal().is_some();
+        let mut requests = [Ok(intent)];
+        if needs_read || self.needs_preparing(&caller, form) {
+            // Boxed, so that other calls do not carry its state.
+            Box::pin(self.prepare(&mut requests, None, &caller, form)).await;
+        }
+        self.finish(self.router.send(caller, requests.into_iter())).await?.posted(order)
+    }
+
+    /// Whether [`Self::prepare`] could change a request that needs no read.
+    #[inline]
+    fn needs_preparing(&self, caller: &Caller, form: Form) -> bool {
+        (self.risk.is_some() && form != Form::Judged)
+            || self.may_need_fitting()
+            || caller.operator.is_some()
+            || caller.sender.is_some_and(|sender| sender.credential.is_some())
+    }
+
+    /// The stages before the log.
+    async fn prepare(
+        &self,
+        requests: &mut [Result<Intent, Halt>],
+        transactions: Option<Transactions<'_>>,
+        caller: &Caller,
+        form: Form,
+    ) {
+        let deadline = caller.deadline;
+        if let Some(transactions) = transactions {
+            self.resolve_transactions(transactions, requests, deadline).await;
+        }
+        self.reads.resolve_reversals(requests, deadline).await;
+        if let Some(risk) = self.risk.as_ref().filter(|_| form != Form::Judged) {
+            Box::pin(risk.judge(requests, caller)).await;
+        }
+        self.fit_to_level(requests, deadline).await;
+        if let Some(operator) = &caller.operator {
+            Box::pin(operator.attach(requests, form, &self.reads, deadline)).await;
+        }
+        if let Some(sender) = caller.sender.filter(|sender| sender.credential.is_some()) {
+            Box::pin(self.mark_contested(requests, sender, deadline)).await;
+        }
+    }
+
+    /// Waits for a call's replies, and completes it.
+    async fn finish(&self, replies: oneshot::Receiver<Finished>) -> Result<Finished, WriteError> {
+        // The sender is dropped only when the gateway stops.
+        let mut finished = replies.await.map_err(|_| Failure::OutcomeUnknown)?;
+        self.complete(&mut finished).await;
+        Ok(finished)
+    }
+
+    /// The stages after the log.
+    pub(crate) async fn complete(&self, finished: &mut Finished) {
+        if finished.has_splits() {
+            Box::pin(self.reads.explain_splits(finished)).await;
+        }
+        if finished.has_reused_keys() {
+            Box::pin(self.use_spare_keys(finished)).await;
+        }
+    }
+
+    /// Names the credential in each request whose key another caller may want too.
+    async fn mark_contested(
+        &self,
+        requests: &mut [Result<Intent, Halt>],
+        sender: Sender,
+        deadline: Instant,
+    ) {
+        for request in requests {
+            if let Ok(intent) = request
+                && is_contested(intent.request.command.operation())
+                && let Err(status) = self.name_credential(intent, sender, deadline).await
+            {
+                *request = Err(Halt::unread(&status));
+            }
+        }
+    }
+
+    /// Names the sender's restricted credential in a request, if it has one and the level allows it.
+    pub(crate) async fn name_credential(
+        &self,
+        intent: &mut Intent,
+        sender: Sender,
+        deadline: Instant,
+    ) -> Result<(), Status> {
+        let command = &intent.request.command;
+        let feature = if command.is_denial() || command.operation() == Operation::Transfer {
+            Feature::MarkedPayments
+        } else {
+            Feature::RestrictedCredentials
+        };
+        let slots = [Slot::of(command.subject())];
+        if sender.credential.is_some() && self.reads.has(feature, &slots, deadline).await? {
+            intent.request.attach(|it| it.credential = sender.credential);
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,279 @@
+//! What happens when one idempotency key meets more than one request.
+//!
+//! The ledger answers `KEY_REUSED` to any request that differs from the first under its key and scope. In two cases that is too
+//! strict, and in one it is not strict enough:
+//!
+//! | Case | What the gateway does |
+//! | --- | --- |
+//! | A session or a merchant key used the key first | Sends the request again under a [spare](ScopedKey::spare) key |
+//! | A transaction's retry lists its legs in another order | Sends it again in the first order (`transactions/leg_order.rs`) |
+//! | A call pays in one of two scopes, by its source of funds | Has the ledger check the [other scope](OtherScope) too |
+//!
+//! **Spare keys.** The gateway names the credential in its request, and the ledger [marks](ScopedKey::mark) the key. Another caller's
+//! payment gets a spare only if the key was rejected, since a tenant may be completing its customer's payment in another form. All
+//! callers share one spare for payments. For other requests each kind of caller has its own, whatever the key's outcome.
+//!
+//! Invariant: every decision here rests on marks and outcomes, which are final. So each retry takes the path of the first attempt, and
+//! at most one of a key's payments moves money.
+
+use std::iter::once;
+
+use futures::{StreamExt, stream};
+use ledger::{
+    AccountId, AccountKind, Answer, Command, Feature, Key, KeyScope, Operation, OrderId, Rejection,
+    ScopedKey, TenantId,
+};
+use products::credit::order::{self as credit, Servicing};
+use products::{merchant, repayment};
+use runtime::Instant;
+use tonic::{Code, Status};
+use wire::convert::{self, Intent};
+use wire::proto::v1;
+use wire::{Failure, Reply};
+
+use super::call::{Caller, Finished, Sender};
+use super::error::{Halt, WriteError, WriteResult, Written};
+use super::pipeline::Writer;
+use super::risk::{DebtPayment, parts};
+use crate::auth::Grant;
+use crate::reads::ReadOptions;
+
+/// How many requests of a batch are sent again at a time.
+const AT_ONCE: usize = 64;
+
+/// Whether a key's scope can hold both a credential's request and one that may get a spare.
+#[inline]
+pub(crate) const fn is_contested(operation: Operation) -> bool {
+    matches!(operation, Operation::Freeze | Operation::Act | Operation::Transfer)
+}
+
+/// Whether two forms of the request could both move money.
+fn is_payment(intent: &Intent) -> bool {
+    let command = &intent.request.command;
+    command.operation() == Operation::Transfer
+        || command.is_denial()
+        || !parts(intent).is_empty()
+        || DebtPayment::of(intent).is_some()
+        || matches!(command.bare(), Command::Act { order, action } if pays_back(*order, action))
+}
+
+/// Refunds, and what repays or reschedules credit. The risk engine does not judge them.
+fn pays_back(order: OrderId, action: &[u8]) -> bool {
+    use credit::Action::{
+        CancelDraw, CancelLoan, ConvertBill, ConvertPurchase, Prepay, Repay, Service, Settle,
+    };
+    if credit::is_line(order) {
+        return matches!(
+            credit::Action::read(action),
+            Some((
+                Repay { .. }
+                    | Prepay { .. }
+                    | Settle { .. }
+                    | Service(Servicing::PayOff { .. })
+                    | CancelDraw(_)
+                    | CancelLoan(_)
+                    | ConvertPurchase { .. }
+                    | ConvertBill(_),
+                _
+            ))
+        );
+    }
+    order.kind() == Some(AccountKind::Charge)
+        && matches!(
+            ledger::codec::get_hot(action),
+            Ok(merchant::Action::Refund(_) | merchant::Action::RefundWith(_))
+        )
+}
+
+impl Writer {
+    /// Sends again those of a call's requests whose key another caller has taken.
+    pub(super) async fn use_spare_keys(&self, finished: &mut Finished) {
+        let (caller, reused) = finished.take_reused();
+        let caller = &caller;
+        let mut retries = stream::iter(reused)
+            .map(|(place, intent)| async move { (place, self.send_as_spare(intent, caller).await) })
+            .buffered(AT_ONCE);
+        while let Some((place, retry)) = retries.next().await {
+            if let Some((key, retry)) = retry {
+                finished.replace(place, key, retry);
+            }
+        }
+    }
+
+    /// `None` if `KEY_REUSED` stands.
+    async fn send_as_spare(&self, mut intent: Intent, caller: &Caller) -> Option<(Key, Finished)> {
+        let spare = self.spare_key(&intent, caller.sender?, caller.deadline).await.transpose()?;
+        let key = *spare.as_ref().unwrap_or(&intent.request.key);
+        intent.request.key = key;
+        let has_verdict =
+            matches!(intent.request.command.detached(), Command::Allow(_) | Command::Deny { .. });
+        let request = match spare {
+            Err(status) => Err(Halt::unread(&status)),
+            Ok(_) if has_verdict => Ok(intent),
+            // A challenged or held payment was sent only to replay its key. Under the spare it would pay.
+            Ok(_) => self.judge(intent, caller).await,
+        };
+        let mut retry = self.router.send(caller.deadline, once(request)).await.ok()?;
+        if retry.has_splits() {
+            self.reads.explain_splits(&mut retry).await;
+        }
+        Some((key, retry))
+    }
+
+    async fn spare_key(
+        &self,
+        intent: &Intent,
+        sender: Sender,
+        deadline: Instant,
+    ) -> Result<Option<Key>, Status> {
+        let (request, reads) = (&intent.request, &self.reads);
+        let (key, attached) = (request.scoped_key(), request.command.attachments());
+        // With another scope it is not known yet which of the two is in use.
+        if !sender.may_use_spare
+            || !is_contested(key.operation)
+            || attached.is_some_and(|it| it.other_scope.is_some())
+        {
+            return Ok(None);
+        }
+        let own = key.spare(sender.credential);
+        // What counts as a payment has grown, and a retry must find the spare that an earlier release used.
+        if key.operation != Operation::Transfer && reads.is_known(&own, deadline).await? {
+            return Ok(Some(own.key));
+        }
+        if !is_payment(intent) {
+            return Ok(reads.is_taken_by_another(&key, sender, deadline).await?.then_some(own.key));
+        }
+        // An envelope's id follows from the key, so the key stays with the envelope that it has created.
+        if let Some(made) = attached.and_then(|it| Some(it.creation.as_ref()?.scoped_key(request)))
+            && reads.is_known(&made, deadline).await?
+            && !reads.is_known(&made.spare(None), deadline).await?
+        {
+            return Ok(None);
+        }
+        Ok(Some(reads.payment_key(key, sender, deadline).await?.key).filter(|it| *it != key.key))
+    }
+
+    /// Creates a transaction. A batch leaves out the retry in the first order, and answers `KEY_REUSED`.
+    pub(crate) async fn create_transaction(
+        &self,
+        grant: &Grant,
+        request: &v1::CreateTransactionRequest,
+        caller: Caller,
+    ) -> Written {
+        let deadline = caller.deadline;
+        let resolver = self.resolver(grant, deadline);
+        let intent = resolver.create(request).await?;
+        let key = intent.request.scoped_key();
+        let written = self.write(Ok(intent), caller).await;
+        if written.is_rejected(Rejection::KeyReused) {
+            let intent = convert::new_transaction(request, grant.context(), self.router.shards())?;
+            if let Some(replay) = Box::pin(resolver.as_made(key, intent)).await? {
+                return Box::pin(self.send(replay, deadline)).await;
+            }
+        }
+        written
+    }
+
+    /// Sends a judged payment, unless the same call has used its key in the other scope. `orders` names what such a call creates.
+    pub(crate) async fn pay_once(
+        &self,
+        pay: Intent,
+        other: OtherScope,
+        orders: impl FnOnce() -> Vec<OrderId>,
+        caller: Caller,
+    ) -> Written {
+        // A denial cannot name the other scope.
+        if self.reads.is_proven(Feature::OtherScopes) && !pay.request.command.is_denial() {
+            let mut guarded = pay.clone();
+            guarded.request.attach(|it| it.other_scope = Some(other.scope));
+            match self.send(guarded, caller.clone()).await {
+                // The payer's shard may not have heard of the raise yet.
+                Err(WriteError::Failed(Failure::LevelTooLow)) => {}
+                written if written.is_rejected(Rejection::KeyReused) => {}
+                written => return written,
+            }
+        }
+        let key = pay.request.scoped_key();
+        if Box::pin(self.is_used_otherwise(key, other, orders(), &caller)).await? {
+            return Err(Rejection::KeyReused.into());
+        }
+        Box::pin(self.send(pay, caller)).await
+    }
+
+    /// Whether the key is new in its own scope, and belongs to the same call in the other. That scope also holds the payer's other
+    /// payments, which may use the same key.
+    async fn is_used_otherwise(
+        &self,
+        key: ScopedKey,
+        OtherScope { scope, payer }: OtherScope,
+        orders: Vec<OrderId>,
+        caller: &Caller,
+    ) -> Result<bool, Status> {
+        let (reads, deadline) = (&self.reads, caller.deadline);
+        let sender = caller.sender.unwrap_or(Sender::API_KEY);
+        if !reads.is_known(&key.in_scope(scope), deadline).await?
+            || reads.is_known(&reads.payment_key(key, sender, deadline).await?, deadline).await?
+        {
+            return Ok(false);
+        }
+        let other = reads.payment_key(key.in_scope(scope), sender, deadline).await?;
+        let Some(reply) = reads.find_reply(&other, deadline).await? else { return Ok(false) };
+        for order in &orders {
+            let creation = KeyScope { subject: order.to_u128(), operation: Operation::Make };
+            // A payment that is sent with its creation takes that along to the spare key.
+            for made_under in [key, other] {
+                if reads.is_known(&made_under.in_scope(creation), deadline).await? {
+                    return Ok(true);
+                }
+            }
+        }
+        match reply {
+            // A denial creates nothing, so it cannot be told from that of another call.
+            Reply::Answer(Answer { outcome: Err(why), .. }) => Ok(why == Rejection::RiskDenied),
+            Reply::Answer(Answer { outcome: Ok(posted), .. }) if orders.is_empty() => {
+                let made = posted.made(AccountKind::Repayment, payer.slot());
+                self.is_repayment(key.tenant, made, deadline).await
+            }
+            Reply::Answer(_) | Reply::Share { .. } | Reply::Failure(_) => Ok(false),
+        }
+    }
+
+    async fn is_repayment(
+        &self,
+        tenant: TenantId,
+        id: OrderId,
+        deadline: Instant,
+    ) -> Result<bool, Status> {
+        match self.reads.order(tenant.into(), id, ReadOptions::fresh(deadline)).await {
+            Ok((order, ..)) => {
+                Ok(repayment::Body::of(&order).terms.kind == repayment::Kind::Repayment)
+            }
+            Err(status) if status.code() == Code::NotFound => Ok(false),
+            Err(status) => Err(status),
+        }
+    }
+}
+
+/// A payment from a balance is a transfer of its payer, and one from a card or within limits is an action of the payer's customer
+/// record. This is the one of those two scopes that a payment is not in.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct OtherScope {
+    scope: KeyScope,
+    payer: AccountId,
+}
+
+impl OtherScope {
+    pub(crate) fn of(Intent { request, payer, .. }: &Intent) -> Self {
+        if let Some(payer) = *payer {
+            let scope = KeyScope { subject: payer.to_u128(), operation: Operation::Transfer };
+            return Self { scope, payer };
+        }
+        let payer = AccountId::from_u128(request.command.subject());
+        let subject = convert::customer_of(request.tenant, payer).to_u128();
+        Self { scope: KeyScope { subject, operation: Operation::Act }, payer }
+    }
+
+    pub(crate) const fn payer(self) -> AccountId {
+        self.payer
+    }
+}
