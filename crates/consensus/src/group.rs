@@ -3,7 +3,7 @@
 //! | Files | Job |
 //! | --- | --- |
 //! | `propose`, `machine`, `apply` | A batch's path into the log, and from there into the ledgers |
-//! | `reads`, `read_rounds`, `leadership`, `status`, `events` | Linearizable reads, leadership, status, and what is logged of them |
+//! | `reads`, `leadership`, `status`, `events` | Linearizable reads, leadership, status, and what is logged of them |
 //! | `checkpoint`, `keeper`, `memory`, `merger`, `open` | Writing the shards to disk, and loading them |
 //! | `snapshot`, `rebuild` | Sending a checkpoint to a replica that lags or has lost its own |
 //! | `seal` | The entry that ends a group |
@@ -23,7 +23,6 @@ pub(crate) mod memory;
 pub(crate) mod merger;
 pub(crate) mod open;
 pub(crate) mod propose;
-pub(crate) mod read_rounds;
 pub(crate) mod reads;
 pub(crate) mod rebuild;
 pub(crate) mod seal;

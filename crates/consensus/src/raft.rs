@@ -31,7 +31,9 @@ impl openraft::RaftTypeConfig for Types {
     type Term = u64;
     type LeaderId = leader_id_std::LeaderId<u64, u64>;
     type Vote = openraft::impls::Vote<Self::LeaderId>;
-    type Payload = openraft::EntryPayload<BatchBytes, u64, Member>;
+    type Membership = Membership;
+    type MembershipEdit = openraft::ChangeMembers<u64, Member>;
+    type Payload = Payload;
     type Entry = openraft::Entry<alias::CommittedLeaderIdOf<Self>, Self::Payload>;
     type AsyncRuntime = crate::runtime::Runtime;
     type Responder<T>
@@ -47,7 +49,7 @@ impl openraft::RaftTypeConfig for Types {
 
 pub(crate) type Raft = openraft::Raft<Types, Machine>;
 pub(crate) type Entry = alias::EntryOf<Types>;
-pub(crate) type Payload = openraft::EntryPayload<BatchBytes, u64, Member>;
+pub(crate) type Payload = openraft::EntryPayload<BatchBytes, Membership>;
 pub(crate) type LogId = alias::LogIdOf<Types>;
 pub(crate) type Vote = alias::VoteOf<Types>;
 pub(crate) type Membership = openraft::Membership<u64, Member>;
@@ -131,8 +133,7 @@ pub(crate) fn start_level(membership: &Membership) -> u32 {
 }
 
 pub(crate) type AppendEntriesRequest = openraft::raft::AppendEntriesRequest<Types>;
-pub(crate) type AppendEntriesResponse = openraft::raft::AppendEntriesResponse<Types>;
-pub(crate) type StreamAppendResult = openraft::raft::StreamAppendResult<Types>;
+pub(crate) type AppendResult = openraft::raft::AppendResult<Types>;
 pub(crate) type VoteRequest = openraft::raft::VoteRequest<Types>;
 pub(crate) type VoteResponse = openraft::raft::VoteResponse<Types>;
 pub(crate) type TransferRequest = openraft::raft::TransferLeaderRequest<Types>;

@@ -6,26 +6,36 @@
 //!
 //! **Invariant:** equal seeds and equal futures give equal runs, on any machine.
 
+mod clock;
+mod executor;
 pub(crate) mod seam;
+mod watch;
 
 use std::cell::RefCell;
 use std::future::Future;
 use std::io;
+use std::ops::{Add, Sub};
 use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
-use openraft_rt::{AsyncRuntime, OptionalSend};
-use openraft_rt_sim::{SimInstant, SimRuntime};
+use openraft_rt::{AsyncRuntime, Instant, OptionalSend};
+use openraft_rt_tokio::{TokioMpsc, TokioMutex, TokioOneshot};
+use rand::SeedableRng;
+use rand::rngs::Xoshiro256PlusPlus;
+use tokio::sync::oneshot;
+
+use self::clock::{Moment, Sleep, Timeout};
+use crate::Late;
 
 /// Runs a future, and everything that it spawns, from a seed.
 ///
 /// # Panics
-/// On a deadlock.
+/// On a deadlock, or if a task spins without letting time pass.
 pub fn run<T>(seed: u64, future: impl Future<Output = T>) -> T {
-    SimRuntime::with_seed(seed).block_on(future)
+    executor::run(seed, future)
 }
 
 /// Spawns a task in the current life, if any.
@@ -49,7 +59,7 @@ pub async fn timeout<F: Future + Send>(within: Duration, doing: F) -> Option<F::
 /// Outside a run.
 #[must_use]
 pub fn elapsed() -> Duration {
-    <SimInstant as openraft_rt::Instant>::now().elapsed_since_start()
+    Moment::now().sub(Moment::START)
 }
 
 /// One simulated process, from its start to its kill. Clones refer to the same process.
@@ -78,7 +88,7 @@ impl Life {
 
     /// Spawns a task in this life, from any life.
     pub fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
-        let _goes_on = SimRuntime::spawn(self.live(task));
+        executor::spawn(self.live(task));
     }
 
     /// Kills the process. None of its tasks runs again.
@@ -177,56 +187,61 @@ impl<F: Future> Future for Lived<F> {
 pub struct Runtime;
 
 impl AsyncRuntime for Runtime {
-    type JoinError = <SimRuntime as AsyncRuntime>::JoinError;
-    type JoinHandle<T: OptionalSend + 'static> = <SimRuntime as AsyncRuntime>::JoinHandle<T>;
-    type Sleep = <SimRuntime as AsyncRuntime>::Sleep;
-    type Instant = SimInstant;
-    type TimeoutError = <SimRuntime as AsyncRuntime>::TimeoutError;
-    type Timeout<R, T: Future<Output = R> + OptionalSend> =
-        <SimRuntime as AsyncRuntime>::Timeout<R, T>;
-    type ThreadLocalRng = <SimRuntime as AsyncRuntime>::ThreadLocalRng;
-    type Mpsc = <SimRuntime as AsyncRuntime>::Mpsc;
-    type Watch = <SimRuntime as AsyncRuntime>::Watch;
-    type Oneshot = <SimRuntime as AsyncRuntime>::Oneshot;
-    type Mutex<T: OptionalSend + 'static> = <SimRuntime as AsyncRuntime>::Mutex<T>;
+    type JoinError = oneshot::error::RecvError;
+    type JoinHandle<T: OptionalSend + 'static> = oneshot::Receiver<T>;
+    type Sleep = Sleep;
+    type Instant = Moment;
+    type TimeoutError = Late;
+    type Timeout<R, T: Future<Output = R> + OptionalSend> = Timeout<T>;
+    type ThreadLocalRng = Xoshiro256PlusPlus;
+    // These three of tokio's need no runtime, and wake in a fixed order.
+    type Mpsc = TokioMpsc;
+    type Oneshot = TokioOneshot;
+    type Mutex<T: OptionalSend + 'static> = TokioMutex<T>;
+    type Watch = watch::OrderedWatch;
 
     fn spawn<T>(future: T) -> Self::JoinHandle<T::Output>
     where
         T: Future + OptionalSend + 'static,
         T::Output: OptionalSend + 'static,
     {
-        let life = CURRENT.with_borrow(Clone::clone);
-        SimRuntime::spawn(Lived { life, future: Some(Box::pin(future)) })
+        let (lived, (done, handle)) =
+            (CURRENT.with_borrow(Clone::clone).live(future), oneshot::channel());
+        executor::spawn(async move {
+            let _detached = done.send(lived.await);
+        });
+        handle
     }
 
     fn sleep(duration: Duration) -> Self::Sleep {
-        SimRuntime::sleep(duration)
+        Sleep::until(Moment::now().add(duration))
     }
 
     fn sleep_until(deadline: Self::Instant) -> Self::Sleep {
-        SimRuntime::sleep_until(deadline)
+        Sleep::until(deadline)
     }
 
     fn timeout<R, F: Future<Output = R> + OptionalSend>(
         duration: Duration,
         future: F,
     ) -> Self::Timeout<R, F> {
-        SimRuntime::timeout(duration, future)
+        Timeout::at(Moment::now().add(duration), future)
     }
 
     fn timeout_at<R, F: Future<Output = R> + OptionalSend>(
         deadline: Self::Instant,
         future: F,
     ) -> Self::Timeout<R, F> {
-        SimRuntime::timeout_at(deadline, future)
+        Timeout::at(deadline, future)
     }
 
-    fn is_panic(join_error: &Self::JoinError) -> bool {
-        SimRuntime::is_panic(join_error)
+    /// Nothing else ends a task without a result. The tasks of an ended life just never complete.
+    fn is_panic(_: &Self::JoinError) -> bool {
+        true
     }
 
     fn thread_rng() -> Self::ThreadLocalRng {
-        SimRuntime::thread_rng()
+        executor::with_world(|world| Xoshiro256PlusPlus::from_rng(&mut world.rng))
     }
 
     fn new(_threads: usize) -> Self {
@@ -237,7 +252,7 @@ impl AsyncRuntime for Runtime {
     where
         F: Future<Output = T>,
     {
-        SimRuntime::with_seed(0).block_on(future)
+        run(0, future)
     }
 
     fn spawn_blocking<F, T>(work: F) -> impl Future<Output = Result<T, io::Error>> + Send

@@ -3,6 +3,8 @@
 
 #[path = "../../ledger/tests/sample/mod.rs"]
 mod sample;
+#[path = "seeds/simulated_runtime.rs"]
+mod simulated_runtime;
 
 use std::process::Command;
 use std::sync::atomic::{AtomicUsize, Ordering};

@@ -92,7 +92,7 @@ impl MembershipTracker {
     /// Records an entry's membership, and returns the kind of change.
     pub(crate) fn next(&mut self, membership: &Membership) -> Shift {
         let after = Self {
-            learners: membership.learner_ids().collect(),
+            learners: membership.non_write_voter_ids().collect(),
             is_joint: membership.get_joint_config().len() > 1,
         };
         let before = std::mem::replace(self, after);

@@ -39,7 +39,7 @@ impl Logged {
         if membership != self.membership {
             // Two sets of voters are a change in progress.
             let voters = members.get_joint_config();
-            let learners: Vec<u64> = members.membership().learner_ids().collect();
+            let learners: Vec<u64> = members.membership().non_write_voter_ids().collect();
             tracing::info!(%group, index = membership, ?voters, ?learners, "the group's members");
         }
         *self = Self { leader, is_candidate, membership };

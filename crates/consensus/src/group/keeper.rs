@@ -2,6 +2,7 @@
 //! node take turns.
 
 use std::io;
+use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -190,13 +191,15 @@ impl Keeper {
         }
         let mut written = self.state.checkpoint_ended.subscribe();
         let mut running = self.raft.server_metrics();
+        // A follower's metrics change with every message from its leader, which must not restart
+        // the wait below.
+        let mut stopped = pin!(async { while running.changed().await.is_ok() {} });
         self.raft.trigger().snapshot().await.map_err(io::Error::other)?;
         loop {
             tokio::select! {
                 biased;
                 _ = written.changed() => break,
-                // The metrics are watched only to notice that the group has stopped.
-                changed = running.changed() => changed.map_err(io::Error::other)?,
+                () = &mut stopped => return Err(io::Error::other("the group has stopped")),
                 () = runtime::sleep(ASK_AGAIN_AFTER) => {
                     self.raft.trigger().snapshot().await.map_err(io::Error::other)?;
                 }

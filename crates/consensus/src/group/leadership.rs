@@ -9,11 +9,14 @@ use std::sync::Arc;
 
 use openraft::ServerState;
 use openraft::async_runtime::WatchReceiver;
+use openraft::metrics::RaftServerMetrics;
+use openraft::type_config::alias::WatchReceiverOf;
 use tokio::sync::{Notify, watch};
 
 use crate::failpoint::Operation;
 use crate::group::Group;
 use crate::group::events::Logged;
+use crate::raft::Types;
 use crate::stop::StopReason;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -45,7 +48,7 @@ pub(crate) async fn follow(
     let mut sealed = host.state.sealed.subscribe();
     let mut logged = Logged::default();
     loop {
-        let latest = server.borrow_watched().clone();
+        let latest = roles(&server);
         logged.update(host.id(), &latest);
         let now = {
             let server = &latest;
@@ -74,7 +77,7 @@ pub(crate) async fn follow(
         wake_regrouping.notify_one();
         tokio::select! {
             biased;
-            changed = server.changed() => if changed.is_err() { break },
+            changed = other_roles(&mut server, &latest) => if changed.is_none() { break },
             _ = applied_term.changed() => {}
             _ = sealed.changed() => {}
             _ = given_up.changed() => {}
@@ -86,6 +89,23 @@ pub(crate) async fn follow(
         let error = state.err().map_or_else(|| "it ended".into(), |fatal| fatal.to_string().into());
         host.state.first().stop.stop(StopReason::Raft { shard: host.id().first(), error });
     }
+}
+
+type ServerWatch = WatchReceiverOf<Types, RaftServerMetrics<Types>>;
+
+/// The server metrics without the time of the last contact, which changes with every entry.
+fn roles(server: &ServerWatch) -> RaftServerMetrics<Types> {
+    let mut roles = server.borrow_watched().clone();
+    roles.last_leader_contact = None;
+    roles
+}
+
+/// Waits until the roles differ from `known`. `None` if the group has stopped.
+async fn other_roles(server: &mut ServerWatch, known: &RaftServerMetrics<Types>) -> Option<()> {
+    while roles(server) == *known {
+        server.changed().await.ok()?;
+    }
+    Some(())
 }
 
 #[cfg(test)]

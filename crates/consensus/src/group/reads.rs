@@ -4,17 +4,12 @@
 //! everything that was committed when the round began. Reads that arrive during a round wait for
 //! the next one.
 
-use std::sync::Arc;
-use std::time::Duration;
-
 use openraft::ReadPolicy;
 use openraft::async_runtime::WatchReceiver;
 use openraft::error::{LinearizableReadError, RaftError};
 use tokio::sync::{mpsc, oneshot};
 
 use crate::failpoint::Plant;
-use crate::group::read_rounds::{ReadRounds, Sent};
-use crate::raft::codec;
 use crate::raft::{Raft, leader_of};
 use crate::runtime;
 
@@ -47,9 +42,9 @@ pub(crate) struct Reads(mpsc::Sender<Told>);
 
 impl Reads {
     /// Spawns the task that serves reads. It ends when the last clone is dropped.
-    pub(crate) fn new(raft: Raft, rounds: Arc<ReadRounds>) -> Self {
+    pub(crate) fn new(raft: Raft) -> Self {
         let (sender, waiting) = mpsc::channel(WAITING_MAX);
-        runtime::spawn(serve(raft, rounds, waiting));
+        runtime::spawn(serve(raft, waiting));
         Self(sender)
     }
 
@@ -64,11 +59,11 @@ impl Reads {
     }
 }
 
-async fn serve(raft: Raft, rounds: Arc<ReadRounds>, mut waiting: mpsc::Receiver<Told>) {
+async fn serve(raft: Raft, mut waiting: mpsc::Receiver<Told>) {
     let mut round = Vec::new();
     while waiting.recv_many(&mut round, WAITING_MAX).await > 0 {
         let confirmed =
-            if Plant::PlainRead.is_on() { believes(&raft) } else { confirm(&raft, &rounds).await };
+            if Plant::PlainRead.is_on() { believes(&raft) } else { confirm(&raft).await };
         for told in round.drain(..) {
             let _gone = told.send(confirmed);
         }
@@ -83,23 +78,10 @@ fn believes(raft: &Raft) -> Result<(), ReadError> {
     if leader == Some(metrics.id) { Ok(()) } else { Err(ReadError::NotLeader { leader }) }
 }
 
-async fn confirm(raft: &Raft, rounds: &ReadRounds) -> Result<(), ReadError> {
-    let round = rounds.begin();
-    let term = read_index(raft).await?;
-    if Plant::LateAcknowledgement.is_on() {
-        return Ok(());
-    }
-    let membership = Arc::clone(&raft.metrics().borrow_watched().membership_config);
-    let confirmed =
-        rounds.confirmed(*raft.node_id(), membership.get_joint_config(), Sent { term, round });
-    let lease = Duration::from_millis(raft.config().election_timeout_max);
-    runtime::timeout(lease, confirmed).await.map_err(|_late| ReadError::NoQuorum)
-}
-
-/// Sends a round of heartbeats and waits until the commit index is applied. Returns the leader's term.
-async fn read_index(raft: &Raft) -> Result<u64, ReadError> {
+/// Sends a round of heartbeats and waits until the commit index is applied.
+async fn confirm(raft: &Raft) -> Result<(), ReadError> {
     match raft.ensure_linearizable(ReadPolicy::ReadIndex).await {
-        Ok(read) => Ok(codec::term(*read.log_id())),
+        Ok(_applied) => Ok(()),
         Err(RaftError::APIError(LinearizableReadError::ForwardToLeader(forward))) => {
             Err(ReadError::NotLeader { leader: leader_of(raft, forward.leader_id) })
         }

@@ -19,13 +19,14 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use openraft::async_runtime::WatchReceiver;
 use openraft::error::{ChangeMembershipError, ClientWriteError, RaftError};
-use openraft::{ChangeMembers, ServerState};
+use openraft::raft::ClientWriteResponse;
+use openraft::{ChangeMembers, Precondition, ServerState};
 
 use super::{Node, Site, redundancy};
 use crate::failpoint::Operation;
 use crate::group::Group;
 use crate::peers::roster::TurnedAway;
-use crate::raft::{DiskId, Member};
+use crate::raft::{DiskId, LogId, Member, Membership, Payload, Types};
 use crate::runtime;
 use crate::transport::{CallError, Kind, Lane, Message, Refusal};
 
@@ -35,6 +36,9 @@ pub(super) const CHANGE_MAX: Duration = Duration::from_secs(10);
 
 /// The timeout of a leadership transfer: an election, and the new leader's first entry.
 const LEAD_MAX: Duration = Duration::from_secs(5);
+
+/// About a round trip and a sync, which a new leader needs for its first commit.
+const FIRST_COMMIT_LOOK: Duration = Duration::from_millis(10);
 
 /// The timeout for connecting to a new learner.
 const REACH_MAX: Duration = Duration::from_secs(5);
@@ -158,6 +162,7 @@ impl Node {
 
 /// A group's current membership, as its leader sees it.
 struct Now {
+    log_id: Option<LogId>,
     targets: BTreeSet<u64>,
     is_joint: bool,
     members: BTreeMap<u64, Member>,
@@ -176,6 +181,7 @@ impl Now {
         let configs = membership.get_joint_config();
         let matched = metrics.replication.iter().flatten();
         Ok(Self {
+            log_id: *metrics.membership_config.log_id(),
             targets: configs.last().cloned().unwrap_or_default(),
             is_joint: configs.len() > 1,
             members: membership.nodes().map(|(node, member)| (*node, member.clone())).collect(),
@@ -204,7 +210,7 @@ impl Site {
         }
         if is_joint {
             tracing::warn!(shard, "completing a change that an earlier leader began");
-            commit(host, ChangeMembers::AddVoterIds(BTreeSet::new())).await?;
+            leave_joint(host).await?;
         }
         let now = Now::of(host)?;
         match change {
@@ -300,7 +306,8 @@ impl Site {
         let roster = &self.peers.roster;
         redundancy::check(&now.targets, &voters, self.config.voters_min, |node| roster.zone(node))?;
         self.is_safe(&voters)?;
-        let changed = commit(host, ChangeMembers::ReplaceAllVoters(voters)).await?;
+        enter_joint(host, now, voters).await?;
+        let changed = leave_joint(host).await?;
         Operation::VotersMade.reached();
         Ok(changed)
     }
@@ -403,11 +410,47 @@ async fn remove(host: &Group, now: &Now, node: u64) -> Result<Changed, ChangeErr
     Ok(removed)
 }
 
-/// Commits a change, including both stages of joint consensus. A demoted voter stays a learner, so
-/// that it receives the change.
+/// Commits the joint configuration of the present voters and `voters`. openraft would skip it if
+/// their majorities overlap, but only a joint configuration shows others that a change is under way.
+async fn enter_joint(
+    host: &Group,
+    now: &Now,
+    voters: BTreeSet<u64>,
+) -> Result<Changed, ChangeError> {
+    let joint = Membership::new(vec![now.targets.clone(), voters], now.members.clone())
+        .map_err(|missing| ChangeError::WrongRole(missing.node_id))?;
+    let unchanged = [Precondition::LastMembershipLogId { last_membership_log_id: now.log_id }];
+    write(host, || host.raft.append_membership(joint.clone(), Payload::Blank, unchanged.clone()))
+        .await
+}
+
+/// Commits the new voters of a joint configuration alone.
+async fn leave_joint(host: &Group) -> Result<Changed, ChangeError> {
+    commit(host, ChangeMembers::AddVoterIds(BTreeSet::new())).await
+}
+
+/// A demoted voter stays a learner, so that it receives the change.
 async fn commit(host: &Group, change: ChangeMembers<u64, Member>) -> Result<Changed, ChangeError> {
+    write(host, || host.raft.change_membership(change.clone(), true)).await
+}
+
+async fn write<F>(host: &Group, propose: impl Fn() -> F) -> Result<Changed, ChangeError>
+where
+    F: Future<
+        Output = Result<ClientWriteResponse<Types>, RaftError<Types, ClientWriteError<Types>>>,
+    >,
+{
     let shard = host.id().first();
-    match host.raft.change_membership(change, true).await {
+    let changed = loop {
+        match propose().await {
+            // A new leader must first commit an entry of its own term, or lose its lease.
+            Err(RaftError::APIError(ClientWriteError::ChangeMembershipError(
+                ChangeMembershipError::UncommittedLeaderLog(_),
+            ))) => runtime::sleep(FIRST_COMMIT_LOOK).await,
+            changed => break changed,
+        }
+    };
+    match changed {
         Ok(done) => {
             tracing::info!(shard, index = done.log_id.index, "the membership has changed");
             Ok(DONE)
@@ -415,9 +458,10 @@ async fn commit(host: &Group, change: ChangeMembers<u64, Member>) -> Result<Chan
         Err(RaftError::APIError(ClientWriteError::ForwardToLeader(forward))) => {
             Err(ChangeError::NotLeader { leader: forward.leader_id })
         }
-        Err(RaftError::APIError(ClientWriteError::ChangeMembershipError(
-            ChangeMembershipError::InProgress(_),
-        ))) => Err(ChangeError::UnderWay),
+        Err(RaftError::APIError(
+            ClientWriteError::ChangeMembershipError(ChangeMembershipError::InProgress(_))
+            | ClientWriteError::PreconditionFailed(_),
+        )) => Err(ChangeError::UnderWay),
         Err(error) => {
             tracing::warn!(shard, %error, "a membership change failed");
             Err(ChangeError::Unknown)

@@ -328,7 +328,7 @@ impl Site {
         });
         let (shown, leadership) = watch::channel(Leadership::default());
         let group = Arc::new(Group {
-            reads: Reads::new(raft.clone(), self.peers.read_rounds(state.id)),
+            reads: Reads::new(raft.clone()),
             raft,
             worker,
             state,

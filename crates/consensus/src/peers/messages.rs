@@ -5,14 +5,12 @@ use std::fmt::Debug;
 
 use bytes::Bytes;
 use ledger::GroupId;
-use openraft::raft::StreamAppendError;
+use openraft::raft::AppendError;
 use serde::{Deserialize, Serialize};
 
 use crate::peers::witness::Promise;
 use crate::raft::codec::{self, CodecError};
-use crate::raft::{
-    AppendEntriesRequest, DiskId, Entry, LogId, Member, StreamAppendResult, Vote, log_id,
-};
+use crate::raft::{AppendEntriesRequest, AppendResult, DiskId, Entry, LogId, Member, Vote, log_id};
 
 /// Entries for a follower. Their payloads are sent after the header, in their stored form.
 pub(crate) struct AppendRequest {
@@ -87,22 +85,23 @@ pub(crate) enum AppendAnswer {
     HigherVote(Vote),
 }
 
-impl From<StreamAppendResult> for AppendAnswer {
-    fn from(result: StreamAppendResult) -> Self {
+impl From<AppendResult> for AppendAnswer {
+    fn from(result: AppendResult) -> Self {
         match result {
             Ok(matched) => Self::Matched(matched),
-            Err(StreamAppendError::Conflict(at)) => Self::Conflict(at),
-            Err(StreamAppendError::HigherVote(vote)) => Self::HigherVote(vote),
+            // Released nodes could not read a hint. Without one, the leader bisects the log.
+            Err(AppendError::Conflict { log_id, hint: _ }) => Self::Conflict(log_id),
+            Err(AppendError::HigherVote(vote)) => Self::HigherVote(vote),
         }
     }
 }
 
-impl From<AppendAnswer> for StreamAppendResult {
+impl From<AppendAnswer> for AppendResult {
     fn from(answer: AppendAnswer) -> Self {
         match answer {
             AppendAnswer::Matched(matched) => Ok(matched),
-            AppendAnswer::Conflict(at) => Err(StreamAppendError::Conflict(at)),
-            AppendAnswer::HigherVote(vote) => Err(StreamAppendError::HigherVote(vote)),
+            AppendAnswer::Conflict(log_id) => Err(AppendError::Conflict { log_id, hint: None }),
+            AppendAnswer::HigherVote(vote) => Err(AppendError::HigherVote(vote)),
         }
     }
 }

@@ -26,9 +26,10 @@ use crate::peers::messages::{
 };
 use crate::peers::roster::Roster;
 use crate::peers::shard_lane;
+use crate::peers::vote_request::SentVoteRequest;
 use crate::peers::witness::{Promise, Witness};
 use crate::raft::codec::{self, CodecError};
-use crate::raft::{DiskId, Snapshot, TransferRequest, Types, VoteRequest};
+use crate::raft::{DiskId, Snapshot, TransferRequest, Types};
 use crate::stop::StopReason;
 use crate::transport::{Kind, Peers, Refusal};
 
@@ -205,7 +206,9 @@ impl Responder {
             Kind::Heartbeat => self.heartbeat(asker, group, &head, bodies).await,
             Kind::Vote => self.vote(asker, group, &head).await,
             Kind::PreVote => {
-                let answer = self.running_or_new(asker, group)?.raft.pre_vote(read(&head)?).await;
+                let (raft, request) =
+                    (&self.running_or_new(asker, group)?.raft, read::<SentVoteRequest>(&head)?);
+                let answer = raft.pre_vote(request.for_voter(raft).await).await;
                 Ok(codec::encode(&answer.map_err(|_stopped| Refusal::NotRunning)?))
             }
             Kind::Transfer => {
@@ -295,19 +298,18 @@ impl Responder {
     ) -> Result<Bytes, Refusal> {
         let AppendRequest { request, .. } =
             AppendRequest::decode(head, bodies).map_err(|error| unreadable(&error))?;
-        let last = request.entries.last().map_or(request.prev_log_id, |entry| Some(entry.log_id));
-        let prev = request.prev_log_id;
         let host = self.running_or_called(asker, group)?;
         host.check_append(&request)?;
         let answer = host.raft.append_entries(request).await;
         let answer = answer.map_err(|_stopped| Refusal::NotRunning)?;
-        Ok(codec::encode(&AppendAnswer::from(answer.into_stream_result(prev, last))))
+        Ok(codec::encode(&AppendAnswer::from(answer)))
     }
 
     async fn vote(&self, asker: Requester, group: GroupId, head: &[u8]) -> Result<Bytes, Refusal> {
-        let request: VoteRequest = read(head)?;
+        let request: SentVoteRequest = read(head)?;
         let term = request.vote.leader_id.term;
-        let answer = self.running_or_new(asker, group)?.raft.vote(request).await;
+        let raft = &self.running_or_new(asker, group)?.raft;
+        let answer = raft.vote(request.for_voter(raft).await).await;
         // A candidate has voted for itself.
         self.witness.note(group, asker.node, &Promise { disk: asker.disk, term, acked: None });
         Ok(codec::encode(&answer.map_err(|_stopped| Refusal::NotRunning)?))

@@ -298,4 +298,4 @@ fn indexes(range: &impl RangeBounds<u64>) -> Range<u64> {
 }
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

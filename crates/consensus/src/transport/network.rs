@@ -18,7 +18,7 @@ use futures::{Stream, StreamExt};
 use ledger::GroupId;
 use openraft::error::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::RPCOption;
-use openraft::raft::{SnapshotResponse, StreamAppendError};
+use openraft::raft::SnapshotResponse;
 use openraft::{OptionalSend, RaftNetworkFactory, RaftNetworkV2};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -26,16 +26,17 @@ use serde::de::DeserializeOwned;
 use super::lanes::SESSION_REQUESTS_MAX;
 use super::link::Asked;
 use super::{CallError, Kind, Lane, Link, Message, WorkerLanes};
-use crate::group::read_rounds::{ReadRounds, Sent};
+use crate::failpoint::Plant;
 use crate::group::snapshot;
 use crate::offload::Offload;
 use crate::peers::messages::{Acked, AppendAnswer, AppendRequest};
 use crate::peers::roster::Roster;
+use crate::peers::vote_request::SentVoteRequest;
 use crate::peers::witness::{Promise, Witness};
 use crate::raft::log_store::Flushed;
 use crate::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, LogId, Member, Snapshot, StreamAppendResult,
-    TransferRequest, TransferResponse, Types, Vote, VoteRequest, VoteResponse, codec,
+    AppendEntriesRequest, AppendResult, LogId, Member, Snapshot, TransferRequest, TransferResponse,
+    Types, Vote, VoteRequest, VoteResponse, codec,
 };
 use crate::runtime;
 
@@ -61,26 +62,11 @@ pub(crate) struct Peers {
     offload: Offload,
     links: RwLock<BTreeMap<u64, Arc<Link>>>,
     next_session: AtomicU64,
-    read_rounds: RwLock<BTreeMap<GroupId, Arc<ReadRounds>>>,
 }
 
 impl Peers {
     pub(crate) fn new(roster: Arc<Roster>, witness: Arc<Witness>, offload: Offload) -> Self {
-        Self {
-            roster,
-            witness,
-            offload,
-            links: RwLock::default(),
-            next_session: AtomicU64::new(1),
-            read_rounds: RwLock::default(),
-        }
-    }
-
-    /// A group's read rounds, which its networks confirm.
-    pub(crate) fn read_rounds(&self, group: GroupId) -> Arc<ReadRounds> {
-        let mut rounds = self.read_rounds.write().unwrap_or_else(PoisonError::into_inner);
-        rounds.retain(|_, rounds| Arc::strong_count(rounds) > 1);
-        Arc::clone(rounds.entry(group).or_default())
+        Self { roster, witness, offload, links: RwLock::default(), next_session: AtomicU64::new(1) }
     }
 
     /// The link to a node. It is created on first use, and is down until it is dialled.
@@ -113,7 +99,6 @@ impl GroupPeers {
             lanes: self.lanes.clone(),
             peers: Arc::clone(&self.peers),
             flushed: self.flushed.clone(),
-            read_rounds: self.peers.read_rounds(self.group),
         }
     }
 }
@@ -140,7 +125,6 @@ pub(crate) struct Network {
     lanes: Option<Arc<WorkerLanes>>,
     peers: Arc<Peers>,
     flushed: Flushed,
-    read_rounds: Arc<ReadRounds>,
 }
 
 impl Network {
@@ -161,20 +145,17 @@ impl Network {
         &self,
         request: &AppendEntriesRequest,
         within: Duration,
-    ) -> Result<StreamAppendResult, RpcError> {
+    ) -> Result<AppendResult, RpcError> {
         let (head, bodies) = AppendRequest::encode(request, 0);
         let mut question = Message::question(self.group, Kind::Heartbeat, head);
         question.bodies = bodies;
         question.acked = self.acked(request.vote.leader_id.term);
-        let sent = self.read_rounds.stamp(request.vote.leader_id.term);
-        let answer = self.link.call(self.lane, question, within).await.map_err(rpc_error)?;
-        read_answer(&answer).inspect(|answer| self.note_answer(sent, answer))
-    }
-
-    /// Any reply but a higher vote confirms this node as the leader.
-    fn note_answer(&self, sent: Sent, answer: &StreamAppendResult) {
-        if !matches!(answer, Err(StreamAppendError::HigherVote(_))) {
-            self.read_rounds.acknowledge(self.link.peer, sent);
+        match self.link.call(self.lane, question, within).await {
+            // A planted bug: the follower's previous acknowledgement stands in for this one.
+            Err(CallError::TimedOut) if Plant::LateAcknowledgement.is_on() => {
+                Ok(Ok(request.prev_log_id))
+            }
+            answer => read_answer(&answer.map_err(rpc_error)?),
         }
     }
 
@@ -207,7 +188,7 @@ impl Network {
     }
 }
 
-fn read_answer(answer: &Bytes) -> Result<StreamAppendResult, RpcError> {
+fn read_answer(answer: &Bytes) -> Result<AppendResult, RpcError> {
     let answer: AppendAnswer =
         codec::decode(answer).map_err(|error| RPCError::Network(NetworkError::new(&error)))?;
     Ok(answer.into())
@@ -246,7 +227,7 @@ struct Session<S> {
 struct UnderWay {
     bytes: usize,
     asked: Asked,
-    sent: Sent,
+    term: u64,
 }
 
 impl<S: Stream<Item = AppendEntriesRequest> + Unpin> Session<S> {
@@ -264,7 +245,6 @@ impl<S: Stream<Item = AppendEntriesRequest> + Unpin> Session<S> {
         question.bodies = bodies;
         question.acked = self.network.acked(term);
         let until = runtime::instant_in(APPEND_TIMEOUT);
-        let sent = self.network.read_rounds.stamp(term);
         let Network { link, lanes, lane, .. } = &self.network;
         let own_link = lanes.as_ref().and_then(|lanes| lanes.link(link.peer, *lane));
         // Order is guaranteed only within one connection, so switch only when no request is in
@@ -276,14 +256,14 @@ impl<S: Stream<Item = AppendEntriesRequest> + Unpin> Session<S> {
         if self.under_way.is_empty() {
             self.oldest_until = until;
         }
-        self.under_way.push_back(UnderWay { bytes, asked, sent });
+        self.under_way.push_back(UnderWay { bytes, asked, term });
         self.bytes_under_way = self.bytes_under_way.saturating_add(bytes);
         Ok(())
     }
 
     /// Waits for the next reply, and sends further requests meanwhile. `None` when the session has
     /// ended.
-    async fn next(&mut self) -> Option<Result<StreamAppendResult, RpcError>> {
+    async fn next(&mut self) -> Option<Result<AppendResult, RpcError>> {
         loop {
             let has_room = self.has_room();
             let oldest = self.under_way.front_mut();
@@ -329,18 +309,17 @@ impl<S: Stream<Item = AppendEntriesRequest> + Unpin> Session<S> {
 
     /// Handles the reply to the oldest request. The acknowledgement is recorded before openraft
     /// sees it.
-    fn take(&mut self, answer: Result<Bytes, CallError>) -> Result<StreamAppendResult, RpcError> {
+    fn take(&mut self, answer: Result<Bytes, CallError>) -> Result<AppendResult, RpcError> {
         let oldest = self.under_way.pop_front();
         self.oldest_until = runtime::instant_in(APPEND_TIMEOUT);
         let bytes = oldest.as_ref().map_or(0, |oldest| oldest.bytes);
         self.bytes_under_way = self.bytes_under_way.saturating_sub(bytes);
         let answer = answer.map_err(rpc_error).and_then(|answer| read_answer(&answer))?;
-        let Some(UnderWay { sent, .. }) = oldest else { return Ok(answer) };
-        self.network.note_answer(sent, &answer);
+        let Some(UnderWay { term, .. }) = oldest else { return Ok(answer) };
         // The reply to an empty request counts too: it may acknowledge entries whose own reply was
         // lost.
         if let Ok(Some(matched)) = &answer {
-            self.network.note_acked(sent.term, *matched);
+            self.network.note_acked(term, *matched);
         }
         Ok(answer)
     }
@@ -375,15 +354,15 @@ impl RaftNetworkV2<Types> for Network {
         &mut self,
         request: AppendEntriesRequest,
         option: RPCOption,
-    ) -> Result<AppendEntriesResponse, RpcError> {
-        self.heartbeat(&request, option.soft_ttl()).await.map(AppendEntriesResponse::from)
+    ) -> Result<AppendResult, RpcError> {
+        self.heartbeat(&request, option.soft_ttl()).await
     }
 
     fn stream_append<'s, S>(
         &'s mut self,
         input: S,
         option: RPCOption,
-    ) -> BoxFuture<'s, Result<BoxStream<'s, Result<StreamAppendResult, RpcError>>, RpcError>>
+    ) -> BoxFuture<'s, Result<BoxStream<'s, Result<AppendResult, RpcError>>, RpcError>>
     where
         S: Stream<Item = AppendEntriesRequest> + OptionalSend + Unpin + 'static,
     {
@@ -421,7 +400,8 @@ impl RaftNetworkV2<Types> for Network {
         request: VoteRequest,
         option: RPCOption,
     ) -> Result<VoteResponse, RpcError> {
-        let answer: VoteResponse = self.call(Kind::Vote, &request, &option).await?;
+        let answer: VoteResponse =
+            self.call(Kind::Vote, &SentVoteRequest::from(&request), &option).await?;
         if answer.vote_granted {
             self.note_vote(&request.vote);
         }
@@ -433,7 +413,7 @@ impl RaftNetworkV2<Types> for Network {
         request: VoteRequest,
         option: RPCOption,
     ) -> Result<VoteResponse, RpcError> {
-        self.call(Kind::PreVote, &request, &option).await
+        self.call(Kind::PreVote, &SentVoteRequest::from(&request), &option).await
     }
 
     async fn full_snapshot(

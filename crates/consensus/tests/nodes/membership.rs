@@ -271,6 +271,21 @@ async fn a_change_that_a_leaders_death_cut_short_is_completed_by_asking_again() 
     cluster.agree(0);
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_single_promotion_goes_through_joint_consensus_too() {
+    let mut cluster = cluster(3).await;
+    cluster.join(4).await.unwrap();
+    lead(&cluster, 1).await;
+    let address = cluster.peers[&4].clone();
+    cluster.change(0, Change::AddLearner { node: 4, address }).await.unwrap();
+    let status = || cluster.replica(1, 0).group().status();
+    let before = status().membership.unwrap();
+    cluster.change(0, Change::Voters { add: Some(4), remove: None }).await.unwrap();
+    let after = status();
+    assert_eq!(after.membership, Some(before + 2), "the joint entry, and the final one");
+    assert_eq!((after.voters, after.is_changing), (vec![1, 2, 3, 4], false));
+}
+
 /// Waits until a follower has the joint configuration.
 async fn until_changing(cluster: &Cluster, node: u64) {
     eventually("the change begins", || cluster.replica(node, 0).group().status().is_changing).await;

@@ -69,7 +69,7 @@ const ABSENT: &[(&str, &[&str])] = &[
     ("loadtest", &["consensus", "server", "cli", "gateway"]),
     // An edit to a gateway service must not rebuild the CLI.
     ("cli", &["server", "shard", "gateway"]),
-    ("runtime", &["openraft-rt", "openraft-rt-sim"]),
+    ("runtime", &["openraft-rt", "openraft-rt-tokio"]),
     ("gateway", &["actix-web"]),
     ("ingress", &["shard", "consensus", "actix", "openraft", "sled"]),
     ("client", &["gateway", "shard", "consensus", "openraft", "sled"]),

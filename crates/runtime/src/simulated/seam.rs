@@ -12,7 +12,7 @@ use rand::RngExt;
 use super::{Runtime, elapsed};
 use crate::Late;
 
-/// A task's result, or an error if it panicked or was dropped.
+/// A task's result, or an error if it panicked.
 pub type JoinHandle<T> = <Runtime as AsyncRuntime>::JoinHandle<T>;
 
 /// A point in simulated time, measured from the start of the run.
@@ -90,8 +90,7 @@ pub fn timeout<F: Future + Send>(
     within: Duration,
     doing: F,
 ) -> impl Future<Output = Result<F::Output, Late>> + Send {
-    let doing = Runtime::timeout(within, doing);
-    async { doing.await.map_err(|_late| Late) }
+    Runtime::timeout(within, doing)
 }
 
 /// Like [`timeout`], with an absolute deadline.

@@ -3,13 +3,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ledger::{Batch, Time};
+use openraft::raft::TransferLeaderError;
 
 use super::*;
 use crate::group::checkpoint::Meta;
 use crate::mutants::Mutants;
 use crate::peers::messages::{AppendAnswer, AppendRequest, NodeHeartbeat, Recalled};
 use crate::peers::roster::Known;
-use crate::raft::{AppendEntriesRequest, Member, Vote};
+use crate::peers::vote_request::SentVoteRequest;
+use crate::raft::{
+    AppendEntriesRequest, Member, StoredMembership, TransferRequest, TransferResponse, Vote,
+    VoteRequest, VoteResponse,
+};
 
 fn membership() -> openraft::Membership<u64, Member> {
     let member = Member::new("10.0.0.1:7000".into(), [3; 16]);
@@ -62,6 +67,55 @@ fn the_bytes_in_the_log_stay_as_they_are() {
     assert_eq!(hex, "0107000000000000000102000000000000000 1".replace(' ', ""));
     let hex: String = encode(&log_id(7, 9)).iter().map(|byte| format!("{byte:02x}")).collect();
     assert_eq!(hex, "0107000000000000000900000000000000");
+}
+
+/// Checks both directions against the bytes that released nodes use, without the version prefix.
+#[track_caller]
+fn assert_bytes<T: Serialize + DeserializeOwned>(value: &T, released: &str) {
+    let bytes = encode(value);
+    let hex: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
+    assert_eq!(hex, format!("01{}", released.replace(' ', "")));
+    assert_eq!(encode(&decode::<T>(&bytes).unwrap()), bytes);
+}
+
+#[test]
+fn the_bytes_between_nodes_stay_as_they_are() {
+    let (leader, leader_hex) =
+        (Vote::new_committed(7, 2), "0700000000000000 01 0200000000000000 01");
+    let (vote, vote_hex) = (Vote::new(8, 3), "0800000000000000 01 0300000000000000 00");
+    let (last, last_hex) = (Some(log_id(7, 9)), "01 0700000000000000 0900000000000000");
+
+    for (from, flag) in [(None, "00"), (Some(leader), "01")] {
+        let request = VoteRequest { vote, last_log_id: last, leadership_transfer_from: from };
+        assert_bytes(&SentVoteRequest::from(&request), &format!("{vote_hex} {last_hex} {flag}"));
+    }
+    assert_bytes(&VoteResponse::new(vote, last, true), &format!("{vote_hex} 01 {last_hex}"));
+
+    let transfer = TransferRequest::new(leader, 3, last);
+    assert_bytes(&transfer, &format!("{leader_hex} 0300000000000000 {last_hex}"));
+    let changed = TransferLeaderError::VoteChanged { expected: leader, actual: vote };
+    let behind = TransferLeaderError::LogNotFlushed { expected: last, actual: None };
+    assert_bytes::<TransferResponse>(&Ok(()), "00000000");
+    assert_bytes::<TransferResponse>(
+        &Err(changed),
+        &format!("01000000 00000000 {leader_hex} {vote_hex}"),
+    );
+    assert_bytes::<TransferResponse>(&Err(behind), &format!("01000000 01000000 {last_hex} 00"));
+
+    assert_bytes(&AppendAnswer::Matched(last), &format!("00000000 {last_hex}"));
+    assert_bytes(
+        &AppendAnswer::Conflict(log_id(7, 9)),
+        "01000000 0700000000000000 0900000000000000",
+    );
+    assert_bytes(&AppendAnswer::HigherVote(vote), &format!("02000000 {vote_hex}"));
+
+    let member = BTreeMap::from([(2, Member::new("a".into(), [3; 16]))]);
+    let membership = Membership::new(vec![BTreeSet::from([2])], member).unwrap();
+    let voters = "0100000000000000 0100000000000000 0200000000000000";
+    let nodes =
+        format!("0100000000000000 0200000000000000 0100000000000000 61 {}", "03".repeat(16));
+    assert_bytes(&StoredMembership::new(last, membership), &format!("{last_hex} {voters} {nodes}"));
+    assert_bytes(&StoredMembership::default(), "00 0000000000000000 0000000000000000");
 }
 
 #[test]

@@ -29,7 +29,7 @@ enum LogOn {
 struct Builder(LogOn, StoreKind);
 
 /// What must outlive a store under test.
-struct Guard {
+pub(crate) struct Guard {
     _dir: tempfile::TempDir,
     _log: Log,
 }
@@ -68,6 +68,11 @@ impl StoreBuilder<Types, LogStore, Machine, Guard> for Builder {
             Machine::new(state, roster, GroupMemory::new(HistoryBudget::new(0), Vec::new()));
         Ok((Guard { _dir: dir, _log: log }, log_store, machine))
     }
+}
+
+/// An empty log and state machine, for tests that run a Raft node.
+pub(crate) async fn empty_stores() -> (Guard, LogStore, Machine) {
+    Builder(LogOn::SimDisk, StoreKind::Memory).build().await.unwrap()
 }
 
 #[tokio::test]
