@@ -5,6 +5,8 @@ use std::{env, fs, io};
 
 use tonic_prost_build::FileDescriptorSet;
 
+#[path = "build/additions.rs"]
+mod additions;
 #[path = "build/catalogue.rs"]
 mod catalogue;
 
@@ -44,17 +46,16 @@ fn erase_unary_calls(generated: &Path) -> io::Result<()> {
     fs::write(generated, code)
 }
 
-/// Implements `Unary` for the request of each unary method. Two methods with one request type would not compile.
-fn unary_methods(descriptors: &FileDescriptorSet) -> String {
+/// Implements `Unary` or `Streamed` for each method's single request. Two methods with one request type would not compile.
+fn methods(descriptors: &FileDescriptorSet) -> String {
     let rust_name = |name: &str| name.replace(".paycore.v1.", "v1::");
     let mut code = String::new();
     for service in descriptors.file.iter().flat_map(|file| &file.service) {
-        let unary =
-            service.method.iter().filter(|it| !it.client_streaming() && !it.server_streaming());
-        code.extend(unary.map(|method| {
+        code.extend(service.method.iter().filter(|it| !it.client_streaming()).map(|method| {
             let (request, response) = (rust_name(method.input_type()), rust_name(method.output_type()));
             let path = format!("/paycore.v1.{}/{}", service.name(), method.name());
-            format!("impl Unary for {request} {{ type Response = {response}; const PATH: &str = {path:?}; }}\n")
+            let kind = if method.server_streaming() { "Streamed" } else { "Unary" };
+            format!("impl {kind} for {request} {{ type Response = {response}; const PATH: &str = {path:?}; }}\n")
         }));
     }
     code
@@ -72,7 +73,10 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         compiler.include_imports(true).include_source_info(true).open_files(roots)?;
         fs::write(out.join(descriptors), compiler.encode_file_descriptor_set())?;
         if descriptors == "public.bin" {
-            fs::write(out.join("unary.rs"), unary_methods(&compiler.file_descriptor_set()))?;
+            let public = compiler.file_descriptor_set();
+            fs::write(out.join("methods.rs"), methods(&public))?;
+            let list = fs::read_to_string("proto/additions.txt")?;
+            fs::write(out.join("additions.rs"), additions::finders(&public, &list))?;
         }
         let mut config = tonic_prost_build::Config::new();
         // Type names let the code look up a message's descriptor.

@@ -140,8 +140,7 @@ impl Client {
         let (account, date) = (account_name(account), date.to_owned());
         let request = v1::DownloadBillRequest { account, date, kind: kind.into() };
         let request = timed(request, self.timeout());
-        let mut bills = v1::bills_client::BillsClient::new(self.transport());
-        let parts = self.once(bills.download_bill(request)).await?;
+        let parts = self.once(self.stream(request)).await?;
         let read = |part: v1::BillPart| {
             let v1::BillPart { csv, rows, sha256 } = part;
             let end = (!sha256.is_empty()).then_some((rows, sha256));

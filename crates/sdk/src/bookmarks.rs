@@ -1,12 +1,13 @@
 //! Bookmarks: short texts that a tenant writes once under a name.
 
 use futures::TryFutureExt;
-use tonic::{Code, Status};
+use tonic::Status;
 use wire::proto::v1;
 use wire::{Failure, status};
 
 use crate::call::Call;
 use crate::client::Client;
+use crate::compatibility::is_too_old;
 use crate::error::Error;
 use crate::posted::Posted;
 
@@ -32,9 +33,9 @@ impl Client {
     }
 }
 
-/// A gateway of an earlier release does not know the method. Retrying would not help.
+/// These calls were released with `LEVEL_TOO_LOW` for a gateway that lacks them, and callers fall back on that code.
 pub(crate) fn explain(status: Status) -> Status {
-    if status.code() == Code::Unimplemented {
+    if is_too_old(&status) {
         return status::failure(Failure::LevelTooLow, None);
     }
     status

@@ -1,4 +1,4 @@
-//! The path of every unary call.
+//! The path of every call that has one request.
 //!
 //! A request's type names its method ([`Unary`]), so a method of [`Client`] only builds a message and picks a retry rule:
 //!
@@ -8,6 +8,7 @@
 //! - [`Client::once`] does not retry.
 //!
 //! A message is encoded once, before its first attempt. tonic sees only bytes, so it is compiled once for all methods.
+//! A message with [`Additions`] goes only to a gateway that knows them: see [`crate::compatibility`].
 
 use std::marker::PhantomData;
 use std::time::Duration;
@@ -17,13 +18,15 @@ use prost::Message;
 use tonic::client::Grpc;
 use tonic::codegen::http::uri::PathAndQuery;
 use tonic::metadata::MetadataValue;
-use tonic::{Request, Response, Status};
+use tonic::{Request, Response, Status, Streaming};
 use tonic_prost::ProstCodec;
+use wire::additions::Additions;
 use wire::limits::MESSAGE_BYTES_MAX;
 use wire::proto::v1;
-use wire::{Encoded, Unary};
+use wire::{Encoded, Streamed, Unary};
 
 use crate::client::Client;
+use crate::credentials::Transport;
 use crate::error::Error;
 use crate::posted::Posted;
 use crate::retry::Attempts;
@@ -36,12 +39,14 @@ const GRACE: Duration = Duration::from_millis(250);
 pub(crate) struct Call<R = v1::Posted> {
     path: &'static str,
     message: Encoded,
+    additions: Additions,
     response: PhantomData<R>,
 }
 
 impl<R> Call<R> {
     pub(crate) fn of<Q: Unary<Response = R>>(request: &Q) -> Self {
-        Self { path: Q::PATH, message: Encoded::of(request), response: PhantomData }
+        let (message, additions) = (Encoded::of(request), Additions::of(request));
+        Self { path: Q::PATH, message, additions, response: PhantomData }
     }
 }
 
@@ -178,17 +183,58 @@ impl Client {
         &self,
         request: Request<Call<R>>,
     ) -> Result<Response<R>, Status> {
-        let path = request.get_ref().path;
-        let reply = self.exchange(path, request.map(|call| call.message)).await?;
+        let (metadata, extensions, Call { path, message, additions, .. }) = request.into_parts();
+        let request = Request::from_parts(metadata, extensions, message);
+        let reply = self.exchange(path, request, additions).await?;
         Ok(Response::new(reply.get_ref().read()?))
+    }
+
+    /// Makes one attempt to open a stream of responses.
+    pub(crate) async fn stream<Q: Streamed>(
+        &self,
+        request: Request<Q>,
+    ) -> Result<Response<Streaming<Q::Response>>, Status> {
+        let mut additions = Additions::of(request.get_ref());
+        self.credentials().find_additions(&mut additions);
+        let request = request.map(|message| Encoded::of(&message));
+        let send = |gateway, request| async move {
+            let mut grpc = self.grpc(gateway, Q::PATH).await?;
+            grpc.streaming(request, PathAndQuery::from_static(Q::PATH), ProstCodec::default()).await
+        };
+        match Box::pin(self.send_if_known(request, &additions, send)).await {
+            Err(status) => Err(Box::pin(self.explain_missing_method(Q::PATH, status)).await),
+            opened => opened,
+        }
     }
 
     async fn exchange(
         &self,
         path: &'static str,
         request: Request<Encoded>,
+        mut additions: Additions,
     ) -> Result<Response<Encoded>, Status> {
-        let mut grpc = Grpc::new(self.transport()).max_decoding_message_size(MESSAGE_BYTES_MAX);
+        self.credentials().find_additions(&mut additions);
+        // The rare paths are boxed, so that they do not enlarge every call's future.
+        let reply = if additions.is_empty() {
+            let mut grpc = self.grpc(self.gateways().current(), path).await?;
+            grpc.unary(request, PathAndQuery::from_static(path), ProstCodec::default()).await
+        } else {
+            let send = |gateway, request| async move {
+                let (mut grpc, codec) = (self.grpc(gateway, path).await?, ProstCodec::default());
+                grpc.client_streaming(request, PathAndQuery::from_static(path), codec).await
+            };
+            Box::pin(self.send_if_known(request, &additions, send)).await
+        };
+        match reply {
+            Err(status) => Err(Box::pin(self.explain_missing_method(path, status)).await),
+            reply => reply,
+        }
+    }
+
+    /// A gRPC client of the gateway at a position, ready for one call.
+    pub(crate) async fn grpc(&self, gateway: usize, path: &str) -> Result<Grpc<Transport>, Status> {
+        let mut grpc =
+            Grpc::new(self.transport(gateway)).max_decoding_message_size(MESSAGE_BYTES_MAX);
         // The same limit as in a session. For other services, the gateway refuses an oversized
         // request.
         if path.starts_with("/paycore.v1.Payments/") {
@@ -196,7 +242,7 @@ impl Client {
         }
         let ready = grpc.ready().await;
         ready.map_err(|why| Status::unknown(format!("Service was not ready: {why}")))?;
-        grpc.unary(request, PathAndQuery::from_static(path), ProstCodec::default()).await
+        Ok(grpc)
     }
 }
 

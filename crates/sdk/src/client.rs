@@ -69,7 +69,8 @@ impl Client {
         Gateways::lazy(&endpoint.into(), Some(tls).as_ref()).map(Self::through)
     }
 
-    /// Creates a client on an existing channel.
+    /// Creates a client on an existing channel. It cannot see the channel reconnect, so it asks the gateway before every
+    /// request that an older one would misread.
     #[must_use]
     pub fn over(channel: Channel) -> Self {
         Self::through(Gateways::over(channel))
@@ -154,11 +155,6 @@ impl Client {
             Command::AcceptOffer(message) => Call::of(message),
             Command::ReturnOffer(message) => Call::of(message),
             Command::CreateTransaction(message) => Call::of(&**message),
-            // A gateway of release 0.3.0 would ignore the amounts and post everything. In a batch it refuses the request.
-            Command::PostTransaction(part) if part.amount.is_some() || !part.legs.is_empty() => {
-                let mut results = Box::pin(self.send_batch(std::slice::from_ref(request))).await;
-                return results.pop().unwrap_or(Err(Error::Unreadable("outcome")));
-            }
             Command::PostTransaction(message) => Call::of(message),
             Command::VoidTransaction(message) => Call::of(message),
             Command::ReverseTransaction(message) => Call::of(&**message),
@@ -167,7 +163,7 @@ impl Client {
     }
 
     /// Sends 1 to 8,192 independent requests; the batch is not atomic. Returns one result per request, in order.
-    /// Retries like [`Client::send`].
+    /// Retries like [`Client::send`]. If the gateways are too old for one request, none is sent.
     pub async fn send_batch(&self, requests: &[Request]) -> Vec<Result<Posted, Error>> {
         let message = batch(requests.iter());
         if let Err(refused) = check_size(requests.len(), message.encoded_len()) {
@@ -182,12 +178,16 @@ impl Client {
     /// Opens a session: a stream that can have many frames of requests in flight.
     #[must_use]
     pub fn session(&self) -> Session {
-        Session::over(AnyGateway::of(self.clone()), self.timeout)
+        Session::start(AnyGateway::of(self.clone()), AnyGateway::destination, self.timeout)
     }
 
-    /// The connection with this client's credentials, for any generated service client.
-    pub(crate) fn transport(&self) -> Transport {
-        InterceptedService::new(self.gateways.channel(), self.credentials.clone())
+    /// The channel to the gateway at a position, with this client's credentials. It checks no request's additions.
+    pub(crate) fn transport(&self, gateway: usize) -> Transport {
+        InterceptedService::new(self.gateways.at(gateway).channel.clone(), self.credentials.clone())
+    }
+
+    pub(crate) const fn credentials(&self) -> &Credentials {
+        &self.credentials
     }
 
     pub(crate) fn gateways(&self) -> &Gateways {

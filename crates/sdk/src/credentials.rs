@@ -7,6 +7,7 @@ use tonic::service::Interceptor;
 use tonic::service::interceptor::InterceptedService;
 use tonic::transport::Channel;
 use tonic::{Request, Status};
+use wire::additions::{self, Additions};
 use wire::convert::{CredentialFault, Refusal};
 use wire::status;
 
@@ -47,6 +48,15 @@ impl Credentials {
         proof.set_sensitive(true);
         self.proof = Some(proof);
         Ok(())
+    }
+
+    /// Adds the headers that an older gateway would ignore.
+    pub(crate) fn find_additions(&self, found: &mut Additions) {
+        // Every field is named, so that a new header cannot be overlooked. Every release reads the first three.
+        let Self { authorization: _, tenant: _, proof: _, reason } = self;
+        if reason.is_some() {
+            found.add(additions::REASON);
+        }
     }
 }
 

@@ -12,6 +12,7 @@ use wire::proto::v1::payments_client::PaymentsClient;
 use wire::proto::v1::{SessionRequest, SessionResponse};
 
 use crate::client::Client;
+use crate::compatibility::Destination;
 
 /// The transport of a session. Each stream may go to a different gateway.
 pub trait Dial: Send + 'static {
@@ -30,11 +31,17 @@ pub(crate) struct AnyGateway {
     client: Client,
     /// The gateway of the previous stream.
     previous: Option<usize>,
+    /// Where the latest stream leads.
+    destination: Option<Destination>,
 }
 
 impl AnyGateway {
     pub(crate) const fn of(client: Client) -> Self {
-        Self { client, previous: None }
+        Self { client, previous: None, destination: None }
+    }
+
+    pub(crate) const fn destination(&mut self) -> Option<Destination> {
+        self.destination.take()
     }
 }
 
@@ -50,12 +57,16 @@ impl Dial for AnyGateway {
         if let Some(failed) = self.previous {
             gateways.leave(failed);
         }
-        self.previous = Some(gateways.current());
-        let mut payments = PaymentsClient::new(self.client.transport())
+        let gateway = gateways.current();
+        self.previous = Some(gateway);
+        let before = gateways.at(gateway).connections.latest();
+        let mut payments = PaymentsClient::new(self.client.transport(gateway))
             .max_decoding_message_size(MESSAGE_BYTES_MAX)
             .max_encoding_message_size(MESSAGE_BYTES_MAX);
         let mut call = tonic::Request::new(ReceiverStream::new(frames));
         call.metadata_mut().insert(wire::session::READS_HEADER, MetadataValue::from_static("1"));
-        Ok(payments.session(call).await?.into_inner())
+        let answers = payments.session(call).await?.into_inner();
+        self.destination = Some(Destination::opened(self.client.clone(), gateway, before));
+        Ok(answers)
     }
 }

@@ -17,7 +17,6 @@ use std::time::Duration;
 use futures::stream::{self, BoxStream, StreamExt};
 use tonic::Streaming;
 use wire::proto::v1;
-use wire::proto::v1::feed_client::FeedClient;
 pub use wire::proto::v1::{
     EndpointHeader, FeedItem, ReplayTenantEventsRequest, SetTenantEndpointRequest, TenantEndpoint,
     WatchFeedRequest,
@@ -123,9 +122,7 @@ impl Follower {
                 runtime::sleep(REOPEN_AFTER).await;
             }
             let client = &self.client;
-            let open = |request| async move {
-                FeedClient::new(client.transport()).watch_feed(request).await
-            };
+            let open = |request| client.stream(request);
             self.open = Some(client.read_with(self.request.clone(), open).await?);
         }
     }

@@ -8,9 +8,12 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
+use runtime::dns::connector;
 use tonic::transport::{Channel, Endpoint};
 
+use crate::connections::Connections;
 use crate::error::Error;
+use crate::reflection::Known;
 use crate::tls::Tls;
 
 const CONNECT_MAX: Duration = Duration::from_secs(5);
@@ -30,21 +33,33 @@ const PING_MAX: Duration = Duration::from_secs(3);
 const WINDOW_BYTES: u32 = 8 << 20;
 
 #[derive(Debug)]
+pub(crate) struct Gateway {
+    /// What errors call it.
+    pub(crate) name: String,
+    pub(crate) channel: Channel,
+    pub(crate) connections: Connections,
+    pub(crate) known: Known,
+}
+
+#[derive(Debug)]
 pub(crate) struct Gateways {
     /// Never empty.
-    channels: Vec<Channel>,
+    all: Vec<Gateway>,
     current: AtomicUsize,
 }
 
 impl Gateways {
     pub(crate) fn over(channel: Channel) -> Self {
-        Self { channels: vec![channel], current: AtomicUsize::new(0) }
+        let (name, connections) = ("the gateway".to_owned(), Connections::uncounted());
+        let gateway = Gateway { name, channel, connections, known: Known::default() };
+        Self { all: vec![gateway], current: AtomicUsize::new(0) }
     }
 
     /// Connects to each of the comma-separated URLs when it is first used.
     pub(crate) fn lazy(urls: &str, tls: Option<&Tls>) -> Result<Self, Error> {
-        let channels = Address::list(urls, tls)?.iter().map(Address::connect_lazy).collect();
-        Ok(Self { channels, current: AtomicUsize::new(0) })
+        let all =
+            Address::list(urls, tls)?.iter().map(|it| it.gateway(it.connect_lazy())).collect();
+        Ok(Self { all, current: AtomicUsize::new(0) })
     }
 
     /// Like [`Self::lazy`], but waits until one gateway has accepted a connection, and begins with that one.
@@ -72,14 +87,14 @@ impl Gateways {
     }
 
     fn beginning_with(addresses: &[Address], first: usize, open: &Channel) -> Self {
-        let channels = addresses.iter().enumerate().map(|(index, address)| {
-            if index == first { open.clone() } else { address.connect_lazy() }
+        let all = addresses.iter().enumerate().map(|(index, address)| {
+            address.gateway(if index == first { open.clone() } else { address.connect_lazy() })
         });
-        Self { channels: channels.collect(), current: AtomicUsize::new(first) }
+        Self { all: all.collect(), current: AtomicUsize::new(first) }
     }
 
     pub(crate) const fn are_several(&self) -> bool {
-        self.channels.len() > 1
+        self.all.len() > 1
     }
 
     /// The position of the gateway in use.
@@ -87,13 +102,23 @@ impl Gateways {
         self.current.load(Ordering::Relaxed)
     }
 
-    pub(crate) fn channel(&self) -> Channel {
-        self.channels.get(self.current()).expect("the position is in the list").clone()
+    pub(crate) fn at(&self, position: usize) -> &Gateway {
+        self.all.get(position).expect("the position is in the list")
+    }
+
+    /// Every position, beginning with the one in use.
+    pub(crate) fn in_turn(&self) -> impl Iterator<Item = usize> + use<> {
+        let current = self.current();
+        (current..self.all.len()).chain(0..current)
+    }
+
+    pub(crate) fn move_to(&self, position: usize) {
+        self.current.store(position, Ordering::Relaxed);
     }
 
     /// Moves on from a gateway, unless another call has done so already.
     pub(crate) fn leave(&self, failed: usize) {
-        let next = failed.saturating_add(1).checked_rem(self.channels.len()).unwrap_or(0);
+        let next = failed.saturating_add(1).checked_rem(self.all.len()).unwrap_or(0);
         let _moved_or_not =
             self.current.compare_exchange(failed, next, Ordering::Relaxed, Ordering::Relaxed);
     }
@@ -109,6 +134,7 @@ impl Gateways {
 struct Address {
     url: String,
     endpoint: Endpoint,
+    connections: Connections,
 }
 
 impl Address {
@@ -129,28 +155,36 @@ impl Address {
                 let config = tls.into_config().timeout(HANDSHAKE_MAX);
                 endpoint = endpoint.tls_config(config).map_err(invalid)?;
             }
-            addresses.push(Self { url: url.to_owned(), endpoint });
+            let connections =
+                if is_unix_socket(url) { Connections::uncounted() } else { Connections::counted() };
+            addresses.push(Self { url: url.to_owned(), endpoint, connections });
         }
         Ok(addresses)
     }
 
-    fn is_unix_socket(&self) -> bool {
-        self.url.starts_with("unix:")
+    fn gateway(&self, channel: Channel) -> Gateway {
+        let (name, connections) =
+            (format!("the gateway at {}", self.url), self.connections.clone());
+        Gateway { name, channel, connections, known: Known::default() }
     }
 
     async fn connect(&self) -> Result<Channel, tonic::transport::Error> {
-        if self.is_unix_socket() {
+        if is_unix_socket(&self.url) {
             return self.endpoint.connect().await;
         }
-        self.endpoint.connect_with_connector(runtime::dns::connector(CONNECT_MAX)).await
+        self.endpoint.connect_with_connector(self.connections.count(connector(CONNECT_MAX))).await
     }
 
     fn connect_lazy(&self) -> Channel {
-        if self.is_unix_socket() {
+        if is_unix_socket(&self.url) {
             return self.endpoint.connect_lazy();
         }
-        self.endpoint.connect_with_connector_lazy(runtime::dns::connector(CONNECT_MAX))
+        self.endpoint.connect_with_connector_lazy(self.connections.count(connector(CONNECT_MAX)))
     }
+}
+
+fn is_unix_socket(url: &str) -> bool {
+    url.starts_with("unix:")
 }
 
 /// An error with all its causes.

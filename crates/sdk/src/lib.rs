@@ -26,6 +26,8 @@
 //! Use [`Client::send_batch`] for many requests at once, and [`Client::session`] for a continuous stream.
 //! [`Client::read_batch`] and [`Session::read`] do the same for reads of envelopes and accounts.
 //!
+//! A request is never sent to a gateway that would drop one of its fields. It gets `GATEWAY_TOO_OLD` if no gateway knows them all.
+//!
 //! Times are in *log time*: the cluster clock as recorded in a shard's log. Balances are in minor units, such as fen.
 
 #![warn(missing_docs)]
@@ -44,6 +46,8 @@ mod checkouts;
 mod client;
 mod clock;
 mod closures;
+mod compatibility;
+mod connections;
 mod credentials;
 pub mod credit;
 mod customers;
@@ -71,6 +75,7 @@ mod posted;
 mod read_all;
 mod read_batch;
 mod reads;
+mod reflection;
 mod refunds;
 mod repayments;
 pub mod reports;

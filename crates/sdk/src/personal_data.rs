@@ -4,7 +4,6 @@ use futures::{Stream, stream};
 use ledger::AccountId;
 use wire::convert::account_name;
 use wire::proto::v1::DownloadPersonalDataRequest;
-use wire::proto::v1::personal_data_client::PersonalDataClient;
 
 use crate::call::timed;
 use crate::client::Client;
@@ -21,9 +20,7 @@ impl Client {
         account: AccountId,
     ) -> Result<impl Stream<Item = Result<String, Error>> + Send + use<>, Error> {
         let request = DownloadPersonalDataRequest { account: account_name(account) };
-        let mut service = PersonalDataClient::new(self.transport());
-        let parts =
-            self.once(service.download_personal_data(timed(request, self.timeout()))).await?;
+        let parts = self.once(self.stream(timed(request, self.timeout()))).await?;
         Ok(stream::try_unfold(Some(parts), |parts| async move {
             let Some(mut parts) = parts else { return Ok(None) };
             let part = parts.message().await.map_err(|status| Error::of_status(&status))?;

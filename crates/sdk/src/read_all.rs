@@ -92,9 +92,7 @@ impl Client {
     ) -> Result<impl Stream<Item = Result<WithOverdrafts, Error>> + Send + use<>, Error> {
         let currency_code =
             currency.map_or_else(String::new, |currency| currency.code().to_owned());
-        let open = |request| async move {
-            v1::admin_client::AdminClient::new(self.transport()).read_all(request).await
-        };
+        let open = |request| self.stream(request);
         let pieces = self.read_at_length(v1::ReadAllRequest { currency_code }, open).await?;
         Ok(stream::unfold(Some(pieces), next))
     }

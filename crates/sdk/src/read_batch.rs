@@ -82,8 +82,7 @@ impl Client {
         let read = |answer: v1::SubmitBatchResponse| {
             answer.results.into_iter().map(ReadResult::read).collect()
         };
-        let results = self.send_each(reads.len(), part, read).await.into_iter();
-        results.map(|result| result.map_err(|error| unsupported(&error).unwrap_or(error))).collect()
+        self.send_each(reads.len(), part, read).await
     }
 }
 

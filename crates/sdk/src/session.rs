@@ -13,15 +13,18 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use futures::future::OptionFuture;
 use futures::{Stream, StreamExt};
 use ledger::Plant;
 use prost::Message;
 use runtime::{Instant, sleep, sleep_until, timeout};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 use tonic::Status;
+use wire::additions::Additions;
 use wire::proto::v1::{SessionRequest, SessionResponse};
 
 use crate::client::check_size;
+use crate::compatibility::{Destination, Verdict};
 use crate::dial::Dial;
 use crate::error::Error;
 use crate::posted::Posted;
@@ -73,6 +76,7 @@ enum Caller {
 #[derive(Debug)]
 struct Frame {
     message: SessionRequest,
+    additions: Additions,
     deadline: Instant,
     caller: Caller,
     /// Whether it was sent on any stream, so that its requests may be in a log.
@@ -90,20 +94,36 @@ impl Frame {
             Caller::Reader(to) => drop(to.send(vec![Err(error); self.message.reads.len()])),
         }
     }
+
+    /// Fails with a refusal, which says nothing about an earlier send.
+    fn refuse(self, refused: Error) {
+        let may_be_applied = self.is_sent && self.message.reads.is_empty();
+        self.fail(if may_be_applied { refused.after_unknown() } else { refused });
+    }
 }
 
 impl Session {
-    /// Creates a session on a custom transport, with this timeout for each frame.
+    /// Creates a session on a custom transport, with this timeout for each frame. It cannot ask a gateway which fields it
+    /// knows, so the transport must lead only to gateways that are at least as new as this SDK.
     #[must_use]
     pub fn over(dial: impl Dial, timeout: Duration) -> Self {
+        Self::start(dial, |_| None, timeout)
+    }
+
+    /// `destination` tells where the stream leads that `dial` has just opened.
+    pub(crate) fn start<D: Dial>(
+        dial: D,
+        destination: fn(&mut D) -> Option<Destination>,
+        timeout: Duration,
+    ) -> Self {
         let (frames, incoming) = mpsc::channel(FRAMES_WAITING_MAX);
         let driver = Driver { incoming, is_open: true, unanswered: BTreeMap::new(), next_id: 0 };
-        let _goes_on = runtime::spawn(driver.run(dial));
+        let _goes_on = runtime::spawn(driver.run(dial, destination));
         Self { frames, room: Arc::new(Semaphore::new(REQUESTS_MAX)), timeout }
     }
 
     /// Queues a frame of 1 to 8,192 requests, waiting for capacity if necessary. Await the returned [`Pending`] for the
-    /// results. Frames may complete in any order.
+    /// results. Frames may complete in any order. If the gateways are too old for one request, the frame is not sent.
     ///
     /// # Errors
     /// [`Error::Refused`] if the frame is empty, has too many requests, or exceeds 4 MiB.
@@ -172,6 +192,7 @@ impl Session {
         let room = Arc::clone(&self.room).acquire_many_owned(permits).await;
         let now = Instant::now();
         let frame = Frame {
+            additions: Additions::of(&message),
             message,
             deadline: now.checked_add(self.timeout).unwrap_or(now),
             caller,
@@ -230,7 +251,7 @@ enum Ended {
 }
 
 impl Driver {
-    async fn run(mut self, mut dial: impl Dial) {
+    async fn run<D: Dial>(mut self, mut dial: D, destination: fn(&mut D) -> Option<Destination>) {
         let mut pauses = Pauses::default();
         loop {
             // Open a stream only when there is a frame to send.
@@ -241,7 +262,8 @@ impl Driver {
             match self.while_disconnected(open(&mut dial)).await {
                 Ok((frames, answers)) => {
                     let answered_before = self.next_id;
-                    if matches!(self.run_stream(frames, answers).await, Ended::Done) {
+                    let ended = self.run_stream(frames, answers, destination(&mut dial)).await;
+                    if matches!(ended, Ended::Done) {
                         return;
                     }
                     if self.next_id != answered_before {
@@ -276,16 +298,11 @@ impl Driver {
     /// be refused too.
     fn give_up(&mut self, refused: &Error) {
         for frame in std::mem::take(&mut self.unanswered).into_values() {
-            let error = if frame.is_sent && frame.message.reads.is_empty() {
-                Error::Unknown { message: refused.to_string() }
-            } else {
-                refused.clone()
-            };
-            frame.fail(error);
+            frame.refuse(refused.clone());
         }
     }
 
-    /// An older gateway ends the stream at a frame of reads. Resending those frames would starve the writes.
+    /// An older gateway that could not be asked ends the stream at a frame of reads. Resending those frames would starve the writes.
     fn fail_unsupported_reads(&mut self, status: &Status) {
         let Some(error) = unsupported(&Error::of_status(status)) else { return };
         for (_, frame) in self.unanswered.extract_if(.., |_, frame| !frame.message.reads.is_empty())
@@ -299,13 +316,21 @@ impl Driver {
         &mut self,
         frames: mpsc::Sender<SessionRequest>,
         mut answers: impl Stream<Item = Result<SessionResponse, Status>> + Unpin,
+        destination: Option<Destination>,
     ) -> Ended {
         let mut unsent: Vec<u64> = self.unanswered.keys().copied().rev().collect();
+        // The check of the next frame's additions, and the last frame that passed one.
+        let (mut check, mut passed) = (None, None);
         loop {
             if !self.is_open && self.unanswered.is_empty() {
                 return Ended::Done;
             }
             let (next, due) = (unsent.last().copied(), self.earliest());
+            if check.is_none() && next != passed {
+                let frame = next.and_then(|id| self.unanswered.get(&id));
+                check = frame.and_then(|frame| destination.as_ref()?.check(&frame.additions));
+            }
+            let is_checking = check.is_some();
             tokio::select! {
                 biased;
                 answer = answers.next() => match answer {
@@ -316,7 +341,19 @@ impl Driver {
                     }
                     None => return Ended::Broken,
                 },
-                room = frames.reserve(), if next.is_some() => {
+                Some(verdict) = OptionFuture::from(check.as_mut()) => {
+                    check = None;
+                    match verdict {
+                        Verdict::Send => passed = next,
+                        Verdict::Reopen => return Ended::Broken,
+                        Verdict::Refuse(refused) => {
+                            if let Some(frame) = unsent.pop().and_then(|id| self.unanswered.remove(&id)) {
+                                frame.refuse(refused);
+                            }
+                        }
+                    }
+                }
+                room = frames.reserve(), if next.is_some() && !is_checking => {
                     let Ok(room) = room else { return Ended::Broken };
                     if let Some(message) = unsent.pop().and_then(|id| self.message(id)) {
                         room.send(message);

@@ -100,8 +100,8 @@ fn translate(code: &str) -> Code {
         "SERVICE_NOT_AUTHORIZED" | "SERVICE_UNAVAILABLE" | "CUSTOMER_NOT_IN_RELEASE" => {
             Code::NO_AUTH
         }
-        // These are about the listener's own API key, which the merchant cannot correct.
-        "UNAUTHENTICATED" | "PERMISSION_DENIED" => Code::SYSTEM_ERROR,
+        // These are about the listener's own API key and gateways, which the merchant cannot correct.
+        "UNAUTHENTICATED" | "PERMISSION_DENIED" | "GATEWAY_TOO_OLD" => Code::SYSTEM_ERROR,
         _ => Code::INVALID_REQUEST,
     }
 }

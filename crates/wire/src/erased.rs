@@ -11,17 +11,25 @@ use prost::{DecodeError, Message};
 use tonic::server::UnaryService;
 use tonic::{Request, Response, Status};
 
+use crate::additions::FindAdditions;
 use crate::proto::v1;
 
 /// The request type of a public unary method, which identifies that method. The build script
 /// implements this trait from the protos.
-pub trait Unary: Message {
+pub trait Unary: Message + FindAdditions {
     type Response: Message + Default + Clone;
     /// The method's gRPC path.
     const PATH: &str;
 }
 
-include!(concat!(env!("OUT_DIR"), "/unary.rs"));
+/// Like [`Unary`], for a method that answers with a stream.
+pub trait Streamed: Message + FindAdditions {
+    type Response: Message + Default + 'static;
+    /// The method's gRPC path.
+    const PATH: &str;
+}
+
+include!(concat!(env!("OUT_DIR"), "/methods.rs"));
 
 /// Any message, encoded.
 #[derive(Clone, Debug, Default)]

@@ -8,10 +8,12 @@
 //!   transfers, claims and reads.
 //! - [`reply`] is the fixed layout of a shard's response to a frame, with 24 bytes for each record.
 //! - [`catalogue`] lists every error code, and [`Failure`] explains an attempt without an outcome.
+//! - [`additions`] finds what an older gateway would drop from a request.
 //! - [`status`] converts all errors to and from gRPC statuses.
 //!
 //! This crate does no IO, and does not authenticate callers.
 
+pub mod additions;
 mod admin_error;
 pub mod assets;
 pub mod audit_log;
@@ -37,7 +39,7 @@ pub mod trial_balance;
 
 pub use admin_error::AdminError;
 pub use envelope_view::EnvelopeView;
-pub use erased::{Encoded, Unary};
+pub use erased::{Encoded, Streamed, Unary};
 pub use failure::Failure;
 pub use fixed_settings::{ChangedSetting, FixedSettings};
 pub use reply::Reply;

@@ -2,6 +2,7 @@
 
 mod imports;
 mod load;
+mod old_gateway;
 
 use std::time::Instant;
 

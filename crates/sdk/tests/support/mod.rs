@@ -2,14 +2,19 @@
 
 #![allow(dead_code, unreachable_pub, reason = "each test file uses its part of it")]
 
+pub mod relay;
+
 use std::collections::VecDeque;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex};
 
 use futures::Stream;
 use ledger::{Answer, Posted, Rejection, Time, TransferId};
+use prost::Message;
+use prost_types::FileDescriptorSet;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::{TcpListenerStream, UnboundedReceiverStream};
+use tonic::service::interceptor::InterceptedService;
 use tonic::transport::Server;
 use tonic::{Request, Response, Status, Streaming};
 use wire::proto::v1;
@@ -37,18 +42,42 @@ pub struct Script {
     pub keys: Arc<Mutex<Vec<String>>>,
     /// How many streams were opened.
     pub sessions: Arc<Mutex<usize>>,
+    /// How many calls of server reflection came.
+    pub look_ups: Arc<Mutex<usize>>,
 }
 
 impl Script {
     /// Starts a gateway that gives these responses, and then `Posted` for ever. Also returns its
     /// endpoint.
     pub async fn play(says: impl IntoIterator<Item = Say>) -> (Self, String) {
+        Self::play_with(Some(descriptors_without("")), says).await
+    }
+
+    /// Like [`Self::play`], with server reflection that lacks the fields and services of this name.
+    pub async fn play_without(name: &str) -> (Self, String) {
+        Self::play_with(Some(descriptors_without(name)), []).await
+    }
+
+    /// Like [`Self::play`], with server reflection only if there are descriptors.
+    pub async fn play_with(
+        descriptors: Option<FileDescriptorSet>,
+        says: impl IntoIterator<Item = Say>,
+    ) -> (Self, String) {
         let script = Self::default();
         script.says.lock().unwrap().extend(says);
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let endpoint = format!("http://{}", listener.local_addr().unwrap());
         let service = PaymentsServer::new(script.clone());
-        let server = Server::builder().add_service(service);
+        let reflection = descriptors.map(|descriptors| {
+            let builder = tonic_reflection::server::Builder::configure();
+            let service = builder.register_file_descriptor_set(descriptors).build_v1().unwrap();
+            let look_ups = Arc::clone(&script.look_ups);
+            InterceptedService::new(service, move |call: Request<()>| {
+                *look_ups.lock().unwrap() += 1;
+                Ok(call)
+            })
+        });
+        let server = Server::builder().add_service(service).add_optional_service(reflection);
         tokio::spawn(server.serve_with_incoming(TcpListenerStream::new(listener)));
         (script, endpoint)
     }
@@ -73,6 +102,18 @@ impl Script {
         };
         requests.iter().map(outcome).collect()
     }
+}
+
+fn descriptors_without(name: &str) -> FileDescriptorSet {
+    let mut descriptors = FileDescriptorSet::decode(wire::proto::DESCRIPTORS).unwrap();
+    for file in &mut descriptors.file {
+        file.source_code_info = None;
+        file.service.retain(|service| service.name() != name);
+        for message in &mut file.message_type {
+            message.field.retain(|field| field.name() != name);
+        }
+    }
+    descriptors
 }
 
 pub fn posted() -> Posted {

@@ -148,7 +148,10 @@ pub(crate) async fn sync(call: Call) -> Result<Reply> {
     let paid_time = is_overdue.then(|| timestamp(paid_at));
     let mut request = v1::SyncServiceOrderRequest { idempotency_key: new_key(), name, paid_time };
     let mut sent = merchant.client.service_order_call(&request).await;
-    if sent.as_ref().is_err_and(|why| why.code() == Some(wire::Failure::LevelTooLow.code())) {
+    if sent
+        .as_ref()
+        .is_err_and(|why| matches!(why.code(), Some("LEVEL_TOO_LOW" | "GATEWAY_TOO_OLD")))
+    {
         request.paid_time = None;
         sent = merchant.client.service_order_call(&request).await;
     }

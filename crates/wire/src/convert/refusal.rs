@@ -70,6 +70,9 @@ pub enum Refusal {
     /// The only transient refusal. It has the code `NO_LEADER`, which released clients retry.
     #[error("the gateway has not yet read keys, aliases and tables from the meta group; try again")]
     DirectoryUnread,
+    /// A client gives this one in a gateway's place. It says what each gateway lacks.
+    #[error("{0}; upgrade the gateway or use another, and send the same request again")]
+    GatewayTooOld(String),
 }
 
 /// Why a caller could not be authenticated.
@@ -156,6 +159,7 @@ impl Refusal {
             Self::BodyTooLarge(_) => "BODY_TOO_LARGE",
             Self::MediaTypeUnsupported => "MEDIA_TYPE_UNSUPPORTED",
             Self::DirectoryUnread => "NO_LEADER",
+            Self::GatewayTooOld(_) => "GATEWAY_TOO_OLD",
         }
     }
 
@@ -187,7 +191,7 @@ impl Refusal {
 
     /// One refusal for each code, for tests of the catalogue.
     #[must_use]
-    pub fn every() -> [Self; 19] {
+    pub fn every() -> [Self; 20] {
         [
             Self::field("amount", "wrong"),
             Self::MissingKey,
@@ -208,6 +212,7 @@ impl Refusal {
             Self::MethodNotAllowed,
             Self::BodyTooLarge(0),
             Self::MediaTypeUnsupported,
+            Self::GatewayTooOld("the gateway does not know a field".to_owned()),
         ]
     }
 }

@@ -169,6 +169,8 @@ class ErrorCode(StrEnum):
     """Have the debt repaid, the payout ended, unclaimed money claimed or released, or the judicial freeze lifted. Then use a new idempotency key."""
     EXPOSURE_CAP_EXCEEDED = "EXPOSURE_CAP_EXCEEDED"
     """Grant a lower limit, or lower one of the person's other lines."""
+    GATEWAY_TOO_OLD = "GATEWAY_TOO_OLD"
+    """Upgrade the gateway, or use one that is upgraded. Then retry with the same idempotency key. Only the Rust SDK and the programs built on it give this code."""
     GRAY_GATE_NOT_MET = "GRAY_GATE_NOT_MET"
     """Wait until the gray release has enough users, and 15% of them have paid for an order."""
     GUARDIAN_CONSENT_NEEDED = "GUARDIAN_CONSENT_NEEDED"

@@ -206,6 +206,8 @@ export const ErrorCode = {
   ERASURE_BLOCKED: "ERASURE_BLOCKED",
   /** Grant a lower limit, or lower one of the person's other lines. */
   EXPOSURE_CAP_EXCEEDED: "EXPOSURE_CAP_EXCEEDED",
+  /** Upgrade the gateway, or use one that is upgraded. Then retry with the same idempotency key. Only the Rust SDK and the programs built on it give this code. */
+  GATEWAY_TOO_OLD: "GATEWAY_TOO_OLD",
   /** Wait until the gray release has enough users, and 15% of them have paid for an order. */
   GRAY_GATE_NOT_MET: "GRAY_GATE_NOT_MET",
   /** Send the id of a guardian's consent, with a new idempotency key. */
