@@ -38,6 +38,7 @@ pub mod deadline;
 mod dial;
 mod directory;
 mod keys;
+mod leg_indexes;
 mod link;
 pub mod meter;
 mod nodes;

@@ -11,7 +11,7 @@ use ledger::{Feature, Rejection, Slot, TransactionAction};
 use runtime::Instant;
 use tonic::Status;
 use wire::Failure;
-use wire::convert::{self, Intent, Refusal, ReversalRequest};
+use wire::convert::{self, BareIndexes, Intent, Refusal, ReversalRequest};
 use wire::proto::v1;
 use wire::proto::v1::request::Command;
 use wire::status::Said;
@@ -115,6 +115,7 @@ impl Resolver<'_> {
     ) -> Result<Intent, Unresolved> {
         let intent = convert::new_transaction(request, self.grant.context(), self.router.shards())?;
         let intent = self.in_force(intent).await?;
+        let intent = self.reads.note_empty_share(request, intent, self.deadline).await?;
         if has_several_payers(&intent, request.legs.len()) {
             // Boxed, so that other transactions do not carry the state of these steps.
             return Ok(Box::pin(self.in_first_order(intent, request.legs.len())).await?);
@@ -135,7 +136,10 @@ impl Resolver<'_> {
             let reader = self.reads.transfers(tenant, self.deadline);
             let held = reader.first_legs(convert::transaction_id(name)?).await?;
             let held = held.ok_or(Rejection::TransactionNotFound)?;
-            intent = convert::post_part(request, &held, tenant, shards)?;
+            let context = self.grant.context();
+            intent = convert::post_part(request, &held, context, shards)?;
+            let indexes = BareIndexes::of_post(request);
+            self.reads.check_indexes(context, indexes, &intent, self.deadline).await??;
         }
         self.in_force(intent).await
     }
@@ -158,7 +162,10 @@ impl Resolver<'_> {
         let request = ReversalRequest::read(request)?;
         let reader = self.reads.transfers(self.grant.tenant, self.deadline);
         let original = reader.reversible(request.original, if_missing).await??;
-        self.in_force(request.intent(&original, self.grant.context(), self.router.shards())?).await
+        let context = self.grant.context();
+        let intent = request.intent(&original, context, self.router.shards())?;
+        self.reads.check_indexes(context, request.bare_indexes(), &intent, self.deadline).await??;
+        self.in_force(intent).await
     }
 
     /// Checks the level before a request is sent, because a node of an earlier release could not read it.

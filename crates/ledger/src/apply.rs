@@ -509,7 +509,7 @@ impl Ledger {
                 return self.reverse(position, request, *credit, *transfer, fetched);
             }
             Command::Transaction { subject, action } => {
-                return self.transact(position, *tenant, *subject, action, fetched);
+                return self.transact(position, request, *subject, action, fetched);
             }
             Command::ForgetKeys { books, before } => self.forget_keys(*tenant, *books, *before)?,
             Command::Cut { cut, .. } => self.cut(position, request, *cut, Extent::Sums)?,

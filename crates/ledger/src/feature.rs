@@ -269,8 +269,8 @@ features! {
 
         /// Only the first payer of a held transaction gets its events.
         HeldPayerEvents,
-        /// Tenants have no setting `stable-leg-indexes`: a leg that posts nothing can renumber the later ones.
-        StableLegIndexes,
+        /// A post or a reversal may name a renumbered leg by its index alone, and there is no setting `renumbered-legs`.
+        RenumberedLegs,
     }
 
     LEVEL_NEXT {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use ledger::{AccountId, Currency, TransferId, ValueDate};
-use wire::convert::{account_name, transaction_name, transfer_name};
+use wire::convert::{account_name, involves, transaction_name, transfer_name};
 use wire::proto::v1;
 use wire::proto::v1::request::Command;
 pub use wire::proto::v1::{Transaction, TransactionLegDetails, TransactionState};
@@ -132,7 +132,25 @@ impl NewPost {
 
     /// Posts an amount of the leg with this zero-based index. Legs that are not named post nothing.
     pub fn leg(mut self, leg: u32, amount: Money) -> Self {
-        self.0.legs.push(v1::LegPost { leg, amount: Some(amount.into()) });
+        self.0.legs.push(v1::LegPost { leg, amount: Some(amount.into()), ..Default::default() });
+        self
+    }
+
+    /// [`Self::leg`], refused unless that leg is from `debit` to `credit`. A leg that has moved up needs this.
+    pub fn leg_between(
+        mut self,
+        leg: u32,
+        debit: AccountId,
+        credit: AccountId,
+        amount: Money,
+    ) -> Self {
+        let [debit_account, credit_account] = [debit, credit].map(account_name);
+        self.0.legs.push(v1::LegPost {
+            leg,
+            amount: Some(amount.into()),
+            debit_account,
+            credit_account,
+        });
         self
     }
 }
@@ -151,7 +169,29 @@ impl NewReversal {
 
     /// Reverses an amount of the leg with this zero-based index. Call it once for each leg.
     pub fn leg(mut self, leg: u32, amount: Money) -> Self {
-        self.0.legs.push(v1::LegReversal { leg, amount: Some(amount.into()) });
+        self.0.legs.push(v1::LegReversal {
+            leg,
+            amount: Some(amount.into()),
+            ..Default::default()
+        });
+        self
+    }
+
+    /// [`Self::leg`], refused unless that leg was paid from `debit` to `credit`. A leg that has moved up needs this.
+    pub fn leg_between(
+        mut self,
+        leg: u32,
+        debit: AccountId,
+        credit: AccountId,
+        amount: Money,
+    ) -> Self {
+        let [debit_account, credit_account] = [debit, credit].map(account_name);
+        self.0.legs.push(v1::LegReversal {
+            leg,
+            amount: Some(amount.into()),
+            debit_account,
+            credit_account,
+        });
         self
     }
 
@@ -199,6 +239,12 @@ impl TransactionFilter {
     /// Keeps the transactions in a state.
     pub fn state(mut self, state: TransactionState) -> Self {
         self.0.set_state(state);
+        self
+    }
+
+    /// Keeps the transactions in which an account pays or is paid, or was held.
+    pub fn account(mut self, account: AccountId) -> Self {
+        self.0.account = account_name(account);
         self
     }
 
@@ -360,7 +406,10 @@ impl Client {
     ) -> Result<ListPage<Transaction>, Error> {
         let request =
             v1::ListTransactionsRequest { query: Some(query.to_proto()), ..filter.0.clone() };
-        let page = self.read(request).await?;
+        let mut page = self.read(request).await?;
+        // A gateway before release 0.5.0 drops this filter.
+        let account = &filter.0.account;
+        page.transactions.retain(|it| account.is_empty() || involves(it, account));
         Ok(ListPage::new(page.transactions, page.next_page_token))
     }
 }

@@ -133,9 +133,9 @@ pub use statement::{Page, WantedPostings, get_cursor, sixteen};
 pub use statements::{WantedStatements, batch_page_size};
 pub use suspense::{NewClearing, NewCorrection, suspense_case};
 pub use transactions::{
-    LegSet, ReversalRequest, dry_run, end_transaction, forward, forwarded_to, forwarding_id,
-    leg_details, new_transaction, post_part, transaction, transaction_id, transaction_name,
-    transaction_state,
+    BareIndexes, LegSet, ReversalRequest, dry_run, end_transaction, first_empty_share, forward,
+    forwarded_to, forwarding_id, involves, leg_details, new_transaction, post_part, transaction,
+    transaction_id, transaction_name, transaction_state,
 };
 pub use transfers::{LegView, TransferView, transfer_id, transfer_state};
 pub use treasury::{assets, overdraft_caps};

@@ -261,9 +261,11 @@ const fn remedy_for(blocker: Blocker) -> &'static str {
         Blocker::Balance => {
             "pay out the balance (`paycore transfer`), or sweep it (`paycore closure sweep`)"
         }
-        Blocker::Holds => "end the holds (`paycore hold void`), or let them expire",
+        Blocker::Holds => {
+            "end its holds (`paycore hold void`) and held transactions, or let them expire"
+        }
         Blocker::Payments => {
-            "wait until its payments to other shards have arrived, and end the held transactions that name it"
+            "wait until its payments to other shards have arrived, and end the held transactions that name it (`paycore list transactions --state held --account ACCOUNT`)"
         }
         Blocker::Charges => {
             "close unpaid charges, or wait 7 days, and settle paid ones (`paycore charge close`, `settle`)"

@@ -5,7 +5,7 @@ use client::{Client, NewReversal, Request, TransferId};
 use super::annotation::AnnotationArgs;
 use super::context::CliContext;
 use super::period::ValueDateArg;
-use super::transaction::portion::Portion;
+use super::transaction::portion::{Portion, with_leg_hint};
 use super::transaction::view;
 use super::views::Done;
 use app::Invocation;
@@ -39,7 +39,7 @@ pub(super) struct Part {
     /// Amount to reverse, taken from the legs in proportion. They must all have the same payer
     #[arg(long, value_name = "AMOUNT", conflicts_with = "legs")]
     amount: Option<String>,
-    /// Amount to reverse of one leg, as INDEX:AMOUNT. Legs count from 0. Repeat for more legs
+    /// Amount to reverse of one leg, as INDEX:AMOUNT, or INDEX:AMOUNT:DEBIT:CREDIT to check its accounts. Legs count from 0. Repeat for more legs
     #[arg(long = "leg", value_name = "LEG")]
     legs: Vec<String>,
     /// Force the reversal: this overdraft or external account pays what the payees cannot
@@ -126,9 +126,14 @@ impl Part {
                 };
                 let codes: Vec<_> =
                     original.legs.iter().map(|it| it.amount.currency.code()).collect();
-                let portion = Portion::read(self.amount.as_deref(), &self.legs, &codes)?;
+                let portion = Portion::read(self.amount.as_deref(), &self.legs, &codes, context)?;
                 currency = portion.currency();
-                what = portion.add_to(what, NewReversal::amount, NewReversal::leg);
+                what = portion.add_to(
+                    what,
+                    NewReversal::amount,
+                    NewReversal::leg,
+                    NewReversal::leg_between,
+                );
             }
             let send = async |client: &Client, key: &str| {
                 if is_transaction {
@@ -137,7 +142,7 @@ impl Part {
                     Box::pin(client.create_transfer_reversal(id, &what, key)).await
                 }
             };
-            let sent = context.send_new(currency, key, send).await?;
+            let sent = context.send_new(currency, key, send).await.map_err(with_leg_hint)?;
             context
                 .screen()
                 .show(&view::written("reversed by", sent.posted.transfer, &sent, context).await)

@@ -11,7 +11,7 @@ use app::options::KeyArg;
 use clap::Subcommand;
 use client::{Client, Exchange, NewPost, NewTransaction, Request, TransferId};
 
-use self::portion::Portion;
+use self::portion::{Portion, with_leg_hint};
 use super::annotation::AnnotationArgs;
 use super::context::{CliContext, read_currency, read_money};
 use super::period::ValueDateArg;
@@ -73,7 +73,7 @@ enum Command {
         /// Amount to post, divided among the legs in proportion. They must all have the same payer
         #[arg(long, value_name = "AMOUNT", conflicts_with = "legs")]
         amount: Option<String>,
-        /// Amount to post of one leg, as INDEX:AMOUNT. Legs count from 0. Repeat for more legs; the others post nothing
+        /// Amount to post of one leg, as INDEX:AMOUNT, or INDEX:AMOUNT:DEBIT:CREDIT to check its accounts. Legs count from 0. Repeat for more legs; the others post nothing
         #[arg(long = "leg", value_name = "LEG")]
         legs: Vec<String>,
     },
@@ -261,11 +261,13 @@ fn post(
             let held = if read.held_legs.is_empty() { &read.legs } else { &read.held_legs };
             let amounts = held.iter().filter_map(|leg| leg.amount.as_ref());
             let codes: Vec<_> = amounts.map(|it| it.currency_code.as_str()).collect();
-            portion = Portion::read(amount, legs, &codes)?;
+            portion = Portion::read(amount, legs, &codes, context)?;
         }
-        let what = portion.add_to(NewPost::default(), NewPost::amount, NewPost::leg);
+        let what =
+            portion.add_to(NewPost::default(), NewPost::amount, NewPost::leg, NewPost::leg_between);
         let request = Request::post_transaction(id, what);
-        let sent = context.send(request, portion.currency(), &change.key).await?;
+        let sent =
+            context.send(request, portion.currency(), &change.key).await.map_err(with_leg_hint)?;
         context.screen().show(&view::written("posted", id, &sent, context).await)
     })
 }

@@ -212,7 +212,9 @@ impl Directory for DirectoryApi {
         };
         let name = wire::convert::setting_name(setting).map_err(refused)?;
         let deadline = deadline::of_call(call.metadata());
-        self.api.reads.require(Feature::TenantSettings, deadline).await?;
+        if let Name::Setting(_, setting) = name {
+            self.api.reads.require(setting.feature(), deadline).await?;
+        }
         let posted = self.change(&grant, &call).await?;
         self.api.await_shards(&name, deadline).await.map(|()| posted)
     }

@@ -110,6 +110,6 @@ impl Transactions for Api {
         let (grant, caller) = self.authorize_read(&call)?;
         self.reads.require(Feature::Transactions, caller.deadline).await?;
         let reader = self.reads.transfers(grant.tenant, caller.deadline);
-        reader.list_transactions(call.get_ref()).await.map(Response::new)
+        reader.list_transactions(grant.context(), call.get_ref()).await.map(Response::new)
     }
 }

@@ -101,7 +101,7 @@ impl Ledger {
             Name::ProtectedByDefault(_) if !self.has(Feature::ProtectedWallets) => {
                 Err(Rejection::InvalidCommand)
             }
-            Name::Setting(..) if !self.has(Feature::TenantSettings) => {
+            Name::Setting(_, setting) if !self.has(setting.feature()) => {
                 Err(Rejection::InvalidCommand)
             }
             Name::LendingCap(..) if !self.has(Feature::LendingCaps) => {

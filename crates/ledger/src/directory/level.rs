@@ -153,9 +153,8 @@ impl Command {
             Self::SetLimit { .. } => Feature::Overdrafts.level(),
             Self::PayIncome { .. } => Feature::IncomePayouts.level(),
             Self::Direct { name, .. } if name.is_treasury() => Feature::Overdrafts.level(),
-            Self::Direct { name: Name::Setting(..) | Name::EarlierTenant(_), .. } => {
-                Feature::TenantSettings.level()
-            }
+            Self::Direct { name: Name::Setting(_, setting), .. } => setting.feature().level(),
+            Self::Direct { name: Name::EarlierTenant(_), .. } => Feature::TenantSettings.level(),
             Self::Direct { name: Name::SupportUrl(_), .. } => Feature::SupportUrls.level(),
             Self::Direct { name: Name::ErasedAliases(_), .. }
             | Self::Direct { record: Record::DeletedAlias(_), .. } => Feature::Erasure.level(),

@@ -5,28 +5,51 @@
 //! the added field follows. The next bits mark up to six more fields.
 
 /// Implements `Encode`, `Decode` and `Hash` for `Name { released fields; last option + added option }`.
-/// With `codec` in front it leaves out `Hash`, and one more released field may follow.
+/// With `codec` in front it leaves out `Hash`, and one more released field may follow. Once the last
+/// option's tag is full, the released option before it takes more: `fields [option + added]; last + …`.
 macro_rules! extended {
-    (codec $name:ident { $($field:ident),+; $last:ident + $added:ident $(+ $more:ident)* $(; $tail:ident)? }) => {
+    (@put_tag $encoder:ident, $($option:expr),+) => {
+        let bits = [$($option.is_some()),+];
+        let tag = bits.iter().rfold(0_u8, |tag, bit| tag << 1 | u8::from(*bit));
+        bincode::Encode::encode(&tag, $encoder)?;
+    };
+    (@put $encoder:ident, $($option:expr),*) => {
+        $(if let Some(value) = &$option {
+            bincode::Encode::encode(value, $encoder)?;
+        })*
+    };
+    (@get_tag $decoder:ident, $has_next:ident, $($option:ident),+) => {
+        let mut tag: u8 = bincode::Decode::decode($decoder)?;
+        if u16::from(tag) >> [$(stringify!($option)),+].len() != 0 {
+            return Err(bincode::error::DecodeError::Other("unknown optional field"));
+        }
+        let mut $has_next = || {
+            let is_set = tag & 1 != 0;
+            tag >>= 1;
+            is_set
+        };
+    };
+    (@get $decoder:ident, $has_next:ident, $($option:ident),*) => {
+        $(let $option = $has_next().then(|| bincode::Decode::decode($decoder)).transpose()?;)*
+    };
+    (codec $name:ident {
+        $($field:ident),+ $([$earlier:ident $(+ $beside:ident)+])?;
+        $last:ident + $added:ident $(+ $more:ident)* $(; $tail:ident)?
+    }) => {
         impl bincode::Encode for $name {
             fn encode<E: bincode::enc::Encoder>(
                 &self,
                 encoder: &mut E,
             ) -> Result<(), bincode::error::EncodeError> {
                 $(bincode::Encode::encode(&self.$field, encoder)?;)+
-                let bits = [self.$last.is_some(), self.$added.is_some() $(, self.$more.is_some())*];
-                let tag = bits.iter().rfold(0_u8, |tag, bit| tag << 1 | u8::from(*bit));
-                bincode::Encode::encode(&tag, encoder)?;
-                if let Some(last) = &self.$last {
-                    bincode::Encode::encode(last, encoder)?;
-                }
-                if let Some(added) = &self.$added {
-                    bincode::Encode::encode(added, encoder)?;
-                }
+                $(
+                    extended!(@put_tag encoder, self.$earlier $(, self.$beside)+);
+                    extended!(@put encoder, self.$earlier $(, self.$beside)+);
+                )?
+                extended!(@put_tag encoder, self.$last, self.$added $(, self.$more)*);
+                extended!(@put encoder, self.$last, self.$added);
                 $(bincode::Encode::encode(&self.$tail, encoder)?;)?
-                $(if let Some(more) = &self.$more {
-                    bincode::Encode::encode(more, encoder)?;
-                })*
+                extended!(@put encoder, $(self.$more),*);
                 Ok(())
             }
         }
@@ -36,20 +59,17 @@ macro_rules! extended {
                 decoder: &mut D,
             ) -> Result<Self, bincode::error::DecodeError> {
                 $(let $field = bincode::Decode::decode(decoder)?;)+
-                let mut tag: u8 = bincode::Decode::decode(decoder)?;
-                if u16::from(tag) >> [stringify!($last), stringify!($added) $(, stringify!($more))*].len() != 0 {
-                    return Err(bincode::error::DecodeError::Other("unknown optional field"));
-                }
-                let mut has_next = || {
-                    let is_set = tag & 1 != 0;
-                    tag >>= 1;
-                    is_set
-                };
-                let $last = has_next().then(|| bincode::Decode::decode(decoder)).transpose()?;
-                let $added = has_next().then(|| bincode::Decode::decode(decoder)).transpose()?;
+                $(
+                    extended!(@get_tag decoder, has_next, $earlier $(, $beside)+);
+                    extended!(@get decoder, has_next, $earlier $(, $beside)+);
+                )?
+                extended!(@get_tag decoder, has_next, $last, $added $(, $more)*);
+                extended!(@get decoder, has_next, $last, $added);
                 $(let $tail = bincode::Decode::decode(decoder)?;)?
-                $(let $more = has_next().then(|| bincode::Decode::decode(decoder)).transpose()?;)*
-                Ok(Self { $($field,)+ $last, $added $(, $tail)? $(, $more)* })
+                extended!(@get decoder, has_next, $($more),*);
+                Ok(Self {
+                    $($field,)+ $($earlier, $($beside,)+)? $last, $added $(, $tail)? $(, $more)*
+                })
             }
         }
 

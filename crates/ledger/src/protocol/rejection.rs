@@ -307,7 +307,7 @@ generate::rejections! {
         CodeExpired,
         #[code("ACCOUNT_IN_USE", 56, PRECONDITION)]
         #[error("the account still has {blockers}")]
-        #[action("Clear every blocker that the error lists, then retry with a new idempotency key. SweepWallet closes a wallet that has only a balance. Envelopes and offers sent from the account end within 24 hours. An account with buckets cannot be closed; freeze it instead.")]
+        #[action("Clear every blocker that the error lists, then retry with a new idempotency key. SweepWallet closes a wallet that has only a balance. ListTransactions finds the held transactions of an account. Envelopes and offers sent from the account end within 24 hours. An account with buckets cannot be closed; freeze it instead.")]
         AccountInUse {
             /// The blockers that the account's shard knows of.
             blockers: Blockers,

@@ -13,6 +13,8 @@ enum OnFor {
     TenantsBefore(Feature),
     /// All others.
     TenantsSince(Feature),
+    /// None. The setting comes with this feature, and lifts a refusal to move money wrongly.
+    Nobody(Feature),
 }
 
 macro_rules! settings {
@@ -62,6 +64,8 @@ settings! {
     CreditSafeguards("credit-safeguards", OnFor::TenantsSince(Feature::CreditSafeguards)),
     /// A closed wallet whose money is paid out loses its sessions, cards and handle, and hides its name.
     RetireClosedWallets("retire-closed-wallets", OnFor::TenantsSince(Feature::RetiredWallets)),
+    /// A post or a reversal may name a leg by its index alone, even if that is not the index that it had in the request.
+    RenumberedLegs("renumbered-legs", OnFor::Nobody(Feature::RenumberedLegs)),
 }
 
 impl Setting {
@@ -78,6 +82,16 @@ impl Setting {
         match self.on_for() {
             OnFor::TenantsBefore(feature) => predates(feature),
             OnFor::TenantsSince(feature) => !predates(feature),
+            OnFor::Nobody(_) => false,
+        }
+    }
+
+    /// The feature from which it exists.
+    #[must_use]
+    pub const fn feature(self) -> Feature {
+        match self.on_for() {
+            OnFor::TenantsBefore(_) | OnFor::TenantsSince(_) => Feature::TenantSettings,
+            OnFor::Nobody(feature) => feature,
         }
     }
 }

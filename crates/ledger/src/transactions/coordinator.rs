@@ -1,6 +1,7 @@
 //! The coordinator: it takes a request, collects the votes, decides, and gives the request's key its outcome.
 
 use crate::cross_shard::dispatch::Dispatch;
+use crate::feature::Feature;
 use crate::history::cold::ColdName;
 use crate::history::fetched::Fetched;
 use crate::ledger::{Ledger, TIMERS_PER_BATCH_MAX};
@@ -8,7 +9,7 @@ use crate::model::amount::Currency;
 use crate::model::id::{AccountId, TenantId, TransferId};
 use crate::model::transaction_state::TransactionState;
 use crate::plant::Plant;
-use crate::protocol::batch::{HOLD_MS_MAX, LEGS_MAX};
+use crate::protocol::batch::{HOLD_MS_MAX, LEGS_MAX, Request};
 use crate::protocol::child::Parent;
 use crate::protocol::message::two_phase::{Flexible, Kind, Part, Veto};
 use crate::protocol::outcome::Posted;
@@ -47,7 +48,7 @@ impl Ledger {
     pub(crate) fn transact(
         &mut self,
         position: u16,
-        tenant: TenantId,
+        Request { tenant, command, .. }: &Request,
         subject: u128,
         action: &TransactionAction,
         fetched: &Fetched,
@@ -57,7 +58,7 @@ impl Ledger {
         if !self.has(action.feature()) || !is_addressed || action.legs().len() > LEGS_MAX {
             return Err(Rejection::InvalidCommand);
         }
-        let request = self.transfer_at(position);
+        let (tenant, request) = (*tenant, self.transfer_at(position));
         let flexible = Flexible::of(action);
         let (id, it) = match action {
             TransactionAction::Create { legs, mode }
@@ -66,7 +67,11 @@ impl Ledger {
                 let origin = self.origin(tenant, None);
                 let value_date = self.request_date().map(|dated| dated.date);
                 let whole = Part { tenant, origin, mode: *mode, reverses: None, value_date, legs };
-                (request, self.begin_transaction(request, whole, Vec::new(), flexible)?)
+                let it = self.begin_transaction(request, whole, Vec::new(), flexible)?;
+                if let Some(first) = command.attachments().and_then(|it| it.renumbered_from) {
+                    self.record_renumbering(request, first);
+                }
+                (request, it)
             }
             TransactionAction::Reverse(reversal) | TransactionAction::Force(reversal, _) => {
                 let (whole, reversed) = self.plan_reversal(tenant, reversal, fetched)?;
@@ -87,6 +92,7 @@ impl Ledger {
                 let mut it = Coordinated { request, ..self.take_held(tenant, *id, fetched)? };
                 self.record_state(*id, &it, TransactionState::Voided);
                 self.abort(*id, &mut it);
+                self.report_to_other_payers(*id, &it.whole, TransactionState::Voided);
                 (*id, it)
             }
         };
@@ -170,6 +176,11 @@ impl Ledger {
 
         if sized.mode == TransactionMode::DryRun {
             self.record_dry_run(id, &sized.plain_legs());
+        } else if sized.reverses.is_none()
+            && self.has(Feature::RenumberedLegs)
+            && let Some(first) = sized.first_renumbered()
+        {
+            self.record_renumbering(id, first);
         }
         (it.whole, it.phase) = (sized, Phase::Preparing);
         self.ask_peers(id, it, |ledger, all, peer| {
@@ -298,10 +309,12 @@ impl Ledger {
                 (Phase::Sizing | Phase::Preparing, _, Some(_)) => self.abort(id, &mut it),
                 (Phase::Preparing, TransactionMode::Post, None) | (Phase::Confirming, _, None) => {
                     self.commit(position, id, &mut it);
+                    self.report_to_other_payers(id, &it.whole, TransactionState::Posted);
                 }
                 (Phase::Preparing | Phase::Confirming | Phase::Held, ..) => {
                     if it.phase == Phase::Preparing {
                         self.record_state(id, &it, TransactionState::Held);
+                        self.report_to_other_payers(id, &it.whole, TransactionState::Held);
                     }
                     let held = Coordinated { phase: Phase::Held, veto: None, posting: None, ..it };
                     self.transactions.put_coordinated(id, held);
@@ -385,13 +398,17 @@ impl Ledger {
     #[cold]
     fn time_out(&mut self, id: TransferId) {
         let Some(mut it) = self.transactions.take_coordinated(id) else { return };
-        let rejection = if it.phase.is_undecided() {
-            it.veto.map_or(Rejection::TransactionTimedOut, Rejection::from)
-        } else {
+        let was_held = !it.phase.is_undecided();
+        let rejection = if was_held {
             self.record_state(id, &it, TransactionState::Expired);
             Rejection::TransactionEnded { state: TransactionState::Expired }
+        } else {
+            it.veto.map_or(Rejection::TransactionTimedOut, Rejection::from)
         };
         self.abort(id, &mut it);
+        if was_held {
+            self.report_to_other_payers(id, &it.whole, TransactionState::Expired);
+        }
         self.answer_request(it.request, Err(rejection));
     }
 

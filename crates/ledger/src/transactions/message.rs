@@ -53,6 +53,10 @@ impl Ledger {
                 self.count_answer(position, id, from, None);
                 return None;
             }
+            Kind::Report(report) => {
+                self.take_report(id, report);
+                return None;
+            }
             // No coordinator sends such a part, and it could not be posted.
             Kind::Prepare(part) | Kind::Reserve(part, _)
                 if part.legs.len() > LEGS_MAX

@@ -14,6 +14,7 @@
 //! in it, and a cut counts it like a payment, although its amount may be negative.
 //!
 //! A held transaction stops after the votes. Posting it takes one more vote, in which a court's freeze can still veto it.
+//! Each of its payers gets an event for each state (`events`).
 //! A reversal is a transaction with the legs inverted. Within a group, the messages skip the channels (`direct`).
 //! Legs that take what their payers have need a round before all this (`sizing`).
 //!
@@ -24,6 +25,7 @@
 
 mod coordinator;
 pub(crate) mod direct;
+mod events;
 pub(crate) mod message;
 pub(crate) mod open;
 mod participant;

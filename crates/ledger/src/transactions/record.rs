@@ -3,7 +3,7 @@
 use crate::codec;
 use crate::ledger::Ledger;
 use crate::model::extended::extended;
-use crate::model::id::{AccountId, OrderId, TenantId, Time, TransferId};
+use crate::model::id::{AccountId, TenantId, Time, TransferId};
 use crate::model::transaction_state::TransactionState;
 use crate::model::value_date::ValueDate;
 use crate::protocol::child::{Family, Parent};
@@ -39,6 +39,19 @@ impl Parent {
     #[must_use]
     pub fn dry_run(id: TransferId) -> Self {
         Self { family: Family(184), owner: id.packed() }
+    }
+
+    /// Up to two `u8`, on the shard in the id: an `up_to` leg or a share of a split came to nothing at
+    /// that index. From the lowest on, the transaction's indexes are not those of its request.
+    #[must_use]
+    pub fn renumbering(id: TransferId) -> Self {
+        Self { family: Family(185), owner: id.packed() }
+    }
+
+    /// The [`ValueDate`] of a held transaction, on the shards that have its events but not its record.
+    #[must_use]
+    pub fn transaction_date(id: TransferId) -> Self {
+        Self { family: Family(186), owner: id.packed() }
     }
 }
 
@@ -79,8 +92,11 @@ impl Ledger {
         self.add_child(Parent::dry_run(id), &bytes);
     }
 
-    /// Stores a new state. The first payer of a held transaction gets an event; the other accounts
-    /// get only their postings.
+    pub(super) fn record_renumbering(&mut self, id: TransferId, first: u8) {
+        self.add_child(Parent::renumbering(id), &[first]);
+    }
+
+    /// Stores a new state, and reports it to the first payer of a held transaction.
     pub(super) fn record_transaction(
         &mut self,
         id: TransferId,
@@ -99,10 +115,8 @@ impl Ledger {
                 self.add_child(Parent::held_transactions_of(record.tenant), &bytes);
             }
         }
-        if let Some(payer) = first_payer.filter(|_| record.expires_at.is_some())
-            && let Some(report) = self.products.transaction(id, record.state, payer)
-        {
-            self.report_here(OrderId::from_u128(payer.to_u128()), report);
+        if let Some(payer) = first_payer.filter(|_| record.expires_at.is_some()) {
+            self.report_state(id, record.state, payer);
         }
     }
 }

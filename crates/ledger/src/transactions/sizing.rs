@@ -73,13 +73,22 @@ impl Sizing {
         if legs.is_empty() {
             return Err(unfunded(0));
         }
+        let sized = Part { legs, ..*whole };
         // A post names legs by index. If one moved up, the request's index would pay another payee.
         if matches!(whole.mode, TransactionMode::Hold { .. })
-            && let Some((gap, _)) = (0..=u8::MAX).zip(&legs).find(|(at, (number, _))| at != number)
+            && let Some(gap) = sized.first_renumbered()
         {
             return Err(unfunded(gap));
         }
-        Ok(Part { legs, ..*whole })
+        Ok(sized)
+    }
+}
+
+impl Part {
+    /// The first index at which a new transaction has another leg than its request had.
+    pub(super) fn first_renumbered(&self) -> Option<u8> {
+        let mut places = (0..=u8::MAX).zip(&self.legs);
+        places.find(|(place, (number, _))| place != number).map(|(place, _)| place)
     }
 }
 

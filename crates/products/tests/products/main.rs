@@ -33,6 +33,7 @@ mod schedules;
 mod scores;
 mod senders;
 mod service_orders;
+mod transactions;
 mod treasury;
 mod unclaimed;
 mod wallets;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use consensus::{ReadError, Replica};
 use ledger::value_dates::PostingDates;
 use ledger::{
-    AccountId, ChildScan, Event, EventPlace, Parent, Sequence, TransactionRecord, ValueDate,
+    AccountId, ChildScan, Event, EventPlace, Parent, Sequence, TransactionRecord, ValueDate, codec,
 };
 use products::EventKind;
 
@@ -26,7 +26,9 @@ pub(crate) async fn event_dates(
             *count = count.saturating_add(1);
         } else if let Some(EventKind::Transaction { id, .. }) = kind {
             transactions.push(place);
-            scans.push(ChildScan::newest(Parent::transaction(id)));
+            scans.extend(
+                [Parent::transaction(id), Parent::transaction_date(id)].map(ChildScan::newest),
+            );
         }
     }
     for (account, (oldest, newest, count)) in runs {
@@ -35,9 +37,12 @@ pub(crate) async fn event_dates(
 
     let mut found = replica.children(&scans).await?.into_iter();
     let mut dates = BTreeMap::new();
-    for (place, versions) in transactions.into_iter().zip(&mut found) {
-        let record = versions.first().and_then(|newest| TransactionRecord::read(&newest.value));
-        dates.extend(record.and_then(|it| it.value_date).map(|date| (place, date)));
+    for place in transactions {
+        // The coordinator has the record, and another shard a copy of its date.
+        let [record, copy] = [(); 2].map(|()| found.next()?.into_iter().next());
+        let own = record.and_then(|it| TransactionRecord::read(&it.value)?.value_date);
+        let date = own.or_else(|| codec::get_cold(&copy?.value).ok());
+        dates.extend(date.map(|date| (place, date)));
     }
     dates.extend(PostingDates(found.flatten().collect()).by_event());
     Ok(dates)

@@ -4,7 +4,7 @@
 use ledger::directory::{
     ApiKeyRecord, NAME_BYTES_MAX, Name, Record, TABLE_BYTES_MAX, TenantRecord, is_name,
 };
-use ledger::{AccountId, Command, Directory, Feature, Key, Request, Setting, TenantId, Time};
+use ledger::{AccountId, Command, Directory, Key, Request, Setting, TenantId, Time};
 use products::tables;
 use prost_types::Timestamp;
 
@@ -316,9 +316,8 @@ pub fn directory(directory: &Directory) -> v1::GetDirectoryResponse {
         tell_time: Some(timestamp(directory.told())),
         ..Default::default()
     };
-    if directory.has(Feature::TenantSettings) {
-        all.settings = Setting::ALL.iter().map(|it| show_setting(directory, *it)).collect();
-    }
+    let settings = Setting::ALL.iter().filter(|it| directory.has(it.feature()));
+    all.settings = settings.map(|it| show_setting(directory, *it)).collect();
     let mut changes: Vec<_> = directory.changes(0).collect();
     changes.sort_unstable_by_key(|(_, name, _)| *name);
     for (version, name, record) in changes {

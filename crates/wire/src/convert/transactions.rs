@@ -11,8 +11,10 @@ use ledger::{
 };
 
 pub use self::leg_order::{LegSet, forward, forwarded_to, forwarding_id};
+pub use self::legs::first_empty_share;
 use self::legs::{bitmask, read_legs};
-use self::portion::read_portion;
+pub use self::portion::BareIndexes;
+use self::portion::{Chosen, read_portion};
 pub use self::reversal::ReversalRequest;
 use super::envelopes::money;
 use super::fields::Fields;
@@ -88,15 +90,15 @@ pub fn end_transaction(
 pub fn post_part(
     request: &v1::PostTransactionRequest,
     held: &[TransactionLeg],
-    tenant: TenantId,
+    context: TenantContext<'_>,
     shards: Shards,
 ) -> Result<Intent, Refusal> {
-    let mut fields = Fields::of(tenant);
-    let chosen: Vec<_> = request.legs.iter().map(|it| (it.leg, it.amount.as_ref())).collect();
+    let mut fields = Fields::of(context);
+    let chosen: Vec<_> = request.legs.iter().map(Chosen::from).collect();
     let portion = read_portion(&mut fields, request.amount.as_ref(), &chosen, held);
     let portion = fields.done(portion)?;
     let action = |id| TransactionAction::PostPart(id, portion);
-    end_transaction(action, &request.idempotency_key, &request.name, tenant, shards)
+    end_transaction(action, &request.idempotency_key, &request.name, context.tenant, shards)
 }
 
 /// The API's view of a transaction. `reversals` must be newest first.
@@ -129,6 +131,13 @@ pub fn transaction(
         metadata,
         value_date: super::value_date_text(record.value_date),
     }
+}
+
+/// Whether the account with this resource name is in one of a transaction's legs, posted or held.
+#[must_use]
+pub fn involves(transaction: &v1::Transaction, account: &str) -> bool {
+    let mut legs = transaction.legs.iter().chain(&transaction.held_legs);
+    legs.any(|leg| leg.debit_account == account || leg.credit_account == account)
 }
 
 /// The API's view of legs, given what has been reversed of each.

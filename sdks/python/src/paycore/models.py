@@ -5624,8 +5624,15 @@ class LegPost(TypedDict):
 
     amount: Money
     """The amount, in the leg's currency."""
+    credit_account: NotRequired[str]
+    """The leg's payee, as a check."""
+    debit_account: NotRequired[str]
+    """The leg's payer, as a check: the request is refused if the leg has another."""
     leg: int
-    """The leg's index in the held transaction's `legs`, from 0."""
+    """
+    The leg's index in the held transaction's `legs`, from 0.
+    If an earlier leg came to nothing, this one has moved up, and needs both of its accounts.
+    """
 
 
 class LegReversal(TypedDict):
@@ -5633,8 +5640,15 @@ class LegReversal(TypedDict):
 
     amount: Money
     """The amount, in the leg's currency."""
+    credit_account: NotRequired[str]
+    """The leg's payee in the original, as a check."""
+    debit_account: NotRequired[str]
+    """The leg's payer in the original, as a check: the request is refused if the leg has another."""
     leg: int
-    """The leg's index in the original, from 0."""
+    """
+    The leg's index in the original's `legs`, from 0.
+    If an earlier leg came to nothing, this one has moved up, and needs both of its accounts.
+    """
 
 
 class LendingWorkItem(TypedDict):
@@ -5896,6 +5910,8 @@ class ListTransactionsQuery(TypedDict):
     """Only transactions in this state."""
     metadata: NotRequired[dict[str, str]]
     """Only transactions with this metadata pair. At most one."""
+    account: NotRequired[str]
+    """Only transactions in which this account pays or is paid, or was held. `ListTransfers` finds the posted ones faster."""
 
 
 class ListTransfersQuery(TypedDict):

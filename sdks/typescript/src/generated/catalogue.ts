@@ -50,7 +50,7 @@ export const ErrorCode = {
   ACCOUNT_EXISTS: "ACCOUNT_EXISTS",
   /** Ask the authority that froze the account to lift the freeze, then retry with a new idempotency key. */
   ACCOUNT_FROZEN: "ACCOUNT_FROZEN",
-  /** Clear every blocker that the error lists, then retry with a new idempotency key. SweepWallet closes a wallet that has only a balance. Envelopes and offers sent from the account end within 24 hours. An account with buckets cannot be closed; freeze it instead. */
+  /** Clear every blocker that the error lists, then retry with a new idempotency key. SweepWallet closes a wallet that has only a balance. ListTransactions finds the held transactions of an account. Envelopes and offers sent from the account end within 24 hours. An account with buckets cannot be closed; freeze it instead. */
   ACCOUNT_IN_USE: "ACCOUNT_IN_USE",
   /** Close the wallet first, then use a new idempotency key. */
   ACCOUNT_NOT_CLOSED: "ACCOUNT_NOT_CLOSED",

@@ -2953,14 +2953,28 @@ export interface Schemas {
   LegPost: {
     /** The amount, in the leg's currency. */
     amount: Schemas["Money"];
-    /** The leg's index in the held transaction's `legs`, from 0. */
+    /** The leg's payee, as a check. */
+    credit_account?: string;
+    /** The leg's payer, as a check: the request is refused if the leg has another. */
+    debit_account?: string;
+    /**
+     * The leg's index in the held transaction's `legs`, from 0.
+     *   If an earlier leg came to nothing, this one has moved up, and needs both of its accounts.
+     */
     leg: bigint;
   };
   /** What to reverse of one leg. */
   LegReversal: {
     /** The amount, in the leg's currency. */
     amount: Schemas["Money"];
-    /** The leg's index in the original, from 0. */
+    /** The leg's payee in the original, as a check. */
+    credit_account?: string;
+    /** The leg's payer in the original, as a check: the request is refused if the leg has another. */
+    debit_account?: string;
+    /**
+     * The leg's index in the original's `legs`, from 0.
+     *   If an earlier leg came to nothing, this one has moved up, and needs both of its accounts.
+     */
     leg: bigint;
   };
   /** A tenant's lending cap in one currency. */
@@ -3647,6 +3661,8 @@ export interface Schemas {
     metadata?: {
       [key: string]: string;
     };
+    /** Only transactions in which this account pays or is paid, or was held. `ListTransfers` finds the posted ones faster. */
+    account?: string;
   };
   /** A page of transactions. */
   ListTransactionsResponse: {

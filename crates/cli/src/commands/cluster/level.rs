@@ -72,9 +72,17 @@ impl Operator {
                  `treasury caps` can show less in use than `credit portfolio`."
             ));
         }
-        if brings(Feature::TenantSettings) {
+        if brings(Feature::RenumberedLegs) {
+            self.screen.say(format_args!(
+                "If a transaction's legs have moved up because one came to nothing, a post or a \
+                 reversal of such a leg must name its accounts. Switch `renumbered-legs` on for a \
+                 tenant whose programs take each index from the transaction as they read it."
+            ));
+        }
+        let settings: Vec<_> = Setting::ALL.iter().filter(|it| brings(it.feature())).collect();
+        if !settings.is_empty() {
             self.screen.say(format_args!("Settings, which `paycore tenants set` changes:"));
-            for setting in Setting::ALL {
+            for setting in settings {
                 let [existing, new] = [Some(from), None]
                     .map(|from| if setting.is_on_by_default(from) { "on" } else { "off" });
                 let (name, description) = (setting.name(), setting.description());

@@ -11,6 +11,9 @@ use crate::commands::transaction::view;
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore list transactions --state held")]
 pub(super) struct Transactions {
+    /// List only transactions in which this account pays or is paid, or was held
+    #[arg(long, value_name = "ACCOUNT")]
+    account: Option<String>,
     /// List only transactions in this state
     #[arg(long, value_enum)]
     state: Option<State>,
@@ -36,6 +39,9 @@ enum State {
 impl Transactions {
     pub(super) fn run(&self, context: &CliContext<'_>) -> Result<(), Failure> {
         let mut filter = TransactionFilter::default();
+        if let Some(account) = &self.account {
+            filter = filter.account(context.account(account)?);
+        }
         if let Some(state) = self.state {
             filter = filter.state(match state {
                 State::Held => TransactionState::Held,

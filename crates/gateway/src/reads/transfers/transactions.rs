@@ -12,7 +12,7 @@ use ledger::{
 };
 use runtime::{Instant, sleep};
 use tonic::Status;
-use wire::convert::{self, TransferView};
+use wire::convert::{self, TenantContext, TransferView};
 use wire::lists::{Pager, metadata_pair};
 use wire::proto::v1;
 use wire::transfers::LegState;
@@ -86,8 +86,15 @@ impl TransferReader<'_> {
         read(found.first().and_then(|(_, all)| codec::get_cold(&all.first()?.value).ok()))
     }
 
+    /// The first index from which a transaction's legs are not those of its request, if that was recorded.
+    pub(crate) async fn renumbered_from(self, id: TransferId) -> Result<Option<u8>, Status> {
+        let found = self.newest_children(&[(id, id.shard)], Parent::renumbering, 2).await?;
+        let gaps = found.iter().flat_map(|(_, all)| all);
+        Ok(gaps.filter_map(|gap| gap.value.first().copied()).min())
+    }
+
     /// The latest record of each name that is a transaction, of any tenant.
-    pub(super) async fn transaction_records(
+    pub(crate) async fn transaction_records(
         self,
         names: &[TransferId],
     ) -> Result<BTreeMap<TransferId, TransactionRecord>, Status> {
@@ -158,11 +165,17 @@ impl TransferReader<'_> {
 
     pub(crate) async fn list_transactions(
         self,
+        context: TenantContext<'_>,
         request: &v1::ListTransactionsRequest,
     ) -> Result<v1::ListTransactionsResponse, Status> {
         let state = convert::transaction_state(request.state).map_err(refused)?;
         let pair = metadata_pair(&request.metadata).map_err(refused)?;
-        let identity = ("transactions", self.tenant, state, pair);
+        let account = Some(&request.account).filter(|name| !name.is_empty());
+        let account = account.map(|name| convert::named_account("account", name, context));
+        let account = account.transpose().map_err(refused)?.map(convert::account_name);
+        // Without an account, the list keeps the identity that released cursors have.
+        let list = format!("transactions{}", account.as_deref().unwrap_or_default());
+        let (identity, account) = ((list.as_str(), self.tenant, state, pair), account.as_deref());
         let shards = 0..self.reads.router.shards().count();
         let pager = Pager::new(request.query.as_ref(), shards, &identity).map_err(refused)?;
         let slice = |shard, window| async move {
@@ -173,6 +186,7 @@ impl TransferReader<'_> {
             let names: Vec<_> = named.rows.iter().map(|(_, id)| *id).collect();
             let mut found = self.transactions(&names).await?;
             found.retain(|_, it| state.is_none() || it.state == request.state);
+            found.retain(|_, it| account.is_none_or(|account| convert::involves(it, account)));
             Ok::<_, Status>(named.filter_map(|_, id| found.remove(&id)))
         };
         let page = pager.read(slice).await?;

@@ -47,9 +47,11 @@ pub struct Attachments {
     pub creation: Option<Box<Creation>>,
     /// A reversal's archived original, from feature level 4 on. Only a leader attaches it.
     pub original: Option<Box<OriginalLookup>>,
+    /// The index of the first share that a new transaction's split left out, from feature level 5 on.
+    pub renumbered_from: Option<u8>,
 }
 
-extended!(codec Attachments { annotation, batch, protected; attribution + operator_write + value_date + owner + credential + creation + original });
+extended!(codec Attachments { annotation, batch [protected + renumbered_from]; attribution + operator_write + value_date + owner + credential + creation + original });
 
 impl Attachments {
     /// The feature level that a shard needs for them.
@@ -57,7 +59,7 @@ impl Attachments {
     /// A batch name or an attribution must not fail a request while the level is being raised.
     /// Gateways attach them only once the cluster is at level 2, and a shard that has not reached
     /// it yet ignores them. Likewise, they attach an operator's write or an owner only at level 3,
-    /// and a credential only at level 4, when every node can read it.
+    /// a credential only at level 4, and a split's gap only at level 5, when every node can read it.
     pub(crate) fn level(&self) -> u32 {
         if self.creation.is_some() {
             return Feature::LocalEnvelopes.level();
@@ -71,6 +73,7 @@ impl Attachments {
             operator_write: None,
             owner: None,
             credential: None,
+            renumbered_from: None,
             ..self.clone()
         };
         if others == Self::default() && *self != others {

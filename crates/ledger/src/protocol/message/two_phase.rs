@@ -4,6 +4,7 @@ use bincode::{Decode, Encode};
 
 use crate::model::amount::{Amount, Currency};
 use crate::model::id::{AccountId, TenantId, TransferId};
+use crate::model::transaction_state::TransactionState;
 use crate::model::value_date::ValueDate;
 use crate::protocol::message::payment::Origin;
 use crate::protocol::rejection::Rejection;
@@ -92,6 +93,16 @@ pub(crate) enum Kind {
     PrepareSized(Part, LegAmounts),
     /// `CommitOn` for only these amounts of a held part.
     CommitPart(Vec<(Currency, i64)>, Option<ValueDate>, LegAmounts),
+    /// Has no answer.
+    Report(StateReport),
+}
+
+/// A held transaction's new state, for the events of its payers on the receiving shard.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
+pub(crate) struct StateReport {
+    pub(crate) state: TransactionState,
+    pub(crate) value_date: Option<ValueDate>,
+    pub(crate) payers: Vec<AccountId>,
 }
 
 impl TransactionMessage {

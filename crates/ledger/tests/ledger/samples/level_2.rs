@@ -100,6 +100,7 @@ fn attached(command: Command) -> Command {
             credential: None,
             creation: None,
             original: None,
+            renumbered_from: None,
         };
     });
     request.command

@@ -1,12 +1,13 @@
 //! Transactions over HTTP and in the SDK, within a group and between two. The ledger's tests have the rules.
 
 mod flexible;
+mod renumbered;
 
 use client::{Money, NewReversal, NewTransaction, Request, TransferFilter};
 use serde_json::{Value, json};
 
 use super::{Currency, Tenant, account, fen, pay, pay_each};
-use crate::support::{Cluster, get, post, post_without_key};
+use crate::support::{Cluster, get, post, post_without_key, until};
 
 fn cny(minor: u64) -> Value {
     json!({"amount": minor, "currency": "CNY"})
@@ -48,6 +49,8 @@ fn a_transaction_is_created_read_listed_and_reversed() {
         bad_requests(&http, &buyer, &seller);
         reverse_transfers(&cluster, &tenant);
         flexible::check(&cluster);
+        renumbered::check(&cluster);
+        second_payer_sees_the_hold(&http, &buyer, &seller, &fees);
         cluster.json("audit");
     }
 }
@@ -95,6 +98,32 @@ fn split_and_reverse(http: &Http<'_>, buyer: &str, seller: &str, fees: &str) {
     let all = [&rest, &refund, &made];
     assert_eq!(http.names("transactions"), all.map(|it| it["resource"].clone()));
     assert_eq!(http.names("transfers"), all.map(|it| it["transfer"].clone()));
+}
+
+fn second_payer_sees_the_hold(http: &Http<'_>, first: &str, second: &str, payee: &str) {
+    let leg = |payer| json!({"debit_account": payer, "credit_account": payee, "amount": cny(1)});
+    let hold = |key, legs: Value| {
+        let body = json!({"legs": legs, "ttl_ms": 3_600_000, "value_date": "2026-01-01"});
+        http.post("transactions", key, &body).1["resource"].as_str().unwrap().to_owned()
+    };
+    let shared = hold("shared", json!([leg(first), leg(second)]));
+    hold("alone", json!([leg(first)]));
+    let held = format!("transactions?state=held&account={second}");
+    assert_eq!(http.names(&held), [json!(shared)]);
+    let listed = http.0.json(&format!("list transactions --state held --account {second}"));
+    assert_eq!(listed["data"][0]["name"], shared);
+
+    http.post(&format!("{shared}:void"), "shared", &json!({}));
+    assert_eq!(http.names(&held), [Value::Null; 0]);
+    let events = until("the second payer has both events", || {
+        let page = http.get(&format!("events?account={second}&limit=2"));
+        let events = page["data"].as_array()?.clone();
+        events.iter().all(|it| it["subject"] == shared).then_some(events)
+    });
+    for (event, state) in events.iter().zip(["voided", "held"]) {
+        assert_eq!(event["type"], format!("paycore.transaction.{state}.v1"));
+        assert_eq!(event["data"]["value_date"], "2026-01-01");
+    }
 }
 
 fn hold_and_end(http: &Http<'_>, buyer: &str, seller: &str) {

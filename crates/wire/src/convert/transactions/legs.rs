@@ -83,8 +83,7 @@ fn read_split(
     for (place, v1::SplitShare { credit_account, percent }) in split.shares.iter().enumerate() {
         let credit =
             fields.account(format!("split.shares[{place}].credit_account"), credit_account);
-        let weight = read_decimal(percent, PERCENT_PLACES).and_then(|it| u64::try_from(it).ok());
-        let weight = weight.filter(|weight| *weight <= WHOLE);
+        let weight = read_weight(percent);
         if weight.is_none() {
             let expected =
                 "a decimal above 0 and up to 100, with at most 6 places, such as \"2.5\"";
@@ -115,6 +114,21 @@ fn read_split(
             })
         });
     Some(legs.collect())
+}
+
+/// The index at which a valid request lacks its first leg, because a share of its split comes to nothing.
+#[must_use]
+pub fn first_empty_share(request: &v1::CreateTransactionRequest) -> Option<u8> {
+    let split = request.split.as_ref()?;
+    let total = u64::try_from(split.amount.as_ref()?.units_minor).ok()?;
+    let weights: Option<Vec<_>> = split.shares.iter().map(|it| read_weight(&it.percent)).collect();
+    let empty = apportion(total, &weights?).iter().position(|minor| *minor == 0)?;
+    u8::try_from(request.legs.len().saturating_add(empty)).ok()
+}
+
+/// A percentage, in units of its last decimal place.
+fn read_weight(percent: &str) -> Option<u64> {
+    u64::try_from(read_decimal(percent, PERCENT_PLACES)?).ok().filter(|weight| *weight <= WHOLE)
 }
 
 fn read_exchange(
@@ -189,6 +203,26 @@ mod tests {
         for bad in ["", "0", "0.0", "-1", "+1", "1.", ".5", "1e2", "1,5", "0.0000001", "5%"] {
             assert_eq!(read_decimal(bad, 6), None, "{bad}");
         }
+    }
+
+    #[test]
+    fn an_empty_share_is_counted_after_the_listed_legs() {
+        let first_empty = |units_minor| {
+            let share =
+                |percent: &str| v1::SplitShare { percent: percent.into(), ..Default::default() };
+            let split = v1::TransactionSplit {
+                amount: Some(v1::Money { currency_code: "CNY".into(), units_minor }),
+                shares: ["79", "1", "20"].map(share).into(),
+                ..Default::default()
+            };
+            let legs = vec![v1::TransactionLeg::default(); 2];
+            first_empty_share(&v1::CreateTransactionRequest {
+                legs,
+                split: Some(split),
+                ..Default::default()
+            })
+        };
+        assert_eq!([10, 100].map(first_empty), [Some(3), None]);
     }
 
     #[test]

@@ -1,15 +1,83 @@
 //! The `amount` or the `legs` of a request that reverses or posts a part of a transaction.
+//!
+//! An index counts the legs as they are read. If a leg came to nothing, the later ones have moved up, and an index that was taken from
+//! the request would move another account's money. So such an index is refused unless the leg's accounts confirm it.
 
 use ledger::batch::LEGS_MAX;
-use ledger::{Amount, Currency, Portion, TransactionLeg};
+use ledger::{Amount, Currency, Portion, TransactionLeg, TransactionRecord};
 
 use super::legs::read_money;
 use crate::convert::fields::Fields;
-use crate::convert::invalid;
+use crate::convert::{Refusal, account_name, invalid};
 use crate::proto::v1;
 
-/// A leg's index, and the amount to take of it.
-type Chosen<'a> = (u32, Option<&'a v1::Money>);
+/// An element of a request's `legs`.
+pub(super) struct Chosen<'a> {
+    leg: u32,
+    amount: Option<&'a v1::Money>,
+    /// The payer and the payee that the caller expects. Either may be empty.
+    accounts: [&'a str; 2],
+}
+
+impl<'a> From<&'a v1::LegPost> for Chosen<'a> {
+    fn from(v1::LegPost { leg, amount, debit_account, credit_account }: &'a v1::LegPost) -> Self {
+        Self { leg: *leg, amount: amount.as_ref(), accounts: [debit_account, credit_account] }
+    }
+}
+
+impl<'a> From<&'a v1::LegReversal> for Chosen<'a> {
+    fn from(chosen: &'a v1::LegReversal) -> Self {
+        let v1::LegReversal { leg, amount, debit_account, credit_account } = chosen;
+        Self { leg: *leg, amount: amount.as_ref(), accounts: [debit_account, credit_account] }
+    }
+}
+
+/// The legs that a request names without both of their accounts: each one's place in `legs`, and its index.
+#[derive(Clone, Debug)]
+pub struct BareIndexes(Vec<(usize, u32)>);
+
+impl BareIndexes {
+    pub(super) fn of<'a>(chosen: impl Iterator<Item = Chosen<'a>>) -> Self {
+        let bare = chosen.enumerate().filter(|(_, it)| it.accounts.contains(&""));
+        Self(bare.map(|(place, it)| (place, it.leg)).collect())
+    }
+
+    #[must_use]
+    pub fn of_post(request: &v1::PostTransactionRequest) -> Self {
+        Self::of(request.legs.iter().map(Chosen::from))
+    }
+
+    #[must_use]
+    pub const fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Refuses an index that had another meaning in the transaction's request, or while it was held.
+    ///
+    /// `renumbered_from` is the first leg that the request lost. `posted` is the record of a reversal's original.
+    pub fn check(
+        &self,
+        renumbered_from: Option<u8>,
+        posted: Option<&TransactionRecord>,
+    ) -> Result<(), Refusal> {
+        let accounts = |legs: &[TransactionLeg], index: u32| {
+            legs.get(usize::try_from(index).ok()?).map(|leg| (leg.debit, leg.credit))
+        };
+        let in_part = posted.and_then(|it| Some((&it.legs, it.held_legs.as_ref()?)));
+        let has_moved = |index: u32| {
+            renumbered_from.is_some_and(|first| index >= u32::from(first))
+                || in_part.is_some_and(|(now, held)| accounts(now, index) != accounts(held, index))
+        };
+        let Some((place, index)) = self.0.iter().find(|(_, index)| has_moved(*index)) else {
+            return Ok(());
+        };
+        let why = format!(
+            "{index} is ambiguous, because a leg came to nothing and the later ones moved up; read the \
+             transaction, and send the leg's index there with its `debit_account` and `credit_account`"
+        );
+        Err(Refusal::field(format!("legs[{place}].leg"), why))
+    }
+}
 
 pub(super) fn read_portion(
     fields: &mut Fields<'_>,
@@ -40,13 +108,22 @@ fn read_chosen(
     legs: &[TransactionLeg],
 ) -> Option<Vec<(u8, Amount)>> {
     let mut read = Vec::with_capacity(chosen.len());
-    for (place, (leg, amount)) in chosen.iter().enumerate() {
+    for (place, Chosen { leg, amount, accounts }) in chosen.iter().enumerate() {
         let found = u8::try_from(*leg).ok().and_then(|it| Some((it, legs.get(usize::from(it))?)));
         let Some((number, original)) = found else {
             let expected = format!("0 to {}", legs.len().saturating_sub(1));
             fields.wrong(format!("legs[{place}].leg"), invalid::number(leg, expected));
             return None;
         };
+        let sides = [("debit_account", original.debit), ("credit_account", original.credit)];
+        for ((field, own), name) in sides.into_iter().zip(accounts).filter(|it| !it.1.is_empty()) {
+            let path = format!("legs[{place}].{field}");
+            if fields.account(path.clone(), name).is_some_and(|named| named != own) {
+                let cause = format!("is not in leg {leg}, which has {}", account_name(own));
+                let expected = "the index that the leg has when you read the transaction";
+                fields.wrong(path, invalid::text(name, &cause, expected));
+            }
+        }
         let path = format!("legs[{place}].amount");
         read.push((number, read_in(fields, &path, *amount, original.currency)?));
     }

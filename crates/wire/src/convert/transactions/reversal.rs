@@ -6,7 +6,7 @@ use ledger::{
 };
 
 use super::legs::bitmask;
-use super::portion::read_portion;
+use super::portion::{BareIndexes, Chosen, read_portion};
 use super::transaction_id;
 use crate::convert::fields::Fields;
 use crate::convert::requests::intent;
@@ -46,6 +46,11 @@ impl ReversalRequest {
         Ok(Self { original: transaction_id(&request.name)?, key, request })
     }
 
+    #[must_use]
+    pub fn bare_indexes(&self) -> BareIndexes {
+        BareIndexes::of(self.request.legs.iter().map(Chosen::from))
+    }
+
     /// The command, given the original with all its legs in their final states.
     pub fn intent(
         &self,
@@ -78,7 +83,7 @@ impl ReversalRequest {
 
     fn portion(&self, fields: &mut Fields<'_>, legs: &[TransactionLeg]) -> Option<Portion> {
         let v1::ReverseTransactionRequest { amount, legs: chosen, rest, .. } = &self.request;
-        let chosen: Vec<_> = chosen.iter().map(|it| (it.leg, it.amount.as_ref())).collect();
+        let chosen: Vec<_> = chosen.iter().map(Chosen::from).collect();
         let (field, why) = match (amount.is_some() || !chosen.is_empty(), rest) {
             (true, false) => return read_portion(fields, amount.as_ref(), &chosen, legs),
             (false, true) => return Some(Portion::Rest),

@@ -1,0 +1,67 @@
+//! An index never takes one leg for another, whatever has renumbered the legs.
+
+use client::{Currency, Request};
+use serde_json::{Value, json};
+
+use super::{Http, cny, column};
+use crate::support::{Cluster, until};
+use crate::transfers::{Tenant, account};
+
+pub(super) fn check(cluster: &Cluster) {
+    let [buyer, empty, shop, courier] =
+        [(0, 31), (1, 32), (0, 33), (1, 34)].map(|(shard, number)| account(shard, number));
+    let tenant = Tenant::new(cluster, 0, &[buyer, shop, courier]);
+    tenant.post_all([Request::open_account(Currency::CNY).with_account(empty)]);
+    let [buyer, empty, shop, courier] = [buyer, empty, shop, courier].map(|it| it.to_string());
+    let http = Http(cluster);
+    let create = |key, body: Value| {
+        http.post("transactions", key, &body).1["resource"].as_str().unwrap().to_owned()
+    };
+    let leg = |from: &str, to: &str, up_to| json!({"debit_account": from, "credit_account": to, "amount": cny(8), "up_to": up_to});
+    let share = |to: &str, percent| json!({"credit_account": to, "percent": percent});
+    let bare = |leg| json!({"legs": [{"leg": leg, "amount": cny(1)}]});
+    let named = |to: &str| json!({"legs": [{"leg": 1, "amount": cny(2), "debit_account": buyer, "credit_account": to}]});
+    let assert_refused = |path: &str, body: &Value, why: &str| {
+        let (status, answer) = http.post(path, "leg-1", body);
+        assert!(status == 400 && answer.to_string().contains(why), "{path}: {answer}");
+    };
+
+    // In each request, leg 1 is not the courier's. In each transaction, it is.
+    let [to_shop, to_courier] = [&shop, &courier].map(|to| leg(&buyer, to, false));
+    let swept = create("gap", json!({"legs": [to_shop, leg(&empty, &shop, true), to_courier]}));
+    let in_part =
+        create("gap-held", json!({"legs": [to_shop, to_shop, to_courier], "ttl_ms": 3_600_000}));
+    let part = json!({"legs": [{"leg": 0, "amount": cny(8)}, {"leg": 2, "amount": cny(8)}]});
+    assert_eq!(http.post(&format!("{in_part}:post"), "part", &part).0, 200);
+    let shares = [share(&shop, "79"), share(&empty, "1"), share(&courier, "20")];
+    let split = json!({"debit_account": buyer, "amount": cny(20), "shares": shares});
+    let held = create("gap-split-held", json!({"split": split, "ttl_ms": 3_600_000}));
+    let split = create("gap-split", json!({"split": split}));
+
+    for name in [&swept, &in_part, &split] {
+        let path = format!("{name}:reverse");
+        let as_transfer = format!("{}/reversals", name.replace("transactions/", "transfers/"));
+        assert_refused(&path, &bare(1), "is ambiguous");
+        assert_refused(&as_transfer, &bare(1), "is ambiguous");
+        assert_refused(&path, &named(&shop), "is not in leg 1");
+        assert_eq!(http.post(&path, "leg-0", &bare(0)).0, 201);
+        assert_eq!(http.post(&path, "leg-1", &named(&courier)).0, 201);
+        assert_eq!(column(&http.get(name)["legs"], "reversed"), json!([1, 2]));
+    }
+    assert_refused(&format!("{held}:post"), &bare(1), "is ambiguous");
+    let (_, _, told) = cluster.run(&format!("transaction post {held} --leg 1:0.02"));
+    assert!(told.contains("INDEX:AMOUNT:DEBIT:CREDIT"), "{told}");
+    let posted = cluster.json(&format!("transaction post {held} --leg 1:0.02:{buyer}:{courier}"));
+    assert_eq!(posted["transaction"]["legs"][0]["credit_account"], format!("accounts/{courier}"));
+
+    let path = format!("{swept}:reverse");
+    cluster.json("tenants set 0 renumbered-legs on");
+    until("a bare index is taken", || (http.post(&path, "bare", &bare(1)).0 == 201).then_some(()));
+    cluster.json("tenants set 0 renumbered-legs off");
+    let (beyond, mut keys) = (json!({"legs": [{"leg": 1, "amount": cny(99)}]}), 0_u32..);
+    until("a bare index is refused", || {
+        let key = format!("beyond-{}", keys.next()?);
+        (http.post(&path, &key, &beyond).1["code"] == "INVALID_FIELD").then_some(())
+    });
+    assert_eq!(http.post(&path, "bare", &bare(1)).1["replayed"], true);
+}
