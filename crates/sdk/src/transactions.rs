@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use ledger::{AccountId, Currency, TransferId, ValueDate};
-use wire::convert::{account_name, involves, transaction_name, transfer_name};
+use wire::convert::{account_name, transaction_name, transfer_name};
 use wire::proto::v1;
 use wire::proto::v1::request::Command;
 pub use wire::proto::v1::{Transaction, TransactionLegDetails, TransactionState};
@@ -406,10 +406,7 @@ impl Client {
     ) -> Result<ListPage<Transaction>, Error> {
         let request =
             v1::ListTransactionsRequest { query: Some(query.to_proto()), ..filter.0.clone() };
-        let mut page = self.read(request).await?;
-        // A gateway before release 0.5.0 drops this filter.
-        let account = &filter.0.account;
-        page.transactions.retain(|it| account.is_empty() || involves(it, account));
+        let page = self.read(request).await?;
         Ok(ListPage::new(page.transactions, page.next_page_token))
     }
 }
