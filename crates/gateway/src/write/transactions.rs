@@ -3,6 +3,7 @@
 //! Unlike other requests, they may need reads first: of the feature level, of the transaction that they name, or of the order that an
 //! earlier attempt gave the legs.
 
+mod leg_indexes;
 mod leg_order;
 
 use futures::future::BoxFuture;
@@ -10,7 +11,7 @@ use futures::{StreamExt, stream};
 use ledger::{Feature, Rejection, Slot, TransactionAction};
 use runtime::Instant;
 use wire::Failure;
-use wire::convert::{self, Intent, ReversalRequest};
+use wire::convert::{self, BareIndexes, Intent, ReversalRequest};
 use wire::proto::v1;
 use wire::proto::v1::request::Command;
 
@@ -98,6 +99,8 @@ impl Resolver<'_> {
     ) -> Result<Intent, WriteError> {
         let intent = convert::new_transaction(request, self.grant.context(), self.router.shards())?;
         let intent = self.in_force(intent).await?;
+        let gap = convert::first_empty_share(request);
+        let intent = self.reads.note_renumbering(gap, intent, self.deadline).await?;
         if has_several_payers(&intent, request.legs.len()) {
             // Boxed, so that other transactions do not carry the state of these steps.
             return Box::pin(self.in_first_order(intent, request.legs.len())).await;
@@ -118,7 +121,10 @@ impl Resolver<'_> {
             let reader = self.reads.transfers(tenant, self.deadline);
             let held = reader.first_legs(convert::transaction_id(name)?).await?;
             let held = held.ok_or(Rejection::TransactionNotFound)?;
-            intent = convert::post_part(request, &held, tenant, shards)?;
+            let context = self.grant.context();
+            intent = convert::post_part(request, &held, context, shards)?;
+            let indexes = BareIndexes::of_post(request);
+            self.reads.check_indexes(context, indexes, &intent, self.deadline).await?;
         }
         self.in_force(intent).await
     }
@@ -141,7 +147,10 @@ impl Resolver<'_> {
         let request = ReversalRequest::read(request)?;
         let reader = self.reads.transfers(self.grant.tenant, self.deadline);
         let original = reader.reversible(request.original, if_missing).await??;
-        self.in_force(request.intent(&original, self.grant.context(), self.router.shards())?).await
+        let context = self.grant.context();
+        let intent = request.intent(&original, context, self.router.shards())?;
+        self.reads.check_indexes(context, request.bare_indexes(), &intent, self.deadline).await?;
+        self.in_force(intent).await
     }
 
     /// Checks the level before a request is sent, because a node of an earlier release could not read it.

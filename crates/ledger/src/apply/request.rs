@@ -91,11 +91,15 @@ impl Ledger {
         match key_use {
             KeyUse::Free => None,
             KeyUse::Taken => Some(answer(Err(Rejection::KeyReused))),
-            KeyUse::Pending => Some(Said::Later { replayed: true }),
+            KeyUse::Pending => {
+                self.replay_renumbering(request, self.pending(&attempt.key));
+                Some(Said::Later { replayed: true })
+            }
             KeyUse::Answered(outcome) => {
                 if let (Command::Act { order, action }, Ok(_)) = (request.command.bare(), outcome) {
                     self.replay_share(position, *order, action, fetched);
                 }
+                self.replay_renumbering(request, outcome.ok().map(|posted| posted.transfer));
                 Some(Said::Now(Answer { outcome, replayed: true }))
             }
         }

@@ -14,6 +14,7 @@ use crate::protocol::audit::AuditEntry;
 use crate::protocol::batch::Command;
 use crate::protocol::directory::{Name, Record};
 use crate::protocol::rejection::Rejection;
+use crate::protocol::setting::Setting;
 
 /// A feature level that this release does not know. It would misread everything decided since the
 /// level was raised.
@@ -50,7 +51,7 @@ impl Ledger {
         if is_new(Feature::ClosedAccountFreezes) {
             self.send_earlier_freezes(|account| account.closed);
         }
-        if is_new(Feature::TenantSettings) {
+        if Setting::ALL.iter().any(|setting| is_new(setting.feature())) {
             self.answer_census();
         }
     }
@@ -153,9 +154,8 @@ impl Command {
             Self::SetLimit { .. } => Feature::Overdrafts.level(),
             Self::PayIncome { .. } => Feature::IncomePayouts.level(),
             Self::Direct { name, .. } if name.is_treasury() => Feature::Overdrafts.level(),
-            Self::Direct { name: Name::Setting(..) | Name::EarlierTenant(_), .. } => {
-                Feature::TenantSettings.level()
-            }
+            Self::Direct { name: Name::Setting(_, setting), .. } => setting.feature().level(),
+            Self::Direct { name: Name::EarlierTenant(_), .. } => Feature::TenantSettings.level(),
             Self::Direct { name: Name::SupportUrl(_), .. } => Feature::SupportUrls.level(),
             Self::Direct { name: Name::ErasedAliases(_), .. }
             | Self::Direct { record: Record::DeletedAlias(_), .. } => Feature::Erasure.level(),

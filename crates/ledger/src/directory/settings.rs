@@ -1,4 +1,4 @@
-//! Tenants' settings, and the census of the tenants that existed when settings came into force.
+//! Tenants' settings, and the census of the tenants that existed when a raise brought new settings.
 //!
 //! A tenant needs no record, so only the shards know them all. At the raise, the meta group lists
 //! the tenants that it knows, and each shard then reports those of its accounts. Until the last
@@ -21,7 +21,7 @@ use crate::protocol::setting::Setting;
 const CENSUS: Name = Name::EarlierTenant(None);
 
 impl Directory {
-    /// Whether a setting is on for a tenant. All are off below the level that brings settings.
+    /// Whether a setting is on for a tenant. Each is off below the level that brings it.
     #[must_use]
     pub fn is_on(&self, setting: Setting, tenant: TenantId) -> bool {
         if let Some(Record::Switch(is_on)) = self.get(&Name::Setting(tenant, setting)) {
@@ -52,7 +52,7 @@ impl Directory {
     }
 
     fn default_of(&self, setting: Setting, raised_from: Option<u32>) -> bool {
-        self.has(Feature::TenantSettings)
+        self.has(setting.feature())
             && setting.is_on_by_default(raised_from.or_else(|| self.raised_from(&CENSUS)))
     }
 
@@ -66,10 +66,14 @@ impl Ledger {
     /// shard has the level without it.
     pub(super) fn open_census(&mut self, name: &Name, record: &Record) {
         let (Name::Level, Record::Level(level)) = (name, record) else { return };
-        if self.has(Feature::TenantSettings) || !Feature::TenantSettings.is_on_at(*level) {
+        let is_new = |it: &Setting| !self.has(it.feature()) && it.feature().is_on_at(*level);
+        if !Setting::ALL.iter().any(is_new) {
             return;
         }
-        self.write_record(&CENSUS, &Record::Level(self.directory.level()));
+        // The census of the last raise may still be open, and its tenants are older.
+        if self.directory.get(&CENSUS).is_none() {
+            self.write_record(&CENSUS, &Record::Level(self.directory.level()));
+        }
         let known =
             self.directory.changes(0).filter_map(|(_, name, record)| match (name, record) {
                 (Name::Tenant(tenant), Record::Tenant(_)) => Some(*tenant),

@@ -62,6 +62,8 @@ settings! {
     CreditSafeguards("credit-safeguards", OnFor::TenantsSince(Feature::CreditSafeguards)),
     /// A closed wallet whose money is paid out loses its sessions, cards and handle, and hides its name.
     RetireClosedWallets("retire-closed-wallets", OnFor::TenantsSince(Feature::RetiredWallets)),
+    /// A post or a reversal must name a leg's accounts if its index is not the one that it had in the request.
+    StrictLegIndexes("strict-leg-indexes", OnFor::TenantsSince(Feature::RenumberedLegs)),
 }
 
 impl Setting {
@@ -79,5 +81,12 @@ impl Setting {
             OnFor::TenantsBefore(feature) => predates(feature),
             OnFor::TenantsSince(feature) => !predates(feature),
         }
+    }
+
+    /// The feature from which it exists.
+    #[must_use]
+    pub const fn feature(self) -> Feature {
+        let (OnFor::TenantsBefore(own) | OnFor::TenantsSince(own)) = self.on_for();
+        if own.level() > Feature::TenantSettings.level() { own } else { Feature::TenantSettings }
     }
 }

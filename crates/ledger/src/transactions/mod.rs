@@ -14,6 +14,7 @@
 //! in it, and a cut counts it like a payment, although its amount may be negative.
 //!
 //! A held transaction stops after the votes. Posting it takes one more vote, in which a court's freeze can still veto it.
+//! Each of its payers gets an event for each state (`events`).
 //! A reversal is a transaction with the legs inverted. Within a group, the messages skip the channels (`apply/transaction.rs`).
 //! Legs that take what their payers have need a round before all this (`sizing`).
 //!
@@ -23,6 +24,7 @@
 //! - The reversals of a leg, with those in progress, never exceed what it paid.
 
 mod coordinator;
+mod events;
 pub(crate) mod message;
 pub(crate) mod open;
 mod participant;

@@ -3,9 +3,10 @@
 use crate::codec;
 use crate::ledger::Ledger;
 use crate::model::extended::extended;
-use crate::model::id::{AccountId, OrderId, TenantId, Time, TransferId};
+use crate::model::id::{AccountId, TenantId, Time, TransferId};
 use crate::model::transaction_state::TransactionState;
 use crate::model::value_date::ValueDate;
+use crate::protocol::batch::{Command, Request};
 use crate::protocol::child::{Family, Parent};
 use crate::protocol::transaction::TransactionLeg;
 
@@ -39,6 +40,19 @@ impl Parent {
     #[must_use]
     pub fn dry_run(id: TransferId) -> Self {
         Self { family: Family(184), owner: id.packed() }
+    }
+
+    /// A `u8` each, on the shard in the id: an `up_to` leg or a share of a split came to nothing at that index, or 0 for a retry in
+    /// another order. From the lower of the newest two on, the transaction's indexes are not those of a request.
+    #[must_use]
+    pub fn renumbering(id: TransferId) -> Self {
+        Self { family: Family(185), owner: id.packed() }
+    }
+
+    /// The [`ValueDate`] of a held transaction, on the shards that have its events but not its record.
+    #[must_use]
+    pub fn transaction_date(id: TransferId) -> Self {
+        Self { family: Family(186), owner: id.packed() }
     }
 }
 
@@ -79,8 +93,21 @@ impl Ledger {
         self.add_child(Parent::dry_run(id), &bytes);
     }
 
-    /// Stores a new state. The first payer of a held transaction gets an event; the other accounts
-    /// get only their postings.
+    pub(super) fn record_renumbering(&mut self, id: TransferId, first: u8) {
+        self.add_child(Parent::renumbering(id), &[first]);
+    }
+
+    /// Notes that a retry of a transaction has listed its legs in another order. Nothing else about a replay is stored.
+    pub(crate) fn replay_renumbering(&mut self, retry: &Request, original: Option<TransferId>) {
+        if let Some(id) = original
+            && retry.command.attachments().is_some_and(|it| it.renumbered_from == Some(0))
+            && matches!(retry.command.bare(), Command::Transaction { .. })
+        {
+            self.record_renumbering(id, 0);
+        }
+    }
+
+    /// Stores a new state, and reports it to the first payer of a held transaction.
     pub(super) fn record_transaction(
         &mut self,
         id: TransferId,
@@ -99,10 +126,8 @@ impl Ledger {
                 self.add_child(Parent::held_transactions_of(record.tenant), &bytes);
             }
         }
-        if let Some(payer) = first_payer.filter(|_| record.expires_at.is_some())
-            && let Some(report) = self.products.transaction(id, record.state, payer)
-        {
-            self.report_here(OrderId::from_u128(payer.to_u128()), report);
+        if let Some(payer) = first_payer.filter(|_| record.expires_at.is_some()) {
+            self.report_state(id, record.state, payer);
         }
     }
 }

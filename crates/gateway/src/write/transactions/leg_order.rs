@@ -48,7 +48,7 @@ impl Resolver<'_> {
             // The caller will look the key up under its own first payer.
             self.write_once(convert::forward(&key, first)).await?;
         }
-        Ok(intent.with_legs(legs, self.router.shards()))
+        Ok(self.with_legs(intent, legs).await?)
     }
 
     /// The request in the order of the transaction that `key` has made, if that has the same legs.
@@ -60,8 +60,17 @@ impl Resolver<'_> {
         let key = self.payment_key(key).await?;
         intent.request.key = key.key;
         let made = self.reads.transfers(key.tenant, self.deadline).made_legs(key).await?;
-        let same = made.filter(|legs| LegSet::of(legs) == LegSet::of(intent.legs()));
-        Ok(same.map(|legs| intent.with_legs(legs, self.router.shards())))
+        match made.filter(|legs| LegSet::of(legs) == LegSet::of(intent.legs())) {
+            Some(legs) => self.with_legs(intent, legs).await.map(Some),
+            None => Ok(None),
+        }
+    }
+
+    /// A caller whose legs are put in another order must not name them by index later.
+    async fn with_legs(&self, intent: Intent, legs: Vec<TransactionLeg>) -> Result<Intent, Status> {
+        let first = (legs != intent.legs()).then_some(0);
+        let intent = intent.with_legs(legs, self.router.shards());
+        self.reads.note_renumbering(first, intent, self.deadline).await
     }
 
     async fn payment_key(&self, key: ScopedKey) -> Result<ScopedKey, Status> {

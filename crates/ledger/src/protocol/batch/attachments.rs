@@ -50,9 +50,12 @@ pub struct Attachments {
     /// The scope, on the same shard, in which the same call pays from another source of funds. If the key is in use there, a new
     /// request gets `KEY_REUSED`. From feature level 5 on.
     pub other_scope: Option<KeyScope>,
+    /// The first index at which a transaction's legs are not those of this request, because its split left out a share, or because it
+    /// is a retry in another order. From feature level 5 on.
+    pub renumbered_from: Option<u8>,
 }
 
-extended!(codec Attachments { annotation, batch, protected; attribution + operator_write + value_date + owner + credential + creation + original + other_scope });
+extended!(codec Attachments { annotation, batch [protected + renumbered_from]; attribution + operator_write + value_date + owner + credential + creation + original + other_scope });
 
 impl Attachments {
     fn of_denial(&self) -> Self {
@@ -64,7 +67,7 @@ impl Attachments {
     /// A batch name or an attribution must not fail a request while the level is being raised.
     /// Gateways attach them only once the cluster is at level 2, and a shard that has not reached
     /// it yet ignores them. Likewise, they attach an operator's write or an owner only at level 3,
-    /// and a credential only at level 4, when every node can read it.
+    /// a credential only at level 4, and a renumbering only at level 5, when every node can read it.
     pub(crate) fn level(&self) -> u32 {
         if self.other_scope.is_some() {
             return Feature::OtherScopes.level();
@@ -81,6 +84,7 @@ impl Attachments {
             operator_write: None,
             owner: None,
             credential: None,
+            renumbered_from: None,
             ..self.clone()
         };
         if others == Self::default() && *self != others {

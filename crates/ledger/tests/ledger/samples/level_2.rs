@@ -101,6 +101,7 @@ fn attached(command: Command) -> Command {
             creation: None,
             original: None,
             other_scope: None,
+            renumbered_from: None,
         };
     });
     request.command
