@@ -31,26 +31,24 @@ use std::time::Duration;
 use futures::FutureExt;
 use ledger::{
     Account, AccountId, AccountKind, Annotation, Cut, Directory, Event, EventId, EventPlace,
-    Feature, Hold, HoldId, LimitedAccount, Operation, Order, OrderId, Rejection, ScopedKey, Slot,
-    TenantId, Time,
+    Feature, Hold, HoldId, LimitedAccount, Order, OrderId, Rejection, Slot, TenantId, Time,
 };
 use products::customer::{Body, Card, CardId};
 use runtime::{Instant, random_between, sleep, timeout, timeout_at};
 use tonic::{Code, Status};
 use wire::convert::{
-    self, Annotations, Banks, EventPage, Page, PageToken, Refusal, TenantContext, WantedPostings,
+    self, Annotations, Banks, EventPage, Page, PageToken, TenantContext, WantedPostings,
 };
 use wire::proto::cluster::read_reply::Answer;
 use wire::proto::cluster::read_request::Question;
 use wire::proto::cluster::{
     AccountQuestion, ClockAnswer, ClockQuestion, CutPage, CutPageQuestion, CutQuestion,
     DirectoryPage, DirectoryQuestion, EventsQuestion, HoldQuestion, Leader, OrderQuestion,
-    OutcomeQuestion, PendingBucket, ReadReply, ReadRequest, StatementPage, StatementQuestion,
-    UnclaimedQuestion,
+    PendingBucket, ReadReply, ReadRequest, StatementPage, StatementQuestion, UnclaimedQuestion,
 };
 use wire::proto::v1;
 use wire::status::Said;
-use wire::{EnvelopeView, Failure, Reply, status};
+use wire::{EnvelopeView, Failure, status};
 
 use self::batcher::{Batcher, Class};
 pub(crate) use self::envelope_views::EnvelopeViews;
@@ -59,7 +57,7 @@ use crate::api::refused;
 use crate::cached::Cached;
 use crate::dial::Dial;
 use crate::link::{Link, Suspicion, pause, voters};
-use crate::write::{Router, Sender};
+use crate::write::Router;
 
 /// The most attempts of a read, the same as for a write.
 const ASKS_MAX: u32 = 48;

@@ -36,7 +36,7 @@ pub(crate) use error::WriteResult;
 pub use error::{Halt, WriteError, Written};
 pub use operator_write::OperatorWrite;
 pub use pipeline::Writer;
-pub(crate) use retries::{OtherScope, is_contested};
+pub(crate) use retries::{Sign, is_contested};
 pub(crate) use risk::RiskCheck;
 pub use risk::{PROOF, Payment, RiskEngine, Verdict};
 pub use router::Router;

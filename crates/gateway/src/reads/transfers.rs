@@ -75,6 +75,12 @@ impl TransferReader<'_> {
         Ok(convert::charge_name(order.into()))
     }
 
+    /// The orders that a transfer paid from an account of its shard.
+    pub(crate) async fn paid_orders(self, id: TransferId) -> Result<Vec<OrderId>, Status> {
+        let legs = self.record(id).await?.map(|record| record.journal.legs).unwrap_or_default();
+        Ok(legs.iter().filter_map(|leg| OrderId::of_payee(leg.counterparty?)).collect())
+    }
+
     /// A transfer that is no longer in transit, and the order that made it.
     pub(crate) async fn arrived(
         self,

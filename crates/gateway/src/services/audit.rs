@@ -76,7 +76,7 @@ impl Admin for Api {
         let grant = self.authenticate(&call)?;
         grant.check_operates().map_err(refused)?;
         let intent = grant.attribute(grant.read(call.get_ref()).map_err(refused)?);
-        respond(self.writer.send(intent, deadline::of_call(call.metadata()).into()).await)
+        respond(self.writer.send(intent, deadline::of_call(call.metadata())).await)
     }
 }
 
@@ -116,7 +116,8 @@ impl Api {
             command: command(books, cut),
         };
         let intent = Intent { request, made: None, payer: None };
-        self.writer.send(intent, deadline).await.map(|_| cut)
+        self.writer.send(intent, deadline).await?;
+        Ok(cut)
     }
 
     /// Reads every shard's part, once it is finished.

@@ -17,7 +17,7 @@ use wire::proto::v1;
 use wire::proto::v1::customers_server::Customers;
 use wire::{Failure, status};
 
-use crate::api::{Api, refused};
+use crate::api::{Api, refused, respond};
 use crate::auth::Grant;
 use crate::write::{Caller, WriteResult, Written};
 
@@ -194,7 +194,7 @@ impl Customers for Api {
         call: Request<v1::SetAutopayRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
         let asked = call.get_ref();
-        self.schedule_repayments(&call, &asked.name, &asked.password).await
+        respond(self.schedule_repayments(&call, &asked.name, &asked.password).await)
     }
 
     async fn stop_autopay(

@@ -1,5 +1,6 @@
 //! The `Offers` service.
 
+use ledger::OrderId;
 use tonic::{Request, Response, Status};
 use wire::convert::new_offer;
 use wire::proto::v1;
@@ -7,7 +8,8 @@ use wire::proto::v1::offers_server::Offers;
 
 use crate::api::{Api, refused};
 use crate::auth::Grant;
-use crate::write::Caller;
+use crate::reads::read;
+use crate::write::{Caller, Sign};
 
 impl Api {
     /// Creates an offer, then pays it.
@@ -21,7 +23,9 @@ impl Api {
         if let Some(payer) = new.pay.payer.filter(|_| asked.is_within_limits) {
             self.ensure_customer(grant, &asked.idempotency_key, payer, &caller).await?;
         }
-        Ok(self.writer.make_and_pay(new, caller).await?)
+        let offer = OrderId::from_u128(read(new.make.as_ref())?.request.command.subject());
+        let (pay, _) = self.writer.make_for_payment(new, &caller).await?;
+        Ok(self.writer.pay_once(pay, || Sign::PaidOffer(offer), caller).await?)
     }
 }
 

@@ -13,7 +13,7 @@ use ledger::{
 use products::merchant;
 use runtime::Instant;
 use tonic::{Code, Status};
-use wire::convert::{Intent, Refusal, named_account, owner_intents};
+use wire::convert::{Intent, named_account, owner_intents};
 use wire::proto::v1::outcome::Result as Outcome;
 use wire::{Failure, status};
 

@@ -16,7 +16,7 @@ use wire::convert::{
     customer_of, new_password, shown_password,
 };
 use wire::proto::v1;
-use wire::status::{GatewayLimit, Said};
+use wire::status::{GatewayLimit};
 use wire::{Failure, status};
 
 use crate::api::{Api, refused};
@@ -144,7 +144,7 @@ impl Api {
             change
         });
         let changes: Vec<_> = changes.collect();
-        self.ask_once(changes, caller).await
+        Ok(self.ask_once(changes, caller).await?)
     }
 
     /// The proofs of a password that a customer entered. If the ledger has one of them, it comes
@@ -282,6 +282,8 @@ impl Api {
 
 #[cfg(test)]
 mod tests {
+    use wire::status::Said;
+
     use access::MacKey;
     use wire::proto::v1::CheckPasswordRequest;
 

@@ -5,18 +5,17 @@ use products::repayment::Bank;
 use runtime::Instant;
 use tonic::{Code, Request, Response, Status};
 use wire::convert::{
-    Forbidden, Intent, NewClearing, NewCorrection, Refusal, bank_settlement, key, late_payment,
-    new_repayment, repayment_id, unasked_payment,
+    Forbidden, Intent, NewClearing, NewCorrection, Refusal, bank_settlement, derived_repayment,
+    key, late_payment, new_repayment, repayment_id, unasked_payment,
 };
 use wire::proto::v1;
 use wire::proto::v1::repayments_server::Repayments;
-use wire::{Failure, status};
+use wire::status;
 
 use crate::api::{Api, refused, unknown};
 use crate::auth::Grant;
 use crate::reads::ReadOptions;
-use crate::write::{Caller, OperatorWrite, OtherScope, WriteError, WriteResult};
-use wire::convert::derived_repayment;
+use crate::write::{Caller, OperatorWrite, Sign, WriteError, WriteResult};
 
 impl Api {
     /// Creates a repayment, then pays it.
@@ -36,12 +35,15 @@ impl Api {
         if new.make.is_some() {
             caller.operator = Some(Box::new(OperatorWrite::new(grant, "CreateRepaymentRequest")));
         }
-        // The same key must not repay both a bound card and an unbound one. Only the latter creates its order first.
-        let (other, ledger::Request { key, tenant, .. }) =
-            (OtherScope::of(&new.pay), &new.pay.request);
-        let unbound = new.make.is_none().then(|| derived_repayment(*tenant, *key, other.payer()));
-        let pay = self.writer.make_for_payment(new, &caller).await?;
-        Ok(self.writer.pay_once(pay, other, || Vec::from_iter(unbound), caller).await?)
+        // One key must not repay both a bound card and an unbound one.
+        let (ledger::Request { key, tenant, .. }, bound_payer) = (&new.pay.request, new.pay.payer);
+        let (key, tenant) = (*key, *tenant);
+        let sign = || match bound_payer {
+            Some(payer) => Sign::Created(vec![derived_repayment(tenant, key, payer)]),
+            None => Sign::RepaidBoundCard,
+        };
+        let (pay, _) = self.writer.make_for_payment(new, &caller).await?;
+        Ok(self.writer.pay_once(pay, sign, caller).await?)
     }
 
     /// Records a bank's result that the operator obtained manually.

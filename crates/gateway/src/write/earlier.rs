@@ -16,7 +16,7 @@ use wire::convert::{EnvelopeShard, Intent, NewOrder, Refusal};
 use super::call::Caller;
 use super::error::{Halt, WriteError, WriteResult, Written, unread};
 use super::pipeline::Writer;
-use super::retries::OtherScope;
+use super::retries::Sign;
 
 impl Writer {
     /// Whether any request could need [`Self::fit_to_level`]. Owners are the newest thing that it removes.
@@ -83,21 +83,18 @@ impl Writer {
         caller: Caller,
     ) -> Written {
         use EnvelopeShard::{OfKey, OfSender};
-        let (other, deadline) = (OtherScope::of(&local.pay), caller.deadline);
+        let deadline = caller.deadline;
         let id = |shard| Some(OrderId::from_u128(on(shard).ok()?.make?.request.command.subject()));
-        let both = || id(OfSender).into_iter().chain(id(OfKey)).collect();
-        let place = if self.reads.has_only_local_envelopes() {
-            Place::Local
-        } else {
-            Box::pin(self.place_envelope(&on(OfKey)?, deadline)).await?
-        };
-        if place == Place::Local {
+        let made_on = |shards: &[_]| Sign::Created(shards.iter().copied().filter_map(id).collect());
+        if self.reads.has_only_local_envelopes()
+            || Box::pin(self.may_move(&on(OfKey)?, deadline)).await?
+        {
             let mut pay = self.judge(local.pay, &caller).await?;
             // A denial takes no creation, so a blocked payment creates no envelope.
             if let Some(make) = &local.make {
                 pay.request.create_first(&make.request.command);
             }
-            match self.pay_once(pay, other, both, caller.clone()).await {
+            match self.pay_once(pay, || made_on(&[OfSender, OfKey]), caller.clone()).await {
                 // The sender's shard has not heard of the raise yet.
                 Err(WriteError::Failed(Failure::LevelTooLow)) => {}
                 sent if sent.is_rejected(Rejection::KeyReused) => {
@@ -107,11 +104,10 @@ impl Writer {
             }
         }
         let in_two_steps = async {
-            let pay = self.make_for_payment(on(OfKey)?, &caller).await?;
+            let (pay, is_new) = self.make_for_payment(on(OfKey)?, &caller).await?;
             // An envelope that this very call has created is no sign of an earlier send.
-            let earlier =
-                || if place == Place::Made { both() } else { Vec::from_iter(id(OfSender)) };
-            self.pay_once(pay, other, earlier, caller).await
+            let shards: &[_] = if is_new { &[OfSender] } else { &[OfSender, OfKey] };
+            self.pay_once(pay, || made_on(shards), caller).await
         };
         match Box::pin(in_two_steps).await {
             sent if sent.is_rejected(Rejection::KeyReused) => {
@@ -121,15 +117,12 @@ impl Writer {
         }
     }
 
-    async fn place_envelope(&self, of_key: &NewOrder, deadline: Instant) -> Result<Place, Status> {
+    /// Whether the envelope may be on its sender's shard: the feature is in force, and no earlier
+    /// attempt has created it on its key's shard.
+    async fn may_move(&self, of_key: &NewOrder, deadline: Instant) -> Result<bool, Status> {
         let slots = [Slot::of(of_key.pay.request.command.subject())];
-        Ok(if !self.reads.has(Feature::LocalEnvelopes, &slots, deadline).await? {
-            Place::OfKey
-        } else if self.is_sent(of_key.make.as_ref(), deadline).await? {
-            Place::Made
-        } else {
-            Place::Local
-        })
+        Ok(self.reads.has(Feature::LocalEnvelopes, &slots, deadline).await?
+            && !self.is_sent(of_key.make.as_ref(), deadline).await?)
     }
 
     /// Gets the outcome of a call that took the other form, or else `KEY_REUSED`. Only requests whose
@@ -151,17 +144,6 @@ impl Writer {
         let Some(intent) = intent else { return Ok(false) };
         self.reads.is_known(&intent.request.scoped_key(), deadline).await
     }
-}
-
-/// Where a new envelope goes.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Place {
-    /// On its sender's shard.
-    Local,
-    /// On its key's shard, because the feature is not in force.
-    OfKey,
-    /// On its key's shard, because an earlier attempt has created it there.
-    Made,
 }
 
 #[inline]

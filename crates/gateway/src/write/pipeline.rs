@@ -130,21 +130,22 @@ impl Writer {
     /// creates no order. A retry with the same key resumes after the last completed step. An unpaid
     /// order expires at no cost.
     pub(crate) async fn make_and_pay(&self, new: NewOrder, caller: Caller) -> Written {
-        let pay = self.make_for_payment(new, &caller).await?;
+        let (pay, _) = self.make_for_payment(new, &caller).await?;
         self.send(pay, caller).await
     }
 
-    /// The first half of [`Self::make_and_pay`]. Returns the judged payment.
+    /// The first half of [`Self::make_and_pay`]. Returns the judged payment, and whether this call has created the order.
     pub(crate) async fn make_for_payment(
         &self,
         NewOrder { make, pay }: NewOrder,
         caller: &Caller,
-    ) -> Result<Intent, WriteError> {
+    ) -> Result<(Intent, bool), WriteError> {
         let pay = self.judge(pay, caller).await?;
-        if let Some(make) = make.filter(|_| !pay.request.command.is_denial()) {
-            self.send(make, caller.deadline).await?;
-        }
-        Ok(pay)
+        let is_new = match make.filter(|_| !pay.request.command.is_denial()) {
+            Some(make) => !self.send(make, caller.deadline).await?.replayed,
+            None => false,
+        };
+        Ok((pay, is_new))
     }
 
     /// Runs the risk check ahead of the other stages, and returns the request to [send](Self::send).

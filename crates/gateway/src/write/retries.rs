@@ -7,7 +7,7 @@
 //! | --- | --- |
 //! | A session or a merchant key used the key first | Sends the request again under a [spare](ScopedKey::spare) key |
 //! | A transaction's retry lists its legs in another order | Sends it again in the first order (`transactions/leg_order.rs`) |
-//! | A call pays in one of two scopes, by its source of funds | Has the ledger check the [other scope](OtherScope) too |
+//! | A call pays in one of two scopes, by its source of funds | Has the ledger check the [other scope](Writer::pay_once) too |
 //!
 //! **Spare keys.** The gateway names the credential in its request, and the ledger [marks](ScopedKey::mark) the key. Another caller's
 //! payment gets a spare only if the key was rejected, since a tenant may be completing its customer's payment in another form. All
@@ -20,16 +20,16 @@ use std::iter::once;
 
 use futures::{StreamExt, stream};
 use ledger::{
-    AccountId, AccountKind, Answer, Command, Feature, Key, KeyScope, Operation, OrderId, Rejection,
-    ScopedKey, TenantId,
+    AccountId, AccountKind, Command, Feature, Key, KeyScope, Operation, OrderId, Rejection,
+    ScopedKey, Slot, TenantId,
 };
 use products::credit::order::{self as credit, Servicing};
 use products::{merchant, repayment};
 use runtime::Instant;
 use tonic::{Code, Status};
+use wire::Failure;
 use wire::convert::{self, Intent};
 use wire::proto::v1;
-use wire::{Failure, Reply};
 
 use super::call::{Caller, Finished, Sender};
 use super::error::{Halt, WriteError, WriteResult, Written};
@@ -174,18 +174,21 @@ impl Writer {
         written
     }
 
-    /// Sends a judged payment, unless the same call has used its key in the other scope. `orders` names what such a call creates.
+    /// Sends a judged payment, unless the same call has used its key in the other scope.
+    ///
+    /// A payment from a balance is a transfer of its payer. One from a card, or within limits, is an action of the payer's customer
+    /// record. The ledger only sees that the other scope has the key, so `sign` must tell whether that was this call.
     pub(crate) async fn pay_once(
         &self,
         pay: Intent,
-        other: OtherScope,
-        orders: impl FnOnce() -> Vec<OrderId>,
+        sign: impl FnOnce() -> Sign,
         caller: Caller,
     ) -> Written {
+        let scope = other_scope(&pay);
         // A denial cannot name the other scope.
         if self.reads.is_proven(Feature::OtherScopes) && !pay.request.command.is_denial() {
             let mut guarded = pay.clone();
-            guarded.request.attach(|it| it.other_scope = Some(other.scope));
+            guarded.request.attach(|it| it.other_scope = Some(scope));
             match self.send(guarded, caller.clone()).await {
                 // The payer's shard may not have heard of the raise yet.
                 Err(WriteError::Failed(Failure::LevelTooLow)) => {}
@@ -194,21 +197,20 @@ impl Writer {
             }
         }
         let key = pay.request.scoped_key();
-        if Box::pin(self.is_used_otherwise(key, other, orders(), &caller)).await? {
+        if Box::pin(self.is_used_otherwise(key, scope, sign(), &caller)).await? {
             return Err(Rejection::KeyReused.into());
         }
         Box::pin(self.send(pay, caller)).await
     }
 
-    /// Whether the key is new in its own scope, and belongs to the same call in the other. That scope also holds the payer's other
-    /// payments, which may use the same key.
+    /// Whether the key is new in its own scope, and belongs to the same call in the other.
     async fn is_used_otherwise(
         &self,
         key: ScopedKey,
-        OtherScope { scope, payer }: OtherScope,
-        orders: Vec<OrderId>,
+        scope: KeyScope,
+        sign: Sign,
         caller: &Caller,
-    ) -> Result<bool, Status> {
+    ) -> Result<bool, WriteError> {
         let (reads, deadline) = (&self.reads, caller.deadline);
         let sender = caller.sender.unwrap_or(Sender::API_KEY);
         if !reads.is_known(&key.in_scope(scope), deadline).await?
@@ -218,24 +220,46 @@ impl Writer {
         }
         let other = reads.payment_key(key.in_scope(scope), sender, deadline).await?;
         let Some(reply) = reads.find_reply(&other, deadline).await? else { return Ok(false) };
-        for order in &orders {
+        Ok(match (sign, reply.answer().map(|answer| answer.outcome)) {
+            // A denial creates nothing, so it cannot be told from that of another call.
+            (_, Some(Err(Rejection::RiskDenied))) => true,
+            // A payment that is sent with its creation takes that along to a spare key.
+            (Sign::Created(orders), _) => self.has_created(&orders, [key, other], deadline).await?,
+            (Sign::PaidOffer(offer), Some(Ok(posted))) => {
+                let slot = Slot::of(key.subject);
+                // Below that level a transfer cannot be read. Refusing is then the safe answer.
+                !reads.has(Feature::Journals, &[slot], deadline).await? || {
+                    let paid =
+                        reads.transfers(key.tenant, deadline).paid_orders(posted.transfer).await?;
+                    paid.iter().any(|it| OrderId::in_slot(it.to_u128(), offer.slot()) == offer)
+                }
+            }
+            (Sign::RepaidBoundCard, Some(Ok(posted))) => {
+                let made = posted.made(AccountKind::Repayment, Slot::of(key.subject));
+                self.is_repayment(key.tenant, made, deadline).await?
+            }
+            (Sign::PaidOffer(_) | Sign::RepaidBoundCard, Some(Err(_))) => false,
+            (Sign::PaidOffer(_) | Sign::RepaidBoundCard, None) => {
+                return Err(Failure::PeerBehind.into());
+            }
+        })
+    }
+
+    async fn has_created(
+        &self,
+        orders: &[OrderId],
+        keys: [ScopedKey; 2],
+        deadline: Instant,
+    ) -> Result<bool, Status> {
+        for order in orders {
             let creation = KeyScope { subject: order.to_u128(), operation: Operation::Make };
-            // A payment that is sent with its creation takes that along to the spare key.
-            for made_under in [key, other] {
-                if reads.is_known(&made_under.in_scope(creation), deadline).await? {
+            for key in keys {
+                if self.reads.is_known(&key.in_scope(creation), deadline).await? {
                     return Ok(true);
                 }
             }
         }
-        match reply {
-            // A denial creates nothing, so it cannot be told from that of another call.
-            Reply::Answer(Answer { outcome: Err(why), .. }) => Ok(why == Rejection::RiskDenied),
-            Reply::Answer(Answer { outcome: Ok(posted), .. }) if orders.is_empty() => {
-                let made = posted.made(AccountKind::Repayment, payer.slot());
-                self.is_repayment(key.tenant, made, deadline).await
-            }
-            Reply::Answer(_) | Reply::Share { .. } | Reply::Failure(_) => Ok(false),
-        }
+        Ok(false)
     }
 
     async fn is_repayment(
@@ -254,26 +278,24 @@ impl Writer {
     }
 }
 
-/// A payment from a balance is a transfer of its payer, and one from a card or within limits is an action of the payer's customer
-/// record. This is the one of those two scopes that a payment is not in.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct OtherScope {
-    scope: KeyScope,
-    payer: AccountId,
+/// What shows that a key's use in the other scope was the same call, and not another payment of that payer.
+#[derive(Debug)]
+pub(crate) enum Sign {
+    /// The key has created one of these orders.
+    Created(Vec<OrderId>),
+    /// It has paid this offer, or its like for a receiver in another slot.
+    PaidOffer(OrderId),
+    /// It has started the repayment of a bound card.
+    RepaidBoundCard,
 }
 
-impl OtherScope {
-    pub(crate) fn of(Intent { request, payer, .. }: &Intent) -> Self {
-        if let Some(payer) = *payer {
-            let scope = KeyScope { subject: payer.to_u128(), operation: Operation::Transfer };
-            return Self { scope, payer };
-        }
-        let payer = AccountId::from_u128(request.command.subject());
-        let subject = convert::customer_of(request.tenant, payer).to_u128();
-        Self { scope: KeyScope { subject, operation: Operation::Act }, payer }
+fn other_scope(Intent { request, payer, .. }: &Intent) -> KeyScope {
+    if let Some(payer) = payer {
+        return KeyScope { subject: payer.to_u128(), operation: Operation::Transfer };
     }
-
-    pub(crate) const fn payer(self) -> AccountId {
-        self.payer
+    let payer = AccountId::from_u128(request.command.subject());
+    KeyScope {
+        subject: convert::customer_of(request.tenant, payer).to_u128(),
+        operation: Operation::Act,
     }
 }

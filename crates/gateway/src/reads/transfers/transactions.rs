@@ -20,7 +20,7 @@ use wire::{Failure, Reply, status};
 
 use super::TransferReader;
 use crate::api::refused;
-use crate::reads::{read, read_reply};
+use crate::reads::read;
 
 /// The most reversals that a read lists. The totals include all of them.
 const REVERSALS_SHOWN: u16 = 100;
@@ -54,8 +54,8 @@ impl TransferReader<'_> {
         self,
         key: ScopedKey,
     ) -> Result<Option<Vec<TransactionLeg>>, Status> {
-        while let Some(answer) = self.reads.ask_outcome(&key, None, self.deadline).await? {
-            match read_reply(Some(answer))? {
+        while let Some(reply) = self.reads.find_reply(&key, self.deadline).await? {
+            match reply {
                 Reply::Answer(Answer { outcome: Ok(posted), .. }) => {
                     return self.first_legs(posted.transfer).await;
                 }
