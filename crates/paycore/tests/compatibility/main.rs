@@ -18,6 +18,7 @@ mod sdk;
 mod stored;
 mod upgrade;
 mod wechatpay_routes;
+mod writes;
 
 #[path = "../support/mod.rs"]
 mod support;

@@ -35,7 +35,7 @@ impl Release {
         newest_first.into_iter().find(|(command, _)| has(command)).map_or(Self::V0_1, |it| it.1)
     }
 
-    pub(super) fn archive(self) -> PathBuf {
+    pub(crate) fn archive(self) -> PathBuf {
         Path::new(env!("CARGO_MANIFEST_DIR"))
             .join("tests/compatibility/released")
             .join(self.archive)
