@@ -5,9 +5,12 @@
 # Builds pass `--workspace`, so they share their dependencies with `cargo test --workspace`.
 TEST = cargo test --workspace
 
-# A simulated cluster is all computation, so the simulator is optimised.
-SIMULATED = --features sim/run --config profile.test.package.paycore-consensus.opt-level=2 \
-	--config profile.test.package.sim.opt-level=1
+# Not empty in a full run.
+FULL = $(filter 1,$(PAYCORE_FULL))
+
+# A simulated cluster is all computation, so the simulator is optimised. Only a full run has enough seeds to repay level 2.
+SIMULATED = --features sim/run --config profile.test.package.sim.opt-level=1 \
+	$(if $(FULL),--config profile.test.package.paycore-consensus.opt-level=2)
 
 # Compiles the workspace's own crates as a future release, whose feature level is one higher.
 NEXT_LEVEL = RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/.ci/next-level
@@ -15,8 +18,11 @@ NEXT_LEVEL = RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/.ci/next-level
 # The released commits. Upgrades from each must always work.
 RELEASED = 314703a 05af7ef7 38957c62 3783fde9
 
-# Ignored tests that `make ignored` does not run: those of `make full`, recorders, a long measurement, and one that another test starts.
-NOT_IN_CI = operations:: upgrade:: stored::record:: store::sled:: slow_link::
+# Ignored tests that `make ignored` never runs: those with targets of their own, recorders, a long measurement, and one that another test starts.
+NOT_IN_CI = operations::steps:: upgrade:: stored::record:: store::sled:: slow_link::
+
+# The tests whose `ignore` attribute leaves them to `make full`. `make ignored` runs them with PAYCORE_FULL=1, or if TESTS names them.
+ONLY_IN_FULL = $(shell grep -rhA1 --include='*.rs' 'run by `make full`"]' crates | sed -n 's/.*fn \([a-z0-9_]*\).*/\1/p')
 
 fix:
 	cargo fmt --all
@@ -31,8 +37,9 @@ format:
 clippy: shipped
 	cargo clippy --workspace --all-targets --features sim/run -- -D warnings
 
+# This writes no binary: see .ci/check. Of the libraries, only prost-reflect has other features than in the test build.
 shipped:
-	cargo clippy -- -D warnings
+	RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/.ci/check cargo build --config profile.dev.package.prost-reflect.opt-level=0
 
 lint-scripts:
 	.ci/lint-python
@@ -45,7 +52,7 @@ ignored:
 ifeq ($(PAYCORE_TEST_DATA),)
 	@$(IGNORED) --list real_data 2> /dev/null | sed -n 's/^\(.*\): test$$/Not run without PAYCORE_TEST_DATA: \1/p'
 endif
-	$(IGNORED) $(addprefix --skip ,$(NOT_IN_CI) $(if $(PAYCORE_TEST_DATA),,real_data)) $(TESTS)
+	@$(IGNORED) $(addprefix --skip ,$(NOT_IN_CI) $(if $(PAYCORE_TEST_DATA),,real_data) $(if $(FULL)$(TESTS),,$(ONLY_IN_FULL))) $(TESTS)
 
 # Kills a process at every step of a cross-shard payment, of every cluster operation, and of archiving.
 failpoints:
@@ -54,9 +61,9 @@ failpoints:
 simulator:
 	$(TEST) $(SIMULATED) --test seeds --test planted --no-run
 
-# The seeds that once failed, equal traces in different processes, and seeds that catch planted bugs (all with PAYCORE_FULL=1).
+# Samples of the seeds that once failed, of targeted draws, and of seeds that catch planted bugs. PAYCORE_FULL=1 runs all.
 seeds:
-	$(TEST) $(SIMULATED) --no-fail-fast --test seeds --test planted -- $(TESTS)
+	$(TEST) $(SIMULATED) --no-fail-fast --test seeds --test planted -- $(if $(FULL)$(TESTS),--include-ignored) $(TESTS)
 
 # Fresh seeds: SEEDS of them, or as many as fit into FOR (and AT_LEAST that count), or the one SEED with its trace.
 # FROM is the first seed, and OUT a directory for the reports.
@@ -83,10 +90,16 @@ planted:
 	mkdir -p target/planted
 	install -C target/debug/paycore target/debug/jepsen target/planted/
 
-# Real processes under four kinds of fault and scaling, judged from outside.
+# Real processes, judged from outside: under kills with scaling, and under partitions. PAYCORE_FULL=1 adds pauses and packet loss.
+JEPSEN_SHORT = --binary target/planted/paycore --out runs/jepsen-short
 jepsen-short: planted
 	rm -rf runs/jepsen-short
-	target/planted/jepsen short --binary target/planted/paycore --out runs/jepsen-short
+ifeq ($(FULL),)
+	target/planted/jepsen run --workload w1,w2,w5 --fault n2,scale-interrupt --groups 4 --seed 1 $(JEPSEN_SHORT)
+	target/planted/jepsen run --workload w1,w2,w5 --fault n4 --groups 2 --seed 3 $(JEPSEN_SHORT)
+else
+	target/planted/jepsen short $(JEPSEN_SHORT)
+endif
 
 # Load over three nodes while groups split and merge, the leader is killed, then all nodes at once, and again while they start.
 chaos: planted
@@ -96,9 +109,13 @@ chaos: planted
 		--chaos leader-kill@5s,all-kill@10s,all-kill@12300ms,all-kill@20s,all-kill@22100ms --out runs/chaos
 	target/planted/paycore verify runs/chaos
 
-# The console and the Python and TypeScript SDKs, each against real processes.
-console sdks: planted
-	PAYCORE=$(CURDIR)/target/planted/paycore $@/check
+# The console and the wallet against real processes: the pages that pay, or every page with PAYCORE_FULL=1.
+console: planted
+	PAYCORE=$(CURDIR)/target/planted/paycore console/check $(if $(FULL),,tests/short.js)
+
+# The Python and TypeScript SDKs against real processes.
+sdks: planted
+	PAYCORE=$(CURDIR)/target/planted/paycore sdks/check
 
 # The Helm chart on a real Kubernetes API server. Needs root, and .ci/install.
 chart: planted
@@ -112,20 +129,24 @@ compose: release
 # At full size this test keeps six clusters busy, which would make the tests beside it time out.
 BACKUP_SEEDS = what_is_called_complete_restores
 
-# What is too long for CI. Run it before a release; it takes hours.
+# What is too long for CI. Run it before a release, after .ci/install; it takes hours.
 full:
 	$(MAKE) clippy
 	PAYCORE_FULL=1 $(TEST) -- --skip $(BACKUP_SEEDS)
 	PAYCORE_FULL=1 $(TEST) --test system $(BACKUP_SEEDS)
 	PAYCORE_FULL=1 $(MAKE) ignored
 	PAYCORE_FULL=1 $(MAKE) seeds
+	PAYCORE_FULL=1 $(MAKE) jepsen-short
+	PAYCORE_FULL=1 $(MAKE) console
+	$(MAKE) chart
+	$(MAKE) loom
 	$(MAKE) doc
 	$(MAKE) release
 	$(MAKE) compose
 	$(MAKE) dist
 	PAYCORE_TEST_PACKAGE=$$(ls -t $(CURDIR)/target/packages/*.deb | head -n 1) $(MAKE) ignored TESTS=from_the_debian_package
 	$(MAKE) packages VERIFY=1
-	$(MAKE) sim SEEDS=1000
+	PAYCORE_FULL=1 $(MAKE) sim SEEDS=1000
 	$(MAKE) credit-search
 	$(MAKE) matrix-short
 	$(MAKE) upgrade

@@ -128,7 +128,7 @@ fn no_bug_is_left_out() {
 fn each_planted_bug_is_caught_by_a_seed() {
     let sim = Path::new(env!("CARGO_BIN_EXE_sim"));
     assert_eq!(what_is_broken(sim, None, 1), None, "without a bug the seed holds");
-    let left = Mutex::new(sample::choose(6, CAUGHT.into_iter().rev()));
+    let left = Mutex::new(sample::choose(3, CAUGHT.into_iter().rev()));
     let missed = Mutex::new(Vec::new());
     let work = || {
         while let Some((plant, seed)) = { left.lock().unwrap().pop() } {

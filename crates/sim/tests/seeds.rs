@@ -1,4 +1,4 @@
-//! Seeds that must pass: a sample of ordinary ones, targeted draws, and every seed that ever
+//! Seeds that must pass: samples of ordinary ones, of targeted draws, and of those that ever
 //! failed.
 
 #[path = "../../ledger/tests/sample/mod.rs"]
@@ -106,6 +106,7 @@ fn run_all(runs: &[(u64, Draw)]) -> Vec<Report> {
 }
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn seeds_hold() {
     let runs = sample::choose(10, (1..=SEEDS).map(|seed| (seed, Draw::of(seed))));
     let mut summary = Summary::default();
@@ -145,12 +146,13 @@ fn payments_go_on_while_a_fault_lasts() {
     let cuts: Vec<_> = Lasting::all_cuts().collect();
     assert_eq!(cuts.len(), 36);
     let all = cuts.into_iter().chain([Lasting::Drained; 2]).chain([Lasting::Minority; 10]);
-    for report in run_all(&sample::choose(4, (1..).zip(all.map(Lasting::draw)))) {
+    for report in run_all(&sample::choose(2, (1..).zip(all.map(Lasting::draw)))) {
         assert!(report.broken.is_empty() && report.counts(), "{report}");
     }
 }
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn payments_go_on_while_a_fault_lasts_through_splits_and_merges() {
     let runs = (1..=SEEDS).map(|seed| (seed, Lasting::while_regrouping(seed)));
     let reports = run_all(&sample::choose(4, runs));
@@ -162,6 +164,7 @@ fn payments_go_on_while_a_fault_lasts_through_splits_and_merges() {
 }
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn history_reads_the_same_from_an_archive_with_faults() {
     let runs = (101..=140).map(|seed| (seed, Draw::of(seed).with_archive()));
     for report in run_all(&sample::choose(2, runs)) {
@@ -257,7 +260,7 @@ fn seeds_that_ever_failed_hold() {
             (seed.parse().expect("a seed"), draw.parse().expect("a draw"))
         })
         .collect();
-    for report in run_all(&runs) {
+    for report in run_all(&sample::choose(5, runs)) {
         assert!(report.broken.is_empty(), "{report}");
     }
 }

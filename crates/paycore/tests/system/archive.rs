@@ -230,7 +230,7 @@ fn payments_and_replays_go_on_while_the_store_fails_and_reads_say_why() {
 }
 
 #[test]
-#[ignore = "slow; run by `make failpoints`"]
+#[ignore = "slow; run by `make full`"]
 fn a_crash_at_any_step_of_archiving_loses_nothing() {
     let folder = tempfile::tempdir().unwrap();
     let mut cluster = with_archive(folder.path().to_str().unwrap()).nodes(3).start();

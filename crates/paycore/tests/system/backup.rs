@@ -194,6 +194,7 @@ fn restored(old: &Old, dir: &Path, manifest: &Value, nodes: u64, groups: u16) {
 }
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn a_node_from_another_restore_is_refused() {
     let old = Old::start();
     let dir = old.cluster.home.path().join("backup");
@@ -241,6 +242,7 @@ fn a_node_from_another_restore_is_refused() {
 }
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn a_backup_outlives_the_nodes_that_it_reads() {
     let mut old = Old::start();
     let load = old.begin_load("load");
@@ -302,6 +304,7 @@ fn turned_away(new: &mut Cluster) {
 }
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn what_is_damaged_or_unfinished_is_found_and_named() {
     let old = Old::start();
     let home = old.cluster.home.path().to_owned();

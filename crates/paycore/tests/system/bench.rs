@@ -83,6 +83,7 @@ fn a_leader_and_a_gateway_killed_under_load_lose_nothing() {
 }
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn a_rush_for_envelopes_outlives_its_leader() {
     let home = tempfile::tempdir().unwrap();
     let out = home.path().join("run");
@@ -125,6 +126,7 @@ fn a_rush_for_envelopes_outlives_its_leader() {
 }
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn checkouts_offers_and_repayments_are_judged_by_what_became_of_them() {
     let home = tempfile::tempdir().unwrap();
     let number = |value: &Value| value.as_u64().unwrap();
@@ -164,6 +166,7 @@ fn checkouts_offers_and_repayments_are_judged_by_what_became_of_them() {
 }
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn all_that_is_done_with_a_wallet_is_judged_with_its_fees_and_limits() {
     let home = tempfile::tempdir().unwrap();
     let out = home.path().join("wallet");
@@ -225,6 +228,7 @@ fn the_festival_preset_keeps_its_mix_and_stores_no_late_claim() {
 }
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn a_flood_is_measured_apart_and_judged_with_the_other_transfers() {
     let home = tempfile::tempdir().unwrap();
     let out = home.path().join("run");
@@ -267,6 +271,7 @@ fn marketplace_purchases_are_posted_whole_across_a_leader_kill() {
 }
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn repeated_leader_kills_are_each_timed_to_the_next_success() {
     let home = tempfile::tempdir().unwrap();
     let out = home.path().join("run");
@@ -285,6 +290,7 @@ fn repeated_leader_kills_are_each_timed_to_the_next_success() {
 }
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn groups_are_split_under_load() {
     let home = tempfile::tempdir().unwrap();
     let out = home.path().join("run");
@@ -415,6 +421,7 @@ fn a_mass_billing_day_bills_every_line_once() {
 }
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn a_mass_score_update_survives_a_leader_kill() {
     let summary = mass_event("pay-score");
     assert_eq!(facts(&summary, "each sampled score was updated once"), due());

@@ -93,6 +93,7 @@ impl Shop {
 }
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn each_event_is_delivered_and_streamed_once() {
     let mut cluster = cluster();
     cluster.introduced();

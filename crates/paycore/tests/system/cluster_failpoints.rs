@@ -54,7 +54,7 @@ fn a_crash_at_any_step_of_an_operation_loses_nothing_and_it_can_be_finished() {
         all.filter(|(_, case)| case.to_string().contains(&only)).collect();
     let play = |part: &[(usize, Case)]| {
         let mut scene = Scene::open();
-        for (number, case) in sample::choose(2, part) {
+        for (number, case) in sample::choose(1, part) {
             let at = began.elapsed().as_secs();
             eprintln!("{at:>3} s case {number}: PAYCORE_PLANTED_CASE='{case}' repeats it alone");
             scene.play(*number, *case);

@@ -215,6 +215,7 @@ fn a_power_cut_loses_nothing_acknowledged_and_every_node_restarts() {
 /// Kills all nodes under load, and again at a random moment of their start.
 /// `PAYCORE_START_KILLS=200` sets the number of rounds.
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn a_kill_at_any_moment_of_a_start_does_no_harm() {
     let rounds = number("PAYCORE_START_KILLS").unwrap_or(sample::size(4, 10));
     let mut dice = Dice::seeded();
@@ -246,7 +247,7 @@ fn a_kill_at_any_moment_of_a_start_does_no_harm() {
 }
 
 #[test]
-#[ignore = "needs root, mkfs.ext4 and loop devices; run by `make ignored`"]
+#[ignore = "needs root, mkfs.ext4 and loop devices; run by `make full`"]
 fn a_node_with_a_full_disk_refuses_reads_on_and_recovers() {
     let (_dir, disk) = disk(160);
     let cluster = Cluster::builder()
@@ -273,7 +274,7 @@ fn a_node_with_a_full_disk_refuses_reads_on_and_recovers() {
 }
 
 #[test]
-#[ignore = "needs root, mkfs.ext4 and loop devices; run by `make ignored`"]
+#[ignore = "needs root, mkfs.ext4 and loop devices; run by `make full`"]
 fn leaders_leave_a_node_whose_disk_is_full() {
     let (_dir, disk) = disk(160);
     let cluster = Cluster::builder()
@@ -294,7 +295,7 @@ fn leaders_leave_a_node_whose_disk_is_full() {
 
 /// Without a free-space limit, a write eventually fails and stops the node.
 #[test]
-#[ignore = "needs root, mkfs.ext4 and loop devices; run by `make ignored`"]
+#[ignore = "needs root, mkfs.ext4 and loop devices; run by `make full`"]
 fn a_disk_that_has_no_byte_left_stops_its_node_until_there_is_room() {
     let (_dir, disk) = disk(160);
     let unbounded = OFTEN.replace("8388608", "0") + "free_percent_min = 0\n";

@@ -128,7 +128,7 @@ fn a_balance_without_a_time_is_the_current_one() {
 
 /// `PAYCORE_TEST_PYTHON` names a Python that has `outside/requirements.txt`.
 #[test]
-#[ignore = "needs PAYCORE_TEST_PYTHON; run by `make ignored`"]
+#[ignore = "needs PAYCORE_TEST_PYTHON; run by `make full`"]
 fn schemathesis_finds_no_answer_that_the_description_does_not_have() {
     let python = std::env::var_os("PAYCORE_TEST_PYTHON").expect("PAYCORE_TEST_PYTHON is set");
     let demo = Demo::start();

@@ -182,7 +182,7 @@ fn a_key_and_an_alias_can_be_retried_until_the_directory_is_read() {
 }
 
 #[test]
-#[ignore = "needs a hard limit of 10,240 open files; run by `make ignored`"]
+#[ignore = "needs a hard limit of 10,240 open files; run by `make full`"]
 fn silent_connections_close_no_port() {
     let limit = getrlimit(Resource::Nofile);
     setrlimit(Resource::Nofile, Rlimit { current: limit.current.max(Some(10_240)), ..limit })

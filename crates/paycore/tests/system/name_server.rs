@@ -139,7 +139,7 @@ fn servers_wait_for_a_name_server_that_is_late() {
 }
 
 #[test]
-#[ignore = "needs unshare, ip and user namespaces; run by `make ignored`"]
+#[ignore = "needs unshare, ip and user namespaces; run by `make full`"]
 fn servers_reconnect_and_stop_while_the_name_server_is_silent() {
     if !is_in_namespace() {
         return;

@@ -38,6 +38,7 @@ fn pay(cluster: &Cluster) {
 }
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn eight_groups_share_four_threads() {
     let builder = Cluster::builder().nodes(3).shards(8).tls("optional");
     // Fifteen threads may share two cores here, so a heartbeat can be slow.

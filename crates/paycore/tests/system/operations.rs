@@ -134,6 +134,7 @@ fn agree(cluster: &Cluster) {
 }
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn from_one_node_to_five_and_back_to_three_while_the_bench_runs_and_nothing_is_lost() {
     let _turn = alone();
     let mut cluster = Cluster::builder().shards(SHARDS).start();

@@ -189,7 +189,7 @@ fn noise_at_any_port_changes_nothing() {
 /// A real bank's standing orders for a year. The data cannot be redistributed, so the test needs a
 /// local copy.
 #[test]
-#[ignore = "needs berka/fin_order.tsv in PAYCORE_TEST_DATA; run by `make ignored`"]
+#[ignore = "needs berka/fin_order.tsv in PAYCORE_TEST_DATA; run by `make full`"]
 fn a_year_of_real_data_outlives_its_importer_and_its_leader() {
     let data = std::env::var_os("PAYCORE_TEST_DATA").expect("PAYCORE_TEST_DATA is set");
     let file = Path::new(&data).join("berka/fin_order.tsv");

@@ -30,6 +30,7 @@ const OPENING: u64 = 1_000;
 const OPENED_IN_ALL: i64 = SHARDS as i64 * ACCOUNTS as i64 * OPENING as i64;
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn every_reading_has_all_the_money_while_it_crosses_between_shards() {
     let cluster = Cluster::builder().nodes(3).shards(SHARDS).start();
     let bank = Bank::open(&cluster.endpoint);

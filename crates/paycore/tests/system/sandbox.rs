@@ -92,7 +92,7 @@ fn the_example_receiver_passes_all_scenarios_and_the_gate() {
 }
 
 #[test]
-#[ignore = "needs Python with standardwebhooks and cryptography; run by `make ignored`"]
+#[ignore = "needs Python with standardwebhooks and cryptography; run by `make full`"]
 fn each_missing_check_fails_its_own_scenarios() {
     run_example(" PRIMARY KEY", "", SENSITIVE, &[3, 7, 28]);
     run_example("webhook.verify(body, dict(self.headers))", "pass", SENSITIVE, &[6, 8]);

@@ -20,6 +20,7 @@ use crate::support::{Cluster, until};
 const SHARDS: u16 = 4;
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn a_cluster_grows_and_shrinks_under_load() {
     let mut cluster = Cluster::builder().nodes(3).shards(SHARDS).groups(1).start();
     cluster.introduced();

@@ -49,6 +49,7 @@ struct Footprint {
 }
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn settled_charges_leave_memory_and_can_still_be_refunded() {
     let sizes = std::env::var("PAYCORE_SETTLED_CHARGES")
         .unwrap_or_else(|_| sample::size("1000,3000", "1000,10000").to_owned());

@@ -282,6 +282,7 @@ fn grow(cluster: &Cluster, node: u64, which: Which, old: &Path, name: &str) {
 
 /// The scrubber finds damage in unread files while the node runs, within one pass.
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn the_scrubber_finds_corruption_while_a_node_runs() {
     let mut cluster = Cluster::builder().nodes(3).config(SCRUBBED).start();
     grow_until(&cluster, "first", |at| at.purged_index > 0);
@@ -351,6 +352,7 @@ fn a_lone_node_whose_state_is_lost_says_that_only_a_backup_helps() {
 /// A node's disk and memory use stay bounded, however long it runs and however often it is killed.
 /// `PAYCORE_ENDLESS=100` sets the number of rounds.
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn nothing_grows_without_a_bound() {
     let rounds = number("PAYCORE_ENDLESS").unwrap_or(sample::size(3, 8));
     let count = sample::size(6_000, 20_000);

@@ -23,6 +23,7 @@ fn check(cluster: &Cluster, flags: &str) -> serde_json::Value {
 }
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn a_slow_or_broken_download_is_not_damage() {
     let (bucket, cluster) = with_bucket();
     back_up(&cluster, LOCATION, "");
@@ -40,6 +41,7 @@ fn a_slow_or_broken_download_is_not_damage() {
 }
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn a_base_completes_at_six_seconds_a_file() {
     let bucket = Bucket::start();
     let cluster = Cluster::builder().shards(16).groups(1).env(&bucket.environment()).start();
@@ -53,6 +55,7 @@ fn a_base_completes_at_six_seconds_a_file() {
 }
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn a_base_outlasts_three_seconds_of_503() {
     let ((bucket, cluster), mut began) = (with_bucket(), None);
     bucket.script(move |request| {
@@ -64,6 +67,7 @@ fn a_base_outlasts_three_seconds_of_503() {
 }
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn a_restore_fetches_the_log_side_by_side() {
     let (bucket, cluster) = with_bucket();
     (0..4).for_each(|_| drop(back_up(&cluster, LOCATION, "")));
@@ -122,6 +126,7 @@ fn what_the_store_has_lost_is_uploaded_again() {
 }
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn a_follower_without_a_base_raises_the_alert() {
     let (bucket, cluster) = with_bucket();
     bucket.script(|request| {

@@ -58,6 +58,7 @@ fn a_cluster_that_was_rolled_back_begins_a_new_chain() {
 }
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn a_base_passes_over_a_node_that_is_cut_off() {
     let builder = Cluster::builder().nodes(3).fast_elections();
     let mut cluster = builder.config("[store]\ncheckpoint_log_bytes = 16384\n").start();
@@ -110,6 +111,7 @@ fn cut_off(cluster: &mut Cluster, node: u64) {
 }
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn a_follower_takes_up_a_new_certificate() {
     let mut cluster = Cluster::builder().tls("optional").start();
     let _follower = follow(&cluster, "store");

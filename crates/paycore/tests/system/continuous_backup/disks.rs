@@ -45,6 +45,7 @@ fn one_disk_of_three_has_every_payment_or_the_report_covers_it() {
 }
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn the_newest_of_several_disks_counts() {
     let mut old = three_nodes().start();
     let accounts = account_on_each(&old, SHARDS);
@@ -59,6 +60,7 @@ fn the_newest_of_several_disks_counts() {
 }
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn groups_without_a_checkpoint_are_replayed_through_their_predecessors_seal() {
     let mut old = Cluster::builder().nodes(3).shards(SHARDS).groups(1).fast_elections().start();
     let accounts = account_on_each(&old, SHARDS);

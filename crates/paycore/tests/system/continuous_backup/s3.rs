@@ -68,7 +68,7 @@ pub(super) fn environment(endpoint: &str) -> [(&str, &str); 4] {
 }
 
 #[test]
-#[ignore = "needs SeaweedFS's `weed`; run by `make ignored`"]
+#[ignore = "needs SeaweedFS's `weed`; run by `make full`"]
 fn a_bucket_has_what_was_acknowledged_seconds_before_all_disks_were_lost() {
     let home = tempfile::tempdir().unwrap();
     let (weed, addresses) = start_with_bucket(home.path());

@@ -149,7 +149,7 @@ fn loans_from_real_data_are_repaid_on_every_due_date() {
 }
 
 #[test]
-#[ignore = "needs berka/fin_loan.tsv in PAYCORE_TEST_DATA; run by `make ignored`"]
+#[ignore = "needs berka/fin_loan.tsv in PAYCORE_TEST_DATA; run by `make full`"]
 fn loans_from_real_data_end_the_same_when_imported_at_half_term() {
     let (mut loans, middle) = (sample(), |loan: &Loan| loan.due(loan.months / 2));
     loans.sort_by_key(middle);

@@ -16,6 +16,7 @@ use crate::support::{PATIENCE, until};
 const LOST: u64 = 2;
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn compose_starts_replaces_a_node_and_restores() {
     let mut deployment = Deployment::prepare(Platform::Compose);
     deployment.site.start(&service("bank"));
@@ -37,6 +38,7 @@ fn kubernetes_starts_replaces_a_node_and_restores() {
 }
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn systemd_starts_replaces_a_node_and_restores() {
     Deployment::prepare(Platform::Systemd).rehearse();
 }

@@ -23,7 +23,7 @@ fn run_recipe(cluster: &Cluster, address: &str) -> String {
 }
 
 #[test]
-#[ignore = "needs PAYCORE_TEST_PYTHON, and berka/fin_order.tsv in PAYCORE_TEST_DATA; run by `make ignored`"]
+#[ignore = "needs PAYCORE_TEST_PYTHON, and berka/fin_order.tsv in PAYCORE_TEST_DATA; run by `make full`"]
 fn real_data_the_sums_of_the_berka_import_equal_its_balances() {
     let data = std::env::var("PAYCORE_TEST_DATA").unwrap();
     let periods = if sample::is_full() { 12 } else { 1 };

@@ -16,6 +16,7 @@ const PAGES_DURING_WRITES: usize = 8;
 const PAGES_BEFORE_KILL: usize = 3;
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn every_row_comes_once_across_writes_and_a_leaders_death() {
     let (mut cluster, mut writer) = writer::start(3, ROUNDS);
     let snapshot = |writer: &writer::Writer| -> Written {

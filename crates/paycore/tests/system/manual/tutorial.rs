@@ -107,7 +107,7 @@ fn install(package: &Path) -> String {
 }
 
 #[test]
-#[ignore = "needs dpkg-dev, curl, and Python with standardwebhooks and cryptography; run by `make ignored`"]
+#[ignore = "needs dpkg-dev, curl, and Python with standardwebhooks and cryptography; run by `make full`"]
 fn the_whole_tutorial_runs_from_the_debian_package() {
     let python = std::env::var("PAYCORE_TEST_PYTHON").expect("PAYCORE_TEST_PYTHON is set");
     let out = tempfile::tempdir().unwrap();

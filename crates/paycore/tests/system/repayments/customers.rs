@@ -40,6 +40,7 @@ struct Booked {
 }
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn customers_repayments_end_once_and_match_the_banks_records() {
     let count = std::env::var("PAYCORE_REPAYMENTS")
         .map_or(sample::size(300, 600), |count| count.parse().unwrap());

@@ -18,6 +18,7 @@ const SIZES: &str = "PAYCORE_PAGE_SIZES";
 const PAGE: usize = 100;
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn a_page_takes_at_most_twice_as_long_in_a_longer_history() {
     let asked = std::env::var(SIZES).ok();
     let sizes = asked.as_deref().unwrap_or("1000,4000").split_once(',').expect("two sizes");

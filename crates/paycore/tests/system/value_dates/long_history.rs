@@ -70,6 +70,7 @@ fn median_reads(postings: u64, dated_every: u64, reads: u64) -> [Duration; 2] {
 }
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn a_balance_by_value_date_is_read_in_about_constant_time() {
     let sizes = std::env::var("PAYCORE_TEST_POSTINGS").ok();
     let reads = if sizes.is_some() { 2_001 } else { 21 };

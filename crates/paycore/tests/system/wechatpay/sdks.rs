@@ -16,7 +16,7 @@ fn the_python_sdk_trades_across_a_leaders_death() {
 }
 
 #[test]
-#[ignore = "needs PAYCORE_TEST_NODE_MODULES; run by `make ignored`"]
+#[ignore = "needs PAYCORE_TEST_NODE_MODULES; run by `make full`"]
 fn the_node_sdk_trades_across_a_leaders_death() {
     let modules = std::env::var("PAYCORE_TEST_NODE_MODULES").unwrap();
     run(Command::new("node").env("NODE_PATH", modules), "wechatpay_merchant.mjs");

@@ -6,7 +6,7 @@ use serde_json::json;
 use super::fixture::Fixture;
 
 #[test]
-#[ignore = "needs nats-server; run by `make ignored`"]
+#[ignore = "needs nats-server; run by `make full`"]
 fn a_new_stream_ignores_the_checkpoint_of_the_deleted_one() {
     let nats = Fixture::start("");
     let feed = nats.feed("--since 2200-01-01T00:00:00Z");
@@ -18,7 +18,7 @@ fn a_new_stream_ignores_the_checkpoint_of_the_deleted_one() {
 }
 
 #[test]
-#[ignore = "needs nats-server; run by `make ignored`"]
+#[ignore = "needs nats-server; run by `make full`"]
 fn a_misspelt_type_is_reported_and_skips_nothing() {
     let nats = Fixture::start("");
     let feed = nats.feed("--type account.opend");
@@ -30,7 +30,7 @@ fn a_misspelt_type_is_reported_and_skips_nothing() {
 }
 
 #[test]
-#[ignore = "needs nats-server; run by `make ignored`"]
+#[ignore = "needs nats-server; run by `make full`"]
 fn a_running_feed_refills_what_nats_has_lost() {
     let mut nats = Fixture::start("");
     let feed = nats.feed("");
@@ -57,7 +57,7 @@ fn a_running_feed_refills_what_nats_has_lost() {
 }
 
 #[test]
-#[ignore = "needs nats-server; run by `make ignored`"]
+#[ignore = "needs nats-server; run by `make full`"]
 fn a_stream_that_cannot_take_the_events_ends_the_feed() {
     let mut nats = Fixture::start("");
     nats.add_event();

@@ -1,0 +1,14 @@
+// The browser tests of every CI run: paying, and paying once when an answer is lost. main.js has all of them.
+
+import { after } from 'node:test';
+import { browser } from './support/browser.js';
+import { stopAll } from './support/demo.js';
+import './pages/accounts.js';
+import './pages/interrupted.js';
+import './wallet/checkout.js';
+import './wallet/interrupted.js';
+
+after(async () => {
+  await browser.close();
+  await stopAll();
+});
