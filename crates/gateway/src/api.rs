@@ -67,7 +67,7 @@ impl Api {
     /// Like [`Self::one`], for a method that looks at the error.
     pub(crate) async fn write_one<T: ToIntent>(&self, call: Request<T>) -> Written {
         let (grant, caller) = self.authorize_write(&call)?;
-        Ok(self.writer.write(grant.read(call.get_ref()), caller).await?)
+        self.writer.write(grant.read(call.get_ref()), caller).await
     }
 
     /// Authorizes and carries out a lending decision.
