@@ -1,6 +1,6 @@
 //! One key sends one envelope, also across the raise that moves new envelopes to their senders' shards.
 
-use ledger::directory::{LEVEL_3, LEVEL_4, LEVEL_MAX};
+use ledger::feature::{LEVEL_3, LEVEL_4, LEVEL_MAX};
 use ledger::{Slot, TenantId};
 use wire::convert::{EnvelopeShard, NewOrder, account_id, envelope_id, new_envelope};
 use wire::proto::v1;

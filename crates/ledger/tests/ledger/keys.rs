@@ -1,6 +1,6 @@
 //! Keys whose time is in the future, keys that a call may use in two scopes, and the marks of denials.
 
-use ledger::directory::{LEVEL_4, LEVEL_MAX};
+use ledger::feature::{LEVEL_4, LEVEL_MAX};
 use ledger::{
     AccountKind, Amount, Command, CredentialKind, Currency, KEY_SKEW_MS, Key, KeyScope, Operation,
     Rejection, Request, Time, made_at,
