@@ -49,19 +49,14 @@ impl Entry {
     }
 
     pub(super) fn carries(self, call: &Call) -> bool {
-        match self {
-            Self::Grpc => true,
-            Self::Http => {
-                option(&call.method, "http").is_some_and(|it| it.has_field_by_name("post"))
-            }
-            Self::Batch | Self::Stream | Self::HttpBatch => self.batch_of(call, 0).is_some(),
-        }
+        self == self.single() || self.batch_of(call, 0).is_some()
     }
 
     /// A batch of `copies` of the call, and the field of an item that holds it.
     fn batch_of(self, call: &Call, copies: usize) -> Option<(Call, FieldDescriptor)> {
         let carriers: &[_] = match self {
             Self::Stream => &[("Session", "requests")],
+            Self::HttpBatch => &[("SubmitBatch", "requests")],
             _ => &[("SubmitBatch", "requests"), ("SubmitCreditBatch", "operations")],
         };
         carriers.iter().find_map(|(method, list)| {
@@ -156,11 +151,7 @@ impl Link {
             Entry::Http => self.http(call, to_json(&call.request), headers),
             Entry::HttpBatch => {
                 let (batch, field) = batch();
-                let body = if batch.method.name() == "SubmitBatch" {
-                    json!({ "requests": vec![http_item(call, field.name()); copies] })
-                } else {
-                    to_json(&batch.request)
-                };
+                let body = json!({ "requests": vec![http_item(call, field.name()); copies] });
                 self.http(&batch, body, headers).of_last_item()
             }
         }
@@ -187,8 +178,8 @@ impl Link {
         let mut path = rule.get_field_by_name("post").unwrap().as_str().unwrap().to_owned();
         let mut take = |field: &str| body.as_object_mut().unwrap().remove(field);
         while let Some((start, end)) = path.find('{').zip(path.find('}')) {
-            let value = take(path[start + 1..end].split('=').next().unwrap()).unwrap();
-            path.replace_range(start..=end, value.as_str().unwrap());
+            let value = take(path[start + 1..end].split('=').next().unwrap());
+            path.replace_range(start..=end, value.as_ref().and_then(Value::as_str).unwrap_or("-"));
         }
         let key = take(KEY).map(|key| (KEY_HEADER, key.as_str().unwrap().to_owned()));
         let lines = headers.iter().chain(&key).map(|(name, value)| format!("{name}: {value}\r\n"));

@@ -1,7 +1,7 @@
 //! The wallets and variables of one run of a script.
 //!
 //! `$a`, `$b`, `$c` and `$m` are wallets with 9,000.00 on the first shard, and `$far` is one on the last. `$key` is the scene's
-//! idempotency key and `$scene` its number. `$date` is a past day, `$id` the digits of an unused id, and `$long` 300 bytes of text.
+//! idempotency key and `$scene` its number. `$date` is a day of the past year, `$id` the digits of an unused id, and `$long` 300 bytes of text.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -96,8 +96,8 @@ impl Scene {
         variables.insert("scene".to_owned(), number.to_string());
         let unused = account(number, PARTIES.len(), 0).replace("accounts/acc_", "");
         variables.insert("id".to_owned(), unused);
-        let date =
-            jiff::civil::date(2026, 11, 1) - jiff::Span::new().days(i64::try_from(number).unwrap());
+        let date = jiff::civil::date(2026, 11, 1)
+            - jiff::Span::new().days(i64::try_from(number % 365).unwrap());
         variables.insert("date".to_owned(), date.to_string());
         variables.insert("long".to_owned(), "x".repeat(300));
         Self { variables, parties, steps: 0, is_screened: false }
