@@ -66,7 +66,7 @@ fn check(release: Release) {
         let is_sampled = dice.below(2) == release.level % 2;
         let sampled = dice.one_of(&plans).filter(|_| is_sampled);
         for plan in plans {
-            let is_pinned = row.is_pinned && plan.timing == TIMINGS[2] && !plan.is_protected;
+            let is_pinned = row.is_corrected && plan.timing == TIMINGS[2] && !plan.is_protected;
             if sample::is_full() || is_pinned || sampled == Some(plan) {
                 let (scene, dice) =
                     (Scene::new(trials.len() + 1), Dice(dice.0 ^ (trials.len() as u64) << 32));
@@ -119,7 +119,8 @@ fn check(release: Release) {
 
 /// A write, and what it needs.
 struct Row {
-    is_pinned: bool,
+    /// Whether the released levels pay twice, so that only resends after the raise count.
+    is_corrected: bool,
     setup: Vec<String>,
     /// Steps just before the first call, and just before the resends.
     renewals: [Vec<String>; 2],
@@ -169,7 +170,7 @@ impl Row {
             }
         }
         Self {
-            is_pinned: head.starts_with("pinned"),
+            is_corrected: head.starts_with("corrected"),
             setup,
             renewals,
             consents,
@@ -197,7 +198,7 @@ impl Row {
         let mut plans = Vec::new();
         for forms in leading.flat_map(|resent| (0..self.written).map(move |first| [first, resent]))
         {
-            for timing in TIMINGS {
+            for timing in TIMINGS.into_iter().skip(self.is_corrected.into()) {
                 plans.extend(protections.iter().map(|&is_protected| Plan {
                     forms,
                     timing,
@@ -247,9 +248,9 @@ impl Trial<'_> {
             }
         }
         if self.plan.is_protected {
-            // The row may have set it already.
+            // The row may have done both already.
             drop(self.scene.run(client, "SetPassword account:'$a' new_password:'834159'"));
-            self.scene.run(client, "ProtectWallet account:'$a'")?;
+            drop(self.scene.run(client, "ProtectWallet account:'$a'"));
         }
         if self.row.is_open_to("merchant_key") {
             let owner = if self.scene.variables().contains_key("shop") { "$shop" } else { "$m" };
@@ -401,7 +402,8 @@ fn collect_amounts(path: &str, value: &Value, amounts: &mut BTreeMap<String, i64
         }
         _ if path.ends_with("amount")
             || path.ends_with("_minor")
-            || path.starts_with("Audit/sums") =>
+            || path.starts_with("Audit/sums")
+            || path.contains("/open_plans/") =>
         {
             amounts.extend(value.as_i64().map(|amount| (path.to_owned(), amount)));
         }
