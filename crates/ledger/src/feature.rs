@@ -270,6 +270,7 @@ features! {
         /// A key that reads as a UUIDv7 from the future is refused.
         EarlyKeys,
         /// The ledger does not see that a key has paid for the same call from another source of funds.
+        /// The retry of a denied send creates its envelope.
         OtherScopes,
         /// A restricted credential's rejected transfer or denied payment keeps its key from other callers.
         MarkedPayments,

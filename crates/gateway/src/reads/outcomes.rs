@@ -52,6 +52,14 @@ impl Reads {
             let subject = read(convert::forwarded_to(&bookmark))?.to_u128();
             (own, answer) =
                 self.own_answer(ScopedKey { subject, ..scoped }, None, sender, deadline).await?;
+            // The transaction may never have run, while that payer used the key for something else.
+            if let Some(Ok(posted)) = read_reply(answer.as_ref())?.answer().map(|it| it.outcome) {
+                let legs =
+                    self.transfers(scoped.tenant, deadline).first_legs(posted.transfer).await?;
+                if !legs.iter().flatten().any(|leg| leg.debit.to_u128() == scoped.subject) {
+                    answer = None;
+                }
+            }
         }
         Ok((own, read_reply(answer.as_ref())?))
     }

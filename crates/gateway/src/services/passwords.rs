@@ -16,7 +16,7 @@ use wire::convert::{
     customer_of, new_password, shown_password,
 };
 use wire::proto::v1;
-use wire::status::{GatewayLimit};
+use wire::status::GatewayLimit;
 use wire::{Failure, status};
 
 use crate::api::{Api, refused};

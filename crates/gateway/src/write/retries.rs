@@ -218,20 +218,35 @@ impl Writer {
         {
             return Ok(false);
         }
-        let other = reads.payment_key(key.in_scope(scope), sender, deadline).await?;
+        // Another caller's rejection counts for nothing, but any caller may have paid under the spare.
+        let other = key.in_scope(scope);
+        let (own, spare) = (reads.payment_key(other, sender, deadline).await?, other.spare(None));
+        Ok(self.shows(&sign, key, own, deadline).await?
+            || (own != spare && self.shows(&sign, key, spare, deadline).await?))
+    }
+
+    /// Whether the use of `other` has the sign of the call that `key` belongs to.
+    async fn shows(
+        &self,
+        sign: &Sign,
+        key: ScopedKey,
+        other: ScopedKey,
+        deadline: Instant,
+    ) -> Result<bool, WriteError> {
+        let reads = &self.reads;
         let Some(reply) = reads.find_reply(&other, deadline).await? else { return Ok(false) };
         Ok(match (sign, reply.answer().map(|answer| answer.outcome)) {
             // A denial creates nothing, so it cannot be told from that of another call.
             (_, Some(Err(Rejection::RiskDenied))) => true,
             // A payment that is sent with its creation takes that along to a spare key.
-            (Sign::Created(orders), _) => self.has_created(&orders, [key, other], deadline).await?,
+            (Sign::Created(orders), _) => self.has_created(orders, [key, other], deadline).await?,
             (Sign::PaidOffer(offer), Some(Ok(posted))) => {
                 let slot = Slot::of(key.subject);
                 // Below that level a transfer cannot be read. Refusing is then the safe answer.
                 !reads.has(Feature::Journals, &[slot], deadline).await? || {
                     let paid =
                         reads.transfers(key.tenant, deadline).paid_orders(posted.transfer).await?;
-                    paid.iter().any(|it| OrderId::in_slot(it.to_u128(), offer.slot()) == offer)
+                    paid.iter().any(|it| OrderId::in_slot(it.to_u128(), offer.slot()) == *offer)
                 }
             }
             (Sign::RepaidBoundCard, Some(Ok(posted))) => {

@@ -147,3 +147,16 @@ async fn a_transfer_under_the_same_key_does_not_block_a_send_within_limits() {
         assert_eq!(cluster.balance(&sender), 899);
     }
 }
+
+#[tokio::test]
+async fn the_retry_of_a_denied_send_creates_no_envelope() {
+    let (mut cluster, sender) = at_level(LEVEL_MAX).await;
+    let asked = envelope("denied", &sender);
+    let local = new_envelope(&asked, TenantId(0), [1; 32], EnvelopeShard::OfSender).unwrap();
+    cluster.shared.apply(&[local.pay.request.denied().unwrap()]);
+    let reworded = v1::CreateEnvelopeRequest { greeting: String::new(), ..asked.clone() };
+    for retry in [&reworded, &asked] {
+        assert_eq!(send(&mut cluster, retry).await, Err("RISK_DENIED"));
+    }
+    assert_eq!(open_envelopes(&cluster), 0);
+}

@@ -42,6 +42,11 @@ impl Ledger {
         if key_use == KeyUse::Taken {
             return refuse(Rejection::KeyReused);
         }
+        // A denied send creates no envelope, and neither does its retry, whose terms would then be taken for the first attempt's.
+        if key_use == KeyUse::Answered(Err(Rejection::RiskDenied)) && self.has(Feature::OtherScopes)
+        {
+            return None;
+        }
         let (make, fingerprint) = creation.request(payment.request);
         let said = self.apply_once(payment.position, &make, fingerprint, payment.fetched, None);
         said.now().filter(|answer| answer.outcome.is_err())

@@ -87,6 +87,6 @@ impl Setting {
     #[must_use]
     pub const fn feature(self) -> Feature {
         let (OnFor::TenantsBefore(own) | OnFor::TenantsSince(own)) = self.on_for();
-        if own.level() > Feature::TenantSettings.level() { own } else { Feature::TenantSettings }
+        if own.is_on_at(Feature::TenantSettings.level()) { Feature::TenantSettings } else { own }
     }
 }

@@ -103,8 +103,12 @@ fn in_a_session(cluster: &Cluster, tenant: &Tenant) {
     let [held, paid, again] = [0, 1, 2].map(|place| made[place].as_ref().unwrap().transfer);
     assert_eq!(held, again);
 
+    // The two attempts listed the legs in different orders, so the index alone would be refused.
+    let read = tenant.runtime.block_on(tenant.client.transaction(held)).unwrap();
+    let first = read.legs[0].debit_account.trim_start_matches("accounts/").parse().unwrap();
+    let second = if first == buyer { other } else { buyer };
     let ends = [
-        Request::post_transaction(held, NewPost::default().leg(0, money(4))),
+        Request::post_transaction(held, NewPost::default().leg_between(0, first, second, money(4))),
         Request::reverse_transaction(paid, &NewReversal::default()),
     ];
     for result in frame(&Tenant::new(cluster, 7, &[account(0, 25)]), &ends) {
