@@ -186,7 +186,7 @@ impl Source {
                     .finish(|checkpoint, pages| image::read(books, checkpoint, pages))
             });
             let (published, mut ledger) =
-                installed.await.map_err(|error| shard.store_failed(error))?;
+                Box::pin(installed).await.map_err(|error| shard.store_failed(error))?;
             meta.resume(&mut ledger, &published.checkpoint);
             shard.state.replace(ledger);
             shard.state.set_image_bytes(published.checkpoint.pages.stream_len);

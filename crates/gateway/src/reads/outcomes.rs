@@ -23,7 +23,7 @@ impl Reads {
         deadline: Instant,
     ) -> Result<v1::Outcome, Status> {
         let scoped = convert::scoped_key(asked, context).map_err(refused)?;
-        let (scoped, reply) = if scoped.operation == Operation::Transfer {
+        let (own, reply) = if scoped.operation == Operation::Transfer {
             self.transfer_reply(scoped, sender, deadline).await?
         } else {
             let spare = scoped.spare(sender.credential);
@@ -31,7 +31,17 @@ impl Reads {
             let own = if is_used { spare } else { scoped };
             (own, self.final_reply(&own, deadline).await?)
         };
-        Ok(match self.explain_stored(scoped, reply, deadline).await {
+        // A credential's rejection says nothing of the sender's own call, which may have paid from another source of funds.
+        if own == scoped
+            && rejection(reply).is_some()
+            && let Some(other) = other_scope(asked, context)
+            && self.is_marked_by_another(&scoped, sender, deadline).await?
+            && self.is_known(&other, deadline).await?
+            && !self.is_marked_by_another(&other, sender, deadline).await?
+        {
+            return Err(refused(Refusal::OutcomeNotFound));
+        }
+        Ok(match self.explain_stored(own, reply, deadline).await {
             Some(rejected) => v1::Outcome { result: Some(v1::outcome::Result::Rejected(rejected)) },
             None => convert::outcome(&reply, None),
         })
@@ -168,6 +178,17 @@ impl Reads {
         let link = self.link(Slot::of(scoped.subject));
         Ok(self.ask(Ask { link, stale_ok: false, question, deadline }).await?.answer)
     }
+}
+
+/// The key in the payer's other scope of payments, if the lookup is in one of the two.
+fn other_scope(asked: &v1::LookupOutcomeRequest, context: TenantContext<'_>) -> Option<ScopedKey> {
+    let mut other = asked.clone();
+    other.set_operation(match asked.operation() {
+        v1::Operation::Transfer => v1::Operation::ChangeCustomer,
+        v1::Operation::ChangeCustomer => v1::Operation::Transfer,
+        _ => return None,
+    });
+    convert::scoped_key(&other, context).ok()
 }
 
 fn rejection(reply: Reply) -> Option<Rejection> {
