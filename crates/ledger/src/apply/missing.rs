@@ -94,7 +94,8 @@ impl Ledger {
         }
     }
 
-    #[inline]
+    #[allow(clippy::inline_always, reason = "its rare callers must not cost every request a call")]
+    #[inline(always)]
     pub(super) fn missing_outcome(
         &self,
         scoped: ScopedKey,

@@ -4,13 +4,12 @@
 //! | --- | --- | --- |
 //! | Replay | Looks the idempotency key up (A4) | the key is in use |
 //! | Admit | Checks that the request can be decided now | it cannot; the key stays free |
-//! | Execute | Runs the command, audits it, and pays a shard of the same group | |
-//! | Record | Stores the outcome, or leaves the key pending | |
+//! | Execute | Runs the command, audits it, and pays other shards | it waits for them; the key is pending |
+//! | Record | Stores the outcome | |
 //!
 //! A rejection is stored under the key like a success. It changes nothing else, except counters of failed attempts such as wrong
 //! passwords.
 
-use crate::cross_shard::dispatch::Dispatch;
 use crate::feature::Feature;
 use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
@@ -43,9 +42,6 @@ pub(super) enum KeyUse {
     Taken,
 }
 
-/// The result of a command: done, or with payments that other shards must still take.
-pub(super) type Executed = Result<Option<Dispatch>, Rejection>;
-
 const PENDING: Said = Said::Later { replayed: false };
 
 const fn answer(outcome: Outcome) -> Said {
@@ -74,8 +70,8 @@ impl Ledger {
         if let Err(said) = self.admit(&attempt) {
             return said;
         }
-        let Some(executed) = self.execute(&mut attempt, neighbour) else { return PENDING };
-        self.record_outcome(&attempt, executed).map_or(PENDING, answer)
+        let Some(result) = self.execute(&mut attempt, neighbour) else { return PENDING };
+        answer(self.record_outcome(&attempt, result))
     }
 
     /// Answers a request whose key is in use. A creation that travels with the request has a key of its own, and is decided first.
@@ -144,18 +140,18 @@ impl Ledger {
         Ok(())
     }
 
-    /// Runs a new request. `None` if it is now pending, on a merchant's buckets or on a lending cap.
+    /// Runs a new request. `None` if it is now pending: on its payees' shards, on a merchant's buckets or on a lending cap.
     #[inline]
     fn execute(
         &mut self,
         attempt: &mut Attempt<'_>,
         mut neighbour: Option<&mut Self>,
-    ) -> Option<Executed> {
+    ) -> Option<Result<(), Rejection>> {
         let Attempt { position, request, fetched, .. } = *attempt;
         if let Some(receiver) = neighbour.as_deref_mut()
             && self.pay_claim(position, request, fetched, receiver)
         {
-            return Some(Ok(None));
+            return Some(Ok(()));
         }
 
         let is_plain = is_plain(&request.command);
@@ -170,8 +166,11 @@ impl Ledger {
 
         let is_paid = neighbour.is_some_and(|to| self.pay_directly(position, &executed, to));
         match executed {
-            Ok(_) if is_paid => Some(Ok(None)),
-            Ok(away) => Some(Ok(away)),
+            Ok(Some(away)) if !is_paid => {
+                self.dispatch(position, attempt.key, attempt.fingerprint, away);
+                None
+            }
+            Ok(_) => Some(Ok(())),
             Err(why) => self.reject(attempt, why).map(Err),
         }
     }
@@ -199,25 +198,19 @@ impl Ledger {
         Some(why)
     }
 
-    /// Stores the outcome under the key, and returns it. `None` if it depends on other shards, whose payments are now on their way.
+    /// Stores the outcome under the key, and returns it.
     #[inline]
     pub(super) fn record_outcome(
         &mut self,
         attempt: &Attempt<'_>,
-        executed: Executed,
-    ) -> Option<Outcome> {
-        let Attempt { position, key, fingerprint, .. } = *attempt;
-        let outcome = match executed {
-            Ok(Some(away)) => {
-                self.dispatch(position, key, fingerprint, away);
-                return None;
-            }
-            Ok(None) => Ok(Posted { transfer: self.transfer_at(position), at: self.now }),
-            Err(why) if Plant::ForgetRejections.is_on() => return Some(Err(why)),
-            Err(why) => Err(why),
-        };
-        self.keep_outcome(key, fingerprint, outcome);
-        Some(outcome)
+        result: Result<(), Rejection>,
+    ) -> Outcome {
+        let outcome =
+            result.map(|()| Posted { transfer: self.transfer_at(attempt.position), at: self.now });
+        if !(outcome.is_err() && Plant::ForgetRejections.is_on()) {
+            self.keep_outcome(attempt.key, attempt.fingerprint, outcome);
+        }
+        outcome
     }
 }
 

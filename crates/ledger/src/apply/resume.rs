@@ -45,8 +45,10 @@ impl Ledger {
         self.begin_text(&request.command, fingerprint, fetched);
         let executed = self.run_annotated(position, request, fetched);
         self.publish(&attempt, executed.is_ok());
-        if let Some(outcome) = self.record_outcome(&attempt, executed) {
-            self.output.finals.push((key, outcome));
+        if let Ok(Some(away)) = executed {
+            return self.dispatch(position, key, fingerprint, away);
         }
+        let outcome = self.record_outcome(&attempt, executed.map(drop));
+        self.output.finals.push((key, outcome));
     }
 }
