@@ -5,7 +5,10 @@ use std::sync::{Arc, Mutex};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use gateway::{Payment, RiskEngine, Verdict};
+use ledger::directory::LEVEL_MAX;
+use ledger::{CredentialKind, TenantId};
 use serde_json::json;
+use wire::convert::ToIntent;
 use wire::proto::v1;
 
 use crate::support::http::Http;
@@ -271,4 +274,24 @@ async fn the_security_status_has_the_last_twenty_decisions() {
     let newest: Vec<_> = decisions.iter().take(5).map(|one| one["verdict"].clone()).collect();
     assert_eq!(newest, ["denied", "denied", "held", "challenged", "allowed"]);
     assert_eq!((decisions.len(), &decisions[2]["amount"]), (20, &amount));
+}
+
+#[tokio::test]
+async fn a_spare_key_is_no_way_past_a_challenge() {
+    let (mut cluster, engine, [lin, wang]) = judged().await;
+    cluster.shared.ledger.lock().unwrap().start_at_level(LEVEL_MAX).unwrap();
+    let too_much = transfer("shared", &lin, &wang, 1_000_000);
+    let mut of_session = too_much.to_intent(TenantId(0)).unwrap().request;
+    of_session.attach(|it| it.credential = Some(CredentialKind::Session));
+    cluster.shared.apply(&[of_session]);
+
+    let pay = transfer("shared", &lin, &wang, 7);
+    engine.now_says(Verdict::Challenge);
+    assert_eq!(code(&cluster.client.transfer(pay.clone()).await.unwrap_err()), "RISK_CHALLENGED");
+    assert_eq!(cluster.balance(&wang), 0);
+    engine.now_says(Verdict::Allow);
+    assert!(!cluster.client.transfer(pay.clone()).await.unwrap().into_inner().replayed);
+    engine.now_says(Verdict::Challenge);
+    assert!(cluster.client.transfer(pay).await.unwrap().into_inner().replayed);
+    assert_eq!(cluster.balance(&wang), 7);
 }
