@@ -1,5 +1,5 @@
 # `cargo test --workspace` is the everyday test. These targets are what it leaves out; docs/testing.md describes them.
-.PHONY: fix lint format clippy shipped lint-scripts ignored failpoints simulator seeds sim loom planted jepsen-short chaos console sdks chart compose \
+.PHONY: fix lint format clippy shipped shipped-short lint-scripts ignored failpoints simulator seeds sim loom planted jepsen-short chaos console sdks chart compose \
 	full credit-search doc book release dist packages matrix-short next-level released upgrade membership instructions deny jepsen bench
 
 # Builds pass `--workspace`, so they share their dependencies with `cargo test --workspace`.
@@ -37,9 +37,14 @@ format:
 clippy: shipped
 	cargo clippy --workspace --all-targets --features sim/run -- -D warnings
 
-# This writes no binary: see .ci/check. Of the libraries, only prost-reflect has other features than in the test build.
+# These write no binary: see .ci/check. Of the libraries, only prost-reflect has other features than in the test build.
+SHIPPED = RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/.ci/check cargo build --config profile.dev.package.prost-reflect.opt-level=0
 shipped:
-	RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/.ci/check cargo build --config profile.dev.package.prost-reflect.opt-level=0
+	$(SHIPPED)
+
+# Consensus and the crates below it have all the code that a test build leaves out. Naming paycore selects its features.
+shipped-short:
+	$(SHIPPED) -p paycore -p paycore-consensus --lib
 
 lint-scripts:
 	.ci/lint-python

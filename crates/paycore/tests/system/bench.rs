@@ -408,6 +408,7 @@ fn mass_event(workload: &str) -> Value {
 }
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn a_mass_billing_day_bills_every_line_once() {
     let summary = mass_event("credit-cycle");
     assert_eq!(facts(&summary, "each sampled line has one bill"), due());

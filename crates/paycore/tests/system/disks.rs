@@ -320,7 +320,7 @@ fn a_disk_that_has_no_byte_left_stops_its_node_until_there_is_room() {
 }
 
 #[test]
-#[ignore = "needs root, mkfs.ext4 and loop devices; run by `make ignored`"]
+#[ignore = "needs root, mkfs.ext4 and loop devices; run by `make full`"]
 fn a_failing_disk_stops_only_its_node() {
     let (_dir, disk) = disk(300);
     let mut cluster = Cluster::builder()

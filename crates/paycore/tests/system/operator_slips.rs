@@ -287,6 +287,7 @@ fn a_node_stops_rather_than_lose_committed_entries() {
 }
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn a_new_demo_has_four_shards_and_kept_data_keeps_its_count() {
     let mut cluster = Cluster::builder().nodes(3).start();
     payment(&cluster);

@@ -35,6 +35,7 @@ fn the_cli_goes_on_to_the_next_gateway() {
 }
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn an_import_whose_cluster_is_gone_says_so_and_how_long_it_will_wait() {
     const MAP: &str = r#"namespace = "gone"
 currency = "CNY"

@@ -42,6 +42,7 @@ fn marked_files(path: &Path) -> Vec<PathBuf> {
 }
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn a_day_after_an_erasure_no_file_has_the_data() {
     let builder = Cluster::builder().nodes(3).shards(2).groups(2);
     let mut cluster = builder.config("[test_clock]\nstart = '2027-01-15'\n").start();

@@ -5,7 +5,7 @@ use std::process::Command;
 use crate::cli::Shell;
 
 #[test]
-#[ignore = "needs chromium"]
+#[ignore = "needs chromium; run by `make full`"]
 fn the_report_has_titled_charts_round_ticks_and_readable_units() {
     let shell = Shell::new();
     let bench = "bench envelope-rush --spawn 1 --count 600 --shares 5 --claims 3 --accounts 100 --connections 2";

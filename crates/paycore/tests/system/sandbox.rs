@@ -74,7 +74,7 @@ fn a_receiver_that_accepts_everything_fails_five_scenarios() {
 }
 
 #[test]
-#[ignore = "needs Python with standardwebhooks and cryptography; run by `make ignored`"]
+#[ignore = "needs Python with standardwebhooks and cryptography; run by `make full`"]
 fn the_example_receiver_passes_all_scenarios_and_the_gate() {
     let report = run_example("", "", "", &[]);
     assert_eq!(report["summary"]["passed"], 30);

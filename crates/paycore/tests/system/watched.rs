@@ -259,6 +259,7 @@ fn an_admin_port_cannot_be_blocked_and_lists_its_routes() {
 }
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn a_process_that_is_asked_to_stop_under_load_ends_well() {
     let mut cluster = Cluster::builder().nodes(3).start();
     ready(&cluster);

@@ -36,6 +36,7 @@ fn assert_one_voter_in_each_zone(status: &Value) {
 }
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn payments_survive_a_zone_and_its_nodes_lead_again() {
     let mut cluster = Cluster::builder().nodes(6).shards(8).groups(6).start_after(|cluster| {
         for (node, zone) in (1..=6).zip("aabbcc".chars()) {

@@ -35,6 +35,7 @@ fn the_log_is_followed_through_merges_and_splits_without_a_new_base() {
 }
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn a_cluster_that_was_rolled_back_begins_a_new_chain() {
     let mut old = Cluster::builder().start();
     let accounts = [(); 2].map(|()| account_on_each(&old, 1).remove(0));

@@ -41,6 +41,7 @@ pub(super) fn open_stream(cluster: &Cluster, path: &str, headers: &str) -> Strin
 }
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn streams_pass_a_proxy_and_an_event_source_outlasts_an_outage() {
     let mut cluster = Cluster::builder().nodes(1).shards(1).start();
     cluster.introduced();

@@ -38,7 +38,7 @@ fn openapi_spec_validator_accepts_the_document() {
 }
 
 #[test]
-#[ignore = "needs PAYCORE_TEST_NODE_MODULES; run by `make ignored`"]
+#[ignore = "needs PAYCORE_TEST_NODE_MODULES; run by `make full`"]
 fn openapi_typescript_output_compiles_and_fits_real_messages() {
     let tools = path_in("PAYCORE_TEST_NODE_MODULES").join(".bin");
     let (demo, receiver) = (Demo::start(), Receiver::start(|_, _| 204));

@@ -5,7 +5,7 @@
 //! | `paycore demo FLAGS` | The page gets its own demo. The other pages share one. |
 //! | `COMMAND  # shows TEXT` | The command must succeed and print the text. |
 //! | `COMMAND  # fails with CODE` | The command must fail and print the code. |
-//! | A block that calls `curl` | Only the ignored test runs it. |
+//! | A block that calls `curl` | Only `the_curl_examples_run` runs it. |
 //! | A block marked `sh no-run` | It is skipped: it builds, or needs more than a demo. |
 
 use super::demo::Demo;
@@ -42,6 +42,7 @@ const PAGES: &[&str] = &[
 pub(super) const STRICT_CURL: &str = "curl() { command curl --fail-with-body \"$@\"; }";
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn the_shell_examples_run() {
     run_pages(false);
 }

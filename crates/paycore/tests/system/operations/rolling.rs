@@ -18,6 +18,7 @@ const RATE: u64 = 500;
 pub(crate) const KILL: &str = "kill -TERM $(cat n{node}.pid)";
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn a_dead_node_is_replaced_and_all_are_restarted_while_the_bench_runs_and_nothing_is_lost() {
     let _turn = alone();
     let mut cluster = Cluster::builder().nodes(3).shards(SHARDS).start();

@@ -86,6 +86,7 @@ fn await_count(cluster: &Cluster, path: &str, field: &str, count: usize) {
 }
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn refused_events_delay_no_others_across_a_leaders_death() {
     let count: usize = std::env::var("PAYCORE_TEST_REFUSED").map_or(300, |it| it.parse().unwrap());
     let mut cluster = Cluster::builder().nodes(3).shards(1).webhooks().start();
