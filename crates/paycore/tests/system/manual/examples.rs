@@ -62,7 +62,8 @@ fn run_pages(has_curl: bool) {
         blocks.retain(|block| block.info == "sh");
         assert!(!blocks.is_empty(), "{} has no example", page.name);
         let calls_curl = |block: &Block| block.lines.concat().contains("curl ");
-        if has_curl && !sample::is_full() && !blocks.iter().any(calls_curl) {
+        let is_in_ci = page.name == "README.md" || blocks.iter().any(calls_curl);
+        if has_curl && !sample::is_full() && !is_in_ci {
             // The other test runs all of this page.
             continue;
         }
