@@ -5,7 +5,7 @@
 //! | `paycore demo FLAGS` | The page gets its own demo. The other pages share one. |
 //! | `COMMAND  # shows TEXT` | The command must succeed and print the text. |
 //! | `COMMAND  # fails with CODE` | The command must fail and print the code. |
-//! | A block that calls `curl` | Only the ignored test runs it. |
+//! | A block that calls `curl` | Only `the_curl_examples_run` runs it. |
 //! | A block marked `sh no-run` | It is skipped: it builds, or needs more than a demo. |
 
 use super::demo::Demo;
@@ -42,6 +42,7 @@ const PAGES: &[&str] = &[
 pub(super) const STRICT_CURL: &str = "curl() { command curl --fail-with-body \"$@\"; }";
 
 #[test]
+#[ignore = "slow; run by `make full`"]
 fn the_shell_examples_run() {
     run_pages(false);
 }
@@ -61,7 +62,8 @@ fn run_pages(has_curl: bool) {
         blocks.retain(|block| block.info == "sh");
         assert!(!blocks.is_empty(), "{} has no example", page.name);
         let calls_curl = |block: &Block| block.lines.concat().contains("curl ");
-        if has_curl && !sample::is_full() && !blocks.iter().any(calls_curl) {
+        let is_in_ci = page.name == "README.md" || blocks.iter().any(calls_curl);
+        if has_curl && !sample::is_full() && !is_in_ci {
             // The other test runs all of this page.
             continue;
         }
