@@ -126,9 +126,7 @@ pub use model::event::{
 pub use model::freeze::{Authority, FreezeScope};
 pub use model::groups::GroupId;
 pub use model::id::{AccountId, HoldId, IdError, OrderId, TenantId, Time, TransferId};
-pub use model::key::{
-    KEY_SKEW_MS, Key, KeyScope, Operation, RETENTION_MS, ReleasedOperation, ScopedKey,
-};
+pub use model::key::{KEY_SKEW_MS, Key, Operation, RETENTION_MS, ReleasedOperation, ScopedKey};
 pub use model::limit::Limit;
 pub use model::order_kind::{OrderKind, SubKind};
 pub use model::peer_set::PeerSet;

@@ -20,8 +20,8 @@ use std::iter::once;
 
 use futures::{StreamExt, stream};
 use ledger::{
-    AccountId, AccountKind, Command, Feature, Key, KeyScope, Operation, OrderId, Rejection,
-    ScopedKey, Slot, TenantId,
+    AccountId, AccountKind, Command, Feature, Key, Operation, OrderId, Rejection, ScopedKey, Slot,
+    TenantId,
 };
 use products::credit::order::{self as credit, Servicing};
 use products::{merchant, repayment};
@@ -128,11 +128,7 @@ impl Writer {
     ) -> Result<Option<Key>, Status> {
         let (request, reads) = (&intent.request, &self.reads);
         let (key, attached) = (request.scoped_key(), request.command.attachments());
-        // With another scope it is not known yet which of the two is in use.
-        if !sender.may_use_spare
-            || !is_contested(key.operation)
-            || attached.is_some_and(|it| it.other_scope.is_some())
-        {
+        if !sender.may_use_spare || !is_contested(key.operation) {
             return Ok(None);
         }
         let own = key.spare(sender.credential);
@@ -180,49 +176,64 @@ impl Writer {
     /// record. The ledger only sees that the other scope has the key, so `sign` must tell whether that was this call.
     pub(crate) async fn pay_once(
         &self,
-        pay: Intent,
+        mut pay: Intent,
         sign: impl FnOnce() -> Sign,
         caller: Caller,
     ) -> Written {
-        let scope = other_scope(&pay);
-        // A denial cannot name the other scope.
-        if self.reads.is_proven(Feature::OtherScopes) && !pay.request.command.is_denial() {
+        let (key, other) = (pay.request.scoped_key(), in_other_scope(&pay));
+        // A denial cannot name the other key.
+        let mut is_guarded =
+            self.reads.is_proven(Feature::OtherScopes) && !pay.request.command.is_denial();
+        if is_guarded {
             let mut guarded = pay.clone();
-            guarded.request.attach(|it| it.other_scope = Some(scope));
+            guarded.request.attach(|it| it.other_key = Some(other));
             match self.send(guarded, caller.clone()).await {
                 // The payer's shard may not have heard of the raise yet.
-                Err(WriteError::Failed(Failure::LevelTooLow)) => {}
+                Err(WriteError::Failed(Failure::LevelTooLow)) => is_guarded = false,
                 written if written.is_rejected(Rejection::KeyReused) => {}
                 written => return written,
             }
         }
-        let key = pay.request.scoped_key();
-        if Box::pin(self.is_used_otherwise(key, scope, sign(), &caller)).await? {
-            return Err(Rejection::KeyReused.into());
-        }
-        Box::pin(self.send(pay, caller)).await
+        // Boxed, so that other payments do not carry the state of these reads.
+        Box::pin(async move {
+            let (reads, deadline, spare) = (&self.reads, caller.deadline, other.spare(None));
+            if !reads.is_known(&other, deadline).await? {
+                return if is_guarded {
+                    Err(Rejection::KeyReused.into())
+                } else {
+                    self.send(pay, caller).await
+                };
+            }
+            // If a credential was rejected there, the call may yet pay under the spare. This read comes first, so that either the
+            // next one or the ledger sees such a payment.
+            if is_guarded && !reads.is_known(&spare, deadline).await? {
+                pay.request.attach(|it| it.other_key = Some(spare));
+            }
+            if self.is_used_otherwise(key, other, &sign(), &caller).await? {
+                return Err(Rejection::KeyReused.into());
+            }
+            self.send(pay, caller).await
+        })
+        .await
     }
 
     /// Whether the key is new in its own scope, and belongs to the same call in the other.
     async fn is_used_otherwise(
         &self,
         key: ScopedKey,
-        scope: KeyScope,
-        sign: Sign,
+        other: ScopedKey,
+        sign: &Sign,
         caller: &Caller,
     ) -> Result<bool, WriteError> {
         let (reads, deadline) = (&self.reads, caller.deadline);
         let sender = caller.sender.unwrap_or(Sender::API_KEY);
-        if !reads.is_known(&key.in_scope(scope), deadline).await?
-            || reads.is_known(&reads.payment_key(key, sender, deadline).await?, deadline).await?
-        {
+        if reads.is_known(&reads.payment_key(key, sender, deadline).await?, deadline).await? {
             return Ok(false);
         }
         // Another caller's rejection counts for nothing, but any caller may have paid under the spare.
-        let other = key.in_scope(scope);
         let (own, spare) = (reads.payment_key(other, sender, deadline).await?, other.spare(None));
-        Ok(self.shows(&sign, key, own, deadline).await?
-            || (own != spare && self.shows(&sign, key, spare, deadline).await?))
+        Ok(self.shows(sign, key, own, deadline).await?
+            || (own != spare && self.shows(sign, key, spare, deadline).await?))
     }
 
     /// Whether the use of `other` has the sign of the call that `key` belongs to.
@@ -267,9 +278,10 @@ impl Writer {
         deadline: Instant,
     ) -> Result<bool, Status> {
         for order in orders {
-            let creation = KeyScope { subject: order.to_u128(), operation: Operation::Make };
             for key in keys {
-                if self.reads.is_known(&key.in_scope(creation), deadline).await? {
+                let creation =
+                    ScopedKey { subject: order.to_u128(), operation: Operation::Make, ..key };
+                if self.reads.is_known(&creation, deadline).await? {
                     return Ok(true);
                 }
             }
@@ -304,13 +316,11 @@ pub(crate) enum Sign {
     RepaidBoundCard,
 }
 
-fn other_scope(Intent { request, payer, .. }: &Intent) -> KeyScope {
+fn in_other_scope(Intent { request, payer, .. }: &Intent) -> ScopedKey {
+    let key = request.scoped_key();
     if let Some(payer) = payer {
-        return KeyScope { subject: payer.to_u128(), operation: Operation::Transfer };
+        return ScopedKey { subject: payer.to_u128(), operation: Operation::Transfer, ..key };
     }
-    let payer = AccountId::from_u128(request.command.subject());
-    KeyScope {
-        subject: convert::customer_of(request.tenant, payer).to_u128(),
-        operation: Operation::Act,
-    }
+    let customer = convert::customer_of(key.tenant, AccountId::from_u128(key.subject));
+    ScopedKey { subject: customer.to_u128(), operation: Operation::Act, ..key }
 }

@@ -30,7 +30,7 @@ impl Ledger {
         }
         for request in batch.requests() {
             self.missing_outcome(request.scoped_key(), &may_be_cold, &mut ask);
-            if let Some(other) = self.in_other_scope(request) {
+            if let Some(other) = self.other_key(request) {
                 self.missing_outcome(other, &may_be_cold, &mut ask);
             }
             if let Some(creation) = request.creation() {

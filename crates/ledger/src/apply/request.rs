@@ -111,18 +111,17 @@ impl Ledger {
         } else {
             let is_used =
                 |other| self.pending(&other).is_some() || self.kept(&other, fetched).is_some();
-            let is_taken = self.in_other_scope(request).is_some_and(is_used);
+            let is_taken = self.other_key(request).is_some_and(is_used);
             return if is_taken { KeyUse::Taken } else { KeyUse::Free };
         };
         let is_same = self.is_retry(stored, fingerprint, &request.command, fetched);
         if is_same { if_same } else { KeyUse::Taken }
     }
 
-    /// The request's key in the [other scope](crate::Attachments::other_scope) of its call, if it names one.
+    /// The [other key](crate::Attachments::other_key) of the request's call, if it names one.
     #[inline]
-    pub(super) fn in_other_scope(&self, request: &Request) -> Option<ScopedKey> {
-        let scope = request.command.attachments()?.other_scope?;
-        self.has(Feature::OtherScopes).then(|| request.scoped_key().in_scope(scope))
+    pub(super) fn other_key(&self, request: &Request) -> Option<ScopedKey> {
+        request.command.attachments()?.other_key.filter(|_| self.has(Feature::OtherScopes))
     }
 
     /// Stops a new request that cannot be decided. Nothing is stored for it.

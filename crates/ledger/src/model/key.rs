@@ -125,20 +125,7 @@ pub struct ScopedKey {
     pub operation: Operation,
 }
 
-/// A scope of a tenant's keys.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct KeyScope {
-    pub subject: u128,
-    pub operation: Operation,
-}
-
 impl ScopedKey {
-    /// The same key in another scope.
-    #[must_use]
-    pub const fn in_scope(self, KeyScope { subject, operation }: KeyScope) -> Self {
-        Self { subject, operation, ..self }
-    }
-
     /// The key with other version or variant bits, which are fixed in every key that a caller can send.
     pub(super) const fn flipped(self, bits: u128) -> Self {
         Self { key: Key(self.key.0 ^ bits), ..self }

@@ -2,8 +2,8 @@
 
 use ledger::feature::{LEVEL_4, LEVEL_MAX};
 use ledger::{
-    AccountKind, Amount, Command, CredentialKind, Currency, KEY_SKEW_MS, Key, KeyScope, Operation,
-    Rejection, Request, Time, made_at,
+    AccountKind, Amount, Command, CredentialKind, Currency, KEY_SKEW_MS, Key, Rejection, Request,
+    Time, made_at,
 };
 
 use crate::world::{World, account, request};
@@ -83,9 +83,8 @@ fn a_future_key_of_an_earlier_level_keeps_its_place() {
 #[test]
 fn a_key_that_is_used_in_the_other_scope_stays_free_in_its_own() {
     let guarded = |payer: u128, other: u128| {
-        let scope = KeyScope { subject: account(other).to_u128(), operation: Operation::Transfer };
         let mut request = pay(payer, 1);
-        request.attach(|it| it.other_scope = Some(scope));
+        request.attach(|it| it.other_key = Some(pay(other, 1).scoped_key()));
         request
     };
     let mut world = at_level(LEVEL_MAX);

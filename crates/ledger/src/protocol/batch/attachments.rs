@@ -15,7 +15,7 @@ use crate::model::annotation::Annotation;
 use crate::model::credential::CredentialKind;
 use crate::model::extended::extended;
 use crate::model::id::AccountId;
-use crate::model::key::{KeyScope, Operation};
+use crate::model::key::{Operation, ScopedKey};
 use crate::model::value_date::ValueDate;
 use crate::protocol::archive::OriginalLookup;
 use crate::protocol::audit::{Attribution, AuditRecord};
@@ -47,15 +47,15 @@ pub struct Attachments {
     pub creation: Option<Box<Creation>>,
     /// A reversal's archived original, from feature level 4 on. Only a leader attaches it.
     pub original: Option<Box<OriginalLookup>>,
-    /// The scope, on the same shard, in which the same call pays from another source of funds. If the key is in use there, a new
-    /// request gets `KEY_REUSED`. From feature level 5 on.
-    pub other_scope: Option<KeyScope>,
+    /// The key, on the same shard, under which the same call pays from another source of funds. If that is in use, a new request gets
+    /// `KEY_REUSED`. From feature level 5 on.
+    pub other_key: Option<ScopedKey>,
     /// The first index at which a transaction's legs are not those of this request, because its split left out a share, or because it
     /// is a retry in another order. From feature level 5 on.
     pub renumbered_from: Option<u8>,
 }
 
-extended!(codec Attachments { annotation, batch [protected + renumbered_from]; attribution + operator_write + value_date + owner + credential + creation + original + other_scope });
+extended!(codec Attachments { annotation, batch [protected + renumbered_from]; attribution + operator_write + value_date + owner + credential + creation + original + other_key });
 
 impl Attachments {
     fn of_denial(&self) -> Self {
@@ -69,7 +69,7 @@ impl Attachments {
     /// it yet ignores them. Likewise, they attach an operator's write or an owner only at level 3,
     /// a credential only at level 4, and a renumbering only at level 5, when every node can read it.
     pub(crate) fn level(&self) -> u32 {
-        if self.other_scope.is_some() {
+        if self.other_key.is_some() {
             return Feature::OtherScopes.level();
         }
         if self.creation.is_some() {

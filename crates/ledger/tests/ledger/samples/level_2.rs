@@ -100,7 +100,7 @@ fn attached(command: Command) -> Command {
             credential: None,
             creation: None,
             original: None,
-            other_scope: None,
+            other_key: None,
             renumbered_from: None,
         };
     });

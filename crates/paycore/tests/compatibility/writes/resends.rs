@@ -294,7 +294,10 @@ impl Trial<'_> {
         self.renew(client, 0)?;
         self.amounts = self.amounts(client);
         let (_, call) = &self.row.forms[self.plan.forms[0]];
-        for (caller, entry) in self.routes() {
+        // A key that a restricted credential has used is the one that can get a spare, so those go first.
+        let mut routes = self.routes();
+        routes.sort_by_key(|(caller, _)| !matches!(*caller, "session" | "merchant"));
+        for (caller, entry) in routes {
             match self.scene.send(client, caller, entry, call, 1).error {
                 None => return Ok(()),
                 Some((code, _)) if code == "PERMISSION_DENIED" => {}

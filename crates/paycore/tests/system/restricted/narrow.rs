@@ -24,6 +24,7 @@ fn a_narrow_credential_stays_narrow() {
         }
     }
     results.extend([
+        ("Racing offers", two_forms_of_an_offer_race_for_a_rejected_key(fresh())),
         ("Audit log", only_a_change_is_audited(fresh())),
         ("Passwords", a_backlog_delays_only_its_wallet(&fresh(), fresh())),
         ("Rate", a_wallet_leaves_half_of_the_rate(&limited(), limited())),
@@ -46,6 +47,38 @@ fn tell(mut script: Script, story: &str) -> Result<(), String> {
         script.step_with(&Step::parse(step), send)?;
     }
     Ok(())
+}
+
+/// One form goes to the spare of the session's key, and the other to the customer's scope. Each must see the other.
+fn two_forms_of_an_offer_race_for_a_rejected_key(mut script: Script) -> Result<(), String> {
+    script.step(r#"$me/password:set {"new_password": "$password"}"#)?;
+    script.step(r#"$other = as $operator accounts {"currency_code": "CNY"}"#)?;
+    for round in 0..6 {
+        let key = format!("race-{round}");
+        let payment = |to| {
+            format!(r#"{{"kind": "offer", "payee": "{to}", "amount": ¥1, "order_key": "{key}"}}"#)
+        };
+        let payments = ["$shop", "$other"].map(payment).join(", ");
+        script.step(&format!(
+            r#"$me/authorizations {{"method": "face", "payments": [{payments}]}}"#
+        ))?;
+        let offer = |by: &str, to: &str, is_within_limits: bool| {
+            let body =
+                format!(r#""sender_account": "$me", "receiver_account": "{to}", "amount": ¥1"#);
+            let step = format!(r#"{by}offers {{{body}, "is_within_limits": {is_within_limits}}}"#);
+            Request { idempotency_key: key.clone(), ..script.request(&Step::parse(&step)) }
+                .send(&script.http)
+        };
+        offer("as $session ", "$friend", false).err().ok_or("the session's offer was paid")?;
+        let answers = std::thread::scope(|scope| {
+            let plain = scope.spawn(|| offer("", "$shop", false));
+            [offer("", "$other", true), plain.join().unwrap()]
+        });
+        if answers.iter().flatten().count() != 1 {
+            return Err(format!("exactly one must pay: {answers:?}"));
+        }
+    }
+    script.step("$me /posted ¥771")
 }
 
 fn only_a_change_is_audited(mut script: Script) -> Result<(), String> {
