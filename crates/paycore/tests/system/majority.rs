@@ -65,6 +65,11 @@ fn a_drained_node_with_the_longest_log_ends_the_election() {
     let mut cluster = cluster();
     cluster.start_all();
     let accounts = account_on_each(&cluster, 2);
+    // A node that has only just started may not know yet that its peers can lead.
+    until("node 2 is drained", || {
+        let (_, shown, said) = cluster.run("cluster drain 2 --topology cluster.toml --yes -o json");
+        (!shown.contains("NO_HEIR") && !said.contains("NO_HEIR")).then_some(())
+    });
     cluster.json("cluster drain 2 --topology cluster.toml --yes");
     (0..2).for_each(|shard| lead(&cluster, shard, 1));
     cluster.kill_node(3);
