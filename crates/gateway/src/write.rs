@@ -8,7 +8,7 @@
 //! | Attribute | Attaches the operator's audit record, and names a restricted credential | `operator_write`, `pipeline` |
 //! | Submit | Queues the request for its shard's leader, and waits for the reply | `router`, `call` |
 //! | Explain | Adds the reasons to a multi-leg transfer that was returned | `pipeline` |
-//! | Retry | Sends a request again if `KEY_REUSED` was not about it | `retries` |
+//! | Retry | Sends a request again if `KEY_REUSED` was not about it | `retries`, `other_scope` |
 //!
 //! The order decides which error wins. A request that a stage stops keeps its place, and later stages pass over it. Most requests
 //! need no stage before submitting, and are encoded straight into their frame.
@@ -22,6 +22,7 @@ mod call;
 mod earlier;
 mod error;
 mod operator_write;
+mod other_scope;
 mod pipeline;
 mod retries;
 mod risk;
@@ -35,8 +36,9 @@ pub use call::{Caller, Sender};
 pub(crate) use error::WriteResult;
 pub use error::{Halt, WriteError, Written};
 pub use operator_write::OperatorWrite;
+pub(crate) use other_scope::{Sign, payer};
 pub use pipeline::Writer;
-pub(crate) use retries::{Sign, is_contested};
+pub(crate) use retries::is_contested;
 pub(crate) use risk::RiskCheck;
 pub use risk::{PROOF, Payment, RiskEngine, Verdict};
 pub use router::Router;

@@ -273,6 +273,7 @@ features! {
         /// The retry of a denied send creates its envelope.
         OtherScopes,
         /// A restricted credential's rejected transfer or denied payment keeps its key from other callers.
+        /// An envelope, an offer or a charge that it left unpaid keeps its id from them.
         MarkedPayments,
         /// Only the first payer of a held transaction gets its events.
         HeldPayerEvents,

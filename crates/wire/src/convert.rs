@@ -32,6 +32,7 @@ pub mod households;
 pub mod invalid;
 pub mod lending;
 mod names;
+mod new_order;
 mod offers;
 mod onboarding;
 mod page;
@@ -87,7 +88,7 @@ pub use derive::{
 };
 pub use directory::{api_key_intent, directory, read_bound, read_time, scope, setting_name, table};
 pub use endpoints::{NewEndpoint, endpoint, event_id, new_endpoint};
-pub use envelopes::{EnvelopeShard, NewOrder, envelope, envelope_id, new_envelope};
+pub use envelopes::{EnvelopeShard, envelope, envelope_id, new_envelope};
 pub use events::{EventPage, event};
 pub use export::ExportPage;
 pub use funding::{FundedRefund, FundingStep};
@@ -97,6 +98,7 @@ pub use names::{
     repayment_name, service_order_name, transfer_name, untimed_key,
 };
 pub(crate) use names::{plain_account, plain_envelope, plain_key, put_transfer_name};
+pub use new_order::{NewOrder, turn};
 pub use offers::{new_offer, offer, offer_id};
 pub use onboarding::{
     ServiceId, abnormal_order, named_service, service, service_by_code, service_name,

@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use access::{MacKey, Secrets};
 use ledger::directory::is_name;
-use ledger::{AccountId, Plant, Rejection, TenantId, Time};
+use ledger::{AccountId, Feature, OrderId, Plant, Rejection, ScopedKey, TenantId, Time};
+use products::merchant;
 use runtime::Instant;
 use tonic::Status;
 use wire::convert::{
@@ -16,7 +17,8 @@ use wire::{Failure, status};
 
 use crate::api::{Api, refused};
 use crate::auth::Grant;
-use crate::write::{Caller, WriteError, WriteResult, Written};
+use crate::reads::ReadOptions;
+use crate::write::{Caller, Sender, WriteError, WriteResult, Written};
 
 /// The lifetime of a payment code.
 const CODE_GOOD_MS: u64 = 60_000;
@@ -98,7 +100,14 @@ impl Api {
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
         self.ensure_customer(grant, key, new.payer, &caller).await?;
-        let (paid, close) = self.charge_and_pay("payee", new.order, caller).await?;
+        let mut order = new.order;
+        // The mark tells other callers whose charge it is, should the payment be rejected.
+        if let Some(make) = &mut order.make
+            && self.reads.is_proven(Feature::MarkedPayments)
+        {
+            self.writer.name_credential(make, grant.sender(), caller.deadline).await?;
+        }
+        let (paid, close) = self.charge_and_pay("payee", order, caller).await?;
         // With a reused key, the charge belongs to an earlier request. If closing fails, the charge
         // stays unpaid like any other.
         if paid.rejection().is_some_and(|why| why != Rejection::KeyReused) {
@@ -193,19 +202,32 @@ impl Api {
         order: NewOrder,
         caller: Caller,
     ) -> Result<(Written, Option<Intent>), Status> {
-        let close = given_up(&order);
-        let NewOrder { make, pay } = order;
+        let (close, NewOrder { make, pay }) = (given_up(&order), order.clone());
         // The charge is created and closed even for a denied payment. Another code may have paid it
         // already, and the caller must learn that.
         let pay = self.writer.judge(pay, &caller).await?;
         let mut is_reused = false;
         if let Some(make) = make {
             self.check_merchant(merchant_field, &make, caller.deadline).await?;
+            let creation = make.request.scoped_key();
             let made = self.writer.send(make, caller.deadline).await;
             is_reused = made.is_rejected(Rejection::KeyReused);
+            let key = pay.request.scoped_key();
+            if (is_reused || made.as_ref().is_ok_and(|it| it.replayed))
+                && self.is_closed_by_another(&creation, &caller).await?
+            {
+                // The same request has the other caller's outcome.
+                if self.reads.is_known(&key, caller.deadline).await? {
+                    let paid = self.writer.send(pay, caller.clone().without_spare_key()).await;
+                    if !paid.is_rejected(Rejection::KeyReused) {
+                        return Ok((paid, close));
+                    }
+                }
+                let spare = order.into_spare();
+                return Box::pin(self.charge_and_pay(merchant_field, spare, caller)).await;
+            }
             // The tariff may have changed since the first attempt, so the creation no longer
             // matches its key. A retry must still replay the payment's outcome.
-            let key = pay.request.scoped_key();
             if !is_reused || !self.reads.is_known(&key, caller.deadline).await? {
                 made?;
             }
@@ -217,6 +239,22 @@ impl Api {
             return Err(status::rejection(&Rejection::KeyReused, false));
         }
         Ok((paid, close))
+    }
+
+    /// Whether another caller has created the charge, and it was closed unpaid.
+    async fn is_closed_by_another(
+        &self,
+        creation: &ScopedKey,
+        caller: &Caller,
+    ) -> Result<bool, Status> {
+        let (reads, sender) = (&self.reads, caller.sender.unwrap_or(Sender::API_KEY));
+        if !reads.is_taken_by_another(creation, sender, caller.deadline).await? {
+            return Ok(false);
+        }
+        let (id, fresh) =
+            (OrderId::from_u128(creation.subject), ReadOptions::fresh(caller.deadline));
+        let (charge, now, _) = reads.order(creation.tenant.into(), id, fresh).await?;
+        Ok(merchant::Body::of(&charge).state(&charge, now) == merchant::State::Closed)
     }
 
     /// Closes a charge whose payment was rejected. Fails with `CHARGE_PAID` if it was paid, for

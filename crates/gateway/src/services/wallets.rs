@@ -71,8 +71,18 @@ impl Wallets for Api {
         if !new.orders.is_empty() {
             self.reads.require(Feature::ProtectedWallets, caller.deadline).await?;
         }
-        for order in &new.orders {
-            self.writer.send(order.clone(), caller.deadline).await?;
+        for make in new.orders.clone() {
+            let mut made = self.writer.send(make.clone(), caller.deadline).await;
+            if made.is_rejected(Rejection::KeyReused)
+                && self
+                    .writer
+                    .may_use_spare_order(&make.request, new.owner.account, &caller)
+                    .await?
+                && let Some(spare) = new.use_spare_offer(&make)
+            {
+                made = self.writer.send(spare, caller.deadline).await;
+            }
+            made?;
         }
         let slots = [new.owner.account.slot()];
         let has_local_envelope = new.pays_envelope()

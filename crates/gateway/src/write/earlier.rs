@@ -5,18 +5,18 @@
 //!
 //! An envelope is the exception. Below [`Feature::LocalEnvelopes`] its key selects its shard, which gives it another id, and it takes
 //! two requests. A retry can cross the raise in either direction, and must find the first attempt's envelope. Both forms pay under
-//! one key on the sender's shard, so the ledger lets only one of them move money.
+//! one key on the sender's shard, so the ledger lets only one of them move money, or else they take turns.
 
-use ledger::{Command, Feature, OrderId, Rejection, Request, Slot};
+use ledger::{Command, Feature, Rejection, Request, ScopedKey, Slot};
 use runtime::Instant;
 use tonic::Status;
 use wire::Failure;
-use wire::convert::{EnvelopeShard, Intent, NewOrder, Refusal};
+use wire::convert::{self, EnvelopeShard, Intent, NewOrder, Refusal};
 
-use super::call::Caller;
+use super::call::{Caller, Sender};
 use super::error::{Halt, WriteError, WriteResult, Written, unread};
+use super::other_scope::{Sign, payer};
 use super::pipeline::Writer;
-use super::retries::Sign;
 
 impl Writer {
     /// Whether any request could need [`Self::fit_to_level`]. Owners are the newest thing that it removes.
@@ -75,6 +75,51 @@ impl Writer {
         }
     }
 
+    /// Lets one of a call's keys be in flight at a time, where the ledger cannot be relied on to check the `other`. Returns the
+    /// caller for the payment, or `KEY_REUSED` while an attempt with another source of funds has no outcome.
+    ///
+    /// Each [turn](convert::turn) goes to the key that asks first, and the next one begins when that key has its outcome.
+    pub(super) async fn take_turn(
+        &self,
+        pay: &Intent,
+        other: ScopedKey,
+        caller: Caller,
+    ) -> Result<Caller, WriteError> {
+        let (reads, deadline, key) = (&self.reads, caller.deadline, pay.request.scoped_key());
+        let own =
+            reads.payment_key(key, caller.sender.unwrap_or(Sender::API_KEY), deadline).await?;
+        // A turn is for one key, so a spare must not be chosen later.
+        let caller = if own == key { caller.without_spare_key() } else { caller };
+        if own == key && matches!(pay.request.command.detached(), Command::Defer(_)) {
+            return Ok(caller);
+        }
+        let keys = [key, key.spare(None), other, other.spare(None)];
+        let turn = |number, key| convert::turn(&pay.request, payer(pay), number, &key);
+        for number in 0..keys.len() {
+            if self.is_first(turn(number, own), deadline).await?
+                || reads.is_known(&own, deadline).await?
+            {
+                return Ok(caller);
+            }
+            for rival in keys.into_iter().filter(|it| *it != own) {
+                if self.is_first(turn(number, rival), deadline).await?
+                    && !reads.is_known(&rival, deadline).await?
+                {
+                    return Err(Rejection::KeyReused.into());
+                }
+            }
+        }
+        Err(Rejection::KeyReused.into())
+    }
+
+    /// Whether no different request has used this one's key before.
+    async fn is_first(&self, request: Intent, deadline: Instant) -> Result<bool, WriteError> {
+        match self.send(request, deadline).await {
+            Err(WriteError::Rejected { why, .. }) => Ok(why != Rejection::KeyReused),
+            sent => sent.map(|_| true),
+        }
+    }
+
     /// Sends an envelope. `on` builds its requests for either shard.
     pub(crate) async fn send_envelope(
         &self,
@@ -84,7 +129,7 @@ impl Writer {
     ) -> Written {
         use EnvelopeShard::{OfKey, OfSender};
         let deadline = caller.deadline;
-        let id = |shard| Some(OrderId::from_u128(on(shard).ok()?.make?.request.command.subject()));
+        let id = |shard| on(shard).ok()?.id();
         let made_on = |shards: &[_]| Sign::Created(shards.iter().copied().filter_map(id).collect());
         if self.reads.has_only_local_envelopes()
             || Box::pin(self.may_move(&on(OfKey)?, deadline)).await?

@@ -5,13 +5,16 @@
 //!
 //! | Case | What the gateway does |
 //! | --- | --- |
-//! | A session or a merchant key used the key first | Sends the request again under a [spare](ScopedKey::spare) key |
+//! | A session or a merchant key used the key first | Sends the request again under a [spare](ledger::ScopedKey::spare) key |
 //! | A transaction's retry lists its legs in another order | Sends it again in the first order (`transactions/leg_order.rs`) |
-//! | A call pays in one of two scopes, by its source of funds | Has the ledger check the [other scope](Writer::pay_once) too |
+//! | A call pays in one of two scopes, by its source of funds | Has the ledger check the other scope too (`other_scope.rs`) |
 //!
-//! **Spare keys.** The gateway names the credential in its request, and the ledger [marks](ScopedKey::mark) the key. Another caller's
+//! **Spare keys.** The gateway names the credential in its request, and the ledger [marks](ledger::ScopedKey::mark) the key. Another caller's
 //! payment gets a spare only if the key was rejected, since a tenant may be completing its customer's payment in another form. All
 //! callers share one spare for payments. For other requests each kind of caller has its own, whatever the key's outcome.
+//!
+//! **Spare orders.** The id of an envelope, an offer or a printed code's charge follows from the key. If a session's rejected payment
+//! has left such an order behind, a call with other terms creates its own under the [spare id](OrderId::spare).
 //!
 //! Invariant: every decision here rests on marks and outcomes, which are final. So each retry takes the path of the first attempt, and
 //! at most one of a key's payments moves money.
@@ -20,23 +23,22 @@ use std::iter::once;
 
 use futures::{StreamExt, stream};
 use ledger::{
-    AccountId, AccountKind, Command, Feature, Key, Operation, OrderId, Rejection, ScopedKey, Slot,
-    TenantId,
+    AccountId, AccountKind, Command, CredentialKind, Feature, Key, Operation, OrderId, Rejection,
+    Request,
 };
 use products::credit::order::{self as credit, Servicing};
-use products::{merchant, repayment};
+use products::{merchant, service_order};
 use runtime::Instant;
-use tonic::{Code, Status};
-use wire::Failure;
+use tonic::Status;
 use wire::convert::{self, Intent};
 use wire::proto::v1;
 
 use super::call::{Caller, Finished, Sender};
-use super::error::{Halt, WriteError, WriteResult, Written};
+use super::error::{Halt, WriteResult, Written};
+use super::other_scope::scopes;
 use super::pipeline::Writer;
 use super::risk::{DebtPayment, parts};
 use crate::auth::Grant;
-use crate::reads::ReadOptions;
 
 /// How many requests of a batch are sent again at a time.
 const AT_ONCE: usize = 64;
@@ -52,6 +54,7 @@ fn is_payment(intent: &Intent) -> bool {
     let command = &intent.request.command;
     command.operation() == Operation::Transfer
         || command.is_denial()
+        || returns_goods(intent)
         || !parts(intent).is_empty()
         || DebtPayment::of(intent).is_some()
         || matches!(command.bare(), Command::Act { order, action } if pays_back(*order, action))
@@ -83,6 +86,13 @@ fn pays_back(order: OrderId, action: &[u8]) -> bool {
             ledger::codec::get_hot(action),
             Ok(merchant::Action::Refund(_) | merchant::Action::RefundWith(_))
         )
+}
+
+/// A session's request to return goods changes no debt, so it must not block the return itself.
+fn returns_goods(intent: &Intent) -> bool {
+    matches!(intent.request.command.bare(), Command::Act { order, action }
+        if service_order::is_service_order(*order)
+            && matches!(service_order::Action::read(action), Ok(service_order::Action::Return(_))))
 }
 
 impl Writer {
@@ -139,6 +149,11 @@ impl Writer {
         if !is_payment(intent) {
             return Ok(reads.is_taken_by_another(&key, sender, deadline).await?.then_some(own.key));
         }
+        if returns_goods(intent)
+            && reads.is_known(&key.mark(CredentialKind::Session), deadline).await?
+        {
+            return Ok(Some(key.spare(None).key));
+        }
         // An envelope's id follows from the key, so the key stays with the envelope that it has created.
         if let Some(made) = attached.and_then(|it| Some(it.creation.as_ref()?.scoped_key(request)))
             && reads.is_known(&made, deadline).await?
@@ -147,6 +162,25 @@ impl Writer {
             return Ok(None);
         }
         Ok(Some(reads.payment_key(key, sender, deadline).await?.key).filter(|it| *it != key.key))
+    }
+
+    /// Whether another caller's payment was rejected under the key of `request`, in either scope of `payer`.
+    pub(crate) async fn may_use_spare_order(
+        &self,
+        request: &Request,
+        payer: AccountId,
+        caller: &Caller,
+    ) -> Result<bool, Status> {
+        let (reads, deadline) = (&self.reads, caller.deadline);
+        let sender = caller.sender.unwrap_or(Sender::API_KEY);
+        if reads.is_proven(Feature::MarkedPayments) {
+            for key in scopes(request, payer) {
+                if reads.payment_key(key, sender, deadline).await? != key {
+                    return Ok(true);
+                }
+            }
+        }
+        Ok(false)
     }
 
     /// Creates a transaction. A batch leaves out the retry in the first order, and answers `KEY_REUSED`.
@@ -169,158 +203,4 @@ impl Writer {
         }
         written
     }
-
-    /// Sends a judged payment, unless the same call has used its key in the other scope.
-    ///
-    /// A payment from a balance is a transfer of its payer. One from a card, or within limits, is an action of the payer's customer
-    /// record. The ledger only sees that the other scope has the key, so `sign` must tell whether that was this call.
-    pub(crate) async fn pay_once(
-        &self,
-        mut pay: Intent,
-        sign: impl FnOnce() -> Sign,
-        caller: Caller,
-    ) -> Written {
-        let (key, other) = (pay.request.scoped_key(), in_other_scope(&pay));
-        // A denial cannot name the other key.
-        let mut is_guarded =
-            self.reads.is_proven(Feature::OtherScopes) && !pay.request.command.is_denial();
-        if is_guarded {
-            let mut guarded = pay.clone();
-            guarded.request.attach(|it| it.other_key = Some(other));
-            match self.send(guarded, caller.clone()).await {
-                // The payer's shard may not have heard of the raise yet.
-                Err(WriteError::Failed(Failure::LevelTooLow)) => is_guarded = false,
-                written if written.is_rejected(Rejection::KeyReused) => {}
-                written => return written,
-            }
-        }
-        // Boxed, so that other payments do not carry the state of these reads.
-        Box::pin(async move {
-            let (reads, deadline, spare) = (&self.reads, caller.deadline, other.spare(None));
-            if !reads.is_known(&other, deadline).await? {
-                return if is_guarded {
-                    Err(Rejection::KeyReused.into())
-                } else {
-                    self.send(pay, caller).await
-                };
-            }
-            // If a credential was rejected there, the call may yet pay under the spare. This read comes first, so that either the
-            // next one or the ledger sees such a payment.
-            if is_guarded && !reads.is_known(&spare, deadline).await? {
-                pay.request.attach(|it| it.other_key = Some(spare));
-            }
-            if self.is_used_otherwise(key, other, &sign(), &caller).await? {
-                return Err(Rejection::KeyReused.into());
-            }
-            self.send(pay, caller).await
-        })
-        .await
-    }
-
-    /// Whether the key is new in its own scope, and belongs to the same call in the other.
-    async fn is_used_otherwise(
-        &self,
-        key: ScopedKey,
-        other: ScopedKey,
-        sign: &Sign,
-        caller: &Caller,
-    ) -> Result<bool, WriteError> {
-        let (reads, deadline) = (&self.reads, caller.deadline);
-        let sender = caller.sender.unwrap_or(Sender::API_KEY);
-        if reads.is_known(&reads.payment_key(key, sender, deadline).await?, deadline).await? {
-            return Ok(false);
-        }
-        // Another caller's rejection counts for nothing, but any caller may have paid under the spare.
-        let (own, spare) = (reads.payment_key(other, sender, deadline).await?, other.spare(None));
-        Ok(self.shows(sign, key, own, deadline).await?
-            || (own != spare && self.shows(sign, key, spare, deadline).await?))
-    }
-
-    /// Whether the use of `other` has the sign of the call that `key` belongs to.
-    async fn shows(
-        &self,
-        sign: &Sign,
-        key: ScopedKey,
-        other: ScopedKey,
-        deadline: Instant,
-    ) -> Result<bool, WriteError> {
-        let reads = &self.reads;
-        let Some(reply) = reads.find_reply(&other, deadline).await? else { return Ok(false) };
-        Ok(match (sign, reply.answer().map(|answer| answer.outcome)) {
-            // A denial creates nothing, so it cannot be told from that of another call.
-            (_, Some(Err(Rejection::RiskDenied))) => true,
-            // A payment that is sent with its creation takes that along to a spare key.
-            (Sign::Created(orders), _) => self.has_created(orders, [key, other], deadline).await?,
-            (Sign::PaidOffer(offer), Some(Ok(posted))) => {
-                let slot = Slot::of(key.subject);
-                // Below that level a transfer cannot be read. Refusing is then the safe answer.
-                !reads.has(Feature::Journals, &[slot], deadline).await? || {
-                    let paid =
-                        reads.transfers(key.tenant, deadline).paid_orders(posted.transfer).await?;
-                    paid.iter().any(|it| OrderId::in_slot(it.to_u128(), offer.slot()) == *offer)
-                }
-            }
-            (Sign::RepaidBoundCard, Some(Ok(posted))) => {
-                let made = posted.made(AccountKind::Repayment, Slot::of(key.subject));
-                self.is_repayment(key.tenant, made, deadline).await?
-            }
-            (Sign::PaidOffer(_) | Sign::RepaidBoundCard, Some(Err(_))) => false,
-            (Sign::PaidOffer(_) | Sign::RepaidBoundCard, None) => {
-                return Err(Failure::PeerBehind.into());
-            }
-        })
-    }
-
-    async fn has_created(
-        &self,
-        orders: &[OrderId],
-        keys: [ScopedKey; 2],
-        deadline: Instant,
-    ) -> Result<bool, Status> {
-        for order in orders {
-            for key in keys {
-                let creation =
-                    ScopedKey { subject: order.to_u128(), operation: Operation::Make, ..key };
-                if self.reads.is_known(&creation, deadline).await? {
-                    return Ok(true);
-                }
-            }
-        }
-        Ok(false)
-    }
-
-    async fn is_repayment(
-        &self,
-        tenant: TenantId,
-        id: OrderId,
-        deadline: Instant,
-    ) -> Result<bool, Status> {
-        match self.reads.order(tenant.into(), id, ReadOptions::fresh(deadline)).await {
-            Ok((order, ..)) => {
-                Ok(repayment::Body::of(&order).terms.kind == repayment::Kind::Repayment)
-            }
-            Err(status) if status.code() == Code::NotFound => Ok(false),
-            Err(status) => Err(status),
-        }
-    }
-}
-
-/// What shows that a key's use in the other scope was the same call, and not another payment of that payer.
-#[derive(Debug)]
-pub(crate) enum Sign {
-    /// The key has created one of these orders.
-    Created(Vec<OrderId>),
-    /// It has paid this offer, or its like for a receiver in another slot.
-    PaidOffer(OrderId),
-    /// It has started the repayment of a bound card.
-    RepaidBoundCard,
-}
-
-fn in_other_scope(Intent { request, payer, .. }: &Intent) -> ScopedKey {
-    let key = request.scoped_key();
-    if let Some(payer) = payer {
-        return ScopedKey { subject: payer.to_u128(), operation: Operation::Transfer, ..key };
-    }
-    let customer = convert::customer_of(key.tenant, AccountId::from_u128(key.subject));
-    ScopedKey { subject: customer.to_u128(), operation: Operation::Act, ..key }
 }

@@ -211,6 +211,13 @@ impl OrderId {
         Some(if is_deposit { Self::new(AccountKind::Charge, payee.0, payee.slot()) } else { order })
     }
 
+    /// The id that an order gets when another caller's rejected payment has taken this one, and the reverse. It differs in one
+    /// bit of the hash.
+    #[must_use]
+    pub const fn spare(self) -> Self {
+        Self(self.0 ^ 1 << 127)
+    }
+
     /// The payee id of a transfer that pays this order.
     #[must_use]
     pub const fn payee(self) -> AccountId {

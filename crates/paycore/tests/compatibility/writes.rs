@@ -1,6 +1,6 @@
 //! What a write answers and how often it pays, by entry point, credential, retry and feature level.
 //!
-//! Both tests start from a release's stored cluster, raise its level and let a day pass. They use only the public API, so
+//! The tests start from a release's stored cluster, raise its level and let a day pass. They use only the public API, so
 //! `PAYCORE_TEST_BINARY` can run them on another build.
 
 mod answers;
@@ -8,6 +8,7 @@ mod answers;
 #[path = "../system/writes/connection.rs"]
 mod connection;
 mod entry;
+mod races;
 mod resends;
 mod scene;
 mod script;

@@ -13,20 +13,11 @@ use super::derive::derived_envelope;
 use super::fields::Fields;
 use super::invalid;
 use super::names::{EnvelopeId, account_name, envelope_name, key};
+use super::new_order::NewOrder;
 use super::payments::pays;
 use super::refusal::Refusal;
 use super::requests::{Intent, ToIntent, intent, whole_ms};
 use crate::proto::v1;
-
-/// The two requests that create an order and then pay it, in this order and under the same key.
-/// Each is safe to repeat.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct NewOrder {
-    /// Creates the order. `None` if `pay` does both.
-    pub make: Option<Intent>,
-    /// Pays the order. Its outcome is the outcome of the whole call.
-    pub pay: Intent,
-}
 
 /// Where a new envelope is kept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

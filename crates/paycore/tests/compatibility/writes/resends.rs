@@ -403,6 +403,8 @@ fn collect_amounts(path: &str, value: &Value, amounts: &mut BTreeMap<String, i64
         Value::Array(items) => {
             items.iter().enumerate().for_each(|(at, it)| descend(&at.to_string(), it));
         }
+        // A customer's request to return goods changes no debt.
+        _ if path.contains("/requested_return/") => {}
         _ if path.ends_with("amount")
             || path.ends_with("_minor")
             || path.starts_with("Audit/sums")

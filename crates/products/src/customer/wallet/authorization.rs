@@ -122,6 +122,16 @@ impl Payee {
         self.envelope().map_or(self, |id| Self::of(envelope::on_shard_of(payer, id).payee()))
     }
 
+    /// The same payee under its [spare id](OrderId::spare), if it is an envelope or a charge. An offer's id does not say who gets
+    /// the money, so an authorization covers only the offer that it has created.
+    pub(super) fn spare(self) -> Option<Self> {
+        let (Self::Account(id) | Self::AccountOnCredit(id, _)) = self else { return None };
+        let order = OrderId::of_payee(id)?;
+        let spare = matches!(order.kind()?, AccountKind::Envelope | AccountKind::Charge)
+            .then(|| Self::Account(order.spare().payee()))?;
+        self.credit().map_or(Some(spare), |terms| spare.on_credit(terms))
+    }
+
     /// The payee of a transfer. All of a charge's ids map to the same payee.
     #[must_use]
     pub fn of(credit: AccountId) -> Self {

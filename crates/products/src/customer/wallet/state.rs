@@ -59,9 +59,14 @@ impl Body {
         self.drop_expired(now);
         let used = |id, method| WalletEvent::Used { id, method, payee, amount }.to(account);
         // Newest first, because a payer who hits one method's limit verifies again with another.
-        let place = self.wallet.authorized.iter().rposition(|one| {
-            one.amount == amount && self.placed(one.payee, present) == self.placed(payee, present)
-        });
+        let find = |payee| {
+            self.wallet.authorized.iter().rposition(|one| {
+                one.amount == amount
+                    && self.placed(one.payee, present) == self.placed(payee, present)
+            })
+        };
+        let place = find(payee)
+            .or_else(|| find(payee.spare().filter(|_| present.has(Feature::MarkedPayments))?));
         let authorized = &mut self.wallet.authorized;
         if let Some(Authorized { id, method, .. }) = place.map(|place| authorized.remove(place)) {
             let limit = attested_limit(method, present.directory, now);

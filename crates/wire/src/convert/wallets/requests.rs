@@ -86,6 +86,21 @@ impl NewAuthorization {
         }
     }
 
+    /// Authorizes the offer that `make` creates under its [spare id](OrderId::spare), and returns the request that creates that.
+    /// `None` if it is no offer, or if another payment of this request has the same id.
+    pub fn use_spare_offer(&mut self, make: &Intent) -> Option<Intent> {
+        let offer = OrderId::from_u128(make.request.command.subject());
+        let mut named = self.payments.iter_mut().filter(|(it, _)| *it == Payee::of(offer.payee()));
+        let (payee, _) = named.next()?;
+        if offer.kind() != Some(AccountKind::Offer) || named.next().is_some() {
+            return None;
+        }
+        *payee = Payee::of(offer.spare().payee());
+        let mut spare = make.clone();
+        spare.redirect(offer.spare());
+        Some(spare)
+    }
+
     /// The action, given the password's proof if there is a password.
     #[must_use]
     pub fn action(&self, proof: Option<Proof>) -> WalletAction {
