@@ -5,12 +5,12 @@ use std::time::Duration;
 use access::{MacKey, Secrets};
 use ledger::directory::is_name;
 use ledger::{AccountId, Feature, OrderId, Plant, Rejection, ScopedKey, TenantId, Time};
-use products::merchant;
+use products::merchant::{self, State};
 use runtime::Instant;
 use tonic::Status;
 use wire::convert::{
-    CODE, Intent, NewOrder, NewPayment, Refusal, account_name, collected_charge, given_up, invalid,
-    named_account, new_payment, timestamp,
+    CODE, Intent, Made, NewOrder, NewPayment, Refusal, account_name, collected_charge, given_up,
+    invalid, named_account, new_payment, timestamp,
 };
 use wire::proto::v1;
 use wire::{Failure, status};
@@ -77,6 +77,15 @@ impl PaymentCodes<'_> {
         let (first, _) = mac.split_first_chunk().expect("32 bytes have a first half");
         u128::from_be_bytes(*first)
     }
+}
+
+/// The charge of a printed code, after an earlier call under the same key has not paid it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum LeftOver {
+    /// Another caller's payment was rejected. This one takes the spare charge.
+    Anothers,
+    /// It is closed, so a card must not be debited for it.
+    Closed,
 }
 
 impl Api {
@@ -213,9 +222,12 @@ impl Api {
             let made = self.writer.send(make, caller.deadline).await;
             is_reused = made.is_rejected(Rejection::KeyReused);
             let key = pay.request.scoped_key();
-            if (is_reused || made.as_ref().is_ok_and(|it| it.replayed))
-                && self.is_closed_by_another(&creation, &caller).await?
-            {
+            let existed = is_reused || made.as_ref().is_ok_and(|it| it.replayed);
+            let left = if existed { self.left_over(&creation, &pay, &caller).await? } else { None };
+            if left == Some(LeftOver::Closed) {
+                return Err(status::rejection(&Rejection::OrderNotPayable, false));
+            }
+            if left == Some(LeftOver::Anothers) {
                 // The same request has the other caller's outcome.
                 if self.reads.is_known(&key, caller.deadline).await? {
                     let paid = self.writer.send(pay, caller.clone().without_spare_key()).await;
@@ -241,20 +253,28 @@ impl Api {
         Ok((paid, close))
     }
 
-    /// Whether another caller has created the charge, and it was closed unpaid.
-    async fn is_closed_by_another(
+    /// What an earlier call under the key has left of the charge, if that changes how `pay` goes on.
+    async fn left_over(
         &self,
         creation: &ScopedKey,
+        pay: &Intent,
         caller: &Caller,
-    ) -> Result<bool, Status> {
-        let (reads, sender) = (&self.reads, caller.sender.unwrap_or(Sender::API_KEY));
-        if !reads.is_taken_by_another(creation, sender, caller.deadline).await? {
-            return Ok(false);
+    ) -> Result<Option<LeftOver>, Status> {
+        let (reads, deadline, key) = (&self.reads, caller.deadline, pay.request.scoped_key());
+        let sender = caller.sender.unwrap_or(Sender::API_KEY);
+        let is_anothers = reads.is_taken_by_another(creation, sender, deadline).await?;
+        if !is_anothers && !matches!(pay.made, Some(Made::RepaymentIn(_))) {
+            return Ok(None);
         }
-        let (id, fresh) =
-            (OrderId::from_u128(creation.subject), ReadOptions::fresh(caller.deadline));
+        let (id, fresh) = (OrderId::from_u128(creation.subject), ReadOptions::fresh(deadline));
         let (charge, now, _) = reads.order(creation.tenant.into(), id, fresh).await?;
-        Ok(merchant::Body::of(&charge).state(&charge, now) == merchant::State::Closed)
+        let own = reads.payment_key(key, sender, deadline).await?;
+        Ok(match merchant::Body::of(&charge).state(&charge, now) {
+            State::Closed if is_anothers => Some(LeftOver::Anothers),
+            State::Unpaid if is_anothers && own != key => Some(LeftOver::Anothers),
+            State::Closed if !reads.is_known(&own, deadline).await? => Some(LeftOver::Closed),
+            State::Closed | State::Unpaid | State::Paid | State::Settled => None,
+        })
     }
 
     /// Closes a charge whose payment was rejected. Fails with `CHARGE_PAID` if it was paid, for
