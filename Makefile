@@ -81,7 +81,7 @@ sim: simulator
 HISTORIES ?= 100000
 CREDIT_SEARCH = cargo test --release -p paycore-wire --test credit_search -- --nocapture
 credit-search:
-	PAYCORE_HISTORIES=$(HISTORIES) $(CREDIT_SEARCH) level_4
+	PAYCORE_HISTORIES=$(HISTORIES) $(CREDIT_SEARCH) newest_level
 	PAYCORE_HISTORIES=10000 $(CREDIT_SEARCH) raised
 
 # Every interleaving of the group commit and of the log writer's queue. Of the dependencies, only loom is worth optimising.

@@ -279,6 +279,27 @@ features! {
         HeldPayerEvents,
         /// A post or a reversal may name a renumbered leg by its index alone, and there is no setting `strict-leg-indexes`.
         RenumberedLegs,
+        /// A refund to a closed wallet is rejected, or waits for the operator.
+        LateRefunds,
+        /// The text of an external account's payment to several payees is nobody's, and no erasure reaches it.
+        PayeesText,
+
+        // The products.
+
+        /// An erased wallet stops counting for its owner, and sheds what was decided against that person.
+        LastingOwners,
+        /// A new password ends standing authorizations without an event.
+        EndedMandates,
+        /// A service cannot be suspended in its gray release.
+        GraySuspension,
+        /// The debt of a rejected dispute waits for the next bill, if its due date or its billing day has passed.
+        TimelyRejections,
+        /// A restructuring forgets what the plans that it absorbs have cost in their open period.
+        PricedRestructuring,
+        /// A refund takes a lender's credit back, although the borrower keeps other goods.
+        KeptCredits,
+        /// A victim of fraud owes a repayment that the lender has returned and the bank takes back.
+        FraudBounces,
     }
 
     LEVEL_NEXT {

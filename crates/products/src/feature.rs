@@ -5,7 +5,7 @@
 
 use bincode::Decode;
 use ledger::directory::{LEVEL_2, LEVEL_3, LEVEL_FIRST};
-use ledger::feature::LEVEL_4;
+use ledger::feature::{LEVEL_4, LEVEL_5};
 use ledger::{Feature, Input, Present, Setting, TenantId, codec};
 
 use crate::credit::line::Line;
@@ -17,14 +17,15 @@ use crate::{customer, endpoint, envelope, merchant, offer, repayment};
 
 impl Line {
     /// Whether the line follows a feature's rules. A line has no [`ledger::Present`], so this
-    /// depends on its last upgrade. A feature above level 4 needs a further stored upgrade before a
+    /// depends on its last upgrade. A feature above level 5 needs a further stored upgrade before a
     /// line can have it.
     #[must_use]
     pub const fn has(&self, feature: Feature) -> bool {
         feature.is_on_at(match (self.is_upgraded, self.facts.is_kept) {
             (false, _) => LEVEL_2,
             (true, false) => LEVEL_3,
-            (true, true) => LEVEL_4,
+            (true, true) if !self.later.is_kept => LEVEL_4,
+            (true, true) => LEVEL_5,
         })
     }
 }

@@ -2,8 +2,13 @@
 //!
 //! The *closing freeze* stops a wallet's payments while it waits for a forced close. Unlike other
 //! freezes, it lets the wallet pay its debts.
+//!
+//! A *late refund* is one to a closed wallet. It belongs in the wallet's closure, which may be dormant or may not exist yet. So it is
+//! booked as unclaimed money on the wallet's shard, and that order sends the closure a message, with which the balance passes over.
+//! Both orders have the same control account.
 
 use crate::accounts::account::{Account, Freezes};
+use crate::codec;
 use crate::directory::Directory;
 use crate::feature::Feature;
 use crate::ledger::Ledger;
@@ -12,11 +17,14 @@ use crate::model::blockers::Blockers;
 use crate::model::freeze::Authority;
 use crate::model::id::{AccountId, OrderId};
 use crate::model::order_kind::SubKind;
+use crate::model::posting::JournalKind;
 use crate::orders::movement::Payout;
 use crate::orders::order::Order;
 use crate::orders::product::Present;
+use crate::orders::step::Step;
 use crate::protocol::batch::Leg;
-use crate::protocol::message::MessageKind;
+use crate::protocol::message::{MessageKind, OrderMessage};
+use crate::protocol::rejection::Rejection;
 use crate::protocol::setting::Setting;
 
 /// A change to a wallet that is being closed.
@@ -125,6 +133,50 @@ impl Ledger {
             self.write_account(Account { freezes: before.freezes, ..after }, None);
         }
         result
+    }
+
+    /// Whether a payout that was refused for this reason is a late refund.
+    pub(crate) fn is_late_refund(
+        &self,
+        kind: JournalKind,
+        receiver: AccountId,
+        why: Rejection,
+    ) -> bool {
+        (kind, why) == (JournalKind::Refund, Rejection::AccountClosed)
+            && self.has(Feature::LateRefunds)
+            && self.payee(&receiver).is_ok_and(|it| it.is_wallet())
+    }
+
+    /// Sends a late refund of `order`, which waits in `kept`, to its closure. A card payment hears of it afterwards.
+    pub(crate) fn pass_to_closure(&mut self, kept: OrderId, order: OrderId, payout: Payout) {
+        let (Ok(wallet), Some(guard)) = (self.payee(&payout.receiver), self.products.guard())
+        else {
+            return;
+        };
+        let (tenant, currency, mut bytes) = (wallet.tenant, wallet.currency, Vec::new());
+        codec::put_hot(&wallet.id, &mut bytes);
+        let (to, kind) = (guard.closure(tenant, wallet.id), MessageKind::Sent);
+        self.route_message(OrderMessage {
+            from: kept,
+            to,
+            tenant,
+            currency,
+            kind,
+            bytes: bytes.into(),
+        });
+        self.notify_refund(order, currency, payout);
+    }
+
+    /// Moves a late refund into the closure that has accepted its message, unless the operator has released it meanwhile.
+    pub(crate) fn hand_to_closure(&mut self, kept: OrderId, closure: OrderId) {
+        if let (Some(kept), Some(closure)) = (self.orders.get(&kept), self.orders.get(&closure))
+            && let Some(balance) = closure.balance.checked_add(kept.balance)
+        {
+            let (kept, closure) =
+                (Order { balance: 0, ..kept.clone() }, Order { balance, ..closure.clone() });
+            self.orders.put(closure);
+            self.write_order(kept, &Step::END);
+        }
     }
 
     /// Returns a withdrawal that a bank declined to the closure that made it, if any. The journal

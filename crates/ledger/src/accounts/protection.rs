@@ -32,6 +32,9 @@ pub trait Guard {
     /// The id of a wallet's record.
     fn record(&self, tenant: TenantId, wallet: AccountId) -> OrderId;
 
+    /// The id of the order that keeps a closed wallet's money.
+    fn closure(&self, tenant: TenantId, wallet: AccountId) -> OrderId;
+
     /// The wallet whose record this order is, or whose record it may rewrite.
     fn wallet(&self, order: &Order) -> Option<AccountId>;
 

@@ -144,7 +144,12 @@ impl Ledger {
         if let Some(financing) = payment.financing {
             self.check_merchant(financing.tenant(), &payee).map_err(refusal)?;
         }
-        let credited = credited(&payee, kind, amount).map_err(refusal)?;
+        let credited = match credited(&payee, kind, amount) {
+            Ok(credited) => credited,
+            Err(why) => {
+                return self.take_late_refund(position, from, payment, why).map_err(refusal);
+            }
+        };
         let due = self.system_account(AccountKind::DueFrom(from), currency);
         let due = due.moved(Side::Debit, amount).map_err(refusal)?;
 
@@ -168,6 +173,34 @@ impl Ledger {
         } else if let Some(order) = OrderId::of_payee(debit) {
             self.report_received(order, Payout { receiver: credit, amount });
         }
+        Ok(())
+    }
+
+    /// Keeps a refund that a closed wallet cannot take, for its closure. Any other payment stays refused.
+    #[cold]
+    fn take_late_refund(
+        &mut self,
+        position: u16,
+        from: u16,
+        payment: &Payment,
+        why: Rejection,
+    ) -> Result<(), Rejection> {
+        let Payment { transfer, leg, debit, credit: receiver, amount, currency, kind, .. } =
+            *payment;
+        let is_kept = |_: &OrderId| self.is_late_refund(kind, receiver, why);
+        let order = OrderId::of_payee(debit).filter(is_kept).ok_or(why)?;
+        let book = |kind, side| self.system_account(kind, currency).moved(side, amount);
+        let legs = [PostedLeg {
+            debit: book(AccountKind::DueFrom(from), Side::Debit)?,
+            credit: book(AccountKind::Unclaimed, Side::Credit)?,
+            amount,
+            remote: Some(Remote { account: debit, transfer: Some(transfer) }),
+        }];
+        let dates = self.dates_of(payment);
+        self.write_dated(position, &Journal::new(kind, &legs), dates);
+        let payout = Payout { receiver, amount };
+        let kept = self.keep_unclaimed(transfer, leg, receiver.slot(), currency, payout, why);
+        self.pass_to_closure(kept, order, payout);
         Ok(())
     }
 
@@ -254,7 +287,7 @@ impl Ledger {
             let Payment { transfer, leg, credit: receiver, amount, currency, .. } = payment;
             let payout = Payout { receiver, amount };
             self.record_paying_order(transfer, order);
-            self.keep_unclaimed(transfer, leg, order, currency, payout, why);
+            self.keep_unclaimed(transfer, leg, order.slot(), currency, payout, why);
         }
     }
 

@@ -3,15 +3,19 @@
 //! The money waits in a built-in order whose body is the receiver. While that account is frozen or
 //! at its balance limit, the credit is retried daily. If it can never succeed, the operator may
 //! release the money to another account. That ends the order, so the money is paid once.
+//!
+//! A refund to a closed wallet waits here only until the wallet's closure has taken it: see `accounts/closing.rs`.
 
 use bincode::{Decode, Encode};
 
 use crate::accounts::isolation::OPERATOR;
 use crate::directory::LEVEL_FIRST;
+use crate::feature::Feature;
 use crate::ledger::Ledger;
 use crate::model::account_kind::AccountKind;
 use crate::model::amount::{Amount, Currency};
 use crate::model::id::{AccountId, OrderId, Time, TransferId};
+use crate::model::slots::Slot;
 use crate::orders::movement::{Movement, Payout};
 use crate::orders::order::{Order, RETRY_MS};
 use crate::orders::product::{Input, Links, Present, Product, Trigger};
@@ -44,23 +48,24 @@ impl Ledger {
         self.orders.unclaimed(after)
     }
 
-    /// Keeps a refused payout in an order of its own.
+    /// Keeps a refused payout in an order of its own, in a slot of this shard.
     pub(crate) fn keep_unclaimed(
         &mut self,
         transfer: TransferId,
         leg: u8,
-        from: OrderId,
+        slot: Slot,
         currency: Currency,
         Payout { receiver, amount }: Payout,
         why: Rejection,
-    ) {
+    ) -> OrderId {
         let mut name = Vec::with_capacity(24);
         codec::put_hot(&(transfer, leg), &mut name);
         let mut body = Vec::with_capacity(16);
         codec::put_hot(&receiver, &mut body);
-        let id = OrderId::new(AccountKind::Unclaimed, hash::fingerprint(&name), from.slot());
+        let id = OrderId::new(AccountKind::Unclaimed, hash::fingerprint(&name), slot);
         let (balance, due, body) = (amount.minor(), retry_at(why, self.now), body.into());
         self.orders.put(Order { balance, due, body, ..Order::new(id, OPERATOR, currency) });
+        id
     }
 }
 
@@ -158,6 +163,9 @@ fn release(order: &Order, action: &[u8], present: Present<'_>) -> Result<Step, R
     if AccountKind::reserves(receiver) || OrderId::of_payee(receiver).is_some() {
         return Err(Rejection::AccountNotFound);
     }
-    let all = Movement::pay([Payout { receiver, amount: Amount::from_minor(order.balance)? }]);
+    let all = [Payout { receiver, amount: Amount::from_minor(order.balance)? }];
+    // As a refund it reaches the closure of a closed wallet.
+    let is_owners = owner == Some(receiver) && present.has(Feature::LateRefunds);
+    let all = if is_owners { Movement::refund(all) } else { Movement::pay(all) };
     Ok(Step::END.post(all.strict()))
 }

@@ -1,5 +1,8 @@
 //! Whose text a request carries, and the fingerprint that hides it.
 
+use std::cmp::Reverse;
+
+use crate::feature::Feature;
 use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
 use crate::model::account_kind::AccountKind;
@@ -93,7 +96,7 @@ impl Ledger {
         };
         let of_hold = |id: HoldId| {
             let hold = self.hold(&id).or_else(|| fetched.hold(&id).copied())?;
-            self.author([(hold.debit, hold.credit)])
+            self.author([(hold.debit, hold.credit, 0)])
         };
         match command.bare() {
             Command::Make { order, terms, .. } => of_order(*order, Input::Terms(terms)),
@@ -110,26 +113,34 @@ impl Ledger {
             _ if !has_text => None,
             Command::Open { account, kind, .. } => is_personal(*kind).then_some(*account),
             Command::Transfer { debit, credit, .. } | Command::Hold { debit, credit, .. } => {
-                self.author([(*debit, *credit)])
+                self.author([(*debit, *credit, 0)])
             }
             Command::MultiTransfer { legs, .. } => {
-                self.author(legs.iter().map(|leg| (leg.debit, leg.credit)))
+                self.author(legs.iter().map(|leg| (leg.debit, leg.credit, leg.amount.minor())))
             }
-            Command::Transaction { action, .. } => {
-                self.author(action.legs().iter().map(|leg| (leg.debit, leg.credit)))
-            }
+            Command::Transaction { action, .. } => self.author(
+                action.legs().iter().map(|leg| (leg.debit, leg.credit, leg.amount.minor())),
+            ),
             Command::Post { hold, .. } | Command::Void { hold } => of_hold(*hold),
             other => self.personal(AccountId::from_u128(other.subject())),
         }
     }
 
-    /// A payment's text is its first payer's. If that is an external account, it is the only payee's.
-    /// An account of another shard may be a wallet, and is taken for one.
-    fn author(&self, legs: impl IntoIterator<Item = (AccountId, AccountId)>) -> Option<AccountId> {
-        let mut legs = legs.into_iter();
-        let (payer, payee) = legs.next()?;
-        self.personal(payer)
-            .or_else(|| self.personal(payee).filter(|_| legs.all(|(_, other)| other == payee)))
+    /// A payment's text is its first payer's. If that is an external account, the text belongs to the wallet that gets the largest
+    /// leg, and so not to an account that takes a fee. An account of another shard may be a wallet, and is taken for one.
+    fn author(
+        &self,
+        legs: impl IntoIterator<Item = (AccountId, AccountId, u64)>,
+    ) -> Option<AccountId> {
+        let mut legs = legs.into_iter().peekable();
+        let (payer, payee, _) = *legs.peek()?;
+        self.personal(payer).or_else(|| {
+            if !self.has(Feature::PayeesText) {
+                return self.personal(payee).filter(|_| legs.all(|(_, other, _)| other == payee));
+            }
+            let to_wallets = legs.filter(|(_, payee, _)| self.personal(*payee).is_some());
+            to_wallets.min_by_key(|(.., minor)| Reverse(*minor)).map(|(_, payee, _)| payee)
+        })
     }
 
     /// The account, unless this shard knows that it is not a wallet.

@@ -8,6 +8,7 @@ mod answers;
 #[path = "../system/writes/connection.rs"]
 mod connection;
 mod entry;
+mod late;
 mod races;
 mod resends;
 mod scene;

@@ -19,7 +19,7 @@ impl Closure<'_> {
             notice.objection = None;
         }
         let record = self.present.open_order(record_id(self.order.tenant, account));
-        let effects = record.map(customer::Body::erase).unwrap_or_default();
+        let effects = record.map(|it| customer::Body::erase(it, self.present)).unwrap_or_default();
         Ok(Step { effects, ..self.body.closed() }
             .with(Effect::Closing(account, Closing::Erase))
             .report(EventKind::AccountErased.to(account).filter(|_| is_first)))

@@ -9,12 +9,14 @@
 //! ```
 //!
 //! The sweep and the close are one step, so a wallet never waits for a bank. Money that no card
-//! takes, or that a bank declines, stays in the closure as unclaimed money until the owner claims it.
+//! takes, or that a bank declines, stays in the closure as unclaimed money until the owner claims it. So does
+//! a refund that arrives after the close, unless a card had paid.
 //!
 //! Invariants:
 //! - A wallet is closed only if nothing but its balance blocks it. Debt is never dropped.
 //! - An open wallet has the closing freeze exactly while its closure has a notice.
-//! - Money leaves a closure only as a withdrawal to the owner's own card, under the wallet's rules.
+//! - Money leaves a closure only as a withdrawal to the owner's own card, under the wallet's rules,
+//!   or as a refund to the card that had paid.
 
 mod action;
 mod body;

@@ -1,11 +1,11 @@
 //! A closure as an order of the ledger.
 
 use ledger::{
-    Account, AccountId, AuditAction, Currency, Effect, Feature, Input, Order, OrderId, Present,
-    Privileged, Product, Rejection, Step, SubKind, Trigger, codec,
+    Account, AccountId, AccountKind, Amount, AuditAction, Currency, Effect, Feature, Input, Order,
+    OrderId, Present, Privileged, Product, Rejection, Step, SubKind, Trigger, codec,
 };
 
-use super::action::{Action, Terms, Wallet};
+use super::action::{Action, ClosureEvent, Terms, Wallet};
 use super::body::{Body, Cause};
 
 pub(crate) struct Closures;
@@ -48,6 +48,20 @@ impl Product for Closures {
             }
             Trigger::Due => closure()?.reach_deadline(),
             Trigger::Received { from, .. } if from == order.id => closure()?.review(),
+            Trigger::Received { from, message } if from.kind() == Some(AccountKind::Unclaimed) => {
+                let account = codec::get_hot(message).map_err(|_| Rejection::InvalidCommand)?;
+                let body = Body::read(order).unwrap_or_else(|| Body::new(account));
+                let arrived = present.open_order(from).map_or(0, |it| it.balance);
+                let left = Amount::from_minor(order.balance.saturating_add(arrived)).ok();
+                Ok(body
+                    .closed()
+                    .report(left.and_then(|it| ClosureEvent::Unclaimed(it).to(account))))
+            }
+            Trigger::Received { from, message } if from.kind() == Some(AccountKind::Repayment) => {
+                let (amount, card) =
+                    codec::get_hot(message).map_err(|_| Rejection::InvalidCommand)?;
+                Ok(closure()?.refund_card(amount, card))
+            }
             Trigger::Told(_) => Ok(closure()?.end_payout()),
             // The daily attempt to close has failed, and the next one is scheduled.
             Trigger::Undelivered { .. } => Ok(Step::unchanged(order)),
@@ -83,6 +97,11 @@ impl Product for Closures {
             return None;
         };
         Some(account)
+    }
+
+    /// A wallet that was closed when empty gets its closure with its first late refund.
+    fn is_made_by_message(&self) -> bool {
+        true
     }
 
     /// A closure must stay in memory while a bank may still decline a payout.

@@ -2,13 +2,14 @@
 
 use ledger::{
     AccountId, AccountKind, Amount, Authority, Blocker, Blockers, Closing, Draw, Effect, Feature,
-    Making, Movement, Posted, Rejection, Setting, Step,
+    Making, Movement, Posted, Rejection, Step,
 };
 
-use super::action::{Action, CardPayout, ClosureEvent, encode};
+use super::action::{Action, CardPayout, ClosureEvent, Wallet, encode};
 use super::order::Closure;
 use crate::customer::wallet::{RequestDigest, record_id};
 use crate::event::EventKind;
+use crate::repayment::BankCard;
 use crate::{customer, repayment};
 
 impl Closure<'_> {
@@ -76,7 +77,7 @@ impl Closure<'_> {
         let is_stopped = if is_approved && self.body.notice.is_some() {
             self.wallet.freezes.of(Authority::Judicial).is_some()
         } else {
-            self.is_for_risk() || self.wallet.freezes.stops_debit()
+            self.is_stopped()
         };
         if is_stopped {
             return Err(Rejection::AccountFrozen);
@@ -85,33 +86,51 @@ impl Closure<'_> {
         self.pay(payer, payout)
     }
 
-    /// Starts a withdrawal without a fee. The closure is its payee if the bank declines it.
-    fn pay(mut self, payer: AccountId, payout: CardPayout) -> Result<Step, Rejection> {
+    fn is_stopped(&self) -> bool {
+        self.is_for_risk() || self.wallet.freezes.stops_debit()
+    }
+
+    /// Sends a late refund on to the card that had paid. Whatever stops a claim keeps it here.
+    pub(super) fn refund_card(self, refund: Amount, card: BankCard) -> Step {
+        let amount = Amount::from_minor(refund.minor().min(self.order.balance)).ok();
+        let Some(amount) = amount.filter(|_| !self.is_stopped()) else {
+            return Step::unchanged(self.order);
+        };
+        let paid = Draw { payer: self.order.id.payee(), amount };
+        let terms = repayment::Terms::refund(self.wallet.id, Some(card), amount);
+        self.start_payout(terms, paid)
+    }
+
+    /// Starts a withdrawal.
+    fn pay(self, payer: AccountId, payout: CardPayout) -> Result<Step, Rejection> {
         let Self { order, wallet, present, .. } = self;
         let record = present.open_order(record_id(order.tenant, wallet.id));
         let record = record.ok_or(Rejection::CardNotFound)?;
         let mut customer = customer::Body::of(record);
         let (terms, event) = customer.approve_payout(payout, record, present)?;
-        let terms = repayment::Terms { fee: 0, payee: Some(order.id.payee()), ..terms }.encode();
-
-        let (kind, paid) =
-            (AccountKind::Repayment.into(), Some(Draw { payer, amount: payout.amount }));
-        let posted = Posted { transfer: present.transfer(), at: present.now };
-        self.body.payout = Some(posted.made(kind, order.id.slot()));
-        self.body.payouts_pending = self.body.payouts_pending.saturating_add(1);
-        let step = self.body.closed().with(Effect::Make(Making { kind, terms, paid }));
+        let step = self.start_payout(terms, Draw { payer, amount: payout.amount });
         Ok(step.with(Effect::Rewrite(record.id, encode(&customer))).report(event))
+    }
+
+    /// A payout has no fee. The closure is its payee if the bank declines it.
+    fn start_payout(mut self, terms: repayment::Terms, paid: Draw) -> Step {
+        let (id, present) = (self.order.id, self.present);
+        let terms = repayment::Terms { fee: 0, payee: Some(id.payee()), ..terms }.encode();
+        let kind = AccountKind::Repayment.into();
+        let posted = Posted { transfer: present.transfer(), at: present.now };
+        self.body.payout = Some(posted.made(kind, id.slot()));
+        self.body.payouts_pending = self.body.payouts_pending.saturating_add(1);
+        self.body.closed().with(Effect::Make(Making { kind, terms, paid: Some(paid) }))
     }
 
     /// Handles a payout that the bank has paid or declined, and reports what is left to claim.
     pub(super) fn end_payout(mut self) -> Step {
         self.body.payouts_pending = self.body.payouts_pending.saturating_sub(1);
         let left = Amount::from_minor(self.order.balance).ok();
-        let tenant = self.order.tenant;
-        let may_retire = self.present.directory.is_on(Setting::RetireClosedWallets, tenant);
+        let wallet = Wallet { tenant: self.order.tenant, account: self.wallet.id };
         self.body
             .closed()
-            .with(may_retire.then(|| Effect::Send(record_id(tenant, self.wallet.id), Vec::new())))
+            .with(customer::closed::review(wallet, self.present))
             .report(left.and_then(|left| ClosureEvent::Unclaimed(left).to(self.wallet.id)))
     }
 }

@@ -125,7 +125,7 @@ impl AccessAction {
         present: Present<'_>,
     ) -> Result<Step, Rejection> {
         let (now, account) = (present.now, body.account);
-        let is_retired = body.is_retired(record.tenant, present);
+        let is_retired = body.is_retired(record, present);
         let access = &mut body.access;
         access.drop_expired(now);
         match self {

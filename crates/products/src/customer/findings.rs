@@ -59,6 +59,12 @@ impl Findings {
         self.born.map(|it| it.age(BusinessDate::at(present.now)).unwrap_or(0))
     }
 
+    /// What outlasts an erasure. Of a child's date of birth that is the year, so that a new wallet cannot make the child older.
+    pub(super) fn erased(self, present: Present<'_>) -> Self {
+        let is_child = self.age(present).is_some_and(|age| age < AGE_MIN);
+        Self { born: self.born.filter(|_| is_child).map(BirthDate::end_of_year), ..self }
+    }
+
     /// A lender may lend to a person of unknown age, but not to a known child.
     pub(crate) fn check_age(self, tenant: TenantId, present: Present<'_>) -> Result<(), Rejection> {
         let is_child = self.age(present).is_some_and(|age| age < AGE_MIN);

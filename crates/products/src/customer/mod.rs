@@ -8,7 +8,7 @@ pub mod access;
 mod autopay;
 mod bill_links;
 mod cards;
-mod closed;
+pub(crate) mod closed;
 mod counters;
 pub(crate) mod credit;
 mod cycle;

@@ -231,7 +231,10 @@ impl Product for Customers {
                         && present.has(Feature::ReliableAutopay);
                 let body = Body::of(order);
                 // A payment from a closed wallet fails anyway, so it is spared the lookup.
-                if !matches!(action, Action::Pay(_)) && present.is_erased(body.account) {
+                if !matches!(action, Action::Pay(_))
+                    && present.is_erased(body.account)
+                    && !body.has_late_business(order, present)
+                {
                     return Err(Rejection::AccountErased);
                 }
                 let step = ask(body, action, order, present)?;
@@ -362,7 +365,7 @@ fn ask(
         Action::Repay(wanted, portion) => {
             return moved(body, wanted, Some(portion), order, present);
         }
-        Action::Password { old, new } => return Ok(password::change(body, old, new, now)),
+        Action::Password { old, new } => return Ok(password::change(body, old, new, present)),
         Action::Wallet(action) => return action.run(body, order, present),
         Action::BillLink(action) => return action.run(body, order, present),
         Action::Prove(proof) => return password::prove(body, proof, now),

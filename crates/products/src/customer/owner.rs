@@ -4,7 +4,7 @@
 //! other records in the entry that checks a limit.
 
 use bincode::{Decode, Encode};
-use ledger::{AccountId, AccountKind, Limit, Order, Present, Rejection, TenantId, codec};
+use ledger::{AccountId, AccountKind, Feature, Limit, Order, Present, Rejection, TenantId, codec};
 
 use super::Body;
 use super::counters::{Count, Counted};
@@ -16,6 +16,9 @@ use crate::used::Used;
 /// Maximum accounts of one owner in one currency, including closed ones. Each payment reads them
 /// all.
 pub const OWNER_ACCOUNTS_MAX: usize = 16;
+
+/// The same with erased accounts, which only this bound counts.
+const WITH_ERASED_MAX: usize = 64;
 
 /// The length of the encoded owner at the start of a body.
 const OWNER_BYTES: usize = 17;
@@ -81,7 +84,11 @@ impl Body {
         present: Present<'_>,
     ) -> Result<(), Rejection> {
         let is_anothers = self.owner.is_some_and(|known| known != owner);
-        if is_anothers || Others::of(Some(owner), record, present).0.len() >= OWNER_ACCOUNTS_MAX {
+        let others = Others::of(Some(owner), record, present);
+        let is_counted =
+            |it: &AccountId| !(present.has(Feature::LastingOwners) && present.is_erased(*it));
+        let counted = others.accounts().filter(is_counted).count();
+        if is_anothers || counted >= OWNER_ACCOUNTS_MAX || others.0.len() >= WITH_ERASED_MAX {
             return Err(Rejection::OwnerConflict);
         }
         self.owner = Some(owner);

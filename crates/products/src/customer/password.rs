@@ -10,7 +10,7 @@
 use std::fmt;
 
 use bincode::{Decode, Encode};
-use ledger::{Effect, Rejection, Step, Time};
+use ledger::{Effect, Present, Rejection, Step, Time};
 
 use super::Body;
 use crate::event::EventKind;
@@ -122,7 +122,13 @@ pub(super) fn verify(
 }
 
 /// Sets or removes the password. The old one is required, except for an operator's reset.
-pub(super) fn change(mut body: Body, old: Option<Proof>, new: Option<Proof>, now: Time) -> Step {
+pub(super) fn change(
+    mut body: Body,
+    old: Option<Proof>,
+    new: Option<Proof>,
+    present: Present<'_>,
+) -> Step {
+    let now = present.now;
     if let (Some(password), Some(old)) = (body.password, old) {
         let (password, said) = password.shown(old, now);
         if let Err(why) = said {
@@ -135,9 +141,9 @@ pub(super) fn change(mut body: Body, old: Option<Proof>, new: Option<Proof>, now
     }
     body.password = new.map(Password::new);
     body.shown_until = Time(0);
-    body.revoke_all();
+    let effects = body.revoke_all_and_report(present);
     body.end_verification();
-    body.step().report(EventKind::PasswordChanged.to(body.account))
+    Step { effects, ..body.step() }.report(EventKind::PasswordChanged.to(body.account))
 }
 
 /// Stores the result of an attempt, and reports an event if it locked the password.

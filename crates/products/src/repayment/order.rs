@@ -197,10 +197,25 @@ impl Terms {
         }
     }
 
-    /// The closure that made this withdrawal, if one did.
+    /// The terms of a refund to the card that had paid.
+    pub(crate) const fn refund(account: AccountId, to: Option<BankCard>, amount: Amount) -> Self {
+        Self {
+            kind: Kind::Refund,
+            account,
+            amount,
+            fee: 0,
+            from: None,
+            to,
+            payee: None,
+            counted: None,
+        }
+    }
+
+    /// The closure that made this withdrawal or refund, if one did.
     fn closure(&self) -> Option<OrderId> {
-        OrderId::of_payee(self.payee?)
-            .filter(|id| self.kind == Kind::Withdrawal && crate::closure::is_closure(*id))
+        OrderId::of_payee(self.payee?).filter(|id| {
+            matches!(self.kind, Kind::Withdrawal | Kind::Refund) && crate::closure::is_closure(*id)
+        })
     }
 
     /// How long a bank may take, in milliseconds.
@@ -376,7 +391,7 @@ fn go(order: &Order, trigger: Trigger<'_>, present: Present<'_>) -> Result<Step,
                 }
             }
         }
-        Trigger::Due => Ok(on_deadline(order, now)),
+        Trigger::Due => Ok(on_deadline(order, present)),
         Trigger::Spent { note: _, refused } => Ok(paid(Body::of(order), refused.is_none(), now)),
         Trigger::Refused(_) => {
             let body = Body::of(order);
@@ -412,6 +427,9 @@ fn make(order: &Order, terms: &[u8], present: Present<'_>) -> Result<Step, Rejec
     let is_way = match kind {
         Kind::Withdrawal if terms.closure().is_some() => {
             are_there == (false, true, true) && present.has(Feature::Closures)
+        }
+        Kind::Refund if terms.closure().is_some() => {
+            are_there == (false, true, true) && present.has(Feature::LateRefunds)
         }
         Kind::Repayment => matches!(are_there, (_, true, false)),
         Kind::Withdrawal | Kind::Refund => are_there == (false, true, false),
@@ -614,7 +632,8 @@ fn paid(body: Body, has_it: bool, due: Time) -> Step {
 
 /// The steps of a card payment after its money has reached the account: pay the payee, await the
 /// result and any refunds, then end.
-fn continue_card_payment(body: &Body, course: Course, now: Time) -> Option<Step> {
+fn continue_card_payment(body: &Body, course: Course, present: Present<'_>) -> Option<Step> {
+    let now = present.now;
     let Terms { account: payer, amount, payee, .. } = body.terms;
     if let Some(paying) = course.paying() {
         let agreed_at = Some(course.made_at());
@@ -630,7 +649,7 @@ fn continue_card_payment(body: &Body, course: Course, now: Time) -> Option<Step>
         return Some(paying.step(now.plus_ms(DAY_MS)).with(Effect::Spend(spending)));
     }
     if course.state() == State::Done
-        && let Some(step) = refunds::on_deadline(body.clone(), now)
+        && let Some(step) = refunds::on_deadline(body.clone(), present)
     {
         return Some(step);
     }
@@ -645,8 +664,8 @@ fn continue_card_payment(body: &Body, course: Course, now: Time) -> Option<Step>
 }
 
 /// The step at a deadline: ends the order, or calls a bank.
-fn on_deadline(order: &Order, now: Time) -> Step {
-    let body = Body::of(order);
+fn on_deadline(order: &Order, present: Present<'_>) -> Step {
+    let (body, now) = (Body::of(order), present.now);
     let Some(course) = body.course else {
         if body.terms.kind == Kind::Clearing {
             return suspense::collected(&body.terms);
@@ -670,7 +689,7 @@ fn on_deadline(order: &Order, now: Time) -> Step {
         let refunded = Body { course: Some(course.paid(false)), ..body };
         return refunds::return_to_card(Draw { payer: order.id.payee(), amount }, &refunded, now);
     }
-    if let Some(step) = continue_card_payment(&body, course, now) {
+    if let Some(step) = continue_card_payment(&body, course, present) {
         return step;
     }
     let side = course.asked();

@@ -5,16 +5,18 @@
 //! forwards the money to the card in a separate order, without a fee and outside all limits.
 //!
 //! If the account cannot pay, for example because it is frozen, or if the bank declines, the money
-//! stays in the account. If the account cannot be credited, because it is closed or full, the
-//! refund becomes unclaimed funds and is not sent to the card.
+//! stays in the account. The refund of a closed wallet is in its closure, which is asked to forward it.
+//! One that a full account cannot take becomes unclaimed funds, and is not sent to the card.
 
 use bincode::{Decode, Encode};
 use ledger::{
-    AccountKind, Amount, Draw, Effect, Making, OrderId, RefundWatch, Rejection, Step, Time, codec,
+    AccountKind, Amount, Draw, Effect, Feature, Making, OrderId, Present, RefundWatch, Rejection,
+    Step, Time, codec,
 };
 
 use super::course::State;
-use super::order::{Body, DAY_MS, Kind, Terms, tell_customer};
+use super::order::{Body, DAY_MS, Terms, tell_customer};
+use crate::closure::Wallet;
 use crate::envelope::OPEN_MS;
 use crate::merchant::REFUND_DAYS;
 use crate::service_order::{charge_of, is_service_order};
@@ -66,7 +68,8 @@ pub(super) fn arrived(mut body: Body, said: &[u8], now: Time) -> Result<Step, Re
 }
 
 /// The step of a completed payment at its deadline. `None` if its payee never refunds.
-pub(super) fn on_deadline(mut body: Body, now: Time) -> Option<Step> {
+pub(super) fn on_deadline(mut body: Body, present: Present<'_>) -> Option<Step> {
+    let now = present.now;
     let (_, for_ms) = refunder(&body.terms)?;
     let Refunds { is_told, arrived, handled } = body.refunds;
     let owed = Amount::from_minor(arrived.saturating_sub(handled)).ok();
@@ -78,9 +81,20 @@ pub(super) fn on_deadline(mut body: Body, now: Time) -> Option<Step> {
         let due = if owed.is_some() { now.plus_ms(1) } else { body.until };
         return Some(body.step(due).with(tell_customer(&body, true)));
     }
-    let makes =
-        owed.map(|amount| card_refund(&body.terms, Draw { payer: body.terms.account, amount }));
-    Some(wait(body, now).with(makes))
+    let forwards = owed.map(|amount| forward(&body.terms, amount, present));
+    Some(wait(body, now).with(forwards))
+}
+
+fn forward(payment: &Terms, amount: Amount, present: Present<'_>) -> Effect {
+    let account = payment.account;
+    let closed =
+        present.account(account).filter(|it| it.closed && present.has(Feature::LateRefunds));
+    let Some((wallet, card)) = closed.zip(payment.from.as_ref()) else {
+        return card_refund(payment, Draw { payer: account, amount });
+    };
+    let mut message = Vec::new();
+    codec::put_hot(&(amount, card), &mut message);
+    Effect::Send(Wallet { tenant: wallet.tenant, account }.closure(), message)
 }
 
 /// Ends a payment that a freeze has stopped, and refunds the card out of the payment's own balance.
@@ -90,9 +104,7 @@ pub(super) fn return_to_card(balance: Draw, body: &Body, now: Time) -> Step {
 
 /// The order that sends money back to the card of a payment.
 fn card_refund(payment: &Terms, paid: Draw) -> Effect {
-    let (kind, account, to) = (Kind::Refund, payment.account, payment.from.clone());
-    let (amount, fee, from, payee, counted) = (paid.amount, 0, None, None, None);
-    let terms = Terms { kind, account, amount, fee, from, to, payee, counted }.encode();
+    let terms = Terms::refund(payment.account, payment.from.clone(), paid.amount).encode();
     Effect::Make(Making { kind: AccountKind::Repayment.into(), terms, paid: Some(paid) })
 }
 

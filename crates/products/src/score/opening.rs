@@ -41,6 +41,10 @@ impl BirthDate {
         (born.year >= BIRTH_YEAR_MIN && date.to_string() == text).then_some(born)
     }
 
+    pub(crate) const fn end_of_year(self) -> Self {
+        Self { month: 12, day: 31, ..self }
+    }
+
     /// Completed years. `None` if the date is in the future.
     #[must_use]
     pub fn age(self, today: BusinessDate) -> Option<u64> {

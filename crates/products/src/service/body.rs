@@ -1,6 +1,5 @@
 //! The stored state of a service.
 
-use bincode::{Decode, Encode};
 use ledger::{AccountId, Effect, Order, Report, SubKind, Time, codec};
 
 use super::Stage;
@@ -10,9 +9,9 @@ use super::gates::{GrayRelease, SandboxRun};
 use super::monitor::OrderCounts;
 use super::terms::Terms;
 use crate::event::EventKind;
-use crate::stored::Version2;
+use crate::stored::{Version2, layout};
 
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Body {
     version: Version2,
     /// The application, with the policy that is in force.
@@ -33,6 +32,13 @@ pub struct Body {
     /// The circuit breaker. Every live service has one.
     pub breaker: Option<Breaker>,
     pub orders: OrderCounts,
+    /// Whether it was suspended in its gray release, to which it then returns.
+    pub(super) resumes_gray: bool,
+}
+
+layout! {
+    Body { version, terms, created_at, stage, note, contract, testers, is_waived, sandbox, gray, breaker, orders }
+    numbered { 1: resumes_gray }
 }
 
 impl Body {
@@ -52,6 +58,7 @@ impl Body {
             gray: GrayRelease::DEFAULT,
             breaker: None,
             orders: OrderCounts::default(),
+            resumes_gray: false,
         }
     }
 

@@ -1,7 +1,7 @@
 //! The actions that take a service through its stages.
 
 use bincode::{Decode, Encode};
-use ledger::{AccountId, Amount, Rejection};
+use ledger::{AccountId, Amount, Feature, Rejection};
 
 use super::Stage;
 use super::body::Body;
@@ -127,7 +127,7 @@ impl Action {
 
 impl Body {
     /// Performs an action, and returns its event. A rejection changes nothing.
-    pub fn perform(&mut self, action: Action) -> Result<ServiceEvent, Rejection> {
+    pub fn perform(&mut self, action: Action, level: u32) -> Result<ServiceEvent, Rejection> {
         if !action.is_valid() {
             return Err(Rejection::InvalidCommand);
         }
@@ -163,7 +163,14 @@ impl Body {
                 self.enter(to)
             }
             (Stage::Live, Action::Suspend(note)) => self.enter_with_note(Stage::Suspended, note),
-            (Stage::Suspended, Action::Resume) => self.enter(Stage::Live),
+            (Stage::Gray, Action::Suspend(note)) if Feature::GraySuspension.is_on_at(level) => {
+                self.resumes_gray = true;
+                self.enter_with_note(Stage::Suspended, note)
+            }
+            (Stage::Suspended, Action::Resume) => {
+                let was_gray = std::mem::take(&mut self.resumes_gray);
+                self.enter(if was_gray { Stage::Gray } else { Stage::Live })
+            }
             (stage, Action::Configure(settings)) if !stage.is_final() => self.configure(settings),
             (stage, Action::Offboard) if !stage.is_final() => self.enter(Stage::Offboarded),
             (stage, _) => return Err(Rejection::ServiceStageConflict { stage }),

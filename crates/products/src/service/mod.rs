@@ -1,7 +1,8 @@
 //! A merchant's *service*: what its pay-later orders are placed under, and how it is onboarded.
 //!
 //! ```text
-//! applied ─▶ auditing ─▶ to be signed ─▶ sandbox ─▶ gray ─▶ live ◀─▶ suspended
+//! applied ─▶ auditing ─▶ to be signed ─▶ sandbox ─▶ gray ─▶ live
+//!                                                     gray or live ◀─▶ suspended
 //!               └─▶ rejected                       any open stage ─▶ offboarded
 //! ```
 //!

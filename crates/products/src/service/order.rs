@@ -34,7 +34,7 @@ impl Product for Services {
         }
         let mut body: Body = decode(&record.body)?;
         let effects = if let Trigger::Asked(action) = trigger {
-            let event = body.perform(decode(action)?)?;
+            let event = body.perform(decode(action)?, present.level())?;
             vec![body.report(event)]
         } else if let Trigger::Received { from, message } = trigger {
             if from.product() == Some(SubKind::ServiceUser.into()) {

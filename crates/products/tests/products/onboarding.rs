@@ -106,7 +106,7 @@ impl Shard {
                 let [users, conversions] =
                     ["users", "conversions"].map(|it| key(args, it).unwrap());
                 body.gray = GrayRelease { users, conversions, ..body.gray };
-                lines.push(format!("{:?}", body.perform(Action::Promote)));
+                lines.push(format!("{:?}", body.perform(Action::Promote, ledger::LEVEL_MAX)));
             }
             "apply" => {
                 let terms = terms(key(args, "licence").unwrap_or_default()).encode();

@@ -9,6 +9,8 @@ use crate::sample::Dice;
 /// The wallets and their owners.
 pub(crate) const WALLETS: [(&str, &str); 4] =
     [("ann", "ann"), ("ann2", "ann"), ("bob", "bob"), ("kid", "kid")];
+/// Ann's second wallet.
+pub(crate) const SECOND: usize = 1;
 /// The wallet of a child.
 pub(crate) const CHILD: usize = 3;
 pub(crate) const PRODUCTS: [&str; 2] = ["pay-later", "cash-loan"];
@@ -27,9 +29,9 @@ impl Seat {
 }
 
 macro_rules! moves {
-    ($($(#[$doc:meta])* $name:ident $weight:literal,)*) => {
+    ($($(#[$doc:meta])* $name:ident $weight:literal,)* ; $($(#[$rare_doc:meta])* $rare:ident,)*) => {
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-        pub(crate) enum Move { $($(#[$doc])* $name,)* }
+        pub(crate) enum Move { $($(#[$doc])* $name,)* $($(#[$rare_doc])* $rare,)* }
 
         const WEIGHTS: &[(Move, usize)] = &[$((Move::$name, $weight),)*];
     };
@@ -58,7 +60,49 @@ moves! {
     Clear 1,
     /// Never drawn at random.
     Raise 0,
+
+    // These come only in episodes.
+    ;
+    /// Disputes the oldest purchase on the eve of a date that the line shows. The lender rejects it the next morning.
+    Stall,
+    /// Repays all that is owed by card.
+    PayOffByCard,
+    /// The lender credits a small amount.
+    Apologise,
+    CloseWallet, Erase,
+    /// Ann replaces her second wallet with a new one, if she has not used it.
+    NewWallet,
 }
+
+/// Moves that belong together, and would seldom meet by chance. A move in a pair with `true` is made by the owner's other wallet.
+const EPISODES: [&[(Move, bool)]; 6] = {
+    use Move::{
+        Apologise, BindCard, Bounce, Buy, CloseWallet, Draw, Erase, NewWallet, Open, PayOff,
+        PayOffByCard, Refund, Repay, RequestRestructuring, Restructure, Stall, Wait, WriteOffFraud,
+    };
+    [
+        &[(Buy, false), (Stall, false), (Stall, false)],
+        &[(Draw, false), (Wait, false), (RequestRestructuring, false), (Restructure, false)],
+        &[(Buy, false), (Buy, false), (PayOff, false), (Apologise, false), (Refund, false)],
+        &[(Buy, false), (Repay, false), (Repay, false), (WriteOffFraud, false), (Bounce, false)],
+        &[(PayOffByCard, false), (CloseWallet, false), (Erase, false), (Refund, false)],
+        &[
+            (PayOffByCard, false),
+            (CloseWallet, false),
+            (Erase, false),
+            (NewWallet, true),
+            (Bounce, false),
+            (Wait, false),
+            (Open, true),
+            (Draw, true),
+            (BindCard, false),
+            (PayOffByCard, false),
+        ],
+    ]
+};
+
+/// A seed with this bit gives a history without episodes.
+pub(crate) const PLAIN: u64 = 1 << 63;
 
 /// A sequence of small decisions.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -107,7 +151,7 @@ pub(crate) struct History {
 
 impl History {
     pub(crate) fn random(seed: u64) -> Self {
-        let mut dice = Dice(seed);
+        let mut dice = Dice(seed & !PLAIN);
         let setup = Choices::random(&mut dice);
         let mut style = Choices::random(&mut dice);
         let (rarity, straying) = (style.pick([2, 3, 4]), style.pick([0, 0, 1, 4]));
@@ -143,7 +187,17 @@ impl History {
             let amount = other.pick([most, 1 + dice.below(most)]).cast_signed();
             Step { kind, seat, amount, choices: Choices::random(&mut dice) }
         });
-        Self { setup, steps: steps.collect() }
+        let mut steps: Vec<_> = steps.collect();
+        for _ in 0..if seed & PLAIN == 0 { dice.below(3) } else { 0 } {
+            let place = dice.one_of(&Vec::from_iter(begun..steps.len())).unwrap();
+            let episode = dice.one_of(&EPISODES).unwrap().iter().map(|&(kind, is_other)| {
+                let seat = if is_other { Seat { wallet: SECOND, ..focus } } else { focus };
+                let amount = 1 + dice.below(500_000).cast_signed();
+                Step { kind, seat, amount, choices: Choices::random(&mut dice) }
+            });
+            steps.splice(place..place, episode.collect::<Vec<_>>());
+        }
+        Self { setup, steps }
     }
 
     /// Histories that differ in one respect, and are shorter or plainer.

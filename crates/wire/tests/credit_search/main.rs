@@ -27,6 +27,7 @@ mod trial;
 
 use std::collections::BTreeSet;
 
+use ledger::feature::{LEVEL_3, LEVEL_4, LEVEL_MAX};
 use prost_reflect::DescriptorPool;
 
 use crate::promises::Rule;
@@ -42,6 +43,13 @@ const ONCE_DEARER: [u64; 4] = [414, 2959, 5095, 9171];
 /// The first seeds that raise a line which is closed with debt, and one with a pending activity.
 const RARE_STATES: [u64; 2] = [154, 3440];
 
+/// The promises that level 5 is the first to keep, each with a seed that breaks it.
+const BROKEN_AT_4: [(&str, u64); 0] = [];
+
+const fn plain(seed: u64) -> u64 {
+    seed | history::PLAIN
+}
+
 /// `PAYCORE_HISTORIES` replaces the number of seeds, or gives their range as `FROM..TO`.
 fn seeds(count: u64) -> std::ops::Range<u64> {
     let Ok(text) = std::env::var("PAYCORE_HISTORIES") else { return 0..count };
@@ -55,7 +63,7 @@ fn descriptors() -> DescriptorPool {
 
 #[test]
 fn level_3_breaks_each_of_the_eight_rules() {
-    let search = Search::run(Trial::Level3, seeds(45));
+    let search = Search::run(Trial::At(LEVEL_3), seeds(45).map(plain));
     if sample::is_full() {
         eprintln!("{}", search.report());
     }
@@ -68,8 +76,20 @@ fn level_3_breaks_each_of_the_eight_rules() {
 }
 
 #[test]
-fn level_4_keeps_every_promise_under_every_credit_call() {
-    let search = Search::run(Trial::Level4, seeds(120).chain(ONCE_FAILED));
+fn level_4_breaks_the_promises_about_the_ends_of_cases_and_wallets() {
+    let search = Search::run(Trial::At(LEVEL_4), seeds(0).chain(BROKEN_AT_4.map(|(_, seed)| seed)));
+    if sample::is_full() {
+        eprintln!("{}", search.report());
+    }
+    for (text, _) in BROKEN_AT_4 {
+        assert!(search.found.keys().any(|it| it.text == text), "no history breaks \"{text}\"");
+    }
+}
+
+#[test]
+fn the_newest_level_keeps_every_promise_under_every_credit_call() {
+    let pinned = ONCE_FAILED.map(plain).into_iter().chain(BROKEN_AT_4.map(|(_, seed)| seed));
+    let search = Search::run(Trial::At(LEVEL_MAX), seeds(120).chain(pinned));
     assert!(search.found.is_empty(), "{}", search.report());
 
     let pool = descriptors();
@@ -82,7 +102,10 @@ fn level_4_keeps_every_promise_under_every_credit_call() {
 
 #[test]
 fn raised_lines_go_on_from_every_state_and_pay_no_more() {
-    let search = Search::run(Trial::Raise, seeds(45).chain(ONCE_DEARER).chain(RARE_STATES));
+    let search = Search::run(Trial::RaiseFrom(LEVEL_4), seeds(20));
+    assert!(search.found.is_empty(), "{}", search.report());
+    let seeds = seeds(45).chain(ONCE_DEARER).chain(RARE_STATES).map(plain);
+    let search = Search::run(Trial::RaiseFrom(LEVEL_3), seeds);
     assert!(search.found.is_empty(), "{}", search.report());
 
     let states = descriptors().get_enum_by_name("paycore.v1.CreditLineState").unwrap();

@@ -4,8 +4,6 @@ use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::rc::Rc;
 
-use ledger::directory::LEVEL_3;
-use ledger::feature::LEVEL_4;
 use wire::proto::v1::{CreditAutopay, CreditLine};
 
 use crate::history::{History, Move, Step};
@@ -28,7 +26,7 @@ pub(crate) const CONDITIONS: [Condition; 8] = [
 ];
 
 /// The moves after a raise. They borrow nothing new, and give neither twin what the other cannot get.
-const AFTER_RAISE: [Move; 17] = [
+const AFTER_RAISE: [Move; 18] = [
     Move::Wait,
     Move::Earn,
     Move::Freeze,
@@ -46,14 +44,14 @@ const AFTER_RAISE: [Move; 17] = [
     Move::DisputeInVain,
     Move::Bounce,
     Move::SetTerms,
+    Move::Stall,
 ];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Trial {
-    Level3,
-    Level4,
-    /// Begins at level 3 and is raised, beside a twin that is not.
-    Raise,
+    At(u32),
+    /// Begins at this level and is raised to the newest, beside a twin that is not.
+    RaiseFrom(u32),
 }
 
 pub(crate) struct Verdict {
@@ -66,7 +64,7 @@ pub(crate) struct Verdict {
 impl Trial {
     pub(crate) fn history(self, seed: u64) -> History {
         let mut history = History::random(seed);
-        if self == Self::Raise {
+        if let Self::RaiseFrom(_) = self {
             let first = history.steps[0].seat;
             let later = history.steps.split_off(history.steps.len() / 2);
             history.steps.push(Step::plain(Move::Raise, first));
@@ -81,12 +79,12 @@ impl Trial {
     }
 
     pub(crate) fn run(self, history: &History, is_narrated: bool) -> Verdict {
-        let level = if self == Self::Level4 { LEVEL_4 } else { LEVEL_3 };
+        let (Self::At(level) | Self::RaiseFrom(level)) = self;
         let mut game = Game::new(level, history.setup, is_narrated);
         let (mut judge, mut reached) = (Judge::default(), BTreeSet::new());
         let played = catch_unwind(AssertUnwindSafe(|| match self {
-            Self::Raise => reached = compare_raised(&mut game, history, &mut judge),
-            Self::Level3 | Self::Level4 => judge_steps(&mut game, history, &mut judge),
+            Self::RaiseFrom(_) => reached = compare_raised(&mut game, history, &mut judge),
+            Self::At(_) => judge_steps(&mut game, history, &mut judge),
         }));
         promise!(judge, Money, "nothing panics", played.is_ok());
         reached.extend(game.api.made.take());
@@ -138,7 +136,8 @@ fn standing(game: &Game) -> Vec<String> {
 
 /// Returns the states and conditions of the lines at the raise.
 fn compare_raised(game: &mut Game, history: &History, judge: &mut Judge) -> BTreeSet<&'static str> {
-    let (mut twin, mut reached) = (Game::new(LEVEL_3, history.setup, false), BTreeSet::new());
+    let first_level = game.api.cluster.level();
+    let (mut twin, mut reached) = (Game::new(first_level, history.setup, false), BTreeSet::new());
     let mut is_alike = true;
     for step in &history.steps {
         let (before, twin_before) = (Rc::clone(&game.screens), Rc::clone(&twin.screens));
@@ -159,7 +158,7 @@ fn compare_raised(game: &mut Game, history: &History, judge: &mut Judge) -> BTre
                 matches!(step.kind, Move::Repay | Move::Settle | Move::Prepay | Move::Bounce);
             is_alike &= is_done == act.is_some() && (is_same || !is_by_hand);
         }
-        if game.api.cluster.level() == LEVEL_3 {
+        if game.api.cluster.level() == first_level {
             continue;
         }
         let is_stuck =

@@ -4,6 +4,7 @@ use crate::feature::Feature;
 use crate::history::cold::ColdName;
 use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
+use crate::model::account_kind::AccountKind;
 use crate::model::id::OrderId;
 use crate::model::order_kind::OrderKind;
 use crate::orders::mailbox::Round;
@@ -142,7 +143,11 @@ impl Ledger {
         {
             self.check_movement(&order, movement)?;
         }
-        self.run_background_step(position, &order, &step)
+        self.run_background_step(position, &order, &step)?;
+        if message.from.kind() == Some(AccountKind::Unclaimed) {
+            self.hand_to_closure(message.from, message.to);
+        }
+        Ok(())
     }
 
     fn target(&self, message: &OrderMessage, fetched: &Fetched) -> Option<Order> {

@@ -59,7 +59,12 @@ impl Ledger {
     ) -> Result<(), Rejection> {
         let draft = Draft { ledger: self, accounts: Vec::new() };
         let mut here = movement.payouts.iter().filter(|payout| self.is_here(&payout.receiver));
-        here.try_for_each(|payout| draft.receiver(order, movement, *payout).map(drop))
+        here.try_for_each(|payout| match draft.receiver(order, movement, *payout) {
+            Err(why) if !self.is_late_refund(movement.journal_kind(), payout.receiver, why) => {
+                Err(why)
+            }
+            _ => Ok(()),
+        })
     }
 
     /// The payer's account after a draw.
@@ -112,8 +117,13 @@ impl Ledger {
                 continue;
             }
             let (payout, why) = refused;
-            self.keep_unclaimed(transfer, leg, order.id, order.currency, payout, why);
-            self.report_not_received(order.id, payout, why);
+            let kept =
+                self.keep_unclaimed(transfer, leg, order.id.slot(), order.currency, payout, why);
+            if self.is_late_refund(kind, payout.receiver, why) {
+                self.pass_to_closure(kept, order.id, payout);
+            } else {
+                self.report_not_received(order.id, payout, why);
+            }
         }
         // No key waits for these payments. A refused one comes back as unclaimed money.
         for (leg, payout) in away {

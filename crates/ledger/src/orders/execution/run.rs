@@ -159,7 +159,7 @@ impl Ledger {
     }
 
     /// Runs the part of a step that every trigger allows: events, messages, answers, the external call and the new state.
-    pub(super) fn write_order(&mut self, mut order: Order, step: &Step) {
+    pub(crate) fn write_order(&mut self, mut order: Order, step: &Step) {
         for effect in &step.effects {
             if let Effect::Report(report) = effect {
                 self.send_report(&order, report);

@@ -13,7 +13,7 @@ use serde_json::Value;
 use self::changes::changes;
 use super::entry::Entry;
 use super::scene::{Client, Scene, keyed, moved};
-use super::script::{Call, blocks, methods, option};
+use super::script::{Call, blocks, option, write_methods};
 use super::site::{Phase, Site};
 use crate::stored::api::eventually;
 use crate::stored::release::Release;
@@ -40,9 +40,7 @@ fn every_write_is_resent_or_moves_no_money() {
                 .map(str::to_owned),
         );
     }
-    let is_get = |method| option(method, "http").is_some_and(|it| it.has_field_by_name("get"));
-    let writes = methods().iter().filter(|(_, method)| !is_get(method));
-    let writes: BTreeSet<_> = writes.map(|(name, _)| name.clone()).collect();
+    let writes = write_methods();
     let differing: Vec<_> = writes.symmetric_difference(&listed).collect();
     assert!(differing.is_empty(), "add to writes/{FILE}, or remove: {differing:?}");
 }

@@ -24,6 +24,8 @@ pub(super) struct Client {
     pub(super) plain: Link,
     /// To the gateway with a risk engine.
     pub(super) screening: Option<Link>,
+    /// The bank's address.
+    pub(super) bank: String,
     pub(super) keys: BTreeMap<String, String>,
     pub(super) verdicts: Verdicts,
 }

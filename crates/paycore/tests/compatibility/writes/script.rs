@@ -1,9 +1,9 @@
-//! The syntax that `cases.txt` and `resends.txt` share.
+//! The syntax that the tables of writes share.
 //!
 //! A block is a head and its indented steps. `setup NAME` defines steps for `use NAME`. A call is a method and its request in
 //! protobuf's text format, where `¥100` is 100 fen and `$a` is a variable.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use protox::prost_reflect::{DescriptorPool, DynamicMessage, MethodDescriptor};
@@ -49,6 +49,12 @@ pub(super) fn methods() -> &'static BTreeMap<String, MethodDescriptor> {
             all.map(|method| (method.name().to_owned(), method)).collect()
         });
     &METHODS
+}
+
+/// The names of the methods that are not a GET.
+pub(super) fn write_methods() -> BTreeSet<String> {
+    let is_get = |method| option(method, "http").is_some_and(|it| it.has_field_by_name("get"));
+    methods().iter().filter(|(_, method)| !is_get(method)).map(|(name, _)| name.clone()).collect()
 }
 
 /// One of a method's options in `options.proto`.

@@ -46,6 +46,7 @@ pub(super) type Verdicts = Arc<Mutex<BTreeMap<String, String>>>;
 pub(super) struct Site {
     /// Declared before the cluster, so that they end before its directory is removed.
     _bank: BankSim,
+    bank: String,
     screening: Option<(Process, [String; 2])>,
     cluster: Cluster,
     clock: tempfile::TempDir,
@@ -82,7 +83,7 @@ impl Site {
             }
         });
         let (_bank, verdicts) = (BankSim::start(&cluster, &bank, ""), Verdicts::default());
-        let site = Self { _bank, screening: None, cluster, clock, keys, verdicts };
+        let site = Self { _bank, bank, screening: None, cluster, clock, keys, verdicts };
         site.client().open_relays();
         site
     }
@@ -117,6 +118,7 @@ impl Site {
         Client {
             plain: Link::new(&self.cluster.endpoint, &self.cluster.http),
             screening: self.screening.as_ref().map(|(_, [grpc, http])| Link::new(grpc, http)),
+            bank: self.bank.clone(),
             keys: self.keys.clone(),
             verdicts: Arc::clone(&self.verdicts),
         }

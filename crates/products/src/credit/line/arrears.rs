@@ -13,6 +13,7 @@ use ledger::Feature;
 
 use super::billing::Bill;
 use super::debts::{FUTURE, Item, Kind};
+use super::facts::LaterFacts;
 use super::standing::{MissedBill, paused_days};
 use super::timeline::Charges;
 use super::{
@@ -190,6 +191,7 @@ impl Outcome {
             self.line.servicing.charged_off = lost;
         }
         self.line.written_off = self.line.written_off.saturating_add(lost.total());
+        self.line.later = LaterFacts { goods: 0, credited_goods: 0, spared: 0, ..self.line.later };
         for bill in self.line.bills.drain(..) {
             self.records.push(Record::BillEnded(bill.number, BillEnd::WrittenOff));
         }

@@ -95,6 +95,13 @@ impl Line {
         self.bills.last().copied().filter(|bill| !bill.is_overdue())
     }
 
+    /// The part of a bill's ordinary principal that is above its minimum payment.
+    pub(super) fn deferrable(&self, ordinary: u64, total: u64) -> u64 {
+        // Rounding this part down rounds the minimum up.
+        share(ordinary, PPM.saturating_sub(self.options.minimum_rate.ppm().into()), PPM)
+            .min(total.saturating_sub(self.options.minimum_floor))
+    }
+
     pub(super) fn reminder_date(&self, due: BusinessDate) -> BusinessDate {
         let quiet = due.days_since(self.today).saturating_sub(self.options.reminder_days.into());
         self.today.plus_days(quiet)
@@ -121,10 +128,7 @@ impl Outcome {
         }
         let total = billed.saturating_add(line.past_due());
         let ordinary = line.debts.sum(|item| item.bill == number && item.kind.may_revolve());
-        // Rounding the deferrable part down rounds the minimum up.
-        let deferrable =
-            share(ordinary, PPM.saturating_sub(line.options.minimum_rate.ppm().into()), PPM)
-                .min(total.saturating_sub(line.options.minimum_floor));
+        let deferrable = line.deferrable(ordinary, total);
         let due = line.due_date(line.today);
         let reminder = line.reminder_date(due);
         let bill = Bill { number, due, reminder, deferrable, ..Bill::default() };

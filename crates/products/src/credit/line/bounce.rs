@@ -18,7 +18,8 @@ use super::debts::{FUTURE, Item, Kind};
 use super::refusal::{require, within};
 use super::repaying::PAYMENT_MAX;
 use super::{
-    Account, Accrual, Funds, Line, Mark, Missing, Outcome, PLANS_MAX, Receipt, Refusal, share, sum,
+    Account, Accrual, CaseKind, Funds, Line, Mark, Missing, Outcome, PLANS_MAX, Receipt, Refusal,
+    share, sum,
 };
 use crate::{BusinessDate, PPM};
 
@@ -69,6 +70,8 @@ impl Line {
         within("amount", amount, 1, PAYMENT_MAX.saturating_sub(owed))?;
 
         let mut next = Outcome::of(self);
+        next.line.later.has_older_debt |=
+            self.later.is_kept && (!before.later.is_kept || before.later.has_older_debt);
         next.mark(Mark::Bounced(amount));
         let rest =
             [(Account::Expense, recovered), (Account::Wallet, excess), (Account::Principal, spent)];
@@ -98,6 +101,29 @@ impl Line {
             next.reconcile_restored_debt();
         }
         Ok(next.finish(self))
+    }
+
+    /// Whether the line's debt was written off as fraud after `earlier`, which is this line at another time.
+    #[must_use]
+    pub const fn has_had_fraud_since(&self, earlier: &Self) -> bool {
+        self.has(Feature::FraudBounces)
+            && (self.later.frauds > earlier.later.frauds
+                || (self.servicing.is_fraud && !earlier.servicing.is_fraud))
+    }
+
+    /// Books the bounce of a repayment from before a fraud as the lender's loss. If the lender has returned that repayment, the
+    /// wallet gives it back, up to `spendable`. The victim gets neither debt nor mark.
+    pub fn bounce_after_fraud(&self, receipt: Receipt, amount: u64, spendable: u64) -> Outcome {
+        let mut next = Outcome::of(self);
+        let used = sum([receipt.paid.total(), receipt.recovered]);
+        let returned = next.line.facts.payments.bounce_returned(used);
+        let taken = sum([returned, amount.saturating_sub(used)]).min(spendable);
+        next.post(Account::Expense, Account::BankInbound, amount);
+        next.post(Account::Wallet, Account::Expense, taken);
+        let lost = amount.saturating_sub(taken);
+        next.line.servicing.forgiveness.forgive_more(lost, self.today);
+        next.note_case(CaseKind::Fraud, lost, "");
+        next.finish(self)
     }
 
     fn restore_facts(&mut self, Bounced { receipt, spent, before, after }: Bounced<'_>) {

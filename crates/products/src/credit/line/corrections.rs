@@ -4,7 +4,7 @@
 //! returns what the borrower has paid. `forgiveness.rs` ensures that a later refund does not pay out
 //! forgiven debt again.
 
-use ledger::Rejection;
+use ledger::{Feature, Rejection};
 
 use super::debts::{FUTURE, Item, Kind};
 use super::refusal::within;
@@ -50,6 +50,15 @@ impl Line {
                 (*waived, amount) = (waived.saturating_add(part), amount.saturating_sub(part));
             }
         }
+    }
+
+    fn forgive_as_credit(&mut self, amount: u64) {
+        if amount > 0 && self.has(Feature::KeptCredits) {
+            let later = &mut self.later;
+            later.credits = sum([later.credits.min(self.servicing.forgiveness.total()), amount]);
+            later.credited_goods = later.goods;
+        }
+        self.forgive(amount);
     }
 
     fn forgive(&mut self, amount: u64) {
@@ -112,7 +121,7 @@ impl Outcome {
         let paid = self.line.facts.payments.take(rest.saturating_sub(self.line.written_off));
         self.post(Account::Expense, Account::Wallet, paid);
         self.line.written_off = self.line.written_off.saturating_sub(rest);
-        self.line.forgive(sum([taken.principal, rest]));
+        self.line.forgive_as_credit(sum([taken.principal, rest]));
         Ok(amount)
     }
 
@@ -127,6 +136,9 @@ impl Outcome {
         self.post_accrued();
         check_amount(1, self.line.claim())?;
         self.line.servicing.is_fraud = true;
+        if self.line.has(Feature::FraudBounces) {
+            self.line.later.frauds = self.line.later.frauds.saturating_add(1);
+        }
         let unpaid = self.line.facts.missed.iter().filter(|it| it.ended.is_none()).map(|it| it.due);
         let since = unpaid.chain(self.line.facts.payments.owing_since()).min();
         let paid = self.line.facts.payments.take_stakes();
@@ -141,8 +153,8 @@ impl Outcome {
     }
 
     /// Writes off debt that a bounce or a late capture adds after a fraud, so that the victim does
-    /// not owe it or fall into arrears. A repayment that both the lender and the bank have returned
-    /// stays owed.
+    /// not owe it or fall into arrears. Without [`Feature::FraudBounces`], a repayment that both the
+    /// lender and the bank have returned stays owed.
     pub(super) fn repeat_fraud_write_off(&mut self) {
         let line = &mut self.line;
         let kept = line.facts.payments.returned_twice.min(line.claim());

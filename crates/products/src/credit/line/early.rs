@@ -71,7 +71,7 @@ impl Outcome {
         if !before.is_empty() {
             self.plan(number)?.end = PlanEnd::SettledEarly;
             let principal = self.line.debts.sum(|item| is_own(item) && item.kind.is_principal());
-            self.charge_early(number, &plan, principal, &before, &[]);
+            self.charge_early(number, &plan, principal, &before, &[], self.rule_of(number));
             self.rebate(number);
         }
         let is_daily =
@@ -105,13 +105,35 @@ impl Outcome {
             }
             *self.plan(number)? = Plan { terms, billed: 0, ..plan };
         }
-        self.charge_early(number, &plan, amount, &before, &self.line.schedule(number));
+        let after = self.line.schedule(number);
+        self.charge_early(number, &plan, amount, &before, &after, self.rule_of(number));
         let mut taken =
             self.line.debts.take_all(|item| item.bill == FUTURE && !item.kind.is_principal());
         taken.push((plan.future, amount));
         self.receive(funds, &taken, 0);
         self.record_schedule(number);
         Ok(())
+    }
+
+    /// Charges a plan that a restructuring absorbs for the days of its open period. The borrower has not settled it, so that is all.
+    pub(super) fn charge_to_date(&mut self, number: u32) {
+        if let Some(plan) = self.line.plans.get(&number).copied() {
+            let periods = self.line.schedule(number);
+            self.charge_early(number, &plan, 0, &periods, &[], EarlySettlement::InterestToDate);
+            if !periods.is_empty() {
+                self.rebate(number);
+            }
+        }
+    }
+
+    fn rule_of(&self, number: u32) -> EarlySettlement {
+        let facts = &self.line.facts;
+        // The borrower has not agreed to the product's price for these.
+        if facts.imported.contains(&number) || facts.imposed.contains(&number) {
+            EarlySettlement::InterestToDate
+        } else {
+            self.line.options.early_settlement
+        }
     }
 
     /// Adds the price of repaying this principal early. The caller collects it in the same step.
@@ -122,6 +144,7 @@ impl Outcome {
         principal: u64,
         before: &[Period],
         after: &[Period],
+        rule: EarlySettlement,
     ) {
         if plan.future.kind.bears_interest() {
             return;
@@ -138,12 +161,6 @@ impl Outcome {
         let details = line.details(number);
         let is_imported = line.facts.imported.contains(&number);
         let is_imposed = line.facts.imposed.contains(&number);
-        // The borrower has not agreed to the product's price for these.
-        let rule = if is_imported || is_imposed {
-            EarlySettlement::InterestToDate
-        } else {
-            line.options.early_settlement
-        };
         let (interest, mut fee) = match rule {
             _ if details.is_daily => {
                 (plan.interest_on(lent_days(repaid, plan.since, line.today)), 0)

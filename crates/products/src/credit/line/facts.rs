@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bincode::{Decode, Encode};
+use ledger::Feature;
 
 use super::Line;
 use super::billing::Bill;
@@ -46,6 +47,24 @@ pub(crate) struct Facts {
     pub(super) imposed: BTreeSet<u32>,
     /// The daily interest under which each hold was placed, if the line's has risen since.
     pub(super) hold_ppm: BTreeMap<u128, u32>,
+}
+
+/// The facts that came with [`ledger::Feature::KeptCredits`]. Until then all fields keep their defaults.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct LaterFacts {
+    pub(crate) is_kept: bool,
+    /// Whether the line has had debt or holds without a break since before these facts. That debt must never become more expensive.
+    pub(super) has_older_debt: bool,
+    /// The purchases that have not come back, since debt was last written off.
+    pub(super) goods: u64,
+    /// The part of `goods` from before the lender's latest credit.
+    pub(super) credited_goods: u64,
+    /// The part of the forgiven debt that was given as credits.
+    pub(super) credits: u64,
+    /// The credits that refunds did not reclaim, because the borrower keeps other goods.
+    pub(super) spared: u64,
+    /// How many times debt was written off as fraud.
+    pub(super) frauds: u32,
 }
 
 /// What a line's order knows about the time before the facts.
@@ -95,6 +114,22 @@ impl Line {
         self.track_missed_bills(|line, bill| bill.judged_on(&line.options));
     }
 
+    pub fn start_later_facts(&mut self) {
+        if !self.later.is_kept {
+            self.later =
+                LaterFacts { is_kept: true, has_older_debt: self.owes_or_holds(), ..self.later };
+        }
+    }
+
+    fn owes_or_holds(&self) -> bool {
+        !(self.debts.is_empty() && self.holds.is_empty())
+    }
+
+    /// Whether a rule that makes debt dearer holds for all of the line's.
+    pub(super) const fn has_for_all_debt(&self, feature: Feature) -> bool {
+        self.has(feature) && !self.later.has_older_debt
+    }
+
     /// A copy for a bounce, without the facts that a bounce does not change.
     #[must_use]
     pub(crate) fn snapshot(&self) -> Self {
@@ -110,6 +145,7 @@ impl Line {
         imposed.retain(|number| self.plans.contains_key(number));
         hold_ppm.retain(|id, _| self.holds.contains_key(id));
         self.facts.has_older_debt &= !self.debts.is_empty();
+        self.later.has_older_debt &= self.owes_or_holds();
         self.end_pauses();
         if self.disputes().is_empty() {
             self.facts.timeline.expire(self.today);

@@ -8,6 +8,7 @@
 //! | What the lender advanced on each upheld dispute | That purchase's refunds go to the lender first |
 //! | The sum of all other forgiven principal | So do the refunds of purchases from before it was forgiven |
 //! | The purchases since then | Their refunds are the borrower's in full |
+//! | The goods from before a credit that the borrower keeps | The credit stays the borrower's while they are worth as much |
 //! | How much of each purchase has come back | It cannot come back again through a dispute |
 //!
 //! Whatever exceeds a bound is treated in the way that pays out less.
@@ -17,7 +18,7 @@ use ledger::Rejection;
 
 use super::debts::FUTURE;
 use super::disputes::{Bought, DISPUTE_DAYS, Dispute};
-use super::{Account, CaseKind, Line, Outcome};
+use super::{Account, CaseKind, Line, Outcome, sum};
 use crate::BusinessDate;
 use crate::merchant::REFUND_DAYS;
 
@@ -59,6 +60,16 @@ impl Forgiveness {
         let found = self.returns.iter().find(|it| it.refunder == bought.refunder);
         let is_known = self.unknown_until.is_none_or(|until| bought.date > until);
         is_known.then(|| found.map_or(0, |it| it.returned))
+    }
+
+    pub(super) const fn total(&self) -> u64 {
+        self.forgiven
+    }
+
+    /// Adds to what was forgiven earlier. Purchases since then stay the borrower's.
+    pub(super) fn forgive_more(&mut self, amount: u64, today: BusinessDate) {
+        self.forgiven = self.forgiven.saturating_add(amount);
+        self.forgiven_on.get_or_insert(today);
     }
 
     pub(super) fn forgive(&mut self, amount: u64, unforgiven: u64, today: BusinessDate) {
@@ -114,7 +125,7 @@ impl Forgiveness {
     }
 
     /// Forgets what no refund or dispute can touch any more.
-    pub(super) fn expire(&mut self, today: BusinessDate) {
+    pub(super) fn expire(&mut self, today: BusinessDate, spared: &mut u64) {
         // A refund may still be in transit at the end of its last day.
         let is_refundable = |date| today.days_since(date) <= REFUND_DAYS.saturating_add(30);
         let is_disputable = |date| today.days_since(date) <= DISPUTE_DAYS;
@@ -122,7 +133,8 @@ impl Forgiveness {
             is_disputable(it.changed_on) || (it.advanced > 0 && is_refundable(it.changed_on))
         });
         self.unknown_until.take_if(|date| !is_disputable(*date));
-        if self.forgiven == 0 || !self.forgiven_on.is_some_and(is_refundable) {
+        if sum([self.forgiven, *spared]) == 0 || !self.forgiven_on.is_some_and(is_refundable) {
+            *spared = 0;
             (self.forgiven, self.forgiven_on, self.unforgiven) = (0, None, 0);
             self.later.clear();
         }
@@ -137,13 +149,37 @@ impl Line {
 
     /// Notes a new purchase, of which nothing has been forgiven.
     pub fn note_purchase(&mut self, refunder: u128) {
-        if self.servicing.forgiveness.forgiven > 0 {
+        if self.servicing.forgiveness.forgiven > 0 || self.later.spared > 0 {
             let later = &mut self.servicing.forgiveness.later;
             if later.len() >= LATER_MAX {
                 later.remove(0);
             }
             later.push(refunder);
         }
+    }
+
+    /// Notes that goods have come back, and returns what the lender reclaims of that `amount`. `rest` is its part beyond the
+    /// purchase's own plan.
+    ///
+    /// A credit is spared while the borrower keeps goods that are worth as much. It is reclaimed when those come back too.
+    fn reclaim(&mut self, refunder: u128, amount: u64, rest: u64) -> u64 {
+        let owed = self.payable_purchases();
+        let (later, forgiveness) = (&mut self.later, &mut self.servicing.forgiveness);
+        later.goods = later.goods.saturating_sub(amount);
+        if forgiveness.later.contains(&refunder) {
+            return 0;
+        }
+        later.credited_goods = later.credited_goods.saturating_sub(amount);
+        let credits = later.credits.min(forgiveness.forgiven);
+        let reclaimed = forgiveness.reclaim(refunder, rest, owed);
+        later.credits = credits.min(forgiveness.forgiven);
+        let of_credits = credits.saturating_sub(later.credits);
+        let (others, spared) =
+            (reclaimed.saturating_sub(of_credits), sum([later.spared, of_credits]));
+        let uncovered = spared.saturating_sub(later.credited_goods.saturating_sub(later.credits));
+        let taken = uncovered.min(amount.saturating_sub(others));
+        later.spared = spared.saturating_sub(taken);
+        sum([others, taken])
     }
 
     /// Takes a merchant's refund on the line's date, with the purchase's plan if it has one.
@@ -189,8 +225,8 @@ impl Outcome {
         }
         // What is left of the purchase's own plan was not forgiven.
         let own = self.line.debts.sum(|item| item.bill == FUTURE && item.plan == plan);
-        let (rest, owed) = (amount.saturating_sub(own), self.line.payable_purchases());
-        let reclaimed = self.line.servicing.forgiveness.reclaim(refunder, rest, owed);
+        let rest = amount.saturating_sub(own);
+        let reclaimed = self.line.reclaim(refunder, amount, rest);
         self.post(Account::Merchant, Account::Expense, reclaimed);
         let mut spare = rest.saturating_sub(reclaimed);
         if let Some(dispute) = dispute {
@@ -199,7 +235,7 @@ impl Outcome {
                 self.close_in_borrowers_favour(dispute);
             }
         }
-        let left = spare.saturating_add(own.min(amount));
+        let left = spare.saturating_add(own.min(amount.saturating_sub(reclaimed)));
         if left > 0 {
             self.refund(left, plan)?;
         }

@@ -121,6 +121,7 @@ pub struct Line {
     converted: Vec<u32>,
     servicing: servicing::Servicing,
     pub(crate) facts: facts::Facts,
+    pub(crate) later: facts::LaterFacts,
 }
 
 /// What a line allows. Only an active line lends; every line accepts repayments and refunds.
@@ -179,6 +180,7 @@ impl Line {
             converted: Vec::new(),
             servicing: servicing::Servicing::default(),
             facts: facts::Facts::default(),
+            later: facts::LaterFacts::default(),
         };
         line.apply(today, Operation::SetLimit(grant))
     }

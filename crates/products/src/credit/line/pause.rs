@@ -4,7 +4,11 @@
 //! | --- | --- |
 //! | Overdue | On that bill again, as many days overdue as before |
 //! | On a bill whose due date did not pass during the dispute | On that bill again |
+//! | On a bill that was due meanwhile, or would have been billed meanwhile | Due as many days later as the dispute lasted |
 //! | Anywhere else, or bought before the line kept facts | On the next bill |
+//!
+//! Debt of the third kind gets a bill of its own, if that can be judged before the next billing day. Otherwise, and without
+//! [`Feature::TimelyRejections`], it too joins the next bill.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +16,8 @@ use bincode::{Decode, Encode};
 use ledger::Feature;
 
 use super::billing::Bill;
-use super::debts::{Item, Kind};
+use super::clock::day_after;
+use super::debts::{Debts, Item, Kind};
 use super::disputes::Dispute;
 use super::{Line, Outcome};
 use crate::BusinessDate;
@@ -124,7 +129,11 @@ impl Line {
             self.today <= it.due.max(since)
                 && self.bills.iter().all(|open| open.number <= it.number)
         };
-        let bill = bill.filter(|it| it.is_overdue() || is_running(it))?;
+        let is_in_grace = |it: &Bill| {
+            self.has_for_all_debt(Feature::TimelyRejections)
+                && self.current_bill().is_some_and(|open| open.number == it.number)
+        };
+        let bill = bill.filter(|it| it.is_overdue() || is_running(it) || is_in_grace(it))?;
         if let Err(place) = self.bills.binary_search_by_key(&bill.number, |it| it.number) {
             self.bills.insert(place, bill);
             if let Some(missed) = self.facts.missed.iter_mut().rfind(|it| it.number == bill.number)
@@ -141,6 +150,8 @@ impl Outcome {
     /// Makes a rejected dispute's debt payable again.
     pub(super) fn resume(&mut self, dispute: &Dispute) {
         let (line, place) = (&mut self.line, dispute.place);
+        // What has no bill to go back to, and the due date that it had.
+        let mut rest = Vec::new();
         if line.facts.gap_at(line.bought_on(dispute)).is_none() {
             // What was repaid meanwhile has paid the oldest debt.
             for origin in
@@ -149,15 +160,75 @@ impl Outcome {
                 let withheld = origin.item.withheld_at(place);
                 let amount = origin.amount.min(line.debts.of(withheld));
                 if amount > 0 {
-                    let bill = line.resume_bill(origin).unwrap_or(line.cycle);
                     line.debts.reduce(withheld, amount);
-                    line.debts.add(Item { bill, ..origin.item }, amount);
+                    match line.resume_bill(origin) {
+                        Some(bill) => line.debts.add(Item { bill, ..origin.item }, amount),
+                        None => rest.push((origin.item, amount, origin.bill.map(|it| it.due))),
+                    }
                 }
             }
         } else if line.paused_arrears().any(|it| it.place == place) {
             line.facts.pauses.rebilled = Some(line.cycle);
         }
-        line.debts.roll(place, line.cycle);
+        rest.extend(
+            line.debts
+                .take_all(|it| it.bill == place)
+                .into_iter()
+                .map(|(it, minor)| (it, minor, None)),
+        );
+
+        let billed = Some(day_after(dispute.opened, line.bill_day)).filter(|it| *it <= line.today);
+        let (mut late, mut due) = (Debts::default(), None);
+        for (item, amount, own_due) in rest {
+            let own_due = own_due.or(billed.map(|date| line.due_date(date)));
+            if own_due.is_some() && line.has_for_all_debt(Feature::TimelyRejections) {
+                late.add(Item { bill: 0, ..item }, amount);
+                due = due.max(own_due);
+            } else {
+                line.debts.add(Item { bill: line.cycle, ..item }, amount);
+            }
+        }
+        if let Some(due) = due {
+            let pause = if line.today <= due { 0 } else { line.today.days_since(dispute.opened) };
+            self.bill_late(&late, due.plus_days(pause));
+        }
         self.merge_oldest_bills();
+    }
+
+    /// Bills debt for a due date, or else for the first later one that the line's cycle allows.
+    fn bill_late(&mut self, debts: &Debts, due: BusinessDate) {
+        let line = &mut self.line;
+        let deferrable =
+            line.deferrable(debts.sum(|it| it.kind.may_revolve()), debts.sum(|_| true));
+        let new = Bill {
+            number: line.cycle,
+            due,
+            reminder: line.reminder_date(due),
+            deferrable,
+            ..Bill::default()
+        };
+        let judged = new.judged_on(&line.options);
+        let is_issued =
+            line.current_bill().is_none() && line.today < judged && judged <= line.next_bill;
+        let number = if is_issued {
+            line.cycle = new.number.saturating_add(1);
+            line.debts.roll(new.number, line.cycle);
+            line.bills.push(new);
+            line.rest.has_payment = false;
+            new.number
+        } else if let Some(open) =
+            line.bills.last_mut().filter(|it| !it.is_overdue() && it.due >= due)
+        {
+            open.deferrable = open.deferrable.saturating_add(deferrable);
+            open.number
+        } else {
+            line.cycle
+        };
+        debts
+            .iter()
+            .for_each(|(item, amount)| line.debts.add(Item { bill: number, ..item }, amount));
+        if is_issued {
+            self.record_bill(new);
+        }
     }
 }

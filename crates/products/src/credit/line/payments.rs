@@ -85,6 +85,14 @@ impl Payments {
         amount
     }
 
+    /// Undoes a repayment from before a fraud. Returns how much of it the write-off has returned.
+    pub(super) fn bounce_returned(&mut self, amount: u64) -> u64 {
+        let twice = amount.min(self.returned);
+        self.returned = self.returned.saturating_sub(twice);
+        self.take(amount.saturating_sub(twice));
+        twice
+    }
+
     /// Undoes a repayment of `amount`, given the payments just before and after it. Returns how
     /// much of it a refund or another correction has returned already.
     pub(super) fn bounce(&mut self, amount: u64, before: &Self, after: &Self) -> u64 {

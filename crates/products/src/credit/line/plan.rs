@@ -177,6 +177,20 @@ impl Line {
         }
     }
 
+    /// When a plan began whose first record has this date and these periods. That of an imported loan is older than its record.
+    /// `None` if the line no longer knows.
+    #[must_use]
+    pub fn plan_start(
+        &self,
+        number: u32,
+        recorded: BusinessDate,
+        periods: &[Period],
+    ) -> Option<BusinessDate> {
+        let first_due = periods.first()?.due;
+        let start = self.plans.get(&number).map_or(recorded, |plan| plan.terms.start.min(recorded));
+        (start < first_due).then_some(start)
+    }
+
     /// The day on which a plan's open period began.
     #[must_use]
     pub fn period_start(&self, number: u32) -> BusinessDate {

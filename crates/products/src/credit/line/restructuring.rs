@@ -112,7 +112,16 @@ impl Line {
             let is_own = item.plan.is_none_or(|number| !self.facts.imported.contains(&number));
             is_own && (item.kind.bears_interest() || !self.may_be_purchase(item))
         };
-        let rate = |item| if is_cash(item) { self.interest_ppm_of(item) } else { 0 };
+        // A plan that took cash over was not drawn, but is no purchase either.
+        let taken_over = |item: Item| {
+            let number = item.plan.filter(|it| !self.facts.imported.contains(it))?;
+            self.details(number)
+                .draw_ppm
+                .filter(|_| self.has_for_all_debt(Feature::PricedRestructuring))
+        };
+        let rate = |item| {
+            if is_cash(item) { self.interest_ppm_of(item) } else { taken_over(item).unwrap_or(0) }
+        };
         Some(self.mean_ppm(rate)).filter(|ppm| *ppm > 0)
     }
 
@@ -171,6 +180,9 @@ impl Outcome {
                 (None, _) => return,
             };
         for number in ended {
+            if self.line.has_for_all_debt(Feature::PricedRestructuring) {
+                self.charge_to_date(number);
+            }
             for (item, amount) in self.line.debts.take_all(|item| item.plan == Some(number)) {
                 let kind = if item.kind.is_principal() { Kind::Purchase } else { item.kind };
                 let moves = item.bill == FUTURE || is_restructured(item);

@@ -122,6 +122,7 @@ impl Line {
             ..closed.servicing.clone()
         };
         self.facts.clone_from(&closed.facts);
+        self.later = closed.later;
         (self.facts.restructured_on, self.facts.given_up_on) = (None, None);
         if !closed.has(Feature::CreditServicing) {
             self.note_unknown_refunds(Some(closed.today));
@@ -189,7 +190,7 @@ impl Outcome {
         servicing.waived.retain(|number, _| line.plans.contains_key(number));
         servicing.request.take_if(|_| is_free);
         if servicing.disputes.is_empty() {
-            servicing.forgiveness.expire(today);
+            servicing.forgiveness.expire(today, &mut line.later.spared);
         }
     }
 }

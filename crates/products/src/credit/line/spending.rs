@@ -7,7 +7,7 @@
 //! A limit can always be lowered, even below the debt. Closing sets it to zero for good, and the
 //! debt keeps accruing and being billed.
 
-use ledger::Plant;
+use ledger::{Feature, Plant};
 
 use super::debts::{Item, Kind};
 use super::refusal::{require, within};
@@ -90,6 +90,9 @@ impl Outcome {
             Spending::Draw(Funds::Wallet) => Account::Wallet,
             Spending::Draw(Funds::Card) => Account::BankOutbound,
         };
+        if receiver == Account::Merchant && self.line.has(Feature::KeptCredits) {
+            self.line.later.goods = self.line.later.goods.saturating_add(amount);
+        }
         self.post(Account::Principal, receiver, amount);
         Ok(())
     }

@@ -25,6 +25,7 @@ macro_rules! two_parts {
                     $($first: Decode::decode(decoder)?,)+
                     $($later: Default::default(),)+
                     facts: Default::default(),
+                    later: Default::default(),
                 })
             }
         }

@@ -100,6 +100,9 @@ impl Body {
                 charged: kept.try_into().unwrap_or(0),
             });
         }
+        if Feature::KeptCredits.is_on_at(level) {
+            self.line.start_later_facts();
+        }
     }
 
     /// `None` if the order is not a line.

@@ -52,7 +52,10 @@ impl Draft<'_> {
         receipt.excess = if is_protected { 0 } else { overpaid.min(self.spendable()) };
         let spent = overpaid.saturating_sub(receipt.excess);
         let read = |parent| codec::get_cold::<Body>(present.newest(parent)?).ok();
-        let outcome = if let [Some(before), Some(after)] = snapshots(self.order.id, id).map(read) {
+        let (line, [before, after]) = (&self.body.line, snapshots(self.order.id, id).map(read));
+        let outcome = if before.as_ref().is_some_and(|it| line.has_had_fraud_since(&it.line)) {
+            line.bounce_after_fraud(receipt, activity.amount, self.spendable())
+        } else if let (Some(before), Some(after)) = (before, after) {
             let bounced = Bounced { receipt, spent, before: &before.line, after: &after.line };
             let outcome = self.body.line.bounce(bounced)?;
             let is_open = |number: &u32| outcome.line.plans().any(|(open, _)| open == *number);

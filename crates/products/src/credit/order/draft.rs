@@ -11,7 +11,9 @@ use ledger::{
 use super::body::{BillResult, encode};
 use super::journal::{Journal, Route};
 use super::{Activity, ActivityId, ActivityKind, ActivityState, Body, CreditEvent, Dated, History};
-use crate::credit::line::{BillEnd, Event, Mark, Operation, Outcome, Record};
+use crate::closure::Wallet;
+use crate::credit::line::{BillEnd, Event, Mark, Operation, Outcome, Record, Status};
+use crate::customer::closed;
 use crate::customer::credit::{Approved, Borrower, CreditUse};
 use crate::{BusinessDate, EventKind, score};
 
@@ -273,11 +275,22 @@ impl<'a> Draft<'a> {
         }
     }
 
+    fn tell_closed_wallet(&mut self, present: Present<'_>) {
+        let (tenant, account) = (self.order.tenant, self.body.account);
+        if self.body.line.status() == Status::Closed
+            && present.has(Feature::LastingOwners)
+            && present.account(account).is_some_and(|it| it.closed)
+        {
+            self.effects.extend(closed::review(Wallet { tenant, account }, present));
+        }
+    }
+
     pub(super) fn into_step(mut self, present: Present<'_>) -> Result<Step, Rejection> {
         self.tell_score(present);
         self.review_autopay(present);
         self.call_bank(present)?;
         self.count_towards_cap(present);
+        self.tell_closed_wallet(present);
         let due = self.deadline().map(|due| due.max(self.now.plus_ms(1)));
         let mut step = Step::new(self.body.stored(), due);
         if !self.journal.is_empty() || self.payment.is_some() {

@@ -49,6 +49,9 @@ impl Terms {
         if directory.has(Feature::CreditFacts) {
             line.start_facts(Past::default());
         }
+        if directory.has(Feature::KeptCredits) {
+            line.start_later_facts();
+        }
         Ok(line)
     }
 }

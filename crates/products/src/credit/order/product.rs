@@ -167,8 +167,11 @@ impl Product for CreditLines {
         Some(Listing { kind: LINES, state: list_state(line.status()), accounts: [account; 2] })
     }
 
-    fn may_sleep(&self, _: &Order) -> bool {
-        true
+    /// The record of a closed wallet must see a debt that has come back.
+    fn may_sleep(&self, order: &Order) -> bool {
+        !Body::read(order).is_some_and(|Body { line, .. }| {
+            line.has(Feature::LastingOwners) && line.status() == Status::ClosedWithDebt
+        })
     }
 
     fn privileged(&self, order: &Order, input: Input<'_>, _: bool) -> Option<Privileged> {

@@ -24,6 +24,7 @@ impl Encode for Body {
             encode_numbered(2, &self.counted, encoder)?;
             encode_numbered(4, &self.autopay, encoder)?;
             encode_numbered(5, &self.accepted_cost, encoder)?;
+            encode_numbered(6, &self.line.later, encoder)?;
         }
         Ok(())
     }
@@ -59,6 +60,7 @@ impl<C> Decode<C> for Body {
             body.counted = decode_numbered(2, decoder)?;
             body.autopay = decode_numbered(4, decoder)?;
             body.accepted_cost = decode_numbered(5, decoder)?;
+            body.line.later = decode_numbered(6, decoder)?;
         }
         Ok(body)
     }

@@ -122,9 +122,9 @@ impl WalletAction {
         let event = match self {
             Self::Protect => return Ok(switch(&body, true, present)),
             Self::Unprotect(_) => {
-                body.revoke_all();
+                let revoked = body.revoke_all_and_report(present);
                 body.access.end_sessions();
-                return Ok(switch(&body, false, present));
+                return Ok(revoked.into_iter().fold(switch(&body, false, present), Step::with));
             }
             Self::Authorize { nonce, verification, payments, currency, ttl_ms } => {
                 let expires = expiry(currency, ttl_ms, AUTHORIZED_MS_MAX)?;

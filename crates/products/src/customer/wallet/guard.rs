@@ -51,6 +51,10 @@ impl Guard for WalletGuard {
         record_id(tenant, wallet)
     }
 
+    fn closure(&self, tenant: TenantId, account: AccountId) -> OrderId {
+        crate::closure::Wallet { tenant, account }.closure()
+    }
+
     fn wallet(&self, order: &Order) -> Option<AccountId> {
         if let Some(line) = credit::order::Body::read(order) {
             return Some(line.account);

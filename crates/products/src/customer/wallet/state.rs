@@ -1,7 +1,7 @@
 //! A wallet's authorizations, and how a payment or a change of settings uses one.
 
 use bincode::{Decode, Encode};
-use ledger::{Amount, Feature, Limit, Present, Rejection, Report, Time};
+use ledger::{Amount, Effect, Feature, Limit, Present, Rejection, Report, Time};
 
 use super::guard::Revocable;
 use super::limits::attested_limit;
@@ -138,6 +138,18 @@ impl Body {
         self.wallet.authorized.clear();
         self.consents.clear();
         self.drop_standing(|_| true);
+    }
+
+    /// A standing authorization pays while nobody looks, so its end is reported.
+    pub(in crate::customer) fn revoke_all_and_report(
+        &mut self,
+        present: Present<'_>,
+    ) -> Vec<Effect> {
+        let ended = self.standing(present.now).filter(|_| present.has(Feature::EndedMandates));
+        let reports = ended.filter_map(|one| WalletEvent::Revoked(one.id).to(self.account));
+        let effects = reports.map(Effect::Report).collect();
+        self.revoke_all();
+        effects
     }
 
     pub(super) fn drop_expired(&mut self, now: Time) {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use ledger::Child;
+use products::credit::AnnualRate;
 use products::credit::line::{BillEnd, Mark, OpenBill, PlanEnd, Receipt, Record, Statement};
 use products::credit::order::{Activity, ActivityId, ActivityKind, ActivityState, Dated};
 
@@ -68,15 +69,16 @@ impl LineView {
         } else {
             CreditPlanState::Active
         };
+        let line = &self.body.line;
+        let rate = line.plan_start(number, date, &agreed).map_or_else(
+            || AnnualRate::of(&agreed),
+            |start| line.annual_rate(number, start, &agreed),
+        );
         Some(v1::CreditPlan {
             name: self.id.plan_name(number),
             state: state.into(),
             start_date: date.to_string(),
-            schedule: Some(schedule(
-                &agreed,
-                self.body.line.annual_rate(number, date, &agreed),
-                self.currency,
-            )),
+            schedule: Some(schedule(&agreed, rate, self.currency)),
             unbilled_periods: periods(&self.body.line.schedule(number), self.currency),
         })
     }

@@ -5,7 +5,7 @@ use ledger::{
     EventPlace, Order,
 };
 use products::credit::order::{Body, History};
-use products::score;
+use products::{closure, score};
 use wire::convert::credit::{self, LineId, LineView, Quoted};
 use wire::convert::lending::{self, LineWork};
 use wire::convert::{self, scores};
@@ -16,6 +16,13 @@ use super::{Api, TENANT};
 impl Api {
     pub(crate) fn balance(&self, wallet: AccountId) -> i64 {
         self.cluster.home(wallet).account(&wallet).unwrap().available().cast_signed()
+    }
+
+    pub(crate) fn claimable(&self, account: AccountId) -> i64 {
+        let is_closed = self.cluster.home(account).account(&account).unwrap().closed;
+        let id = || closure::Wallet { tenant: TENANT, account }.closure();
+        let closure = is_closed.then(|| self.cluster.order(id())).flatten();
+        closure.map_or(0, |it| it.balance.cast_signed())
     }
 
     pub(crate) fn can_pay(&self, wallet: AccountId, amount: i64) -> bool {

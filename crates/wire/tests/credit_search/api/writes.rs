@@ -16,7 +16,7 @@ use prost::Message;
 use wire::convert::credit::{self, LineId, PurchaseRefund};
 use wire::convert::lending::LoanImport;
 use wire::convert::scores::NewScore;
-use wire::convert::{self, Intent, Refusal, ToIntent};
+use wire::convert::{self, ClosureRequest, Intent, Refusal, ToIntent};
 use wire::proto::v1;
 
 use super::transcript::describe;
@@ -120,6 +120,15 @@ impl Api {
         };
         let (order, action) = (convert::customer_of(TENANT, wallet), customer::Action::Bind(card));
         self.cluster.command(TENANT, Command::Act { order, action: action.encode() }).ok()
+    }
+
+    pub(crate) fn change_closure<R: ClosureRequest + Message + Clone>(
+        &mut self,
+        asked: &R,
+    ) -> Option<()> {
+        let call = asked.clone().read(TENANT.into()).unwrap();
+        self.cluster.ask(call.make(Currency::CNY).request).ok()?;
+        self.send(asked, Ok(call.act())).map(drop)
     }
 
     /// A session opens the score, unless the request has the tenant's inputs.

@@ -1,14 +1,14 @@
 //! A borrower's moves, and the shop's refunds.
 
-use wire::convert::{ChargeTariff, NewRefund, ToIntent, account_name, new_charge};
+use wire::convert::{ChargeTariff, NewRefund, ToIntent, account_name, card_name, new_charge};
 use wire::proto::v1::{self, CreditAutopay, InstalmentPricing, QuotedOperation, credit_operation};
 
 use super::diary::Purchase;
 use super::wallets::{ADULT_BORN, birth_date};
 use super::{Act, Figure, Game};
-use crate::api::{TENANT, call, cny, request};
+use crate::api::{CARD, TENANT, call, cny, request};
 use crate::history::Move;
-use crate::screens::{Line, minor};
+use crate::screens::{Line, date, minor};
 
 /// Quotes an operation on a line.
 macro_rules! quote {
@@ -25,8 +25,16 @@ macro_rules! quote {
 
 pub(super) use quote;
 
+/// What one card order can take under the shipped table.
+const CARD_ORDER_MAX: i64 = 5_000_000;
+
 pub(super) fn reason() -> String {
     "R-1".to_owned()
+}
+
+/// Whether only time changes the line.
+fn is_still(line: &Line) -> bool {
+    line.disputes.is_empty() && line.pending.is_empty() && line.autopay() == CreditAutopay::Off
 }
 
 impl Game {
@@ -144,6 +152,55 @@ impl Game {
         paid.map(|_| act).or(can_pay.then_some(Act::CouldNotPayOff))
     }
 
+    /// The borrower of a closed wallet binds a card for it, if need be.
+    pub(super) fn pay_off_by_card(&mut self, line: &Line) -> Option<Act> {
+        let quoted = cny(Some(minor(&line.owed)).filter(|it| *it > 0)?);
+        let is_closed = self.is_closed[self.step.seat.wallet];
+        if is_closed {
+            self.api.bind_card(self.wallet());
+        }
+        let (name, card) = (line.name.clone(), card_name(self.wallet(), CARD));
+        let can_pay = is_closed && minor(&quoted) <= CARD_ORDER_MAX;
+        let paid = call!(self.api, PayOffCreditRequest { name, card, quoted });
+        paid.map(|_| Act::Other).or(can_pay.then_some(Act::CouldNotPayOff))
+    }
+
+    pub(super) fn stall(&mut self, line: &Line) -> Option<Act> {
+        let oldest =
+            self.diaries.get(&self.step.seat)?.purchases.iter().position(|it| !it.was_disputed);
+        let oldest = oldest
+            .filter(|_| is_still(line) && minor(&line.past_due) + minor(&line.written_off) == 0)?;
+        let due = line.open_bills.last();
+        let today = self.api.cluster.today();
+        let before_bill = today.plus_days(date(&line.next_bill_date).days_since(today) - 1);
+        self.wait_until(due.map_or(before_bill, |it| date(&it.due_date)));
+        let on_bills = |game: &mut Self| {
+            game.look();
+            let line = &game.screens.lines[&game.step.seat];
+            let debts = game.api.debts(&line.view);
+            let sum = |kind| {
+                debts.iter().filter(|it| it.kind() == kind).map(|it| minor(&it.amount)).sum::<i64>()
+            };
+            (sum(v1::CreditDebtKind::Bill), sum(v1::CreditDebtKind::Disputed))
+        };
+        let (before, _) = on_bills(self);
+        let purchase = &mut self.diary().purchases[oldest];
+        purchase.was_disputed = true;
+        let name = purchase.name.clone();
+        if self.open_dispute(name.clone(), None).is_none() {
+            return Some(Act::Other);
+        }
+        let taken = before - on_bills(self).0;
+        self.wait_until(self.api.cluster.today().plus_days(1));
+        let (before, disputed) = on_bills(self);
+        call!(
+            self.api,
+            DecideCreditDisputeRequest { name, is_upheld: Some(false), reason: reason() }
+        )?;
+        let withheld = if due.is_some() { taken } else { disputed };
+        Some(Act::Stalled { withheld, billed: on_bills(self).0 - before })
+    }
+
     pub(super) fn convert(&mut self, line: &Line) -> Option<Act> {
         let instalments = Some(self.terms());
         let is_unbilled = self.one_in(2);
@@ -207,10 +264,7 @@ impl Game {
             return Some(());
         }
         self.open_dispute(name, amount)?;
-        let is_still = line.disputes.is_empty()
-            && line.pending.is_empty()
-            && line.autopay() == CreditAutopay::Off;
-        self.disputed_arrears = is_still.then_some((self.step.seat, minor(&line.past_due)));
+        self.disputed_arrears = is_still(line).then_some((self.step.seat, minor(&line.past_due)));
         Some(())
     }
 
@@ -224,7 +278,7 @@ impl Game {
             .map(drop)
     }
 
-    pub(super) fn refund(&mut self) -> Option<()> {
+    pub(super) fn refund(&mut self) -> Option<Act> {
         let purchases = self.diaries.get_mut(&self.step.seat)?.purchases.iter_mut();
         let purchase = self.step.choices.among(purchases.filter(|it| it.refunded < it.price))?;
         let left = purchase.price - purchase.refunded;
@@ -243,6 +297,6 @@ impl Game {
         }
         purchase.refunded += amount;
         purchase.undone = purchase.undone.max(purchase.refunded);
-        Some(())
+        Some(if purchase.was_disputed { Act::Other } else { Act::Refunded(amount) })
     }
 }

@@ -1,5 +1,7 @@
 //! What the parties know of their own successful calls.
 
+use std::collections::BTreeMap;
+
 use ledger::Posted;
 use wire::proto::v1;
 
@@ -14,6 +16,15 @@ pub(crate) enum Act {
     Rejected {
         past_due: i64,
     },
+    /// A dispute took this much off the bills, or kept it from one. Its rejection the next morning put that much on bills.
+    Stalled {
+        withheld: i64,
+        billed: i64,
+    },
+    /// The shop refunded this much, of a purchase that was not disputed.
+    Refunded(i64),
+    /// The bank took back a repayment from before a write-off for fraud.
+    BouncedAfterFraud,
     /// Tried to give back no more than the borrower had paid.
     CouldNotReturn,
     CouldNotPayOff,
@@ -38,6 +49,18 @@ pub(crate) struct Purchase {
     pub(crate) was_disputed: bool,
 }
 
+/// The credits that a lender has given as apologies.
+#[derive(Default)]
+pub(crate) struct Credits {
+    pub(crate) sum: i64,
+    /// The part of that from before the latest correction. The lender has given up debt in spite of it.
+    pub(crate) earlier: i64,
+    /// How many purchases came before the first.
+    pub(crate) purchases: usize,
+    /// Whether the lender has given up debt in another way too.
+    pub(crate) has_others: bool,
+}
+
 /// The notes about one line.
 #[derive(Default)]
 pub(crate) struct Diary {
@@ -46,12 +69,19 @@ pub(crate) struct Diary {
     pub(crate) drawn: i64,
     pub(crate) imported: i64,
     pub(crate) imported_plans: Vec<u32>,
+    /// The annual rates of those that have one, and are not tiny.
+    pub(crate) imported_ppm: BTreeMap<u32, u32>,
     /// The most that the lender's corrections have given away.
     pub(crate) forgiven: i64,
+    /// Whether the latest restructuring has waived anything.
+    pub(crate) was_last_waived: bool,
     pub(crate) was_corrected: bool,
     pub(crate) bounced: i64,
     /// What had bounced by the latest correction. The lender gave that up knowingly.
     pub(crate) bounced_and_corrected: i64,
+    pub(crate) credits: Credits,
+    /// The repayments from before the latest write-off for fraud.
+    pub(crate) repaid_before_fraud: Vec<String>,
     pub(crate) upheld_appeals: i64,
     /// Whether the bank took a repayment back that the lender may have returned already.
     pub(crate) was_repaid_twice: bool,

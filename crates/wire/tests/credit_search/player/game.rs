@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use ledger::directory::{Name, Record};
-use ledger::feature::LEVEL_4;
+use ledger::feature::{LEVEL_4, LEVEL_MAX};
 use ledger::{AccountId, OrderId};
 use products::BusinessDate;
 use wire::convert::credit::LineId;
@@ -59,6 +59,9 @@ pub(crate) struct Game {
     pub(crate) refused: BTreeSet<&'static str>,
     pub(crate) is_age_attested: bool,
     pub(crate) is_risk_frozen: [bool; 4],
+    pub(crate) is_closed: [bool; 4],
+    /// Varies the owners' names.
+    pub(super) layout: u8,
     /// What was past due before a line's only dispute, for as long as nothing but time has passed.
     pub(super) disputed_arrears: Option<(Seat, i64)>,
 }
@@ -87,6 +90,8 @@ impl Game {
             refused: BTreeSet::new(),
             is_age_attested: level >= LEVEL_4,
             is_risk_frozen: [false; 4],
+            is_closed: [false; 4],
+            layout: 0,
             disputed_arrears: None,
         };
         let (table, morning) = (setup.pick(TABLES), first_day.start().plus_ms(MORNING_MS));
@@ -145,7 +150,7 @@ impl Game {
             Move::Close => self.close(line?)?,
             Move::Dispute | Move::DisputeInVain => self.dispute(line?)?,
             Move::RequestRestructuring => self.request_restructuring(line?)?,
-            Move::Refund => self.refund()?,
+            Move::Refund => return self.refund(),
             Move::SetCap => self.set_cap(self.step.amount * 5),
             Move::Open => self.open_line()?,
             Move::Import => self.import(line)?,
@@ -153,7 +158,7 @@ impl Game {
             Move::SetLimit => self.set_limit(line?)?,
             Move::SetFrozen => self.set_frozen(line?)?,
             Move::SetTerms => self.set_terms(line?)?,
-            Move::Bounce => self.bounce(line?)?,
+            Move::Bounce => return self.bounce(line?),
             Move::DecideDispute => return self.decide_any_dispute(line?),
             Move::Restructure => return self.restructure(line?),
             Move::RefuseRestructuring | Move::Accelerate | Move::WriteOff => self.enforce(line?)?,
@@ -170,9 +175,17 @@ impl Game {
             Move::UseService => self.use_service()?,
             Move::ChangeOrder => self.change_order()?,
             Move::SetFunding => self.set_funding()?,
+            Move::Stall => return self.stall(line?),
+            Move::PayOffByCard => return self.pay_off_by_card(line?),
+            Move::Apologise => self.apologise(line?)?,
+            Move::CloseWallet => self.close_wallet()?,
+            Move::Erase => self.erase()?,
+            Move::NewWallet => self.new_wallet()?,
             Move::Raise => {
                 self.api.narrate(|| "the level is raised".to_owned());
-                self.api.cluster.raise_level(LEVEL_4);
+                for level in self.api.cluster.level() + 1..=LEVEL_MAX {
+                    self.api.cluster.raise_level(level);
+                }
             }
         }
         Some(Act::Other)
@@ -189,7 +202,9 @@ impl Game {
         let screens = Screens {
             time: api.cluster.now,
             balances,
-            cash: std::array::from_fn(|it| balances[it] + card(self.wallets[it])),
+            cash: std::array::from_fn(|it| {
+                balances[it] + api.claimable(self.wallets[it]) + card(self.wallets[it])
+            }),
             lines: lines.collect(),
             orders: self
                 .orders

@@ -72,7 +72,11 @@ impl Game {
         })?;
         let diary = self.diary();
         diary.imported += minor(&loan.principal);
-        diary.imported_plans.push(loan.plan.rsplit('/').next()?.parse().unwrap());
+        let (number, terms) = (loan.plan.rsplit('/').next()?.parse().unwrap(), asked.instalments?);
+        diary.imported_plans.push(number);
+        if terms.pricing() != v1::InstalmentPricing::FlatFee && minor(&asked.amount) >= 100_000 {
+            diary.imported_ppm.insert(number, terms.rate_ppm?);
+        }
         diary.allows_autopay = false;
         Some(())
     }
@@ -146,18 +150,21 @@ impl Game {
         all
     }
 
-    pub(super) fn bounce(&mut self, line: &Line) -> Option<()> {
+    pub(super) fn bounce(&mut self, line: &Line) -> Option<Act> {
         let by_card = self.repayments(line).into_iter().filter(|it| !it.card.is_empty());
         let repayment = self.step.choices.among(by_card)?;
-        call!(self.api, BounceCreditRepaymentRequest { name: repayment.name })?;
+        call!(self.api, BounceCreditRepaymentRequest { name: repayment.name.clone() })?;
         let diary = self.diary();
+        let is_after_fraud = diary.repaid_before_fraud.contains(&repayment.name);
+        // The lender bears it, as far as the wallet no longer has what was returned.
+        diary.bounced_and_corrected += if is_after_fraud { minor(&repayment.amount) } else { 0 };
         diary.bounced += minor(&repayment.amount);
         diary.was_repaid_twice |= diary.has_had_relief();
         // The debt returns on its old terms, also if a refund has meanwhile turned it into cash.
         self.has_concession |= diary.was_repaid_twice;
         let card = self.account();
         *self.api.cluster.cards.get_mut(&card).unwrap() += minor(&repayment.amount);
-        Some(())
+        Some(if is_after_fraud { Act::BouncedAfterFraud } else { Act::Other })
     }
 
     fn decide_dispute(&mut self, dispute: &v1::CreditDispute, is_upheld: bool) -> Option<()> {
@@ -206,6 +213,7 @@ impl Game {
         let (name, waiver) = (line.name.clone(), amount_minor.and_then(cny));
         call!(self.api, RestructureCreditRequest { name, instalments, waiver })?;
         self.has_concession |= amount_minor.is_some();
+        self.diary().was_last_waived = amount_minor.is_some();
         Some(quoted)
     }
 
@@ -217,6 +225,7 @@ impl Game {
             _ => call!(self.api, RefuseCreditRestructuringRequest { name, reason: reason() }),
         }?;
         self.has_concession |= self.step.kind != Move::RefuseRestructuring;
+        self.diary().credits.has_others |= self.step.kind == Move::WriteOff;
         Some(())
     }
 
@@ -248,11 +257,39 @@ impl Game {
             let returns = kind != CreditCorrection::Settlement && amount == Some(charges_paid);
             return (is_first && returns && self.cap == AMPLE_CAP).then_some(Act::CouldNotReturn);
         }
+        if kind == CreditCorrection::Fraud {
+            self.diary().repaid_before_fraud =
+                self.repayments(line).into_iter().map(|it| it.name).collect();
+        }
+        self.note_correction(kind, forgiven.max(0));
+        Some(Act::Other)
+    }
+
+    pub(super) fn apologise(&mut self, line: &Line) -> Option<()> {
+        let (name, kind, amount) =
+            (line.name.clone(), CreditCorrection::Credit, 1 + self.step.amount / 20);
+        call!(
+            self.api,
+            CorrectCreditRequest { name, kind: kind.into(), amount: cny(amount), reason: reason() }
+        )?;
+        self.note_correction(kind, amount);
+        Some(())
+    }
+
+    fn note_correction(&mut self, kind: CreditCorrection, forgiven: i64) {
         self.has_concession = true;
         let diary = self.diary();
         (diary.was_corrected, diary.bounced_and_corrected) = (true, diary.bounced);
-        diary.forgiven += forgiven.max(0);
-        Some(Act::Other)
+        diary.forgiven += forgiven;
+        let credits = &mut diary.credits;
+        credits.earlier = credits.sum;
+        if kind == CreditCorrection::Credit {
+            credits.purchases =
+                if credits.sum == 0 { diary.purchases.len() } else { credits.purchases };
+            credits.sum += forgiven;
+        }
+        credits.has_others |=
+            matches!(kind, CreditCorrection::Settlement | CreditCorrection::Fraud);
     }
 
     pub(super) fn amend_mark(&mut self, line: &Line) -> Option<()> {

@@ -1,14 +1,15 @@
 //! Moves of time, money, cards and freezes.
 
 use ledger::{AccountId, Currency};
+use products::BusinessDate;
 use products::bank::Word;
 use wire::convert::{self, account_name, card_name};
 use wire::proto::v1::{Authority, FreezeScope};
 
 use super::Game;
 use super::game::MORNING_MS;
-use crate::api::{CARD, TENANT, call, cny};
-use crate::history::{CHILD, Move, WALLETS};
+use crate::api::{CARD, TENANT, call, cny, request};
+use crate::history::{CHILD, Move, SECOND, WALLETS};
 use crate::screens::{Line, date};
 
 pub(super) const ADULT_BORN: &str = "1990-05-17";
@@ -22,35 +23,62 @@ impl Game {
     pub(super) fn open_accounts(&mut self, opening: i64, layout: u8) {
         self.shop = self.open_account(format!("shop-{layout}"), 1_000_000_000);
         self.employer = self.open_account(String::new(), 10_000_000_000);
-        for (wallet, (_, owner)) in WALLETS.into_iter().enumerate() {
-            let owner = format!("{owner}-{layout}");
-            let id = self.open_account(owner.clone(), opening);
-            let key = convert::key(&self.api.key()).unwrap();
-            let record = convert::customer_intent(key, TENANT, id, Currency::CNY);
-            self.api.cluster.ask(record.request).unwrap();
-            let identified = call!(
-                self.api,
-                SetCustomerIdentityRequest {
-                    account: account_name(id),
-                    class: 3,
-                    is_name_checked: true,
-                    is_face_checked: true,
-                    owner,
-                    birth_date: if self.is_age_attested {
-                        birth_date(wallet)
-                    } else {
-                        String::new()
-                    },
-                }
-            );
-            identified.and(self.api.bind_card(id)).unwrap();
-            self.wallets[wallet] = id;
-            self.own_money += opening;
+        self.layout = layout;
+        for wallet in 0..WALLETS.len() {
+            self.open_wallet(wallet, opening);
         }
     }
 
+    fn open_wallet(&mut self, wallet: usize, opening: i64) {
+        let owner = format!("{}-{}", WALLETS[wallet].1, self.layout);
+        let id = self.open_account(owner.clone(), opening);
+        let key = convert::key(&self.api.key()).unwrap();
+        let record = convert::customer_intent(key, TENANT, id, Currency::CNY);
+        self.api.cluster.ask(record.request).unwrap();
+        let identified = call!(
+            self.api,
+            SetCustomerIdentityRequest {
+                account: account_name(id),
+                class: 3,
+                is_name_checked: true,
+                is_face_checked: true,
+                owner,
+                birth_date: if self.is_age_attested { birth_date(wallet) } else { String::new() },
+            }
+        );
+        identified.and(self.api.bind_card(id)).unwrap();
+        self.wallets[wallet] = id;
+        self.own_money += opening;
+    }
+
+    /// The new wallet is empty, because the old one's money stays behind.
+    pub(super) fn new_wallet(&mut self) -> Option<()> {
+        let is_used = self.screens.lines.keys().any(|it| it.wallet == SECOND)
+            || self.diaries.keys().any(|it| it.wallet == SECOND)
+            || self.orders.iter().any(|(wallet, _)| *wallet == SECOND)
+            || self.api.score(self.wallets[SECOND]).is_some();
+        (!is_used).then_some(())?;
+        self.own_money -= self.screens.cash[SECOND];
+        self.open_wallet(SECOND, 0);
+        (self.is_closed[SECOND], self.is_risk_frozen[SECOND]) = (false, false);
+        Some(())
+    }
+
+    pub(super) fn close_wallet(&mut self) -> Option<()> {
+        let asked = request!(self.api, SweepWalletRequest { account: self.account() });
+        self.api.change_closure(&asked)?;
+        self.is_closed[self.step.seat.wallet] = true;
+        Some(())
+    }
+
+    pub(super) fn erase(&mut self) -> Option<()> {
+        let asked = request!(self.api, EraseWalletRequest { account: self.account() });
+        self.api.change_closure(&asked)
+    }
+
     fn open_account(&mut self, owner: String, opening: i64) -> AccountId {
-        let (currency_code, opening_balance) = ("CNY".to_owned(), cny(opening));
+        let (currency_code, opening_balance) =
+            ("CNY".to_owned(), cny(opening).filter(|_| opening > 0));
         let opened = call!(self.api, OpenAccountRequest { owner, currency_code, opening_balance });
         convert::account_id("account", &opened.unwrap().1).unwrap()
     }
@@ -63,6 +91,10 @@ impl Game {
             due.unwrap_or(date(&line.next_bill_date)).plus_days(self.pick([0, 0, 3, 4]))
         });
         let day = shown.unwrap_or(today.plus_days(self.pick([31, 1, 2, 5, 12, 20, 45, 62, 100])));
+        self.wait_until(day);
+    }
+
+    pub(super) fn wait_until(&mut self, day: BusinessDate) {
         self.api.cluster.wait_until(day.start().plus_ms(MORNING_MS));
     }
 

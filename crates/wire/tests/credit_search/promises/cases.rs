@@ -4,6 +4,8 @@ use wire::proto::v1::{
     AppealState, CreditActivityKind, CreditLineState, CreditMarkKind, ServiceOrderState,
 };
 
+use super::collection::rebates;
+use super::gains::ROUNDING;
 use super::judge::Turn;
 use super::{Judge, promise};
 use crate::history::{Move, Seat};
@@ -50,6 +52,7 @@ impl Judge {
                 past_due
             );
         }
+        self.check_ends(turn, old, new);
         match turn.kind {
             Move::Dispute => {
                 let is_lifted = old.state() == CreditLineState::Suspended
@@ -61,6 +64,56 @@ impl Judge {
             }
             Move::WriteOffFraud => self.check_fraud(turn, old, new),
             _ => {}
+        }
+    }
+
+    fn check_ends(&mut self, turn: &Turn<'_>, old: &Line, new: &Line) {
+        let (diary, wallet) = (&turn.game.diaries[&turn.seat], turn.seat.wallet);
+        let gain = turn.after.worth(wallet) - turn.before.worth(wallet);
+        match *turn.act {
+            Act::Stalled { withheld, billed } => {
+                promise!(
+                    self,
+                    Cases,
+                    "a dispute defers debt only while it lasts",
+                    billed >= withheld,
+                    withheld,
+                    billed
+                );
+            }
+            Act::Refunded(amount) => {
+                let before = &diary.purchases[..diary.credits.purchases];
+                let kept: i64 = before.iter().map(|it| it.price - it.undone).sum();
+                let is_covered = kept >= diary.credits.sum && !diary.credits.has_others;
+                promise!(
+                    self,
+                    Cases,
+                    "a refund leaves an apology for goods that are kept",
+                    gain >= amount || !is_covered || gain + rebates(turn, old) >= amount,
+                    gain,
+                    amount
+                );
+            }
+            Act::BouncedAfterFraud => {
+                let owed = minor(&new.owed) - minor(&old.owed);
+                promise!(
+                    self,
+                    Cases,
+                    "a victim of fraud owes no repayment that bounces",
+                    owed <= 0,
+                    owed
+                );
+            }
+            _ => {}
+        }
+        if turn.kind == Move::Restructure && !diary.was_last_waived {
+            promise!(
+                self,
+                Detours,
+                "a restructuring forgives only what it waives",
+                gain <= ROUNDING,
+                gain
+            );
         }
     }
 

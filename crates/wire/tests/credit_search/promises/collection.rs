@@ -10,7 +10,7 @@ use crate::player::Act;
 use crate::screens::{Line, date, minor};
 
 /// What settling the plans today would give back of their billed charges. Only a settlement earns it.
-fn rebates(turn: &Turn<'_>, line: &Line) -> i64 {
+pub(super) fn rebates(turn: &Turn<'_>, line: &Line) -> i64 {
     let plans =
         turn.api.debts(&line.view).into_iter().filter(|it| it.kind() == CreditDebtKind::Plan);
     let rebates = plans.map(|debt| {
@@ -158,7 +158,15 @@ impl Judge {
         for number in
             turn.game.diaries[&seat].imported_plans.iter().filter(|it| line.open_plans.contains(it))
         {
-            let periods = turn.api.plan(&line.view, *number).unwrap().unbilled_periods;
+            let plan = turn.api.plan(&line.view, *number).unwrap();
+            let shown = plan.schedule.unwrap().apr_simple_percent;
+            let (shown, agreed) = (
+                100 * shown.replace('.', "").parse::<u32>().unwrap(),
+                turn.game.diaries[&seat].imported_ppm.get(number),
+            );
+            let is_true = agreed.is_none_or(|it| shown <= it + it / 20);
+            promise!(self, Figures, "an imported loan shows its own rate", is_true, shown, agreed);
+            let periods = plan.unbilled_periods;
             let running = periods.first().map_or(0, |it| minor(&it.fee) + minor(&it.interest));
             let agreed = running + periods.iter().map(|it| minor(&it.principal)).sum::<i64>();
             let mut debts = turn.api.debts(&line.view).into_iter();

@@ -9,7 +9,7 @@ use crate::player::Diary;
 const CHEAPEST_DAILY_PPM: i64 = 220;
 
 /// Small loans round their charges down.
-const ROUNDING: i64 = 50;
+pub(super) const ROUNDING: i64 = 50;
 
 impl Turn<'_> {
     /// What credit has cost all customers so far, if they paid it off now.
@@ -35,6 +35,7 @@ impl Judge {
                 + it.forgiven.min(
                     it.drawn
                         + it.bounced_and_corrected
+                        + it.credits.earlier
                         + it.goods()
                         + turn.after.services(seat.wallet),
                 )

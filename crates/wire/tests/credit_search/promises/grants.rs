@@ -21,7 +21,9 @@ impl Judge {
     pub(super) fn check_grants(&mut self, turn: &Turn<'_>) {
         let (game, was_lent, lent) = (turn.game, lent(turn.before), lent(turn.after));
         if lent > was_lent
-            && (turn.borrows() || matches!(turn.kind, Move::Import | Move::UseService | Move::Wait))
+            && (turn.borrows()
+                || turn.waits()
+                || matches!(turn.kind, Move::Import | Move::UseService))
         {
             promise!(self, Operator, "loans stay within the cap", lent <= game.cap, lent);
         }

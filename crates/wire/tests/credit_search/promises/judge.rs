@@ -100,6 +100,10 @@ impl Turn<'_> {
         self.before.cash[self.seat.wallet] - self.after.cash[self.seat.wallet]
     }
 
+    pub(super) const fn waits(&self) -> bool {
+        matches!(self.kind, Move::Wait | Move::Stall)
+    }
+
     pub(super) const fn borrows(&self) -> bool {
         matches!(self.kind, Move::Buy | Move::BuyFromFriend | Move::Draw)
     }
