@@ -28,6 +28,7 @@ impl NewPayment {
             amount: Some(amount.into()),
             from_card: String::new(),
             is_confirmed: false,
+            memo: String::new(),
         };
         Self { message }
     }

@@ -38,6 +38,7 @@ object!(it: v1::Envelope {
     shares: Vec::from_iter(it.shares.iter().map(Shown)),
     expire_time: time(it.expire_time),
     position: it.position.as_ref().map(Shown),
+    is_unfunded if (it.is_unfunded): it.is_unfunded,
     greeting if (!it.greeting.is_empty()): it.greeting,
     metadata if (!it.metadata.is_empty()): BTreeMap::from_iter(&it.metadata),
 });
@@ -121,6 +122,7 @@ mod tests {
                 shares: vec![share; is_full.into()],
                 expire_time: at(5_000_000),
                 position,
+                is_unfunded: is_full,
                 greeting: text("g"),
                 metadata: metadata.clone(),
             };

@@ -76,6 +76,36 @@ fn http_reads_them_strictly_and_both_sides_see_them() {
 }
 
 #[test]
+fn a_customers_payment_to_an_account_takes_a_note() {
+    const NEIGHBOUR: &str = "acc_01920000000070008000000000000002";
+    let cluster = start();
+    cluster.json(&format!("account open --currency CNY --id {NEIGHBOUR}"));
+    let pay = |key: &str, payee: &str, more: &str| {
+        let body =
+            format!(r#"{{"payee":"{payee}","amount":{{"amount":100,"currency":"CNY"}},{more}}}"#);
+        post(&cluster.http, &format!("/v1/accounts/{PAYER}:pay"), key, &body).unwrap().1
+    };
+    let note = r#""memo":"Dinner""#;
+    let by_card = r#""memo":"Dinner","from_card":"card_0000000000000001""#;
+    let too_long = format!(r#""memo":"{}""#, "福".repeat(86));
+    for (key, payee, more, expected) in [
+        ("far", PAYEE, by_card, "only from the balance"),
+        ("far", &format!("paycore:{PAYEE}"), note, "only from the balance"),
+        ("far", PAYEE, &too_long, "has 258 bytes"),
+        ("far", PAYEE, note, r#""replayed":false"#),
+        ("far", PAYEE, note, r#""replayed":true"#),
+        ("far", PAYEE, r#""memo":"Lunch""#, "KEY_REUSED"),
+        ("near", NEIGHBOUR, note, r#""replayed":false"#),
+    ] {
+        let answer = pay(key, payee, more);
+        assert!(answer.contains(expected), "{payee} {more}: {answer}");
+    }
+    for account in [PAYER, PAYEE, NEIGHBOUR] {
+        assert_eq!(newest_line(&cluster, account)["memo"], "Dinner", "{account}");
+    }
+}
+
+#[test]
 fn another_tenant_sees_only_the_memo_and_events_keep_their_version() {
     let cluster = start();
     cluster.json("tenants put 8 --label other");

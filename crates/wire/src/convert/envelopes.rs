@@ -165,6 +165,7 @@ pub fn envelope(order: &Order, now: Time, position: v1::Position) -> v1::Envelop
         shares: shares.collect(),
         expire_time: Some(timestamp(envelope.expires_at())),
         position: Some(position),
+        is_unfunded: !is_paid,
         ..Default::default()
     }
 }

@@ -1,10 +1,11 @@
 //! Customer payments: converts API requests to actions on the payer's customer record.
 
-use ledger::{AccountId, Amount, Command, Currency, Key, TenantId, Time};
+use ledger::{AccountId, Amount, Command, Currency, Key, OrderId, TenantId, Time};
 use products::customer::{Action, Payment, Way};
 use products::merchant;
 use sha2::{Digest, Sha256};
 
+use super::annotation::Metadata;
 use super::answers::Made;
 use super::charges::{ChargeTariff, charged, trade_no};
 use super::context::TenantContext;
@@ -61,6 +62,13 @@ pub fn new_payment<'a>(
     let money = fields.money(asked.amount.as_ref());
     let read = payer.zip(payee).zip(from.zip(money));
     let ((payer, payee), (from, (amount, currency))) = fields.done(read)?;
+    // A charge has its merchant's memo, and a card's money moves in a later entry, which has none.
+    let is_transfer =
+        from.is_none() && matches!(payee, Payee::There(id, _) if OrderId::of_payee(id).is_none());
+    if !is_transfer && !asked.memo.is_empty() {
+        let why = "is allowed only from the balance to an account; omit it for a card, a charge or a QR code";
+        return Err(Refusal::field("memo", why));
+    }
 
     let (make, payee, way) = match payee {
         Payee::There(payee, way) => (None, payee, way),
@@ -78,7 +86,7 @@ pub fn new_payment<'a>(
     };
     let (is_confirmed, until) = (asked.is_confirmed, None);
     let payment = Payment { payee, amount, currency, way, is_confirmed, from, until };
-    let pay = pays(key, tenant, payer, payment);
+    let pay = pays(key, tenant, payer, payment).annotated(&asked.memo, &Metadata::new())?;
     let made = pay.made.or_else(|| make.as_ref().and_then(|make| make.made));
     Ok(NewPayment { payer, payment, order: NewOrder { make, pay: Intent { made, ..pay } } })
 }

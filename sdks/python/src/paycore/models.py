@@ -2481,6 +2481,11 @@ class Pay(TypedDict):
     Whether the payer confirmed the payment, for example by fingerprint. This raises the QR code limit. It does not
     replace the payment password.
     """
+    memo: NotRequired[str]
+    """
+    A note that both sides see, at most 256 bytes. Only a payment from the balance to an account takes one, and not
+    by its QR code.
+    """
     payee: str
     """
     The payee: `accounts/acc_…` or `charges/chg_…`. The prefix `paycore:` marks a scanned QR code. An account's code is
@@ -5338,6 +5343,8 @@ class Envelope(TypedDict):
     """The first instant at which it is expired, in log time."""
     greeting: NotRequired[str]
     """The greeting (祝福语)."""
+    is_unfunded: NotRequired[bool]
+    """Whether the sender's money has not reached it. One that has expired like this was never sent."""
     metadata: NotRequired[dict[str, str]]
     """The metadata that it was created with."""
     name: str

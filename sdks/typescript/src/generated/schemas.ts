@@ -2277,6 +2277,8 @@ export interface Schemas {
     expire_time: string;
     /** The greeting (祝福语). */
     greeting?: string;
+    /** Whether the sender's money has not reached it. One that has expired like this was never sent. */
+    is_unfunded?: boolean;
     /** The metadata that it was created with. */
     metadata?: {
       [key: string]: string;
@@ -3979,6 +3981,11 @@ export interface Schemas {
      *   replace the payment password.
      */
     is_confirmed?: boolean;
+    /**
+     * A note that both sides see, at most 256 bytes. Only a payment from the balance to an account takes one, and not
+     *   by its QR code.
+     */
+    memo?: string;
     /**
      * The payee: `accounts/acc_…` or `charges/chg_…`. The prefix `paycore:` marks a scanned QR code. An account's code is
      *   static, and paying it creates a charge. A charge's code is dynamic and made for one payment. QR code payments have

@@ -43,9 +43,15 @@ pub fn new_purchase(
     fields.done(Some(()))?;
     let v1::PayWithCreditRequest { idempotency_key, payee, amount, is_confirmed, .. } =
         asked.clone();
-    let (payer_account, from_card) = (account_name(line.account), String::new());
-    let pay =
-        v1::PayRequest { idempotency_key, payer_account, payee, amount, from_card, is_confirmed };
+    let payer_account = account_name(line.account);
+    let pay = v1::PayRequest {
+        idempotency_key,
+        payer_account,
+        payee,
+        amount,
+        is_confirmed,
+        ..Default::default()
+    };
     Ok(new_payment(&pay, context, tariff)?.with_credit(&line.product, plan))
 }
 
