@@ -49,10 +49,11 @@ export interface Closure {
 }
 export interface Posting {
   transfer: string; side: 'debit' | 'credit'; amount: Money; balance: Money; counter_account: string; post_time: string;
-  kind: string; exact_kind?: string; counter_resource?: string; memo?: string;
+  kind: string; exact_kind?: string; counter_resource?: string; repayment_kind?: string; memo?: string;
 }
 export interface Summary { opening: Money; closing: Money; lines: { side: string; amount: Money }[] }
 export interface Card { name: string; bank: string; brand: string; last_four: string; label: string; funding?: 'credit' | 'debit' }
+export interface Customer { cards: Card[]; class: number; is_name_checked: boolean; is_face_checked: boolean; birth_date?: string }
 export interface Security {
   password: { is_set: boolean; attempts_left: number; unlock_time?: string }; protection: { is_protected: boolean };
   cards: Card[]; risk_decisions: { verdict: string; decide_time: string }[];
@@ -68,6 +69,8 @@ export interface Leg { debit_account: string; credit_account: string; amount: Mo
 export interface Transfer extends Annotated {
   kind: string; exact_kind?: string; state: string; legs: Leg[]; create_time: string; reverses?: string; reversed_by?: string;
 }
+export interface Hold { name: string; debit_account: string; credit_account: string; remaining: Money; expire_time: string }
+export interface Offer { name: string; sender_account: string; receiver_account: string; amount: Money; state: string; expire_time: string }
 export interface Charge extends Annotated {
   merchant_account: string; payer_account?: string; amount: Money; refunded: Money; shared: Money; fee: Money; state: string;
   out_trade_no?: string; create_time?: string; pay_time?: string;
@@ -76,12 +79,20 @@ export interface Refund { name: string; amount: Money; returned_fee: Money; reas
 
 export interface Envelope {
   name: string; sender_account: string; amount: Money; remaining: Money; share_count: number; split: string; state: string;
-  shares: { account: string; amount: Money; is_luckiest: boolean }[]; expire_time: string; greeting?: string;
+  shares: { account: string; amount: Money; is_luckiest: boolean }[]; expire_time: string; greeting?: string; is_unfunded?: boolean;
 }
+
+export interface HouseholdBill { charge: string; amount: Money; due_date: string; is_overdue: boolean }
+export interface BillLink {
+  name: string; biller_account: string; customer_number: string; bills: HouseholdBill[]; mandate?: { name: string; payment_max: Money; expire_time: string };
+  is_mandate_ended?: boolean;
+}
+export interface Household { links: BillLink[]; billers: { biller_account: string; kind: string }[] }
 
 export interface CardBill { amount: Money; minimum: Money; due_date: string }
 export interface Repayment {
   name: string; card: string; amount: Money; fee: Money; kind: string; state: string; progress: { stage: string; reach_time: string }[];
+  payee?: string;
 }
 export interface CreditBill { number: number; state: string; due_date: string; unpaid: Money; unpaid_minimum: Money; total?: Money }
 export interface CreditRates {
@@ -125,8 +136,13 @@ export interface ServiceOrder {
   requested_return?: Money;
   name: string; service: string; merchant_account: string; out_order_no: string; customer_account?: string; state: string;
   risk_fund: Money; total?: Money; deposit_paid: boolean; confirm_time?: string;
+  collection?: { in_progress: boolean; due_time: string; attempts: number; next_attempt_time?: string; overdue_day: number };
 }
 
+export interface AccountEvent {
+  id: string; type: string; subject: string; time: string;
+  data: { amount?: Money; due_date?: string; reason?: string; payer_account?: string; credit?: { bill?: number; days_past_due?: number; activity?: string } };
+}
 export interface Event { id: string; type: string; subject: string; source: string; time: string; data: { refund?: string } }
 export interface Delivery { event: string; time: string; tries: number; status: number; is_given_up: boolean; failure?: string }
 export interface Endpoint {

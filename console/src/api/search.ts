@@ -1,7 +1,6 @@
-// Finds what an id, a resource name, an alias or an order number stands for.
+// Finds what an id, a resource name, a phone number, a handle, an alias or an order number stands for.
 
-import { Problem, get, nameOf, scan, withQuery } from './http';
-import type { Page } from './resources';
+import { Problem, get, nameOf, post, scan } from './http';
 
 /** Any resource of the API. */
 export type Found = { name: string } & Record<string, unknown>;
@@ -24,6 +23,8 @@ const ORDER_NUMBER = /^[\w|*-]{1,64}$/;
 /** An account as the wallet and the console abbreviate it. */
 export const SHORT_ID = /^acc_(?:…|\.{3})([0-9a-f]{8})$/;
 const ALIAS = /^[\w.-]{1,64}$/;
+const PHONE_NUMBER = /^\+?(?:[ ()-]*\d){5,15}$/;
+const HANDLE = /^@?(?!acc_)[a-z][\w.-]{2,31}$/i;
 
 /** A term that a collection refuses as malformed is not in it. */
 async function read(path: string): Promise<Found[]> {
@@ -35,9 +36,15 @@ async function read(path: string): Promise<Found[]> {
   }
 }
 
-async function readAccount(id: string): Promise<Found[]> {
-  const [account] = await read(nameOf('accounts', id));
-  return account ? [account, ...(await get<Page<Found>>(withQuery('credit-lines', { account: account.name }))).data] : [];
+const readAccount = (id: string) => read(nameOf('accounts', id));
+
+async function byHandle(handle: string): Promise<Found[]> {
+  try {
+    return await read((await post<{ account: string }>('payees:find', { handle })).account);
+  } catch (error) {
+    if (error instanceof Problem && ['HANDLE_NOT_FOUND', 'INVALID_FIELD', 'LEVEL_TOO_LOW'].includes(error.code)) return [];
+    throw error;
+  }
 }
 
 async function byId(id: string): Promise<Found[]> {
@@ -70,9 +77,13 @@ export async function search(term: string, merchant: string): Promise<Findings> 
   if (nested) return { found: await read(`accounts/${nested}`), isCut: false };
   const found = await byId(/^[a-z:-]+\/([^/]+)/.exec(term)?.[1] ?? term);
   if (found.length) return { found, isCut: false };
-  const [named, orders] = await Promise.all([
-    ALIAS.test(term) ? readAccount(`acc_${term}`) : [],
+  const isPhoneNumber = PHONE_NUMBER.test(term);
+  const [reached, named, orders] = await Promise.all([
+    isPhoneNumber || HANDLE.test(term) ? byHandle(term) : [],
+    // An alias is read by its address, and a phone number must stay out of access logs.
+    ALIAS.test(term) && !isPhoneNumber ? readAccount(`acc_${term}`) : [],
     ORDER_NUMBER.test(term) ? byNumber(term, merchant) : { found: [], isCut: false },
   ]);
-  return { found: [...named, ...orders.found], isCut: orders.isCut };
+  const accounts = [...reached.filter(({ name }) => name !== named[0]?.name), ...named];
+  return { found: [...accounts, ...orders.found], isCut: orders.isCut };
 }

@@ -1,5 +1,6 @@
 // The API's enum values in both languages. A value that is missing here is shown as the API spells it.
 
+import type { Payee } from '../api/resources';
 import { t } from '../state/preferences.svelte';
 
 export type Tone = 'good' | 'warn' | 'bad' | 'plain';
@@ -47,3 +48,8 @@ export const count = (value: number) => Math.round(value).toLocaleString('en-US'
 
 /** Shortens a long id to its prefix and its end, where ids differ. */
 export const shortId = (id: string) => id.replace(/^([a-z]+_)[0-9a-f]{16,}([0-9a-f]{8})$/, '$1…$2');
+
+export const handleText = (handle: string) => (/^[a-z]/i.test(handle) ? `@${handle}` : handle);
+
+/** The most personal name that an account has. `alias` is its id if it has none. */
+export const accountTitle = (alias: string, payee?: Payee) => payee?.display_name || (payee?.handle && handleText(payee.handle)) || shortId(alias);

@@ -3,7 +3,7 @@
   import { route, searchHref } from '../state/route.svelte';
 
   let typed = $derived(route.parameters['q'] ?? '');
-  const title = $derived(t('Id, alias, order no.', 'ID、别名或订单号'));
+  const title = $derived(t('Phone, handle or id', '手机号、ID 或订单号'));
 
   function submit(event: SubmitEvent) {
     event.preventDefault();

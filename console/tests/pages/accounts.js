@@ -5,7 +5,7 @@ import { MARKUP, visit } from '../support/browser.js';
 import { api, fen, open } from '../support/demo.js';
 
 test('Accounts: open, transfer, freeze, export and search', () =>
-  visit('accounts', { refusals: [/\/v1\/transfers$/] }, async (user) => {
+  visit('accounts', { refusals: [/\/v1\/transfers$/, /payees:find$/] }, async (user) => {
     await user.sees('acc_lin');
     await user.audit('accounts');
     await user.act('Open an account', { alias: 'acc_chen', opening: '500', memo: MARKUP });
@@ -35,6 +35,7 @@ test('Accounts: open, transfer, freeze, export and search', () =>
     await user.follow('← Accounts');
     await user.page.getByLabel('metadata as key=value').fill('wang');
     await user.button('Search').click();
+    await user.panel('Account').getByRole('link').click();
     await user.row('acc_chen', '+¥8.88').waitFor();
   }));
 

@@ -55,12 +55,12 @@ test('Support: one search finds any id, alias or order number', async () => {
     [`${buyer}/credit-lines/pay-later`, 'Credit line', '¥5,000.00'],
     [idOf(seller), 'Account', 'acc_seeker_stall'],
     [`acc_…${seller.slice(-8)}`, 'Account', 'acc_seeker_stall'],
-    ['seeker', 'Credit line', '¥5,000.00'],
+    ['seeker', 'Account', 'acc_seeker'],
   ];
 
-  await visit('search', { refusals: [/\/v1\/\w+\/[^?]+$/] }, async (user) => {
+  await visit('search', { refusals: [/\/v1\/\w+\/[^?]+$/, /payees:find$/] }, async (user) => {
     const find = async (term) => {
-      await user.page.getByLabel('Id, alias, order no.').fill(` ${term} `);
+      await user.page.getByLabel('Phone, handle or id').fill(` ${term} `);
       await user.button('Find').click();
       await user.sees(`Results for ${term}`);
     };
@@ -72,7 +72,7 @@ test('Support: one search finds any id, alias or order number', async () => {
     await user.audit('search');
     for (const term of ['chg_1', `chg_${'0'.repeat(32)}`, 'tr_9999-1-1', 'acc_', MARKUP]) {
       await find(term);
-      await user.sees('No id, alias or order number matches');
+      await user.sees('Nothing matches exactly');
     }
 
     // The charge is older than the search reads, so it is found only with its merchant.

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MARKUP } from '../support/browser.js';
 import { onPhone, signedIn } from '../support/phone.js';
-import { api, balanceOf, customer } from '../support/secure.js';
+import { api, balanceOf, bindDeclinedCard, customer } from '../support/secure.js';
 
 test('Wallet envelopes: two browsers race for the last share', async () => {
   const [sender, ...rivals] = [await customer('Lin'), await customer('Chen'), await customer('Zhou')];
@@ -43,5 +43,27 @@ test('Wallet envelopes: two browsers race for the last share', async () => {
         assert.deepEqual([await balanceOf(rivals[winner]), await balanceOf(rivals[1 - winner])], [1_000_000 + shares[1].amount.amount, 1_000_000]);
       }),
     );
+  });
+});
+
+test('Wallet envelopes: one whose card is declined neither waits nor is listed as sent', async () => {
+  const me = await customer('Lin', bindDeclinedCard);
+  await onPhone(await signedIn(me, '/envelopes'), {}, async (phone) => {
+    const send = async (Greeting, source) => {
+      await phone.fill({ Total: '66', Greeting });
+      await phone.choose(source);
+      await phone.tap('Put the money in');
+      await phone.approve(/¥66\.00/);
+    };
+    await send('Declined', 'Blocked');
+    await phone.sees('This red envelope was not sent');
+    await phone.sees('Nothing was taken from your card.');
+    await phone.audit('declined-envelope');
+    await phone.tap('Send another');
+    await send('Funded', 'Salary');
+    await phone.page.getByLabel('Link').waitFor();
+    await phone.goTo('/envelopes');
+    await phone.sees('Funded');
+    assert.equal(await phone.main.getByText('Declined').count(), 0);
   });
 });

@@ -42,13 +42,15 @@ test('Wallet home: top up, withdraw, transfer, and read the notices and the mont
     await phone.tap('Continue');
     await phone.sees('Only ¥10,299.80 is available');
     assert.equal(await phone.sheet.count(), 0);
-    await phone.fill({ Amount: '99.80' });
+    await phone.fill({ Amount: '99.80', Note: 'Hotpot 火锅' });
     await phone.audit('pay');
     await phone.tap('Continue');
-    await phone.pay(new RegExp(`¥99\\.80 To <script>.* acc_…${friend.slice(-8)} From Balance Fee Free`));
+    await phone.pay(new RegExp(`¥99\\.80 To <script>.* acc_…${friend.slice(-8)} From Balance Fee Free Note Hotpot 火锅`));
     await phone.sees('¥10,200.00');
     await phone.sees(MARKUP);
     assert.deepEqual([await balanceOf(me), await balanceOf(friend)], [1_020_000, 1_009_980]);
+    await phone.sees('Hotpot 火锅');
+    assert.equal((await api(`${friend}/postings`)).data[0].memo, 'Hotpot 火锅');
     await phone.audit('home');
 
     await phone.tap('All notices');

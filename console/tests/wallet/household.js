@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fen } from '../support/demo.js';
 import { onPhone, signedIn } from '../support/phone.js';
-import { api, balanceOf, customer, dateIn, merchant } from '../support/secure.js';
+import { PASSWORD, api, balanceOf, customer, dateIn, merchant } from '../support/secure.js';
 
 test('Wallet household bills: link a number, pay one bill by mandate and one over its cap by hand', async () => {
   const [me, biller, due_date] = [await customer('Lin'), await merchant('Spring Water'), await dateIn(10)];
@@ -44,5 +44,38 @@ test('Wallet household bills: link a number, pay one bill by mandate and one ove
     await phone.control('Turn on autopay').waitFor();
     await phone.tap('Remove this number');
     await phone.sees('Link your customer number');
+  });
+});
+
+test('Wallet household bills: a new password ends autopay, which is said before and pinned until it is on again', async () => {
+  const [me, biller] = [await customer('Lin'), await merchant('Spring Water')];
+  await api(`${biller}/biller:set`, { kind: 'water' });
+  const { name: link } = await api(`${me}/bill-links`, { biller_account: biller, customer_number: '2048' });
+  await api(`${me}/standing-authorizations`, { password: PASSWORD, scope: 'bills', payee: link, payment_max: fen(10_000) });
+  await onPhone(await signedIn(me, '/password'), {}, (phone) => phone.sees('This also ends the autopay of your household bills.'));
+
+  await api(`${me}/password:set`, { old_password: PASSWORD, new_password: '834159' });
+  await onPhone(await signedIn(me, '/me'), {}, async (phone) => {
+    // The ledger does not report the mandate's end, so it is written into the gateway's answers.
+    const amend = (url, change) => phone.page.route(url, async (route) => route.fulfill({ json: change(await (await route.fetch()).json()) }));
+    await amend(/household$/, (real) => ({ ...real, links: real.links.map((one) => ({ ...one, is_mandate_ended: !one.mandate })) }));
+    await amend(/\/events\?/, (real) => ({ ...real, data: [{ ...real.data[0], id: 'evt_0', type: 'paycore.bill_link.autopay_ended.v1', subject: link }, ...real.data] }));
+
+    await phone.goTo('/notices');
+    await phone.sees(/A new password ended autopay\s*Spring Water/);
+    await phone.tap('Back');
+    await phone.control('Spring Water A new password ended autopay').waitFor();
+    await phone.audit('autopay-ended');
+    await phone.tap('Spring Water A new password ended autopay');
+    await phone.fill({ 'At most each month': '100' });
+    await phone.tap('Turn on autopay');
+    await phone.type(/Spring Water/, '834159');
+    await phone.submit();
+    await phone.sees('Autopay on');
+    await phone.tap('Back');
+    await phone.sees('Opening balance');
+    await phone.page.locator('[aria-busy=true]').first().waitFor({ state: 'detached' });
+    assert.equal(await phone.main.getByText('Turn it on again').count(), 0);
+    await phone.page.unrouteAll({ behavior: 'ignoreErrors' });
   });
 });

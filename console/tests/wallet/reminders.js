@@ -23,6 +23,8 @@ test('Wallet reminders: set and share one, plan dated repayments, and get an aut
     await phone.audit('reminder');
     await phone.losingAnswer(/:remind$/, () => phone.tap('Save'));
     await phone.sees('10 days before');
+    await phone.goTo('/');
+    await phone.tap('Travel (1881) Pay by');
 
     await phone.tap('Autopay');
     const due = /\d{4}-\d\d-\d\d/.exec(await phone.main.getByText('The current bill is due on').innerText())[0];
@@ -56,6 +58,6 @@ test('Wallet reminders: set and share one, plan dated repayments, and get an aut
     await phone.tap('Turn off');
     await phone.control('Remind me').waitFor();
     await phone.page.goto(await signedIn(partner, '/notices'));
-    await phone.sees(/Lin\s*Their card bill is due/);
+    await phone.sees(/Their card bill is due\s*Lin/);
   });
 });

@@ -57,6 +57,7 @@ export const TABLES = [
     ['open', 'Open 0 of 2', '開'],
     ['empty', 'Every share is taken', '已被领完'],
     ['expired', 'has expired', '已过期'],
+    ['expired', but('was not sent', 'opened'), but('红包未发出', '已领取'), { is_unfunded: true }],
   ]],
   ['OfferState', 'offer', [
     ['unpaid', 'Not paid yet', '尚未付款'],

@@ -4,8 +4,8 @@ import type * as shared from '../../src/api/resources';
 import type { CreditActivity, CreditApplication, Money } from '../../src/api/resources';
 
 export type {
-  Account, CardBill, Clock, Closure, CreditActivity, CreditApplication, CreditCase, CreditLine, CreditMark, CreditQuote, Envelope, Incident, Money, Page, Period,
-  Schedule, Score, ScoreChange,
+  Account, AccountEvent as Notice, BillLink, CardBill, Clock, Closure, CreditActivity, CreditApplication, CreditCase, CreditLine, CreditMark, CreditQuote, Envelope,
+  Household, Incident, Money, Offer, Page, Period, Schedule, Score, ScoreChange,
 } from '../../src/api/resources';
 
 export interface Settings { sign_in_url: string | null; banks?: string[] }
@@ -20,9 +20,7 @@ export interface Posted {
   resource?: string; repayment?: Repayment; credit_activity?: CreditActivity; credit_application?: CreditApplication;
   service_order?: ServiceOrder;
 }
-export interface Posting extends shared.Posting { leg: number; repayment_kind?: string }
-export interface Notice { id: string; type: string; subject: string; time: string; data: { amount?: Money; due_date?: string; reason?: string } }
-export interface Offer { name: string; sender_account: string; receiver_account: string; amount: Money; state: string; expire_time: string }
+export interface Posting extends shared.Posting { leg: number }
 
 export interface PlanEntry { due_time: string; amount: Money; state: string }
 export interface Card extends shared.Card {
@@ -31,7 +29,7 @@ export interface Card extends shared.Card {
   plan?: { entries: PlanEntry[]; from_card?: string };
 }
 export interface CardFee { fee: Money; free_quota: Money; free_left: Money; payment_max: Money; others_payment_max: Money }
-export interface Repayment extends shared.Repayment { payee?: string; from_card?: string; pay_time?: string; value_date?: string; manual_time?: string }
+export interface Repayment extends shared.Repayment { from_card?: string; pay_time?: string; value_date?: string; manual_time?: string }
 export interface Customer { cards: Card[]; card_verification?: { card: string; last_four: string } }
 
 export interface CreditBill extends shared.CreditBill { bill_date?: string }
@@ -40,7 +38,7 @@ export interface CreditPlan { name: string; state: string; schedule: shared.Sche
 
 export interface ServiceOrder extends shared.ServiceOrder {
   description?: string; risk_fund_kind: string; items: { name: string; amount_minor: bigint }[]; discounts: { name: string; amount_minor: bigint }[];
-  pay_later: boolean; collection?: { in_progress: boolean; due_time: string; attempts: number; next_attempt_time?: string; overdue_day: number };
+  pay_later: boolean;
 }
 
 export interface ServiceAuthorization { service: string; authorized: boolean; merchant_account: string; service_title?: string; risk_cap: Money }

@@ -9,8 +9,8 @@ import { checkAllowed, checkBalance, checkCardCap } from './checks';
 import type { Confirmation, Fact } from './confirmation';
 import { type Source, fee, from, instalments, quote, toPayee } from './facts';
 
-/** `payee` is what the API is sent, and `owner` who gets the money. */
-export async function purchase(payee: string, owner: Payee, amount: Money, source: Source, periods: number): Promise<Confirmation> {
+/** `payee` is what the API is sent, and `owner` who gets the money. Only a transfer from the balance takes a `note`. */
+export async function purchase(payee: string, owner: Payee, amount: Money, source: Source, periods: number, note = ''): Promise<Confirmation> {
   if (payee === session.account) throw new Mistake(t('You cannot pay yourself.', '不能向自己付款。'));
   // Paying a printed code creates its charge, so the authorization names the payment's key.
   const key = payee.startsWith('paycore:accounts/') ? newKey() : undefined;
@@ -20,7 +20,10 @@ export async function purchase(payee: string, owner: Payee, amount: Money, sourc
   const { card, line } = source;
   if (!line) await (card ? checkCardCap(amount) : checkBalance(amount));
   await checkAllowed(key ? 'printed_code' : payee.startsWith('paycore:') ? 'scanned_code' : 'payment', amount);
-  if (!line) return { ...common, facts: [...facts, fee(amount)], authorized, path: `${session.account}:pay`, body: { payee, amount, from_card: card?.name } };
+  if (!line) {
+    const body = { payee, amount, from_card: card?.name, memo: note || undefined };
+    return { ...common, facts: [...facts, fee(amount), [t('Note', '转账说明'), note]], authorized, path: `${session.account}:pay`, body };
+  }
 
   const terms = periods ? { periods } : undefined;
   const { schedule } = await quote(line.name, 'pay', amount, terms);

@@ -4,7 +4,7 @@
   import type { Account } from '../../api/resources';
   import { aliases } from '../../state/aliases.svelte';
   import { t } from '../../state/preferences.svelte';
-  import { go } from '../../state/route.svelte';
+  import { go, searchHref } from '../../state/route.svelte';
   import { money } from '../../text/money';
   import { date } from '../../text/time';
   import Act from '../../ui/Act.svelte';
@@ -12,6 +12,7 @@
   import Heading from '../../ui/Heading.svelte';
   import Name from '../../ui/Name.svelte';
   import Paged from '../../ui/Paged.svelte';
+  import Party from '../../ui/Party.svelte';
   import AccountDetail from './AccountDetail.svelte';
 
   let { title, id }: { title: string; id: string } = $props();
@@ -25,7 +26,9 @@
     event.preventDefault();
     const [, key, value] = /^([^=]+)=(.*)$/.exec(term) ?? [];
     filter = key && value ? { [`metadata[${key}]`]: value } : {};
-    if (term && !key) go('accounts', term.startsWith('acc_') ? term : (matches[0]?.alias ?? `acc_${term}`));
+    if (!term || key) return;
+    if (term.startsWith('acc_')) go('accounts', term);
+    else location.hash = searchHref(term);
   }
 </script>
 
@@ -35,7 +38,7 @@
   <Heading {title}><Act action={openAccount()} look="primary" /></Heading>
   <div class="box stack">
     <form class="filters" role="search" onsubmit={submit}>
-      <label>{t('Id, alias, or metadata as key=value', '账户 ID、别名，或元数据 key=value')}<input type="search" autocapitalize="off" bind:value={search} /></label>
+      <label>{t('Phone, handle, alias, id, or metadata as key=value', '手机号、用户名、别名、ID，或元数据 key=value')}<input type="search" autocapitalize="off" bind:value={search} /></label>
       <button>{t('Search', '搜索')}</button>
     </form>
     {#if matches.length}
@@ -49,7 +52,7 @@
       headings={[t('Account', '账户'), t('State', '状态'), t('#Available', '#可用余额'), t('#Held', '#预授权占用'), t('Memo', '备注'), t('Opened', '开户日期')]}
     >
       {#snippet row(account: Account)}
-        <th scope="row"><Name name={account.name} /></th>
+        <th scope="row"><Party name={account.name} /></th>
         <td><Badge value={account.freezes.length ? 'frozen' : account.state} /></td>
         <td class="number">{money(account.available)}</td>
         <td class="number muted">{money(account.held)}</td>

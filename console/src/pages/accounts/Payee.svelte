@@ -2,13 +2,12 @@
   import { setHandle, setPayee } from '../../actions/credentials';
   import type { Account, Payee } from '../../api/resources';
   import { t } from '../../state/preferences.svelte';
-  import { query } from '../../state/query.svelte';
+  import type { Query } from '../../state/query.svelte';
   import Act from '../../ui/Act.svelte';
   import Loaded from '../../ui/Loaded.svelte';
   import Panel from '../../ui/Panel.svelte';
 
-  let { account }: { account: Account } = $props();
-  const payee = query<Payee>(() => `${account.name}/payee`);
+  let { account, payee }: { account: Account; payee: Query<Payee> } = $props();
 </script>
 
 <Panel title={t('What payers see', '付款方可见的信息')}>

@@ -10,6 +10,7 @@
   import Badge from '../../ui/Badge.svelte';
   import Name from '../../ui/Name.svelte';
   import Panel from '../../ui/Panel.svelte';
+  import Party from '../../ui/Party.svelte';
   import EnvelopeState from '../envelopes/EnvelopeState.svelte';
   import Annotations from '../payments/Annotations.svelte';
   import TAccounts from '../payments/TAccounts.svelte';
@@ -17,7 +18,7 @@
   type Texts = Record<string, [english: string, chinese: string]>;
 
   const KINDS: Texts = {
-    accounts: ['Account', '账户'], transfers: ['Transfer', '转账'], transactions: ['Transaction', '复合交易'], holds: ['Hold', '预授权'],
+    transfers: ['Transfer', '转账'], transactions: ['Transaction', '复合交易'], holds: ['Hold', '预授权'],
     charges: ['Charge', '收款单'], refunds: ['Refund', '退款'], envelopes: ['Red envelope', '红包'], offers: ['Offer', '待收转账'],
     repayments: ['Bank payment', '银行卡交易'], 'service-orders': ['Service order', '服务订单'], services: ['Service', '服务'],
     cards: ['Card', '银行卡'], 'credit-lines': ['Credit line', '信用额度'], 'credit-applications': ['Credit application', '授信申请'],
@@ -43,10 +44,10 @@
   const parts = $derived(resource.name.split('/'));
   const collection = $derived(parts.at(-2) ?? '');
   const owner = $derived(parts.length > 2 ? parts[1] : '');
-  const { state: given, stage, kind, freezes, legs, memo, metadata } = $derived(
-    resource as { state?: string; stage?: string; kind?: string; freezes?: unknown[]; legs?: Leg[]; memo?: string; metadata?: Record<string, string> },
+  const { state: given, stage, kind, legs, memo, metadata } = $derived(
+    resource as { state?: string; stage?: string; kind?: string; legs?: Leg[]; memo?: string; metadata?: Record<string, string> },
   );
-  const status = $derived(freezes?.length ? 'frozen' : (given ?? stage));
+  const status = $derived(given ?? stage);
 
   /** Those of the fields that the resource has. */
   const facts = <T,>(fields: Texts) =>
@@ -59,11 +60,11 @@
     {#if status && collection === 'envelopes'}<EnvelopeState state={status} />{:else if status}<Badge value={status} />{/if}
   {/snippet}
   <dl class="facts">
-    {#if owner}<dt>{t('Account', '账户')}</dt><dd><Name name="accounts/{owner}" /></dd>{/if}
+    {#if owner}<dt>{t('Account', '账户')}</dt><dd><Party name="accounts/{owner}" /></dd>{/if}
     <dt>{t('Id', 'ID')}</dt><dd><code>{parts.at(-1)}</code></dd>
-    {#if kind && collection !== 'accounts'}<dt>{t('Kind', '类型')}</dt><dd>{label(kind)}</dd>{/if}
+    {#if kind}<dt>{t('Kind', '类型')}</dt><dd>{label(kind)}</dd>{/if}
     {#each facts<Money>(AMOUNTS) as { field, title, value } (field)}<dt>{title}</dt><dd>{money(value)}</dd>{/each}
-    {#each facts<string>(NAMES) as { field, title, value } (field)}<dt>{title}</dt><dd><Name name={value} /></dd>{/each}
+    {#each facts<string>(NAMES) as { field, title, value } (field)}<dt>{title}</dt><dd>{#if value.startsWith('accounts/')}<Party name={value} />{:else}<Name name={value} />{/if}</dd>{/each}
     {#each facts<string>(TEXTS) as { field, title, value } (field)}<dt>{title}</dt><dd>{value}</dd>{/each}
     {#each facts<string>(TIMES) as { field, title, value } (field)}<dt>{title}</dt><dd>{time(value)}</dd>{/each}
     <Annotations {memo} {metadata} />

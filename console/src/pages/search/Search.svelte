@@ -1,4 +1,5 @@
 <script lang="ts">
+  import type { Account } from '../../api/resources';
   import { SHORT_ID, search } from '../../api/search';
   import { aliases } from '../../state/aliases.svelte';
   import { t } from '../../state/preferences.svelte';
@@ -6,8 +7,9 @@
   import { route, searchHref } from '../../state/route.svelte';
   import Heading from '../../ui/Heading.svelte';
   import Loaded from '../../ui/Loaded.svelte';
-  import Name from '../../ui/Name.svelte';
   import Panel from '../../ui/Panel.svelte';
+  import Party from '../../ui/Party.svelte';
+  import Customer from './Customer.svelte';
   import Result from './Result.svelte';
 
   const SIMILAR_MAX = 12;
@@ -18,7 +20,9 @@
 
   const findings = new Query(() => term && searchHref(term, merchant), () => search(term, merchant));
   const similar = $derived(
-    aliases.all.filter(({ alias }) => alias.toLowerCase().includes(term.toLowerCase()) && ![term, `acc_${term}`].includes(alias)).slice(0, SIMILAR_MAX),
+    aliases.all
+      .filter(({ alias, account }) => alias.toLowerCase().includes(term.toLowerCase()) && !findings.data?.found.some(({ name }) => name === account))
+      .slice(0, SIMILAR_MAX),
   );
 
   function submit(event: SubmitEvent) {
@@ -33,9 +37,9 @@
   <Loaded query={findings}>
     {#snippet children({ found })}
       {#each found as resource (resource.name)}
-        <Result {resource} />
+        {#if /^accounts\/[^/]+$/.test(resource.name)}<Customer account={resource as unknown as Account} />{:else}<Result {resource} />{/if}
       {:else}
-        <p class="box empty">{t('No id, alias or order number matches exactly.', '没有完全匹配的 ID、别名或订单号。')}</p>
+        <p class="box empty">{t('Nothing matches exactly. Try a phone number with and without its country code.', '没有完全匹配的结果。手机号可尝试加上或去掉国家代码。')}</p>
       {/each}
     {/snippet}
   </Loaded>
@@ -53,13 +57,13 @@
       <button>{t('Search again', '重新搜索')}</button>
     </form>
   {/if}
-  {#if similar.length}
+  {#if similar.length && (findings.data || findings.problem)}
     <Panel title={t('Similar aliases', '相似的别名')}>
-      <ul class="row">{#each similar as { alias, account } (alias)}<li><Name name={account} /></li>{/each}</ul>
+      <ul class="row">{#each similar as { alias, account } (alias)}<li><Party name={account} /></li>{/each}</ul>
     </Panel>
   {/if}
 {:else}
-  <p class="box empty">{t('Type an id, an alias or an order number into the search box.', '请在搜索框中输入 ID、别名或订单号。')}</p>
+  <p class="box empty">{t('Type an id, a phone number, a handle, an alias or an order number into the search box.', '请在搜索框中输入手机号、用户名、ID、别名或订单号。')}</p>
 {/if}
 
 <style>

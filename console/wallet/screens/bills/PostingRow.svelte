@@ -6,7 +6,7 @@
   import { word } from '../../text/words';
   import type { IconName } from '../../ui/Icon.svelte';
   import Row from '../../ui/Row.svelte';
-  import { isOwnMoney, kindOf, otherOf, payeeOf, postingId } from './postings';
+  import { isOwnMoney, kindOf, otherOf, payeeOf, postingId, purposeOf } from './postings';
 
   let { posting }: { posting: Posting } = $props();
 
@@ -20,10 +20,13 @@
   const [kind, other, payee] = $derived([kindOf(posting), otherOf(posting), payeeOf(posting)]);
   const screen = $derived(SCREENS[other.split('/').at(-2) ?? '']);
   const isIncome = $derived(isCredited && !isOwnMoney(posting));
-  const note = $derived([time(posting.post_time).slice(5, 16), payee && (kind === 'refund' || !posting.memo) && word(kind), posting.memo].filter(Boolean).join(' · '));
+  const about = $derived(purposeOf(posting));
+  // A memo or a name matters more than the time of day, and the line has no room for both.
+  const when = $derived(time(posting.post_time).slice(5, posting.memo || about ? 10 : 16));
+  const note = $derived([when, payee && (kind === 'refund' || !posting.memo) && word(kind), posting.memo].filter(Boolean).join(' · '));
 </script>
 
 <Row
-  icon={ICONS[kind] ?? 'transfer'} title={word(kind)} {payee} {note} end="{isCredited ? '+' : '−'}{money(posting.amount)}" {isIncome}
+  icon={ICONS[kind] ?? 'transfer'} title={word(kind)} {payee} {about} {note} end="{isCredited ? '+' : '−'}{money(posting.amount)}" {isIncome}
   href={screen ? `/${screen}/${idOf(other)}` : `/posting/${postingId(posting)}`} isDense
 />

@@ -23,8 +23,16 @@ export function kindOf(posting: Posting): string {
   return posting.exact_kind ?? (posting.kind === 'refund' ? 'refund' : (posting.repayment_kind ?? posting.kind));
 }
 
-/** The account or charge that names the other side, if that has a name. */
-export const payeeOf = (posting: Posting) => (NAMED.includes(kindOf(posting)) || otherOf(posting).startsWith('charges/') ? otherOf(posting) : undefined);
+/** The account or order that names the other side, if that has a name. */
+export function payeeOf(posting: Posting): string | undefined {
+  const [kind, other] = [kindOf(posting), otherOf(posting)];
+  // An envelope that the customer sends has no one receiver.
+  const isNamed = NAMED.includes(kind) || /^(charges|offers|service-orders)\//.test(other) || (other.startsWith('envelopes/') && posting.side === 'credit');
+  return isNamed ? other : undefined;
+}
+
+/** What the customer's own money was moved for: a credit line, or the payment that a card funds. */
+export const purposeOf = (posting: Posting) => (isPassing(posting) || otherOf(posting).includes('/credit-lines/') ? otherOf(posting) : undefined);
 
 /** Its id in a route. It starts with the time, by which the posting is found again. */
 export const postingId = ({ post_time, transfer, leg, side }: Posting) => `${Date.parse(post_time)}.${idOf(transfer)}.${leg}.${side}`;

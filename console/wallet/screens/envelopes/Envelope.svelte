@@ -1,10 +1,11 @@
 <!-- A red envelope: sealed until the customer opens it, and then with everybody's shares. -->
 <script lang="ts">
   import { t } from '../../../src/state/preferences.svelte';
-  import { query } from '../../../src/state/query.svelte';
+  import { Query, query } from '../../../src/state/query.svelte';
   import { money } from '../../../src/text/money';
   import type { Envelope } from '../../api/resources';
   import { write } from '../../api/write';
+  import { whereabouts } from '../../pay/whereabouts';
   import { addressOf } from '../../state/route.svelte';
   import { session } from '../../state/session.svelte';
   import { caught } from '../../text/problems';
@@ -14,12 +15,24 @@
   import Row from '../../ui/Row.svelte';
   import Screen from '../../ui/Screen.svelte';
   import Share from '../../ui/Share.svelte';
+  import Status from '../../ui/Status.svelte';
+  import { failedFunding } from './funding';
 
   let { id }: { id: string } = $props();
   const POLL_MS = 3000;
   /** Each row reads a name, and a session's requests are limited. */
   const ROWS = 25;
   const envelope = query<Envelope>(() => `envelopes/${id}`, POLL_MS);
+  const isOwnUnfunded = $derived(Boolean(envelope.data?.is_unfunded) && envelope.data?.sender_account === session.account);
+  const failure = new Query(
+    () => (isOwnUnfunded ? id : ''),
+    async () => {
+      const payment = envelope.data && (await failedFunding(envelope.data));
+      return payment ? whereabouts(payment) : '';
+    },
+    POLL_MS,
+  );
+  const isNotSent = $derived(Boolean(envelope.data?.is_unfunded && (failure.data || envelope.data.state !== 'unpaid')));
   let isOpening = $state(false);
   let error = $state('');
   let rows = $state(ROWS);
@@ -42,44 +55,49 @@
   });
 </script>
 
-<Screen title={t('Red envelope', '红包')} back="/" tone="red">
-  <Loaded query={envelope}>
-    {#snippet children({ sender_account, greeting, state, shares, share_count, amount, split })}
-      {const mine = $derived(shares.find(({ account }) => account === session.account))}
-      {const isSender = $derived(sender_account === session.account)}
-      {const isSealed = $derived(state === 'open' && !mine)}
-      <section class={{ 'is-sealed': isSealed, 'is-tall': isSealed && !isSender }}>
-        <h2><Name of={sender_account} /></h2>
-        <p class="greeting"><bdi>{greeting}</bdi></p>
-        {#if mine}
-          <p class="figure">{money(mine.amount)}</p>
-          <p>{t('Added to your balance', '已存入余额')}</p>
-        {:else if isSealed}
-          <button class={{ 'is-opening': isOpening }} disabled={isOpening} onclick={open}>{t('Open', '開')}</button>
-        {:else}
-          <p>{isSender && state === 'empty' ? t('Every share is taken.', '红包已被领完。') : ENDS[state]}</p>
+<Screen title={t('Red envelope', '红包')} back="/" tone={isNotSent ? undefined : 'red'}>
+  {#if isNotSent}
+    <div class="card" role="status"><Status tone="bad" title={t('This red envelope was not sent', '红包未发出')} text={failure.data || t('It was never paid for.', '该红包未完成付款。')} /></div>
+    {#if isOwnUnfunded}<a class="button festive" href="#/envelopes">{t('Send another', '重新发红包')}</a>{/if}
+  {:else}
+    <Loaded query={envelope}>
+      {#snippet children({ sender_account, greeting, state, shares, share_count, amount, split })}
+        {const mine = $derived(shares.find(({ account }) => account === session.account))}
+        {const isSender = $derived(sender_account === session.account)}
+        {const isSealed = $derived(state === 'open' && !mine)}
+        <section class={{ 'is-sealed': isSealed, 'is-tall': isSealed && !isSender }}>
+          <h2><Name of={sender_account} /></h2>
+          <p class="greeting"><bdi>{greeting}</bdi></p>
+          {#if mine}
+            <p class="figure">{money(mine.amount)}</p>
+            <p>{t('Added to your balance', '已存入余额')}</p>
+          {:else if isSealed}
+            <button class={{ 'is-opening': isOpening }} disabled={isOpening} onclick={open}>{t('Open', '開')}</button>
+          {:else}
+            <p>{isSender && state === 'empty' ? t('Every share is taken.', '红包已被领完。') : ENDS[state]}</p>
+          {/if}
+        </section>
+        {#if error && isSealed}<p class="error" role="alert"><Message text={error} /></p>{/if}
+        {#if state !== 'unpaid' && (isSender || !isSealed)}
+          <h2 class="heading">{t(`${shares.length} of ${share_count} opened, ${money(amount)} in all`, `已领取 ${shares.length}/${share_count} 个，共 ${money(amount)}`)}</h2>
+          {#if shares.length}
+            <div class="list">
+              {#each shares.slice(0, rows) as share (share.account)}
+                <Row icon="person" payee={share.account}>
+                  {#if share.is_luckiest && split === 'lucky' && state !== 'open'}<span class="badge">{t('Luckiest', '手气最佳')}</span>{/if}
+                  <span class="end">{money(share.amount)}</span>
+                </Row>
+              {/each}
+            </div>
+          {/if}
+          {#if shares.length > rows}<button onclick={() => (rows += ROWS)}>{t('Show more', '显示更多')}</button>{/if}
         {/if}
-      </section>
-      {#if error && isSealed}<p class="error" role="alert"><Message text={error} /></p>{/if}
-      {#if isSender || !isSealed}
-        <h2 class="heading">{t(`${shares.length} of ${share_count} opened, ${money(amount)} in all`, `已领取 ${shares.length}/${share_count} 个，共 ${money(amount)}`)}</h2>
-        {#if shares.length}
-          <div class="list">
-            {#each shares.slice(0, rows) as share (share.account)}
-              <Row icon="person" payee={share.account}>
-                {#if share.is_luckiest && split === 'lucky' && state !== 'open'}<span class="badge">{t('Luckiest', '手气最佳')}</span>{/if}
-                <span class="end">{money(share.amount)}</span>
-              </Row>
-            {/each}
-          </div>
+        {#if isSender && state === 'open'}
+          <div class="card stack"><Share address={addressOf(`/envelope/${id}`)} title={t('QR code of the envelope', '红包二维码')} /></div>
         {/if}
-        {#if shares.length > rows}<button onclick={() => (rows += ROWS)}>{t('Show more', '显示更多')}</button>{/if}
-      {/if}
-      {#if isSender && state === 'open'}
-        <div class="card stack"><Share address={addressOf(`/envelope/${id}`)} title={t('QR code of the envelope', '红包二维码')} /></div>
-      {/if}
-    {/snippet}
-  </Loaded>
+      {/snippet}
+    </Loaded>
+  {/if}
 </Screen>
 
 <style>

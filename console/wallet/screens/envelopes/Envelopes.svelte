@@ -18,7 +18,8 @@
   import Screen from '../../ui/Screen.svelte';
 
   const SHARE_MAX = 20_000n;
-  const sent = query<Page<Envelope>>(() => `envelopes?account=${session.account}&limit=20`);
+  const created = query<Page<Envelope>>(() => `envelopes?account=${session.account}&limit=20`);
+  const sent = $derived(created.data?.data.filter(({ is_unfunded }) => !is_unfunded) ?? []);
   const usual = $derived(t('Best wishes!', '恭喜发财，大吉大利'));
   let typed = $state('');
   let count = $state(3);
@@ -60,10 +61,10 @@
     </div>
     <Sources bind:source />
   </Form>
-  {#if sent.data?.data.length}
+  {#if sent.length}
     <h2 class="heading">{t('Sent', '我发出的')}</h2>
     <div class="list">
-      {#each sent.data.data as { name, greeting: title, amount, shares, share_count } (name)}
+      {#each sent as { name, greeting: title, amount, shares, share_count } (name)}
         {const taken = $derived(`${shares.length}/${share_count}`)}
         <Row icon="envelope" title={title ?? usual} note={t(`${taken} opened`, `已领取 ${taken}`)} end={money(amount)} href="/envelope/{idOf(name)}" />
       {/each}

@@ -1,6 +1,7 @@
 <script lang="ts">
+  import { byUrgency, readOpenItems } from '../../../src/api/openItems';
   import { t } from '../../../src/state/preferences.svelte';
-  import { query } from '../../../src/state/query.svelte';
+  import { Query, query } from '../../../src/state/query.svelte';
   import { money } from '../../../src/text/money';
   import { displayName } from '../../api/payees';
   import type { Account, Closure, Page, Posting } from '../../api/resources';
@@ -13,13 +14,19 @@
   import PostingRow from '../bills/PostingRow.svelte';
   import ClosureStatus from '../security/ClosureStatus.svelte';
   import NoticeList from './NoticeList.svelte';
+  import Pins from './Pins.svelte';
+  import { type Pin, readCardBills } from './pins';
 
-  const POLL_MS = 5000;
+  const [POLL_MS, PINS_POLL_MS] = [5000, 15_000];
   const account = query<Account>(() => session.account, POLL_MS);
   const postings = query<Page<Posting>>(() => `${session.account}/postings?limit=3`, POLL_MS);
   const isClosed = $derived(account.data?.state === 'closed');
   // A notice of a forced close always comes with a freeze.
   const closure = query<Closure>(() => (isClosed || account.data?.freezes.length ? `${session.account}/closure` : ''), POLL_MS);
+  const open = new Query(() => session.account, readOpenItems, PINS_POLL_MS);
+  // Each bill is a call to a bank, so these are not polled.
+  const cardBills = new Query(() => (account.data && !isClosed ? session.account : ''), readCardBills);
+  const pins: Pin[] = $derived([...(open.data?.items ?? []), ...(cardBills.data ?? [])].sort(byUrgency));
   let name = $state('');
   void displayName(session.account).then((known) => (name = known));
 
@@ -62,8 +69,9 @@
   {:else if account.data?.freezes.length}
     <p class="warning"><Message text={t('Your wallet is frozen, and cannot pay. Contact customer support to unfreeze it.', '钱包已冻结，暂不能付款。如需解冻，请联系客服。')} /></p>
   {/if}
+  <Loaded query={open}><Pins {pins} /></Loaded>
   <h2 class="heading">{t('Notices', '消息')}<a href="#/notices">{t('All notices', '全部消息')}</a></h2>
-  <NoticeList count={2} />
+  <NoticeList count={2} pinned={pins.map(({ subject }) => subject)} />
   <h2 class="heading">{t('Recent', '最近交易')}<a href="#/bills">{t('This month', '本月账单')}</a></h2>
   <Loaded query={postings}>
     {#snippet children({ data })}
@@ -77,7 +85,8 @@
 <style>
   .hero { margin: -1px -1rem -3rem; padding: 0.25rem 1rem 3.5rem; border-radius: 0 0 28px 28px; background: linear-gradient(var(--jade), #084c3c); color: #fff; }
   .hero p { padding-left: 0.15rem; }
-  .hero .figure { margin-bottom: 1rem; font-size: 2.5rem; }
+  .hero .figure { font-size: 2.5rem; }
+  .hero .shortcuts { margin-top: 1rem; }
   .hero .disc { --icon: 1.7rem; width: 3rem; height: 3rem; border-radius: 16px; background: #ffffff24; color: #fff; }
   .shortcuts { display: grid; grid-auto-flow: column; grid-auto-columns: 1fr; padding-inline: 0; }
   .shortcuts a { display: grid; justify-items: center; gap: 0.35rem; font-size: 0.875rem; }

@@ -22,9 +22,11 @@
   let typed = $state('');
   let source = $state.raw<Source>();
   let periods = $state(0);
+  let note = $state('');
+  const takesNote = $derived(!isScanned && !source?.card);
 
   async function pay(owner: Payee) {
-    const confirmation = await purchase(isScanned ? `paycore:${owner.account}` : owner.account, owner, amountOf(typed), source ?? {}, periods);
+    const confirmation = await purchase(isScanned ? `paycore:${owner.account}` : owner.account, owner, amountOf(typed), source ?? {}, periods, takesNote ? note.trim() : '');
     sheet.open({ ...confirmation, next: '/' });
   }
 </script>
@@ -36,6 +38,14 @@
       <div class="list"><Row icon={isScanned ? 'shop' : 'person'} title={name || short} note={name && short} /></div>
       <Form look="primary pinned" verb={t('Continue', '下一步')} run={() => pay(owner)}>
         <Amount bind:value={typed} />
+        {#if !isScanned}
+          <label class="card">
+            {t('Note', '转账说明')}
+            <!-- 80 characters fit the API's 256 bytes in any script. -->
+            <input bind:value={note} placeholder={t('Optional', '选填')} maxlength="80" autocomplete="off" disabled={!takesNote} />
+            <small>{takesNote ? t('You both see it.', '收付款双方可见。') : t('A transfer from a card is sent without a note.', '用银行卡转账时不附带说明。')}</small>
+          </label>
+        {/if}
         <Sources bind:source hasCredit={isScanned} />
         {#if source?.line}<Plans line={source.line} operation="pay" amount={readAmount(typed)} bind:periods />{/if}
       </Form>

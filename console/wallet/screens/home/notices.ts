@@ -1,6 +1,7 @@
 // The events that a customer is told about, and the screen of each.
 
 import { get, idOf } from '../../../src/api/http';
+import { typeOf } from '../../../src/api/openItems';
 import { t } from '../../../src/state/preferences.svelte';
 import type { Notice, Page, Posting } from '../../api/resources';
 import type { IconName } from '../../ui/Icon.svelte';
@@ -15,7 +16,7 @@ const NOTICES: Record<string, [english: string, chinese: string, icon: IconName,
   'closure.cancelled': ['The close was called off', '注销已取消', 'lock', '/closing'],
   'unclaimed.kept': ['Money could not reach your wallet, and was kept for you', '有款项未能入账，已代为保管', 'in'],
   'unclaimed.paid': ['Money that was kept has arrived', '代为保管的款项已入账', 'in', '/bills'],
-  'offer.paid': ['You were sent a transfer to accept', '收到一笔需确认的转账', 'transfer', '/offer/'],
+  'offer.paid': ['A transfer waits for you', '收到一笔需确认的转账', 'transfer', '/offer/'],
   'offer.accepted': ['A transfer was accepted', '转账已被接收', 'transfer', '/offer/'],
   'offer.returned': ['A transfer was returned', '转账已退还', 'transfer', '/offer/'],
   'offer.expired': ['A transfer expired and went back', '转账已过期退回', 'transfer', '/offer/'],
@@ -39,6 +40,7 @@ const NOTICES: Record<string, [english: string, chinese: string, icon: IconName,
   'refund.received': ['A merchant refunded you', '收到商户退款', 'shop', '/bills'],
   'card_refund.done': ['A refund reached your card', '退款已退回银行卡', 'card', '/repayment/'],
   'credit_refund.done': ['A merchant refunded to your credit', '商户退款已退回信用账户', 'credit', '/credit'],
+  'bill_link.autopay_ended': ['A new password ended autopay', '修改密码后自动缴费已失效', 'home', '/bill-link/'],
   'household_bill.issued': ['A household bill arrived', '收到生活缴费账单', 'home', '/household-bill/'],
   'household_bill.due_soon': ['A household bill is due soon', '生活缴费账单即将到期', 'home', '/household-bill/'],
   'household_bill.overdue': ['A household bill is overdue', '生活缴费账单已逾期', 'home', '/household-bill/'],
@@ -95,18 +97,45 @@ export async function readEvents(account: string, limit: number): Promise<Notice
   return [...events.data, ...refunds].sort((one, other) => Date.parse(other.time) - Date.parse(one.time));
 }
 
-/** Moves open offers to the front, because they expire if they are overlooked. */
-export function openOffersFirst(newestFirst: Notice[]): Notice[] {
-  const isOpen = (event: Notice) => event.type === 'paycore.offer.paid.v1' && newestFirst.find(({ subject }) => subject === event.subject) === event;
-  return [...newestFirst.filter(isOpen), ...newestFirst.filter((event) => !isOpen(event))];
+/** The notices that ask for something. Each replaces the earlier ones about the same bill or order. */
+const REMINDERS = /\.(issued|due_soon|overdue|completed|collection_failed|owes)$|^offer\.paid$|^bill_link\.autopay_ended$/;
+
+/** The events after which a reminder is no longer true. */
+const ENDINGS = /^offer\.(accepted|returned|expired)$|^(household_bill|credit_bill|service_order)\.(paid|closed|settled|converted|merged|revoked)$/;
+
+/** A line's arrears are one debt, whichever of its bills are overdue. */
+function topicsOf(event: Notice): string[] {
+  const own = `${event.subject} ${event.data.credit?.bill ?? ''}`;
+  return typeOf(event) === 'credit_bill.overdue' ? [own, `${event.subject} arrears`] : [own];
 }
 
+/** The notices among events that come newest first, without the reminders that are outdated or about a pinned subject. */
+export function noticesAmong(events: Notice[], pinned: string[]): Notice[] {
+  const superseded = new Set<string>();
+  return events.filter((event) => {
+    const [topics, isReminder] = [topicsOf(event), REMINDERS.test(typeOf(event))];
+    const isHidden = isReminder && (pinned.includes(event.subject) || topics.some((topic) => superseded.has(topic)));
+    if (isReminder || ENDINGS.test(typeOf(event))) topics.forEach((topic) => superseded.add(topic));
+    return !isHidden && describeNotice(event);
+  });
+}
+
+/** The product, card, merchant or friend that an event is about, as a name that leads there. */
+function aboutOf({ type, subject }: Notice): string | undefined {
+  if (type.includes('.owes_shared.')) return subject.split('/cards/')[0];
+  // Only a card payment and its refund have a payee.
+  if (subject.startsWith('repayments/')) return /\.(payment|card_refund)\./.test(type) ? subject : undefined;
+  return /^(charges|envelopes|offers|service-orders)\/|\/(bill-links|cards|credit-lines)\//.test(subject) ? subject : undefined;
+}
+
+const TROUBLE = /(overdue|missed|failed|not_funded|bounced|defaulted|blocked|locked|\.frozen|autopay_ended|written_off|accelerated)$/;
+
 /** Undefined for an event that is no notice. */
-export function describeNotice({ type, subject, data }: Notice) {
-  const name = type.replace(/^paycore\.|\.v1$/g, '');
-  const known = NOTICES[`${name}.${data.reason ?? ''}`] ?? NOTICES[name];
+export function describeNotice(event: Notice) {
+  const name = typeOf(event);
+  const known = NOTICES[`${name}.${event.data.reason ?? ''}`] ?? NOTICES[name];
   if (!known) return undefined;
   const [english, chinese, icon, route] = known;
-  const payee = type.includes('.owes_shared.') ? subject.split('/cards/')[0] : undefined;
-  return { title: t(english, chinese), payee, icon, href: route?.endsWith('/') ? route + idOf(subject) : route };
+  const tone = TROUBLE.test(name) ? ('bad' as const) : undefined;
+  return { title: t(english, chinese), about: aboutOf(event), icon, tone, href: route?.endsWith('/') ? route + idOf(event.subject) : route };
 }

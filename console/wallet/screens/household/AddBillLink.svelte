@@ -3,6 +3,7 @@
   import { t } from '../../../src/state/preferences.svelte';
   import { Query } from '../../../src/state/query.svelte';
   import { displayName } from '../../api/payees';
+  import type { Household } from '../../api/resources';
   import { write } from '../../api/write';
   import { replace } from '../../state/route.svelte';
   import { session } from '../../state/session.svelte';
@@ -12,7 +13,6 @@
   import Form from '../../ui/Form.svelte';
   import Loaded from '../../ui/Loaded.svelte';
   import Screen from '../../ui/Screen.svelte';
-  import type { Household } from './household';
 
   const KINDS: Words = { water: ['Water', '水费'], power: ['Power', '电费'], gas: ['Gas and heating', '燃气与供暖'], other: ['Other', '其他'] };
 

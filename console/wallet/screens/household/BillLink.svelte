@@ -4,7 +4,7 @@
   import { t } from '../../../src/state/preferences.svelte';
   import { money } from '../../../src/text/money';
   import { time } from '../../../src/text/time';
-  import type { Payee } from '../../api/resources';
+  import type { BillLink, Payee } from '../../api/resources';
   import { write } from '../../api/write';
   import { amountOf, from, toPayee } from '../../pay/facts';
   import { sheet } from '../../pay/sheet.svelte';
@@ -15,7 +15,7 @@
   import Loaded from '../../ui/Loaded.svelte';
   import Row from '../../ui/Row.svelte';
   import Screen from '../../ui/Screen.svelte';
-  import { type BillLink, monthly, readHousehold } from './household';
+  import { monthly, readHousehold } from './household';
 
   let { id }: { id: string } = $props();
   const household = readHousehold();
@@ -50,6 +50,7 @@
           </Row>
         {/if}
       </div>
+      {#if link.is_mandate_ended}<p class="warning">{t('Your new password ended autopay. Bills stay unpaid until you turn it on again.', '修改支付密码后自动缴费已失效，重新开启前账单不会自动扣款。')}</p>{/if}
       <Form verb={mandate ? t('Change the cap', '修改限额') : t('Turn on autopay', '开启自动缴费')} run={() => allow(link)}>
         <Amount
           bind:value={typed} title={t('At most each month', '每月限额')}

@@ -3,7 +3,7 @@
   import { t } from '../../../src/state/preferences.svelte';
   import { query } from '../../../src/state/query.svelte';
   import { money } from '../../../src/text/money';
-  import type { Money, Security } from '../../api/resources';
+  import type { Household, Money, Security } from '../../api/resources';
   import { write } from '../../api/write';
   import { session } from '../../state/session.svelte';
   import { cardName, productName, word } from '../../text/words';
@@ -11,7 +11,7 @@
   import Loaded from '../../ui/Loaded.svelte';
   import Row from '../../ui/Row.svelte';
   import Screen from '../../ui/Screen.svelte';
-  import { type Household, monthly } from '../household/household';
+  import { monthly } from '../household/household';
 
   interface Mandate { title: string; payee?: string; notes: (string | undefined)[]; path: string; body?: object }
 

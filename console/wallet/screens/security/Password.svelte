@@ -28,7 +28,7 @@
 
 <Screen title={t('Payment password', '支付密码')} back="/me">
   <Loaded query={security}>
-    {#snippet children({ password })}
+    {#snippet children({ password, protection })}
       <Form verb={t('Set the password', '设置密码')} {run}>
         <div class="card stack">
           {#if password.is_set}
@@ -37,6 +37,9 @@
           <label>{t('New password, at least 6 characters', '新密码（至少 6 位）')}<input type="password" bind:value={body.new_password} autocomplete="new-password" minlength="6" maxlength="64" required /></label>
           <label>{t('Repeat it', '再次输入')}<input type="password" bind:value={again} autocomplete="new-password" required /></label>
         </div>
+        {#if protection.standing_authorizations.some(({ scope }) => scope === 'bills')}
+          <p class="warning">{t('This also ends the autopay of your household bills. Turn it on again afterwards, under Utilities.', '生活缴费的自动缴费也会失效，请在修改后到“生活缴费”重新开启。')}</p>
+        {/if}
         <p class="note"><Message text={t('A new password signs out every device, and turns off the payment code. If you forgot yours, contact customer support.', '修改密码后所有设备将退出登录，付款码也会关闭。忘记密码请联系客服。')} /></p>
       </Form>
     {/snippet}
