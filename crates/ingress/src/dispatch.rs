@@ -20,6 +20,7 @@ use wire::proto::v1::personal_data_server::{self, PersonalDataServer};
 
 use crate::AllowedHosts;
 use crate::personal_data::Downloads;
+use crate::renewal::{Renewal, follows_goaway};
 
 type FutureOf<S> = <S as Service<Request<Body>>>::Future;
 
@@ -31,13 +32,14 @@ pub(crate) struct Services {
     pub(crate) api: Arc<Api>,
     pub(crate) hosts: AllowedHosts,
     pub(crate) downloads: Arc<Downloads>,
+    pub(crate) renewal: Renewal,
 }
 
 impl Services {
     /// Assigns an anonymous connection to its caller's tenant. Until then calls are refused by their headers, so a peer without a
     /// key cannot make the API buffer its messages. Health and reflection need no key.
-    fn identify(&self, call: &Request<Body>) -> Result<(), Refusal> {
-        if let Some(remote) = call.extensions().get::<Remote>()
+    fn identify(&self, call: &Request<Body>, remote: Option<&Remote>) -> Result<(), Refusal> {
+        if let Some(remote) = remote
             && remote.is_anonymous()
             && call.uri().path().starts_with("/paycore.")
         {
@@ -84,10 +86,14 @@ impl Service<Request<Body>> for Services {
     }
 
     fn call(&mut self, call: Request<Body>) -> Self::Future {
+        let remote = call.extensions().get::<Remote>();
+        if let Some(remote) = remote {
+            remote.note_movable(|| follows_goaway(call.headers()));
+        }
         if is_restricted(&call) {
             let guarded = self.clone().guard(call);
             Either::Right(Box::pin(async { Ok(guarded.await.unwrap_or_else(Status::into_http)) }))
-        } else if let Err(refusal) = self.identify(&call) {
+        } else if let Err(refusal) = self.identify(&call, remote) {
             Either::Right(Box::pin(ready(Ok(refused(refusal).into_http()))))
         } else {
             self.route(call)

@@ -5,11 +5,13 @@
 //! cannot disagree.
 
 mod dispatch;
+mod grpc;
 mod guard;
 mod hosts;
 mod http;
 mod in_process;
 mod personal_data;
+mod renewal;
 mod routes;
 mod server;
 mod threads;

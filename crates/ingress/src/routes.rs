@@ -49,15 +49,17 @@ pub(crate) fn payments(api: &Arc<Api>) -> PaymentsServer<Api> {
         .max_encoding_message_size(MESSAGE_BYTES_MAX)
 }
 
-/// Every service except payments, envelopes and health.
+/// Adds every other service except payments, envelopes and health.
 pub(crate) fn others(
+    reflection: Routes,
     api: &Arc<Api>,
     nodes: Arc<Nodes>,
     injector: Option<Arc<dyn FaultInjector>>,
-) -> Result<Routes, tonic_reflection::server::Error> {
+) -> Routes {
     let api = || Arc::clone(api);
     let directory = DirectoryApi { api: api(), is_demo: injector.is_some() };
-    Ok(Routes::new(OnboardingServer::from_arc(api()))
+    reflection
+        .add_service(OnboardingServer::from_arc(api()))
         .add_service(OffersServer::from_arc(api()))
         .add_service(TransfersServer::from_arc(api()))
         .add_service(TransactionsServer::from_arc(api()))
@@ -92,11 +94,14 @@ pub(crate) fn others(
         .add_service(AdminServer::from_arc(api()).max_encoding_message_size(MESSAGE_BYTES_MAX))
         .add_service(ClusterServer::new(ClusterApi { api: api(), nodes }))
         .add_service(FaultsServer::new(FaultsApi { api: api(), injector }))
-        .add_service(reflection().build_v1()?)
-        .add_service(reflection().build_v1alpha()?))
 }
 
-fn reflection() -> tonic_reflection::server::Builder<'static> {
+/// Both versions of server reflection. Their indexes take megabytes, so all workers share them.
+pub(crate) fn reflection() -> Result<Routes, tonic_reflection::server::Error> {
+    Ok(Routes::new(descriptors().build_v1()?).add_service(descriptors().build_v1alpha()?))
+}
+
+fn descriptors() -> tonic_reflection::server::Builder<'static> {
     tonic_reflection::server::Builder::configure()
         .register_encoded_file_descriptor_set(DESCRIPTORS)
         .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET)

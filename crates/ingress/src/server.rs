@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
+use std::time::Duration;
 
 use access::tls::{Acceptor, ClientAuth, Identity, TlsError};
 use access::{Port, connections, deal};
@@ -14,9 +15,10 @@ use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
+use crate::renewal::Renewal;
 use crate::threads::{self, WorkerProbe};
 use crate::worker::{ServeError, Shared, Worker};
-use crate::{AllowedHosts, Web};
+use crate::{AllowedHosts, Web, routes};
 
 /// A gateway with its listeners. It runs for one call of [`Gateway::serve`].
 #[derive(Debug)]
@@ -31,6 +33,7 @@ pub struct Gateway {
     addresses: Option<watch::Receiver<BTreeMap<u64, String>>>,
     faults: Option<Arc<dyn FaultInjector>>,
     threads: NonZeroUsize,
+    renewal: Renewal,
     probe: WorkerProbe,
 }
 
@@ -49,6 +52,7 @@ impl Gateway {
             addresses: None,
             faults: None,
             threads: NonZeroUsize::MIN,
+            renewal: Renewal::default(),
             probe: WorkerProbe::default(),
         })
     }
@@ -63,6 +67,12 @@ impl Gateway {
     #[must_use]
     pub fn with_threads(self, threads: NonZeroUsize) -> Self {
         Self { threads, ..self }
+    }
+
+    /// Sets the age from which clients are asked to reconnect. The default is two minutes.
+    #[must_use]
+    pub fn with_renewal_age(self, age_min: Duration) -> Self {
+        Self { renewal: Renewal { age_min }, ..self }
     }
 
     /// Follows changes of the nodes' addresses.
@@ -163,6 +173,8 @@ impl Gateway {
             standing: self.setup.vitals().standing,
             batches: Arc::default(),
             downloads: Arc::default(),
+            reflection: routes::reflection()?,
+            renewal: self.renewal,
         };
         let mut check = self.check;
         let mut workers = Vec::new();

@@ -12,32 +12,20 @@ use futures::future::{LocalBoxFuture, OptionFuture};
 use gateway::{ClusterCheck, Dial, FaultInjector, Nodes, Setup, Standing};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
-use tonic::transport::Server;
+use tonic::service::Routes;
 use tonic_health::ServingStatus;
 use tonic_health::server::HealthReporter;
-use wire::limits::{DEADLINE_DEFAULT, DEADLINE_MAX};
 use wire::proto::gateway::envelopes_server::EnvelopesServer;
 use wire::proto::gateway::payments_server::SERVICE_NAME;
 
 use crate::dispatch::Services;
 use crate::personal_data::Downloads;
-use crate::{AllowedHosts, Web, http, routes};
+use crate::renewal::Renewal;
+use crate::{AllowedHosts, Web, grpc, http, routes};
 
 /// How long a stopping gateway waits for requests in flight. It is below the 30 s that a supervisor
 /// allows.
 const DRAIN_MAX: Duration = Duration::from_secs(15);
-
-/// The keep-alive interval and timeout. A vanished client's connection is freed within a minute.
-const PING_EVERY: Duration = Duration::from_secs(30);
-const PING_MAX: Duration = Duration::from_secs(20);
-
-/// How long a gRPC call may take until its response begins. A call's own deadline starts once its request has arrived; this
-/// limit also ends an upload that stalls.
-const CALL_MAX: Duration = DEADLINE_MAX.saturating_add(DEADLINE_DEFAULT);
-
-/// The flow-control windows: a full batch per stream, and a few per connection.
-const STREAM_WINDOW_BYTES: u32 = 2 << 20;
-const CONNECTION_WINDOW_BYTES: u32 = 8 << 20;
 
 /// Why a gateway stopped unexpectedly.
 #[derive(Debug, thiserror::Error)]
@@ -80,6 +68,8 @@ pub(crate) struct Shared {
     pub(crate) standing: watch::Receiver<Standing>,
     pub(crate) downloads: Arc<Downloads>,
     pub(crate) batches: Arc<http::Batches>,
+    pub(crate) reflection: Routes,
+    pub(crate) renewal: Renewal,
 }
 
 impl Worker {
@@ -100,6 +90,8 @@ impl Worker {
             standing,
             batches,
             downloads,
+            reflection,
+            renewal,
         } = shared;
         let (limits, is_tls) = (setup.config().limits, identity.is_some());
         let nodes = Arc::new(Nodes::new(&setup.config().topology, identity).gated_by(is_checked));
@@ -114,20 +106,16 @@ impl Worker {
         let services = Services {
             payments: routes::payments(&api),
             envelopes: EnvelopesServer::from_arc(Arc::clone(&api)),
-            others: routes::others(&api, Arc::clone(&nodes), faults)?.add_service(health).prepare(),
+            others: routes::others(reflection, &api, Arc::clone(&nodes), faults)
+                .add_service(health)
+                .prepare(),
             api: Arc::clone(&api),
             hosts,
             downloads,
+            renewal,
         };
         let http = http::serve(http, services.clone(), web, batches, is_tls);
-        let grpc = Server::builder()
-            .timeout(CALL_MAX)
-            .max_concurrent_streams(limits.streams_per_connection)
-            .http2_keepalive_interval(Some(PING_EVERY))
-            .http2_keepalive_timeout(Some(PING_MAX))
-            .initial_stream_window_size(STREAM_WINDOW_BYTES)
-            .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
-            .serve_with_incoming_shutdown(services, incoming, api.until_draining());
+        let grpc = grpc::serve(incoming, services, limits.streams_per_connection);
         let server = async { tokio::try_join!(grpc, http.map(Ok)).map(|((), ())| ()) };
         tokio::pin!(server);
         let check = OptionFuture::from(check.map(|check| check.run(&nodes)));

@@ -139,8 +139,7 @@ impl Client {
         };
         let (account, date) = (account_name(account), date.to_owned());
         let request = v1::DownloadBillRequest { account, date, kind: kind.into() };
-        let request = timed(request, self.timeout());
-        let parts = self.once(self.stream(request)).await?;
+        let parts = self.once(|| self.stream(timed(request.clone(), self.timeout()))).await?;
         let read = |part: v1::BillPart| {
             let v1::BillPart { csv, rows, sha256 } = part;
             let end = (!sha256.is_empty()).then_some((rows, sha256));

@@ -5,7 +5,7 @@
 //! - [`Client::write`] retries under the message's idempotency key, and remembers an attempt whose outcome is unknown.
 //! - [`Client::read`] repeats a call that is always safe to repeat.
 //! - [`Client::write_each`] retries only the unresolved part of a batch.
-//! - [`Client::once`] does not retry.
+//! - [`Client::once`] does not retry what a gateway may have seen.
 //!
 //! A message is encoded once, before its first attempt. tonic sees only bytes, so it is compiled once for all methods.
 //! A message with [`Additions`] goes only to a gateway that knows them: see [`crate::compatibility`].
@@ -167,13 +167,23 @@ impl Client {
         repeat(Attempts::undivided(self.gateways(), self.timeout()), message, attempt).await
     }
 
-    /// Awaits a call that is not retried. If its gateway fails, the next call goes to another.
-    pub(crate) async fn once<R>(
-        &self,
-        attempt: impl Future<Output = Result<Response<R>, Status>>,
-    ) -> Result<R, Error> {
+    /// Makes a call that reaches a gateway at most once. If its gateway fails, the next call goes to another.
+    pub(crate) async fn once<R, F>(&self, attempt: impl Fn() -> F) -> Result<R, Error>
+    where
+        F: Future<Output = Result<Response<R>, Status>>,
+    {
         let gateway = self.gateways().current();
-        let answer = within(self.timeout(), attempt).await;
+        let is_unsent =
+            |status: &Status| matches!(Error::of_status(status), Error::NotConnected { .. });
+        // The first call after a gateway has asked for a new connection is not sent.
+        let sent = async {
+            match attempt().await {
+                Err(status) if is_unsent(&status) => {}
+                answer => return answer,
+            }
+            attempt().await
+        };
+        let answer = within(self.timeout(), sent).await;
         let answer = answer.map(Response::into_inner).map_err(|status| Error::of_status(&status));
         answer.inspect_err(|error| self.gateways().leave_after(gateway, error))
     }

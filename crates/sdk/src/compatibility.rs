@@ -117,6 +117,11 @@ impl Destination {
         Self { link: is_certain.then_some(Link { gateway, connection }), client }
     }
 
+    /// Whether a new stream may lead to another gateway behind the same address.
+    pub(crate) fn may_be_balanced(&self) -> bool {
+        !self.client.gateways().are_several()
+    }
+
     /// Decides about a frame. Returns `None` if it can be sent at once.
     pub(crate) fn check(&self, additions: &Additions) -> Option<BoxFuture<'static, Verdict>> {
         let mut additions = additions.clone();

@@ -1,13 +1,27 @@
-//! Numbers the connections of a channel.
+//! Numbers the connections of a channel, and recognises a call that fell between two.
 //!
 //! tonic reconnects without notice, and another release may then answer at the same address. A channel has one connection for new
 //! calls, and its number changes before any call can use the next.
 
+use std::error::Error;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::task::{Context, Poll};
 
+use tonic::Status;
 use tonic::codegen::Service;
+
+/// Whether a call failed only because its connection took no more calls, so that the gateway has not seen it. hyper notices a GOAWAY
+/// when it gets the next call, and cancels that call unsent. HTTP/2 fails a stream with a GOAWAY only if the server ignores the stream.
+pub(crate) fn was_turned_away(status: &Status) -> bool {
+    let is_goaway = |why: &h2::Error| {
+        why.is_go_away() && why.is_remote() && why.reason() == Some(h2::Reason::NO_ERROR)
+    };
+    std::iter::successors(status.source(), |&why| why.source()).any(|why| {
+        why.downcast_ref().is_some_and(hyper::Error::is_canceled)
+            || why.downcast_ref().is_some_and(is_goaway)
+    })
+}
 
 #[derive(Clone, Debug)]
 pub(crate) struct Connections(Option<Arc<AtomicU64>>);

@@ -110,7 +110,7 @@ impl Client {
     /// create another.
     pub async fn create_api_key(&self, wanted: v1::ApiKey) -> Result<String, Error> {
         let request = v1::CreateApiKeyRequest { api_key: Some(wanted) };
-        Ok(self.once(self.unary(timed(Call::of(&request), self.timeout()))).await?.secret)
+        Ok(self.once(|| self.unary(timed(Call::of(&request), self.timeout()))).await?.secret)
     }
 
     /// Resolves one of the tenant's aliases to its account.

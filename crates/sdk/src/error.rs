@@ -10,6 +10,8 @@ use wire::proto::v1;
 use wire::split::ReturnedSplit;
 use wire::status::Said;
 
+use crate::connections::was_turned_away;
+
 /// The CLI's exit code for an unknown outcome.
 const EXIT_UNKNOWN: u8 = 76;
 /// The CLI's exit code for a retryable failure.
@@ -178,6 +180,9 @@ impl Error {
                 (entry, message, metadata, violations, retry_after)
             }
             Said::NotConnected { message } => return Self::NotConnected { message },
+            Said::Foreign { message } if was_turned_away(status) => {
+                return Self::NotConnected { message };
+            }
             Said::Foreign { message } => return Self::Unknown { message },
         };
         let code = entry.code.to_owned();

@@ -412,7 +412,7 @@ impl Client {
     ) -> Result<impl Stream<Item = Result<Annotated<Event>, Error>> + Send + use<>, Error> {
         let (parent, after) = (account_name(account), named(after));
         let request = v1::WatchEventsRequest { parent, after, without_postings: false };
-        let told = self.once(self.stream(tonic::Request::new(request))).await?;
+        let told = self.once(|| self.stream(tonic::Request::new(request.clone()))).await?;
         let failed = |status: Status| Error::of_status(&status);
         Ok(told.map_err(failed).and_then(|event| std::future::ready(Event::read_annotated(event))))
     }

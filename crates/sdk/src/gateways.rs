@@ -32,6 +32,9 @@ const PING_MAX: Duration = Duration::from_secs(3);
 /// The HTTP/2 receive window: room for a few responses of the maximum size.
 const WINDOW_BYTES: u32 = 8 << 20;
 
+/// Tells a gateway that it may ask this client to reconnect.
+const MOVABLE: &str = concat!("paycore-sdk/", env!("CARGO_PKG_VERSION"));
+
 #[derive(Debug)]
 pub(crate) struct Gateway {
     /// What errors call it.
@@ -150,6 +153,10 @@ impl Address {
                 .keep_alive_while_idle(true)
                 .initial_stream_window_size(WINDOW_BYTES)
                 .initial_connection_window_size(WINDOW_BYTES);
+            // A single URL may be a load balancer's. With a list, the client chooses the gateway.
+            if !urls.contains(',') {
+                endpoint = endpoint.user_agent(MOVABLE).map_err(invalid)?;
+            }
             let is_https = endpoint.uri().scheme_str() == Some("https");
             if let Some(tls) = tls.cloned().or_else(|| is_https.then(Tls::system_roots)) {
                 let config = tls.into_config().timeout(HANDSHAKE_MAX);

@@ -20,7 +20,7 @@ impl Client {
         account: AccountId,
     ) -> Result<impl Stream<Item = Result<String, Error>> + Send + use<>, Error> {
         let request = DownloadPersonalDataRequest { account: account_name(account) };
-        let parts = self.once(self.stream(timed(request, self.timeout()))).await?;
+        let parts = self.once(|| self.stream(timed(request.clone(), self.timeout()))).await?;
         Ok(stream::try_unfold(Some(parts), |parts| async move {
             let Some(mut parts) = parts else { return Ok(None) };
             let part = parts.message().await.map_err(|status| Error::of_status(&status))?;

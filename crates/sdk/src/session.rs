@@ -6,6 +6,9 @@
 //!
 //! For a resent frame, only the ledger's own answer is definite. If the resend was not applied, the
 //! first send still may have been.
+//!
+//! The task also replaces a stream that works, so that gateways that were added behind a load balancer get
+//! their share of sessions. It does so only when no frame is in flight, so nothing is resent.
 
 use std::collections::BTreeMap;
 use std::pin::Pin;
@@ -40,6 +43,15 @@ const FRAMES_WAITING_MAX: usize = 64;
 
 /// The timeout for opening a stream.
 const OPEN_MAX: Duration = Duration::from_secs(5);
+
+/// The age at which a stream is replaced. By then a gateway has asked for a new connection.
+const STREAM_AGE_MAX: Duration = Duration::from_secs(160);
+
+/// How long new frames wait for those in flight before a stream is replaced. One slow shard must not hold up the others.
+const SETTLE_MAX: Duration = Duration::from_millis(100);
+
+/// How much longer an old stream is used after that wait has failed.
+const SETTLE_AGAIN_AFTER: Duration = Duration::from_secs(30);
 
 type Results<T = Posted> = Vec<Result<T, Error>>;
 
@@ -190,11 +202,10 @@ impl Session {
             || Error::NotConnected { message: "the session's task was stopped".to_owned() };
         let permits = u32::try_from(count).expect("at most 8,192");
         let room = Arc::clone(&self.room).acquire_many_owned(permits).await;
-        let now = Instant::now();
         let frame = Frame {
             additions: Additions::of(&message),
             message,
-            deadline: now.checked_add(self.timeout).unwrap_or(now),
+            deadline: after(self.timeout),
             caller,
             is_sent: false,
             was_lost: false,
@@ -247,13 +258,16 @@ struct Driver {
 enum Ended {
     /// All handles were dropped, and every frame is answered.
     Done,
+    /// The stream is old, and no frame is in flight.
+    Aged,
     Broken,
 }
 
 impl Driver {
     async fn run<D: Dial>(mut self, mut dial: D, destination: fn(&mut D) -> Option<Destination>) {
-        let mut pauses = Pauses::default();
+        let (mut pauses, mut has_aged) = (Pauses::default(), false);
         loop {
+            let is_replacement = std::mem::take(&mut has_aged);
             // Open a stream only when there is a frame to send.
             if self.unanswered.is_empty() {
                 let Some(frame) = self.incoming.recv().await else { return };
@@ -269,8 +283,14 @@ impl Driver {
                     if self.next_id != answered_before {
                         pauses = Pauses::default();
                     }
+                    if matches!(ended, Ended::Aged) {
+                        has_aged = true;
+                        continue;
+                    }
                 }
                 Err(refused @ Error::Refused { .. }) => self.give_up(&refused),
+                // The old connection has turned the stream away, and the next attempt opens a new one.
+                Err(Error::NotConnected { .. }) if is_replacement => continue,
                 Err(_) => {}
             }
             self.while_disconnected(sleep(pauses.draw())).await;
@@ -321,6 +341,8 @@ impl Driver {
         let mut unsent: Vec<u64> = self.unanswered.keys().copied().rev().collect();
         // The check of the next frame's additions, and the last frame that passed one.
         let (mut check, mut passed) = (None, None);
+        let may_be_balanced = destination.as_ref().is_some_and(Destination::may_be_balanced);
+        let mut old_at = may_be_balanced.then(|| after(STREAM_AGE_MAX));
         loop {
             if !self.is_open && self.unanswered.is_empty() {
                 return Ended::Done;
@@ -345,7 +367,10 @@ impl Driver {
                     check = None;
                     match verdict {
                         Verdict::Send => passed = next,
-                        Verdict::Reopen => return Ended::Broken,
+                        Verdict::Reopen => {
+                            let _settled_or_resent = timeout(SETTLE_MAX, self.settle(&mut answers)).await;
+                            return Ended::Broken;
+                        }
                         Verdict::Refuse(refused) => {
                             if let Some(frame) = unsent.pop().and_then(|id| self.unanswered.remove(&id)) {
                                 frame.refuse(refused);
@@ -361,10 +386,28 @@ impl Driver {
                 }
                 frame = self.incoming.recv(), if self.is_open && next.is_none() => {
                     unsent.extend(self.accept_frame(frame));
+                    if self.is_open && old_at.is_some_and(|at| at <= Instant::now()) {
+                        match timeout(SETTLE_MAX, self.settle(&mut answers)).await {
+                            Ok(ended) => return ended,
+                            Err(_) => old_at = Some(after(SETTLE_AGAIN_AFTER)),
+                        }
+                    }
                 }
                 () = until(due) => self.expire(),
             }
         }
+    }
+
+    /// Waits for the answers to the frames that were sent.
+    async fn settle(
+        &mut self,
+        answers: &mut (impl Stream<Item = Result<SessionResponse, Status>> + Unpin),
+    ) -> Ended {
+        while self.unanswered.values().any(|frame| frame.is_sent) {
+            let Some(Ok(answer)) = answers.next().await else { return Ended::Broken };
+            self.answer(answer);
+        }
+        Ended::Aged
     }
 
     /// Accepts a frame from a caller. `None` means that all handles were dropped.
@@ -433,6 +476,11 @@ async fn open<D: Dial>(dial: &mut D) -> Result<(mpsc::Sender<SessionRequest>, D:
     let late = |_| Error::NotConnected { message: "no stream was opened in time".to_owned() };
     let answers = timeout(OPEN_MAX, dial.open(outgoing)).await.map_err(late)?;
     Ok((frames, answers.map_err(|status| Error::of_status(&status))?))
+}
+
+fn after(wait: Duration) -> Instant {
+    let now = Instant::now();
+    now.checked_add(wait).unwrap_or(now)
 }
 
 async fn until(due: Option<Instant>) {

@@ -52,6 +52,10 @@ impl Slot {
         self.is_blocked.store(is_blocked, Relaxed);
     }
 
+    pub(super) fn age_seconds(&self) -> u32 {
+        self.age.load(Relaxed)
+    }
+
     /// Seconds since the last byte in either direction.
     pub(super) fn idle_seconds(&self) -> u32 {
         self.since_read.load(Relaxed).min(self.since_write.load(Relaxed))

@@ -11,6 +11,7 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use ledger::TenantId;
+use tokio::sync::Notify;
 use tokio::time::{Instant, sleep};
 
 use super::slot::Slot;
@@ -45,6 +46,8 @@ struct Row {
     /// Set only under the table's lock.
     owner: OnceLock<TenantId>,
     slot: Slot,
+    is_movable: OnceLock<bool>,
+    ended: Notify,
 }
 
 /// The other end of a connection. Services find it among a request's extensions.
@@ -99,7 +102,14 @@ impl Table {
         }
         let (id, accepted) = (state.next_id, Instant::now());
         state.next_id = id.saturating_add(1);
-        let row = Arc::new(Row { id, accepted, owner: OnceLock::new(), slot: Slot::default() });
+        let row = Arc::new(Row {
+            id,
+            accepted,
+            owner: OnceLock::new(),
+            slot: Slot::default(),
+            is_movable: OnceLock::new(),
+            ended: Notify::new(),
+        });
         state.insert(&row);
         Some(row)
     }
@@ -166,6 +176,30 @@ impl Remote {
     pub fn assign_to_operator(&self) {
         self.assign(TenantId(0));
     }
+
+    /// The connection's place in its listener's order of arrival.
+    pub fn number(&self) -> u64 {
+        self.row.id
+    }
+
+    /// How long the connection has been open, in whole seconds. It reads no clock.
+    pub fn age(&self) -> Duration {
+        Duration::from_secs(self.row.slot.age_seconds().into())
+    }
+
+    /// Records whether the client can move to a new connection without losing a call. Only the first call has an effect.
+    pub fn note_movable(&self, is_movable: impl FnOnce() -> bool) {
+        self.row.is_movable.get_or_init(is_movable);
+    }
+
+    pub fn is_movable(&self) -> bool {
+        self.row.is_movable.get() == Some(&true)
+    }
+
+    /// Waits until the connection has been dropped. Only one task may wait.
+    pub async fn ended(&self) {
+        self.row.ended.notified().await;
+    }
 }
 
 impl Entry {
@@ -177,5 +211,6 @@ impl Entry {
 impl Drop for Entry {
     fn drop(&mut self) {
         self.remote.table.lock().remove(&self.remote.row);
+        self.remote.row.ended.notify_one();
     }
 }

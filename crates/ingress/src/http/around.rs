@@ -1,11 +1,12 @@
-//! Middleware for every HTTP call: the request id, the host check, error responses and trace
-//! headers.
+//! Middleware for every HTTP call: the request id, the host check, error responses, trace
+//! headers and the renewal of connections.
 
+use access::Remote;
 use actix_web::Error;
 use actix_web::body::BoxBody;
 use actix_web::dev::{ServiceRequest, ServiceResponse};
-use actix_web::http::Method;
 use actix_web::http::header::{HOST, HeaderMap, HeaderName, HeaderValue, ORIGIN};
+use actix_web::http::{ConnectionType, Method};
 use actix_web::middleware::Next;
 use actix_web::web::Data;
 use uuid::Uuid;
@@ -31,7 +32,9 @@ pub(super) async fn around(
         request.head_mut().method = Method::GET;
     }
 
-    let mut answered = match check_hosts(&request) {
+    let services = request.app_data::<Data<Services>>().expect("the application has services");
+    let is_last = request.conn_data::<Remote>().is_some_and(|it| services.renewal.is_due(it));
+    let mut answered = match check_hosts(&request, services) {
         Ok(()) => next.call(request).await?,
         Err(problem) => request.error_response(problem),
     };
@@ -50,11 +53,13 @@ pub(super) async fn around(
     if let Some(trace) = trace {
         trace::end(&trace, &mut answered);
     }
+    if is_last {
+        answered.response_mut().head_mut().set_connection_type(ConnectionType::Close);
+    }
     Ok(answered)
 }
 
-fn check_hosts(request: &ServiceRequest) -> Result<(), Problem> {
-    let services = request.app_data::<Data<Services>>().expect("the application has services");
+fn check_hosts(request: &ServiceRequest, services: &Services) -> Result<(), Problem> {
     let header = |name| request.headers().get(name).map(HeaderValue::as_bytes);
     Ok(services.hosts.check(header(HOST), header(ORIGIN))?)
 }

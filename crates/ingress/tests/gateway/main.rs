@@ -33,6 +33,7 @@ mod openapi;
 mod payroll;
 mod pools;
 mod readiness;
+mod renewal;
 mod risk;
 mod sdk;
 mod shares;

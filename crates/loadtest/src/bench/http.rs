@@ -37,6 +37,13 @@ pub(super) struct HttpCaller {
     body: Vec<u8>,
 }
 
+#[derive(Debug, PartialEq)]
+struct Answer {
+    result: AttemptResult,
+    /// Whether the gateway closes the connection after it.
+    is_last: bool,
+}
+
 /// The fields of a success response that the verdict needs.
 #[derive(Deserialize)]
 struct Posted {
@@ -62,11 +69,7 @@ impl HttpCaller {
         Ok(tcp)
     }
 
-    async fn ask(
-        &mut self,
-        tcp: &mut TcpStream,
-        transfer: &Transfer,
-    ) -> anyhow::Result<AttemptResult> {
+    async fn ask(&mut self, tcp: &mut TcpStream, transfer: &Transfer) -> anyhow::Result<Answer> {
         let Self { address, bytes, body, .. } = self;
         let Transfer { key, debit, credit, amount } = transfer;
         body.clear();
@@ -105,9 +108,9 @@ impl Caller for HttpCaller {
             },
         };
         match tokio::time::timeout(ANSWER_TIMEOUT, self.ask(&mut tcp, transfer)).await {
-            Ok(Ok(heard)) => {
-                self.connection = Some(tcp);
-                heard
+            Ok(Ok(Answer { result, is_last })) => {
+                self.connection = (!is_last).then_some(tcp);
+                result
             }
             Ok(Err(_)) | Err(_) => AttemptResult::nothing(),
         }
@@ -115,7 +118,7 @@ impl Caller for HttpCaller {
 }
 
 /// Parses a response. `None` if it is incomplete.
-fn read(bytes: &[u8]) -> anyhow::Result<Option<AttemptResult>> {
+fn read(bytes: &[u8]) -> anyhow::Result<Option<Answer>> {
     let mut headers = [httparse::EMPTY_HEADER; HEADERS_MAX];
     let mut answer = httparse::Response::new(&mut headers);
     let httparse::Status::Complete(head) = answer.parse(bytes)? else { return Ok(None) };
@@ -125,7 +128,9 @@ fn read(bytes: &[u8]) -> anyhow::Result<Option<AttemptResult>> {
     let body = bytes.get(head..).unwrap_or_default();
     ensure!(body.len() <= length, "more than one answer");
     let status = StatusCode::from_u16(answer.code.unwrap_or(0))?;
-    Ok((body.len() == length).then(|| heard(status, header(REPLAYED).is_some(), body)))
+    let is_last = header("connection").is_some_and(|it| it.value.eq_ignore_ascii_case(b"close"));
+    let result = || heard(status, header(REPLAYED).is_some(), body);
+    Ok((body.len() == length).then(|| Answer { result: result(), is_last }))
 }
 
 fn heard(status: StatusCode, is_repeated: bool, body: &[u8]) -> AttemptResult {
@@ -152,7 +157,9 @@ mod tests {
                        {\"code\":\"INSUFFICIENT\"}";
         assert!((0..answer.len()).all(|end| read(&answer[..end]).unwrap().is_none()));
         let refused = AttemptResult::Rejected { code: "INSUFFICIENT".to_owned(), replayed: true };
-        assert_eq!(read(answer).unwrap(), Some(refused));
+        assert_eq!(read(answer).unwrap(), Some(Answer { result: refused, is_last: false }));
+        let last = b"HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: 0\r\n\r\n";
+        assert!(read(last).unwrap().unwrap().is_last);
         assert!(read(&answer.repeat(2)).is_err());
         assert!(read(b"HTTP/1.1 200 OK\r\n\r\n").is_err());
     }

@@ -241,6 +241,14 @@ impl Cluster {
         configure: impl FnOnce(&mut GatewayConfig),
         options: Options,
     ) -> Self {
+        Self::begin_as(|it| it.with_threads(threads.try_into().unwrap()), configure, options)
+    }
+
+    pub(crate) fn begin_as(
+        adjust: impl FnOnce(Gateway) -> Gateway,
+        configure: impl FnOnce(&mut GatewayConfig),
+        options: Options,
+    ) -> Self {
         let shards = Shards::new(1).unwrap();
         let shared = Arc::new(Shared::new(shards));
         let nodes: BTreeMap<_, _> =
@@ -255,8 +263,7 @@ impl Cluster {
             Gateway::new(config, Options { banks: [bank].into_iter().collect(), ..options })
                 .unwrap();
         let vitals = gateway.vitals();
-        let ([address, http], stop, gateway) =
-            serve(gateway.with_threads(threads.try_into().unwrap()));
+        let ([address, http], stop, gateway) = serve(adjust(gateway));
         let endpoint = Endpoint::from_shared(format!("http://{address}")).unwrap();
         let channel = endpoint.connect_lazy();
         let envelopes = EnvelopesClient::new(channel.clone());
