@@ -15,6 +15,7 @@ use tokio::net::TcpListener;
 
 use super::admin::{Admin, LivenessProbe, Metrics, Reading, Sample, flag, float, series};
 use super::certificates::Certificates;
+use super::memory_limit::MemoryLimit;
 use super::{Ports, Sockets, Supervisor};
 
 use app::Invocation;
@@ -152,7 +153,7 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
         public_url: args.public_url.clone().unwrap_or_default(),
         files,
         faults: None,
-        threads: app::config::threads::or_cores(args.threads.or(settings.gateway.threads)),
+        threads: MemoryLimit::of_process().threads(args.threads.or(settings.gateway.threads)),
     };
     serve(plan, Supervisor::of_environment(), Box::pin(app::signals::asked_to_stop()))
 }

@@ -14,6 +14,7 @@ mod in_transit;
 mod keys;
 mod lifecycle;
 mod memory;
+mod memory_limit;
 pub mod node;
 mod partition;
 mod risk;

@@ -41,4 +41,4 @@ pub use secret::read as read_secret;
 pub use settings::{Log, Trace};
 pub use settings::{LogFormat, Settings};
 pub use test_clock::test_time;
-pub use topology::{GatewaySpec, StoreKind, Topology};
+pub use topology::{GatewaySpec, Store, StoreKind, Topology};

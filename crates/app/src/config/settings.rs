@@ -213,7 +213,7 @@ pub struct Node {
     /// Directory for the log and checkpoints.
     #[schema(value_type = String)]
     pub data_dir: PathBuf,
-    /// Worker threads that run the groups, 1 to 64. Default: the cores available.
+    /// Worker threads that run the groups, 1 to 64. Default: the cores available, and at most one for each 64 MiB of a memory limit.
     pub threads: Option<usize>,
 }
 
@@ -227,7 +227,7 @@ impl Default for Node {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Gateway {
-    /// Worker threads, 1 to 64. Default: the cores available.
+    /// Worker threads, 1 to 64. Default: the cores available, and at most one for each 64 MiB of a memory limit.
     pub threads: Option<usize>,
 }
 

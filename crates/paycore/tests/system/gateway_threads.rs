@@ -69,6 +69,22 @@ fn workers_share_the_load_the_rate_limit_and_the_directory() {
 }
 
 #[test]
+#[ignore = "needs root; run by `make ignored`"]
+fn a_memory_limit_lowers_the_number_of_threads() {
+    let cluster = Cluster::builder().nodes(1).build();
+    let limited = "mount -t tmpfs tmpfs /sys/fs/cgroup && echo 100000000 > /sys/fs/cgroup/memory.max && exec \"$@\"";
+    let mut command = std::process::Command::new("unshare");
+    command.args(["--mount", "sh", "-c", limited, "sh"]).arg(cluster.process().get_program());
+    command.args(["gateway", "--topology"]);
+    command.arg(cluster.topology()).env("PAYCORE__LOG__FORMAT", "json");
+    let _gateway = cluster.start_beside("limited", command);
+    let log = until("it has opened", || {
+        Some(cluster.log_of("limited")).filter(|log| log.contains("opened"))
+    });
+    assert!(log.contains("\"threads\":1,") || log.contains("\"threads\":1}"), "{log}");
+}
+
+#[test]
 fn an_impossible_number_of_threads_is_refused() {
     let cluster = Cluster::builder().file("many.toml", "[gateway]\nthreads = 5000\n").build();
     for (flags, number) in [("--threads 0", 0), ("--threads 65", 65), ("--config many.toml", 5000)]

@@ -3,10 +3,11 @@
 use std::path::PathBuf;
 
 use app::Invocation;
-use app::config::{Topology, threads};
+use app::config::{Store, Topology, threads};
 use app::exit::Failure;
 
 use super::{Plan, serve};
+use crate::memory_limit::MemoryLimit;
 use crate::{Ports, Supervisor};
 
 /// Run a cluster node
@@ -49,7 +50,9 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     crate::memory::keep_freed_memory();
     app::logging::begin(&settings.log)?;
     let topology = args.topology.as_ref().unwrap_or(&settings.cluster.topology);
-    let topology = Topology::load(topology).map_err(|wrong| Failure::of_problems(&wrong))?;
+    let mut topology = Topology::load(topology).map_err(|wrong| Failure::of_problems(&wrong))?;
+    let (limit, store) = (MemoryLimit::of_process(), &mut topology.store);
+    store.memory_bytes = limit.budget(store.memory_bytes, Store::default().memory_bytes);
     let id = args
         .id
         .or(settings.node.id)
@@ -62,7 +65,7 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let ports = Ports { admin, trace: settings.trace.clone(), ..Ports::default() };
     let files = app::config::tls::files(&topology, &format!("node-{id}"), args.plaintext)?;
     let (listen, joins) = (args.listen.clone(), args.join);
-    let threads = threads::or_cores(args.threads.or(settings.node.threads));
+    let threads = limit.threads(args.threads.or(settings.node.threads));
     let plan = Plan {
         topology,
         id,
