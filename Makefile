@@ -122,9 +122,10 @@ console: planted
 sdks: planted
 	PAYCORE=$(CURDIR)/target/planted/paycore sdks/check
 
-# The Helm chart on a real Kubernetes API server. Needs root, and .ci/install.
+# The Helm chart on a real Kubernetes API server, with upgrades and racing evictions. Needs root, and .ci/install.
 chart: planted
 	PAYCORE=target/planted/paycore deploy/tests/chart
+	PAYCORE=target/planted/paycore deploy/tests/evictions
 
 # The image and the Compose files under podman: a payment over TLS, a killed leader and a restore. Needs root.
 compose: release

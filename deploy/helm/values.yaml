@@ -9,8 +9,12 @@ images:
 # The cluster's name, in certificates and backups.
 name: kubernetes
 
+# The DNS domain of the Kubernetes cluster. It is part of the addresses and the certificates.
+clusterDomain: cluster.local
+
 # An id belongs to one volume for life. A node that is added to an existing cluster needs `join: true`.
 # `zone: NAME` keeps a node on workers with that topology.kubernetes.io/zone, and spreads each group's replicas over the zones.
+# `storage: {size: 500Gi}` gives a new node another volume than the rest. It also takes `class` and `accessMode`.
 nodes:
   - {id: 1}
   - {id: 2}
@@ -42,14 +46,17 @@ gateways:
   # Such as [--public-url, "https://pay.example.com"].
   flags: []
 
-# Kubernetes refuses to change these for an existing node. To grow a volume, edit its claim.
+# For new volumes. To grow an existing one, edit its claim.
 storage:
   # Empty for the default class.
   class: ""
   node: 100Gi
+  # Of a node's volume. Empty means ReadWriteOnce, or ReadWriteOncePod under `helm template`, which needs Kubernetes 1.32.
+  accessMode: ""
   # For single backups, and for the continuous backup's check, which needs twice the data.
   backup: 200Gi
 
+# A node or gateway has a thread for each core of its CPU limit, or else of its request.
 resources:
   node:
     requests: {cpu: "1", memory: 2Gi}
@@ -61,6 +68,21 @@ resources:
   cli:
     requests: {cpu: 100m, memory: 256Mi}
     limits: {memory: 4Gi}
+
+# Fields of the pods' specs. A field under `node`, `gateway`, `cli` or `backup` replaces the one under `all`.
+pods:
+  all:
+    # Such as [{name: registry}].
+    imagePullSecrets: []
+    # An account that you have created, such as one with a cloud role for the buckets.
+    serviceAccountName: ""
+    priorityClassName: ""
+    tolerations: []
+    nodeSelector: {}
+  node: {}
+  gateway: {}
+  cli: {}
+  backup: {}
 
 certificates:
   # A cert-manager issuer of a private CA, such as {kind: Issuer, name: paycore}. Without one, create the TLS Secrets yourself.

@@ -45,6 +45,7 @@ spec:
             - {name: tls, mountPath: /run/paycore/tls, readOnly: true}
             - {name: banks, mountPath: /run/paycore/banks, readOnly: true}
             - {name: home, mountPath: /var/lib/paycore}
+            - {name: tmp, mountPath: /tmp}
             - {name: backup, mountPath: /backup}
       volumes:
         - name: cluster
@@ -54,6 +55,8 @@ spec:
         - name: banks
           secret: {secretName: paycore-banks, defaultMode: 0440, optional: true}
         - name: home
+          emptyDir: {}
+        - name: tmp
           emptyDir: {}
   volumeClaimTemplates:
     - metadata:

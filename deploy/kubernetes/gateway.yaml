@@ -80,6 +80,8 @@ spec:
             - 0.0.0.0:7400
           env:
             - {name: PAYCORE__LOG__FORMAT, value: json}
+            # A thread for each requested core, of which it accepts up to 64. It would otherwise take every core of the worker.
+            - {name: PAYCORE__GATEWAY__THREADS, valueFrom: {resourceFieldRef: {resource: requests.cpu}}}
           ports:
             - {name: grpc, containerPort: 7100}
             - {name: http, containerPort: 7200}

@@ -14,6 +14,7 @@ spec:
     - {name: grpc, port: 7100, targetPort: grpc, appProtocol: https}
     - {name: admin, port: 7400, targetPort: admin}
 ---
+# When you add or remove a node, change minAvailable and both lists of ids.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -21,8 +22,23 @@ metadata:
   namespace: paycore
   labels: {app.kubernetes.io/name: paycore, app.kubernetes.io/component: node}
 spec:
-  maxUnavailable: 1
-  # A node that is not ready may be evicted, or a drain would wait for ever for the one that is broken.
-  unhealthyPodEvictionPolicy: AlwaysAllow
+  # All nodes but one. maxUnavailable would count only the StatefulSets that still have a pod, and so forget an evicted node.
+  minAvailable: 2
+  # A node that is not ready may still vote, so it goes only while all others are ready.
+  unhealthyPodEvictionPolicy: IfHealthyBudget
   selector:
     matchLabels: {app.kubernetes.io/name: paycore, app.kubernetes.io/component: node}
+    matchExpressions: [{key: paycore/node, operator: In, values: ["1", "2", "3"]}]
+---
+# A node that the budget above does not count is never evicted.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: paycore-node-unlisted
+  namespace: paycore
+  labels: {app.kubernetes.io/name: paycore, app.kubernetes.io/component: node}
+spec:
+  maxUnavailable: 0
+  selector:
+    matchLabels: {app.kubernetes.io/name: paycore, app.kubernetes.io/component: node}
+    matchExpressions: [{key: paycore/node, operator: NotIn, values: ["1", "2", "3"]}]

@@ -3,16 +3,33 @@
 {app.kubernetes.io/name: paycore, app.kubernetes.io/component: {{ . }}}
 {{- end }}
 
+{{/* `helm upgrade --reuse-values` leaves out the defaults of values that the installed chart lacked, so templates allow for that. */}}
+{{- define "paycore.serviceDomain" -}}
+{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain | default "cluster.local" }}
+{{- end }}
+
 {{/* Takes the root context and a node. */}}
 {{- define "paycore.nodeHost" -}}
-paycore-node-{{ int (last .).id }}-0.paycore-node.{{ (first .).Release.Namespace }}.svc.cluster.local
+paycore-node-{{ int (last .).id }}-0.paycore-node.{{ include "paycore.serviceDomain" (first .) }}
 {{- end }}
 
 {{- define "paycore.gatewayHost" -}}
-paycore-gateway.{{ .Release.Namespace }}.svc.cluster.local
+paycore-gateway.{{ include "paycore.serviceDomain" . }}
 {{- end }}
 
-{{- define "paycore.restrictedPod" -}}
+{{/* What every pod has. Takes the root context, the pod's section of `pods`, and for a node its zone. */}}
+{{- define "paycore.pod" -}}
+{{- $pods := (first .).Values.pods | default dict }}
+{{- $settings := deepCopy ($pods.all | default dict) }}
+{{- range $key, $value := get $pods (index . 1) | default dict }}
+{{- $_ := set $settings $key $value }}
+{{- end }}
+{{- with slice . 2 | compact }}
+{{- $_ := set $settings "nodeSelector" (merge (dict "topology.kubernetes.io/zone" (first .)) ($settings.nodeSelector | default dict)) }}
+{{- end }}
+{{- range $key, $value := $settings }}
+{{- if $value }}{{ printf "%s: %s\n" $key (toJson $value) }}{{ end }}
+{{- end -}}
 automountServiceAccountToken: false
 enableServiceLinks: false
 securityContext:
@@ -29,6 +46,33 @@ securityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true
   capabilities: {drop: [ALL]}
+{{- end }}
+
+{{/*
+A process counts its threads by the CPU limit, but it cannot see the request, and without a limit it would take every core of the
+worker. 64 is the most that it accepts, and the most that it takes by itself. Takes the variable's name and the resources.
+*/}}
+{{- define "paycore.threads" -}}
+{{- $resources := last . | default dict }}
+{{- $request := ($resources.requests).cpu | default "" | toString }}
+{{- $cores := divf (trimSuffix "m" $request | float64) (ternary 1000 1 (hasSuffix "m" $request)) }}
+{{- if and (not ($resources.limits).cpu) (gt $cores 0.0) (le $cores 64.0) -}}
+- {name: {{ first . }}, valueFrom: {resourceFieldRef: {resource: requests.cpu}}}
+{{- end }}
+{{- end }}
+
+{{/*
+The spec of a StatefulSet's claim template. Kubernetes refuses to change it, so an existing StatefulSet keeps its own.
+Takes the root context, the StatefulSet's name, and the size, class and access mode for a new one.
+*/}}
+{{- define "paycore.claim" -}}
+{{- $new := last . }}
+{{- $claim := dict "accessModes" (list $new.accessMode) "resources" (dict "requests" (dict "storage" $new.size)) }}
+{{- with $new.class }}{{ $_ := set $claim "storageClassName" . }}{{ end }}
+{{- with lookup "apps/v1" "StatefulSet" (first .).Release.Namespace (index . 1) }}
+{{- $claim = omit (first .spec.volumeClaimTemplates).spec "volumeMode" }}
+{{- end }}
+{{- toJson $claim }}
 {{- end }}
 
 {{/* The topology and one certificate. Takes the root context and a process, such as node-2. All gateways are gateway-1. */}}

@@ -22,7 +22,7 @@ spec:
     metadata:
       labels: {{ include "paycore.labels" "backup" }}
     spec:
-      {{- include "paycore.restrictedPod" . | nindent 6 }}
+      {{- include "paycore.pod" (list $ "backup") | nindent 6 }}
       containers:
         - name: backup
           {{- include "paycore.backupContainer" . | nindent 10 }}
@@ -62,7 +62,7 @@ spec:
         metadata:
           labels: {{ include "paycore.labels" "backup-check" }}
         spec:
-          {{- include "paycore.restrictedPod" . | nindent 10 }}
+          {{- include "paycore.pod" (list $ "backup") | nindent 10 }}
           restartPolicy: Never
           {{- if $backup.keep }}
           containers:

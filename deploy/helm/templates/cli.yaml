@@ -14,7 +14,7 @@ spec:
     metadata:
       labels: {{ include "paycore.labels" "cli" }}
     spec:
-      {{- include "paycore.restrictedPod" . | nindent 6 }}
+      {{- include "paycore.pod" (list $ "cli") | nindent 6 }}
       containers:
         - name: cli
           image: {{ quote $.Values.images.gateways }}
@@ -31,6 +31,7 @@ spec:
             - {name: tls, mountPath: /run/paycore/tls, readOnly: true}
             - {name: banks, mountPath: /run/paycore/banks, readOnly: true}
             - {name: home, mountPath: /var/lib/paycore}
+            - {name: tmp, mountPath: /tmp}
             - {name: backup, mountPath: /backup}
       volumes:
         {{- include "paycore.clusterVolumes" (list $ "gateway-1") | nindent 8 }}
@@ -38,12 +39,9 @@ spec:
           secret: {secretName: paycore-banks, defaultMode: 0440, optional: true}
         - name: home
           emptyDir: {}
+        - name: tmp
+          emptyDir: {}
   volumeClaimTemplates:
     - metadata:
         name: backup
-      spec:
-        accessModes: [ReadWriteOnce]
-        resources: {requests: {storage: {{ quote $.Values.storage.backup }}}}
-        {{- with $.Values.storage.class }}
-        storageClassName: {{ quote . }}
-        {{- end }}
+      spec: {{ include "paycore.claim" (list $ "paycore-cli" (dict "size" .Values.storage.backup "class" .Values.storage.class "accessMode" "ReadWriteOnce")) }}

@@ -37,7 +37,7 @@ spec:
     metadata:
       labels: {{ include "paycore.labels" "gateway" }}
     spec:
-      {{- include "paycore.restrictedPod" . | nindent 6 }}
+      {{- include "paycore.pod" (list $ "gateway") | nindent 6 }}
       terminationGracePeriodSeconds: 40
       affinity:
         podAntiAffinity:
@@ -73,6 +73,7 @@ spec:
             {{- end }}
           env:
             - {name: PAYCORE__LOG__FORMAT, value: json}
+            {{- include "paycore.threads" (list "PAYCORE__GATEWAY__THREADS" .Values.resources.gateway) | nindent 12 }}
           ports:
             - {name: grpc, containerPort: 7100}
             - {name: http, containerPort: 7200}

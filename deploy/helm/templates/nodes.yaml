@@ -11,18 +11,12 @@ spec:
   ports:
     - {name: grpc, port: 7100, targetPort: grpc, appProtocol: https}
     - {name: admin, port: 7400, targetPort: admin}
----
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: paycore-node
-  labels: {{ include "paycore.labels" "node" }}
-spec:
-  maxUnavailable: 1
-  # A node that is not ready may be evicted, or a drain would wait for ever for the one that is broken.
-  unhealthyPodEvictionPolicy: AlwaysAllow
-  selector:
-    matchLabels: {{ include "paycore.labels" "node" }}
+{{- /*
+Kubernetes before 1.32 does not apply fsGroup to a ReadWriteOncePod volume, so the node could not write to it. The node locks its
+directory itself. But without a cluster to look at, as in `helm template`, a node may already exist with that mode.
+*/}}
+{{- $seesCluster := lookup "apps/v1" "StatefulSet" .Release.Namespace "" | empty | not }}
+{{- $accessMode := .Values.storage.accessMode | default (ternary "ReadWriteOnce" "ReadWriteOncePod" $seesCluster) }}
 {{- $ids := list }}
 {{- range .Values.nodes }}
 {{- $id := int .id }}
@@ -48,12 +42,9 @@ spec:
     metadata:
       labels: {app.kubernetes.io/name: paycore, app.kubernetes.io/component: node, paycore/node: "{{ $id }}"}
     spec:
-      {{- include "paycore.restrictedPod" . | nindent 6 }}
+      {{- include "paycore.pod" (list $ "node" .zone) | nindent 6 }}
       # SIGTERM hands the leadership over, flushes, and ends within 30 seconds.
       terminationGracePeriodSeconds: 40
-      {{- with .zone }}
-      nodeSelector: {topology.kubernetes.io/zone: {{ quote . }}}
-      {{- end }}
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -71,6 +62,7 @@ spec:
           image: {{ quote $.Values.images.nodes }}
           env:
             - {name: PAYCORE__LOG__FORMAT, value: json}
+            {{- include "paycore.threads" (list "PAYCORE__NODE__THREADS" $.Values.resources.node) | nindent 12 }}
           ports:
             - {name: grpc, containerPort: 7100}
             - {name: admin, containerPort: 7400}
@@ -125,6 +117,7 @@ spec:
             - {name: banks, mountPath: /run/paycore/banks, readOnly: true}
             {{- if $.Values.idle }}
             - {name: identity, mountPath: /run/paycore/backup, readOnly: true}
+            - {name: tmp, mountPath: /tmp}
             {{- end }}
             - {name: data, mountPath: /var/lib/paycore}
       volumes:
@@ -136,15 +129,14 @@ spec:
         {{- if $.Values.idle }}
         - name: identity
           secret: {secretName: paycore-backup-identity, defaultMode: 0440, optional: true}
+        # Only while idle: `kubectl drain` and autoscalers refuse a pod with an emptyDir, and a running node needs none.
+        - name: tmp
+          emptyDir: {}
         {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data
         labels: {{ include "paycore.labels" "node" }}
-      spec:
-        accessModes: [ReadWriteOncePod]
-        resources: {requests: {storage: {{ quote $.Values.storage.node }}}}
-        {{- with $.Values.storage.class }}
-        storageClassName: {{ quote . }}
-        {{- end }}
+      {{- $storage := merge (dict) (.storage | default dict) (dict "size" $.Values.storage.node "class" $.Values.storage.class "accessMode" $accessMode) }}
+      spec: {{ include "paycore.claim" (list $ (printf "paycore-node-%d" $id) $storage) }}
 {{- end }}

@@ -21,7 +21,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::support::{BINARY, Cluster, until};
 
@@ -248,8 +248,14 @@ fn an_idle_node_pod_has_the_volumes_but_runs_no_node() {
     for key in ["args", "startupProbe", "livenessProbe"] {
         container.remove(key).unwrap();
     }
+    container["volumeMounts"]
+        .as_array_mut()
+        .unwrap()
+        .push(json!({"name": "tmp", "mountPath": "/tmp"}));
     let command = idle.pointer(path).unwrap()["command"].clone();
     assert_eq!(container.insert("command".to_owned(), command), None);
+    let volumes = expected["spec"]["template"]["spec"]["volumes"].as_array_mut().unwrap();
+    volumes.push(json!({"name": "tmp", "emptyDir": {}}));
     assert_eq!(idle, expected);
 }
 
@@ -316,11 +322,19 @@ fn kubernetes_uses_existing_commands_and_flags() {
     for (workload, name) in [(set, "paycore-node"), (gateways, "paycore-gateway")] {
         let (service, budget) = (object("Service", name), object("PodDisruptionBudget", name));
         check_workload(&workload, &service, &topology);
-        assert_eq!(budget["spec"]["maxUnavailable"], 1, "{name}");
         assert_eq!(
             budget["spec"]["selector"]["matchLabels"], service["spec"]["selector"],
             "{name}"
         );
+    }
+    assert_eq!(object("PodDisruptionBudget", "paycore-gateway")["spec"]["maxUnavailable"], 1);
+    let nodes = topology["nodes"].as_array().unwrap();
+    let ids: Vec<String> = nodes.iter().map(|node| node["id"].to_string()).collect();
+    let [listed, unlisted] = ["paycore-node", "paycore-node-unlisted"]
+        .map(|name| object("PodDisruptionBudget", name)["spec"].clone());
+    assert_eq!(listed["minAvailable"], ids.len() - 1);
+    for budget in [listed, unlisted] {
+        assert_eq!(words(&budget["selector"]["matchExpressions"][0]["values"]), ids);
     }
     let cli = platform::Platform::Kubernetes.host(platform::Role::Cli).environment;
     let cli: Vec<_> = cli.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
@@ -373,9 +387,9 @@ fn check_workload(workload: &Value, service: &Value, topology: &toml::Table) {
     assert!(pod["terminationGracePeriodSeconds"].as_u64() > Some(30), "{name}");
     assert!(container["lifecycle"]["preStop"].is_object(), "{name}");
     for variable in container["env"].as_array().unwrap() {
-        if let Some(value) = variable["value"].as_str() {
-            check_variable(name, variable["name"].as_str().unwrap(), value);
-        }
+        // One without a value is the number of cores.
+        let value = variable["value"].as_str().unwrap_or("1");
+        check_variable(name, variable["name"].as_str().unwrap(), value);
     }
     assert_eq!(pod["securityContext"]["runAsNonRoot"], true, "{name}");
     assert_eq!(pod["securityContext"]["seccompProfile"]["type"], "RuntimeDefault", "{name}");
@@ -463,14 +477,14 @@ fn prometheus_accepts_the_alerts_and_the_dashboard_queries() {
             let asked = target["expr"].as_str().unwrap();
             let asked = asked.replace("$__rate_interval", "1m").replace("$job", ".*");
             assert!(!asked.contains('$'), "{file}: {asked}");
-            rules.push(serde_json::json!({"record": format!("r:{}", rules.len()), "expr": asked}));
+            rules.push(json!({"record": format!("r:{}", rules.len()), "expr": asked}));
         }
     }
     assert!(rules.len() > 40, "{}", rules.len());
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("questions.yaml");
     // JSON is YAML.
-    let groups = serde_json::json!({"groups": [{"name": "dashboards", "rules": rules}]});
+    let groups = json!({"groups": [{"name": "dashboards", "rules": rules}]});
     std::fs::write(&file, groups.to_string()).unwrap();
     let (ok, said) = run("promtool", &["check", "rules", file.to_str().unwrap()]);
     assert!(ok, "{said}");

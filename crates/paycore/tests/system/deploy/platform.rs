@@ -118,7 +118,13 @@ fn pod(workload: &Value, node: u64) -> Host {
     let (name, spec) = (string(&workload["metadata"]["name"]), &workload["spec"]);
     let pod = &spec["template"]["spec"];
     let container = &pod["containers"][0];
-    let variable = |variable: &Value| (string(&variable["name"]), string(&variable["value"]));
+    let variable = |variable: &Value| {
+        let value = match variable["valueFrom"]["resourceFieldRef"]["resource"].as_str() {
+            Some("requests.cpu") => &container["resources"]["requests"]["cpu"],
+            _ => &variable["value"],
+        };
+        (string(&variable["name"]), string(value))
+    };
     let mut host = Host {
         args: items(&container["args"]).map(string).collect(),
         environment: items(&container["env"]).map(variable).collect(),
