@@ -56,7 +56,7 @@ storage:
   # For single backups, and for the continuous backup's check, which needs twice the data.
   backup: 200Gi
 
-# A node or gateway has a thread for each core of its CPU limit, or else of its request.
+# A node or gateway has a thread for each core of its CPU limit, or else of its request, and at most one for each 64Mi of its memory limit.
 resources:
   node:
     requests: {cpu: "1", memory: 2Gi}

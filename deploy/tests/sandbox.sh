@@ -44,7 +44,7 @@ refuses() {
     [[ $output == *"$1"* ]] || fail "${*:2} did not print \"$1\": $output"
 }
 
-# runbook TEXT: prints the shell block of the manual's deployment page that has the text.
+# runbook TEXT [PAGE]: prints the shell block that has the text, by default from the manual's deployment page.
 runbook() {
-    awk -v RS='```' -v text="$1" 'sub(/^sh\n/, "") && index($0, text) { print; found++ } END { exit found != 1 }' "$root/docs/deployment.md"
+    awk -v RS='```' -v text="$1" 'sub(/^sh\n/, "") && index($0, text) { print; found++ } END { exit found != 1 }' "$root/docs/${2:-deployment}.md"
 }

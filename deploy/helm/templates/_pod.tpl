@@ -27,6 +27,8 @@ paycore-gateway.{{ include "paycore.serviceDomain" . }}
 {{- with slice . 2 | compact }}
 {{- $_ := set $settings "nodeSelector" (merge (dict "topology.kubernetes.io/zone" (first .)) ($settings.nodeSelector | default dict)) }}
 {{- end }}
+{{- /* Kubernetes copies the name to this older field and back, so a removed account would return unless Helm owns both. */}}
+{{- $_ := set $settings "serviceAccount" $settings.serviceAccountName }}
 {{- range $key, $value := $settings }}
 {{- if $value }}{{ printf "%s: %s\n" $key (toJson $value) }}{{ end }}
 {{- end -}}
@@ -48,15 +50,25 @@ securityContext:
   capabilities: {drop: [ALL]}
 {{- end }}
 
+{{/* A quantity such as 500m or 1Gi as a plain number, or 0 if it is unset. */}}
+{{- define "paycore.quantity" -}}
+{{- $text := . | default 0 | toString }}
+{{- $unit := regexFind "[a-zA-Z]*$" $text }}
+{{- $factors := dict "m" 1e-3 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 }}
+{{- mulf (trimSuffix $unit $text) (get $factors $unit | default 1) }}
+{{- end }}
+
 {{/*
 A process counts its threads by the CPU limit, but it cannot see the request, and without a limit it would take every core of the
-worker. 64 is the most that it accepts, and the most that it takes by itself. Takes the variable's name and the resources.
+worker. By itself it takes at most 64, and one for each 64 MiB of the memory limit. A number that is set escapes the second bound, so a
+larger request is left to the process. Takes the variable's name and the resources.
 */}}
 {{- define "paycore.threads" -}}
 {{- $resources := last . | default dict }}
-{{- $request := ($resources.requests).cpu | default "" | toString }}
-{{- $cores := divf (trimSuffix "m" $request | float64) (ternary 1000 1 (hasSuffix "m" $request)) }}
-{{- if and (not ($resources.limits).cpu) (gt $cores 0.0) (le $cores 64.0) -}}
+{{- $cores := include "paycore.quantity" ($resources.requests).cpu | float64 | ceil }}
+{{- $memory := include "paycore.quantity" ($resources.limits).memory | float64 }}
+{{- $fits := or (eq $memory 0.0) (le $cores (divf $memory 67108864 | maxf 1)) }}
+{{- if and (not ($resources.limits).cpu) (gt $cores 0.0) (le $cores 64.0) $fits -}}
 - {name: {{ first . }}, valueFrom: {resourceFieldRef: {resource: requests.cpu}}}
 {{- end }}
 {{- end }}

@@ -1,7 +1,8 @@
 {{- $ids := list }}
 {{- range .Values.nodes }}{{ $ids = append $ids (int .id | toString) }}{{ end }}
 {{- $needed := sub (len $ids) 1 }}
-{{- if include "paycore.isSwap" . }}{{ $needed = len $ids }}{{ end -}}
+{{- /* Two nodes are the majority of two, and of three whose lost node was dropped too early. */}}
+{{- if or (eq (len $ids) 2) (include "paycore.isSwap" .) }}{{ $needed = len $ids }}{{ end -}}
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -18,6 +19,18 @@ spec:
     matchLabels: {{ include "paycore.labels" "node" }}
     # A node that is being removed must not count for one of these.
     matchExpressions: [{key: paycore/node, operator: In, values: {{ toJson $ids }}}]
+---
+# The plain manifests have this budget too. Left behind after an adoption, it would overlap the one above and block every drain of an added node.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: paycore-node-unlisted
+  labels: {{ include "paycore.labels" "node" }}
+spec:
+  maxUnavailable: 0
+  selector:
+    matchLabels: {{ include "paycore.labels" "node" }}
+    matchExpressions: [{key: paycore/node, operator: NotIn, values: {{ toJson $ids }}}]
 
 {{- /*
 Not empty if this upgrade drops one node and adds another. The new one is ready before it has the old one's replicas, so no

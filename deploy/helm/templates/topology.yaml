@@ -1,3 +1,8 @@
+{{- $installed := lookup "v1" "ConfigMap" .Release.Namespace "paycore-cluster" | dig "data" "cluster.toml" "" }}
+{{- $domain := regexFind `\.paycore-node\.[^:"]+` $installed | trimPrefix ".paycore-node." }}
+{{- if and $domain (ne $domain (include "paycore.serviceDomain" .)) }}
+{{- fail (printf "clusterDomain: the nodes' addresses and certificates are under %s. Keep that domain or, if the cluster has never formed, delete the ConfigMap paycore-cluster and issue new certificates" $domain) }}
+{{- end -}}
 apiVersion: v1
 kind: ConfigMap
 metadata:
