@@ -56,11 +56,6 @@ test('Wallet household bills: a new password ends autopay, which is said before 
 
   await api(`${me}/password:set`, { old_password: PASSWORD, new_password: '834159' });
   await onPhone(await signedIn(me, '/me'), {}, async (phone) => {
-    // The ledger does not report the mandate's end, so it is written into the gateway's answers.
-    const amend = (url, change) => phone.page.route(url, async (route) => route.fulfill({ json: change(await (await route.fetch()).json()) }));
-    await amend(/household$/, (real) => ({ ...real, links: real.links.map((one) => ({ ...one, is_mandate_ended: !one.mandate })) }));
-    await amend(/\/events\?/, (real) => ({ ...real, data: [{ ...real.data[0], id: 'evt_0', type: 'paycore.bill_link.autopay_ended.v1', subject: link }, ...real.data] }));
-
     await phone.goTo('/notices');
     await phone.sees(/A new password ended autopay\s*Spring Water/);
     await phone.tap('Back');
@@ -76,6 +71,5 @@ test('Wallet household bills: a new password ends autopay, which is said before 
     await phone.sees('Opening balance');
     await phone.page.locator('[aria-busy=true]').first().waitFor({ state: 'detached' });
     assert.equal(await phone.main.getByText('Turn it on again').count(), 0);
-    await phone.page.unrouteAll({ behavior: 'ignoreErrors' });
   });
 });

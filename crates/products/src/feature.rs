@@ -12,6 +12,7 @@ use crate::credit::line::Line;
 use crate::credit::order::CreditEvent;
 use crate::customer::access::AccessAction;
 use crate::event::EventKind;
+use crate::household::HouseholdEvent;
 use crate::service_order::{Change, ServiceOrderEvent};
 use crate::{customer, endpoint, envelope, merchant, offer, repayment};
 
@@ -305,6 +306,7 @@ impl Leveled for EventKind {
                 Feature::ReturnRequests.level()
             }
             Self::ServiceOrder(_) => Feature::ServiceOrders.level(),
+            Self::Household(HouseholdEvent::AutopayEnded(..)) => Feature::EndedMandates.level(),
             Self::Household(_) => Feature::HouseholdBills.level(),
             Self::Score(_) => Feature::PayScore.level(),
             Self::Wallet(_) => Feature::ProtectedWallets.level(),

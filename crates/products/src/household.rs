@@ -75,7 +75,13 @@ pub enum BillMessage {
 pub enum HouseholdEvent {
     Linked(AccountId, LinkId),
     Unlinked(AccountId, LinkId),
-    Bill { change: BillChange, amount: Amount, due: BusinessDate },
+    Bill {
+        change: BillChange,
+        amount: Amount,
+        due: BusinessDate,
+    },
+    /// A new password has ended the link's mandate.
+    AutopayEnded(AccountId, LinkId),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]

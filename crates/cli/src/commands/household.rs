@@ -147,11 +147,14 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
 
 fn text(household: &Household) -> String {
     let mut lines = Vec::from_iter(household.links.is_empty().then(|| "no links".to_owned()));
-    for BillLink { name, biller_account, customer_number, bills, mandate } in &household.links {
+    for link in &household.links {
+        let BillLink { name, biller_account, customer_number, bills, mandate, .. } = link;
         lines.push(format!("{name}\n  number   {customer_number} at {}", id(biller_account)));
         lines.extend(mandate.iter().map(|it| {
             format!("  mandate  {}, up to {} a month", id(&it.name), money(it.payment_max.as_ref()))
         }));
+        lines
+            .extend(link.is_mandate_ended.then(|| "  mandate  ended by a new password".to_owned()));
         lines.extend(bills.iter().map(|it| {
             let state = if it.is_overdue { "overdue" } else { "unpaid" };
             let amount = money(it.amount.as_ref());

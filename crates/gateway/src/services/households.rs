@@ -68,7 +68,9 @@ impl Households for Api {
         let mut found = household(&wallet, &body, &*self.reads.known(context)?, now);
         // A biller should not know how much it could take unasked.
         if grant.token_kind() == Some(TokenKind::MerchantKey) {
-            found.links.iter_mut().for_each(|link| link.mandate = None);
+            for link in &mut found.links {
+                (link.mandate, link.is_mandate_ended) = (None, false);
+            }
         }
         Ok(Response::new(found))
     }

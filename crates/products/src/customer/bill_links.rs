@@ -89,6 +89,7 @@ impl LinkAction {
             Self::Unlink(id) => {
                 let link = body.bill_link(id)?.clone();
                 body.household().links.retain(|it| it.id != id);
+                body.ended_mandates.retain(|it| *it != id);
                 body.drop_standing(|it| it.terms.scope == Scope::Bills(id));
                 body.counters.remove(Count::Bills(id));
                 Ok(link.wake_bills(body.step().report(link.removed(wallet))))
@@ -145,12 +146,23 @@ impl Body {
         self.household.as_ref().map_or(&[], |household| &household.links)
     }
 
+    #[must_use]
+    pub fn is_mandate_ended(&self, link: LinkId) -> bool {
+        self.ended_mandates.contains(&link)
+    }
+
+    pub(super) fn end_mandate(&mut self, link: LinkId) -> Option<Report> {
+        self.ended_mandates.push(link);
+        EventKind::Household(HouseholdEvent::AutopayEnded(self.account, link)).to(self.account)
+    }
+
     pub(super) fn bill_link(&self, id: LinkId) -> Result<&BillLink, Rejection> {
         self.bill_links().iter().find(|link| link.id == id).ok_or(Rejection::BillLinkNotFound)
     }
 
     /// There can be more open bills than one step may notify, so each closes at its own next timer.
     pub(super) fn remove_bill_links(&mut self) -> impl Iterator<Item = Effect> {
+        self.ended_mandates.clear();
         let links = self.household.take().into_iter().flat_map(|household| household.links);
         links.filter_map(|link| link.removed(self.account)).map(Effect::Report)
     }

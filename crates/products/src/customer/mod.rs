@@ -152,6 +152,8 @@ pub struct Body {
     /// Boxed, because every payment moves the record.
     handles: Option<Box<handles::HandleState>>,
     household: Option<Box<bill_links::Household>>,
+    /// The bill links whose mandate a new password has ended, until they get another.
+    ended_mandates: Vec<crate::household::LinkId>,
 }
 
 impl Body {
@@ -180,6 +182,7 @@ impl Body {
             findings: Findings::default(),
             handles: None,
             household: None,
+            ended_mandates: Vec::new(),
         }
     }
 

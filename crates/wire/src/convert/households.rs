@@ -128,6 +128,7 @@ pub fn household(wallet: &Account, body: &Body, directory: &Directory, now: Time
         customer_number: link.customer_number.clone(),
         bills: link.bills.iter().map(bill).collect(),
         mandate: body.mandate(link.id, now).map(mandate),
+        is_mandate_ended: body.is_mandate_ended(link.id),
     };
     let biller = |(account, kind)| v1::Biller {
         biller_account: account_name(account),
@@ -143,6 +144,7 @@ pub(super) const fn event_word(event: &HouseholdEvent) -> &'static str {
     match event {
         HouseholdEvent::Linked(..) => "bill_link.created",
         HouseholdEvent::Unlinked(..) => "bill_link.removed",
+        HouseholdEvent::AutopayEnded(..) => "bill_link.autopay_ended",
         HouseholdEvent::Bill { change, .. } => match change {
             BillChange::Issued => "household_bill.issued",
             BillChange::DueSoon => "household_bill.due_soon",
@@ -156,7 +158,9 @@ pub(super) const fn event_word(event: &HouseholdEvent) -> &'static str {
 
 pub(super) fn event(mut shown: v1::Event, event: HouseholdEvent, currency: Currency) -> v1::Event {
     match event {
-        HouseholdEvent::Linked(wallet, id) | HouseholdEvent::Unlinked(wallet, id) => {
+        HouseholdEvent::Linked(wallet, id)
+        | HouseholdEvent::Unlinked(wallet, id)
+        | HouseholdEvent::AutopayEnded(wallet, id) => {
             let payer_account = account_name(wallet);
             v1::Event { subject: bill_link_name(wallet, id), payer_account, ..shown }
         }

@@ -122,9 +122,9 @@ impl WalletAction {
         let event = match self {
             Self::Protect => return Ok(switch(&body, true, present)),
             Self::Unprotect(_) => {
-                let revoked = body.revoke_all_and_report(present);
+                body.revoke_all();
                 body.access.end_sessions();
-                return Ok(revoked.into_iter().fold(switch(&body, false, present), Step::with));
+                return Ok(switch(&body, false, present));
             }
             Self::Authorize { nonce, verification, payments, currency, ttl_ms } => {
                 let expires = expiry(currency, ttl_ms, AUTHORIZED_MS_MAX)?;
@@ -145,6 +145,7 @@ impl WalletAction {
                 let expires = expiry(currency, ttl_ms, STANDING_MS_MAX)?;
                 let id = AuthorizationId::new(nonce, now);
                 add_standing(&mut body, Standing { id, terms, expires }, present)?;
+                body.ended_mandates.retain(|link| terms.scope != Scope::Bills(*link));
                 let step =
                     body.step().report(WalletEvent::Created(id, Method::Password).to(body.account));
                 let Scope::Bills(link) = terms.scope else { return Ok(step) };

@@ -146,8 +146,16 @@ impl Body {
         present: Present<'_>,
     ) -> Vec<Effect> {
         let ended = self.standing(present.now).filter(|_| present.has(Feature::EndedMandates));
-        let reports = ended.filter_map(|one| WalletEvent::Revoked(one.id).to(self.account));
-        let effects = reports.map(Effect::Report).collect();
+        let mut effects = Vec::new();
+        for Standing { id, terms, .. } in ended.copied().collect::<Vec<_>>() {
+            let report = match terms.scope {
+                Scope::Bills(link) => self.end_mandate(link),
+                Scope::PaymentCode | Scope::CreditCode(_) | Scope::Account(_) => {
+                    WalletEvent::Revoked(id).to(self.account)
+                }
+            };
+            effects.extend(report.map(Effect::Report));
+        }
         self.revoke_all();
         effects
     }
