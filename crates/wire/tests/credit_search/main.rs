@@ -44,7 +44,14 @@ const ONCE_DEARER: [u64; 4] = [414, 2959, 5095, 9171];
 const RARE_STATES: [u64; 2] = [154, 3440];
 
 /// The promises that level 5 is the first to keep, each with a seed that breaks it.
-const BROKEN_AT_4: [(&str, u64); 0] = [];
+const BROKEN_AT_4: [(&str, u64); 6] = [
+    ("a person in arrears gets no credit", 750),
+    ("every debt can be paid off", 531),
+    ("a dispute defers debt only while it lasts", 19),
+    ("a restructuring forgives only what it waives", 24),
+    ("a refund leaves an apology for goods that are kept", 3),
+    ("a victim of fraud owes no repayment that bounces", 8),
+];
 
 const fn plain(seed: u64) -> u64 {
     seed | history::PLAIN

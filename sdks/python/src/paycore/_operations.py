@@ -918,7 +918,7 @@ class Operations:
         return self._transport.json(Request("POST", "/v1/accounts/{id}/credit-lines/{credit_line}:restructure", "keyed", [id, credit_line], body=body), options)
 
     def resume_service(self, id: str, body: m.ResumeService | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
-        """Makes a suspended service live again."""
+        """Returns a suspended service to the stage that it had."""
         return self._transport.json(Request("POST", "/v1/services/{id}:resume", "keyed", [id], body=body or {}), options)
 
     def return_offer(self, id: str, body: m.ReturnOffer | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
@@ -1146,7 +1146,7 @@ class Operations:
         return self._transport.json(Request("POST", "/v1/payrolls", "batch", body=body), options)
 
     def suspend_service(self, id: str, body: m.SuspendService | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
-        """Stops a live service's new orders."""
+        """Stops the new orders of a service that is live or in its gray release."""
         return self._transport.json(Request("POST", "/v1/services/{id}:suspend", "keyed", [id], body=body or {}), options)
 
     def sweep_wallet(self, id: str, body: m.SweepWallet | None = None, **options: Unpack[WriteOptions]) -> m.Posted:

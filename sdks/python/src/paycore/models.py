@@ -6676,6 +6676,8 @@ class BillLink(TypedDict):
     """The unpaid bills, oldest first. One that was just paid or closed can stay for a moment."""
     customer_number: str
     """The customer number."""
+    is_mandate_ended: NotRequired[bool]
+    """Whether a new password has ended its mandate, and no other was given since. A merchant key does not see it."""
     mandate: NotRequired[StandingAuthorization]
     """The standing authorization that pays them, if there is one. A merchant key does not see it."""
     name: str

@@ -1112,7 +1112,7 @@ export class Operations {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/credit-lines/{credit_line}:restructure", safety: "keyed", ids: [id, creditLine], body }, options);
   }
 
-  /** Makes a suspended service live again. */
+  /** Returns a suspended service to the stage that it had. */
   resumeService(id: string, body: Input<Schemas["ResumeService"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/services/{id}:resume", safety: "keyed", ids: [id], body }, options);
   }
@@ -1397,7 +1397,7 @@ export class Operations {
     return this.#transport.json({ method: "POST", route: "/v1/payrolls", safety: "batch", body }, options);
   }
 
-  /** Stops a live service's new orders. */
+  /** Stops the new orders of a service that is live or in its gray release. */
   suspendService(id: string, body: Input<Schemas["SuspendService"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/services/{id}:suspend", safety: "keyed", ids: [id], body }, options);
   }

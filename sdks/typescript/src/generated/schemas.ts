@@ -512,6 +512,8 @@ export interface Schemas {
     bills: Schemas["HouseholdBill"][];
     /** The customer number. */
     customer_number: string;
+    /** Whether a new password has ended its mandate, and no other was given since. A merchant key does not see it. */
+    is_mandate_ended?: boolean;
     /** The standing authorization that pays them, if there is one. A merchant key does not see it. */
     mandate?: Schemas["StandingAuthorization"];
     /** `accounts/acc_…/bill-links/link_…`. */

@@ -84,9 +84,15 @@ impl Trial {
                 ("blocks", _) => {
                     return self.fails(client, "ACCOUNT_IN_USE", "SweepWallet account:'$a'");
                 }
-                ("waits", _) => {
+                ("waits", _) | ("may", "wait") => {
                     client.flush();
-                    self.find_unclaimed(client)?.then_some(()).ok_or("nothing is unclaimed")?;
+                    if !self.find_unclaimed(client)? {
+                        return if step == "waits" {
+                            Err("nothing is unclaimed".into())
+                        } else {
+                            Ok(())
+                        };
+                    }
                 }
                 ("keeps", call) => self.moves_nothing(client, call)?,
                 ("claims", amount) => self.claim(client, amount)?,
