@@ -39,6 +39,8 @@ const ONCE_FAILED: [u64; 23] = [
     212, 353, 1091, 1346, 1467, 1731, 2609, 2984, 3789, 12579, 12638, 13589, 14298, 16662, 20364,
     23137, 27725, 44561, 45837, 72688, 82542, 90508, 93469,
 ];
+/// The same at level 5, with episodes.
+const ONCE_FAILED_AT_5: [u64; 9] = [290, 713, 1298, 11763, 15301, 57324, 79732, 86597, 88149];
 const ONCE_DEARER: [u64; 4] = [414, 2959, 5095, 9171];
 /// The first seeds that raise a line which is closed with debt, and one with a pending activity.
 const RARE_STATES: [u64; 2] = [154, 3440];
@@ -96,7 +98,8 @@ fn level_4_breaks_the_promises_about_the_ends_of_cases_and_wallets() {
 #[test]
 fn the_newest_level_keeps_every_promise_under_every_credit_call() {
     let pinned = ONCE_FAILED.map(plain).into_iter().chain(BROKEN_AT_4.map(|(_, seed)| seed));
-    let search = Search::run(Trial::At(LEVEL_MAX), seeds(120).chain(pinned));
+    let search =
+        Search::run(Trial::At(LEVEL_MAX), seeds(120).chain(pinned).chain(ONCE_FAILED_AT_5));
     assert!(search.found.is_empty(), "{}", search.report());
 
     let pool = descriptors();

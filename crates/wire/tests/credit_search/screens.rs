@@ -50,7 +50,7 @@ impl fmt::Display for Line {
 pub(crate) struct Screens {
     pub(crate) time: Time,
     pub(crate) balances: [i64; 4],
-    /// Each wallet's balance, plus what it can claim after its close and what its card has gained.
+    /// Each wallet's balance, plus what waits for it and what its card has gained.
     pub(crate) cash: [i64; 4],
     pub(crate) lines: BTreeMap<Seat, Line>,
     /// The confirmed service orders, each with its customer's wallet.

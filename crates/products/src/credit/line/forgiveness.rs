@@ -16,7 +16,7 @@
 use bincode::{Decode, Encode};
 use ledger::Rejection;
 
-use super::debts::FUTURE;
+use super::debts::{FUTURE, Kind};
 use super::disputes::{Bought, DISPUTE_DAYS, Dispute};
 use super::{Account, CaseKind, Line, Outcome, sum};
 use crate::BusinessDate;
@@ -161,9 +161,11 @@ impl Line {
     /// Notes that goods have come back, and returns what the lender reclaims of that `amount`. `rest` is its part beyond the
     /// purchase's own plan.
     ///
-    /// A credit is spared while the borrower keeps goods that are worth as much. It is reclaimed when those come back too.
+    /// A credit is spared while the borrower keeps undisputed goods that are worth as much. It is reclaimed when those come back too.
     fn reclaim(&mut self, refunder: u128, amount: u64, rest: u64) -> u64 {
         let owed = self.payable_purchases();
+        let others = self.disputes().iter().filter(|it| it.refunder != refunder);
+        let disputed = sum(others.map(|it| it.amount));
         let (later, forgiveness) = (&mut self.later, &mut self.servicing.forgiveness);
         later.goods = later.goods.saturating_sub(amount);
         if forgiveness.later.contains(&refunder) {
@@ -176,7 +178,8 @@ impl Line {
         let of_credits = credits.saturating_sub(later.credits);
         let (others, spared) =
             (reclaimed.saturating_sub(of_credits), sum([later.spared, of_credits]));
-        let uncovered = spared.saturating_sub(later.credited_goods.saturating_sub(later.credits));
+        let uncovered = spared
+            .saturating_sub(later.credited_goods.saturating_sub(sum([later.credits, disputed])));
         let taken = uncovered.min(amount.saturating_sub(others));
         later.spared = spared.saturating_sub(taken);
         sum([others, taken])
@@ -227,7 +230,7 @@ impl Outcome {
         let own = self.line.debts.sum(|item| item.bill == FUTURE && item.plan == plan);
         let rest = amount.saturating_sub(own);
         let reclaimed = self.line.reclaim(refunder, amount, rest);
-        self.post(Account::Merchant, Account::Expense, reclaimed);
+        self.post(Account::Merchant, Account::Expense, reclaimed.min(rest));
         let mut spare = rest.saturating_sub(reclaimed);
         if let Some(dispute) = dispute {
             self.cancel_withheld(dispute, &mut spare);
@@ -235,13 +238,17 @@ impl Outcome {
                 self.close_in_borrowers_favour(dispute);
             }
         }
-        let left = spare.saturating_add(own.min(amount.saturating_sub(reclaimed)));
+        let left = spare.saturating_add(own.min(amount));
         if left > 0 {
             self.refund(left, plan)?;
         }
         if let Some(ended) = dispute.filter(|it| it.amount <= amount) {
             self.clear_rest(ended.amount);
         }
+        // The refund has all gone to its plan, so the rest of a credit that was spared becomes debt.
+        let owed = reclaimed.saturating_sub(rest);
+        self.post(Account::Principal, Account::Expense, owed);
+        self.line.debts.add(Kind::Purchase.on(self.line.cycle), owed);
         Ok(reclaimed)
     }
 }

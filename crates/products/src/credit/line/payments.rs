@@ -161,6 +161,8 @@ impl Line {
 impl Outcome {
     /// Ends the stakes of repaid debts. Those of converted or written-off debts move with them.
     pub(super) fn track_stakes(&mut self, before: &Line) {
+        // A restructuring leaves disputed debt out, so one purchase can be in both.
+        let is_split = self.line.has(Feature::FraudBounces) && before.disputed() > 0;
         let Line { facts, debts, bills, written_off, last_plan, converted, today, .. } =
             &mut self.line;
         let is_paid =
@@ -178,7 +180,9 @@ impl Outcome {
         let lost = (*written_off > 0).then_some(None);
         let open: BTreeSet<_> = debts.iter().map(|(item, _)| item.stake()).chain(lost).collect();
 
-        let heir = is_converted.then_some(Some(*last_plan)).or(lost);
+        let heir = is_converted.then_some(Some(*last_plan)).or(lost).or_else(|| {
+            converted.last().map(|it| Some(*it)).filter(|it| is_split && open.contains(it))
+        });
         // Charges stay behind when their principal is converted.
         let has_moved = |key: &Option<u32>| {
             is_converted && debts.sum(|it| it.stake() == *key && it.kind.is_principal()) == 0

@@ -2,7 +2,7 @@
 
 use ledger::{
     AccountId, AuditAction, Child, ChildScan, Currency, Direction, EventFilter, EventId,
-    EventPlace, Order,
+    EventPlace, Order, OrderId, unclaimed,
 };
 use products::credit::order::{Body, History};
 use products::{closure, score};
@@ -18,11 +18,14 @@ impl Api {
         self.cluster.home(wallet).account(&wallet).unwrap().available().cast_signed()
     }
 
+    /// What waits in the wallet's closure, or until its freeze ends.
     pub(crate) fn claimable(&self, account: AccountId) -> i64 {
         let is_closed = self.cluster.home(account).account(&account).unwrap().closed;
         let id = || closure::Wallet { tenant: TENANT, account }.closure();
         let closure = is_closed.then(|| self.cluster.order(id())).flatten();
-        closure.map_or(0, |it| it.balance.cast_signed())
+        let all = self.cluster.groups.iter().flat_map(|it| it.unclaimed(OrderId::from_u128(0)));
+        let retried = all.filter(|it| it.due.is_some() && unclaimed::receiver(it) == Some(account));
+        retried.chain(&closure).map(|it| it.balance.cast_signed()).sum()
     }
 
     pub(crate) fn can_pay(&self, wallet: AccountId, amount: i64) -> bool {
@@ -31,7 +34,7 @@ impl Api {
     }
 
     /// What the reads of a line begin with. It shows nothing but public messages.
-    pub(crate) fn view(&self, line: ledger::OrderId, wallet: AccountId) -> Option<LineView> {
+    pub(crate) fn view(&self, line: OrderId, wallet: AccountId) -> Option<LineView> {
         let (order, spendable) = (self.cluster.order(line)?, self.balance(wallet).cast_unsigned());
         self.count("GetCreditLine");
         LineView::new(&order, self.cluster.now, spendable, self.cluster.level())
@@ -162,7 +165,7 @@ impl Api {
         Some(scores::report(&body, self.cluster.home(wallet).directory(), self.cluster.now))
     }
 
-    pub(crate) fn service_order(&self, id: ledger::OrderId) -> v1::ServiceOrder {
+    pub(crate) fn service_order(&self, id: OrderId) -> v1::ServiceOrder {
         let order = self.cluster.order(id).unwrap();
         convert::service_order(&order, self.cluster.now, v1::Position::default()).unwrap()
     }

@@ -55,6 +55,8 @@ pub(crate) struct Credits {
     pub(crate) sum: i64,
     /// The part of that from before the latest correction. The lender has given up debt in spite of it.
     pub(crate) earlier: i64,
+    /// The most that they have forgiven of charges. A case that undoes those charges may return some of them again.
+    pub(crate) charges: i64,
     /// How many purchases came before the first.
     pub(crate) purchases: usize,
     /// Whether the lender has given up debt in another way too.

@@ -261,7 +261,7 @@ impl Game {
             self.diary().repaid_before_fraud =
                 self.repayments(line).into_iter().map(|it| it.name).collect();
         }
-        self.note_correction(kind, forgiven.max(0));
+        self.note_correction(line, kind, forgiven.max(0));
         Some(Act::Other)
     }
 
@@ -272,11 +272,11 @@ impl Game {
             self.api,
             CorrectCreditRequest { name, kind: kind.into(), amount: cny(amount), reason: reason() }
         )?;
-        self.note_correction(kind, amount);
+        self.note_correction(line, kind, amount);
         Some(())
     }
 
-    fn note_correction(&mut self, kind: CreditCorrection, forgiven: i64) {
+    fn note_correction(&mut self, line: &Line, kind: CreditCorrection, forgiven: i64) {
         self.has_concession = true;
         let diary = self.diary();
         (diary.was_corrected, diary.bounced_and_corrected) = (true, diary.bounced);
@@ -287,6 +287,7 @@ impl Game {
             credits.purchases =
                 if credits.sum == 0 { diary.purchases.len() } else { credits.purchases };
             credits.sum += forgiven;
+            credits.charges += (minor(&line.owed) - minor(&line.principal)).clamp(0, forgiven);
         }
         credits.has_others |=
             matches!(kind, CreditCorrection::Settlement | CreditCorrection::Fraud);

@@ -84,7 +84,9 @@ impl Judge {
             Act::Refunded(amount) => {
                 let before = &diary.purchases[..diary.credits.purchases];
                 let kept: i64 = before.iter().map(|it| it.price - it.undone).sum();
-                let is_covered = kept >= diary.credits.sum && !diary.credits.has_others;
+                let disputed: i64 = old.disputes.iter().map(|it| minor(&it.amount)).sum();
+                let is_covered = (kept - disputed >= diary.credits.sum || diary.credits.sum == 0)
+                    && !diary.credits.has_others;
                 promise!(
                     self,
                     Cases,

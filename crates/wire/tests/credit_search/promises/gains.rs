@@ -36,6 +36,11 @@ impl Judge {
                     it.drawn
                         + it.bounced_and_corrected
                         + it.credits.earlier
+                        + if it.purchases.iter().any(|it| it.was_disputed) {
+                            it.credits.charges
+                        } else {
+                            0
+                        }
                         + it.goods()
                         + turn.after.services(seat.wallet),
                 )
