@@ -62,6 +62,10 @@ impl Product for Closures {
                     codec::get_hot(message).map_err(|_| Rejection::InvalidCommand)?;
                 Ok(closure()?.refund_card(amount, card))
             }
+            Trigger::Received { from, message } if from.is_lender() => {
+                let returned = codec::get_hot(message).map_err(|_| Rejection::InvalidCommand)?;
+                Ok(closure()?.repay_lender(returned))
+            }
             Trigger::Told(_) => Ok(closure()?.end_payout()),
             // The daily attempt to close has failed, and the next one is scheduled.
             Trigger::Undelivered { .. } => Ok(Step::unchanged(order)),

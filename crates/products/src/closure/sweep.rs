@@ -1,8 +1,8 @@
 //! The money of a closure: the sweep that closes a wallet, and later claims.
 
 use ledger::{
-    AccountId, AccountKind, Amount, Authority, Blocker, Blockers, Closing, Draw, Effect, Feature,
-    Making, Movement, Posted, Rejection, Step,
+    AccountId, AccountKind, Amount, Authority, Blocker, Blockers, Clearing, Closing, Draw, Effect,
+    Feature, Making, Movement, Posted, Rejection, Step,
 };
 
 use super::action::{Action, CardPayout, ClosureEvent, Wallet, encode};
@@ -82,8 +82,28 @@ impl Closure<'_> {
         if is_stopped {
             return Err(Rejection::AccountFrozen);
         }
+        if self.has_late_debt() {
+            return Err(Rejection::AccountInUse { blockers: Blockers::DEBT });
+        }
         let payer = self.order.id.payee();
         self.pay(payer, payout)
+    }
+
+    /// A debt would have kept the wallet open, so one that has come back keeps its money here.
+    fn has_late_debt(&self) -> bool {
+        self.present.has(Feature::LastingOwners) && self.obligations().contains(Blockers::DEBT)
+    }
+
+    /// Gives a lender back what it had returned of a repayment that has since bounced, as far as it is still here.
+    pub(super) fn repay_lender(self, returned: Amount) -> Step {
+        let amount = Amount::from_minor(returned.minor().min(self.order.balance)).ok();
+        match amount.filter(|_| self.wallet.freezes.of(Authority::Judicial).is_none()) {
+            Some(amount) => {
+                let back = Clearing { debit: None, credit: Some(AccountKind::Expense), amount };
+                self.body.closed().post(Movement::clear([back]))
+            }
+            None => Step::unchanged(self.order),
+        }
     }
 
     fn is_stopped(&self) -> bool {
@@ -93,7 +113,7 @@ impl Closure<'_> {
     /// Sends a late refund on to the card that had paid. Whatever stops a claim keeps it here.
     pub(super) fn refund_card(self, refund: Amount, card: BankCard) -> Step {
         let amount = Amount::from_minor(refund.minor().min(self.order.balance)).ok();
-        let Some(amount) = amount.filter(|_| !self.is_stopped()) else {
+        let Some(amount) = amount.filter(|_| !self.is_stopped() && !self.has_late_debt()) else {
             return Step::unchanged(self.order);
         };
         let paid = Draw { payer: self.order.id.payee(), amount };

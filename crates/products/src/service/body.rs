@@ -9,11 +9,11 @@ use super::gates::{GrayRelease, SandboxRun};
 use super::monitor::OrderCounts;
 use super::terms::Terms;
 use crate::event::EventKind;
-use crate::stored::{Version2, layout};
+use crate::stored::Version2;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Body {
-    version: Version2,
+    pub(super) version: Version2,
     /// The application, with the policy that is in force.
     pub terms: Terms,
     pub created_at: Time,
@@ -34,11 +34,6 @@ pub struct Body {
     pub orders: OrderCounts,
     /// Whether it was suspended in its gray release, to which it then returns.
     pub(super) resumes_gray: bool,
-}
-
-layout! {
-    Body { version, terms, created_at, stage, note, contract, testers, is_waived, sandbox, gray, breaker, orders }
-    numbered { 1: resumes_gray }
 }
 
 impl Body {

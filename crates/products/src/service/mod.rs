@@ -21,6 +21,7 @@ mod lifecycle;
 mod message;
 mod monitor;
 mod order;
+mod stored;
 mod terms;
 mod user;
 

@@ -74,12 +74,12 @@ pub(super) enum Command {
         #[command(flatten)]
         target: Target,
     },
-    /// Stop a live service's new orders (operators only)
+    /// Stop the new orders of a live service or a gray release (operators only)
     #[command(
         after_help = "Example:\n  paycore service suspend acc_wang/umbrella --note complaints"
     )]
     Suspend(WithNote),
-    /// Make a suspended service live again (operators only)
+    /// Return a suspended service to the stage that it had (operators only)
     #[command(after_help = "Example:\n  paycore service resume acc_wang/umbrella")]
     Resume(Target),
     /// Stop a service's new orders permanently

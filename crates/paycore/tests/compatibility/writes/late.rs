@@ -65,7 +65,7 @@ fn what_comes_after_the_close_finds_the_owner() {
     }
     assert!(failures.is_empty(), "{}", failures.join("\n"));
     let audit = Scene::relay(0).run(&site.client(), "Audit").unwrap();
-    assert_eq!(audit["balanced"], true, "{audit}");
+    assert_eq!(audit["discrepancies"].as_array().map(Vec::len), Some(0), "{audit}");
 }
 
 struct Trial {

@@ -112,18 +112,24 @@ impl Line {
     }
 
     /// Books the bounce of a repayment from before a fraud as the lender's loss. If the lender has returned that repayment, the
-    /// wallet gives it back, up to `spendable`. The victim gets neither debt nor mark.
-    pub fn bounce_after_fraud(&self, receipt: Receipt, amount: u64, spendable: u64) -> Outcome {
+    /// wallet gives it back, up to `spendable`. The victim gets neither debt nor mark. Also returns what the wallet lacked.
+    pub fn bounce_after_fraud(
+        &self,
+        receipt: Receipt,
+        amount: u64,
+        spendable: u64,
+    ) -> (Outcome, u64) {
         let mut next = Outcome::of(self);
         let used = sum([receipt.paid.total(), receipt.recovered]);
         let returned = next.line.facts.payments.bounce_returned(used);
-        let taken = sum([returned, amount.saturating_sub(used)]).min(spendable);
+        let due = sum([returned, amount.saturating_sub(used)]);
+        let taken = due.min(spendable);
         next.post(Account::Expense, Account::BankInbound, amount);
         next.post(Account::Wallet, Account::Expense, taken);
         let lost = amount.saturating_sub(taken);
         next.line.servicing.forgiveness.forgive_more(lost, self.today);
         next.note_case(CaseKind::Fraud, lost, "");
-        next.finish(self)
+        (next.finish(self), due.saturating_sub(taken))
     }
 
     fn restore_facts(&mut self, Bounced { receipt, spent, before, after }: Bounced<'_>) {

@@ -3,11 +3,13 @@
 //! From level 3, each card repayment keeps the line as it was before and after, in two child
 //! records. A repayment without them is undone by its receipt alone.
 
-use ledger::{Effect, OrderId, Parent, Present, Rejection, codec};
+use ledger::{Amount, Effect, OrderId, Parent, Present, Rejection, codec};
 
+use super::body::encode;
 use super::draft::Draft;
 use super::journal::Route;
 use super::{Activity, ActivityId, ActivityState, Body, History};
+use crate::closure::Wallet;
 use crate::credit::line::{Bounced, Line, Operation};
 
 /// A child record holds 8 KiB. A line with every plan, bill and hold in use takes about half.
@@ -54,7 +56,15 @@ impl Draft<'_> {
         let read = |parent| codec::get_cold::<Body>(present.newest(parent)?).ok();
         let (line, [before, after]) = (&self.body.line, snapshots(self.order.id, id).map(read));
         let outcome = if before.as_ref().is_some_and(|it| line.has_had_fraud_since(&it.line)) {
-            line.bounce_after_fraud(receipt, activity.amount, self.spendable())
+            let (outcome, lacking) =
+                line.bounce_after_fraud(receipt, activity.amount, self.spendable());
+            // The money of a closed wallet is in its closure.
+            let closure =
+                Wallet { tenant: self.order.tenant, account: self.body.account }.closure();
+            let is_there = present.open_order(closure).is_some_and(|it| it.balance > 0);
+            let lacking = Amount::from_minor(lacking).ok().filter(|_| is_there);
+            self.effects.extend(lacking.map(|it| Effect::Send(closure, encode(&it))));
+            outcome
         } else if let (Some(before), Some(after)) = (before, after) {
             let bounced = Bounced { receipt, spent, before: &before.line, after: &after.line };
             let outcome = self.body.line.bounce(bounced)?;
