@@ -122,6 +122,10 @@ impl ArchiveOptions {
     /// Longer periods make fewer objects for a statement to read, and keep more history on disk.
     const PERIOD_MS_MAX: NonZeroU64 = NonZeroU64::new(30 * 86_400_000).expect("it is not zero");
 
+    pub(crate) fn is_external(&self) -> bool {
+        self.store.location().is_some()
+    }
+
     /// A period of whole days begins with a business day.
     pub(crate) fn periods(&self) -> Periods {
         let origin = LogTimeMs(ledger::days::Date::at(Time(86_400_000)).start().0);

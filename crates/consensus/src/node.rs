@@ -9,6 +9,7 @@
 //!
 //! [`Node::initialize`] then creates a new cluster, if all nodes are empty.
 
+mod archive_watch;
 mod catch_up;
 mod change;
 mod clock_kind;
@@ -321,6 +322,11 @@ impl Node {
     #[must_use]
     pub fn stopped(&self) -> watch::Receiver<Option<StopReason>> {
         self.0.stop.watch()
+    }
+
+    #[must_use]
+    pub fn archive_location(&self) -> Option<String> {
+        self.0.config.archive.as_ref()?.store.location()
     }
 
     #[must_use]

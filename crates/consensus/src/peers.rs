@@ -12,5 +12,6 @@ pub(crate) mod register;
 pub(crate) mod responder;
 pub(crate) mod roster;
 pub(crate) mod shard_lane;
+pub(crate) mod sharing;
 pub(crate) mod vote_request;
 pub(crate) mod witness;

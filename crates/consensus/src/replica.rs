@@ -72,6 +72,12 @@ impl Replica {
         read(&self.shard.state.ledger())
     }
 
+    /// Runs a read of both the ledger and the volumes. A snapshot replaces them one after the other,
+    /// so the result is `None` if one was being installed at any time during the read.
+    pub async fn consistent<T>(&self, read: impl Future<Output = T>) -> Option<T> {
+        self.shard.state.consistent(read).await
+    }
+
     /// Whether a key's outcome may be in a volume. `false` is certain. It reads no disk, and may be
     /// called within [`Self::with_ledger`], which keeps records from leaving memory meanwhile.
     #[must_use]
@@ -124,9 +130,24 @@ impl Replica {
         before: Option<PostingKey>,
         limit: usize,
     ) -> Result<Vec<Posting>, ReadError> {
+        self.postings_since(account, before, Time(0), limit).await
+    }
+
+    /// Like [`Self::postings`], but it reads no volume that ends before `since`. The page may still
+    /// have older postings.
+    ///
+    /// # Errors
+    /// When a volume cannot be read; the node then stops.
+    pub async fn postings_since(
+        &self,
+        account: AccountId,
+        before: Option<PostingKey>,
+        since: Time,
+        limit: usize,
+    ) -> Result<Vec<Posting>, ReadError> {
         let mut postings = self.with_ledger(|ledger| ledger.postings(&account, before, limit));
         let left = limit.saturating_sub(postings.len());
-        if left == 0 {
+        if left == 0 || postings.last().is_some_and(|oldest| oldest.at < since) {
             return Ok(postings);
         }
         let (lower, past_all) = posting_range(account);
@@ -135,11 +156,19 @@ impl Replica {
         let shard = &self.shard;
         let cold = shard.checkpoints.cold();
         let sought = Some(of_account(account));
-        let steps = 0..=oldest.map_or(u64::MAX, |oldest| oldest.index);
+        let steps = self.first_step_since(since)..=oldest.map_or(u64::MAX, |oldest| oldest.index);
         let scan = move || cold.scan_rev_within(&lower..&upper, steps, sought, left);
         let scanned = shard.offload.run(scan).await;
         postings.extend(self.read_postings(&scanned.map_err(|error| self.failed(error))?).await?);
         Ok(postings)
+    }
+
+    /// The step after the last volume that ends before a time.
+    fn first_step_since(&self, since: Time) -> u64 {
+        let volumes = self.shard.checkpoints.cold().volumes();
+        let intervals = volumes.iter().map(|volume| volume.facts().interval);
+        let older = intervals.take_while(|interval| interval.last_ms.0 < since.0).last();
+        older.map_or(0, |interval| interval.last.0.saturating_add(1))
     }
 
     /// The position in an account's statement before which all postings are older than `at`.
@@ -184,8 +213,7 @@ impl Replica {
 
     pub(crate) fn failed(&self, error: StoreError) -> ReadError {
         if let StoreError::Archive { cause, .. } = &error {
-            self.archive_failed(error.to_string(), cause.as_ref());
-            return ReadError::Archive;
+            return self.read_failed(&error, cause.as_ref());
         }
         let _stopping = self.shard.store_failed(error);
         ReadError::Stopped

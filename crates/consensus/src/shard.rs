@@ -9,6 +9,7 @@ pub(crate) mod spill;
 pub(crate) mod state;
 pub(crate) mod step;
 
+use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::io;
 use std::sync::{Arc, Mutex};
@@ -45,6 +46,11 @@ pub(crate) struct Archiving {
     /// The last error, and the node's uptime when it was logged.
     pub(crate) error: Option<(String, u64)>,
     pub(crate) errors: u64,
+    /// What is wrong with the archive for as long as the node's watch finds it so.
+    pub(crate) fault: Option<String>,
+    /// The objects that a read has found lost, and the watch has not looked at yet.
+    pub(crate) suspects: BTreeSet<String>,
+    pub(crate) given_up: BTreeSet<String>,
 }
 
 impl Shard {

@@ -161,10 +161,12 @@ pub(crate) enum Kind {
     Detour,
     /// The sender requests leadership, because a gateway reaches it but not the leader.
     AskForLead,
+    /// Asks whether the receiver can read an archive object.
+    ProbeObject,
 }
 
 impl Kind {
-    const ALL: [Self; 19] = [
+    const ALL: [Self; 20] = [
         Self::Answer,
         Self::Refusal,
         Self::Append,
@@ -184,6 +186,7 @@ impl Kind {
         Self::AppliedIndex,
         Self::Detour,
         Self::AskForLead,
+        Self::ProbeObject,
     ];
 
     const fn number(self) -> u32 {
@@ -207,6 +210,7 @@ impl Kind {
             Self::AppliedIndex => 17,
             Self::Detour => 18,
             Self::AskForLead => 19,
+            Self::ProbeObject => 20,
         }
     }
 

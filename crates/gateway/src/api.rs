@@ -1,9 +1,9 @@
 //! The state behind the public services, and what they share.
 
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use access::{Callbacks, TokenLimits};
-use tokio::sync::watch;
+use tokio::sync::{Semaphore, watch};
 use tonic::{Request, Response, Status};
 use wire::card_banks::CardBanks;
 use wire::convert::{Banks, ChargeTariff, Refusal, ToIntent};
@@ -53,6 +53,10 @@ pub struct Api {
     /// each other's.
     pub(crate) turns: Turns,
     pub(crate) reporter: Arc<Reporter>,
+    /// For work that outlives its call.
+    pub(crate) this: Weak<Self>,
+    /// Room for second steps that wait for the archive.
+    pub(crate) waiting_steps: Arc<Semaphore>,
 }
 
 impl Api {

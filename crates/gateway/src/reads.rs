@@ -478,6 +478,8 @@ impl Reads {
             before: token.cursor.into(),
             limit,
             until_ms: wanted.until.map_or(0, |until| until.0.max(1)),
+            since_ms: wanted.since.map_or(0, |since| since.0),
+            is_for_balance: false,
         });
         let ask =
             Ask { link: self.link(account.slot()), stale_ok: asked.stale_ok, question, deadline };
@@ -630,7 +632,7 @@ impl Reads {
     async fn ask(&self, ask: Ask) -> Result<ReadReply, Status> {
         let link = &ask.link;
         let mut hint: Option<Leader> = None;
-        let mut last = Failure::NoLeader;
+        let (mut last, mut is_archive_slow) = (Failure::NoLeader, false);
         for attempt in 0..ASKS_MAX {
             let left = ask.deadline.saturating_duration_since(Instant::now());
             let wait = pause(attempt).min(left);
@@ -659,6 +661,7 @@ impl Reads {
                 Ok(reply) => return Ok(reply),
                 Err(Miss::Final(status)) => return Err(*status),
                 Err(Miss::Failed(failure)) => last = failure,
+                Err(Miss::ArchiveSlow) => (last, is_archive_slow) = (Failure::DeadlinePassed, true),
                 Err(Miss::NotLeader(instead)) => {
                     last = Failure::NoLeader;
                     // The leader of a group that has ended names itself as the hint. The link finds
@@ -667,6 +670,9 @@ impl Reads {
                     link.suspect(Suspicion { node, instead });
                 }
             }
+        }
+        if is_archive_slow && last == Failure::DeadlinePassed {
+            return Err(status::failure_because(last, status::ARCHIVE_SLOW));
         }
         Err(status::failure(last, None))
     }
@@ -698,6 +704,7 @@ impl Reads {
         let said = Said::read(&status);
         match said.failure() {
             Some(Failure::NoLeader) => Err(Miss::NotLeader(said.leader())),
+            Some(Failure::DeadlinePassed) if needs_archive(&status) => Err(Miss::ArchiveSlow),
             Some(
                 failure @ (Failure::Overloaded
                 | Failure::Draining
@@ -733,7 +740,14 @@ enum Miss {
     /// The node is not the leader, and may have a hint.
     NotLeader(Option<Leader>),
     Failed(Failure),
+    ArchiveSlow,
     Final(Box<Status>),
+}
+
+/// Whether a read failed because the archive is away, or too slow.
+pub(crate) fn needs_archive(status: &Status) -> bool {
+    status.message().ends_with(status::ARCHIVE_SLOW)
+        || Said::read(status).failure() == Some(Failure::ArchiveUnavailable)
 }
 
 /// A random replica. The draw comes from the runtime, so that a simulator seed repeats it.

@@ -37,6 +37,7 @@ mod refunds;
 pub(crate) mod repayments;
 mod reports;
 mod scores;
+pub(crate) mod second_steps;
 mod security;
 mod service_orders;
 pub(crate) mod suspense;

@@ -203,7 +203,7 @@ impl Setup {
             is_directory_read: follower.is_read(),
         });
         let writer = Arc::new(Writer::new(Arc::clone(&router), Arc::clone(&reads), risk));
-        Arc::new(Api {
+        Arc::new_cyclic(|this| Api {
             access: Access { keys, directory, is_directory_read: Cached::new(follower.is_read()) },
             router,
             reads,
@@ -223,6 +223,8 @@ impl Setup {
             merchants: Merchants::default(),
             turns: shared.turns,
             reporter: shared.reporter,
+            this: this.clone(),
+            waiting_steps: crate::services::second_steps::room(),
         })
     }
 }

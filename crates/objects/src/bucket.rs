@@ -1,25 +1,28 @@
 //! Objects in an S3 bucket. `object_store` builds and signs the requests. Timeouts and retries are
 //! ours, because its own count from the start of a transfer.
 
+mod create;
 mod download;
 mod retry;
 mod settings;
 mod transport;
 mod upload;
 
-use std::io::{self, Read as _};
+use std::io;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use bytes::Bytes;
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
+use http::HeaderMap;
 use object_store::aws::AmazonS3;
 use object_store::list::{PaginatedListOptions, PaginatedListStore as _};
 use object_store::path::Path as Key;
-use object_store::{ObjectStore as _, PutMode, RetryConfig};
+use object_store::{ObjectStore as _, RetryConfig};
 
 use crate::driver::Driver;
 use retry::Patience;
+use settings::Settings;
 use transport::Connector;
 
 /// S3's limit for one request.
@@ -27,6 +30,9 @@ const DELETED_AT_ONCE: usize = 1_000;
 
 pub(crate) struct Bucket {
     s3: AmazonS3,
+    /// The client for writes that must not replace an object.
+    creator: AmazonS3,
+    lacks_conditions: AtomicBool,
     /// Empty, or with a slash at its end.
     prefix: String,
     patience: Patience,
@@ -45,13 +51,23 @@ impl Bucket {
         variables: impl IntoIterator<Item = (String, String)>,
     ) -> io::Result<Self> {
         let patience = Patience(patience);
-        let s3 = settings::read(variables)
-            .map_err(io::Error::other)?
-            .with_bucket_name(bucket)
-            .with_retry(RetryConfig { max_retries: 0, ..RetryConfig::default() })
-            .with_http_connector(Connector { silence_max: patience.silence_max() })
-            .build()?;
-        Ok(Self { s3, prefix: as_folder(&prefix.into()), patience, driver: Driver::start()? })
+        let settings = Settings::read(bucket, variables).map_err(io::Error::other)?;
+        let builder = |headers| {
+            settings
+                .builder(headers)
+                .with_retry(RetryConfig { max_retries: 0, ..RetryConfig::default() })
+                .with_http_connector(Connector { silence_max: patience.silence_max() })
+        };
+        let s3 = builder(HeaderMap::new()).build()?;
+        let creator = builder(create::headers()).with_credentials(Arc::clone(s3.credentials()));
+        Ok(Self {
+            s3,
+            creator: creator.build()?,
+            lacks_conditions: settings.lacks_conditions.into(),
+            prefix: as_folder(&prefix.into()),
+            patience,
+            driver: Driver::start()?,
+        })
     }
 
     fn key(&self, name: &str) -> io::Result<Key> {
@@ -81,31 +97,6 @@ impl Bucket {
                 return Ok(found);
             }
         }
-    }
-
-    pub(crate) fn create(self: &Arc<Self>, name: &str, bytes: &Bytes) -> io::Result<()> {
-        let (key, mut attempts) = (self.key(name)?, 0_u32);
-        let put = self.retry(|| {
-            attempts = attempts.saturating_add(1);
-            self.s3.put_opts(&key, bytes.clone().into(), PutMode::Create.into())
-        });
-        match put {
-            Ok(_) => Ok(()),
-            Err(why @ object_store::Error::AlreadyExists { .. }) if !retry::is_transient(&why) => {
-                // An earlier attempt may have succeeded although it was answered with an error.
-                let is_ours = attempts > 1 && self.holds(name, bytes)?;
-                if is_ours { Ok(()) } else { Err(io::ErrorKind::AlreadyExists.into()) }
-            }
-            Err(why) => Err(io::Error::other(why)),
-        }
-    }
-
-    fn holds(self: &Arc<Self>, name: &str, bytes: &[u8]) -> io::Result<bool> {
-        let found = self.read(name, None)?.filter(|(_, len)| *len == bytes.len() as u64);
-        let Some((mut input, _)) = found else { return Ok(false) };
-        let mut stored = Vec::new();
-        input.read_to_end(&mut stored)?;
-        Ok(stored == bytes)
     }
 
     pub(crate) fn delete(&self, names: &[String]) -> io::Result<()> {

@@ -56,6 +56,24 @@ impl Objects {
         Ok(Self { location: location.clone(), backend })
     }
 
+    /// For a folder that several users share: what is written there gets the folder's own
+    /// permissions and group, whatever the process's umask.
+    #[must_use]
+    pub fn shared(mut self) -> Self {
+        if let Backend::Folder(folder) = &mut self.backend {
+            folder.is_shared = true;
+        }
+        self
+    }
+
+    /// Gives those permissions to this user's earlier objects too: to the root's entries that
+    /// `is_ours` accepts, and to their own entries.
+    pub fn share_existing(&self, is_ours: impl Fn(&str) -> bool) {
+        if let Backend::Folder(folder) = &self.backend {
+            folder.share_existing(is_ours);
+        }
+    }
+
     pub const fn location(&self) -> &Location {
         &self.location
     }
@@ -85,12 +103,23 @@ impl Objects {
             return Ok(None);
         };
         if len < range.end {
-            let short = io::Error::other(format!("it has {len} bytes, and lacks {range:?}"));
-            return Err(self.failed(name, &short));
+            return Err(Error::Short(self.path(name)));
         }
         let mut bytes = vec![0; range.count()];
         download.input.read_exact(&mut bytes).map_err(|why| self.failed(name, &why))?;
         Ok(Some(bytes.into()))
+    }
+
+    /// Reads a small object, of which bytes beyond `len_max` are left out.
+    pub fn read_small(&self, name: &str, len_max: u64) -> Result<Option<Vec<u8>>, Error> {
+        let Some((download, _)) = self.read(name)? else { return Ok(None) };
+        let mut bytes = Vec::new();
+        download
+            .input
+            .take(len_max)
+            .read_to_end(&mut bytes)
+            .map_err(|why| self.failed(name, &why))?;
+        Ok(Some(bytes))
     }
 
     fn download(
@@ -102,7 +131,10 @@ impl Objects {
             Backend::Folder(folder) => folder.read(name, range.map_or(0, |range| range.start)),
             Backend::Bucket(bucket) => bucket.read(name, range),
         };
-        let opened = opened.map_err(|why| self.failed(name, &why))?;
+        let opened = opened.map_err(|why| match why.kind() {
+            io::ErrorKind::UnexpectedEof => Error::Short(self.path(name)),
+            _ => self.failed(name, &why),
+        })?;
         Ok(opened.map(|(input, len)| (Download { path: self.path(name), input }, len)))
     }
 

@@ -78,7 +78,7 @@ async fn serve_until(
     // Open the admin port first, because reading the disk can take long.
     let _admin = life.open_admin(&plan.ports, &metrics, &supervisor, workers.runtimes())?;
     crate::fixed_settings::adopt_day_offset(&plan.data, &plan.topology)?;
-    let archive = archive::options(&plan.topology)?;
+    let archive = archive::options(&plan.topology, &plan.data)?;
     let config = NodeConfig { workers: workers.runtimes(), archive, ..plan.config(&metrics, tls) };
     let node = Arc::new(Node::open(config).await.map_err(|why| not_opened(&why))?);
     let settings = crate::fixed_settings::open(&plan.data, &plan.topology)?;

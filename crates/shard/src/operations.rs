@@ -1,6 +1,7 @@
 //! The operator API of a node, as a gRPC service: its status, and changes of membership and
 //! leadership.
 
+mod archive;
 mod backup;
 mod command_lock;
 mod regroup;
@@ -22,12 +23,12 @@ use wire::command_lock::{COMMAND_ID, HOLDER_BYTES_MAX};
 use wire::convert::{Refusal, invalid};
 use wire::proto::cluster::cluster_server::{Cluster as ClusterRpc, ClusterServer};
 use wire::proto::cluster::{
-    AcceptClockRequest, AddLearnerRequest, ChangeReply, ChangeVotersRequest, DayHashes,
-    GetNodeRequest, Leader, ListDayHashesRequest, LockCommandsRequest, LogPage, MemberState,
-    NodeStatus, PeerState, ReadCheckpointRequest, ReadLogRequest, ReadStateRequest,
-    RecordRaiseReply, RecordRaiseRequest, RecordSettingsRequest, RegroupRequest,
-    RemoveLearnerRequest, ReplicaState, RestartNodeRequest, RetireNodeRequest, Role,
-    SetDrainedRequest, StatePiece, TransferLeaderRequest, state_piece,
+    AcceptClockRequest, AddLearnerRequest, ArchiveObjects, ChangeReply, ChangeVotersRequest,
+    DayHashes, GetNodeRequest, GiveUpArchiveObjectRequest, Leader, ListArchiveObjectsRequest,
+    ListDayHashesRequest, LockCommandsRequest, LogPage, MemberState, NodeStatus, PeerState,
+    ReadCheckpointRequest, ReadLogRequest, ReadStateRequest, RecordRaiseReply, RecordRaiseRequest,
+    RecordSettingsRequest, RegroupRequest, RemoveLearnerRequest, ReplicaState, RestartNodeRequest,
+    RetireNodeRequest, Role, SetDrainedRequest, StatePiece, TransferLeaderRequest, state_piece,
 };
 use wire::{AdminError, Failure, FixedSettings};
 
@@ -174,6 +175,7 @@ impl ClusterRpc for Operations {
         status.shards = self.shards.count().into();
         status.fixed_settings = self.settings.stored().into_iter().collect();
         status.has_test_clock = self.node.clock().is_test_clock();
+        status.archive = self.node.archive_location().unwrap_or_default();
         status.level = self.registrar.level();
         status.level_max = LEVEL_MAX;
         status.replication = self.replication;
@@ -402,6 +404,22 @@ impl ClusterRpc for Operations {
             days.extend(asked.await.unwrap_or_default());
         }
         Ok(Response::new(DayHashes { days }))
+    }
+
+    async fn list_archive_objects(
+        &self,
+        request: Request<ListArchiveObjectsRequest>,
+    ) -> Result<Response<ArchiveObjects>, Status> {
+        self.archive_objects(request.get_ref().shard).map(Response::new)
+    }
+
+    async fn give_up_archive_object(
+        &self,
+        request: Request<GiveUpArchiveObjectRequest>,
+    ) -> Result<Response<ChangeReply>, Status> {
+        let by = attribution(&request)?;
+        let is_new = self.give_up(request.into_inner(), by).await?;
+        Ok(Response::new(ChangeReply { is_new }))
     }
 
     async fn read_state(

@@ -10,6 +10,7 @@ mod trial_balance;
 mod value_dates;
 
 use std::collections::BTreeSet;
+use std::pin::pin;
 
 use bytes::Bytes;
 use consensus::{ReadError, Replica};
@@ -39,6 +40,19 @@ pub(crate) use self::lists::tenant_events;
 /// # Errors
 /// If the replica cannot serve the read now, or the request is invalid.
 pub async fn answer(
+    node: (u64, Option<Leader>),
+    replica: &Replica,
+    request: ReadRequest,
+) -> Result<ReadReply, Failure> {
+    let is_status = matches!(request.question, Some(Question::Status(_)));
+    let read = pin!(read(node, replica, request));
+    if is_status {
+        return read.await;
+    }
+    replica.consistent(read).await.unwrap_or(Err(Failure::NoLeader))
+}
+
+async fn read(
     (node_id, leader): (u64, Option<Leader>),
     replica: &Replica,
     request: ReadRequest,
@@ -308,7 +322,17 @@ async fn statement(
         [] => None,
         cursor => Some(get_cursor(id, cursor).ok_or(Failure::InvalidRecord)?),
     };
-    let postings = replica.postings(id, before, limit).await.map_err(failure)?;
+    if let Some(end) = before.filter(|_| question.is_for_balance) {
+        let balance = replica.balance_before(&account, end).await.map_err(failure)?;
+        return Ok(Some(ReplyAnswer::Statement(StatementPage {
+            shard: replica.shard().into(),
+            currency: account.currency.number().into(),
+            day_balances: vec![value_dates::balance_bytes(balance)],
+            ..StatementPage::default()
+        })));
+    }
+    let postings = replica.postings_since(id, before, Time(question.since_ms), limit);
+    let postings = postings.await.map_err(failure)?;
     *mentioned = Mentioned(account.tenant, text::of_postings(replica, &postings));
     let page = Page {
         more: postings.len() == limit,
@@ -440,6 +464,7 @@ pub(crate) fn failure(error: ReadError) -> Failure {
     match error {
         ReadError::NotLeader { .. } | ReadError::NoQuorum | ReadError::Stopped => Failure::NoLeader,
         ReadError::Overloaded => Failure::Overloaded,
+        ReadError::ArchiveSlow => Failure::DeadlinePassed,
         ReadError::Archive => Failure::ArchiveUnavailable,
     }
 }

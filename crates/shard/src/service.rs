@@ -15,6 +15,7 @@ use wire::Failure;
 use wire::proto::cluster::read_request::Question;
 use wire::proto::cluster::shard_server::{Shard as ShardRpc, ShardServer};
 use wire::proto::cluster::{Frame, FrameAnswer, Leader, ReadReply, ReadRequest};
+use wire::status::ARCHIVE_SLOW;
 
 use crate::actor::{Addresses, Begin, End, Execute, GroupActor};
 use crate::flow::{ANSWERS_MAX, Flow};
@@ -56,6 +57,9 @@ pub fn shard_server(
         .max_encoding_message_size(wire::limits::MESSAGE_BYTES_MAX)
 }
 
+/// A read ends this long before the gateway gives up on it, so that the gateway learns why.
+const ANSWER_TIME: std::time::Duration = std::time::Duration::from_millis(50);
+
 #[tonic::async_trait]
 impl ShardRpc for ShardService {
     type SessionStream = ReceiverStream<Result<FrameAnswer, Status>>;
@@ -91,12 +95,16 @@ impl ShardRpc for ShardService {
         let (replica, shards) = (Arc::clone(&handles.replica), self.shards.clone());
         let read = read_on_worker(self.node_id, leader(), replica, shards, question);
         let read = handles.replica.group().worker().run(Box::pin(read));
+        let slow = || wire::status::failure_because(Failure::DeadlinePassed, ARCHIVE_SLOW);
+        let limit =
+            limit.saturating_sub(ANSWER_TIME.min(limit.checked_div(10).unwrap_or_default()));
         match tokio::time::timeout(limit, read).await {
             Ok(Ok(reply)) => Ok(Response::new(reply)),
             Ok(Err(failure @ Failure::ArchiveUnavailable)) => {
-                let cause = handles.replica.history_status().error.unwrap_or_default();
-                Err(wire::status::failure_because(failure, &cause))
+                Err(wire::status::failure_because(failure, &handles.replica.archive_error()))
             }
+            Ok(Err(Failure::DeadlinePassed)) => Err(slow()),
+            Err(_) if handles.replica.is_archive_awaited() => Err(slow()),
             Ok(Err(failure)) => Err(failed(failure)),
             Err(_) => Err(failed(Failure::DeadlinePassed)),
         }

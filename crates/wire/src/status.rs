@@ -85,6 +85,9 @@ pub fn failure(failure: Failure, leader: Option<&Leader>) -> Status {
     coded(failure.entry(), failure.to_string(), metadata.unwrap_or_default(), &[])
 }
 
+/// The cause of a read that ran out of time although the archive works.
+pub const ARCHIVE_SLOW: &str = "the archive is slow, and a retry continues with what has arrived";
+
 /// A failure, with its cause added to the message.
 #[must_use]
 pub fn failure_because(failure: Failure, cause: &str) -> Status {

@@ -308,6 +308,16 @@ impl Topology {
         &self.tls.directory
     }
 
+    /// The archive's URL, or its folder as an absolute path.
+    pub fn archive_location(&self) -> Option<String> {
+        let location = &self.archive.as_ref()?.location;
+        if location.contains("://") {
+            return Some(location.clone());
+        }
+        let folder = self.directory().join(location);
+        Some(std::path::absolute(&folder).unwrap_or(folder).display().to_string())
+    }
+
     pub fn file(&self) -> &Path {
         &self.file
     }

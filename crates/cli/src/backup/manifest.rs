@@ -46,6 +46,9 @@ pub(crate) struct Manifest {
     /// The topology settings that the data depends on. Backups of the first release have none.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) settings: BTreeMap<String, String>,
+    /// Where the cluster's archive was. Releases before 0.5.0 did not record it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) archive: Option<String>,
 }
 
 /// Totals over all shards in one currency, in minor units.
@@ -112,6 +115,7 @@ impl Manifest {
             sums,
             groups,
             settings: BTreeMap::new(),
+            archive: None,
         }
     }
 

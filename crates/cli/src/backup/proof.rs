@@ -43,13 +43,17 @@ pub(crate) fn complete(
     cluster: &str,
     cut_us: u64,
     settings: BTreeMap<String, String>,
+    archive: Option<String>,
 ) -> Result<Manifest, Failure> {
     let Proven { groups, sums } = prove(dir, shards)?;
     let taken_at =
         jiff::Timestamp::from_microsecond(i64::try_from(cut_us).unwrap_or(0)).unwrap_or_default();
     let named = (cluster.to_owned(), taken_at.to_string());
-    let manifest =
-        Manifest { settings, ..Manifest::new(named, (cut_us, shards.count()), (groups, sums)) };
+    let manifest = Manifest {
+        settings,
+        archive,
+        ..Manifest::new(named, (cut_us, shards.count()), (groups, sums))
+    };
     super::manifest::write(dir, &manifest)?;
     Ok(manifest)
 }

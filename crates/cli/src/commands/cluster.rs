@@ -5,6 +5,7 @@
 //! again, and then plans the remaining steps. A lock on the nodes keeps commands from overlapping.
 
 mod admin_client;
+mod archive;
 mod backup;
 mod causes;
 mod clock;
@@ -367,7 +368,34 @@ enum Command {
         #[command(flatten)]
         around: Around,
     },
-    /// Verify a backup offline: checksums, records and balances
+    /// Verify that the archive has every object that the cluster needs
+    ///
+    /// Reads each object from this machine, and compares it with its digest. Exits with 1 if one is missing or damaged.
+    #[command(
+        after_help = "Example:\n  paycore cluster check-archive --archive s3://new-archive/prod --topology cluster-config/dev-3.toml"
+    )]
+    CheckArchive {
+        /// Folder or s3://BUCKET/PREFIX to check, such as a copy [default: the topology's]
+        #[arg(long, value_name = "LOCATION")]
+        archive: Option<String>,
+        #[command(flatten)]
+        around: Around,
+    },
+    /// Accept that an archive object is lost, so that checks pass again
+    ///
+    /// Needs --reason, which goes into the audit log and the archive. Refused while a replica may have the records. Reads of
+    /// that history keep failing, unless the object is put back.
+    #[command(
+        after_help = "Example:\n  paycore cluster give-up-object shard-00/000000000001-000000000420-5f0c6d1e8a7b4c2d9e3f1a0b7c6d5e4f --reason expired --yes"
+    )]
+    GiveUpObject {
+        /// Object's name, as `check-archive` prints it
+        #[arg(value_name = "NAME")]
+        name: String,
+        #[command(flatten)]
+        change: Change,
+    },
+    /// Verify a backup offline: checksums, records, balances and the archive objects that it needs
     ///
     /// A continuous backup is replayed in the system's temporary directory, which needs room for all its data.
     #[command(after_help = "Example:\n  paycore cluster check-backup /backup/monday")]
@@ -380,6 +408,9 @@ enum Command {
         /// Also restore it into the temporary directory, load it as a node does, and audit the books; needs twice the room
         #[arg(long)]
         restore: bool,
+        /// Folder or s3://BUCKET/PREFIX of the archive [default: the configured topology's, or where it was at the backup]
+        #[arg(long, value_name = "LOCATION")]
+        archive: Option<String>,
     },
     /// List the times to which a continuous backup can be restored
     #[command(after_help = "Example:\n  paycore cluster list-backups /backup/live")]
@@ -444,9 +475,10 @@ impl Command {
             | Self::ListBackups { .. }
             | Self::PruneBackups { .. }
             | Self::Restore { .. } => return None,
-            Self::Status { around } | Self::Seals { around } | Self::Backup { around, .. } => {
-                around
-            }
+            Self::Status { around }
+            | Self::Seals { around }
+            | Self::CheckArchive { around, .. }
+            | Self::Backup { around, .. } => around,
             #[cfg(next_level)]
             Self::ExtendHold { around, .. } => around,
             Self::Restart { rolling, .. } | Self::Upgrade { rolling, .. } => &rolling.change.around,
@@ -460,6 +492,7 @@ impl Command {
             | Self::ReplaceNode { change, .. }
             | Self::RaiseLevel { change, .. }
             | Self::AcceptClock { change }
+            | Self::GiveUpObject { change, .. }
             | Self::RemoveNode { change, .. } => &change.around,
         };
         Some(around)
@@ -502,6 +535,11 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
         return follow::run(&plan, &topology, &dial, invocation.screen).map_err(causes::advised);
     }
     let operator = Operator::new(topology.peers(), admin, invocation.screen, *timeout);
+    if let Command::CheckArchive { archive, .. } = &args.command {
+        let (objects, reported) = block_on(operator.needed_objects()).map_err(causes::advised)?;
+        let locations = [archive.clone(), topology.archive_location(), reported];
+        return archive::check(objects, locations, invocation.screen);
+    }
     let result = block_on(async {
         let lock = match args.command.lock_name() {
             Some(name) => Some(operator.lock(&name, reason).await?),
@@ -536,8 +574,8 @@ fn offline(command: &Command, invocation: &Invocation) -> Result<(), Failure> {
                 around.topology.as_ref().map(|file| load(Some(file), invocation)).transpose()?;
             recover::run(dir, &kind.data, topology.as_ref(), invocation)
         }
-        Command::CheckBackup { dir, point, restore } => {
-            offline::check(dir, point, *restore, invocation)
+        Command::CheckBackup { dir, point, restore, archive } => {
+            offline::check(dir, point, *restore, archive.as_deref(), invocation)
         }
         Command::ListBackups { dir } => stores::list(dir, invocation),
         Command::PruneBackups { dir, keep, dry_run } => {
@@ -558,6 +596,8 @@ fn offline(command: &Command, invocation: &Invocation) -> Result<(), Failure> {
         }
         Command::Status { .. }
         | Command::Seals { .. }
+        | Command::CheckArchive { .. }
+        | Command::GiveUpObject { .. }
         | Command::AddNode { .. }
         | Command::Scale { .. }
         | Command::MoveReplica { .. }
@@ -580,6 +620,8 @@ async fn dispatch(command: &Command, mut operator: Operator, cluster: &str) -> R
     match command {
         Command::Status { .. } => operator.status().await,
         Command::Seals { .. } => operator.seals().await,
+        Command::CheckArchive { .. } => Err(Failure::internal("it reads the archive itself")),
+        Command::GiveUpObject { name, change } => operator.give_up_object(name, change.yes).await,
         Command::Backup { dir, .. } => operator.backup(dir, cluster).await,
         Command::CheckBackup { .. }
         | Command::ListBackups { .. }

@@ -243,6 +243,13 @@ impl Folder {
         volumes.map(|volume| volume.records).fold(0, u64::saturating_add)
     }
 
+    /// The archive objects that a restored replica would read.
+    pub fn archive_objects(&self) -> Result<Vec<store::Object>, StoreError> {
+        let open = |facts| Volume::open(&RealFiles, &self.dir, facts, cold::RUNS);
+        let objects = self.checkpoint.volumes.iter().map(|it| Ok(open(it)?.archived_object()));
+        objects.map_while(Result::transpose).collect()
+    }
+
     /// The files that the folder must contain, including the offer.
     pub fn files(&self) -> Result<Vec<FolderFile>, StoreError> {
         let offer_len = RealFiles.open(&self.dir.join(OFFER_NAME))?.file_len()?;

@@ -6,21 +6,28 @@
 //!    that it has compared with it.
 //! 4. Its next checkpoint frees the old files.
 //!
+//! Steps 2 and 3 first ask [other nodes](sharing) to read the object. A replica that finds it lost in
+//! step 3 uploads its own records instead.
+//!
 //! Every step is derived from the ledger and the volumes, so any of them can be cut short. At worst
 //! the archive keeps an object that no log names.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use ledger::archive::ArchivedRange;
 use ledger::{Ledger, Time};
-use storage::store::{Checkpoints, LogIndex, Object, Pace, StoreError, Volume};
+use storage::store::{
+    Checkpoints, Depth, Finding, LogIndex, Object, Pace, StoreError, Volume, at_once,
+};
 use tokio::sync::Semaphore;
 
 use crate::config::ArchiveOptions;
 use crate::failpoint::Operation;
 use crate::group::Group;
+use crate::peers::responder::Responder;
+use crate::peers::sharing;
 use crate::replica::Replica;
 use crate::runtime::{self, Instant};
 use crate::shard::spill;
@@ -49,20 +56,30 @@ enum Progress {
 }
 
 /// A turn failed, and the failure has been reported.
-struct Failed;
+pub(crate) struct Failed;
 
 pub(crate) struct Archiver {
     group: Arc<Group>,
     options: ArchiveOptions,
     /// One permit per node.
     turns: Arc<Semaphore>,
-    /// Each shard's last upload. It is proposed until the log has it, or another in its place.
-    uploaded: BTreeMap<u16, ArchivedRange>,
+    responder: Arc<Responder>,
+    /// Each shard's last upload, and the step that it follows. It is proposed until the log has it,
+    /// or another in its place.
+    uploaded: BTreeMap<u16, (Option<u64>, Object)>,
+    /// The shards whose last drop failed. Their object may be damaged, which only reading all of it shows.
+    doubted: BTreeSet<u16>,
 }
 
 impl Archiver {
-    pub(crate) fn new(group: &Arc<Group>, options: ArchiveOptions, turns: Arc<Semaphore>) -> Self {
-        Self { group: Arc::clone(group), options, turns, uploaded: BTreeMap::new() }
+    pub(crate) fn new(
+        group: &Arc<Group>,
+        options: ArchiveOptions,
+        turns: Arc<Semaphore>,
+        responder: Arc<Responder>,
+    ) -> Self {
+        let (group, (uploaded, doubted)) = (Arc::clone(group), Default::default());
+        Self { group, options, turns, responder, uploaded, doubted }
     }
 
     /// Runs until the group stops on this node.
@@ -104,9 +121,10 @@ impl Archiver {
         }
         let last = replica.last_archived().await.map_err(|_| Failed)?;
         let after = last.as_ref().map(|object| object.facts.interval.last.0);
-        if let Some(range) = self.uploaded.get(&replica.shard()).filter(|it| it.after == after) {
-            replica.offer_range(range.clone());
-            return Ok(Progress::Idle);
+        if let Some((_, object)) = self.uploaded.remove(&replica.shard()).filter(|it| it.0 == after)
+            && self.is_stored(replica, &object).await
+        {
+            return self.offer(replica, after, object).await.map(|()| Progress::Idle);
         }
         let (run, bytes) = next_run(&due, after);
         let later = due.iter().filter(|it| Some(it.facts().interval.first.0) > after);
@@ -114,20 +132,82 @@ impl Archiver {
         if run.is_empty() || !replica.has_archivable(later).await.map_err(|_| Failed)? {
             return Ok(Progress::Idle);
         }
-        let folder = format!("shard-{:02}", replica.shard());
+        let folder = folder_of(replica);
         let upload = move |checkpoints: &Checkpoints, pace: &mut Pace<'_>| {
-            checkpoints.upload(&run, &folder, last.as_ref(), pace)
+            checkpoints.upload(&run, &folder, pace)
         };
-        let object = self.work(replica, bytes, upload).await?;
+        let object = work(replica, &self.turns, bytes, upload).await?;
         Operation::ArchiveChecked.reached();
-        let (last, until) = (object.facts.interval.last.0, Time(object.facts.interval.last_ms.0));
-        let range = ArchivedRange { after, last, until, object: object.encode() };
-        replica.offer_range(range.clone());
-        self.uploaded.insert(replica.shard(), range);
-        Ok(Progress::Advanced)
+        self.offer(replica, after, object).await.map(|()| Progress::Advanced)
     }
 
-    async fn drop_next(&self, replica: &Replica) -> Result<Progress, Failed> {
+    async fn is_stored(&self, replica: &Replica, object: &Object) -> bool {
+        let (checkpoints, object) = (Arc::clone(&replica.shard.checkpoints), object.clone());
+        let probe = move || checkpoints.tiers().probe(&object).is_ok();
+        !self.options.is_external() || replica.shard.offload.run_detached(probe).await
+    }
+
+    async fn offer(
+        &mut self,
+        replica: &Replica,
+        after: Option<u64>,
+        object: Object,
+    ) -> Result<(), Failed> {
+        self.uploaded.insert(replica.shard(), (after, object.clone()));
+        self.confirm(replica, &object).await?;
+        let (last, until) = (object.facts.interval.last.0, Time(object.facts.interval.last_ms.0));
+        replica.offer_range(ArchivedRange { after, last, until, object: object.encode() });
+        Ok(())
+    }
+
+    async fn confirm(&self, replica: &Replica, object: &Object) -> Result<(), Failed> {
+        if !self.options.is_external() {
+            return Ok(());
+        }
+        let confirmed = sharing::confirm(&self.responder, &self.group, object).await;
+        confirmed.map_err(|why| replica.archive_failed(why, None)).map_err(|()| Failed)
+    }
+
+    /// The object for which to drop the records of a logged one, and the step that allows it.
+    async fn object_for(
+        &self,
+        replica: &Replica,
+        step: u64,
+        logged: Object,
+    ) -> Result<(u64, Object), Failed> {
+        let is_doubted = self.doubted.contains(&replica.shard());
+        let depth = if is_doubted { Depth::Whole } else { Depth::LastByte };
+        let (run, bytes) = local_run(replica, &logged);
+        // After a copy of its own that ended later, the replica lacks the object's first records.
+        let volumes = replica.shard.checkpoints.cold().volumes();
+        let dropped =
+            volumes.iter().rfind(|it| it.is_archived()).map(|it| it.facts().interval.last);
+        if dropped < Some(logged.facts.interval.first) {
+            let (checkpoints, object) = (Arc::clone(&replica.shard.checkpoints), logged.clone());
+            let inspect = move || checkpoints.tiers().inspect(&object, depth, &mut at_once);
+            let finding = replica.shard.offload.run_detached(inspect).await;
+            match finding.map_err(|error| report(replica, error))? {
+                Finding::Sound => return Ok((step, logged)),
+                Finding::Copied(copy) => return Ok((step, copy)),
+                Finding::Lost(error) => drop(replica.failed(error)),
+                Finding::GivenUp(_) => {}
+            }
+        }
+        // Apply may need any record that no logged object has.
+        let end = run.last().ok_or(Failed)?.facts().interval.last;
+        let step = replica.logged_through(end.0).await.map_err(|_| Failed)?.ok_or(Failed)?.0;
+        let folder = folder_of(replica);
+        let upload = move |checkpoints: &Checkpoints, pace: &mut Pace<'_>| {
+            checkpoints.upload_again(&run, &folder, depth, pace)
+        };
+        let copy = work(replica, &self.turns, bytes, upload).await?;
+        let (shard, object) = (replica.shard(), logged.name);
+        tracing::warn!(shard, object, copy = copy.name, "history uploaded again");
+        replica.archive_recovered();
+        Ok((step, copy))
+    }
+
+    async fn drop_next(&mut self, replica: &Replica) -> Result<Progress, Failed> {
         let checkpoints = Arc::clone(&replica.shard.checkpoints);
         let next = replica.next_to_drop().await.map_err(|_| Failed)?;
         // The store's lock may be held during a sync.
@@ -137,21 +217,28 @@ impl Archiver {
             return Ok(if holds_files { Progress::NeedsCheckpoint } else { Progress::Idle });
         };
         Operation::ArchiveLogged.reached();
-        if newest.is_none_or(|newest| newest.log_index.0 < step) {
+        let is_covered = |step| newest.as_ref().is_some_and(|newest| newest.log_index.0 >= step);
+        if !is_covered(step) {
             return Ok(Progress::NeedsCheckpoint);
         }
-        let Object { name, facts } = object.clone();
+        let (step, object) = if self.options.is_external() {
+            self.object_for(replica, step, object).await?
+        } else {
+            (step, object)
+        };
+        if !is_covered(step) {
+            return Ok(Progress::NeedsCheckpoint);
+        }
+        self.doubted.remove(&replica.shard());
+        self.confirm(replica, &object).await?;
+        let (Object { name, facts }, (_, bytes)) = (object.clone(), local_run(replica, &object));
         let drop = move |checkpoints: &Checkpoints, pace: &mut Pace<'_>| {
             checkpoints.drop_archived(&object, LogIndex(step), spill::repack, pace)
         };
-        let volumes = replica.shard.checkpoints.cold().volumes();
-        let own = volumes.iter().filter(|it| !it.is_archived()).map(|it| it.facts());
-        let bytes =
-            own.filter(|it| it.interval.first <= facts.interval.last).map(|it| it.len).sum();
-        match self.work(replica, bytes, drop).await {
+        if work(replica, &self.turns, bytes, drop).await.is_err() {
+            self.doubted.extend(replica.is_suspect(&name).then(|| replica.shard()));
             // The old files may be what takes the room.
-            Err(Failed) if holds_files => return Ok(Progress::NeedsCheckpoint),
-            dropped => dropped?,
+            return if holds_files { Ok(Progress::NeedsCheckpoint) } else { Err(Failed) };
         }
         Operation::ArchiveDropped.reached();
         tracing::info!(
@@ -162,42 +249,54 @@ impl Archiver {
         );
         Ok(Progress::Advanced)
     }
+}
 
-    /// Runs blocking work on an object of about `bytes`, in the node's turn.
-    async fn work<T: Send + 'static>(
-        &self,
-        replica: &Replica,
-        bytes: u64,
-        work: impl FnOnce(&Checkpoints, &mut Pace<'_>) -> Result<T, StoreError> + Send + 'static,
-    ) -> Result<T, Failed> {
-        let _turn = self.turns.acquire().await.map_err(|_| Failed)?;
-        let (room, bytes) = (&self.group.keeper.room, bytes.saturating_mul(2));
-        if *self.group.ends.borrow() {
-            return Err(Failed);
-        }
-        if !room.fits_beside(bytes).await {
-            replica.archive_failed(format!("archiving needs {bytes} bytes of free disk"), None);
-            return Err(Failed);
-        }
-        let (checkpoints, offload) =
-            (Arc::clone(&replica.shard.checkpoints), replica.shard.offload);
-        let (ends, has_room) = (self.group.ends.subscribe(), room.has_room.clone());
-        let paced = move || {
-            let mut begun = std::time::Instant::now();
-            work(&checkpoints, &mut |_bytes| {
-                offload.rest(begun.elapsed().min(REST_MAX));
-                begun = std::time::Instant::now();
-                !*ends.borrow() && *has_room.borrow()
-            })
-        };
-        offload.run_detached(paced).await.map_err(|error| {
-            use StoreError::{Busy, GivenUp, Superseded};
-            if !matches!(error, Busy { .. } | GivenUp | Superseded) {
-                replica.failed(error);
-            }
-            Failed
-        })
+/// Runs blocking work on an object of about `bytes`, in the node's turn.
+pub(crate) async fn work<T: Send + 'static>(
+    replica: &Replica,
+    turns: &Semaphore,
+    bytes: u64,
+    work: impl FnOnce(&Checkpoints, &mut Pace<'_>) -> Result<T, StoreError> + Send + 'static,
+) -> Result<T, Failed> {
+    let (group, _turn) = (replica.group(), turns.acquire().await.map_err(|_| Failed)?);
+    let (room, bytes) = (&group.keeper.room, bytes.saturating_mul(2));
+    if *group.ends.borrow() {
+        return Err(Failed);
     }
+    if !room.fits_beside(bytes).await {
+        replica.archive_failed(format!("archiving needs {bytes} bytes of free disk"), None);
+        return Err(Failed);
+    }
+    let (checkpoints, offload) = (Arc::clone(&replica.shard.checkpoints), replica.shard.offload);
+    let (ends, has_room) = (group.ends.subscribe(), room.has_room.clone());
+    let paced = move || {
+        let mut begun = std::time::Instant::now();
+        work(&checkpoints, &mut |_bytes| {
+            offload.rest(begun.elapsed().min(REST_MAX));
+            begun = std::time::Instant::now();
+            !*ends.borrow() && *has_room.borrow()
+        })
+    };
+    offload.run_detached(paced).await.map_err(|error| report(replica, error))
+}
+
+fn report(replica: &Replica, error: StoreError) -> Failed {
+    if !matches!(error, StoreError::Busy { .. } | StoreError::GivenUp | StoreError::Superseded) {
+        replica.failed(error);
+    }
+    Failed
+}
+
+fn folder_of(replica: &Replica) -> String {
+    format!("shard-{:02}", replica.shard())
+}
+
+/// The local volumes that have any of an object's steps, and their bytes.
+fn local_run(replica: &Replica, object: &Object) -> (Vec<Arc<Volume>>, u64) {
+    let mut run = replica.shard.checkpoints.cold().volumes().to_vec();
+    run.retain(|it| !it.is_archived() && it.facts().interval.first <= object.facts.interval.last);
+    let bytes = run.iter().map(|it| it.facts().len).sum();
+    (run, bytes)
 }
 
 /// The volumes of the object that follows step `after`, and their bytes. There are none while that

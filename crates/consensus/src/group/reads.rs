@@ -32,6 +32,9 @@ pub enum ReadError {
     /// Retry later. [`crate::HistoryStatus::error`] names the object.
     #[error("the archive cannot be read")]
     Archive,
+    /// Retry. The archive works, and what the read has fetched so far is cached.
+    #[error("the archive is slow")]
+    ArchiveSlow,
 }
 
 type Told = oneshot::Sender<Result<(), ReadError>>;

@@ -180,6 +180,7 @@ impl Source {
         };
         for (shard, offer) in state.shards.iter().zip(offers) {
             let (books, checkpoints) = (shard.books, Arc::clone(&shard.checkpoints));
+            shard.state.begin_install();
             let installed = shard.offload.run(move || {
                 checkpoints
                     .install(offer)?

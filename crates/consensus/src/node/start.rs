@@ -118,6 +118,7 @@ impl Node {
             }
             site.begin_scrub();
             site.begin_purges();
+            site.begin_archive_watch();
             site.watch_threads();
             let calls = site.calls.lock().unwrap_or_else(PoisonError::into_inner).take();
             if let Some(calls) = calls {
@@ -354,7 +355,8 @@ impl Site {
         runtime::spawn(Merger { keeper: Arc::clone(&keeper), turns, ends }.run());
         runtime::spawn(indexer::run(Arc::clone(&keeper), group.ends.subscribe()));
         if let Some(options) = group.archive.clone() {
-            runtime::spawn(Archiver::new(&group, options, Arc::clone(&self.turns.archive)).run());
+            let (turns, responder) = (Arc::clone(&self.turns.archive), Arc::clone(&self.responder));
+            runtime::spawn(Archiver::new(&group, options, turns, responder).run());
         }
         runtime::spawn(keeper.run(group.ends.subscribe()));
         group

@@ -227,8 +227,7 @@ impl Responder {
                 rebuild.answer(asker.node, kind, &head, bodies.first()).await
             }
             Kind::OfferLead => {
-                let offers: Vec<LeadOffer> = read(&head)?;
-                Ok(codec::encode(&self.accept_lead(&offers)))
+                Ok(codec::encode(&self.accept_lead(&read::<Vec<LeadOffer>>(&head)?)))
             }
             Kind::PinLead => {
                 self.running(group)?.set_pinned(true);
@@ -266,6 +265,7 @@ impl Responder {
                 self.grant_lead(&*self.running(group)?, asker.node).await;
                 Ok(Bytes::new())
             }
+            Kind::ProbeObject => super::sharing::answer(self, &head).await,
             Kind::Answer | Kind::Refusal | Kind::Append => Err(Refusal::Unreadable),
         }
     }

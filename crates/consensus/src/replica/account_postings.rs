@@ -20,7 +20,7 @@ impl Replica {
         let postings = match window.direction {
             Direction::NewestFirst => {
                 let end = self.first_posting_at(account, before).await?;
-                self.postings(account, Some(end), window.limit.into()).await?
+                self.postings_since(account, Some(end), after.at, window.limit.into()).await?
             }
             Direction::OldestFirst => {
                 let next = Sequence { number: after.number.saturating_add(1), ..after };

@@ -2,8 +2,8 @@
 
 use std::fmt::Debug;
 
-use ledger::{Child, ChildScan, ColdName, Corrupt, Direction, Parent, Time};
-use storage::store::{Cold, Interval, StoreError, Volume};
+use ledger::{Child, ChildScan, ColdName, Corrupt, Direction, Parent, Sequence, Time};
+use storage::store::{Cold, Interval, ReadAhead, StoreError, Volume};
 
 use crate::group::reads::ReadError;
 use crate::replica::Replica;
@@ -39,6 +39,7 @@ impl Replica {
         }
         let scans = scans.to_vec();
         let read = shard.offload.run(move || {
+            read_journal_ahead(&cold, &scans);
             for (scan, found) in scans.iter().zip(&mut results) {
                 scan_volumes(&cold, scan, backfilled, found)?;
             }
@@ -69,6 +70,31 @@ fn ends_before(scan: &ChildScan, volume: &Volume, backfilled: Option<Time>) -> b
         && scan.before.at.0 < volume.facts().interval.first_ms.0
 }
 
+/// No child of an archivable family in the volume comes after this.
+pub(super) fn end_of(volume: &Volume) -> Sequence {
+    let Interval { last, last_ms, .. } = volume.facts().interval;
+    Sequence { at: Time(last_ms.0), index: last.0, number: u32::MAX }
+}
+
+/// The key at which a scan begins.
+fn start_of(scan: &ChildScan) -> Vec<u8> {
+    let (lower, upper) = scan.key_range();
+    if scan.direction == Direction::OldestFirst { lower } else { upper }
+}
+
+/// Asks the archive at once for all blocks of the journal that the scans name.
+fn read_journal_ahead(cold: &Cold, scans: &[ChildScan]) {
+    let volumes = cold.volumes();
+    let archived = volumes.split_at(volumes.partition_point(|it| it.is_archived())).0;
+    let names_block =
+        |scan: &&ChildScan| scan.parent == Parent::JOURNAL && scan.after.index == scan.before.index;
+    for scan in scans.iter().filter(names_block) {
+        if let Some(volume) = archived.iter().find(|volume| overlaps(volume, scan)) {
+            volume.read_ahead(&start_of(scan), filter_of_name(&ColdName::Newest(scan.parent)));
+        }
+    }
+}
+
 fn scan_volumes(
     cold: &Cold,
     scan: &ChildScan,
@@ -80,14 +106,22 @@ fn scan_volumes(
     if scan.direction == Direction::OldestFirst {
         volumes.reverse();
     }
-    for volume in volumes {
+    let mut ahead = ReadAhead::default();
+    for (place, volume) in volumes.iter().enumerate() {
         let rest = scan.narrowed(found);
-        if !overlaps(&volume, &rest)
-            || sought.is_archivable
-                && (ends_before(&rest, &volume, backfilled) || !volume.may_contain(sought)?)
-        {
+        let is_within = |volume: &Volume| {
+            let is_beside =
+                || ends_before(&rest, volume, backfilled) || end_of(volume) <= rest.after;
+            overlaps(volume, &rest) && !(sought.is_archivable && is_beside())
+        };
+        if !is_within(volume) || sought.is_archivable && !volume.may_contain(sought)? {
             continue;
         }
+        ahead.reach(&volumes, place, |volume| {
+            if is_within(volume) {
+                volume.read_ahead(&start_of(&rest), sought);
+            }
+        });
         let ((lower, upper), limit) = (rest.key_range(), usize::from(scan.limit));
         let records: Result<Vec<_>, StoreError> = match scan.direction {
             Direction::OldestFirst => volume.range(&lower, &upper).take(limit).collect(),

@@ -1,9 +1,6 @@
 //! An account's events, from volumes and memory as one sequence.
 
-use std::sync::Arc;
-
 use ledger::{AccountId, Event, EventFilter, EventId, EventPlace, Time, event_ranges};
-use storage::store::Volume;
 
 use crate::group::reads::ReadError;
 use crate::replica::Replica;
@@ -34,8 +31,10 @@ impl Replica {
         let ranges = event_ranges(account, after, before, filter);
         let shard = &self.shard;
         let cold = shard.checkpoints.cold();
+        // The end of a step may be the end of an archived volume, which need not be read then.
+        let first = after.index.saturating_add((after.number == u32::MAX).into());
         let scan = move |(lower, upper): (Vec<u8>, Vec<u8>)| {
-            cold.scan(&lower..&upper, after.index..=before.index, of_account(account), limit)
+            cold.scan(&lower..&upper, first..=before.index, of_account(account), limit)
         };
         let scan_all = move || ranges.into_iter().map(scan).collect::<Result<Vec<_>, _>>();
         let scanned = shard.offload.run(scan_all).await.map_err(|error| self.failed(error))?;
@@ -63,7 +62,12 @@ impl Replica {
         seen: EventId,
         (filter, limit): (EventFilter, usize),
     ) -> Result<Vec<(EventPlace, Event)>, ReadError> {
-        let known = self.events(account, seen.place.before(), (EventFilter::All, 1)).await?;
+        // A position in older history than its time, such as none at all, is not that event's.
+        let known = if seen.place.index < self.first_step_since(seen.at) {
+            Vec::new()
+        } else {
+            self.events(account, seen.place.before(), (EventFilter::All, 1)).await?
+        };
         let is_it = |(place, event): &(EventPlace, Event)| {
             *place == seen.place && event.at == seen.at && seen.shard == self.shard()
         };
@@ -94,11 +98,7 @@ impl Replica {
         account: AccountId,
         at: Time,
     ) -> Result<Option<EventPlace>, ReadError> {
-        // Skip the volumes that end at or before `at`.
-        let volumes = self.shard.checkpoints.cold().volumes();
-        let ends_before = |volume: &&Arc<Volume>| volume.facts().interval.last_ms.0 <= at.0;
-        let older = volumes.iter().take_while(ends_before).last();
-        let index = older.map_or(0, |volume| volume.facts().interval.last.0);
+        let index = self.first_step_since(at.plus_ms(1)).saturating_sub(1);
         let mut after = EventPlace { index, number: u32::MAX };
         loop {
             let page =

@@ -4,7 +4,9 @@
 use std::collections::BTreeMap;
 
 use ledger::lists::{Slice, Window, event_index};
-use ledger::{AccountId, ColdName, ColdValue, Direction, Event, EventKey, EventPlace, TenantId};
+use ledger::{
+    AccountId, ColdName, ColdValue, Direction, Event, EventKey, EventPlace, Sequence, TenantId,
+};
 
 use crate::group::reads::ReadError;
 use crate::replica::Replica;
@@ -66,12 +68,17 @@ impl Replica {
     ) -> Result<Reports, ReadError> {
         // An event's key has no time, so take the log bounds from the tenant's first and last
         // events in the window.
-        let ends = [Direction::OldestFirst, Direction::NewestFirst]
+        // A window without a start needs no lower bound, which would be read from the oldest volume.
+        let is_open = window.after == Sequence::MIN;
+        let directions = [Direction::NewestFirst, Direction::OldestFirst];
+        let ends = directions
+            .into_iter()
+            .take(if is_open { 1 } else { 2 })
             .map(|direction| Window { direction, limit: 1, ..window }.scan(event_index(tenant)));
-        let ends = self.children(&ends).await?.concat();
-        let [first, last] = ends.as_slice() else { return Ok(Slice::EMPTY) };
-        let [first, last] =
-            [first, last].map(|end| EventKey { account, place: EventPlace::from(end.sequence) });
+        let ends = self.children(&ends.collect::<Vec<_>>()).await?.concat();
+        let mut ends = ends.iter().map(|end| end.sequence).chain(is_open.then_some(Sequence::MIN));
+        let (Some(last), Some(first)) = (ends.next(), ends.next()) else { return Ok(Slice::EMPTY) };
+        let [first, last] = [first, last].map(|end| EventKey { account, place: end.into() });
 
         let recent = self.with_ledger(|ledger| ledger.reports(first..=last, window));
         let (lower, mut upper) = (ColdName::Event(first).key(), ColdName::Event(last).key());

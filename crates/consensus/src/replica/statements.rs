@@ -1,6 +1,6 @@
 //! Reads statements oldest first, and the newest postings of many accounts at once.
 
-use ledger::{AccountId, ColdName, Posting, PostingKey, posting_range};
+use ledger::{Account, AccountId, ColdName, Posting, PostingKey, Side, posting_range};
 use storage::store::Stretch;
 
 use crate::group::reads::ReadError;
@@ -26,6 +26,30 @@ impl Replica {
         let scan = move || cold.scan(&lower..&upper, first.index..=u64::MAX, sought, limit);
         let older = shard.offload.run(scan).await.map_err(|error| self.failed(error))?;
         Ok(self.read_postings(&older).await?.into_iter().chain(recent).take(limit).collect())
+    }
+
+    /// An account's balance before a position in its statement. If the position is local, so is the
+    /// read, however old the last posting before it is.
+    ///
+    /// # Errors
+    /// When a volume cannot be read; the node then stops.
+    pub async fn balance_before(
+        &self,
+        account: &Account,
+        end: PostingKey,
+    ) -> Result<i128, ReadError> {
+        let id = account.id;
+        // Not every change of a system account has a posting.
+        if account.kind.is_system() || self.archive_end().is_none_or(|(last, _)| end.index <= last)
+        {
+            return Ok(self.postings(id, Some(end), 1).await?.first().map_or(0, |it| it.balance));
+        }
+        // Read first: if no posting follows by the end of the scan, none had followed by now.
+        let current = self.with_ledger(|ledger| ledger.account(&id)).map_or(0, |it| it.posted);
+        let Some(next) = self.postings_from(end, 1).await?.pop() else { return Ok(current) };
+        let amount = i128::from(next.amount);
+        let has_grown = next.key.is_credit() == (account.kind.side() == Side::Credit);
+        Ok(next.balance.wrapping_sub(if has_grown { amount } else { amount.wrapping_neg() }))
     }
 
     /// The newest postings of each account, as from [`Self::postings`], with one pass over each

@@ -3,7 +3,7 @@
 use ledger::value_dates::{
     PostingDates, StatementCursor, StatementRead, ValueLine, ValueStatement,
 };
-use ledger::{Account, Posting, ValueDate};
+use ledger::{Account, Posting, Time, ValueDate};
 
 use crate::group::reads::ReadError;
 use crate::replica::Replica;
@@ -28,20 +28,21 @@ impl Replica {
             if date.end() <= now {
                 end = self.place_at(account.id, date.end()).await?.min(end);
             }
-            self.postings(account.id, Some(end), 1).await?.first().map_or(0, |last| last.balance)
+            self.balance_before(account, end).await?
         };
         let nodes = self.children(&query.scans()).await?;
         let value = booked.wrapping_add(query.adjustment(&nodes).map_err(|why| self.corrupt(why))?);
         Ok(([value, booked], query.cursor(end, value)))
     }
 
-    /// A page of a statement by value date, and the cursor of the next one.
+    /// A page of a statement by value date, and the cursor of the next one. It has no day that ends before `since`.
     ///
     /// # Errors
     /// When a volume cannot be read; the node then stops.
     pub async fn value_postings(
         &self,
         mut page: ValueStatement,
+        since: Time,
     ) -> Result<(Vec<ValueLine>, Option<StatementCursor>), ReadError> {
         while let Some(read) = page.next_read() {
             match read {
@@ -50,7 +51,8 @@ impl Replica {
                     page.take_dated(&found).map_err(|why| self.corrupt(why))?;
                 }
                 StatementRead::Booked(before, limit) => {
-                    let postings = self.postings(before.account, Some(before), limit).await?;
+                    let postings =
+                        self.postings_since(before.account, Some(before), since, limit).await?;
                     let found = self.children(&ValueStatement::scans_for(&postings)).await?;
                     page.take_booked(&postings, found);
                 }

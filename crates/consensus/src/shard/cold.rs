@@ -94,6 +94,9 @@ pub(crate) type Found = Result<Vec<(ColdName, Vec<u8>)>, StoreError>;
 
 /// Reads records; those that do not exist are left out.
 pub(crate) fn look_up(cold: &Cold, names: Vec<ColdName>, reach: Reach) -> Found {
+    if reach == Reach::Archive {
+        read_ahead(cold, &names);
+    }
     let mut found = Vec::new();
     for name in names {
         let (sought, step) = (filter_of_name(&name), step_of(&name));
@@ -110,6 +113,17 @@ pub(crate) fn look_up(cold: &Cold, names: Vec<ColdName>, reach: Reach) -> Found 
         found.extend(value.map(|value| (name, value)));
     }
     Ok(found)
+}
+
+/// Asks the archive at once for all records whose names tell their volume.
+fn read_ahead(cold: &Cold, names: &[ColdName]) {
+    for (name, step) in names.iter().filter_map(|name| Some((name, step_of(name)?))) {
+        let volumes = cold.volumes();
+        let place = volumes.partition_point(|volume| volume.facts().interval.last.0 < step);
+        if let Some(volume) = volumes.get(place).filter(|volume| volume.is_archived()) {
+            volume.read_ahead(&name.key(), filter_of_name(name));
+        }
+    }
 }
 
 /// The step that wrote a record, if its name tells.

@@ -21,6 +21,8 @@ pub(crate) struct State {
     /// A generation counter that changes when a snapshot replaces the ledger. History frozen in an
     /// earlier generation is stale.
     life: AtomicU64,
+    /// A snapshot's volumes may be in place while its ledger is not.
+    is_installing: AtomicBool,
     /// Held from freezing a history until it is written. A second freeze meanwhile would contain
     /// the same records.
     writing: Arc<tokio::sync::Mutex<()>>,
@@ -44,6 +46,7 @@ impl State {
             ledger: Mutex::new(ledger.with_products(products)),
             products,
             life: AtomicU64::new(0),
+            is_installing: AtomicBool::new(false),
             writing: Arc::default(),
             is_image_wanted: AtomicBool::new(false),
             written: Mutex::new(None),
@@ -184,12 +187,27 @@ impl State {
         }
     }
 
+    /// `None` if the read overlaps the time from [`Self::begin_install`] until the ledger is replaced.
+    pub(crate) async fn consistent<T>(&self, read: impl Future<Output = T>) -> Option<T> {
+        let life = || {
+            (!self.is_installing.load(Ordering::Acquire)).then(|| self.life.load(Ordering::Acquire))
+        };
+        let before = life()?;
+        let result = read.await;
+        (life() == Some(before)).then_some(result)
+    }
+
+    pub(crate) fn begin_install(&self) {
+        self.is_installing.store(true, Ordering::Release);
+    }
+
     /// Replaces the ledger, after a snapshot.
     pub(crate) fn replace(&self, ledger: Ledger) {
         // Change the generation under the ledger's lock, so that a freeze sees a matching pair.
         let mut current = self.ledger();
         *current = ledger.with_products(self.products);
         self.life.fetch_add(1, Ordering::AcqRel);
+        self.is_installing.store(false, Ordering::Release);
         self.bytes_since_history.store(0, Ordering::Relaxed);
     }
 }

@@ -38,6 +38,7 @@ impl Reads {
             tenant: tenant.0,
             limit: PAGE_SIZE_MAX,
             until_ms: until.plus_ms(1).0,
+            since_ms: since.0,
             ..StatementQuestion::default()
         };
         for _ in 0..PAGES_MAX {

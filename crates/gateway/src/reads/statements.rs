@@ -1,21 +1,54 @@
-//! Reads many statements at once, with one concurrent request to each shard involved.
+//! Reads a past balance, and many statements at once, with one concurrent request to each shard involved.
 
 use std::collections::BTreeMap;
 
 use futures::future::try_join_all;
-use ledger::{AccountId, Time};
+use ledger::{AccountId, Rejection, Time};
 use runtime::Instant;
 use tonic::Status;
-use wire::convert::{self, Annotations, Page, PageToken, WantedStatements};
-use wire::proto::cluster::StatementsQuestion;
+use wire::convert::{self, Annotations, Page, PageToken, TenantContext, WantedStatements};
 use wire::proto::cluster::read_reply::Answer;
 use wire::proto::cluster::read_request::Question;
+use wire::proto::cluster::{StatementQuestion, StatementsQuestion};
 use wire::proto::v1;
+use wire::status;
 
-use super::{Ask, Reads, read, refused, show};
+use super::{Ask, Reads, read, refused, show, sixteen};
 use crate::auth::Grant;
 
 impl Reads {
+    /// An account's posted balance just before a time. Unlike the last posting before it, this needs
+    /// no history from before that time.
+    pub(crate) async fn balance_before(
+        &self,
+        context: TenantContext<'_>,
+        account: &str,
+        until: Time,
+        deadline: Instant,
+    ) -> Result<(AccountId, v1::Money), Status> {
+        let id = convert::named_account("parent", account, context).map_err(refused)?;
+        let question = Question::Statement(StatementQuestion {
+            account: sixteen(id.to_u128()),
+            tenant: context.tenant.0,
+            limit: 1,
+            until_ms: until.0.max(1),
+            is_for_balance: true,
+            ..StatementQuestion::default()
+        });
+        let ask = Ask { link: self.link(id.slot()), stale_ok: false, question, deadline };
+        let sent = match self.ask(ask).await?.answer {
+            Some(Answer::Statement(sent)) => sent,
+            None => return Err(status::rejection(&Rejection::AccountNotFound, false)),
+            Some(_) => return read(None),
+        };
+        let Page { postings, currency, .. } = read(Page::read(&sent, id))?;
+        let balance = match sent.day_balances.first() {
+            Some(bytes) => i128::from_be_bytes(read(bytes.as_ref().try_into().ok())?),
+            None => postings.first().map_or(0, |last| last.balance),
+        };
+        Ok((id, convert::money(currency, balance).map_err(refused)?))
+    }
+
     /// The newest page of each account. The call's own rate-limit charge covers the first account.
     /// The others are charged here, and those over the limit are left out.
     pub(crate) async fn statements(

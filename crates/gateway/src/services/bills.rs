@@ -14,10 +14,11 @@ use runtime::Instant;
 use sha2::{Digest, Sha256};
 use tonic::{Request, Response, Status};
 use wire::Failure;
-use wire::convert::{Refusal, account_id, invalid, read_bound, read_time, timestamp};
+use wire::convert::{Refusal, account_id, account_name, invalid, read_bound, read_time, timestamp};
 use wire::limits::{DEADLINE_DEFAULT, PAGE_SIZE_MAX};
 use wire::proto::v1;
 use wire::proto::v1::bills_server::Bills;
+use wire::status::Said;
 
 use super::bill_rows::Layout;
 use super::credit::reads::Reader;
@@ -79,7 +80,18 @@ impl Api {
             until_time: until.map(timestamp),
             ..v1::ListPostingsRequest::default()
         };
-        let page = self.reads.postings(grant.context(), &asked, deadline).await?;
+        let page = match (self.reads.postings(grant.context(), &asked, deadline).await, until) {
+            // Only the last posting's time needs the archive.
+            (Err(why), Some(until))
+                if Said::read(&why).failure() == Some(Failure::ArchiveUnavailable) =>
+            {
+                let read = self.reads.balance_before(grant.context(), account, until, deadline);
+                let (id, balance) = read.await?;
+                let (account, balance) = (account_name(id), Some(balance));
+                return Ok(v1::Balance { account, balance, post_time: None });
+            }
+            (page, _) => page?,
+        };
         // Not a stale read: a follower may not know an account that was just opened.
         let asked = v1::GetAccountRequest { name: account.to_owned(), stale_ok: false };
         let known = self.reads.account(grant.context(), &asked, deadline).await?;
@@ -110,9 +122,8 @@ impl Api {
             let why = format!("{until} is not after the start, {since}; use a later time");
             return Err(refused(Refusal::field("until_time", why)));
         }
-        let account = asked.account.as_str();
-        let before = self.balance_before(grant, account, Some(since), deadline).await?;
-        let (account, none) = (before.account, before.balance.unwrap_or_default());
+        let before = self.reads.balance_before(grant.context(), &asked.account, since, deadline);
+        let (account, none) = before.await.map(|(id, balance)| (account_name(id), balance))?;
         // The closing balance comes from the same postings, so the totals agree even while payments
         // continue.
         let (opening, mut closing) = (none.units_minor, None);

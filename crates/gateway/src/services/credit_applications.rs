@@ -12,7 +12,7 @@ use wire::convert::credit::{self, ApplicationId};
 use wire::lists::Page;
 use wire::proto::v1;
 use wire::proto::v1::credit_applications_server::CreditApplications;
-use wire::{Failure, status};
+use wire::status;
 
 use crate::api::{Api, refused};
 use crate::auth::Grant;
@@ -38,9 +38,11 @@ impl CreditApplications for Api {
         self.writer.name_credential(&mut make, grant.sender(), deadline).await?;
         self.link_owners(&grant, vec![id.account], deadline).await?;
         let posted = self.writer.write(grant.allow(make), caller).await?;
-        // The first step is in the log, so the caller must retry, whatever stops the second.
-        let unfinished = |_| status::failure(Failure::OutcomeUnknown, None);
-        self.assess(&grant, id, deadline).await.map_err(unfinished)?;
+        self.second_step(deadline, move |api, deadline| {
+            let grant = grant.clone();
+            Box::pin(async move { api.assess(&grant, id, deadline).await })
+        })
+        .await?;
         Ok(Response::new(v1::Posted { resource: id.to_string(), ..posted }))
     }
 

@@ -6,6 +6,7 @@ use tonic::{Request, Response, Status};
 use wire::convert::{Refusal, invalid, optional_date};
 use wire::proto::v1;
 use wire::proto::v1::reports_server::Reports;
+use wire::status::Said;
 use wire::{Failure, status};
 
 use super::audit::cut_deadline;
@@ -41,7 +42,12 @@ impl Reports for Api {
         let from = not_after("from", from, to).map_err(refused)?;
 
         let mut sheet = Worksheet::new(from, to, cut_time);
-        let filled = scan.fill(&mut sheet, &places).await;
+        let mut filled = scan.fill(&mut sheet, &places).await;
+        let failure = filled.as_ref().err().and_then(|why| Said::read(why).failure());
+        if failure == Some(Failure::ArchiveUnavailable) {
+            sheet = Worksheet::without_earlier_days(from, to, cut_time);
+            filled = Box::pin(scan.fill(&mut sheet, &places)).await;
+        }
         filled.map_err(|error| if Instant::now() < deadline { error } else { out_of_time() })?;
         let report = sheet.finish().map_err(refused)?;
         if report.currencies.iter().any(|it| !it.is_balanced) {

@@ -14,10 +14,10 @@ use wire::limits::BATCH_ACCOUNTS_MAX;
 use wire::proto::v1;
 use wire::proto::v1::outcome::Result as Outcome;
 use wire::proto::v1::scores_server::Scores;
-use wire::{Failure, status};
 
 use crate::api::{Api, refused, respond};
 use crate::auth::Grant;
+use crate::reads::needs_archive;
 use crate::session::read_all;
 use crate::write::WriteResult;
 
@@ -41,7 +41,12 @@ impl Scores for Api {
         self.link_named_owners(&grant, [&asked.account], deadline).await?;
         let opened = self.writer.write(Ok(intent), caller).await;
         if opened.is_ok() || opened.is_rejected(Rejection::ScoreExists) {
-            self.count_earlier(&grant, &asked.account, deadline).await.map_err(unfinished)?;
+            let account = asked.account.clone();
+            self.second_step(deadline, move |api, deadline| {
+                let (grant, account) = (grant.clone(), account.clone());
+                Box::pin(async move { api.count_earlier(&grant, &account, deadline).await })
+            })
+            .await?;
         }
         respond(opened)
     }
@@ -66,7 +71,11 @@ impl Scores for Api {
         let open = requests.iter().zip(&outcomes).filter(|(_, outcome)| is_open(outcome));
         let open: Vec<_> = open.map(|(asked, _)| asked.account.clone()).collect();
         if !open.is_empty() {
-            self.count_all_earlier(&grant, open, deadline).await.map_err(unfinished)?;
+            self.second_step(deadline, move |api, deadline| {
+                let (grant, open) = (grant.clone(), open.clone());
+                Box::pin(async move { api.count_all_earlier(&grant, open, deadline).await })
+            })
+            .await?;
         }
         Ok(Response::new(v1::BatchOpenScoresResponse { outcomes }))
     }
@@ -148,8 +157,11 @@ impl Api {
     ) -> Result<(), Status> {
         let mut asked =
             v1::BatchListPostingsRequest { parents, page_size: PREVIEW_POSTINGS, stale_ok: false };
-        let previews = self.reads.statements(grant, &asked, deadline).await?;
-        let mut previews = previews.statements.into_iter();
+        let mut previews = match self.reads.statements(grant, &asked, deadline).await {
+            // A preview may reach further back than the count does.
+            Err(why) if needs_archive(&why) => Vec::new().into_iter(),
+            previews => previews?.statements.into_iter(),
+        };
         asked.parents.retain(|_| {
             previews.next().and_then(|preview| preview.page).is_none_or(|page| {
                 !page.next_page_token.is_empty()
@@ -170,9 +182,4 @@ fn is_open(outcome: &v1::Outcome) -> bool {
         Some(Outcome::Rejected(why)) => why.code == Rejection::ScoreExists.code(),
         Some(Outcome::Failed(_)) | None => false,
     }
-}
-
-/// The first step is in the log, so the caller must retry, whatever stopped the second.
-fn unfinished(_: Status) -> Status {
-    status::failure(Failure::OutcomeUnknown, None)
 }

@@ -86,7 +86,11 @@ impl Scan<'_> {
         cut: Sequence,
         end: Sequence,
     ) -> Result<(), Status> {
-        let mut carried = self.carried.before(self.tenant, shard, sheet.from, cut);
+        let start = sheet.start;
+        let mut carried = match start {
+            Some(_) => Carried::default(),
+            None => self.carried.before(self.tenant, shard, sheet.from, cut),
+        };
         if let Some(last) = carried.last
             && !self.has_posting(shard, last).await?
         {
@@ -94,7 +98,8 @@ impl Scan<'_> {
             self.carried.forget(self.tenant);
             carried = Carried::default();
         }
-        let (mut after, mut is_carrying) = (carried.last.unwrap_or(Sequence::MIN), true);
+        let mut after = start.or(carried.last).unwrap_or(Sequence::MIN);
+        let mut is_carrying = start.is_none();
         loop {
             let page = self.postings(shard, after, end).await?;
             for posting in &page.postings {
@@ -108,7 +113,9 @@ impl Scan<'_> {
                 }
             }
             // Kept after each page, so that a retry continues where the time ran out.
-            self.carried.keep(self.tenant, shard, &carried);
+            if start.is_none() {
+                self.carried.keep(self.tenant, shard, &carried);
+            }
             if !page.has_more {
                 sheet.bring_forward(&carried);
                 return Ok(());

@@ -2,7 +2,10 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use ledger::{AccountId, AccountKind, Currency, OrderId, OrderKind, Slot, Time, ValueDate};
+use ledger::days::Date;
+use ledger::{
+    AccountId, AccountKind, Currency, OrderId, OrderKind, Sequence, Slot, Time, ValueDate,
+};
 use wire::convert::{Refusal, money, timestamp};
 use wire::proto::v1;
 use wire::trial_balance::{AccountRow, PostingRow};
@@ -17,6 +20,7 @@ const GROUPS_MAX: usize = 5_000;
 const GROUP_BYTES_MAX: usize = 1 << 20;
 
 const IN_TRANSIT: &str = "in_transit";
+const BROUGHT_FORWARD: &str = "brought_forward";
 
 /// What a line sums, in the order of the report.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -64,6 +68,8 @@ struct Member {
 
 pub(crate) struct Worksheet {
     pub(super) from: ValueDate,
+    /// Where the postings begin, if the earlier ones cannot be read.
+    pub(super) start: Option<Sequence>,
     to: ValueDate,
     cut_time: Time,
     /// A table for each slot, because growing one large table would stall the gateway's thread.
@@ -79,7 +85,27 @@ pub(crate) struct Worksheet {
 impl Worksheet {
     pub(crate) fn new(from: ValueDate, to: ValueDate, cut_time: Time) -> Self {
         let (members, lines, figures) = Default::default();
-        Self { from, to, cut_time, members, lines, figures, accounts: 0, groups: 0, group_bytes: 0 }
+        let (start, accounts, groups, group_bytes) = Default::default();
+        Self { from, start, to, cut_time, members, lines, figures, accounts, groups, group_bytes }
+    }
+
+    /// A sheet that takes no posting booked before its first day. One line stands for all of those.
+    pub(crate) fn without_earlier_days(from: ValueDate, to: ValueDate, cut_time: Time) -> Self {
+        let start = Sequence::start_of(Date(from.days().into()).start());
+        Self { start: Some(start), ..Self::new(from, to, cut_time) }
+    }
+
+    /// What the earlier postings paid into the accounts is what the later ones do not explain.
+    fn add_earlier_days(&mut self) {
+        let mut sums = BTreeMap::<Currency, i128>::new();
+        for ((currency, _), line) in &self.lines {
+            let sum = sums.entry(*currency).or_default();
+            *sum = sum.saturating_add(self.figures.get(*line).map_or(0, |it| it.closing));
+        }
+        for (currency, sum) in sums {
+            let line = self.line(currency, Heading::Counterpart(BROUGHT_FORWARD));
+            self.figures(line).add_balance(sum.saturating_neg());
+        }
     }
 
     pub(super) fn add_account(&mut self, account: AccountRow, read_at: u64) -> Result<(), Refusal> {
@@ -171,6 +197,9 @@ impl Worksheet {
     }
 
     pub(crate) fn finish(mut self) -> Result<v1::TrialBalance, Refusal> {
+        if self.start.is_some() {
+            self.add_earlier_days();
+        }
         let mut sections = BTreeMap::<Currency, Vec<_>>::new();
         for ((currency, heading), line) in std::mem::take(&mut self.lines) {
             let mut figures = *self.figures(line);

@@ -33,6 +33,9 @@ impl Bucket {
         let (key, options) = (self.key(name)?, GetOptions::new().with_range(range));
         let object = match self.retry(|| self.s3.get_opts(&key, options.clone())) {
             Err(why) if retry::is_missing(&why) => return Ok(None),
+            Err(why) if retry::status(&why) == Some(416) => {
+                return Err(io::ErrorKind::UnexpectedEof.into());
+            }
             object => object?,
         };
         let len = object.meta.size;

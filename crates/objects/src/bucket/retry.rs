@@ -67,8 +67,21 @@ fn has_code(error: &Error, code: &str) -> bool {
     cause(error).and_then(RetryError::body).is_some_and(|body| body.contains(&format!(">{code}<")))
 }
 
+pub(super) fn status(error: &Error) -> Option<u16> {
+    cause(error).and_then(RetryError::status).map(|status| status.as_u16())
+}
+
+/// Whether the store, or the library's settings, know no conditional write.
+pub(super) fn is_not_implemented(error: &Error) -> bool {
+    matches!(error, Error::NotImplemented { .. })
+        || status(error) == Some(501)
+        || has_code(error, "NotImplemented")
+}
+
 pub(super) fn is_transient(error: &Error) -> bool {
-    match cause(error).and_then(RetryError::status).map(|status| status.as_u16()) {
+    match status(error) {
+        // What Aliyun OSS and Tencent COS answer if a name is taken.
+        Some(409) if has_code(error, "FileAlreadyExists") => false,
         // A multipart upload can fail with 200. 409 is a conditional write that met another one.
         Some(200 | 408 | 409 | 429 | 500 | 502..) => true,
         Some(_) => TRANSIENT_CODES.iter().any(|code| has_code(error, code)),

@@ -42,11 +42,7 @@ impl HttpConnector for Connector {
 
 fn client(options: &ClientOptions) -> reqwest::Result<Client> {
     let value = |setting| options.get_config_value(&setting);
-    let is_on = |setting| {
-        value(setting).is_some_and(|text| {
-            ["1", "true", "on", "yes", "y"].contains(&&*text.to_ascii_lowercase())
-        })
-    };
+    let is_on = |setting| value(setting).is_some_and(|text| super::settings::is_true(&text));
     let mut client = Client::builder()
         .user_agent(value(Setting::UserAgent).unwrap_or_else(|| "paycore".to_owned()))
         .http1_only()

@@ -19,6 +19,8 @@ const PIECES: usize = 32;
 
 pub(crate) struct Request {
     pub(crate) method: String,
+    /// Whether the host name has the bucket.
+    pub(crate) is_virtual_hosted: bool,
     /// Without the location's prefix. Empty for a request to the bucket itself.
     pub(crate) name: String,
     pub(crate) query: BTreeMap<String, String>,
@@ -110,13 +112,17 @@ fn read_head(stream: &mut BufReader<TcpStream>) -> Option<Request> {
     let first = lines.next()?;
     let mut words = first.split(' ');
     let method = words.next()?.to_owned();
-    let url = url::Url::parse(&format!("http://bucket{}", words.next()?)).ok()?;
+    // As a proxy, it is sent whole URLs.
+    let url = url::Url::parse("http://server").ok()?.join(words.next()?).ok()?;
+    let is_virtual_hosted = url.host_str()?.starts_with("bucket.");
+    let prefix = if is_virtual_hosted { "/live/" } else { "/bucket/live/" };
     let header = |line: String| {
         line.split_once(": ").map(|(name, value)| (name.to_ascii_lowercase(), value.to_owned()))
     };
     Some(Request {
         method,
-        name: url.path().strip_prefix("/bucket/live/").unwrap_or_default().replace("%3D", "="),
+        is_virtual_hosted,
+        name: url.path().strip_prefix(prefix).unwrap_or_default().replace("%3D", "="),
         query: url.query_pairs().into_owned().collect(),
         headers: lines.filter_map(header).collect(),
     })
@@ -213,6 +219,12 @@ impl State {
             {
                 return error(412, "PreconditionFailed");
             }
+            "PUT"
+                if request.headers.contains_key("x-oss-forbid-overwrite")
+                    && self.objects.contains_key(&name) =>
+            {
+                return error(409, "FileAlreadyExists");
+            }
             "PUT" => drop(self.objects.insert(name, body)),
             _ => drop(self.parts.remove(&name)),
         }
@@ -229,6 +241,9 @@ impl State {
             );
         };
         let (first, last) = range.trim_start_matches("bytes=").split_once('-').unwrap();
+        if first.parse::<usize>().unwrap() >= object.len() {
+            return error(416, "InvalidRange");
+        }
         let [first, last] =
             [first, last].map(|it| it.parse::<usize>().unwrap().min(object.len() - 1));
         let header = format!("Content-Range: bytes {first}-{last}/{}\r\n", object.len());

@@ -7,7 +7,12 @@
     reason = "a test that cannot go on has failed"
 )]
 
+mod losses;
+mod reads;
+mod stores;
+
 use std::collections::BTreeSet;
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
@@ -115,6 +120,23 @@ impl History {
     }
 }
 
+/// The names of a folder's objects, by shard and oldest first. Notes have an extension.
+fn objects_in(folder: &Path) -> Vec<String> {
+    let paths = |dir: &Path| dir.read_dir().into_iter().flatten().map(|it| it.unwrap().path());
+    let objects = paths(folder).flat_map(|shard| paths(&shard));
+    let objects = objects.filter(|path| {
+        path.extension().is_none() && !path.file_name().unwrap().to_str().unwrap().starts_with('.')
+    });
+    let name = |path: std::path::PathBuf| path.strip_prefix(folder).unwrap().display().to_string();
+    Vec::from_iter(objects.map(name).collect::<BTreeSet<_>>())
+}
+
+fn until_status_says(cluster: &Cluster, text: &str) {
+    until(&format!("the status says {text:?}"), || {
+        cluster.run(STATUS).1.contains(text).then_some(())
+    });
+}
+
 fn until_archived(cluster: &Cluster) {
     until("all replicas have archived what is due", || {
         let is_done = cluster.ids().into_iter().all(|id| cluster.has_archived(id));
@@ -138,7 +160,7 @@ fn archived_history_reads_the_same_on_a_new_replica_and_after_a_restore() {
     };
     cluster.json("clock advance 1d");
     let before = (history.pages(&cluster), export(&cluster));
-    assert_eq!(folder.path().read_dir().unwrap().count(), 0, "nothing is old enough");
+    assert!(objects_in(folder.path()).is_empty(), "nothing is old enough");
     cluster.json("clock advance 2d");
     until_archived(&cluster);
     assert_eq!((history.pages(&cluster), export(&cluster)), before);
@@ -205,7 +227,7 @@ fn payments_and_replays_go_on_while_the_store_fails_and_reads_say_why() {
             assert!(status >= 503, "{body}");
             (body.contains("ARCHIVE_UNAVAILABLE") && body.contains(&what)).then_some(())
         });
-        assert!(cluster.run(STATUS).1.contains(&what));
+        until_status_says(&cluster, &what);
     };
     assert_refused("cannot be reached");
     let whole = bucket.state().objects.remove(&name).unwrap();
@@ -216,11 +238,14 @@ fn payments_and_replays_go_on_while_the_store_fails_and_reads_say_why() {
     bucket.state().objects.insert(name.clone(), damaged.into());
     assert_refused("is damaged");
 
-    bucket.state().objects.insert(name, whole);
+    bucket.state().objects.insert(name.clone(), whole);
     let requests = Arc::new(AtomicUsize::new(0));
     let counted = Arc::clone(&requests);
-    bucket.script(move |_| {
-        counted.fetch_add(1, Ordering::Relaxed);
+    // The node's own checks read the marker, the notes, and the object's end or all of it.
+    let end = format!("-{}", bucket.state().objects[&name].len() - 1);
+    bucket.script(move |request| {
+        let is_read = request.headers.get("range").is_some_and(|range| !range.ends_with(&end));
+        counted.fetch_add(is_read.into(), Ordering::Relaxed);
         None
     });
     until("a page", || get(&cluster.http, &history.statement()).filter(|it| it.0 == 200));

@@ -51,6 +51,23 @@ fn a_write_is_recognised_after_its_answer_was_lost() {
 }
 
 #[test]
+fn a_store_without_conditional_writes_still_keeps_the_first_object() {
+    let bucket = Bucket::start();
+    let objects = open(&bucket.environment(), PATIENCE);
+    // The look-up misses the object, as it does if another writer comes just after it.
+    bucket.script(|request| {
+        let is_conditional = request.headers.contains_key("if-none-match");
+        let refused = is_conditional.then_some(Fault::Refuse(501, "NotImplemented"));
+        refused.or_else(|| request.is("GET", "raced").then_some(Fault::Refuse(404, "NoSuchKey")))
+    });
+    for name in ["seen", "raced"] {
+        objects.create(name, b"first".into()).unwrap();
+        assert!(matches!(objects.create(name, b"second".into()), Err(Error::Taken(_))), "{name}");
+        assert_eq!(bucket.state().objects[name], "first");
+    }
+}
+
+#[test]
 fn only_silence_ends_a_transfer() {
     let (bucket, patience) = (Bucket::start(), Duration::from_secs(3));
     let objects = open(&bucket.environment(), patience);
@@ -87,8 +104,10 @@ fn a_range_takes_one_request_and_a_refusal_is_not_a_missing_object() {
     }
     assert_eq!(objects.read_range("a", 2..5), Ok(Some("234".into())));
     assert_eq!(objects.read_range("b", 2..5), Ok(None));
-    assert!(objects.read_range("a", 2..11).is_err());
-    assert_eq!(requests.try_iter().count(), 5);
+    for beyond in [2..11, 10..11] {
+        assert!(matches!(objects.read_range("a", beyond), Err(Error::Short(_))));
+    }
+    assert_eq!(requests.try_iter().count(), 6);
 }
 
 #[test]

@@ -319,3 +319,16 @@ fn log_inspect_finds_the_log_of_a_data_directory_and_calls_only_damage_damage() 
     let (code, _, err) = cluster.run("log inspect n1 --brief");
     assert!(code == 74 && err.contains("damaged"), "{err}");
 }
+
+#[test]
+fn the_status_of_a_forming_cluster_invents_no_groups() {
+    let mut cluster = Cluster::builder().nodes(3).shards(16).groups(1).build();
+    cluster.start_node(1);
+    let status = "cluster status --topology cluster.toml";
+    until("the node answers", || (cluster.run(status).0 == 0).then_some(()));
+    let status = cluster.json(status);
+    let groups = status["groups"].as_array().unwrap().iter().map(|it| it["shards"].as_str());
+    assert_eq!(Vec::from_iter(groups.flatten()), ["0-15", "16"]);
+    let [warning] = &status["group_warnings"].as_array().unwrap()[..] else { panic!("{status}") };
+    assert!(warning.as_str().unwrap().contains("runs shards 0-15 or the meta group"), "{warning}");
+}

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use consensus::ReadError;
 use ledger::archive::OriginalLookup;
 use ledger::{Command, Plant};
 use wire::Failure;
@@ -32,6 +33,7 @@ impl<A: AccountActor> GroupRuntime<A> {
                 };
                 let original = match replica.original(credit, transfer).await {
                     Err(_) if Plant::MissOriginal.is_on() => Ok(OriginalLookup(None)),
+                    Err(ReadError::ArchiveSlow) => Err(Failure::ArchiveUnavailable),
                     original => original.map_err(reads::failure),
                 };
                 End::LookedUp { leader_term, reversal, original }

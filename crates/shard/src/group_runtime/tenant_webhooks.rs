@@ -26,6 +26,7 @@ pub(super) async fn find(
     wanted: &Wanted,
 ) -> Option<Found> {
     let read = |after: Sequence, limit: u16, without_postings: bool| {
+        let after = replica.end_of_given_up(after.index).map_or(after, |end| end.max(after));
         let window = Window { after, ..Window::new(Direction::OldestFirst, limit) };
         tenant_events(replica, EventList { tenant, account: None, without_postings }, window)
     };

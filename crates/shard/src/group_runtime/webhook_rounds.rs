@@ -62,6 +62,7 @@ async fn account_events(
     pages.extend((new_max > 0).then_some((after, (filter, new_max))));
     let (mut found, mut dates) = (Vec::new(), BTreeMap::new());
     for (after, which) in pages {
+        let after = replica.end_of_given_up(after.index).map_or(after, Into::into);
         let page = replica.events(account, after, which).await.ok()?;
         let placed: Vec<_> = page.iter().map(|(place, event)| (account, *place, event)).collect();
         dates.extend(event_dates(replica, &placed).await.ok()?);

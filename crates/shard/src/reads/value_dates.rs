@@ -2,8 +2,9 @@
 
 use bytes::Bytes;
 use consensus::Replica;
+use ledger::days::Date;
 use ledger::value_dates::ValueStatement;
-use ledger::{AccountId, TenantId, codec};
+use ledger::{AccountId, TenantId, Time, codec};
 use wire::Failure;
 use wire::convert::{get_day, put_day};
 use wire::proto::cluster::read_reply::Answer;
@@ -11,7 +12,7 @@ use wire::proto::cluster::{DatedQuestion, PeriodQuestion, Posting, StatementPage
 
 use super::{Mentioned, failure, find_account, read_u128};
 
-fn balance_bytes(balance: i128) -> Bytes {
+pub(super) fn balance_bytes(balance: i128) -> Bytes {
     balance.to_be_bytes().to_vec().into()
 }
 
@@ -42,9 +43,10 @@ pub(super) async fn answer(
     };
     let limit = question.limit.min(wire::limits::PAGE_SIZE_MAX);
     let limit = u16::try_from(limit).map_err(|_| Failure::InvalidRecord)?;
-    let wanted =
-        ValueStatement::new(id, account.kind.side(), cursor, get_day(question.from), limit);
-    let (lines, next) = replica.value_postings(wanted).await.map_err(failure)?;
+    let from = get_day(question.from);
+    let wanted = ValueStatement::new(id, account.kind.side(), cursor, from, limit);
+    let since = from.map_or(Time(0), |from| Date(from.days().into()).start());
+    let (lines, next) = replica.value_postings(wanted, since).await.map_err(failure)?;
     let objects = super::text::of_postings(replica, lines.iter().map(|line| &line.posting));
     *mentioned = Mentioned(account.tenant, objects);
     page.postings.extend(lines.iter().map(|line| Posting {

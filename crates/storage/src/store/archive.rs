@@ -4,6 +4,9 @@
 //! object. Every replica then reads that object, compares it with its own volumes, and
 //! [drops](Checkpoints::drop_archived) the archivable records that it finds there.
 //!
+//! If the store loses the object meanwhile, a replica that still has the records
+//! [uploads them again](Checkpoints::upload_again), and the others [adopt](Checkpoints::adopt) that copy.
+//!
 //! **Invariant:** an object's name contains the digest of its bytes, and no object is ever deleted.
 //! So two leaders, or a restored cluster and its original, cannot harm each other's objects.
 
@@ -13,18 +16,15 @@ use std::path::Path;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use xxhash_rust::xxh3::Xxh3;
 
 use super::encoding::{self, Magic};
+use super::inspection::PIECE_LEN;
 use super::volume::{self, PREFIX, Pack, Subtraction};
 use super::{Checkpoints, Interval, LogIndex, LogTimeMs, Pace, StoreError, Volume, VolumeFacts};
-use super::{current, files};
+use super::{Depth, Tiers, current, files};
 use crate::failpoint::Failpoint;
 
 const MAGIC: Magic = *b"PAYARCH";
-
-/// The bytes of one request for a whole object.
-const PIECE_LEN: usize = 4 << 20;
 
 /// Divides log time into the periods that are archived as a whole. Merges keep them apart, or old
 /// records would keep moving into younger volumes.
@@ -62,21 +62,21 @@ impl Object {
 }
 
 impl Checkpoints {
-    /// Writes a run of volumes into a folder of the archive, and reads it back. `previous` is the
-    /// shard's last object: a store without it is not this shard's archive, and gets nothing.
+    #[must_use]
+    pub fn tiers(&self) -> &Tiers {
+        &self.parts.tiers
+    }
+
+    /// Writes a run of volumes into a folder of the archive, and reads it back.
     pub fn upload(
         &self,
         run: &[Arc<Volume>],
         folder: &str,
-        previous: Option<&Object>,
         pace: &mut Pace<'_>,
     ) -> Result<Object, StoreError> {
         let (files, tiers) = (&*self.parts.files, &self.parts.tiers);
         let pace: &mut Pace<'_> = &mut |bytes| !self.is_closed() && pace(bytes);
-        match previous {
-            Some(Object { name, .. }) => drop(tiers.request(name, |it| it.download(name, 0..1))?),
-            None => tiers.request(&format!("{folder}/"), |store| store.prepare())?,
-        }
+        tiers.request(&format!("{folder}/"), |store| store.prepare())?;
         // The merged file is removed once it is open, so closing never waits for an upload.
         let (facts, file) = {
             let _turn = self.turn("archiving")?;
@@ -105,9 +105,45 @@ impl Checkpoints {
         Failpoint::ArchiveUploaded.hit();
         let object = Object { name, facts };
         if !Failpoint::TrustUpload.hit() {
-            self.download(&object, pace, |_| Ok(()))?;
+            tiers.download(&object, pace, |_| Ok(()))?;
         }
         Ok(object)
+    }
+
+    /// An object with a run's records, in place of one that is lost: the copy that is noted for
+    /// them, or else a new one.
+    pub fn upload_again(
+        &self,
+        run: &[Arc<Volume>],
+        folder: &str,
+        depth: Depth,
+        pace: &mut Pace<'_>,
+    ) -> Result<Object, StoreError> {
+        let (tiers, last) = (self.tiers(), run.last().ok_or(StoreError::Superseded)?);
+        let digest = run.iter().map(|volume| volume.facts().digest).fold(0, u128::wrapping_add);
+        if let Some(copy) = tiers.copy_of(folder, &VolumeFacts { digest, ..*last.facts() })?
+            && tiers.loss_of(&copy, depth, pace)?.is_none()
+        {
+            return Ok(copy);
+        }
+        let copy = self.upload(run, folder, pace)?;
+        tiers.note_copy(&copy).map(|()| copy)
+    }
+
+    /// Makes the archived volume with a copy's records read them from that copy.
+    ///
+    /// # Errors
+    /// [`StoreError::Superseded`] if there is no such volume.
+    pub fn adopt(&self, copy: &Object, pack: Pack, pace: &mut Pace<'_>) -> Result<(), StoreError> {
+        let _turn = self.turn("archiving")?;
+        let key = |facts: &VolumeFacts| (facts.interval.last, facts.digest);
+        let mut old = self.cold.named();
+        old.retain(|it| it.is_archived() && key(it.facts()) == key(&copy.facts));
+        if old.is_empty() {
+            return Err(StoreError::Superseded);
+        }
+        let written = self.subtract(copy, None, pack, pace)?;
+        self.replace(&old, &written, LogIndex(0))?.then_some(()).ok_or(StoreError::Superseded)
     }
 
     /// Drops an object's archivable records from the checkpoints at or after step `logged`, which
@@ -124,7 +160,6 @@ impl Checkpoints {
         pace: &mut Pace<'_>,
     ) -> Result<(), StoreError> {
         let _turn = self.turn("archiving")?;
-        let pace: &mut Pace<'_> = &mut |bytes| !self.is_closed() && pace(bytes);
         let is_covered = self.newest().is_some_and(|newest| newest.log_index >= logged);
         let mut own = self.cold.named();
         own.retain(|it| {
@@ -133,11 +168,28 @@ impl Checkpoints {
         if !is_covered || own.is_empty() {
             return Err(StoreError::Superseded);
         }
+        let written = self.subtract(object, Some(&own), pack, pace)?;
+        Failpoint::ArchiveCompared.hit();
+        self.replace(&own, &written, logged)?.then_some(()).ok_or(StoreError::Superseded)
+    }
+
+    /// Writes the volumes that are left of `own`, or of the object itself, without the object's
+    /// archivable records.
+    fn subtract(
+        &self,
+        object: &Object,
+        own: Option<&[Arc<Volume>]>,
+        pack: Pack,
+        pace: &mut Pace<'_>,
+    ) -> Result<Vec<VolumeFacts>, StoreError> {
+        let pace: &mut Pace<'_> = &mut |bytes| !self.is_closed() && pace(bytes);
         let numbers @ [copy, archived, rest] = [(); 3].map(|()| self.state().take_number());
         let written = self.copy(object, copy, pace).and_then(|copy| {
             Failpoint::ArchiveDownloaded.hit();
             let (parts, dir, name) = (&self.parts, &self.dir, &object.name);
-            let subtraction = Subtraction { parts, dir, own: &own, object: copy, name, pack };
+            let itself = [Arc::clone(&copy)];
+            let own = own.unwrap_or(&itself);
+            let subtraction = Subtraction { parts, dir, own, object: copy, name, pack };
             let [archived, rest] = subtraction.write([archived, rest], pace)?;
             Ok(if rest.records == 0 { vec![archived] } else { vec![archived, rest] })
         });
@@ -148,9 +200,7 @@ impl Checkpoints {
                 self.discard(&file.name);
             }
         }
-        let written = written?;
-        Failpoint::ArchiveCompared.hit();
-        self.replace(&own, &written, logged)?.then_some(()).ok_or(StoreError::Superseded)
+        written
     }
 
     /// Downloads an object into an unnamed volume.
@@ -162,7 +212,7 @@ impl Checkpoints {
     ) -> Result<Arc<Volume>, StoreError> {
         let facts = VolumeFacts { number, ..object.facts };
         let mut file = self.parts.files.create(&self.dir.join(facts.file_name()))?;
-        self.download(object, pace, |piece| {
+        self.parts.tiers.download(object, pace, |piece| {
             file.write(piece)?;
             // Gigabytes of dirty pages would delay the log's syncs.
             file.sync()?;
@@ -170,29 +220,6 @@ impl Checkpoints {
             Ok(())
         })?;
         self.parts.open_volume(&self.dir, &facts)
-    }
-
-    /// Passes an object's bytes to `take`, and then verifies them.
-    fn download(
-        &self,
-        Object { name, facts }: &Object,
-        pace: &mut Pace<'_>,
-        mut take: impl FnMut(&[u8]) -> Result<(), StoreError>,
-    ) -> Result<(), StoreError> {
-        let mut hash = Xxh3::new();
-        for (offset, len) in files::pieces(facts.len, PIECE_LEN) {
-            if !pace(len as u64) {
-                return Err(StoreError::GivenUp);
-            }
-            let range = offset..offset.saturating_add(len as u64);
-            let piece = self.parts.tiers.request(name, |store| store.download(name, range))?;
-            hash.update(&piece);
-            take(&piece)?;
-        }
-        if hash.digest128() != facts.file_digest {
-            return Err(StoreError::archive(name, "is damaged"));
-        }
-        Ok(())
     }
 }
 

@@ -79,6 +79,10 @@ impl Cache {
         Ok(page)
     }
 
+    pub(super) fn has(&self, id: PageId) -> bool {
+        self.pages().by_use.contains(&id)
+    }
+
     pub(super) fn remove(&self, ids: impl Iterator<Item = PageId>) {
         let mut pages = self.pages();
         let freed = ids.filter_map(|id| pages.by_use.pop(&id)).map(|page| weight(&page)).sum();

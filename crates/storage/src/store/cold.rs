@@ -17,7 +17,7 @@ use super::cache::Pin;
 use super::current::Manifest;
 use super::key_index::KeyIndex;
 use super::volume::{Filter, Probe, Sweep, within};
-use super::{MadeMs, Page, Sought, StoreError, Stretch, Volume};
+use super::{MadeMs, Page, ReadAhead, Sought, StoreError, Stretch, Volume};
 
 #[derive(Debug, Default)]
 pub struct Cold {
@@ -150,7 +150,8 @@ impl Cold {
         limit: usize,
     ) -> Result<Vec<Page>, StoreError> {
         let read = |volume: &Arc<Volume>| volume.range_rev(keys.end, keys.start);
-        gather(within(&self.volumes(), steps).iter().rev(), sought, limit, Ordering::Less, read)
+        let volumes = Vec::from_iter(within(&self.volumes(), steps).iter().rev().cloned());
+        gather(&volumes, keys.end, sought, limit, Ordering::Less, read)
     }
 
     /// Like [`Self::scan_rev`] for many ranges, reading no block twice.
@@ -159,9 +160,20 @@ impl Cold {
     /// If the ranges are not ascending, or overlap.
     pub fn scan_rev_each(&self, stretches: &[Stretch]) -> Result<Vec<Vec<Page>>, StoreError> {
         assert!(stretches.is_sorted_by(|one, next| one.upper <= next.lower), "stretches rise");
-        let mut found = vec![Vec::new(); stretches.len()];
+        let mut found = vec![Vec::<Page>::new(); stretches.len()];
         let Some(first) = stretches.first() else { return Ok(found) };
-        for volume in self.volumes().iter().rev() {
+        let volumes = Vec::from_iter(self.volumes().iter().rev().cloned());
+        let mut ahead = ReadAhead::default();
+        for (place, volume) in volumes.iter().enumerate() {
+            let ask = |volume: &Arc<Volume>| {
+                let unfilled =
+                    stretches.iter().zip(&found).filter(|(it, has)| has.len() < it.limit);
+                unfilled.for_each(|(it, _)| volume.read_ahead(&it.upper, it.sought));
+            };
+            if volume.is_archived() {
+                ask(volume);
+                ahead.reach(&volumes, place, ask);
+            }
             let mut sweep = Sweep::above(volume, &first.lower);
             for (stretch, found) in stretches.iter().zip(&mut found).rev() {
                 sweep.take(stretch, found)?;
@@ -179,7 +191,8 @@ impl Cold {
         limit: usize,
     ) -> Result<Vec<Page>, StoreError> {
         let read = |volume: &Arc<Volume>| volume.range(keys.start, keys.end);
-        gather(within(&self.volumes(), steps).iter(), Some(sought), limit, Ordering::Greater, read)
+        let volumes = self.volumes();
+        gather(within(&volumes, steps), keys.start, Some(sought), limit, Ordering::Greater, read)
     }
 
     /// The approximate size of the volumes and the key index on disk.
@@ -260,20 +273,24 @@ pub(super) struct Backlog {
     pub(super) has_all_filters: bool,
 }
 
-/// Takes records from one volume after another. It reads no further than the limit, because the
-/// next block may be in the archive.
-fn gather<'a, R: Iterator<Item = Result<Page, StoreError>>>(
-    volumes: impl Iterator<Item = &'a Arc<Volume>>,
+/// Takes records from one volume after another, each from the key `start` on. It reads no further
+/// than the limit, because the next block may be in the archive.
+fn gather<R: Iterator<Item = Result<Page, StoreError>>>(
+    volumes: &[Arc<Volume>],
+    start: &[u8],
     sought: Option<Sought>,
     limit: usize,
     order: Ordering,
     read: impl Fn(&Arc<Volume>) -> R,
 ) -> Result<Vec<Page>, StoreError> {
-    let mut found: Vec<Page> = Vec::new();
-    for volume in volumes {
+    let (mut found, mut ahead) = (Vec::<Page>::new(), ReadAhead::default());
+    for (place, volume) in volumes.iter().enumerate() {
         let left = limit.saturating_sub(found.len());
         if left == 0 {
             break;
+        }
+        if let Some(sought) = sought {
+            ahead.reach(volumes, place, |volume| volume.read_ahead(start, sought));
         }
         if !sought.map_or(Ok(true), |sought| volume.may_contain(sought))? {
             continue;

@@ -11,6 +11,10 @@ use std::{
 /// The advice for data written by a newer release.
 pub const ADVICE_NEWER: &str = "start the release that wrote it, or a newer one";
 
+pub(super) const MISSING: &str = "is missing";
+pub(super) const DAMAGED: &str = "is damaged";
+pub(super) const SLOW: &str = "has not arrived yet";
+
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
     /// An IO error. The node stops, and never retries a failed write or sync, because its effect is
@@ -98,6 +102,19 @@ pub enum StoreError {
 impl StoreError {
     pub(super) fn archive(object: &str, what: &'static str) -> Self {
         Self::Archive { object: object.to_owned(), what, cause: None }
+    }
+
+    /// The archive object that the store has lost or damaged.
+    #[must_use]
+    pub fn lost_object(&self) -> Option<&str> {
+        let Self::Archive { object, what: MISSING | DAMAGED, .. } = self else { return None };
+        Some(object)
+    }
+
+    /// Whether the archive works, and only had no time for the caller.
+    #[must_use]
+    pub fn is_archive_slow(&self) -> bool {
+        matches!(self, Self::Archive { what: SLOW, .. })
     }
 
     #[must_use]

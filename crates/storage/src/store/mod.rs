@@ -32,11 +32,13 @@ mod erase;
 mod error;
 mod file_store;
 mod files;
+mod inspection;
 mod install;
 mod key_index;
 mod memory;
 mod merging;
 mod pages;
+mod read_ahead;
 mod redb;
 mod scrub;
 mod sled;
@@ -77,10 +79,12 @@ pub use error::StoreError;
 pub use file_store::FileStore;
 pub use files::read_through;
 pub use files::{Entry, FileReader, FileWriter, Files, Pace, RealFiles};
+pub use inspection::{Depth, Finding};
 pub use install::{Install, Wanted};
 pub use memory::MemoryStore;
 pub use pages::FRAME_HEAD_LEN;
 pub use pages::Pages;
+pub use read_ahead::ReadAhead;
 pub use redb::RedbStore;
 pub use sim_files::{Fault, Lost, SimFiles};
 pub use sled::SledStore;
@@ -90,7 +94,7 @@ pub use spill::Earlier;
 pub use state_store::{
     BATCH_LEN_MAX, GenerationReader, GenerationWriter, PAGE_LEN_MAX, Page, StateStore,
 };
-pub use tiers::{Fill, ObjectStore, Tiers};
+pub use tiers::{Fill, Keep, ObjectStore, Tiers};
 pub use volume::{
     FilterItem, FilterOf, Format, Interval, Left, LogIndex, LogTimeMs, MadeMs, Pack, Range,
     RangeRev, Run, Runs, Sought, Stretch, Unpack, Volume, VolumeFacts, VolumePlan, VolumeWriter,

@@ -25,7 +25,7 @@ pub struct Page {
 /// A request's filter on postings.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct WantedPostings {
-    since: Option<Time>,
+    pub since: Option<Time>,
     /// The exclusive end of the time range. The shard applies it when it finds the first page.
     pub until: Option<Time>,
     kind: Option<v1::JournalKind>,

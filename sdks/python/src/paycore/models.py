@@ -309,7 +309,7 @@ class BalanceAt(TypedDict):
     balance: Balance
     """The posted balance. Past held amounts are not recorded."""
     post_time: NotRequired[str]
-    """The time of the last posting up to the requested time. Absent if there is none."""
+    """The time of the last posting up to the requested time. Absent if there is none, or if it is in an archive that cannot be read."""
 
 
 BankVerdict: TypeAlias = Literal["paid", "not_paid"]
@@ -4062,7 +4062,8 @@ class TrialBalanceLine(TypedDict):
     kind: str
     """
     For accounts: `group`, `wallet`, `overdraft` or `external`. For a counterpart: `opening`, `in_transit`, `bank`,
-    `operator`, `other_tenants`, or a product such as `envelope` or `charge`. More may be added.
+    `operator`, `other_tenants`, or a product such as `envelope` or `charge`. While the archive cannot be read,
+    `brought_forward` stands for all counterparts of the postings before the first day. More may be added.
     """
     opening_balance: Balance
     """The balance before the first day."""

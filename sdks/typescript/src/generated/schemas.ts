@@ -461,7 +461,7 @@ export interface Schemas {
     account: string;
     /** The posted balance. Past held amounts are not recorded. */
     balance: Schemas["Balance"];
-    /** The time of the last posting up to the requested time. Absent if there is none. */
+    /** The time of the last posting up to the requested time. Absent if there is none, or if it is in an archive that cannot be read. */
     post_time?: string;
   };
   /**
@@ -5993,7 +5993,8 @@ export interface Schemas {
     group?: string;
     /**
      * For accounts: `group`, `wallet`, `overdraft` or `external`. For a counterpart: `opening`, `in_transit`, `bank`,
-     *   `operator`, `other_tenants`, or a product such as `envelope` or `charge`. More may be added.
+     *   `operator`, `other_tenants`, or a product such as `envelope` or `charge`. While the archive cannot be read,
+     *   `brought_forward` stands for all counterparts of the postings before the first day. More may be added.
      */
     kind: string;
     /** The balance before the first day. */

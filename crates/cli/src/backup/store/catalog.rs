@@ -97,6 +97,9 @@ pub(crate) struct Segment {
     pub(crate) disks: BTreeSet<String>,
     /// The topology settings that the data depends on.
     pub(crate) settings: BTreeMap<String, String>,
+    /// Where the cluster's archive is.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) archive: Option<String>,
 }
 
 /// A hash of a log's last entries, by which its history is recognised. An index and a term are not

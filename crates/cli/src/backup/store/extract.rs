@@ -66,6 +66,7 @@ impl Store {
             &self.about.cluster,
             until_ms.saturating_mul(1_000),
             last.settings,
+            last.archive,
         )?;
         Ok(Extracted { manifest, until_ms, complete_ms: last.complete_ms.min(until_ms) })
     }

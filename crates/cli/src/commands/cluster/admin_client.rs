@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use bytes::Bytes;
 use ledger::batch::put_record;
 use ledger::{AccountId, Answer, Command, Request, Shards, TenantId, Time};
 use tonic::Streaming;
@@ -16,9 +17,10 @@ use wire::proto::cluster::cluster_client::ClusterClient;
 use wire::proto::cluster::shard_client::ShardClient;
 use wire::proto::cluster::{
     AcceptClockRequest, AddLearnerRequest, ChangeReply, ChangeVotersRequest, DayHash, Frame,
-    GetNodeRequest, ListDayHashesRequest, LockCommandsRequest, NodeStatus, ReadStateRequest,
-    RecordRaiseRequest, RegroupRequest, RemoveLearnerRequest, RestartNodeRequest,
-    RetireNodeRequest, SetDrainedRequest, StatePiece, TransferLeaderRequest,
+    GetNodeRequest, GiveUpArchiveObjectRequest, ListArchiveObjectsRequest, ListDayHashesRequest,
+    LockCommandsRequest, NodeStatus, ReadStateRequest, RecordRaiseRequest, RegroupRequest,
+    RemoveLearnerRequest, RestartNodeRequest, RetireNodeRequest, SetDrainedRequest, StatePiece,
+    TransferLeaderRequest,
 };
 use wire::status::Said;
 
@@ -279,6 +281,32 @@ impl AdminClient {
         let mut client = self.connect(address, CHANGE_MAX).await?;
         let answer = client.list_day_hashes(ListDayHashesRequest {}).await;
         Ok(answer.map_err(|why| failure(&why))?.into_inner().days)
+    }
+
+    /// The encoded archive objects whose records a node's replica has dropped.
+    pub(super) async fn archive_objects(
+        &self,
+        address: &str,
+        shard: u32,
+    ) -> Result<Vec<Bytes>, Failure> {
+        let mut client = self.connect(address, CHANGE_MAX).await?;
+        match client.list_archive_objects(ListArchiveObjectsRequest { shard }).await {
+            Err(why) if why.code() == tonic::Code::Unimplemented => {
+                Err(Failure::coded("LEVEL_NOT_READY", format!("{address} cannot list its archive"))
+                    .with_hint("upgrade the node, or take a backup and run `check-backup` on it"))
+            }
+            answer => Ok(answer.map_err(|why| failure(&why))?.into_inner().dropped),
+        }
+    }
+
+    /// The node first reads what is left of the object, which may take long.
+    pub(super) async fn give_up_object(
+        &self,
+        address: &str,
+        request: GiveUpArchiveObjectRequest,
+        within: Duration,
+    ) -> Result<bool, Failure> {
+        said(self.connect(address, within).await?.give_up_archive_object(request).await)
     }
 
     /// Asks a node's process to exit, if `run` identifies its current run.

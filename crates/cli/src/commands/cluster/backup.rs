@@ -107,9 +107,9 @@ impl Operator {
             receive(stream?, folder).await?;
         }
         let (dir, cluster) = (dir.to_path_buf(), cluster.to_owned());
-        let settings = view.fixed_settings().into_iter().collect();
+        let (settings, archive) = (view.fixed_settings().into_iter().collect(), view.archive());
         let proving = tokio::task::spawn_blocking(move || {
-            backup::complete(&dir, shards, &cluster, cut, settings)
+            backup::complete(&dir, shards, &cluster, cut, settings, archive)
         });
         proving.await.map_err(|why| Failure::internal(why.to_string()))?
     }

@@ -45,6 +45,9 @@ impl View {
         if self.is_regrouping(group) {
             return Some(format!("group {first} has not completed a split or a merge"));
         }
+        if !group.is_known() {
+            return self.unknown_groups();
+        }
         if group.leader.is_none() {
             return Some(format!("group {first} has no leader"));
         }

@@ -76,6 +76,10 @@ impl Operator {
         self.screen.show(&Status::of(&require_answer(self.gather().await)?))
     }
 
+    pub(super) fn done(&self, steps: impl IntoIterator<Item = String>) -> Result<(), Failure> {
+        self.screen.show(&Done { steps: steps.into_iter().collect() })
+    }
+
     /// Adds a node and moves its share of the replicas to it.
     pub(super) async fn add_node(
         &mut self,

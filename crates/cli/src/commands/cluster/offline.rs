@@ -8,6 +8,7 @@ use jiff::Timestamp;
 use serde::Serialize;
 use tempfile::TempDir;
 
+use crate::archive_check::Report;
 use crate::backup::store::{Store, is_store, locate};
 use crate::backup::{self, Manifest, time_text};
 use app::Invocation;
@@ -76,6 +77,9 @@ struct Checked {
     /// Whether a node was restored from it and audited.
     restored: bool,
     problems: Vec<Line>,
+    /// Absent if the backup is damaged, or needs no archive.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    archive: Option<Report>,
     manifest: Manifest,
 }
 
@@ -88,14 +92,16 @@ struct Line {
 impl Show for Checked {
     fn text(&self, paint: Paint) -> String {
         let Manifest { taken_at, cut, groups, .. } = &self.manifest;
-        if self.sound {
+        if self.problems.is_empty() {
+            let archive = self.archive.as_ref().map(|it| format!("\n{}", it.text(paint)));
             let bytes = self.manifest.bytes();
             let groups = groups.len();
             let restored = if self.restored { " · restored and audited" } else { "" };
             return format!(
-                "{} {} · taken at {taken_at} · cut {cut} · {groups} ledgers · {bytes} bytes{restored}",
-                paint.good("SOUND"),
+                "{} {} · taken at {taken_at} · cut {cut} · {groups} ledgers · {bytes} bytes{restored}{}",
+                if self.sound { paint.good("SOUND") } else { paint.bad("INCOMPLETE") },
                 self.folder.display(),
+                archive.unwrap_or_default(),
             );
         }
         let lines = self.problems.iter().map(|line| format!("{}: {}", line.file, line.what));
@@ -107,6 +113,7 @@ pub(super) fn check(
     dir: &Path,
     point: &Point,
     restores: bool,
+    archive: Option<&str>,
     invocation: &Invocation,
 ) -> Result<(), Failure> {
     app::private_files::restrict_new();
@@ -121,9 +128,47 @@ pub(super) fn check(
     let line = |problem: backup::Problem| Line { file: problem.file, what: problem.what };
     let problems: Vec<Line> = problems.into_iter().map(line).collect();
     let first = problems.first().map(|line| format!("{}: {}", line.file, line.what));
-    let (folder, sound) = (dir.to_path_buf(), problems.is_empty());
-    invocation.screen.show(&Checked { folder, sound, restored, problems, manifest })?;
-    first.map_or(Ok(()), |first| Err(Failure::coded("BACKUP_DAMAGED", first)))
+    let archive = match first {
+        None => check_archive(&folder, &manifest, archive, invocation)?,
+        Some(_) => None,
+    };
+    let verdict = match first {
+        None => archive.as_ref().map_or(Ok(()), Report::verdict),
+        Some(first) => Err(Failure::coded("BACKUP_DAMAGED", first)),
+    };
+    let (folder, sound) = (dir.to_path_buf(), verdict.is_ok());
+    invocation.screen.show(&Checked { folder, sound, restored, problems, archive, manifest })?;
+    verdict
+}
+
+fn check_archive(
+    dir: &Path,
+    manifest: &Manifest,
+    given: Option<&str>,
+    invocation: &Invocation,
+) -> Result<Option<Report>, Failure> {
+    let mut objects = Vec::new();
+    for folder in folders(dir, manifest)? {
+        let needed = folder.archive_objects();
+        objects.extend(needed.map_err(|why| Failure::coded("BACKUP_DAMAGED", why.to_string()))?);
+    }
+    if objects.is_empty() {
+        return Ok(None);
+    }
+    // The archive may have been moved since the backup.
+    let configured = || {
+        let topology = Topology::load(&invocation.topology().ok()?).ok()?;
+        topology.archive_location().filter(|_| topology.name == manifest.cluster)
+    };
+    let location =
+        given.map(str::to_owned).or_else(configured).or_else(|| manifest.archive.clone());
+    let report = Report::of(location, objects)?;
+    if !report.is_checked() {
+        invocation.screen.warn(format_args!(
+            "this backup needs an archive, and does not say where it is; name it with --archive"
+        ));
+    }
+    Ok(Some(report))
 }
 
 /// Restores a cluster of one node, which is loaded but never started.

@@ -152,8 +152,9 @@ pub(super) fn run(
     drop(work);
     let newest_ms = recovered.iter().map(|shard| shard.complete_until.0).max().unwrap_or(0);
     let cluster = topology.map_or("", |topology| &topology.name);
-    let manifest =
-        backup::complete(dir, shards, cluster, newest_ms.saturating_mul(1_000), settings)?;
+    let (cut_us, archive) =
+        (newest_ms.saturating_mul(1_000), topology.and_then(|it| it.archive_location()));
+    let manifest = backup::complete(dir, shards, cluster, cut_us, settings, archive)?;
     let shards = recovered.into_iter().map(|recovery| ShardLine::of(recovery, shards)).collect();
     invocation.screen.show(&Recovered { folder: dir.to_owned(), shards, manifest })
 }

@@ -6,6 +6,7 @@ use std::fmt::Write as _;
 
 use access::tls::Expiry;
 use jiff::Timestamp;
+use ledger::GroupId;
 use serde::Serialize;
 use wire::proto::cluster::{NodeStatus, ReplicaState, Role};
 
@@ -112,11 +113,12 @@ impl Status {
         let zones = Zones::of(view);
         let nodes =
             view.nodes.iter().map(|(node, seen)| NodeLine::of(view, *node, seen, zones.get(*node)));
-        let shards = view.shards.values().flat_map(|group| group.id.shards());
+        let groups = shown_groups(view);
+        let shards = groups.iter().flat_map(|at| at.id.shards().map(move |shard| (shard, at)));
         Self {
             nodes: nodes.collect(),
-            groups: view.shards.values().map(|group| GroupLine::of(view, group)).collect(),
-            shards: shards.map(|shard| ShardLine::of(view, shard)).collect(),
+            groups: groups.iter().map(|group| GroupLine::of(view, group)).collect(),
+            shards: shards.map(|(shard, at)| ShardLine::of(view, shard, at)).collect(),
             group_warnings: view.group_warnings(),
             zone_warnings: zones::warnings(view),
             clock_advice: super::clock::advice(view),
@@ -124,6 +126,20 @@ impl Status {
             drill: view.fixed_settings().is_drill(),
         }
     }
+}
+
+/// Neighbouring shards whose groups are not known share one line, without a leader. A script that
+/// waits for every group's leader thus goes on waiting.
+fn shown_groups(view: &View) -> Vec<ShardView> {
+    let groups = Vec::from_iter(view.shards.values());
+    let is_unknown = |at: &ShardView| !at.is_known() && view.meta != Some(at.id.first());
+    let runs = groups.chunk_by(|one, next| is_unknown(one) && is_unknown(next));
+    let joined = runs.filter_map(|run| {
+        let (first, last) = (*run.first()?, run.last()?);
+        let id = GroupId::new(first.id.first()..=last.id.last(), 1).filter(|_| run.len() > 1);
+        Some(ShardView { id: id.unwrap_or(first.id), ..first.clone() })
+    });
+    joined.collect()
 }
 
 impl NodeLine {
@@ -210,8 +226,7 @@ impl GroupLine {
 }
 
 impl ShardLine {
-    fn of(view: &View, shard: u16) -> Self {
-        let at = view.group_of(shard).cloned().unwrap_or_default();
+    fn of(view: &View, shard: u16, at: &ShardView) -> Self {
         let members = at.voters.iter().chain(&at.learners);
         let replicas = members.map(|node| {
             let state = view.replica(shard, *node);

@@ -154,6 +154,12 @@ impl View {
         rarest_first.into_iter().flatten().cloned().collect()
     }
 
+    /// Where the first node with an archive has it.
+    pub(super) fn archive(&self) -> Option<String> {
+        let statuses = self.members().into_iter().filter_map(|member| self.status(member));
+        statuses.map(|status| status.archive.clone()).find(|location| !location.is_empty())
+    }
+
     /// A fixed setting in which a node differs from the voters.
     pub(super) fn changed_setting(&self, node: u64) -> Option<ChangedSetting> {
         let its = self.status(node)?.fixed_settings.clone().into_iter().collect();
@@ -178,14 +184,34 @@ impl View {
     /// One line for each group that has no leader or too few replicas, or that refuses writes.
     pub(super) fn group_warnings(&self) -> Vec<String> {
         let wanted = self.replication.min(self.members().len());
-        let lines = self.shards.iter().filter_map(|(group, at)| match at.voters.len() {
+        let groups = self.shards.iter().filter(|(_, at)| at.is_known());
+        let lines = groups.filter_map(|(group, at)| match at.voters.len() {
             _ if at.leader.is_none() => Some(format!("group {group} has no leader")),
             voters if voters < wanted => Some(format!(
                 "group {group} has {voters} of {wanted} replicas; run `paycore cluster rebalance --replicas`"
             )),
             _ => None,
         });
-        lines.chain(self.shards.keys().filter_map(|group| self.write_refusal(*group))).collect()
+        let refusals = self.shards.keys().filter_map(|group| self.write_refusal(*group));
+        self.unknown_groups().into_iter().chain(lines).chain(refusals).collect()
+    }
+
+    /// One line for all shards whose groups no reachable node knows.
+    pub(super) fn unknown_groups(&self) -> Option<String> {
+        let unknown = self.shards.iter().filter(|(_, at)| !at.is_known()).map(|(shard, _)| *shard);
+        let (meta, shards): (Vec<_>, Vec<_>) = unknown.partition(|it| Some(*it) == self.meta);
+        let runs = shards.chunk_by(|one, next| one.checked_add(1) == Some(*next));
+        let runs = runs.filter_map(|run| match run {
+            [first, .., last] => Some(format!("shards {first}-{last}")),
+            _ => Some(format!("shard {}", run.first()?)),
+        });
+        let all = Vec::from_iter(runs.chain(meta.first().map(|_| "the meta group".to_owned())));
+        (!all.is_empty()).then(|| {
+            format!(
+                "no reachable node runs {} yet; the cluster is still forming, or their nodes are down",
+                all.join(" or ")
+            )
+        })
     }
 
     /// Whether a node has left the cluster permanently. Its process may still run.
@@ -240,6 +266,11 @@ impl ShardView {
             is_changing: at.is_changing,
             lag: if is_leader { lag.collect() } else { BTreeMap::new() },
         }
+    }
+
+    /// If not, it only stands in for one shard, whose group no reachable node has reported.
+    pub(super) fn is_known(&self) -> bool {
+        !self.voters.is_empty()
     }
 
     /// Whether a node is a voter or a learner.

@@ -15,6 +15,10 @@ use storage::store::{MemoryStore, RealFiles};
 
 /// A group of two shards.
 fn group(dir: &Path) -> Arc<GroupState> {
+    group_with(dir, Offload::Inline)
+}
+
+fn group_with(dir: &Path, offload: Offload) -> Arc<GroupState> {
     std::fs::create_dir_all(dir).unwrap();
     let parts = Ground::parts(Arc::new(RealFiles), Arc::new(MemoryStore::default()));
     let id = GroupId::new(0..=1, 1).unwrap();
@@ -22,13 +26,7 @@ fn group(dir: &Path) -> Arc<GroupState> {
         let books = Books { shard, shards: Shards::new(2).unwrap() };
         let (checkpoints, _new) =
             image::open(&dir.join(shard.to_string()), parts.clone(), books).unwrap();
-        Shard::new(
-            Ledger::new(books),
-            checkpoints,
-            &ledger::NoProducts,
-            Offload::Inline,
-            StopSwitch::new(),
-        )
+        Shard::new(Ledger::new(books), checkpoints, &ledger::NoProducts, offload, StopSwitch::new())
     });
     GroupState::new(id, shards.collect(), None, Meter::default())
 }
@@ -158,4 +156,30 @@ async fn a_checkpoint_reported_late_does_not_hide_a_newer_one() {
     checkpoint_at(&shard, 9).await;
     shard.set_mark(older);
     assert_eq!(shard.mark().unwrap().index, 9);
+}
+
+#[tokio::test]
+async fn no_read_sees_a_snapshots_files_beside_the_ledger_before_it() {
+    let dir = tempfile::tempdir().unwrap();
+    let from = sender(&dir.path().join("from")).await;
+    let to = group_with(&dir.path().join("to"), Offload::Threads);
+    let shard = to.first();
+    let files = || shard.checkpoints.newest().map(|newest| newest.log_index.0);
+    let read = || shard.state.consistent(async { (shard.state.ledger().index(), files()) });
+    assert_eq!(read().await, Some((0, None)));
+    let (go_on, waiting) = tokio::sync::oneshot::channel::<()>();
+    let mut long_read = Box::pin(shard.state.consistent(waiting));
+    assert!(futures::poll!(&mut long_read).is_pending());
+
+    // The files are put in place on another thread. The ledger follows only with the next poll.
+    let mut install = Box::pin(Source::Here(from).install(&to));
+    assert!(futures::poll!(&mut install).is_pending());
+    while files().is_none() {
+        tokio::task::yield_now().await;
+    }
+    assert_eq!(read().await, None);
+    install.await.unwrap();
+    assert_eq!(read().await, Some((7, Some(7))));
+    go_on.send(()).unwrap();
+    assert_eq!(long_read.await, None);
 }

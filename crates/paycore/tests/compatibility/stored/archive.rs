@@ -1,10 +1,11 @@
 //! After the level is raised, a release's history is archived and reads as before.
 
 use jiff::SignedDuration;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::backfill::rows;
-use super::fixture::{Fixture, Source, enable_archive};
+use super::deployment::Deployment;
+use super::fixture::{ARCHIVE, BACKUP, Fixture, Source, enable_archive};
 use super::recording::assert_replayed;
 use super::release::Release;
 use super::{DAY, assert_nothing_lost};
@@ -46,4 +47,33 @@ fn archive(release: Release) {
     let old = &recording.rounds[0].names["remote transfer"];
     let reversal = api.post(&format!("{old}:reverse"), json!({}));
     assert_eq!(api.get(old)["reversed_by"], reversal["transfer"]);
+}
+
+#[test]
+fn the_archive_of_level_4_is_read_checked_and_continued() {
+    let mut fixture = Fixture::unpack(Release::V0_4);
+    fixture.set_clock(fixture.ended_at() + SignedDuration::from_secs(30));
+    let mut deployment = fixture.start(Source::DataDirectory);
+    fixture.manifest.recording.await_directory(&deployment.api);
+    let transfers = rows(&deployment.api, "transfers?limit=100");
+    let objects = |deployment: &Deployment| {
+        let report = deployment.operate("check-archive -o json");
+        serde_json::from_str::<Value>(&report).unwrap()["objects"].as_u64().unwrap()
+    };
+    let released = objects(&deployment);
+    assert!(released >= Release::V0_4.shards.into());
+    let backup = fixture.directory.path().join(BACKUP);
+    let check = format!("cluster check-backup {} --archive {ARCHIVE}", backup.display());
+    assert_eq!(deployment.cluster.json(&check)["archive"]["objects"], released);
+
+    deployment.restart(|_| fixture.set_clock(fixture.now() + DAY * 3));
+    until("more is archived", || {
+        if deployment.operate("status").contains("cluster accept-clock") {
+            deployment.operate("accept-clock --yes");
+        }
+        (objects(&deployment) > released && deployment.cluster.has_archived(1)).then_some(())
+    });
+    fixture.manifest.recording.await_directory(&deployment.api);
+    let now = rows(&deployment.api, "transfers?limit=100");
+    assert_eq!(transfers.keys().find(|name| !now.contains_key(*name)), None);
 }

@@ -8,8 +8,8 @@ use std::ops::Range;
 use consensus::{ReadError, Replica};
 use ledger::lists::{Slice, Window};
 use ledger::{
-    AccountId, Direction, JournalKind, Parent, Posting, PostingKey, Sequence, TenantId, Time,
-    TransferId,
+    AccountId, Direction, JournalKind, Ledger, Parent, Posting, PostingKey, Sequence, TenantId,
+    Time, TransferId,
 };
 use wire::transfers::TransferIndex;
 
@@ -98,7 +98,8 @@ impl Reader<'_> {
         let key = |(index, position)| PostingKey { account, index, position, line: 0 };
         let postings = match self.window.direction {
             Direction::NewestFirst => {
-                self.replica.postings(account, Some(key(places.end)), limit).await?
+                let (end, since) = (Some(key(places.end)), self.window.after.at);
+                self.replica.postings_since(account, end, since, limit).await?
             }
             Direction::OldestFirst => self.replica.postings_from(key(places.start), limit).await?,
         };
@@ -136,9 +137,11 @@ impl Reader<'_> {
             let key = self.replica.place_at(account, at).await?;
             return Ok((key.index, key.position));
         }
-        let earlier =
-            Window { before: Sequence::start_of(at), ..Window::new(Direction::NewestFirst, 1) };
-        let last = self.replica.children(&[earlier.scan(Parent::paid_by(self.tenant))]).await?;
-        Ok((last.concat().first().map_or(0, |last| last.sequence.index.saturating_add(1)), 0))
+        // The first row after the time is local if the time is. The last row before it may not be.
+        let next = self.replica.with_ledger(Ledger::index).saturating_add(1);
+        let later =
+            Window { after: Sequence::start_of(at), ..Window::new(Direction::OldestFirst, 1) };
+        let first = self.replica.children(&[later.scan(Parent::paid_by(self.tenant))]).await?;
+        Ok((first.concat().first().map_or(next, |first| first.sequence.index.min(next)), 0))
     }
 }

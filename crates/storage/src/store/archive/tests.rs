@@ -82,7 +82,7 @@ fn replica(store: &Arc<Store>, len: u8, change: fn(&mut Records)) -> (SimFiles, 
 fn uploaded() -> (Arc<Store>, Object) {
     let store = Arc::default();
     let (_, leader) = replica(&store, 2, |_| {});
-    let object = leader.upload(&leader.cold.volumes()[..2], "shard", None, &mut at_once);
+    let object = leader.upload(&leader.cold.volumes()[..2], "shard", &mut at_once);
     (store, object.unwrap())
 }
 

@@ -21,7 +21,8 @@ use super::sections::{filter_checksums, read_block, read_footer, read_format, re
 use super::{Format, Range, RangeRev, Sought, VolumeFacts, compression};
 use crate::failpoint::Failpoint;
 use crate::store::cache::Pin;
-use crate::store::{FileReader, Files, Pace, StoreError, Tiers, files};
+use crate::store::error::DAMAGED;
+use crate::store::{FileReader, Files, ObjectStore, Pace, StoreError, Tiers, files};
 
 /// The blocks of one request to the archive: at most 256 KiB, or several pages of a statement.
 const REQUEST_BLOCKS: usize = 16;
@@ -54,6 +55,25 @@ enum Place {
         len: u64,
         file_id: u64,
     },
+}
+
+/// The neighbouring blocks that one request to the archive reads.
+struct Request {
+    range: std::ops::Range<u64>,
+    blocks: Vec<BlockAt>,
+}
+
+impl Request {
+    fn cut<'a>(&self, block: &BlockAt, answer: &'a [u8]) -> Option<&'a [u8]> {
+        let start = usize::try_from(block.offset.checked_sub(self.range.start)?).ok()?;
+        answer.get(start..start.checked_add(block.len)?)
+    }
+
+    /// Whether an answer has these blocks, undamaged.
+    fn is(&self, answer: &[u8]) -> bool {
+        let crc = |at: &BlockAt| Some(block_crc(self.cut(at, answer)?, at.offset));
+        self.blocks.iter().all(|at| crc(at) == Some(at.crc))
+    }
 }
 
 impl fmt::Debug for Volume {
@@ -305,23 +325,43 @@ impl Volume {
 
     /// Reads a block from the archive, and caches its neighbours.
     fn fetch(&self, object: &str, file_id: u64, number: usize) -> Result<Vec<u8>, StoreError> {
-        let place = number % REQUEST_BLOCKS;
-        let (range, blocks) = self.with_index(number.saturating_sub(place), |blocks| {
+        let request = self.request_for(number)?;
+        let damaged = || StoreError::archive(object, DAMAGED);
+        let bytes = self.tiers.cache.page((file_id, request.range.start), || {
+            let read = |store: &dyn ObjectStore| store.read(object, request.range.clone());
+            Some(self.tiers.request(object, read)?).filter(|it| request.is(it)).ok_or_else(damaged)
+        })?;
+        let block = request.blocks.get(number % REQUEST_BLOCKS);
+        block.and_then(|at| request.cut(at, &bytes)).map(<[u8]>::to_vec).ok_or_else(damaged)
+    }
+
+    fn request_for(&self, block: usize) -> Result<Request, StoreError> {
+        self.with_index(block.saturating_sub(block % REQUEST_BLOCKS), |blocks| {
             let blocks: Vec<_> = blocks.take(REQUEST_BLOCKS).collect();
-            Some((blocks.first()?.offset..blocks.last()?.end(), blocks))
-        })?;
-        let within = |at: &BlockAt| {
-            let start = usize::try_from(at.offset.saturating_sub(range.start)).unwrap_or(0);
-            start..start.saturating_add(at.len)
+            Some(Request { range: blocks.first()?.offset..blocks.last()?.end(), blocks })
+        })
+    }
+
+    /// Begins to fetch the block that holds a key, if it is in the archive and the volume may have
+    /// what is sought. Errors are left for the read to report.
+    pub fn read_ahead(&self, key: &[u8], sought: Sought) {
+        let Some(part) = self.archived_part(key) else { return };
+        let Place::Object { name, file_id, .. } = &part.blocks_in else { return };
+        let request = || {
+            part.may_contain(sought).ok().filter(|may| *may)?;
+            part.request_for(part.blocks_below(key, true).ok()?.saturating_sub(1)).ok()
         };
-        let damaged = || StoreError::archive(object, "is damaged");
-        let bytes = self.tiers.cache.page((file_id, range.start), || {
-            let bytes = self.tiers.request(object, |store| store.read(object, range.clone()))?;
-            let crc = |at: &BlockAt| Some(block_crc(bytes.get(within(at))?, at.offset));
-            if blocks.iter().all(|at| crc(at) == Some(at.crc)) { Ok(bytes) } else { Err(damaged()) }
-        })?;
-        let block = blocks.get(place).and_then(|at| bytes.get(within(at)));
-        block.map(<[u8]>::to_vec).ok_or_else(damaged)
+        let Some(request) = request() else { return };
+        let (page, tiers) = ((*file_id, request.range.start), Arc::clone(&self.tiers));
+        if !tiers.cache.has(page) {
+            let range = request.range.clone();
+            let keep = move |bytes: &[u8]| {
+                if request.is(bytes) {
+                    drop(tiers.cache.page(page, || Ok(bytes.to_vec())));
+                }
+            };
+            self.tiers.read_ahead(name, range, Box::new(keep));
+        }
     }
 
     /// Passes a block's records within a key range to `each`, in ascending order.
@@ -357,7 +397,7 @@ impl Volume {
 
     pub(super) fn undecodable(&self, block: usize) -> StoreError {
         if let Place::Object { name, .. } = &self.blocks_in {
-            return StoreError::archive(name, "is damaged");
+            return StoreError::archive(name, DAMAGED);
         }
         let offset = self.block_at(block).map_or(0, |(at, _)| at.offset);
         corrupt(&self.path, offset, "a block does not decode")

@@ -153,6 +153,7 @@ impl Writer {
         };
         next.disks.extend(nodes.disks());
         next.settings.extend(nodes.view.fixed_settings());
+        next.archive = nodes.view.archive().or(next.archive);
         let len = self.store.add_segment(&next, &round.pages)?;
         self.last = next;
         Ok(len)

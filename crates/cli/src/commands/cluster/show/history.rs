@@ -46,11 +46,11 @@ impl History {
     }
 }
 
-/// The first of a node's failures of the archive. A store that is away fails all shards alike.
+/// The first of a node's failures of the archive that last, or are under two minutes old. A store that is away fails all shards alike.
 pub(super) fn warning(status: &NodeStatus) -> Option<String> {
     let errors = status.replicas.iter().filter_map(|replica| replica.history.as_ref());
     let mut errors = errors.map(|history| &history.error).filter(|error| !error.is_empty());
     let (first, shards) = (errors.next()?, errors.count().saturating_add(1));
     let others = if shards > 1 { format!(" ({shards} shards have errors)") } else { String::new() };
-    Some(format!("within the last two minutes: {first}{others}; see the node's log"))
+    Some(format!("{first}{others}; see the node's log"))
 }
