@@ -19,7 +19,7 @@ use std::time::Duration;
 use ledger::archive::ArchivedRange;
 use ledger::{Ledger, Time};
 use storage::store::{
-    Checkpoints, Depth, Finding, LogIndex, Object, Pace, StoreError, Volume, at_once,
+    Checkpoints, Depth, Finding, Interval, LogIndex, Object, Pace, StoreError, Volume, at_once,
 };
 use tokio::sync::Semaphore;
 
@@ -177,7 +177,7 @@ impl Archiver {
     ) -> Result<(u64, Object), Failed> {
         let is_doubted = self.doubted.contains(&replica.shard());
         let depth = if is_doubted { Depth::Whole } else { Depth::LastByte };
-        let (run, bytes) = local_run(replica, &logged);
+        let (mut run, bytes) = local_run(replica, &logged);
         // After a copy of its own that ended later, the replica lacks the object's first records.
         let volumes = replica.shard.checkpoints.cold().volumes();
         let dropped =
@@ -193,12 +193,13 @@ impl Archiver {
                 Finding::GivenUp(_) => {}
             }
         }
+        let interval = fit(&mut run, &logged).ok_or(Failed)?;
         // Apply may need any record that no logged object has.
-        let end = run.last().ok_or(Failed)?.facts().interval.last;
+        let end = interval.last;
         let step = replica.logged_through(end.0).await.map_err(|_| Failed)?.ok_or(Failed)?.0;
         let folder = folder_of(replica);
         let upload = move |checkpoints: &Checkpoints, pace: &mut Pace<'_>| {
-            checkpoints.upload_again(&run, &folder, depth, pace)
+            checkpoints.upload_again(&run, interval, &folder, depth, pace)
         };
         let copy = work(replica, &self.turns, bytes, upload).await?;
         let (shard, object) = (replica.shard(), logged.name);
@@ -289,6 +290,25 @@ fn report(replica: &Replica, error: StoreError) -> Failed {
 
 fn folder_of(replica: &Replica) -> String {
     format!("shard-{:02}", replica.shard())
+}
+
+/// The interval of a run's copy. Steps without records can lie on either side of a volume's end, so
+/// the run is cut to the object if its first volumes have the same records.
+fn fit(run: &mut Vec<Arc<Volume>>, object: &Object) -> Option<Interval> {
+    let mut sum = 0_u128;
+    let completes = |volume: &Arc<Volume>| {
+        sum = sum.wrapping_add(volume.facts().digest);
+        sum == object.facts.digest
+    };
+    let Some(last) = run.iter().position(completes) else {
+        return run.iter().map(|volume| volume.facts().interval).reduce(|one, next| Interval {
+            last: next.last,
+            last_ms: next.last_ms,
+            ..one
+        });
+    };
+    run.truncate(last.saturating_add(1));
+    Some(object.facts.interval)
 }
 
 /// The local volumes that have any of an object's steps, and their bytes.

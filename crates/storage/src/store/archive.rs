@@ -74,6 +74,17 @@ impl Checkpoints {
         folder: &str,
         pace: &mut Pace<'_>,
     ) -> Result<Object, StoreError> {
+        let interval = run.iter().map(|volume| volume.facts().interval).reduce(Interval::until);
+        self.upload_as(run, interval, folder, pace)
+    }
+
+    fn upload_as(
+        &self,
+        run: &[Arc<Volume>],
+        interval: Option<Interval>,
+        folder: &str,
+        pace: &mut Pace<'_>,
+    ) -> Result<Object, StoreError> {
         let (files, tiers) = (&*self.parts.files, &self.parts.tiers);
         let pace: &mut Pace<'_> = &mut |bytes| !self.is_closed() && pace(bytes);
         tiers.request(&format!("{folder}/"), |store| store.prepare())?;
@@ -81,7 +92,14 @@ impl Checkpoints {
         let (facts, file) = {
             let _turn = self.turn("archiving")?;
             let number = self.state().take_number();
-            let facts = volume::merge(files, &self.dir, run, number, self.parts.filter_of, pace)?;
+            let facts = volume::merge_as(
+                files,
+                &self.dir,
+                run,
+                (number, interval),
+                self.parts.filter_of,
+                pace,
+            )?;
             let file = files.open(&self.dir.join(facts.file_name()))?;
             self.discard(&facts.file_name());
             (VolumeFacts { number: 0, ..facts }, file)
@@ -110,23 +128,25 @@ impl Checkpoints {
         Ok(object)
     }
 
-    /// An object with a run's records, in place of one that is lost: the copy that is noted for
+    /// An object with a run's records and this interval, in place of one that is lost: the copy that is noted for
     /// them, or else a new one.
     pub fn upload_again(
         &self,
         run: &[Arc<Volume>],
+        interval: Interval,
         folder: &str,
         depth: Depth,
         pace: &mut Pace<'_>,
     ) -> Result<Object, StoreError> {
         let (tiers, last) = (self.tiers(), run.last().ok_or(StoreError::Superseded)?);
         let digest = run.iter().map(|volume| volume.facts().digest).fold(0, u128::wrapping_add);
-        if let Some(copy) = tiers.copy_of(folder, &VolumeFacts { digest, ..*last.facts() })?
+        if let Some(copy) =
+            tiers.copy_of(folder, &VolumeFacts { interval, digest, ..*last.facts() })?
             && tiers.loss_of(&copy, depth, pace)?.is_none()
         {
             return Ok(copy);
         }
-        let copy = self.upload(run, folder, pace)?;
+        let copy = self.upload_as(run, Some(interval), folder, pace)?;
         tiers.note_copy(&copy).map(|()| copy)
     }
 

@@ -103,8 +103,21 @@ pub(in crate::store) fn merge(
     filter_of: FilterOf,
     pace: &mut Pace<'_>,
 ) -> Result<VolumeFacts, StoreError> {
+    let interval = run.iter().map(|volume| volume.facts().interval).reduce(Interval::until);
+    merge_as(files, dir, run, (number, interval), filter_of, pace)
+}
+
+/// Like [`merge`], into a volume with this number and interval. The interval must have the same
+/// records as the run's.
+pub(in crate::store) fn merge_as(
+    files: &dyn Files,
+    dir: &Path,
+    run: &[Arc<Volume>],
+    (number, interval): (u64, Option<Interval>),
+    filter_of: FilterOf,
+    pace: &mut Pace<'_>,
+) -> Result<VolumeFacts, StoreError> {
     let facts = || run.iter().map(|volume| *volume.facts());
-    let interval = facts().map(|facts| facts.interval).reduce(Interval::until);
     let Some((interval, densest)) = interval.zip(run.iter().max_by_key(|volume| volume.format))
     else {
         return Err(corrupt(dir, 0, "nothing was to be merged"));

@@ -54,7 +54,7 @@ pub use format::{
 pub(super) use items::Items;
 pub use left::Left;
 pub use merge::at_once;
-pub(super) use merge::{due, merge};
+pub(super) use merge::{due, merge, merge_as};
 pub use range::{Range, RangeRev};
 pub use reader::Volume;
 pub(super) use reader::within;
