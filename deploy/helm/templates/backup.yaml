@@ -1,6 +1,8 @@
 {{- define "paycore.backupContainer" -}}
 image: {{ quote .Values.images.gateways }}
-envFrom: [{secretRef: {name: paycore-backup}}]
+envFrom:
+  - secretRef: {name: paycore-backup}
+  - {prefix: ARCHIVE_, secretRef: {name: paycore-archive, optional: true}}
 resources: {{ toJson .Values.resources.cli }}
 {{ include "paycore.restrictedContainer" . }}
 {{- end }}
