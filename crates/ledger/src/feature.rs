@@ -278,6 +278,8 @@ features! {
         HeldPayerEvents,
         /// A post or a reversal may name a renumbered leg by its index alone, and there is no setting `strict-leg-indexes`.
         RenumberedLegs,
+        /// The post of a hold takes no value date.
+        DatedPosts,
     }
 
     LEVEL_NEXT {

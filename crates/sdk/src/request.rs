@@ -289,14 +289,15 @@ impl Request {
         self
     }
 
-    /// Sets the day on which a transfer or a reversal counts: today or earlier. Needs feature level 3. Has no
-    /// effect on other requests.
+    /// Sets the day on which a transfer, a reversal or the post of a hold counts: today or earlier. Needs feature
+    /// level 3, and level 5 for a post. Has no effect on other requests.
     #[must_use]
     pub fn with_value_date(mut self, date: ValueDate) -> Self {
         let field = match &mut self.command {
             Command::Transfer(it) => &mut it.value_date,
             Command::MultiTransfer(it) => &mut it.value_date,
             Command::ReverseTransfer(it) => &mut it.value_date,
+            Command::PostHold(it) => &mut it.value_date,
             Command::CreateTransaction(it) => &mut it.value_date,
             Command::ReverseTransaction(it) => &mut it.value_date,
             _ => return self,

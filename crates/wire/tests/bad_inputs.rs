@@ -101,6 +101,7 @@ fn asked_of_others() -> [Command; 6] {
             name: convert::hold_name(hold),
             units_minor: Some(12),
             release_rest: true,
+            ..Default::default()
         }),
         Command::VoidHold(v1::VoidHoldRequest {
             idempotency_key: idempotency_key.clone(),

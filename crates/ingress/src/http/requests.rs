@@ -440,6 +440,9 @@ pub(super) struct PostHold {
     /// Release the remainder after posting. By default it stays held.
     #[serde(default)]
     release_rest: bool,
+    /// The business day on which it counts, as `YYYY-MM-DD`: today or earlier. Needs feature level 5.
+    #[serde(default)]
+    value_date: String,
 }
 
 impl Amounts for PostHold {
@@ -456,8 +459,8 @@ impl Wanted for PostHold {
     type Message = v1::PostHoldRequest;
 
     fn message(self, key: String, name: String) -> Self::Message {
-        let Self { units_minor, release_rest, amount: _ } = self;
-        v1::PostHoldRequest { idempotency_key: key, name, units_minor, release_rest }
+        let Self { units_minor, release_rest, value_date, amount: _ } = self;
+        v1::PostHoldRequest { idempotency_key: key, name, units_minor, release_rest, value_date }
     }
 }
 

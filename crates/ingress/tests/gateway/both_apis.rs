@@ -96,7 +96,13 @@ fn hold(key: &str, debit: &str, credit: &str, units_minor: i64) -> v1::PlaceHold
 
 fn post(key: &str, name: &str, units_minor: Option<i64>, release_rest: bool) -> Command {
     let (idempotency_key, name) = (key.to_owned(), name.to_owned());
-    Command::PostHold(v1::PostHoldRequest { idempotency_key, name, units_minor, release_rest })
+    Command::PostHold(v1::PostHoldRequest {
+        idempotency_key,
+        name,
+        units_minor,
+        release_rest,
+        ..Default::default()
+    })
 }
 
 fn void(key: &str, name: &str) -> Command {

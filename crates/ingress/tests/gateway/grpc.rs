@@ -50,7 +50,7 @@ async fn every_kind_of_request_reaches_the_ledger() {
         idempotency_key: "p1".into(),
         name: hold.clone(),
         units_minor: Some(150),
-        release_rest: false,
+        ..Default::default()
     };
     client.post_hold(post).await.unwrap();
     let read = v1::GetHoldRequest { name: hold.clone(), stale_ok: false };

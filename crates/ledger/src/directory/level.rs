@@ -178,6 +178,7 @@ impl Command {
             Self::Act { order, action } => products.level(*order, Input::Action(action)),
             Self::Allow(allowed) => allowed.command.level(products),
             Self::Attached(_) if self.is_denial() => Feature::MarkedPayments.level(),
+            Self::Attached(_) if self.is_dated_post() => Feature::DatedPosts.level(),
             Self::Attached(attached) => {
                 attached.command.level(products).max(attached.attachments.level())
             }

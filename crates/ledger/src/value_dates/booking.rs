@@ -210,7 +210,9 @@ impl Ledger {
         execute: impl FnOnce(&mut Self) -> Result<Option<Dispatch>, Rejection>,
     ) -> Result<Option<Dispatch>, Rejection> {
         let dated = Dated { tenant: request.tenant, date };
-        if !request.command.bare().takes_value_date() {
+        if !request.command.bare().takes_value_date()
+            || request.command.is_dated_post() && !self.has(Feature::DatedPosts)
+        {
             return Err(Rejection::InvalidCommand);
         }
         self.check_value_date(dated)?;
@@ -317,6 +319,10 @@ impl Command {
                     | TransactionAction::Void(_)
             );
         }
-        matches!(self, Self::MultiTransfer { .. } | Self::Reverse { .. })
+        matches!(self, Self::MultiTransfer { .. } | Self::Reverse { .. } | Self::Post { .. })
+    }
+
+    pub(crate) fn is_dated_post(&self) -> bool {
+        matches!(self.bare(), Self::Post { .. }) && self.value_date().is_some()
     }
 }

@@ -8,9 +8,9 @@ use ledger::directory::{LEVEL_2, LEVEL_3, LEVEL_MAX, Name, Record};
 use ledger::value_dates::{StatementRead, ValueLine, ValueStatement};
 use ledger::{
     AccountId, AccountKind, Amount, Books, ChildScan, Command, Currency, Direction, Feature,
-    JournalBlock, Leg, Message, Outcome, Parent, Portion, Rejection, Request, Reversal, Said,
-    Shards, Side, Slot, TenantId, TransactionAction, TransactionLeg, TransactionMode, TransferId,
-    ValueDate, ValueDateError,
+    HoldId, JournalBlock, Leg, Message, Outcome, Parent, Portion, Rejection, Request, Reversal,
+    Said, Shards, Side, Slot, TenantId, TransactionAction, TransactionLeg, TransactionMode,
+    TransferId, ValueDate, ValueDateError,
 };
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -422,6 +422,27 @@ fn only_payments_at_level_3_take_a_date() {
     assert_eq!(Cluster::new(LEVEL_2).run((0, 0), transfer((0, 0), (0, 1), 5), date), refused);
     let close = Command::Close { account: id((0, 0)) };
     assert_eq!(Cluster::new(LEVEL_3).run((0, 0), close, date), refused);
+}
+
+#[test]
+fn the_post_of_a_hold_takes_a_date_from_its_level_on() {
+    for payee in [(0, 1), (1, 0)] {
+        for (level, paid) in [(Feature::DatedPosts.level() - 1, 0), (LEVEL_MAX, 7)] {
+            let mut cluster = Cluster::new(level);
+            let (debit, credit) = (id((0, 0)), id(payee));
+            let (hold, amount) =
+                (HoldId::from_u128(debit.to_u128()), Amount::from_minor(7).unwrap());
+            let (currency, timeout_ms) = (Currency::CNY, DAY_MS);
+            let place = Command::Hold { debit, hold, credit, amount, currency, timeout_ms };
+            cluster.run((0, 0), place, None).unwrap();
+            let post = Command::Post { hold, amount: None, release_rest: false };
+            assert_eq!(cluster.run((0, 0), post, Some(day("2025-03-10"))).is_ok(), paid > 0);
+            assert_eq!(
+                [(0, 0), payee].map(|who| cluster.balance(who, "2025-03-10")),
+                [-paid, paid]
+            );
+        }
+    }
 }
 
 #[test]

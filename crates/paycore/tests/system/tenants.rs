@@ -254,6 +254,7 @@ fn post(key: &str, hold: &str) -> Command {
         name: hold.into(),
         units_minor: None,
         release_rest: true,
+        ..Default::default()
     })
 }
 

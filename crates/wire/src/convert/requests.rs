@@ -213,7 +213,7 @@ impl ToIntent for v1::PostHoldRequest {
         let amount = self.units_minor.and_then(|minor| fields.amount("units_minor", minor));
         let hold = fields.done(hold)?;
         let release_rest = self.release_rest;
-        Ok(intent(key, tenant, Command::Post { hold, amount, release_rest }))
+        intent(key, tenant, Command::Post { hold, amount, release_rest }).dated(&self.value_date)
     }
 }
 

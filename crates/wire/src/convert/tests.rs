@@ -287,6 +287,7 @@ fn the_other_requests_are_read() {
         name: hold_name(hold),
         units_minor: None,
         release_rest: true,
+        ..Default::default()
     };
     let all = Command::Post { hold, amount: None, release_rest: true };
     assert_eq!(post.to_intent(TENANT).unwrap().request.command, all);

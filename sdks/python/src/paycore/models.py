@@ -2695,6 +2695,8 @@ class PostHold(TypedDict):
     """Release the remainder after posting. By default it stays held."""
     units_minor: NotRequired[int | None]
     """The amount, 1 to 10^15 minor units of the hold's currency. Defaults to the remaining amount."""
+    value_date: NotRequired[str]
+    """The business day on which it counts, as `YYYY-MM-DD`: today or earlier. Needs feature level 5."""
 
 
 Power: TypeAlias = Literal["user", "risk", "judicial"]

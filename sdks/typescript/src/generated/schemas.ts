@@ -4199,6 +4199,8 @@ export interface Schemas {
     release_rest?: boolean;
     /** The amount, 1 to 10^15 minor units of the hold's currency. Defaults to the remaining amount. */
     units_minor?: bigint | null;
+    /** The business day on which it counts, as `YYYY-MM-DD`: today or earlier. Needs feature level 5. */
+    value_date?: string;
   };
   /** Names a held transaction to post. With `amount` or `legs`, which need feature level 4, the rest is released. */
   PostTransaction: {
