@@ -27,6 +27,26 @@ impl Day {
     }
 }
 
+/// The first and the last day on which something may have happened.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub(crate) struct Days(pub(crate) Day, pub(crate) Day);
+
+impl Days {
+    pub(crate) fn meet(self, other: Self) -> bool {
+        self.0 <= other.1 && other.0 <= self.1
+    }
+
+    pub(crate) const fn widened(self, days: i16) -> Self {
+        Self(self.0.plus(-days), self.1.plus(days))
+    }
+}
+
+impl From<Day> for Days {
+    fn from(day: Day) -> Self {
+        Self(day, day)
+    }
+}
+
 impl From<ValueDate> for Day {
     fn from(date: ValueDate) -> Self {
         Self(date.days())

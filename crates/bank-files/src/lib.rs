@@ -6,15 +6,17 @@
 //!
 //! Invariants:
 //! - All files of a run are checked before any money moves.
-//! - A movement at the bank is booked at most once. What is in doubt is reported, not booked.
+//! - A movement at the bank is booked at most once. What is in doubt is listed until it is settled, and is not booked.
 //! - A payout is in one payment order, and its money is held before that order is written.
 //! - A payout is returned at most once, and only after its payer has paid it.
+//! - No bookmark holds a name, an account number or a wire's text. Those are on holds and transfers, which erasure reaches.
 
 #![allow(
     clippy::arithmetic_side_effects,
     reason = "amounts of at most 10^15 are added as i128, and counts are bounded by file sizes"
 )]
 
+pub mod cluster;
 mod day;
 mod formats;
 mod mirror;
@@ -24,10 +26,12 @@ mod reconcile;
 mod register;
 mod statement;
 mod text;
+mod wording;
 
+pub use day::Day;
 pub use formats::{BankFile, Content};
 pub use mirror::Mirror;
 pub use payouts::{Filing, PayoutReport, pay_out, read_payouts};
 pub use profile::Profile;
-pub use reconcile::{Report, reconcile};
+pub use reconcile::{Answer, Report, reconcile, settle};
 pub use statement::{Entry, Statement};

@@ -1,13 +1,12 @@
 //! The external account, and the write-once records that belong to it.
 
 use app::exit::{self, Failure};
-use client::{
-    AccountId, Client, Currency, Error, Freshness, Money, OverdraftKind, Time, ValueDate,
-};
+use client::{AccountId, Client, Currency, Freshness, OverdraftKind, Time, ValueDate};
 use futures::{StreamExt, TryStreamExt, stream};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use crate::cluster::{Cluster, Command, Outcome, Sdk};
 use crate::day::Day;
 use crate::profile::{Profile, Resolve};
 use crate::text::{clip, digest};
@@ -17,13 +16,16 @@ const CALLS_IN_FLIGHT: usize = 64;
 const BOOKMARK_BYTES_MAX: usize = 3_072;
 /// A mistyped year would make every later run read the register from that record on.
 const DAYS_AHEAD_MAX: i16 = 60;
+/// A rejection is final for its key, so each run that tries again takes the next key. This allows a year of hourly runs.
+pub(crate) const ATTEMPTS_MAX: u32 = 10_000;
 
 pub struct Mirror {
-    pub(crate) client: Client,
-    pub(crate) id: AccountId,
+    pub cluster: Box<dyn Cluster>,
+    pub id: AccountId,
     pub currency: Currency,
     /// The cluster's time at the start of the run.
-    pub(crate) now: Time,
+    pub now: Time,
+    pub closed_through: Option<Day>,
 }
 
 /// A value that is stored in several bookmarks, under its hash.
@@ -51,11 +53,22 @@ impl Mirror {
             return Err(Failure::config(cause)
                 .with_hint("open one with `paycore account open --kind external`"));
         }
-        Ok(Self { id, currency: account.currency, now: client.clock().await?.time, client })
+        Ok(Self {
+            id,
+            currency: account.currency,
+            now: client.clock().await?.time,
+            closed_through: client.closed_through().await?.map(Day::from),
+            cluster: Box::new(Sdk { client, mirror: id, currency: account.currency }),
+        })
     }
 
     pub(crate) fn today(&self) -> Day {
         ValueDate::at(self.now).into()
+    }
+
+    /// The bank's day as a value date, unless it is closed or in the future.
+    pub(crate) fn value_date(&self, day: Day) -> Option<Day> {
+        (self.closed_through.unwrap_or_default() < day && day <= self.today()).then_some(day)
     }
 
     pub(crate) fn check_date(&self, source: &str, date: Day) -> Result<(), Failure> {
@@ -66,33 +79,33 @@ impl Mirror {
         Ok(())
     }
 
-    /// Fails unless money can move between this account and the mirror.
-    pub(crate) async fn check_account(&self, id: AccountId) -> Result<(), Failure> {
-        if id == self.id
-            || self.client.account(id, Freshness::Linearizable).await?.currency != self.currency
-        {
-            let cause =
-                format!("{id} must be an account in {} other than the mirror", self.currency);
-            return Err(Failure::coded("INVALID_FIELD", cause));
-        }
-        Ok(())
-    }
-
-    /// The amount without its sign.
-    pub(crate) fn money(&self, amount: i128) -> Result<Money, Failure> {
-        let money =
-            u64::try_from(amount.abs()).ok().and_then(|it| Money::minor(it, self.currency).ok());
-        money.ok_or_else(|| damaged("an amount"))
-    }
-
     /// The full name of a bookmark or idempotency key.
     pub(crate) fn key(&self, name: &str) -> String {
         format!("bank/{}/{name}", self.id)
     }
 
+    pub(crate) async fn send(&self, name: &str, command: Command) -> Result<Outcome, Failure> {
+        self.cluster.send(&self.key(name), command).await
+    }
+
+    /// Has the command posted at most once over all runs, although earlier runs' attempts were rejected.
+    pub(crate) async fn retry(&self, name: &str, command: &Command) -> Result<Outcome, Failure> {
+        for attempt in 0..ATTEMPTS_MAX {
+            let outcome = self.send(&format!("{name}/{attempt}"), command.clone()).await?;
+            if !matches!(outcome, Outcome::Rejected { is_replayed: true, .. }) {
+                return Ok(outcome);
+            }
+        }
+        Ok(Outcome::Refused { why: format!("rejected {ATTEMPTS_MAX} times") })
+    }
+
     pub(crate) async fn get<T: DeserializeOwned>(&self, name: &str) -> Result<Option<T>, Failure> {
-        let content = self.client.bookmark(&self.key(name)).await?.content;
+        let content = self.cluster.bookmark(&self.key(name)).await?;
         content.map(|json| serde_json::from_str(&json).map_err(|_| damaged(name))).transpose()
+    }
+
+    pub(crate) async fn has(&self, name: &str) -> Result<bool, Failure> {
+        Ok(self.cluster.bookmark(&self.key(name)).await?.is_some())
     }
 
     pub(crate) async fn need<T: DeserializeOwned>(&self, name: &str) -> Result<T, Failure> {
@@ -102,11 +115,7 @@ impl Mirror {
     /// Returns whether the name now has this value.
     pub(crate) async fn put(&self, name: &str, value: &impl Serialize) -> Result<bool, Failure> {
         let json = serde_json::to_string(value).map_err(|_| damaged(name))?;
-        match self.client.create_bookmark(&self.key(name), &json).await {
-            Ok(_) => Ok(true),
-            Err(why) if why.code() == Some("KEY_REUSED") => Ok(false),
-            Err(why) => Err(why.into()),
-        }
+        self.cluster.create_bookmark(&self.key(name), &json).await
     }
 
     /// Returns the first value that any run gave the name.
@@ -126,7 +135,7 @@ impl Mirror {
             rest = rest.split_at(chunk.len()).1;
             chunks.push((self.key(&format!("blob/{digest}/{}", chunks.len())), chunk));
         }
-        each(&chunks, async |(name, chunk)| Ok(self.client.create_bookmark(name, chunk).await?))
+        each(&chunks, async |(name, chunk)| self.cluster.create_bookmark(name, chunk).await)
             .await?;
         Ok(Blob { digest, chunks: chunks.len() })
     }
@@ -134,25 +143,10 @@ impl Mirror {
     pub(crate) async fn blob<T: DeserializeOwned>(&self, blob: &Blob) -> Result<T, Failure> {
         let chunks = each(0..blob.chunks, async |number| {
             let name = format!("blob/{}/{number}", blob.digest);
-            self.client.bookmark(&self.key(&name)).await?.content.ok_or_else(|| damaged(&name))
+            self.cluster.bookmark(&self.key(&name)).await?.ok_or_else(|| damaged(&name))
         });
         serde_json::from_str(&chunks.await?.concat()).map_err(|_| damaged(&blob.digest))
     }
-
-    /// Describes an error that concerns one payment. Any other ends the run.
-    pub(crate) fn explain(&self, error: Error) -> Result<String, Failure> {
-        let is_local = matches!(error, Error::Rejected { .. } | Error::Refused { .. });
-        let failure = Failure::from(error).in_currency(self.currency);
-        match failure.code() {
-            Some(code) if is_local => Ok(format!("{code}: {}", failure.message())),
-            _ => Err(failure),
-        }
-    }
-}
-
-/// Whether the key has moved no money, and never will.
-pub(crate) fn is_final(error: &Error) -> bool {
-    matches!(error, Error::Rejected { code, .. } if code != "KEY_REUSED")
 }
 
 pub(crate) fn damaged(what: &str) -> Failure {

@@ -9,6 +9,7 @@ use spreadsheet::fold;
 
 use crate::statement::{Entry, Statement};
 use crate::text::{squeeze, tidy};
+use crate::wording::Presence;
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -63,7 +64,7 @@ impl Profile {
         Self::parse(&text).map_err(|why| Failure::config(format!("{}: {why}", path.display())))
     }
 
-    pub(crate) fn parse(text: &str) -> Result<Self, String> {
+    pub fn parse(text: &str) -> Result<Self, String> {
         let mut profile: Self = toml::from_str(text).map_err(|why| why.to_string())?;
         for (rule, number) in profile.rules.iter_mut().zip(1..) {
             rule.text = rule.text.as_deref().map(|text| fold(&tidy(text)));
@@ -86,23 +87,26 @@ impl Profile {
             .any(|it| bare(it) == bare(&statement.account))
     }
 
-    /// The rules that fit an entry. One without conditions counts only if no other fits.
-    pub(crate) fn rules_for(&self, entry: &Entry) -> Vec<&Rule> {
-        let direction = if entry.amount > 0 { Direction::In } else { Direction::Out };
-        let texts: Vec<_> = entry.references().chain([entry.text.as_str()]).map(fold).collect();
-        // MT940 without subfields has the account in its text.
-        let is_party = |account: &String| match entry.party_account.as_str() {
-            "" => texts.iter().any(|text| has_words(text, &account.to_lowercase())),
+    /// The rules with a condition that an entry meets or may meet.
+    pub(crate) fn rules_for(&self, entry: &Entry) -> Vec<(&Rule, Presence)> {
+        let readings = entry.wording.readings();
+        let party = |account: &String| match entry.party_account.as_str() {
+            // MT940 without subfields has the account in its text.
+            "" => readings.find(&account.to_lowercase()) != Presence::Absent,
             own => own == account,
         };
-        let fits = |rule: &&Rule| {
-            rule.direction == direction
-                && rule.counterparty.as_ref().is_none_or(is_party)
-                && rule.text.as_ref().is_none_or(|it| texts.iter().any(|text| has_words(text, it)))
-        };
-        let (fallback, specific): (Vec<_>, Vec<_>) =
-            self.rules.iter().filter(fits).partition(|rule| rule.is_fallback());
-        if specific.is_empty() { fallback } else { specific }
+        let rules = self.rules_in(entry.amount).filter(|rule| !rule.is_fallback());
+        let rules = rules.filter(|rule| rule.counterparty.as_ref().is_none_or(party));
+        let found = rules.map(|rule| {
+            (rule, rule.text.as_ref().map_or(Presence::Certain, |it| readings.find(it)))
+        });
+        found.filter(|(_, presence)| *presence != Presence::Absent).collect()
+    }
+
+    /// The rules for the direction of an amount.
+    pub(crate) fn rules_in(&self, amount: i128) -> impl Iterator<Item = &Rule> {
+        let direction = if amount > 0 { Direction::In } else { Direction::Out };
+        self.rules.iter().filter(move |rule| rule.direction == direction)
     }
 }
 
@@ -110,14 +114,4 @@ impl Rule {
     pub(crate) const fn is_fallback(&self) -> bool {
         self.text.is_none() && self.counterparty.is_none()
     }
-}
-
-/// Whole words only, so that the customer `C-10` does not get the money of `C-104`.
-fn has_words(text: &str, words: &str) -> bool {
-    // Chinese has no spaces between its words, and no case.
-    let is_inner = |c: char| c.is_ascii_digit() || c.is_lowercase();
-    text.match_indices(words).any(|(at, _)| {
-        !text.split_at(at).0.ends_with(is_inner)
-            && !text.split_at(at + words.len()).1.starts_with(is_inner)
-    })
 }

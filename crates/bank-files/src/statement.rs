@@ -1,16 +1,16 @@
 //! A statement, whatever its format. Amounts are minor units, and positive for money that came in.
 
-use std::collections::BTreeMap;
-
 use client::Currency;
 use serde::{Deserialize, Serialize};
 
-use crate::day::Day;
+use crate::day::{Day, Days};
+use crate::wording::Wording;
 
 /// In the order in which one day's files are read: the more detailed first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Format {
     Camt054,
+    Camt052,
     Camt053,
     Mt940,
     TradeBill,
@@ -20,6 +20,7 @@ impl Format {
     pub const fn name(self) -> &'static str {
         match self {
             Self::Camt054 => "camt.054",
+            Self::Camt052 => "camt.052",
             Self::Camt053 => "camt.053",
             Self::Mt940 => "MT940",
             Self::TradeBill => "WeChat Pay trade bill",
@@ -33,7 +34,7 @@ pub struct Statement {
     pub account: String,
     pub currency: Currency,
     pub number: Option<u64>,
-    /// Opening and closing. Notifications and trade bills have none.
+    /// The booked balances, opening and closing, if the file has any.
     pub balances: Option<[Balance; 2]>,
     /// Only those that the bank has booked.
     pub entries: Vec<Entry>,
@@ -55,13 +56,34 @@ pub struct Entry {
     pub bank_reference: String,
     /// The sender's reference.
     pub end_to_end: String,
+    /// Another reference of the sender's, or one whose end is not certain. It can show that two entries are the same, but
+    /// not that they differ.
+    pub quoted_reference: String,
     pub other_references: Vec<String>,
     pub party: String,
     pub party_account: String,
     pub text: String,
+    /// What rules may read: the text and the references, without the bank's own numbers.
+    pub wording: Wording,
+    pub nature: Nature,
     pub is_return: bool,
-    /// The payments of a batch booking, if the file lists them. They add up to the amount.
+    /// The bank's charges, if it has itemised them in a debit. They are part of the amount, and negative too.
+    pub charges: i128,
+    /// The payments of a batch booking, as far as the file lists them.
     pub parts: Vec<Entry>,
+}
+
+/// What the bank's codes say that an entry is.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Nature {
+    #[default]
+    Unspecified,
+    /// The sum of several payments.
+    Batch,
+    /// A direct debit, card payment or cheque: the other party drew it.
+    Collection,
+    /// A fee or interest.
+    Charge,
 }
 
 impl Entry {
@@ -76,35 +98,23 @@ impl Entry {
     }
 }
 
-/// What one statement covers of one day. Spans let daily, monthly and intraday statements be compared.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) struct Span {
-    pub(crate) date: Day,
-    pub(crate) opening: i128,
-    pub(crate) closing: i128,
-}
-
 impl Statement {
     pub(crate) fn dates(&self) -> impl Iterator<Item = Day> {
         self.entries.iter().map(Entry::date).chain(self.balances.map(|[_, closing]| closing.date))
     }
 
-    /// The day whose balance includes the entry. Banks list entries that are dated outside the statement.
-    pub(crate) fn day_of(&self, entry: &Entry) -> Day {
-        self.balances.map_or(entry.date(), |[from, to]| entry.date().max(from.date).min(to.date))
+    /// A notification does not claim to list everything, so it has no place in the chain of statements.
+    pub(crate) const fn is_notification(&self) -> bool {
+        matches!((self.format, &self.balances), (Format::Camt054 | Format::Camt052, None))
     }
 
-    pub(crate) fn spans(&self) -> BTreeMap<Day, Span> {
-        let Some([opening, closing]) = self.balances else { return BTreeMap::new() };
-        let mut sums = BTreeMap::from([(closing.date, 0)]);
-        for entry in &self.entries {
-            *sums.entry(self.day_of(entry)).or_default() += entry.amount;
-        }
-        let mut balance = opening.amount;
-        let span = |(date, sum): (Day, i128)| {
-            balance += sum;
-            (date, Span { date, opening: balance - sum, closing: balance })
-        };
-        sums.into_iter().map(span).collect()
+    /// The days that it covers. Banks list entries that are booked outside the dates of the balances.
+    pub(crate) fn days(&self) -> Option<Days> {
+        let booked = self.entries.iter().filter_map(|it| match self.balances {
+            Some(_) => it.booking_date,
+            None => Some(it.date()),
+        });
+        let all = booked.chain(self.balances.into_iter().flatten().map(|it| it.date));
+        Some(Days(all.clone().min()?, all.max()?))
     }
 }

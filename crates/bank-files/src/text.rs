@@ -19,16 +19,21 @@ pub(crate) fn clip(text: &str, bytes_max: usize) -> &str {
 
 /// 128 bits of SHA-256, in hexadecimal. Stored names depend on it.
 pub(crate) fn digest(text: &str) -> String {
-    Sha256::digest(text).iter().take(16).map(|byte| format!("{byte:02X}")).collect()
+    finish(Sha256::new_with_prefix(text))
 }
 
-/// Whether two optional values are both given, and differ by more than a cut at either end.
-pub(crate) fn contradict(one: &str, other: &str) -> bool {
-    // MT940 cuts references to 16 characters, and gives an account number where camt has an IBAN.
-    let is_cut = |whole: &str, part: &str| {
-        part.is_empty()
-            || part.len() >= 12 && whole.starts_with(part)
-            || part.len() >= 6 && whole.ends_with(part)
-    };
-    one != other && !is_cut(one, other) && !is_cut(other, one)
+pub(crate) fn finish(hasher: Sha256) -> String {
+    let head =
+        hasher.finalize().iter().take(16).fold(0, |bits, byte| bits << 8 | u128::from(*byte));
+    format!("{head:032X}")
+}
+
+/// Whether two account numbers are both given and differ. MT940 gives an account number where camt has an IBAN.
+pub(crate) fn are_other_accounts(one: &str, other: &str) -> bool {
+    !one.is_empty() && !other.is_empty() && account_tail(one) != account_tail(other)
+}
+
+/// What a national account number has in common with its IBAN.
+pub(crate) fn account_tail(account: &str) -> &str {
+    account.split_at(account.floor_char_boundary(account.len().saturating_sub(6))).1
 }

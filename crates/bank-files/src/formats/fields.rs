@@ -5,7 +5,10 @@ use rust_decimal::Decimal;
 use spreadsheet::shown;
 
 use crate::statement::Statement;
-use crate::text::tidy;
+use crate::text::{clip, tidy};
+
+/// The formats allow 35 characters.
+const REFERENCE_BYTES_MAX: usize = 256;
 
 #[derive(Debug)]
 pub(super) struct Fault {
@@ -40,7 +43,7 @@ pub(super) fn amount(text: &str, currency: Currency) -> Result<i128, String> {
 /// Empty for the placeholders that stand for no reference.
 pub(super) fn reference(text: &str) -> String {
     let placeholders = ["NONREF", "NOTPROVIDED", "NOT PROVIDED", "KREF+", "EREF", "PREF", "N/A"];
-    let text = tidy(text);
+    let text = tidy(clip(text, REFERENCE_BYTES_MAX));
     let is_placeholder = placeholders.iter().any(|it| it.eq_ignore_ascii_case(&text));
     if is_placeholder || text.bytes().all(|byte| byte == b'0') { String::new() } else { text }
 }

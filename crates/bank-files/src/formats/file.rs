@@ -33,7 +33,15 @@ impl BankFile {
         let name = path.display().to_string();
         let bytes =
             input::read_bytes(path, FILE_BYTES_MAX).map_err(|why| Failure::io(&name, &why))?;
-        Ok(Self { content: parse(&name, &bytes, encoding)?, name })
+        Self::parse(name, &bytes, encoding)
+    }
+
+    pub fn parse(
+        name: String,
+        bytes: &[u8],
+        encoding: Option<&'static Encoding>,
+    ) -> Result<Self, Failure> {
+        Ok(Self { content: parse(&name, bytes, encoding)?, name })
     }
 }
 
@@ -60,7 +68,10 @@ pub(super) fn parse(
 }
 
 fn unknown_format() -> Fault {
-    Fault::at(1, "this is not a camt.053, camt.054, pain.002, MT940 or WeChat Pay trade bill file")
+    Fault::at(
+        1,
+        "this is not a camt.052, camt.053, camt.054, pain.002, MT940 or WeChat Pay trade bill file",
+    )
 }
 
 fn read_xml(text: &str) -> Result<Content, Fault> {
@@ -69,7 +80,9 @@ fn read_xml(text: &str) -> Result<Content, Fault> {
     // Some banks put the document into an envelope.
     for element in xml.elements() {
         match element.name() {
-            "Stmt" | "Ntfctn" => statements.get_or_insert_default().extend(camt::read(element)?),
+            "Stmt" | "Rpt" | "Ntfctn" => {
+                statements.get_or_insert_default().extend(camt::read(element)?);
+            }
             "CstmrPmtStsRpt" => reports.push(element),
             _ => {}
         }

@@ -8,11 +8,15 @@ use spreadsheet::shown;
 
 use super::fields::{self, Fault, reference};
 use crate::day::Day;
-use crate::statement::{Balance, Entry, Format, Statement};
+use crate::statement::{Balance, Entry, Format, Nature, Statement};
 use crate::text::{squeeze, tidy};
 
 /// A line of this length was wrapped, possibly inside a word.
 const LINE_CHARS: usize = 65;
+/// A customer's reference of this length may have been cut off.
+const REFERENCE_CHARS: usize = 16;
+/// Bounds the memory of a file whose entries have next to no text.
+const ENTRIES_MAX: usize = 2_000_000;
 
 struct Field<'a> {
     line: u64,
@@ -34,24 +38,21 @@ fn tagged(line: &str) -> Option<(&str, &str)> {
     line.strip_prefix(':')?.split_once(':').filter(|(tag, _)| TAGS.contains(tag))
 }
 
-fn split(text: &str) -> Vec<Field<'_>> {
-    let (mut fields, mut is_between_balances) = (Vec::<Field<'_>>::new(), false);
-    for (text, line) in text.lines().zip(1..) {
-        match (tagged(text), fields.last_mut()) {
-            // Wrapped text can begin like a tag, as the rest of a time of day does.
-            (Some(("20" | "21" | "25" | "28", _)), Some(last)) if is_between_balances => {
-                last.more.push(text);
-            }
-            (Some((tag, value)), _) => {
-                is_between_balances =
-                    tag.starts_with("60") || is_between_balances && !tag.starts_with("62");
-                fields.push(Field { line, tag, value, more: Vec::new() });
-            }
-            (None, Some(last)) => last.more.push(text),
-            (None, None) => {}
-        }
-    }
-    fields
+fn split(text: &str) -> impl Iterator<Item = Field<'_>> {
+    let (mut lines, mut is_between_balances) = (text.lines().zip(1..).peekable(), false);
+    std::iter::from_fn(move || {
+        let ((tag, value), line) = lines.find_map(|(text, line)| Some((tagged(text)?, line)))?;
+        is_between_balances =
+            tag.starts_with("60") || is_between_balances && !tag.starts_with("62");
+        // Wrapped text can begin like a tag, as the rest of a time of day does.
+        let goes_on = |(text, _): &(&str, u64)| {
+            tagged(text).is_none_or(|(next, _)| {
+                is_between_balances && matches!(next, "20" | "21" | "25" | "28")
+            })
+        };
+        let more = std::iter::from_fn(|| lines.next_if(goes_on).map(|(text, _)| text));
+        Some(Field { line, tag, value, more: more.collect() })
+    })
 }
 
 pub(super) fn read(text: &str) -> Result<Vec<Statement>, Fault> {
@@ -73,6 +74,7 @@ struct Reader {
     number: Option<u64>,
     open: Option<Statement>,
     is_next_page: bool,
+    entries: usize,
 }
 
 impl Reader {
@@ -95,10 +97,16 @@ impl Reader {
                     entries: Vec::new(),
                 });
             }
-            ("61", Some(open)) => open.entries.push(entry(field, open.currency)?),
+            ("61", _) if self.entries == ENTRIES_MAX => {
+                return Err(format!("the file has more than {ENTRIES_MAX} entries"));
+            }
+            ("61", Some(open)) => {
+                open.entries.push(entry(field, open.currency)?);
+                self.entries += 1;
+            }
             ("86", Some(open)) => {
                 if let Some(entry) = open.entries.last_mut() {
-                    describe(entry, field);
+                    describe(entry, field, open.currency);
                 }
             }
             ("62F" | "62M", _) => self.close(value)?,
@@ -131,6 +139,7 @@ impl Reader {
             *reached = closing;
             last.entries.append(&mut page.entries);
         } else {
+            page.entries.shrink_to_fit();
             self.statements.push(page);
         }
         Ok(())
@@ -149,7 +158,7 @@ fn balance(value: &str) -> Result<(Balance, Currency), String> {
 }
 
 fn amount(number: &str, currency: Currency) -> Result<i128, String> {
-    fields::amount(&number.replace(',', "."), currency)
+    fields::amount(&number.trim().replace(',', "."), currency)
 }
 
 fn date(digits: &str) -> Result<Day, String> {
@@ -165,11 +174,27 @@ fn date(digits: &str) -> Result<Day, String> {
     date.map_err(|_| format!("`{}` is not a date as YYMMDD", shown(digits)))
 }
 
+/// The line with the amount and the type, even if the bank broke it before the type, and the lines below it.
+fn first_line<'a>(field: &'a Field<'_>) -> (String, &'a [&'a str]) {
+    let (mut line, mut more) = (field.value.trim().to_owned(), field.more.as_slice());
+    for _ in 0..2 {
+        let from_amount = line.trim_start_matches(|c: char| !c.is_alphabetic());
+        let has_type =
+            from_amount.trim_start_matches(char::is_alphabetic).contains(char::is_alphabetic);
+        if let (false, [next, rest @ ..]) = (has_type, more) {
+            line.push_str(next.trim());
+            more = rest;
+        }
+    }
+    (line, more)
+}
+
 /// Reads `:61:`: value date, optional booking day, side, optional funds code, amount, type and references.
 fn entry(field: &Field<'_>, currency: Currency) -> Result<Entry, String> {
     let malformed =
         || format!("`{}` is not an entry such as 2601310131C12,50NTRFNONREF", shown(field.value));
-    let (day, rest) = field.value.trim().split_at_checked(6).ok_or_else(malformed)?;
+    let (first, details) = first_line(field);
+    let (day, rest) = first.split_at_checked(6).ok_or_else(malformed)?;
     let value_date = date(day)?;
     let (booked, rest) = rest.split_at(rest.find(['C', 'D', 'R']).ok_or_else(malformed)?);
     let booking_date =
@@ -197,53 +222,112 @@ fn entry(field: &Field<'_>, currency: Currency) -> Result<Entry, String> {
     let (number, rest) = rest.split_at(rest.find(char::is_alphabetic).ok_or_else(malformed)?);
     let (kind, rest) = rest.split_at_checked(4).ok_or_else(malformed)?;
     let (customer, bank) = rest.split_once("//").unwrap_or((rest, ""));
-    Ok(Entry {
+    let mut entry = Entry {
         line: field.line,
         booking_date,
         value_date,
         amount: sign * amount(number, currency)?,
         bank_reference: reference(bank),
-        other_references: vec![reference(customer)],
-        text: tidy(&field.more.join(" ")),
+        text: tidy(&details.join(" ")),
+        nature: match kind.get(1..) {
+            Some("DDT" | "CHK") => Nature::Collection,
+            Some("CHG" | "COM" | "INT") => Nature::Charge,
+            _ => Nature::Unspecified,
+        },
         is_return: is_reversal || kind.ends_with("RTI"),
         ..Entry::default()
-    })
+    };
+    if let Some(own) = Some(reference(customer)).filter(|it| !it.is_empty()) {
+        entry.wording.add([own.as_str()]);
+        if customer.trim_end().chars().count() == REFERENCE_CHARS {
+            entry.wording.cut_off();
+        }
+        entry.other_references = vec![own];
+    }
+    entry.wording.add(details.iter().copied());
+    Ok(entry)
 }
 
-/// Reads `:86:`: free text, German `?20` subfields, or `/EREF/` code words.
-fn describe(entry: &mut Entry, field: &Field<'_>) {
-    let is_german = field.value.get(3..4) == Some("?");
+/// Reads `:86:`: free text, numbered subfields such as `?20`, or code words such as `/EREF/`.
+fn describe(entry: &mut Entry, field: &Field<'_>, currency: Currency) {
+    let lines = [field.value].into_iter().chain(field.more.iter().copied());
+    let text = if let Some(separator) = subfield_separator(field.value) {
+        read_subfields(entry, &lines.collect::<String>(), separator)
+    } else {
+        entry.wording.add(lines.clone().filter(|it| it.trim() != "-"));
+        read_code_words(entry, lines)
+    };
+    let after = |words: [&str; 2]| {
+        let (_, rest) = words.iter().find_map(|word| text.split_once(word))?;
+        rest.split(['/', '\n']).next()
+    };
+    entry.is_return |= text.contains("/RTRN/");
+    if let Some(quoted) = after(["/EREF/", "EREF+"]) {
+        entry.quoted_reference = reference(quoted);
+        entry.other_references.push(reference(quoted));
+    }
+    if after(["/MARF/", "MREF+"]).is_some() {
+        entry.nature = Nature::Collection;
+    }
+    let charges = after(["/CHGS/", "CHGS+"]).and_then(|it| it.strip_prefix(currency.code()));
+    if let Some(Ok(charges)) = charges.filter(|_| entry.amount < 0).map(|it| amount(it, currency)) {
+        entry.charges = -charges;
+    }
+    let text = tidy(&text);
+    if !entry.text.is_empty() && !text.is_empty() {
+        entry.text.push(' ');
+    }
+    entry.text.push_str(&text);
+}
+
+fn subfield_separator(first_line: &str) -> Option<char> {
+    match first_line.as_bytes() {
+        [_, _, _, b'?', ..] => Some('?'),
+        [b'0'..=b'9', b'0'..=b'9', b'0'..=b'9', mark, b'0'..=b'9', b'0'..=b'9', ..] => {
+            b"><~^".contains(mark).then_some(char::from(*mark))
+        }
+        _ => None,
+    }
+}
+
+/// Returns the text.
+fn read_code_words<'a>(entry: &mut Entry, lines: impl Iterator<Item = &'a str>) -> String {
     let mut text = String::new();
-    for line in [&field.value].into_iter().chain(&field.more) {
+    for line in lines {
         // Banks differ in whether the tag counts towards the first line.
         let length = line.chars().count();
         let is_wrapped = length == LINE_CHARS || text.is_empty() && length + 4 == LINE_CHARS;
         text.push_str(line);
-        text.push_str(if is_german || is_wrapped { "" } else { " " });
+        text.push_str(if is_wrapped { "" } else { " " });
     }
-    if is_german {
-        text = read_subfields(entry, &text);
-    } else if let Some((_, rest)) = text.split_once("/IBAN/").or(text.split_once("/CNTP/")) {
+    if let Some((_, rest)) = text.split_once("/IBAN/").or(text.split_once("/CNTP/")) {
         entry.party_account = squeeze(rest.split('/').next().unwrap_or_default());
     }
-    entry.is_return |= text.contains("/RTRN/");
-    // Where such a reference ends is not certain, so it is not taken as the end-to-end id.
-    if let Some((_, rest)) = text.split_once("/EREF/").or(text.split_once("EREF+")) {
-        entry.other_references.extend(rest.split(['/', '\n']).next().map(reference));
-    }
-    entry.text = tidy(&format!("{} {text}", entry.text));
+    text
 }
 
 /// Returns the text, with a line for each keyword such as `EREF+`.
-fn read_subfields(entry: &mut Entry, subfields: &str) -> String {
+fn read_subfields(entry: &mut Entry, subfields: &str, separator: char) -> String {
     const SUBFIELD_CHARS: usize = 27;
-    // The business transaction code of a returned credit transfer.
-    entry.is_return |= subfields.starts_with("159");
-    let (mut text, mut party) = (String::new(), String::new());
-    for (code, value) in subfields.split('?').skip(1).filter_map(|it| it.split_at_checked(2)) {
+    // Germany's business transaction codes.
+    match subfields.get(..3).filter(|_| separator == '?') {
+        Some("159") => entry.is_return = true,
+        Some("079" | "189" | "191" | "192" | "194") => entry.nature = Nature::Batch,
+        Some("005" | "104" | "105" | "106") => entry.nature = Nature::Collection,
+        Some("805" | "808") => entry.nature = Nature::Charge,
+        _ => {}
+    }
+    let (mut text, mut party, mut lines) = (String::new(), String::new(), Vec::new());
+    let all = subfields.split(separator).skip(1).filter_map(|it| it.split_at_checked(2));
+    for (code, value) in all {
         match code.parse::<u8>() {
-            Ok(0 | 20..=29 | 60..=63) => {
-                text.push_str(if value.get(4..5) == Some("+") { "\n" } else { "" });
+            Ok(code @ (0 | 20..=29 | 60..=63)) => {
+                let has_keyword = value.get(4..5) == Some("+");
+                if has_keyword || code == 20 {
+                    entry.wording.add(lines.drain(..));
+                }
+                lines.push(value);
+                text.push_str(if has_keyword { "\n" } else { "" });
                 text.push_str(value);
                 text.push_str(if value.chars().count() == SUBFIELD_CHARS { "" } else { "\n" });
             }
@@ -252,6 +336,7 @@ fn read_subfields(entry: &mut Entry, subfields: &str) -> String {
             _ => {}
         }
     }
+    entry.wording.add(lines);
     entry.party = tidy(&party);
     text
 }

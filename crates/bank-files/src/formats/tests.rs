@@ -61,6 +61,43 @@ fn each_format_gives_signed_entries() {
 }
 
 #[test]
+fn ordinary_deviations_are_read() {
+    for (from, to) in [("CR12,5N", "CR12,5 N"), ("CR12,5N", "CR\n12,5N"), ("CR12,5N", "CR12,5\nN")]
+    {
+        assert_eq!(statement(&MT940.replace(from, to)).entries[0].amount, 1_250, "{to}");
+    }
+    let balance = |code: &str, amount: u8| {
+        format!(
+            "<Bal><Tp><CdOrPrtry><Cd>{code}</Cd></CdOrPrtry></Tp><Amt Ccy='EUR'>{amount}</Amt><CdtDbtInd>CRDT</CdtDbtInd><Dt><Dt>2026-01-02</Dt></Dt></Bal>"
+        )
+    };
+    for (kind, balances, expected) in [
+        ("Rpt", balance("PRCD", 1) + &balance("ITBD", 4), Some([100, 400])),
+        ("Rpt", balance("ITBD", 4), None),
+        ("Stmt", balance("CLBD", 4), Some([100, 400])),
+        ("Stmt", balance("OPAV", 1) + &balance("CLAV", 9), None),
+    ] {
+        let text =
+            NOTIFICATION.replace("Ntfctn", kind).replace("</Acct>", &format!("</Acct>{balances}"));
+        assert_eq!(
+            statement(&text).balances.map(|both| both.map(|it| it.amount)),
+            expected,
+            "{text}"
+        );
+    }
+    let partly_listed =
+        statement(&NOTIFICATION.replace("<TxDtls><Amt Ccy=\"EUR\">2.000</Amt></TxDtls>", ""));
+    assert_eq!(partly_listed.entries[0].parts[0].amount, 100);
+}
+
+#[test]
+fn a_long_run_of_text_tags_is_read() {
+    let text = MT940.replace(":62F:", &format!("{}:62F:", ":86:word\n".repeat(100_000)));
+    let Ok(Content::Statements(all)) = parse("f", text.as_bytes(), None) else { panic!() };
+    assert_eq!(all[0].entries[1].text.len(), 499_999);
+}
+
+#[test]
 fn a_bad_file_is_refused_with_its_line_and_cause() {
     let deep = format!("{}{}", "<a>".repeat(70), "</a>".repeat(70));
     for (text, from, to, expected) in [
@@ -114,11 +151,15 @@ fn real_data_is_read_or_refused_for_its_own_fault() {
         assert!(error.contains(fault), "{name}: {error}");
     }
     for (name, verdict) in [
-        ("pain002-goldman-accepted.xml", Verdict::Pending),
+        ("pain002-goldman-accepted.xml", Verdict::Accepted),
         ("pain002-nordea-group-rejected.xml", Verdict::Duplicate),
         ("pain002-nordea-payment-rejected.xml", Verdict::Rejected),
     ] {
         let Content::Statuses(report) = sample(name).unwrap() else { panic!("{name}") };
-        assert_eq!(report.payments.first().unwrap_or(&report.order).verdict(), verdict, "{name}");
+        assert_eq!(
+            report.payments.first().unwrap_or(&report.order).verdict(false),
+            verdict,
+            "{name}"
+        );
     }
 }

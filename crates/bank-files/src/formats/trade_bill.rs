@@ -8,7 +8,7 @@ use spreadsheet::{Layout, Options, Record, Source, Table, shown};
 
 use super::fields::{self, Fault, reference};
 use crate::day::Day;
-use crate::statement::{Entry, Format, Statement};
+use crate::statement::{Entry, Format, Nature, Statement};
 use crate::text::tidy;
 
 pub(super) const TIME: &str = "交易时间";
@@ -128,7 +128,7 @@ impl<'a> Row<'a> {
             }
         };
         let date = Day::parse(self.get(TIME)?).map_err(|why| self.fault(why))?;
-        let trade = Entry {
+        let mut trade = Entry {
             line: self.record.row,
             booking_date: Some(date),
             value_date: date,
@@ -142,13 +142,18 @@ impl<'a> Row<'a> {
             )),
             ..Entry::default()
         };
-        let fee = Entry {
+        let mut fee = Entry {
             amount: -self.amount("手续费", currency)?,
             bank_reference: format!("fee{}", trade.bank_reference),
             end_to_end: String::new(),
             text: "WeChat Pay fee".to_owned(),
+            nature: Nature::Charge,
             ..trade.clone()
         };
+        for entry in [&mut trade, &mut fee] {
+            entry.wording.add([entry.text.as_str()]);
+            entry.wording.add([entry.end_to_end.as_str()]);
+        }
         Ok(if fee.amount == 0 { vec![trade] } else { vec![trade, fee] })
     }
 }

@@ -92,8 +92,12 @@ impl<'a> Element<'a> {
 
     /// All text inside, so `<Sts>BOOK</Sts>` and `<Sts><Cd>BOOK</Cd></Sts>` read the same.
     pub(super) fn content(self) -> String {
-        let texts = self.node.descendants().filter(Node::is_text).filter_map(|node| node.text());
-        tidy(&texts.collect::<String>())
+        tidy(&self.raw())
+    }
+
+    /// The content with its spaces as they are in the file.
+    pub(super) fn raw(self) -> String {
+        self.node.descendants().filter(Node::is_text).filter_map(|node| node.text()).collect()
     }
 
     /// The content of all elements at these paths, joined by spaces.

@@ -1,26 +1,27 @@
-//! Holds the money of a table's payouts, puts the new ones into a payment order, and writes its file.
+//! Holds the money of a table's new payouts, and puts them into payment orders.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::fs::{self, File};
-use std::io::{self, Write as _};
-use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::fs;
+use std::path::Path;
 
 use app::exit::Failure;
-use client::{Error, HoldState, Request, ValueDate};
+use client::ValueDate;
 use serde::Serialize;
+use spreadsheet::shown;
 
-use super::order::{ORDER_PREFIX, Order, PAYOUT_PREFIX, Party, Payout, Terms, reference};
-use super::pain001;
+use super::delivery::{self, Delivery, WrittenFile};
+use super::order::{Milestone, Order, Payout};
+use super::party::{Party, check_text};
 use super::rows::{PayoutTable, Row, locate};
-use super::settlement::ATTEMPTS_MAX;
+use super::standing::{Standing, is_marked_as_paid};
+use super::{holding, ids, references, sepa};
 use crate::day::Day;
-use crate::mirror::{Mirror, damaged, each, is_final};
+use crate::mirror::{Mirror, damaged, each};
 use crate::profile::{PayoutFormat, Profile};
-use crate::register::{Record, Register};
+use crate::register::Register;
 
-/// The longest that the ledger allows: only the bank's answer should end the hold.
-const HOLD_TIME: Duration = Duration::from_hours(400 * 24);
+/// Of the bad rows of a table, so many are shown.
+const FAULTS_MAX: usize = 20;
 
 pub struct Filing<'a> {
     pub folder: &'a Path,
@@ -33,16 +34,12 @@ pub struct Filing<'a> {
 #[derive(Debug, Default, Serialize)]
 pub struct PayoutReport {
     pub files: Vec<WrittenFile>,
-    /// Orders that were not written, because not all of their money is still held.
+    /// Orders that were not written, because the bank has them or not all of their money is still held.
     pub withheld: Vec<String>,
+    /// Orders whose file an interrupted run may have written. Only `--rewrite` writes them.
+    pub interrupted: Vec<String>,
     pub payouts: Vec<PayoutLine>,
-}
-
-#[derive(Debug, Serialize)]
-pub struct WrittenFile {
-    pub path: String,
-    pub payouts: usize,
-    pub amount: i128,
+    pub warnings: Vec<String>,
 }
 
 #[derive(Debug, Serialize)]
@@ -62,7 +59,8 @@ pub async fn pay_out(
     table: &PayoutTable,
     filing: &Filing<'_>,
 ) -> Result<PayoutReport, Failure> {
-    let debtor = Party::new(&profile.holder, &profile.number, &profile.bic).map_err(|why| {
+    let debtor = Party::new(&profile.holder, &profile.number, &profile.bic, None);
+    debtor.check().map_err(|why| {
         Failure::config(format!("the profile's `holder`, `number` or `bic`: {why}"))
     })?;
     let date = filing.date.map_or(mirror.today(), Day::from);
@@ -70,156 +68,277 @@ pub async fn pay_out(
     let writable =
         fs::create_dir_all(filing.folder).and_then(|()| tempfile::tempfile_in(filing.folder));
     writable.map_err(|why| Failure::io(filing.folder.display(), &why))?;
-    let reference_of = |row: &Row| reference(mirror, PAYOUT_PREFIX, &row.terms.id);
-    let find = async |row: &Row| match Payout::find(mirror, &reference_of(row)).await? {
-        Some(payout) if payout.terms != row.terms => {
-            Err(locate(&table.name, row.number, changed(&payout.terms, mirror)))
-        }
-        found => Ok(found),
+    let find = async |row: &Row| {
+        holding::find(mirror, row).await.map_err(|why| locate(&table.name, row.number, why))
     };
-    let filed = each(&table.rows, find).await?;
-    let new: Vec<_> =
-        table.rows.iter().zip(filed).filter(|(_, it)| it.is_none()).map(|(row, _)| row).collect();
-    let payers: BTreeMap<_, _> = new.iter().map(|row| (row.payer, row.number)).collect();
-    each(payers, async |(payer, row)| {
-        mirror.check_account(payer).await.map_err(|why| locate(&table.name, row, why))
-    })
-    .await?;
-
-    // One at a time, so that the first rows are paid if the money does not reach.
-    let (mut held, mut errors) = (Vec::new(), BTreeMap::new());
-    for row in new {
-        match Box::pin(hold(mirror, &reference_of(row), &row.terms)).await? {
-            Ok(payout) => held.push(payout),
-            Err(why) => drop(errors.insert(row.number, why)),
-        }
-    }
-    if !held.is_empty() {
-        create_order(mirror, held, profile.payout_format, debtor, date).await?;
-    }
-
-    let filed = each(&table.rows, find).await?;
-    let mut report = PayoutReport::default();
-    for name in filed.iter().flatten().map(|payout| &payout.order).collect::<BTreeSet<_>>() {
-        if filing.rewrites || mirror.get::<bool>(&format!("{name}/written")).await?.is_none() {
-            match Box::pin(write_order(mirror, name, filing)).await? {
-                Some(file) => report.files.push(file),
-                None => report.withheld.push(name.clone()),
-            }
-        }
-    }
-    let payouts = each(table.rows.iter().zip(filed), async |(row, payout)| {
-        let state = match &payout {
-            Some(payout) => payout.state(mirror).await?,
-            None => "failed",
-        };
-        let error = errors.get(&row.number).filter(|_| payout.is_none()).cloned();
-        let (order, hold) = payout.map(|payout| (payout.order, payout.hold)).unzip();
-        let (id, amount) = (row.terms.id.clone(), row.terms.amount);
-        Ok(PayoutLine { id, reference: reference_of(row), amount, state, order, hold, error })
+    let mut filed = each(&table.rows, find).await?;
+    let unfiled = table.rows.iter().zip(&filed).filter(|(_, it)| it.is_none());
+    let new = each(unfiled, async |(row, _)| {
+        Ok((!is_marked_as_paid(mirror, &row.reference).await?).then_some(row))
     });
-    Ok(PayoutReport { payouts: payouts.await?, ..report })
-}
+    let new: Vec<_> = new.await?.into_iter().flatten().collect();
+    check_rows(mirror, &table.name, &new).await?;
 
-fn changed(Terms { id, payer, amount, payee, memo }: &Terms, mirror: &Mirror) -> Failure {
-    let (amount, Party { name, account, .. }) = (mirror.currency.display(*amount), payee);
-    let cause = format!(
-        "the id `{id}` already pays {amount} from {payer} to {name}, {account}, with the memo `{memo}`"
-    );
-    Failure::coded("KEY_REUSED", cause)
-        .with_hint("restore or remove the row; a new id would make a second payment")
-}
-
-/// The payout, still without an order, or why its money is not held.
-async fn hold(
-    mirror: &Mirror,
-    reference: &str,
-    wanted: &Terms,
-) -> Result<Result<Payout, String>, Failure> {
-    for attempt in 0..ATTEMPTS_MAX {
-        let name = format!("{reference}/terms/{attempt}");
-        let terms = mirror.agree(&name, wanted.clone()).await?;
-        let payer = terms.payer.parse().map_err(|_| damaged(&name))?;
-        let mut payout = Payout {
-            reference: reference.to_owned(),
-            terms,
-            hold: String::new(),
-            order: String::new(),
-        };
-        let request =
-            Request::place_hold(payer, mirror.id, mirror.money(payout.terms.amount)?, HOLD_TIME);
-        match mirror.client.send(&payout.label(request, "Payout").with_key(mirror.key(&name))).await
-        {
-            Ok(_) if payout.terms != *wanted => {
-                return Ok(Err(changed(&payout.terms, mirror).message().to_owned()));
-            }
-            Ok(posted) => {
-                payout.hold = posted.hold.ok_or(Error::Unreadable("hold"))?.to_string();
-                let has_ended =
-                    posted.replayed && payout.read_hold(mirror).await?.state != HoldState::Active;
-                return Ok(if has_ended {
-                    Err("its hold has ended; give it a new id".to_owned())
-                } else {
-                    Ok(payout)
-                });
-            }
-            Err(why @ Error::Rejected { replayed: true, .. }) if is_final(&why) => {}
-            Err(why) => return mirror.explain(why).map(Err),
-        }
+    let register = Register::open(mirror, mirror.today()).await?;
+    let (format, report, errors) =
+        (profile.payout_format, PayoutReport::default(), BTreeMap::new());
+    let mut filer = Filer { mirror, register, format, debtor, date, report, errors };
+    let lost = filer.lost().await?;
+    if lost.is_empty() {
+        Box::pin(filer.file(&new)).await?;
+    } else {
+        Box::pin(filer.adopt(new, &lost)).await?;
     }
-    Ok(Err(format!("its hold was rejected {ATTEMPTS_MAX} times; give it a new id")))
+    let late = table.rows.iter().zip(&mut filed).filter(|(_, it)| it.is_none());
+    each(late, async |(row, it)| find(row).await.map(|found| *it = found)).await?;
+    for order in filed.iter().flatten().map(|it| &it.order).collect::<BTreeSet<_>>() {
+        Box::pin(filer.deliver(order, filing, !lost.is_empty())).await?;
+    }
+    let lines =
+        each(table.rows.iter().zip(filed), async |(row, payout)| filer.line(row, payout).await);
+    Ok(PayoutReport { payouts: lines.await?, ..filer.report })
 }
 
-async fn create_order(
-    mirror: &Mirror,
-    mut held: Vec<Payout>,
+/// Only new rows are checked, since the others can no longer be corrected.
+async fn check_rows(mirror: &Mirror, file: &str, rows: &[&Row]) -> Result<(), Failure> {
+    let numbers: HashMap<_, _> = rows.iter().map(|row| (&row.terms.id, row.number)).collect();
+    let faults = rows.iter().filter_map(|Row { number, terms, details, .. }| {
+        let mut twins =
+            ids::other_spellings(&terms.id).into_iter().filter_map(|it| numbers.get(&it));
+        let twin = twins.find(|other| *other < number);
+        let twin = twin.map(|other| {
+            format!(
+                "a spreadsheet would take the id `{}` for that of row {other}",
+                shown(&terms.id)
+            )
+        });
+        let fault =
+            details.payee.check().and_then(|()| check_text("memo", &details.memo, 140)).err();
+        Some(format!("row {number}: {}", fault.or(twin)?))
+    });
+    let faults: Vec<_> = faults.take(FAULTS_MAX).collect();
+    if !faults.is_empty() {
+        let cause = format!("{file}, {}", faults.join("; "));
+        return Err(
+            Failure::coded("INVALID_FIELD", cause).with_hint("correct the file; nothing was held")
+        );
+    }
+    let payers: BTreeMap<_, _> = rows.iter().map(|row| (row.payer, row.number)).collect();
+    let checks = each(payers, async |(payer, row)| {
+        mirror.cluster.check_account(payer).await.map_err(|why| locate(file, row, why))
+    });
+    checks.await.map(drop)
+}
+
+struct Filer<'a> {
+    mirror: &'a Mirror,
+    register: Register<'a>,
     format: PayoutFormat,
     debtor: Party,
     date: Day,
-) -> Result<(), Failure> {
-    let members: String = held.iter().map(|payout| payout.reference.as_str()).collect();
-    let name = reference(mirror, ORDER_PREFIX, &members);
-    held.iter_mut().for_each(|payout| payout.order.clone_from(&name));
-    let created = jiff::Timestamp::from_second((mirror.now.0 / 1_000).cast_signed());
-    let created = created.map_err(|_| damaged("the time"))?.to_string();
-    let order = Order { format, created, date, debtor, candidates: mirror.put_blob(&held).await? };
-    mirror.agree(&name, order).await?.claim(mirror).await.map(drop)
+    report: PayoutReport,
+    /// Why a row is in no order, by its number.
+    errors: BTreeMap<u64, String>,
 }
 
-async fn write_order(
-    mirror: &Mirror,
-    name: &str,
-    filing: &Filing<'_>,
-) -> Result<Option<WrittenFile>, Failure> {
-    let order: Order = mirror.need(name).await?;
-    let payouts = order.claim(mirror).await?;
-    let holds = each(&payouts, async |payout| payout.read_hold(mirror).await).await?;
-    // Either the bank has the file already, or it would pay money that is no longer held.
-    if holds.iter().any(|hold| hold.remaining != hold.amount || hold.state != HoldState::Active) {
-        return Ok(None);
+impl Filer<'_> {
+    /// The references that the bank has, and the cluster had lost.
+    async fn lost(&self) -> Result<BTreeSet<String>, Failure> {
+        let lost = each(self.register.known.unsettled(), async |it| {
+            let is_lost =
+                it.item.is_some() || Payout::all(self.mirror, &it.reference).await?.is_none();
+            Ok(is_lost.then(|| it.reference.clone()))
+        });
+        Ok(lost.await?.into_iter().flatten().collect())
     }
-    let record = Record::Ordered { order: name.to_owned(), date: order.date };
-    Register::open(mirror, ValueDate::MAX.into())
-        .await?
-        .update(|known| known.add(record.clone()))
-        .await?;
-    let xml = pain001::write(name, &order, &payouts, mirror.currency);
-    let path = save(filing.folder, name, &xml).map_err(|why| {
-        Failure::io(filing.folder.display(), &why)
-            .with_hint("the money stays held; run the same command again")
-    })?;
-    mirror.put(&format!("{name}/written"), &true).await?;
-    let amount = payouts.iter().map(|payout| payout.terms.amount).sum();
-    Ok(Some(WrittenFile { path: path.display().to_string(), payouts: payouts.len(), amount }))
-}
 
-/// The file appears whole or not at all, also when two runs write it.
-fn save(folder: &Path, name: &str, xml: &str) -> io::Result<PathBuf> {
-    let (path, mut file) =
-        (folder.join(format!("{name}.xml")), tempfile::NamedTempFile::new_in(folder)?);
-    file.write_all(xml.as_bytes())?;
-    file.as_file().sync_all()?;
-    file.persist(&path)?;
-    File::open(folder)?.sync_all()?;
-    Ok(path)
+    /// SEPA payments get an order of their own, because a single other one would change the charges of all.
+    async fn file(&mut self, rows: &[&Row]) -> Result<(), Failure> {
+        let held = self.hold(rows).await?;
+        if !held.is_empty() && self.date < self.mirror.today() {
+            let date = self.date;
+            self.report.warnings.push(format!(
+                "--date {date} is in the past; the bank may reject the order, or pay it at once"
+            ));
+        }
+        let warnings: Vec<_> = held.iter().flat_map(|(row, _)| self.warnings(row)).collect();
+        self.report.warnings.extend(warnings);
+        let (sepa, others): (Vec<_>, Vec<_>) =
+            held.into_iter().partition(|(row, _)| self.is_sepa(row));
+        self.order(sepa, true, false).await?;
+        self.order(others, false, false).await
+    }
+
+    /// Holds the money of the rows that the bank has already, and puts them back into orders without a file. Any other row
+    /// could be in a lost order too, so it waits.
+    async fn adopt(&mut self, mut rows: Vec<&Row>, lost: &BTreeSet<String>) -> Result<(), Failure> {
+        while let Some(order) = self.lost_order(&rows, lost) {
+            rows.retain(|row| !order.iter().any(|it| it.number == row.number));
+            let held = self.hold(&order).await?;
+            self.order(held, false, true).await?;
+        }
+        let (named, others): (Vec<_>, Vec<_>) =
+            rows.into_iter().partition(|row| lost.contains(&row.reference));
+        let held = self.hold(&named).await?;
+        self.order(held, false, true).await?;
+        let first = lost.first().map_or("", String::as_str);
+        let why = format!(
+            "no new payout is made until `bank reconcile` lists no unknown payout, such as {first}"
+        );
+        self.errors.extend(others.into_iter().map(|row| (row.number, why.clone())));
+        Ok(())
+    }
+
+    /// The first rows, if their references add up to that of a lost order.
+    fn lost_order<'r>(&self, rows: &[&'r Row], lost: &BTreeSet<String>) -> Option<Vec<&'r Row>> {
+        [None, Some(true), Some(false)].into_iter().find_map(|is_sepa| {
+            let rows =
+                rows.iter().copied().filter(|row| is_sepa.is_none_or(|it| it == self.is_sepa(row)));
+            let mut orders =
+                references::of_orders(self.mirror, rows.clone().map(|it| it.reference.as_str()));
+            Some(rows.clone().take(orders.position(|it| lost.contains(&it))? + 1).collect())
+        })
+    }
+
+    /// One at a time, so that the first rows are paid if the money does not reach.
+    async fn hold<'r>(&mut self, rows: &[&'r Row]) -> Result<Vec<(&'r Row, Payout)>, Failure> {
+        let mut held = Vec::new();
+        for &row in rows {
+            match Box::pin(holding::hold(self.mirror, row)).await? {
+                Ok(payout) => held.push((row, payout)),
+                Err(why) => drop(self.errors.insert(row.number, why)),
+            }
+        }
+        Ok(held)
+    }
+
+    async fn order(
+        &mut self,
+        held: Vec<(&Row, Payout)>,
+        is_sepa: bool,
+        is_at_bank: bool,
+    ) -> Result<(), Failure> {
+        let mirror = self.mirror;
+        let members = held.iter().map(|(row, _)| row.reference.as_str());
+        let Some(name) = references::of_orders(mirror, members).last() else { return Ok(()) };
+        let payouts: Vec<_> =
+            held.into_iter().map(|(_, it)| Payout { order: name.clone(), ..it }).collect();
+        let created = jiff::Timestamp::from_second((mirror.now.0 / 1_000).cast_signed());
+        let order = Order {
+            format: self.format,
+            created: created.map_err(|_| damaged("the time"))?.to_string(),
+            date: self.date,
+            debtor: self.debtor.clone(),
+            candidates: mirror.put_blob(&payouts).await?,
+            is_sepa: Some(is_sepa),
+        };
+        if is_at_bank {
+            Milestone::Accepted.reach(mirror, &name).await?;
+            Milestone::Written.reach(mirror, &name).await?;
+            self.report.warnings.push(format!(
+                "the bank has {name} already, so it gets no file; run `bank reconcile` again"
+            ));
+        }
+        let order = mirror.agree(&name, order).await?;
+        delivery::list(&mut self.register, &name, &order).await?;
+        order.claim(mirror).await.map(drop)
+    }
+
+    fn is_sepa(&self, row: &Row) -> bool {
+        let is_reachable = |it: &Party| it.has_iban() && sepa::has(it.country());
+        self.mirror.currency.code() == "EUR"
+            && is_reachable(&self.debtor)
+            && is_reachable(&row.details.payee)
+    }
+
+    fn warnings(&self, row: &Row) -> Vec<String> {
+        let (payee, mut all) = (&row.details.payee, Vec::new());
+        if self.is_sepa(row) {
+            for (field, text, chars_max) in
+                [("name", &payee.name, 70), ("memo", &row.details.memo, 140)]
+            {
+                let latin = sepa::latin(text, chars_max);
+                if latin != *text {
+                    all.push(format!(
+                        "the {field} has characters outside the SEPA set, and is sent as `{latin}`"
+                    ));
+                }
+            }
+        } else if self.mirror.currency.code() == "EUR" {
+            all.push(
+                "it is not a SEPA payment, so it goes into an order with shared charges".to_owned(),
+            );
+        }
+        let (from, to) = (self.debtor.country(), payee.country());
+        if payee.address.is_none() && from != to && !(sepa::is_in_eea(from) && sepa::is_in_eea(to))
+        {
+            all.push(format!("banks may demand an address for a payment to {to}; add address_town and address_country"));
+        }
+        all.into_iter().map(|it| format!("row {}: {it}", row.number)).collect()
+    }
+
+    async fn deliver(
+        &mut self,
+        order: &str,
+        filing: &Filing<'_>,
+        is_stopped: bool,
+    ) -> Result<(), Failure> {
+        let delivery = if !is_stopped {
+            delivery::deliver(
+                self.mirror,
+                &mut self.register,
+                order,
+                filing.folder,
+                filing.rewrites,
+            )
+            .await?
+        } else if filing.rewrites || !Milestone::Written.is_reached(self.mirror, order).await? {
+            Delivery::Withheld("`bank reconcile` lists an unknown payout")
+        } else {
+            Delivery::Earlier
+        };
+        let report = &mut self.report;
+        match delivery {
+            Delivery::Written(file) => report.files.push(file),
+            Delivery::Earlier => {}
+            Delivery::Found(path) => report
+                .warnings
+                .push(format!("an earlier run wrote {path}; send it unless you have")),
+            Delivery::Interrupted => report.interrupted.push(order.to_owned()),
+            Delivery::Withheld(why) => {
+                report.warnings.push(format!("{order} was not written, because {why}"));
+                report.withheld.push(order.to_owned());
+            }
+        }
+        Ok(())
+    }
+
+    async fn line(&self, row: &Row, payout: Option<Payout>) -> Result<PayoutLine, Failure> {
+        let (id, amount) = (row.terms.id.clone(), row.terms.amount);
+        let Some(payout) = payout else {
+            let error = self.errors.get(&row.number).cloned();
+            let state = if error.is_some() { "failed" } else { "paid" };
+            return Ok(PayoutLine {
+                id,
+                reference: row.reference.clone(),
+                amount,
+                state,
+                order: None,
+                hold: None,
+                error,
+            });
+        };
+        let order: Order = self.mirror.need(&payout.order).await?;
+        let standing = Standing::read(self.mirror, &order, payout).await?;
+        let (state, Payout { reference, order, hold, .. }) = (standing.state(), standing.payout);
+        Ok(PayoutLine {
+            id,
+            reference,
+            amount,
+            state,
+            order: Some(order),
+            hold: Some(hold),
+            error: None,
+        })
+    }
 }

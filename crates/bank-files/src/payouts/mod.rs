@@ -1,26 +1,36 @@
 //! Payouts to bank accounts.
 //!
-//! A payout's *reference* is a hash of the mirror and the user's id, and is its end-to-end id at the bank. Its state is
-//! its hold and these bookmarks:
+//! A payout's *reference* is a hash of the mirror and the user's id, and is its end-to-end id at the bank. Its payee and
+//! memo are in the metadata of its hold, which belongs to the payer's wallet and is erased with it. The rest of its state
+//! is these bookmarks:
 //!
 //! | Bookmark | Says |
 //! | --- | --- |
-//! | `PAYOUT/terms/N` | Who pays what to whom. Attempt N + 1 exists only if the hold of attempt N was rejected. |
+//! | `PAYOUT/terms/N` | Who pays how much. Attempt N + 1 exists only if the hold of attempt N was rejected. |
 //! | `PAYOUT/order` | The one payment order that has it, and its hold |
 //! | `PAYOUT/debit`, `PAYOUT/return` | The one statement entry that paid it, or brought it back |
 //! | `ORDER` | The order's header, and the payouts that it tries to claim |
+//! | `ORDER/begun` | The draft that is renamed to be its file |
 //! | `ORDER/written` | Its file has reached the disk |
+//! | `ORDER/accepted` | The bank has it |
 
+mod delivery;
 mod filing;
+mod holding;
+mod ids;
 mod order;
 mod pain001;
+mod party;
+mod references;
 mod rows;
-mod settlement;
+mod sepa;
+mod standing;
 
 pub use filing::{Filing, PayoutReport, pay_out};
-pub(crate) use order::{Payout, references_in};
+pub(crate) use order::Milestone;
+pub(crate) use references::{is_of_our_form, references_in, references_of_our_form};
 pub use rows::read_payouts;
-pub(crate) use settlement::{Progress, claim_name, select};
+pub(crate) use standing::{Progress, Standing, mark_as_paid};
 
 /// The metadata key that marks a payout's hold and transfers. Its value is the reference.
 pub(crate) const MARK: &str = "bank_payout";

@@ -1,49 +1,60 @@
 //! Payouts and payment orders, as they are stored.
 
 use app::exit::Failure;
-use client::{Freshness, Hold};
 use serde::{Deserialize, Serialize};
 
+use super::MARK;
+use super::party::Party;
+use super::references::{ORDER_PREFIX, is_of_our_form};
+use crate::cluster::{Hold, Text};
 use crate::day::Day;
-use crate::mirror::{Blob, Mirror, damaged, each};
+use crate::mirror::{Blob, Mirror, each};
 use crate::profile::PayoutFormat;
-use crate::statement::Entry;
-use crate::text::{clip, digest, squeeze};
+use crate::text::clip;
 
-/// The longest reference that MT940 carries.
-const REFERENCE_CHARS: usize = 16;
-pub(super) const PAYOUT_PREFIX: &str = "PY";
-pub(super) const ORDER_PREFIX: &str = "PO";
+/// The metadata key of a hold's [`Details`], as JSON.
+const DETAILS: &str = "bank_payee";
 
-pub(super) fn reference(mirror: &Mirror, prefix: &str, of: &str) -> String {
-    clip(&format!("{prefix}{}", digest(&mirror.key(of))), REFERENCE_CHARS).to_owned()
-}
-
-/// Whatever looks like the reference of a payout or, after those, of an order.
-pub(crate) fn references_in(entry: &Entry) -> Vec<String> {
-    let text: String = entry.references().chain([entry.text.as_str()]).map(squeeze).collect();
-    let starts = [PAYOUT_PREFIX, ORDER_PREFIX].into_iter().flat_map(|it| text.match_indices(it));
-    let found = starts.filter_map(|(at, _)| text.get(at..at + REFERENCE_CHARS));
-    let found = found.filter(|it| it.bytes().skip(2).all(|byte| byte.is_ascii_hexdigit()));
-    let mut found: Vec<_> = found.map(str::to_owned).collect();
-    found.dedup();
-    found
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Party {
-    pub(crate) name: String,
-    pub(crate) account: String,
-    pub(crate) bic: String,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Terms {
     pub(crate) id: String,
     pub(crate) payer: String,
     pub(crate) amount: i128,
+    /// The earlier form had the details here, in plain.
+    #[serde(default, skip_serializing)]
+    payee: Option<Party>,
+    #[serde(default, skip_serializing)]
+    memo: String,
+}
+
+/// The personal data of a payout.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Details {
     pub(crate) payee: Party,
     pub(crate) memo: String,
+}
+
+impl Terms {
+    pub(super) const fn new(id: String, payer: String, amount: i128) -> Self {
+        Self { id, payer, amount, payee: None, memo: String::new() }
+    }
+
+    /// `None` once the payer is erased.
+    pub(super) fn details(&self, hold: &Hold) -> Option<Details> {
+        let stored = hold.text.metadata.get(DETAILS).and_then(|it| serde_json::from_str(it).ok());
+        let earlier = || Some(Details { payee: self.payee.clone()?, memo: self.memo.clone() });
+        stored.or_else(earlier).filter(|_| !hold.text.metadata.is_empty())
+    }
+
+    /// The text of one of the payout's holds or transfers.
+    pub(super) fn label(&self, kind: &str, reference: &str, details: Option<&Details>) -> Text {
+        let details = details
+            .and_then(|it| serde_json::to_string(it).ok())
+            .map(|json| (DETAILS.to_owned(), json));
+        let metadata =
+            details.into_iter().chain([(MARK.to_owned(), reference.to_owned())]).collect();
+        Text { memo: format!("{kind} {}", clip(&self.id, 200)), metadata }
+    }
 }
 
 /// A payout whose money was held.
@@ -62,13 +73,42 @@ pub(super) struct Order {
     pub(super) date: Day,
     pub(super) debtor: Party,
     pub(super) candidates: Blob,
+    /// `None` in the earlier form, which was SEPA if all accounts were IBANs, and kept every character.
+    pub(super) is_sepa: Option<bool>,
+}
+
+#[derive(Clone, Copy)]
+pub(crate) enum Milestone {
+    Written,
+    Accepted,
+}
+
+impl Milestone {
+    fn name(self, order: &str) -> String {
+        format!(
+            "{order}/{}",
+            match self {
+                Self::Written => "written",
+                Self::Accepted => "accepted",
+            }
+        )
+    }
+
+    pub(crate) async fn reach(self, mirror: &Mirror, order: &str) -> Result<(), Failure> {
+        mirror.put(&self.name(order), &true).await.map(drop)
+    }
+
+    pub(crate) async fn is_reached(self, mirror: &Mirror, order: &str) -> Result<bool, Failure> {
+        mirror.has(&self.name(order)).await
+    }
 }
 
 impl Order {
     /// Claims the candidates, and returns those that no other order has. Every run gets the same answer.
     pub(super) async fn claim(&self, mirror: &Mirror) -> Result<Vec<Payout>, Failure> {
         let claims = each(mirror.blob::<Vec<Payout>>(&self.candidates).await?, async |payout| {
-            Ok(mirror.put(&format!("{}/order", payout.reference), &payout).await?.then_some(payout))
+            let (name, order) = (format!("{}/order", payout.reference), payout.order.clone());
+            Ok(Some(mirror.agree(&name, payout).await?).filter(|it| it.order == order))
         });
         Ok(claims.await?.into_iter().flatten().collect())
     }
@@ -79,22 +119,21 @@ impl Payout {
         mirror.get(&format!("{reference}/order")).await
     }
 
-    /// The payout with this reference, or all payouts of the order with it.
-    pub(crate) async fn all(mirror: &Mirror, reference: &str) -> Result<Vec<Self>, Failure> {
-        if reference.len() != REFERENCE_CHARS {
-            return Ok(Vec::new());
+    /// The payout with this reference, or all payouts of the order with it. Also their order.
+    pub(super) async fn all(
+        mirror: &Mirror,
+        reference: &str,
+    ) -> Result<Option<(Order, Vec<Self>)>, Failure> {
+        if !is_of_our_form(reference) {
+            return Ok(None);
         }
         if !reference.starts_with(ORDER_PREFIX) {
-            return Ok(Vec::from_iter(Self::find(mirror, reference).await?));
+            let Some(payout) = Self::find(mirror, reference).await? else { return Ok(None) };
+            return Ok(Some((mirror.need(&payout.order).await?, vec![payout])));
         }
-        let Some(order) = mirror.get::<Order>(reference).await? else { return Ok(Vec::new()) };
+        let Some(order) = mirror.get::<Order>(reference).await? else { return Ok(None) };
         let candidates: Vec<Self> = mirror.blob(&order.candidates).await?;
         let found = each(candidates, async |it| Self::find(mirror, &it.reference).await).await?;
-        Ok(found.into_iter().flatten().filter(|payout| payout.order == reference).collect())
-    }
-
-    pub(crate) async fn read_hold(&self, mirror: &Mirror) -> Result<Hold, Failure> {
-        let id = self.hold.parse().map_err(|_| damaged(&self.reference))?;
-        Ok(mirror.client.hold(id, Freshness::Linearizable).await?)
+        Ok(Some((order, found.into_iter().flatten().filter(|it| it.order == reference).collect())))
     }
 }

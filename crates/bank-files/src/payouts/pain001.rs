@@ -3,13 +3,15 @@
 use client::Currency;
 use quick_xml::escape::escape;
 
-use super::order::{Order, Party, Payout};
+use super::order::{Details, Order, Payout};
+use super::party::{Address, Party};
+use super::sepa;
 use crate::profile::PayoutFormat;
 
 pub(super) fn write(
     reference: &str,
     order: &Order,
-    payouts: &[Payout],
+    payouts: &[(&Payout, Details)],
     currency: Currency,
 ) -> String {
     let Order { created, date, debtor, .. } = order;
@@ -17,22 +19,28 @@ pub(super) fn write(
         PayoutFormat::V03 => ("03", "BIC", date.to_string()),
         PayoutFormat::V09 => ("09", "BICFI", format!("<Dt>{date}</Dt>")),
     };
-    let is_sepa = currency.code() == "EUR"
-        && debtor.has_iban()
-        && payouts.iter().all(|it| it.terms.payee.has_iban());
+    let is_sepa = order.is_sepa.unwrap_or_else(|| {
+        currency.code() == "EUR"
+            && debtor.has_iban()
+            && payouts.iter().all(|(_, it)| it.payee.has_iban())
+    });
+    let text = |text: &str, chars_max| match order.is_sepa {
+        Some(true) => sepa::latin(text, chars_max),
+        _ => text.to_owned(),
+    };
     let (service, charges) = if is_sepa {
         ("<PmtTpInf><SvcLvl><Cd>SEPA</Cd></SvcLvl></PmtTpInf>", "SLEV")
     } else {
         ("", "SHAR")
     };
     let (count, sum) =
-        (payouts.len(), currency.display(payouts.iter().map(|it| it.terms.amount).sum()));
-    let (holder, account) = (escape(&debtor.name), account(debtor));
+        (payouts.len(), currency.display(payouts.iter().map(|(it, _)| it.terms.amount).sum()));
+    let (holder, account) = (escape(text(&debtor.name, 70)), account(debtor));
     let agent = match debtor.bic.as_str() {
         "" => element("Othr/Id", "NOTPROVIDED"),
         bic => element(bic_tag, bic),
     };
-    let payments: String = payouts.iter().map(|it| payment(it, bic_tag, currency)).collect();
+    let payments: String = payouts.iter().map(|it| payment(it, bic_tag, currency, &text)).collect();
     let xml = format!(
         r#"<?xml version="1.0" encoding="UTF-8"?>
 <Document xmlns="urn:iso:std:iso:20022:tech:xsd:pain.001.001.{version}">
@@ -63,18 +71,34 @@ pub(super) fn write(
     xml.split_inclusive('\n').filter(|line| !line.trim().is_empty()).collect()
 }
 
-fn payment(Payout { reference, terms, .. }: &Payout, bic_tag: &str, currency: Currency) -> String {
-    let (amount, payee) = (currency.display(terms.amount), &terms.payee);
+fn payment(
+    (Payout { reference, terms, .. }, Details { payee, memo }): &(&Payout, Details),
+    bic_tag: &str,
+    currency: Currency,
+    text: &dyn Fn(&str, usize) -> String,
+) -> String {
+    let amount = currency.display(terms.amount);
     let agent = element(&format!("CdtrAgt/FinInstnId/{bic_tag}"), &payee.bic);
-    let (name, account, memo) =
-        (escape(&payee.name), account(payee), element("RmtInf/Ustrd", &terms.memo));
+    let (name, account) = (escape(text(&payee.name, 70)), account(payee));
+    let memo = element("RmtInf/Ustrd", &text(memo, 140));
+    let address = payee.address.as_ref().map(|Address { street, postcode, town, country }| {
+        let fields = [
+            ("StrtNm", street, 70),
+            ("PstCd", postcode, 16),
+            ("TwnNm", town, 35),
+            ("Ctry", country, 2),
+        ];
+        let fields = fields.map(|(tag, value, chars_max)| element(tag, &text(value, chars_max)));
+        format!("<PstlAdr>{}</PstlAdr>", fields.concat())
+    });
+    let address = address.unwrap_or_default();
     format!(
         r#"
       <CdtTrfTxInf>
         <PmtId><InstrId>{reference}</InstrId><EndToEndId>{reference}</EndToEndId></PmtId>
         <Amt><InstdAmt Ccy="{currency}">{amount}</InstdAmt></Amt>
         {agent}
-        <Cdtr><Nm>{name}</Nm></Cdtr>
+        <Cdtr><Nm>{name}</Nm>{address}</Cdtr>
         <CdtrAcct>{account}</CdtrAcct>
         {memo}
       </CdtTrfTxInf>"#

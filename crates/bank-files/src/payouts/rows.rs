@@ -5,17 +5,21 @@ use std::path::Path;
 
 use app::exit::Failure;
 use client::AccountId;
-use spreadsheet::{ColumnName, Layout, Options, PaymentColumns, Source, Table, fold, plain, shown};
+use spreadsheet::{ColumnName, Layout, Options, PaymentColumns, Source, Table, fold, shown};
 
-use super::order::{Party, Terms};
+use super::order::{Details, Terms};
+use super::party::{Address, Party, check_text};
+use super::{ids, references};
 use crate::mirror::Mirror;
 use crate::profile::Resolve;
-use crate::text::{squeeze, tidy};
+use crate::text::tidy;
 
 /// The same limits as a payroll's.
 const FILE_BYTES_MAX: u64 = 16 << 20;
 const ROWS_MAX: usize = 8_192;
 const TITLES: [&str; 5] = ["id", "payer", "name", "bank_account", "amount"];
+const ADDRESS: [&str; 4] =
+    ["address_street", "address_postcode", "address_town", "address_country"];
 
 pub struct PayoutTable {
     pub(super) name: String,
@@ -28,10 +32,12 @@ pub struct PayoutTable {
 pub(super) struct Row {
     pub(super) number: u64,
     pub(super) payer: AccountId,
+    pub(super) reference: String,
     pub(super) terms: Terms,
+    pub(super) details: Details,
 }
 
-/// Reads the whole table, and stops at the first bad row.
+/// Reads the whole table, and stops at the first row whose id, payer or amount is bad.
 pub fn read_payouts(
     path: &Path,
     options: &Options,
@@ -46,6 +52,7 @@ pub fn read_payouts(
     };
     let names = [column("id")?, column("payer")?, column("name")?, column("bank_account")?];
     let (bic, memo, currency) = (optional("bic")?, optional("memo")?, optional("currency")?);
+    let address = ADDRESS.map(optional).into_iter().collect::<Result<Vec<_>, _>>()?;
     let columns = PaymentColumns {
         amount: column("amount")?,
         names: names.to_vec(),
@@ -53,7 +60,7 @@ pub fn read_payouts(
         is_sum_checked: false,
         skips_bad_rows: false,
     };
-    let (mut rows, mut ids) = (Vec::new(), HashMap::new());
+    let (mut rows, mut numbers) = (Vec::new(), HashMap::new());
     let detected = table.payments(&columns, |record, payment| {
         let refuse =
             |why: String| source.error_at(record.row, why, "correct the file; nothing was held");
@@ -76,16 +83,17 @@ pub fn read_payouts(
                 mirror.currency
             )));
         }
-        // A spreadsheet drops leading zeros, which must not make a second payout.
-        let id = plain(&id);
-        if let Some(first) = ids.insert(id.clone(), record.row) {
+        check_text("id", &id, 64).map_err(refuse)?;
+        let id = ids::normal(&id);
+        if let Some(first) = numbers.insert(id.clone(), record.row) {
             return Err(refuse(format!("row {first} has the id `{}` too", shown(&id))));
         }
-        check_text("id", &id, 64).and_then(|()| check_text("memo", &memo, 140)).map_err(refuse)?;
-        let payee = Party::new(&name, &account, &bic).map_err(refuse)?;
+        let address = address_of(address.iter().map(Option::as_ref).map(cell));
+        let details = Details { payee: Party::new(&name, &account, &bic, address), memo };
         let payer = resolve(&payer).map_err(|why| locate(&source.to_string(), record.row, why))?;
-        let terms = Terms { id, payer: payer.to_string(), amount, payee, memo };
-        rows.push(Row { number: record.row, payer, terms });
+        let reference = references::of_payout(mirror, &id);
+        let terms = Terms::new(id, payer.to_string(), amount);
+        rows.push(Row { number: record.row, payer, reference, terms, details });
         Ok(())
     })?;
     if rows.is_empty() {
@@ -94,55 +102,14 @@ pub fn read_payouts(
     Ok(PayoutTable { name: source.to_string(), rows, detected, warning: table.unread_sheets() })
 }
 
+fn address_of(mut cells: impl Iterator<Item = String>) -> Option<Address> {
+    let cells = ADDRESS.map(|_| cells.next().unwrap_or_default());
+    let is_given = cells.iter().any(|it| !it.is_empty());
+    let [street, postcode, town, country] = cells;
+    is_given.then(|| Address { street, postcode, town, country: country.to_uppercase() })
+}
+
 pub(super) fn locate(file: &str, row: u64, failure: Failure) -> Failure {
     let message = format!("{file}, row {row}: {}", failure.message());
     failure.saying(message)
-}
-
-fn check_text(field: &str, text: &str, chars_max: usize) -> Result<(), String> {
-    if text.chars().count() > chars_max {
-        return Err(format!("{field} `{}` has more than {chars_max} characters", shown(text)));
-    }
-    if text.contains(['\u{fffd}', '\u{fffe}', '\u{ffff}']) {
-        return Err(format!("{field} `{}` has a damaged character; use --encoding", shown(text)));
-    }
-    Ok(())
-}
-
-impl Party {
-    pub(super) fn new(name: &str, account: &str, bic: &str) -> Result<Self, String> {
-        let party = Self { name: tidy(name), account: squeeze(&fold(account)), bic: squeeze(bic) };
-        check_text("name", &party.name, 70)?;
-        let (account, bic) = (shown(account), shown(bic));
-        if party.name.is_empty() {
-            Err("the account holder's name is missing".to_owned())
-        } else if !party.account.is_ascii() || !(5..=34).contains(&party.account.len()) {
-            Err(format!("account `{account}` does not have 5 to 34 letters and digits"))
-        } else if party.has_iban() && !is_checksum_right(&party.account) {
-            Err(format!("IBAN `{account}` has wrong check digits"))
-        } else if party.bic.is_empty() && !party.has_iban() {
-            Err(format!("account `{account}` is not an IBAN, so it needs a `bic`"))
-        } else if !party.bic.is_empty() && !is_bic(&party.bic) {
-            Err(format!("bic `{bic}` is not a BIC such as DEUTDEFF or DEUTDEFF500"))
-        } else {
-            Ok(party)
-        }
-    }
-
-    pub(super) fn has_iban(&self) -> bool {
-        matches!(self.account.as_bytes(), [b'A'..=b'Z', b'A'..=b'Z', b'0'..=b'9', b'0'..=b'9', ..])
-    }
-}
-
-fn is_checksum_right(iban: &str) -> bool {
-    let digits = iban.chars().skip(4).chain(iban.chars().take(4)).filter_map(|c| c.to_digit(36));
-    digits.fold(0, |rest, digit| (rest * if digit < 10 { 10 } else { 100 } + digit) % 97) == 1
-}
-
-/// By the stricter pattern of the two schemas.
-fn is_bic(bic: &str) -> bool {
-    bic.is_ascii()
-        && matches!(bic.len(), 8 | 11)
-        && bic.bytes().take(6).all(|byte| byte.is_ascii_uppercase())
-        && !matches!(bic.as_bytes().get(6..8), Some([b'0' | b'1', _] | [_, b'O']))
 }

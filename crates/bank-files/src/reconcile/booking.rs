@@ -1,157 +1,151 @@
-//! Carries out decisions and status reports. Every step can be repeated.
+//! Carries out decisions. Every step can be repeated.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 
 use app::exit::Failure;
-use client::Request;
 
 use super::books::MARK;
-use super::item::Item;
-use super::report::{Finding, Kind, Report};
-use crate::formats::{Status, StatusReport, Verdict};
-use crate::mirror::{Mirror, damaged, each, is_final};
-use crate::payouts::{Payout, Progress, claim_name, select};
-use crate::register::{Action, Decision};
+use super::identity::Descriptions;
+use super::report::Report;
+use crate::cluster::{Command, Outcome, Text};
+use crate::mirror::{Mirror, damaged, each};
+use crate::payouts::{Progress, Standing};
+use crate::register::{Decision, Item, Record, Register, Share, Target};
+use crate::text::clip;
 
-enum Outcome {
-    Steps(Vec<Progress>),
-    /// No money has moved, and none will under this decision.
-    Failed(Kind, String),
+const MEMO_BYTES_MAX: usize = 256;
+
+enum Executed {
+    Steps(Vec<(Target, Progress)>),
+    /// No money has moved, and none will under this decision. With the reason, unless another may be made at once.
+    Withdrawn(Option<String>),
 }
 
-/// Returns the decisions to withdraw.
+/// Carries out all that is decided and not done, also for runs that were killed. `rejected` gets the items that the ledger
+/// would not book, which are not tried again in this run.
 pub(super) async fn carry_out(
     mirror: &Mirror,
-    mut work: Vec<(&Item<'_>, &Decision)>,
+    register: &mut Register<'_>,
+    descriptions: &Descriptions<'_>,
+    rejected: &mut HashMap<String, String>,
     report: &mut Report,
-) -> Result<Vec<Decision>, Failure> {
-    // A day's wires may fund its charges, and its returns follow their payouts.
-    let turn = |(item, it): &(&Item<'_>, &Decision)| {
-        (item.entry.date(), (it.amount > 0) == matches!(it.action, Action::Settle { .. }))
-    };
-    work.sort_by_key(turn);
-    let mut failed = Vec::new();
-    for group in work.chunk_by(|one, next| turn(one) == turn(next)) {
-        let outcomes =
-            each(group, async |(_, decision)| Box::pin(execute(mirror, decision)).await).await?;
-        for (&(movement, decision), outcome) in group.iter().zip(outcomes) {
-            let (id, amount) = (Some(decision.item.clone()), Some(decision.amount));
-            let finding =
-                |kind, why: &str| Finding { id: id.clone(), amount, ..movement.finding(kind, why) };
-            let steps = match outcome {
-                Outcome::Steps(steps) => steps,
-                Outcome::Failed(kind, why) => {
-                    report.findings.push(finding(kind, &why));
-                    failed.push(decision.clone());
+) -> Result<(), Failure> {
+    let (known, mut turns) = (&register.known, BTreeMap::<_, Vec<_>>::new());
+    for item in
+        known.items().filter(|it| !known.done.contains(it.id) && !rejected.contains_key(it.id))
+    {
+        let Some(decision) = known.decisions.get(item.id) else { continue };
+        // A day's wires may fund its charges, and its returns follow their payouts.
+        let is_payout = |it: &Share| matches!(it.target, Target::Payout(_) | Target::Claimed(_));
+        let is_second = (item.amount > 0) == decision.shares().iter().any(is_payout);
+        turns
+            .entry((item.movement.date, is_second, item.amount > 0))
+            .or_default()
+            .push((item, decision));
+    }
+    let mut records = Vec::new();
+    for turn in turns.into_values() {
+        let results = each(&turn, async |(item, decision)| {
+            Box::pin(execute(mirror, item, decision, descriptions)).await
+        });
+        for ((item, decision), result) in turn.iter().zip(results.await?) {
+            let id = item.id.to_owned();
+            let steps = match result {
+                Executed::Steps(steps) => steps,
+                Executed::Withdrawn(why) => {
+                    rejected.extend(why.map(|why| (id, why)));
+                    records.push(Record::Withdrawn((*decision).clone()));
                     continue;
                 }
             };
-            report.matched += usize::from(steps.iter().all(|step| *step == Progress::Unchanged));
-            for step in steps {
-                match (step, &decision.action) {
-                    (Progress::Unchanged, _) => {}
-                    (Progress::Blocked(why), _) => {
-                        report.findings.push(finding(Kind::NotBooked, &why));
-                    }
-                    (Progress::Done, Action::Book { .. }) => report.booked += 1,
-                    (Progress::Done, _) if decision.amount < 0 => report.payouts_paid += 1,
-                    (Progress::Done, _) => report.payouts_returned += 1,
+            let mut transfers = Vec::new();
+            for (target, progress) in steps {
+                if progress.is_new {
+                    report.count(item.id, &target, item.amount);
                 }
+                rejected.extend(progress.obstacle.map(|why| (id.clone(), why)));
+                transfers.extend(progress.transfers);
+            }
+            if !rejected.contains_key(&id) {
+                records.push(Record::Done { item: id, transfers });
             }
         }
     }
-    Ok(failed)
+    register.update(|known| records.iter().for_each(|it| known.add(it.clone()))).await
 }
 
-async fn execute(mirror: &Mirror, decision: &Decision) -> Result<Outcome, Failure> {
-    let Decision { item, attempt, amount, action } = decision;
-    match action {
-        Action::Match { .. } => Ok(Outcome::Steps(Vec::new())),
-        Action::Book { account, memo, value_date } => {
-            let account = account.parse().map_err(|_| damaged(item))?;
-            let (debit, credit) =
-                if *amount > 0 { (mirror.id, account) } else { (account, mirror.id) };
-            let mut request = Request::transfer(debit, credit, mirror.money(*amount)?)
-                .with_memo(memo)
-                .with_metadata([(MARK, item)])
-                .with_key(mirror.key(&format!("{item}/{attempt}")));
-            if let Some(date) = *value_date {
-                request = request.with_value_date(date.into());
-            }
-            Ok(Outcome::Steps(vec![match mirror.client.send(&request).await {
-                Ok(posted) if posted.replayed => Progress::Unchanged,
-                Ok(_) => Progress::Done,
-                Err(why) if is_final(&why) => {
-                    return Ok(Outcome::Failed(Kind::NotBooked, mirror.explain(why)?));
-                }
-                Err(why) => Progress::Blocked(mirror.explain(why)?),
-            }]))
-        }
-        Action::Settle { reference } => {
-            let payouts =
-                select(mirror, Payout::all(mirror, reference).await?, item, *amount).await?;
-            let taken = format!("another entry has settled {reference}");
-            let steps = each(payouts, async |payout| {
-                if !mirror.put(&claim_name(&payout.reference, *amount), item).await? {
-                    return Ok(None);
-                }
-                Box::pin(payout.settle(mirror, *amount)).await.map(Some)
-            });
-            let steps = steps.await?;
-            if steps.iter().all(Option::is_none) {
-                return Ok(Outcome::Failed(Kind::Different, taken));
-            }
-            Ok(Outcome::Steps(
-                steps
-                    .into_iter()
-                    .map(|it| it.unwrap_or_else(|| Progress::Blocked(taken.clone())))
-                    .collect(),
-            ))
-        }
-    }
-}
-
-/// Posts or releases the payouts of a status report, and returns what it could not act on.
-pub(super) async fn answer(
+async fn execute(
     mirror: &Mirror,
-    file: &str,
-    statuses: &StatusReport,
-    report: &mut Report,
-) -> Result<Vec<Finding>, Failure> {
-    let finding = |kind: Kind, status: &Status, why: &str| Finding {
-        id: Some(status.reference.clone()),
-        source: Some(format!("{file}, line {}", status.line)),
-        ..kind.finding(format!("{why} ({})", format!("{} {}", status.code, status.reason).trim()))
+    item: &Item<'_>,
+    decision: &Decision,
+    descriptions: &Descriptions<'_>,
+) -> Result<Executed, Failure> {
+    let (shares, date) = (decision.shares(), item.movement.date);
+    let key = format!("{}/{}", item.id, decision.attempt);
+    let transfer = |account: &str, amount| {
+        let entry = descriptions.entry(item.id);
+        let memo = entry
+            .map(|it| it.references().next().filter(|_| it.text.is_empty()).unwrap_or(&it.text));
+        let memo = clip(memo.unwrap_or_default(), MEMO_BYTES_MAX).to_owned();
+        let text = Text { memo, metadata: [(MARK.to_owned(), item.id.to_owned())].into() };
+        let account = account.parse().map_err(|_| damaged(item.id))?;
+        Ok::<_, Failure>(Command::Transfer { account, amount, date: mirror.value_date(date), text })
     };
-    let (order, mut findings, mut work) = (&statuses.order, Vec::new(), BTreeMap::new());
-    let members = Payout::all(mirror, &order.reference).await?;
-    if members.is_empty() && statuses.payments.is_empty() {
-        findings.push(finding(Kind::OnlyAtBank, order, "no payment order has this id"));
+    // A rejected booking is decided again, so that new rules apply to it.
+    if let [Share { amount, target: target @ Target::Account(account) }] = &shares[..] {
+        return Ok(match mirror.send(&key, transfer(account, *amount)?).await? {
+            Outcome::Rejected { why, is_replayed } => {
+                Executed::Withdrawn((!is_replayed).then_some(why))
+            }
+            outcome => Executed::Steps(vec![(target.clone(), outcome.into())]),
+        });
     }
-    let listed =
-        each(&statuses.payments, async |it| Payout::all(mirror, &it.reference).await).await?;
-    for (status, payouts) in statuses.payments.iter().zip(listed) {
-        if payouts.is_empty() {
-            findings.push(finding(Kind::OnlyAtBank, status, "no payout has this reference"));
-        }
-        work.extend(payouts.into_iter().map(|payout| (payout.reference.clone(), (payout, status))));
-    }
-    // A bank may name only one payment of an order that it received twice.
-    let duplicate = statuses.payments.iter().find(|it| it.verdict() == Verdict::Duplicate);
-    let rest = duplicate.filter(|_| order.verdict() == Verdict::Rejected).unwrap_or(order);
-    for payout in members {
-        work.entry(payout.reference.clone()).or_insert((payout, rest));
-    }
-    let steps = each(work.values(), async |(payout, status)| {
-        Box::pin(payout.answer(mirror, status.verdict())).await
+    let steps = each(shares, async |Share { amount, target }| {
+        let progress = match &target {
+            Target::Posting(_) | Target::Notified(_) => vec![Progress::default()],
+            Target::Account(account) => {
+                vec![mirror.retry(&key, &transfer(account, amount)?).await?.into()]
+            }
+            Target::Payout(reference) => {
+                let payout = Standing::read_all(mirror, reference)
+                    .await?
+                    .pop()
+                    .ok_or_else(|| damaged(reference))?;
+                Vec::from_iter(Box::pin(payout.settle(mirror, item.id, amount, date)).await?)
+            }
+            Target::Claimed(reference) => Box::pin(finish_claimed(mirror, reference, item)).await?,
+        };
+        Ok(progress.into_iter().map(|it| (target.clone(), it)).collect::<Vec<_>>())
     });
-    for ((_, status), step) in work.values().zip(steps.await?) {
-        match step {
-            Progress::Unchanged => {}
-            Progress::Blocked(why) => findings.push(finding(Kind::Different, status, &why)),
-            Progress::Done if status.verdict() == Verdict::Settled => report.payouts_paid += 1,
-            Progress::Done => report.payouts_released += 1,
-        }
+    let steps = steps.await?;
+    if !steps.is_empty() && steps.iter().all(Vec::is_empty) {
+        return Ok(Executed::Withdrawn(None));
     }
-    Ok(findings)
+    let taken = || {
+        (
+            Target::Claimed(String::new()),
+            Progress::blocked("another entry has settled one of its payouts"),
+        )
+    };
+    Ok(Executed::Steps(
+        steps.into_iter().flat_map(|it| if it.is_empty() { vec![taken()] } else { it }).collect(),
+    ))
+}
+
+/// Empty unless the item has claimed payouts for all of its amount.
+async fn finish_claimed(
+    mirror: &Mirror,
+    reference: &str,
+    item: &Item<'_>,
+) -> Result<Vec<Progress>, Failure> {
+    let mut claimed = Standing::read_all(mirror, reference).await?;
+    claimed.retain(|it| it.claim(item.amount) == Some(item.id));
+    if claimed.iter().map(Standing::amount).sum::<i128>() < item.amount.abs() {
+        return Ok(Vec::new());
+    }
+    let steps = each(&claimed, async |it| {
+        let amount = item.amount.signum() * it.amount().min(item.amount.abs());
+        it.settle(mirror, item.id, amount, item.movement.date).await
+    });
+    Ok(steps.await?.into_iter().flatten().collect())
 }

@@ -1,154 +1,130 @@
-//! The mirror's postings, and their comparison with the bank's balance.
+//! What the mirror has that no statement has shown yet: postings, bookings from notifications, and payouts.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use app::exit::Failure;
-use client::{JournalKind, Side, ValuePosting};
-use futures::{StreamExt, TryStreamExt};
 
-use super::matching::{Candidate, DAYS_APART_MAX};
-use super::report::{Finding, Kind};
+use super::evidence::{RETURN_DAYS_MAX, may_be_payout};
+use super::identity::Descriptions;
+use crate::cluster::Posting;
 use crate::day::Day;
 use crate::mirror::{Mirror, each};
-use crate::payouts::{self, claim_name};
-use crate::register::{Action, Known};
-use crate::text::squeeze;
+use crate::payouts::{self, Standing, references_in};
+use crate::register::{Item, Known, Register};
 
-/// The metadata key that marks a transfer made by a rule. Its value is the item.
+/// The metadata key that marks a transfer made for an item. Its value is the item.
 pub(super) const MARK: &str = "bank_booking";
-/// Bounds a run's memory.
-const POSTINGS_MAX: usize = 2_000_000;
 
 pub(super) struct Books {
-    /// The balance before the first line, with the bank's sign.
+    /// The mirror's balance before the register's first day, and its change on each day since.
     opening: i128,
-    lines: Vec<ValuePosting>,
-}
-
-fn name(line: &ValuePosting) -> String {
-    format!("{}/{}", line.posting.transfer, line.posting.leg)
-}
-
-fn amount(line: &ValuePosting) -> i128 {
-    i128::from(line.posting.amount.minor()) * if line.posting.side == Side::Debit { 1 } else { -1 }
-}
-
-fn is_marked(line: &ValuePosting) -> bool {
-    [MARK, payouts::MARK].iter().any(|mark| line.posting.metadata.contains_key(*mark))
-}
-
-/// The item that each matched posting belongs to.
-fn matches(known: &Known) -> HashMap<&str, &String> {
-    let pairs = known.decisions.iter().filter_map(|(item, decision)| match &decision.action {
-        Action::Match { posting, .. } => Some((posting.as_str(), item)),
-        Action::Book { .. } | Action::Settle { .. } => None,
-    });
-    pairs.collect()
+    changes: BTreeMap<Day, i128>,
+    /// The postings that someone else made, and that no entry has yet.
+    pub(super) strays: Vec<Posting>,
+    /// The payouts of the open orders, and those that an open item may concern.
+    pub(super) payouts: BTreeMap<String, Standing>,
+    /// The payouts of each of those orders.
+    pub(super) orders: BTreeMap<String, Vec<String>>,
 }
 
 impl Books {
-    pub(super) async fn read(mirror: &Mirror, known: &Known, from: Day) -> Result<Self, Failure> {
-        let postings = mirror.client.value_postings(mirror.id, Some(from.into()), None);
-        let lines: Vec<_> = Box::pin(postings).take(POSTINGS_MAX + 1).try_collect().await?;
-        if lines.len() > POSTINGS_MAX {
-            let cause = format!("the mirror has more than {POSTINGS_MAX} postings since {from}");
-            return Err(Failure::usage(cause).with_hint("leave out the oldest files"));
-        }
-        let opening = mirror.client.day_balances(mirror.id, from.plus(-1).into()).await?.value;
-        Ok(Self { opening: -i128::from(opening), lines: without_undone(lines, known) })
-    }
-
-    /// The postings that someone else made, and that no entry has yet.
-    pub(super) fn candidates(&self, known: &Known) -> Vec<Candidate> {
-        let matched = matches(known);
-        let free = self
-            .lines
-            .iter()
-            .filter(|it| !is_marked(it) && !matched.contains_key(name(it).as_str()));
-        let candidate = |line: &ValuePosting| {
-            let (posting, date) = (&line.posting, Day::from(line.date));
-            let values = posting.metadata.values().chain([&posting.memo]).map(String::as_str);
-            Candidate {
-                name: posting.transfer.to_string(),
-                action: Action::Match { posting: name(line), date },
-                amount: amount(line),
-                dates: date.plus(-DAYS_APART_MAX)..=date.plus(DAYS_APART_MAX),
-                references: values.chain(posting.memo.split_whitespace()).map(squeeze).collect(),
-                account: Some(posting.counter),
-                party_account: String::new(),
-            }
-        };
-        free.map(candidate).collect()
-    }
-
-    /// The balance at the end of `to`, with each posting counted on the day of its entry at the bank. Also the postings of
-    /// those days that have no entry.
-    pub(super) async fn compare(
-        &self,
+    pub(super) async fn read(
         mirror: &Mirror,
-        known: &Known,
-        from: Day,
-        to: Day,
-    ) -> Result<(i128, Vec<Finding>), Failure> {
-        let matched = matches(known);
-        let items = each(&self.lines, async |line| {
-            let metadata = &line.posting.metadata;
-            match metadata.get(payouts::MARK) {
-                Some(payout) => mirror.get(&claim_name(payout, amount(line))).await,
-                None => {
-                    Ok(metadata.get(MARK).or(matched.get(name(line).as_str()).copied()).cloned())
-                }
+        register: &Register<'_>,
+        descriptions: &Descriptions<'_>,
+    ) -> Result<Self, Failure> {
+        let known = &register.known;
+        let (opening, postings) = mirror.cluster.postings(register.from()).await?;
+        let mut changes = BTreeMap::new();
+        postings.iter().for_each(|it| *changes.entry(it.date).or_default() += it.amount);
+        let (mut payouts, mut orders) = (BTreeMap::new(), BTreeMap::new());
+        let references = concerned(known, descriptions);
+        let found = each(&references, async |it| Standing::read_all(mirror, it).await).await?;
+        for (reference, all) in references.iter().zip(found) {
+            if all.iter().any(|it| it.payout.order == *reference) {
+                orders.insert(
+                    reference.clone(),
+                    all.iter().map(|it| it.payout.reference.clone()).collect(),
+                );
             }
-        });
-        let (mut balance, mut findings) = (self.opening, Vec::new());
-        for (line, item) in self.lines.iter().zip(items.await?).rev() {
-            let date =
-                item.as_ref().and_then(|item| known.date_of(item)).unwrap_or(line.date.into());
-            balance += if date <= to { amount(line) } else { 0 };
-            if item.is_none() && (from..=to).contains(&date) {
-                let detail = format!("with {} {}", line.posting.counter, line.posting.memo);
-                findings.push(Finding {
-                    id: Some(line.posting.transfer.to_string()),
-                    date: Some(date.to_string()),
-                    amount: Some(amount(line)),
-                    ..Kind::OnlyInBooks.finding(detail.trim())
-                });
-            }
+            payouts.extend(all.into_iter().map(|it| (it.payout.reference.clone(), it)));
         }
-        Ok((balance, findings))
+        Ok(Self { opening, changes, strays: strays(postings, known), payouts, orders })
     }
 
-    /// The balance at the end of a day by the postings' own value dates.
-    pub(super) fn by_value_date(&self, day: Day) -> i128 {
-        self.opening
-            + self.lines.iter().filter(|it| Day::from(it.date) <= day).map(amount).sum::<i128>()
+    /// The mirror's balance at the end of a day by its postings' value dates, or else now.
+    pub(super) fn balance(&self, day: Option<Day>) -> i128 {
+        let changes = self.changes.iter().filter(|(date, _)| day.is_none_or(|day| **date <= day));
+        self.opening + changes.map(|(_, amount)| amount).sum::<i128>()
+    }
+
+    pub(super) fn has(&self, reference: &str) -> bool {
+        self.payouts.contains_key(reference) || self.orders.contains_key(reference)
+    }
+
+    /// The payout with this reference, or the payouts of the order with it.
+    pub(super) fn named(&self, reference: &str) -> Vec<&Standing> {
+        match self.orders.get(reference) {
+            Some(members) => members.iter().filter_map(|it| self.payouts.get(it)).collect(),
+            None => Vec::from_iter(self.payouts.get(reference)),
+        }
     }
 }
 
-/// Drops the transfers that another shard returned, and those that were reversed before they had an entry.
-fn without_undone(lines: Vec<ValuePosting>, known: &Known) -> Vec<ValuePosting> {
-    let matched = matches(known);
+/// The items that a notification has booked, and that no statement's entry has yet.
+pub(super) fn notified(known: &Known) -> Vec<Item<'_>> {
+    let matched = known.matched();
+    let early = known.items().filter(|it| it.is_notified() && known.decisions.contains_key(it.id));
+    early.filter(|it| !matched.contains(it.id) && !known.dismissed.contains(it.id)).collect()
+}
+
+/// The references of the orders and payouts to read.
+fn concerned(known: &Known, descriptions: &Descriptions<'_>) -> BTreeSet<String> {
+    let entries: Vec<_> = known.open_items().filter_map(|it| descriptions.entry(it.id)).collect();
+    // A closed order can still be returned, or debited although it was released.
+    let dates: BTreeSet<_> =
+        entries.iter().filter(|it| may_be_payout(it)).map(|it| it.date()).collect();
+    let orders = known.orders.iter().filter(|(order, date)| {
+        !known.closed.contains(*order)
+            || dates.range(**date..=date.plus(RETURN_DAYS_MAX)).next().is_some()
+    });
+    let unknown = known.unsettled().map(|it| it.reference.clone());
+    let named = entries.iter().flat_map(|it| references_in(it));
+    orders.map(|(order, _)| order.clone()).chain(unknown).chain(named).collect()
+}
+
+fn strays(postings: Vec<Posting>, known: &Known) -> Vec<Posting> {
+    let matched = known.matched();
+    // A restore can keep a transfer and lose its decision. Then it is a stray, which its item finds by the mark.
+    let is_ours = |it: &Posting| {
+        let item = it.text.metadata.get(MARK);
+        known.transfers.contains(&it.transfer)
+            || it.text.metadata.contains_key(payouts::MARK)
+            || item.and_then(|item| known.decisions.get(item)).is_some_and(|decision| {
+                decision.shares().iter().any(|share| share.amount.abs() == it.amount.abs())
+                    && !known.done.contains(&decision.item)
+            })
+    };
     let (mut originals, mut undone) = (HashMap::<_, Vec<_>>::new(), HashSet::new());
-    for (at, line) in lines.iter().enumerate().rev() {
-        let posting = &line.posting;
-        let is_return = posting.kind == JournalKind::Return;
-        let undoes = if is_return { Some(posting.transfer) } else { posting.reverses };
-        match undoes.and_then(|id| originals.get_mut(&(id, -amount(line)))?.pop()) {
-            Some((first, original))
-                if (is_return || !is_marked(original))
-                    && [original, line]
-                        .iter()
-                        .all(|it| !matched.contains_key(name(it).as_str())) =>
-            {
-                undone.extend([first, at]);
-            }
-            _ => originals.entry((posting.transfer, amount(line))).or_default().push((at, line)),
+    let free = postings.iter().enumerate().filter(|(_, it)| !matched.contains(&it.name()));
+    // A transfer that was reversed before it had an entry, or that another shard returned, never happened.
+    for (at, it) in free.clone().filter(|(_, it)| it.undoes.is_none()) {
+        originals.entry((&it.transfer, it.amount)).or_default().push((at, it));
+    }
+    for (at, it) in free {
+        let original =
+            it.undoes.as_ref().and_then(|id| originals.get_mut(&(id, -it.amount))?.pop());
+        if let Some((first, _)) =
+            original.filter(|(_, first)| first.transfer == it.transfer || !is_ours(first))
+        {
+            undone.extend([first, at]);
         }
     }
-    lines
-        .into_iter()
-        .enumerate()
-        .filter(|(at, _)| !undone.contains(at))
-        .map(|(_, line)| line)
-        .collect()
+    let is_stray = |(at, it): &(usize, Posting)| {
+        !undone.contains(at)
+            && !is_ours(it)
+            && !matched.contains(&it.name())
+            && !known.dismissed.contains(&it.transfer)
+    };
+    postings.into_iter().enumerate().filter(is_stray).map(|(_, it)| it).collect()
 }

@@ -1,381 +1,340 @@
-//! Recognises a movement again in another file.
+//! Tells which entries of a statement are new.
 //!
-//! No field identifies one. References are optional, differ between formats, and repeat even within a statement. So
-//! entries are paired with known movements of the same amount, by the strongest evidence first, and at last by counting:
-//! a statement with three such entries on a day that has two adds one. Unless something shows that two entries differ,
-//! they are one movement. That can leave a wire unbooked, which the closing balance reveals, but does not double one.
+//! The chain says which known movements the statement has, or may have. Each must be found among its entries before any
+//! other entry of that day counts as new. Looks only choose among entries of one amount. An entry that may still be a known
+//! movement gets that as its rival, and waits for a person.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
+use std::ops::Range;
 
-use crate::day::Day;
-use crate::register::{Coverage, Known, Record, Sighting};
-use crate::statement::{Entry, Format, Span, Statement};
-use crate::text::{clip, contradict, digest, squeeze};
+use super::batches;
+use super::chain::{Chain, Place};
+use crate::day::{Day, Days};
+use crate::register::{Known, Looks, Mark, Movement, Origin, Record, Step, Stretch};
+use crate::statement::{Entry, Format, Statement};
+use crate::text::digest;
 
-/// How far two formats may differ in a movement's date.
-const DAYS_APART_MAX: i16 = 7;
-/// A shorter reference may be a serial number that starts again each day.
-const UNIQUE_CHARS_MIN: usize = 6;
+pub(super) const CANDIDATES_MAX: usize = 5;
 
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Identity {
-    Movement {
-        id: String,
-        is_doubtful: bool,
-    },
-    /// It moves no money, or regroups movements that are known.
-    Redundant,
-    /// It contradicts a statement that was read before.
-    Unlisted,
+/// A file's entry that surely describes an item.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Description<'a> {
+    pub(super) file: &'a str,
+    pub(super) format: Format,
+    pub(super) entry: &'a Entry,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, Hash)]
-enum Evidence {
-    Repeated,
-    BankReference,
-    EndToEnd,
-    ReferenceOnAnotherDay,
-    EndToEndOnAnotherDay,
-    SameText,
-    PartOfText,
-    PartyAccount,
-    Date,
-    ValueDate,
+#[derive(Debug, Default)]
+pub(super) struct Descriptions<'a> {
+    /// The most detailed description of each item in a run's files.
+    pub(super) best: HashMap<String, Description<'a>>,
+    /// The movements that the files have, without showing which entry is which.
+    pub(super) counted: HashSet<String>,
 }
 
-impl Evidence {
-    const STRONGEST_FIRST: [Self; 10] = [
-        Self::Repeated,
-        Self::BankReference,
-        Self::EndToEnd,
-        Self::ReferenceOnAnotherDay,
-        Self::SameText,
-        Self::PartOfText,
-        Self::PartyAccount,
-        Self::Date,
-        Self::ValueDate,
-        Self::EndToEndOnAnotherDay,
-    ];
+impl<'a> Descriptions<'a> {
+    pub(super) fn offer(&mut self, item: &str, new: Description<'a>) {
+        let rank = |it: &Description<'_>| (it.format != Format::Mt940, it.entry.text.len());
+        let best = self.best.entry(item.to_owned()).or_insert(new);
+        if rank(&new) > rank(best) {
+            *best = new;
+        }
+    }
 
-    /// What two sightings must share.
-    fn key(self, it: &Sighting) -> Option<(i128, Option<Day>, &str)> {
-        let (date, text, chars_min) = match self {
-            Self::Repeated => (Some(it.date), it.fingerprint.as_str(), 0),
-            Self::Date => (Some(it.date), "", 0),
-            Self::ValueDate => (Some(it.value_date), "", 0),
-            _ if it.is_doubtful => return None,
-            Self::BankReference => (Some(it.date), it.bank_reference.as_str(), 1),
-            Self::EndToEnd => (Some(it.date), it.end_to_end.as_str(), 1),
-            Self::ReferenceOnAnotherDay => (None, it.bank_reference.as_str(), UNIQUE_CHARS_MIN),
-            Self::EndToEndOnAnotherDay => (None, it.end_to_end.as_str(), UNIQUE_CHARS_MIN),
-            Self::SameText => (Some(it.date), it.text.as_str(), 1),
-            Self::PartOfText => (Some(it.date), "", 0),
-            Self::PartyAccount => (Some(it.date), it.party_account.as_str(), 1),
+    pub(super) fn entry(&self, item: &str) -> Option<&'a Entry> {
+        self.best.get(item).map(|it| it.entry)
+    }
+}
+
+/// Records what is new in a statement.
+pub(super) fn identify<'a>(
+    known: &mut Known,
+    (file, statement): (&'a str, &'a Statement),
+    descriptions: &mut Descriptions<'a>,
+) {
+    let Some((stretch, lines)) = read(statement) else { return };
+    let (fates, counted) = Pairing::new(known, &stretch, &lines).fates();
+    descriptions.counted.extend(counted);
+    if !known.stretches.contains_key(&stretch.id) {
+        known.add(Record::Stated(stretch.clone()));
+    }
+    let mut serials = HashMap::new();
+    for (step, (Line { entry, date, days, looks }, fate)) in
+        lines.into_iter().zip(fates).enumerate()
+    {
+        let id = match fate {
+            Fate::Same(id) => id,
+            Fate::Counted => continue,
+            Fate::New { rivals } => {
+                let id = known.next_id(date, &mut serials);
+                let origin = Origin::Statement { stretch: stretch.id, step, rivals };
+                let amount = entry.amount;
+                known.add(Record::Moved(Movement {
+                    id: id.clone(),
+                    amount,
+                    date,
+                    days,
+                    looks,
+                    origin,
+                }));
+                id
+            }
         };
-        (text.len() >= chars_min).then_some((it.amount, date, text))
-    }
-
-    /// Whether a later pass sees the same candidates, and may tell them apart.
-    const fn defers_to_weaker(self) -> bool {
-        matches!(
-            self,
-            Self::BankReference
-                | Self::EndToEnd
-                | Self::SameText
-                | Self::PartOfText
-                | Self::PartyAccount
-        )
-    }
-
-    fn holds(self, new: &Sighting, old: &Sighting) -> bool {
-        match self {
-            Self::Repeated => new.format == old.format,
-            Self::PartOfText => share_text(new, old),
-            Self::ValueDate => {
-                [new, old].iter().any(|it| !it.has_booking_date || it.span.is_none())
-            }
-            Self::EndToEndOnAnotherDay => new.span.is_none() || old.span.is_none(),
-            _ => true,
-        }
+        let description = Description { file, format: statement.format, entry };
+        batches::describe(known, &id, description, descriptions);
     }
 }
 
-/// Records what is new in a statement, and returns the identity of each entry.
-pub(super) fn identify(known: &mut Known, statement: &Statement) -> Vec<Identity> {
-    let spans = statement.spans();
-    let sight =
-        |entry| sighting(statement.format, entry, spans.get(&statement.day_of(entry)).copied());
-    let new: Vec<_> = statement.entries.iter().map(sight).collect();
-    let (from, to) =
-        (statement.dates().min().unwrap_or_default(), statement.dates().max().unwrap_or_default());
-    let old = known.between(from.plus(-DAYS_APART_MAX), to.plus(DAYS_APART_MAX)).collect();
-    let mut pairing = Pairing {
-        known,
-        old,
-        taken: HashSet::new(),
-        found: HashMap::new(),
-        repeated: HashSet::new(),
-        doubtful: HashSet::new(),
-    };
-    for evidence in Evidence::STRONGEST_FIRST {
-        pairing.pair(&new, evidence);
-    }
-    pairing.explain_rest(&new);
-    let Pairing { mut found, repeated, doubtful, .. } = pairing;
-
-    let (mut serials, mut identities) = (HashMap::new(), Vec::new());
-    for (index, sighting) in new.into_iter().enumerate() {
-        let identity = found.remove(&index).unwrap_or_else(|| {
-            let date = sighting.date;
-            let serial = serials.entry(date).or_insert_with(|| known.between(date, date).count());
-            *serial += 1;
-            Identity::Movement {
-                id: format!("{date}.{serial:04}"),
-                is_doubtful: doubtful.contains(&index),
-            }
-        });
-        if let Identity::Movement { id, is_doubtful } = &identity
-            && !repeated.contains(&index)
-        {
-            known.add(Record::Seen(Sighting {
-                movement: id.clone(),
-                is_doubtful: *is_doubtful,
-                ..sighting
-            }));
-        }
-        identities.push(identity);
-    }
-    for span in spans.into_values() {
-        let coverage = Coverage { span, format: statement.format, number: statement.number };
-        if !known.coverage.contains(&coverage) {
-            known.add(Record::Covered(coverage));
-        }
-    }
-    identities
+struct Line<'a> {
+    entry: &'a Entry,
+    date: Day,
+    days: Days,
+    looks: Looks,
 }
 
-fn sighting(format: Format, entry: &Entry, span: Option<Span>) -> Sighting {
-    // Only in MT940 is the sender's reference among the others. In camt they include a position in the file.
-    let others =
-        if format == Format::Mt940 { entry.other_references.concat() } else { String::new() };
-    let text = format!("{} {others}", entry.text);
-    let texts =
-        [&entry.bank_reference, &entry.end_to_end, &entry.party_account, &text, &entry.party]
-            .map(|it| squeeze(it));
-    let fingerprint = digest(&texts.join("/"));
-    let [bank_reference, end_to_end, party_account, text, _] =
-        texts.map(|it| clip(&it, 400).to_owned());
-    Sighting {
-        movement: String::new(),
-        format,
-        date: entry.date(),
-        value_date: entry.value_date,
-        has_booking_date: entry.booking_date.is_some(),
-        span,
-        amount: entry.amount,
-        fingerprint,
-        bank_reference,
-        end_to_end,
-        // Formats differ in which party they name for a return.
-        party_account: if entry.is_return { String::new() } else { party_account },
-        text,
-        is_doubtful: false,
+fn read(statement: &Statement) -> Option<(Stretch, Vec<Line<'_>>)> {
+    let Statement { format, number, balances, .. } = *statement;
+    let (days, opening) = (statement.days()?, balances.map(|[it, _]| it.amount));
+    let mut entries: Vec<_> = statement.entries.iter().filter(|it| it.amount != 0).collect();
+    // The days of some entries say too little about the order of all.
+    let is_dated = entries.iter().all(|it| it.booking_date.is_some());
+    if is_dated {
+        entries.sort_by_key(|it| it.booking_date);
     }
+    let steps = entries.iter().map(|it| Step {
+        amount: it.amount,
+        booked: it.booking_date.filter(|_| is_dated),
+        value: it.value_date,
+    });
+    let steps: Vec<_> = steps.collect();
+    let lines = entries.into_iter().map(|entry| Line {
+        entry,
+        date: entry.date().clamp(days.0, days.1),
+        days: entry.booking_date.map_or(days, Days::from),
+        looks: Looks::of(entry, format),
+    });
+    let lines: Vec<_> = lines.collect();
+    let prints: Vec<_> = lines.iter().map(|it| it.looks.print).collect();
+    let content = serde_json::to_string(&(format, number, days, opening, &steps, prints)).ok()?;
+    let id = Mark::of_digest(&digest(&content));
+    Some((Stretch { id, format, number, days, opening, steps }, lines))
 }
 
-/// Entries are named by their positions in the statement, and movements by theirs in `old`.
+#[derive(Clone)]
+enum Fate {
+    Same(String),
+    /// The known movements account for it, though not one by one.
+    Counted,
+    New {
+        rivals: Vec<String>,
+    },
+}
+
 struct Pairing<'a> {
-    known: &'a Known,
-    old: Vec<&'a [Sighting]>,
-    taken: HashSet<usize>,
-    found: HashMap<usize, Identity>,
-    repeated: HashSet<usize>,
-    doubtful: HashSet<usize>,
+    lines: &'a [Line<'a>],
+    fates: Vec<Option<Fate>>,
+    /// The movements that the statement has or may have, and that no entry stands for yet.
+    sought: Vec<(&'a Movement, Place)>,
+    counted: Vec<String>,
 }
 
 impl<'a> Pairing<'a> {
-    fn free(&self) -> impl Iterator<Item = (usize, &'a [Sighting])> {
-        self.old.iter().copied().enumerate().filter(|(at, _)| !self.taken.contains(at))
-    }
-
-    fn pair(&mut self, new: &[Sighting], evidence: Evidence) {
-        let mut index = HashMap::<_, Vec<_>>::new();
-        let amounts: HashSet<_> = new.iter().map(|it| it.amount).collect();
-        let relevant =
-            self.free().filter(|(_, it)| it.iter().any(|old| amounts.contains(&old.amount)));
-        for (at, movement) in relevant {
-            for (key, old) in movement.iter().filter_map(|old| Some((evidence.key(old)?, old))) {
-                index.entry(key).or_default().push((at, movement, old));
+    fn new(known: &'a Known, stretch: &'a Stretch, lines: &'a [Line<'a>]) -> Self {
+        let (mut chain, mut fates) = (Chain::around(known, stretch), vec![None; lines.len()]);
+        let mut others = Vec::new();
+        for movement in known.movements.values().filter(|it| it.days.meet(stretch.days)) {
+            match movement.origin {
+                Origin::Statement { stretch: own, step, .. } if own == stretch.id => {
+                    fates
+                        .get_mut(step)
+                        .into_iter()
+                        .for_each(|it| *it = Some(Fate::Same(movement.id.clone())));
+                }
+                _ if known.is_repeat(&movement.id) => {}
+                _ => others.push(movement),
             }
         }
-        // Entries that read the same are interchangeable, so they are paired as a group.
-        let mut groups = BTreeMap::<_, (&Sighting, Vec<usize>)>::new();
-        for (at, it) in new.iter().enumerate().filter(|(at, _)| !self.found.contains_key(at)) {
-            groups
-                .entry((it.date, it.amount, &it.fingerprint))
-                .or_insert((it, Vec::new()))
-                .1
-                .push(at);
+        let places = others.into_iter().map(|it| (it, chain.place(it)));
+        let mut sought: Vec<_> = places.filter(|(_, place)| *place != Place::Outside).collect();
+        sought.sort_by_key(|(_, place)| !matches!(place, Place::Inside(_)));
+        Self { lines, fates, sought, counted: Vec::new() }
+    }
+
+    /// Also returns the movements that were only counted.
+    fn fates(mut self) -> (Vec<Fate>, Vec<String>) {
+        self.account_for_sought();
+        // The order of the entries has helped to choose. It is not sure enough to clear any.
+        for (_, place) in &mut self.sought {
+            if let Place::Inside(range) = place {
+                *range = 0..self.lines.len();
+            }
         }
-        let candidates = |new: &Sighting| {
-            let near = evidence.key(new).and_then(|key| index.get(&key)).into_iter().flatten();
-            let fitting = near.filter(|(_, movement, old)| {
-                let is_same_file = evidence == Evidence::Repeated && new.span == old.span;
-                evidence.holds(new, old)
-                    && (is_same_file || !movement.iter().any(|old| differ(self.known, new, old)))
-            });
-            let mut fitting: Vec<_> = fitting.map(|(at, _, old)| (*at, *old)).collect();
-            fitting.dedup_by_key(|(at, _)| *at);
-            fitting.sort_by_key(|(_, old)| old.span != new.span);
-            fitting
+        self.account_for_sought();
+        let is_exact = |looks: &Looks| looks.is_single && looks.is_exact;
+        // Two single payments with different end-to-end ids need no comparison, which keeps large files linear.
+        let (exact, vague): (Vec<_>, Vec<_>) = self
+            .sought
+            .iter()
+            .partition(|(it, place)| is_exact(&it.looks) && !matches!(place, Place::Inside(_)));
+        let mut by_reference = HashMap::<_, Vec<_>>::new();
+        exact.iter().for_each(|it| by_reference.entry(it.0.looks.reference).or_default().push(*it));
+        let fate = |(at, line): (usize, &Line<'_>)| {
+            self.fates.get(at).cloned().flatten().unwrap_or_else(|| {
+                let same = by_reference.get(&line.looks.reference).map_or(&[][..], Vec::as_slice);
+                let others = vague.iter().chain(if is_exact(&line.looks) { same } else { &exact });
+                let rivals = others.filter(|(it, place)| is_rival(it, place, line));
+                Fate::New {
+                    rivals: rivals.take(CANDIDATES_MAX).map(|it| it.0.id.clone()).collect(),
+                }
+            })
         };
-        let mut rivals = HashMap::<usize, usize>::new();
-        for (at, _) in groups.values().flat_map(|(new, _)| candidates(new)) {
-            *rivals.entry(at).or_default() += 1;
+        (self.lines.iter().enumerate().map(fate).collect(), self.counted)
+    }
+
+    fn account_for_sought(&mut self) {
+        for is_by_day in [true, false] {
+            // Where the balances allow a second, equal entry, only an entry that names its sender shows that it is the first.
+            self.pair(is_by_day, |looks, place| {
+                looks.print.filter(|_| *place != Place::Either || looks.is_single)
+            });
+            self.pair(is_by_day, |looks, place| {
+                looks.text.filter(|_| matches!(place, Place::Inside(_)))
+            });
+            self.pair(is_by_day, |looks, place| {
+                looks.reference.filter(|_| looks.is_single || matches!(place, Place::Inside(_)))
+            });
         }
-        for (new, entries) in groups.into_values() {
-            let candidates = candidates(new);
-            let are_alike = candidates
-                .iter()
-                .zip(candidates.iter().skip(1))
-                .all(|(a, b)| a.1.fingerprint == b.1.fingerprint);
-            let is_certain = candidates.iter().all(|(at, _)| rivals.get(at) == Some(&1))
-                && (are_alike || candidates.len() <= entries.len());
-            if !is_certain {
-                if evidence.defers_to_weaker() {
-                    continue;
-                }
-                self.doubtful.extend(&entries);
-            }
-            let free = candidates.into_iter().filter(|(at, _)| self.taken.insert(*at));
-            for (entry, (_, old)) in entries.into_iter().zip(free) {
-                let is_repeated = evidence == Evidence::Repeated;
-                let is_doubtful = self.doubtful.contains(&entry) || is_repeated && old.is_doubtful;
-                self.found
-                    .insert(entry, Identity::Movement { id: old.movement.clone(), is_doubtful });
-                self.repeated.extend(is_repeated.then_some(entry));
-            }
+        for is_by_day in [true, false] {
+            self.add_up(is_by_day);
+            self.count(is_by_day);
+            self.add_up(is_by_day);
         }
     }
 
-    /// Finds the unpaired entries that are not new money, because one file has a sum where another has its parts.
-    fn explain_rest(&mut self, new: &[Sighting]) {
-        let side = |it: &Sighting| (it.date, it.amount > 0);
-        let (mut listed, mut overdue) = (BTreeMap::new(), HashSet::new());
-        let mut notified = HashMap::<_, Vec<_>>::new();
-        for (_, movement) in self.free() {
-            listed.extend(movement.iter().filter_map(|it| Some((it.span?, it.format))));
-            if let Some(it) = movement.first()
-                && movement.iter().all(|it| it.format == Format::Camt054)
-            {
-                notified.entry(side(it)).or_default().push(it);
-                // Its own day's statement lacks it, so the bank may have booked it later.
-                if self.known.spans_on(it.date).next().is_some() {
-                    overdue
-                        .extend((1..=DAYS_APART_MAX).map(|days| (it.date.plus(days), it.amount)));
-                }
+    fn unpaired(&self) -> impl Iterator<Item = (usize, &'a Line<'a>)> {
+        self.lines.iter().enumerate().filter(|(at, _)| matches!(self.fates.get(*at), Some(None)))
+    }
+
+    /// Pairs the entries and movements that have one amount and one mark.
+    fn pair(&mut self, is_by_day: bool, mark: impl Fn(&Looks, &Place) -> Option<Mark>) {
+        if self.sought.is_empty() {
+            return;
+        }
+        let mut entries = HashMap::<_, VecDeque<_>>::new();
+        for (at, line) in self.unpaired() {
+            if let Some(mark) = mark(&line.looks, &Place::Inside(0..0)) {
+                entries
+                    .entry((line.entry.amount, mark, is_by_day.then_some(line.date)))
+                    .or_default()
+                    .push_back((at, line));
             }
         }
-        let rest: Vec<_> =
-            new.iter().enumerate().filter(|(at, _)| !self.found.contains_key(at)).collect();
-        let is_guess = |movement: &&[Sighting]| matches!(movement, [first, later @ ..] if later.iter().any(|it| !share_text(first, it)));
-        let paired: Vec<_> = self.old.iter().copied().filter(is_guess).collect();
-        let mut sums = HashMap::<_, i128>::new();
-        for (_, it) in &rest {
-            *sums.entry(side(it)).or_default() += it.amount;
-        }
-        for (at, it) in rest {
-            let notified =
-                notified.get(&side(it)).filter(|_| it.span.is_some()).into_iter().flatten();
-            let parts: i128 =
-                notified.clone().filter(|old| may_include(it, old)).map(|old| old.amount).sum();
-            let wholes: i128 =
-                notified.filter(|old| may_include(old, it)).map(|old| old.amount).sum();
-            let identity = match it.span.map(|span| (span, listed.get(&span))) {
-                _ if parts == it.amount || sums.get(&side(it)) == Some(&wholes) => {
-                    Identity::Redundant
-                }
-                None if it.format == Format::Camt054
-                    && self.known.spans_on(it.date).next().is_some() =>
-                {
-                    Identity::Unlisted
-                }
-                Some((_, Some(format))) if *format != it.format => Identity::Redundant,
-                Some((span, Some(_))) if span.opening != span.closing => Identity::Unlisted,
-                _ => {
-                    if parts != 0
-                        || wholes != 0
-                        || overdue.contains(&(it.date, it.amount))
-                        || paired.iter().any(|old| may_be_mispaired(old, it))
-                    {
-                        self.doubtful.insert(at);
-                    }
-                    continue;
-                }
+        self.sought.retain(|(it, place)| {
+            let fits = |(at, line): &(usize, &Line<'_>)| {
+                line.days.meet(it.days)
+                    && !line.looks.contradict(&it.looks)
+                    && !matches!(place, Place::Inside(range) if !range.contains(at))
             };
-            self.found.insert(at, identity);
+            let alike = mark(&it.looks, place)
+                .and_then(|mark| entries.get_mut(&(it.amount, mark, is_by_day.then_some(it.date))));
+            let found = alike.and_then(|alike| alike.remove(alike.iter().position(fits)?));
+            let fate = found.and_then(|(at, _)| self.fates.get_mut(at));
+            fate.map(|fate| *fate = Some(Fate::Same(it.id.clone()))).is_none()
+        });
+    }
+
+    /// Two entries of 50.00 where the chain puts two movements of 50.00 are those movements, whatever they look like.
+    fn count(&mut self, is_by_day: bool) {
+        self.explain(
+            is_by_day,
+            |amount| amount,
+            |movements, entries| {
+                let contradicts =
+                    |line: &Line<'_>| movements.iter().all(|it| it.looks.contradict(&line.looks));
+                entries.retain(|(_, line)| !contradicts(line));
+                let wording = |line: &'a Line<'a>| (&line.entry.wording, line.looks.party);
+                if entries
+                    .windows(2)
+                    .all(|two| matches!(two, [a, b] if wording(a.1) == wording(b.1)))
+                {
+                    entries.truncate(movements.len());
+                }
+                // A batch may be among the entries as its payments, beside another wire of its amount.
+                let batches = movements.iter().filter(|it| it.looks.is_batch).count();
+                entries.len() == movements.len()
+                    && entries.iter().filter(|(_, line)| line.looks.is_batch).count() == batches
+            },
+        );
+    }
+
+    /// One file may have a batch's sum where another has its payments.
+    fn add_up(&mut self, is_by_day: bool) {
+        self.explain(is_by_day, i128::signum, |movements, entries| {
+            let has_batch = movements.iter().any(|it| it.looks.is_batch)
+                || entries.iter().any(|(_, line)| line.looks.is_batch);
+            let is_regrouped = (has_batch || movements.len() != entries.len())
+                && (!movements.iter().all(|it| it.looks.is_single)
+                    || !entries.iter().all(|(_, line)| line.looks.is_single));
+            let sum: i128 = movements.iter().map(|it| it.amount).sum();
+            is_regrouped && sum == entries.iter().map(|(_, it)| it.entry.amount).sum::<i128>()
+        });
+    }
+
+    /// Groups the movements that the statement surely has, and asks whether the entries in their place account for them.
+    fn explain(
+        &mut self,
+        is_by_day: bool,
+        kind: fn(i128) -> i128,
+        accounts_for: impl Fn(&[&Movement], &mut Vec<(usize, &'a Line<'a>)>) -> bool,
+    ) {
+        let (mut groups, mut rest) = (BTreeMap::<_, Vec<_>>::new(), Vec::new());
+        for (it, place) in std::mem::take(&mut self.sought) {
+            if let Place::Inside(Range { start, end }) = place {
+                groups
+                    .entry((start, end, is_by_day.then_some(it.days), kind(it.amount)))
+                    .or_default()
+                    .push(it);
+            } else {
+                rest.push((it, place));
+            }
         }
-    }
-}
-
-fn share_text(new: &Sighting, old: &Sighting) -> bool {
-    let quotes = |one: &Sighting, other: &Sighting| {
-        [&other.text, &other.end_to_end].iter().any(|it| !it.is_empty() && one.text.contains(*it))
-    };
-    quotes(new, old) || quotes(old, new)
-}
-
-/// Whether a movement was paired with another entry by its date alone, although this one has its text.
-fn may_be_mispaired(movement: &[Sighting], new: &Sighting) -> bool {
-    movement.iter().any(|old| {
-        (old.amount, old.date) == (new.amount, new.date)
-            && old.format != new.format
-            && share_text(new, old)
-            && movement.iter().any(|rival| rival.format == new.format && !share_text(rival, old))
-    })
-}
-
-/// An entry that names no sender may be a sum.
-fn may_include(whole: &Sighting, part: &Sighting) -> bool {
-    whole.party_account.is_empty()
-        && whole.end_to_end.is_empty()
-        && whole.amount.abs() >= part.amount.abs()
-}
-
-/// Whether two sightings of one amount are shown to be different movements.
-fn differ(known: &Known, new: &Sighting, old: &Sighting) -> bool {
-    let is_contradicted = contradict(&new.end_to_end, &old.end_to_end)
-        || contradict(&new.party_account, &old.party_account);
-    let shares_reference =
-        !new.bank_reference.is_empty() && new.bank_reference == old.bank_reference;
-    if new.format != old.format {
-        let is_far = new.date.distance(old.date) > DAYS_APART_MAX.unsigned_abs();
-        return is_far || is_contradicted && !old.is_doubtful && !shares_reference;
-    }
-    match (new.span, old.span) {
-        _ if new.date != old.date || is_contradicted => true,
-        (Some(new), Some(old)) if follows(known, new, old) || follows(known, old, new) => true,
-        // The same statement, issued again in other words.
-        (Some(new), Some(old)) if new == old && new.opening != new.closing => false,
-        _ => new.fingerprint != old.fingerprint && !shares_reference,
-    }
-}
-
-/// Whether the balances lead from the end of one statement to the start of another.
-fn follows(known: &Known, later: Span, earlier: Span) -> bool {
-    if later.opening == earlier.opening || later.closing == earlier.closing {
-        return false;
-    }
-    let (mut reached, mut next) = (HashSet::new(), vec![earlier.closing]);
-    while let Some(balance) = next.pop() {
-        if reached.insert(balance) {
-            next.extend(
-                known
-                    .spans_on(earlier.date)
-                    .filter(|it| it.opening == balance)
-                    .map(|it| it.closing),
-            );
+        let mut by_kind = HashMap::<_, Vec<_>>::new();
+        self.unpaired().for_each(|it| by_kind.entry(kind(it.1.entry.amount)).or_default().push(it));
+        for ((start, end, _, kind), movements) in groups {
+            let days =
+                movements.iter().map(|it| it.days).reduce(|a, b| Days(a.0.min(b.0), a.1.max(b.1)));
+            let near = by_kind.get(&kind).into_iter().flatten().copied().filter(|(at, line)| {
+                (start..end).contains(at)
+                    && days.is_some_and(|days| days.meet(line.days))
+                    && matches!(self.fates.get(*at), Some(None))
+            });
+            let mut entries: Vec<_> = near.collect();
+            if !accounts_for(&movements, &mut entries) {
+                self.sought.extend(movements.into_iter().map(|it| (it, Place::Inside(start..end))));
+                continue;
+            }
+            // An amount is too little to lend a text by, but a sum has no other way to learn its payments.
+            let fate = match (&movements[..], &entries[..]) {
+                ([sum], [(_, line)]) if !sum.looks.is_single && !line.entry.parts.is_empty() => {
+                    Fate::Same(sum.id.clone())
+                }
+                _ => Fate::Counted,
+            };
+            self.counted.extend(movements.iter().map(|it| it.id.clone()));
+            for (at, _) in entries {
+                self.fates.get_mut(at).into_iter().for_each(|it| *it = Some(fate.clone()));
+            }
         }
+        self.sought.append(&mut rest);
     }
-    later.date == earlier.date && reached.contains(&later.opening)
+}
+
+fn is_rival(movement: &Movement, place: &Place, line: &Line<'_>) -> bool {
+    let amount = line.entry.amount;
+    line.days.meet(movement.days)
+        && match place {
+            // The statement should have had the movement, so the bank's files contradict each other.
+            Place::Inside(_) => amount.signum() == movement.amount.signum(),
+            _ => line.looks.may_overlap(amount, &movement.looks, movement.amount),
+        }
 }

@@ -1,6 +1,11 @@
 //! The result of a reconciliation. Amounts are minor units, with the bank's sign.
 
+use std::collections::HashSet;
+
 use serde::Serialize;
+
+use super::identity::CANDIDATES_MAX;
+use crate::register::Target;
 
 #[derive(Debug, Default, Serialize)]
 pub struct Report {
@@ -11,14 +16,19 @@ pub struct Report {
     pub matched: usize,
     /// Entries that this run booked by a rule.
     pub booked: usize,
+    /// Notified payments that wait for their statement.
+    pub waiting: usize,
     pub payouts_paid: usize,
     pub payouts_released: usize,
     pub payouts_returned: usize,
     pub closing: Option<Closing>,
     pub findings: Vec<Finding>,
+    /// The items for which this run has moved money.
+    #[serde(skip)]
+    pub(super) moved: HashSet<String>,
 }
 
-/// The last closing balance in the files, and the mirror's at that point.
+/// The last closing balance in the files, or else the last that is known, and the mirror's at that point.
 #[derive(Debug, Serialize)]
 pub struct Closing {
     pub date: String,
@@ -31,13 +41,36 @@ pub struct Closing {
 #[derive(Debug, Serialize)]
 pub struct Finding {
     pub kind: Kind,
-    /// The entry's id, a transfer's id, or a payout's reference.
+    /// What `bank settle` takes: the id of an entry, a transfer or a gap, or a payout's reference.
     pub id: Option<String>,
     pub date: Option<String>,
     pub amount: Option<i128>,
     /// The file and line.
     pub source: Option<String>,
     pub detail: String,
+    /// What it may be: entries, transfers, payouts, orders or accounts.
+    pub candidates: Vec<String>,
+}
+
+/// Why an item is not decided.
+#[derive(Clone, Debug)]
+pub(super) struct Doubt {
+    pub(super) kind: Kind,
+    pub(super) why: String,
+    pub(super) candidates: Vec<String>,
+}
+
+impl Doubt {
+    pub(super) fn new(kind: Kind, why: impl Into<String>) -> Self {
+        Self { kind, why: why.into(), candidates: Vec::new() }
+    }
+
+    pub(super) fn among(self, candidates: impl IntoIterator<Item = impl Into<String>>) -> Self {
+        Self {
+            candidates: candidates.into_iter().take(CANDIDATES_MAX).map(Into::into).collect(),
+            ..self
+        }
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -49,6 +82,8 @@ pub enum Kind {
     Ambiguous,
     NotBooked,
     MissingStatement,
+    UnknownPayout,
+    Overdue,
 }
 
 impl Kind {
@@ -60,6 +95,8 @@ impl Kind {
             Self::Ambiguous => "ambiguous",
             Self::NotBooked => "not booked",
             Self::MissingStatement => "missing statement",
+            Self::UnknownPayout => "unknown payout",
+            Self::Overdue => "overdue",
         }
     }
 
@@ -71,11 +108,26 @@ impl Kind {
             amount: None,
             source: None,
             detail: detail.into(),
+            candidates: Vec::new(),
         }
+    }
+
+    pub(super) fn about(self, id: &str, amount: i128, detail: impl Into<String>) -> Finding {
+        Finding { id: Some(id.to_owned()), amount: Some(amount), ..self.finding(detail) }
     }
 }
 
 impl Report {
+    /// Counts money that this run has moved for an item.
+    pub(super) fn count(&mut self, item: &str, target: &Target, amount: i128) {
+        self.moved.insert(item.to_owned());
+        *match target {
+            Target::Account(_) => &mut self.booked,
+            _ if amount < 0 => &mut self.payouts_paid,
+            _ => &mut self.payouts_returned,
+        } += 1;
+    }
+
     pub fn is_reconciled(&self) -> bool {
         self.findings.is_empty() && self.closing.as_ref().is_none_or(|it| it.bank == it.books)
     }

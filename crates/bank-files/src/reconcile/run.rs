@@ -1,23 +1,29 @@
 //! The steps of one reconciliation, in order.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::collections::{HashMap, HashSet};
 
-use app::exit::Failure;
+use app::exit::{self, Failure};
 
+use super::balance::Balance;
 use super::books::Books;
-use super::item::Movements;
-use super::matching::Matcher;
-use super::report::{Closing, Report};
-use super::{booking, gaps, open_payouts};
+use super::findings::Lister;
+use super::identity::{Descriptions, identify};
+use super::plan::{Plan, Planner};
+use super::report::Report;
+use super::rules::Rules;
+use super::{booking, notifications, statuses};
 use crate::day::Day;
 use crate::formats::{BankFile, Content};
 use crate::mirror::{Mirror, each};
+use crate::payouts::{Standing, references_in};
 use crate::profile::{Profile, Resolve};
-use crate::register::{Decision, Record, Register};
-use crate::statement::{Format, Statement};
+use crate::register::{Record, Register, Unknown};
+use crate::statement::Statement;
 
-/// How far before its first entry a run looks for postings and missing statements.
-const LOOKBACK_DAYS: i16 = 31;
+/// A round ends when it has decided something, or when another run has. A run alone needs about four.
+const ROUNDS_MAX: usize = 1_000;
+
+type Named<'a> = (&'a str, &'a Statement);
 
 pub async fn reconcile(
     mirror: &Mirror,
@@ -26,56 +32,35 @@ pub async fn reconcile(
     resolve: Resolve<'_>,
 ) -> Result<Report, Failure> {
     let mut report = Report::default();
-    let statements = own_statements(mirror, profile, files, &mut report)?;
-    let names: BTreeSet<_> = profile.rules.iter().map(|rule| rule.account.as_str()).collect();
-    let accounts = names
-        .into_iter()
-        .map(|name| Ok((name, resolve(name)?)))
-        .collect::<Result<BTreeMap<_, _>, Failure>>()?;
-    each(accounts.values(), async |id| mirror.check_account(*id).await).await?;
+    let all = own_statements(mirror, profile, files, &mut report)?;
+    let (notices, statements): (Vec<_>, Vec<_>) =
+        all.iter().partition(|(_, it)| it.is_notification());
+    let reports = files.iter().filter_map(|file| match &file.content {
+        Content::Statuses(statuses) => Some((file.name.as_str(), statuses)),
+        Content::Statements(_) => None,
+    });
+    let first = all.iter().filter_map(|(_, it)| it.days()).map(|days| days.0).min();
+    let mut run = Run::start(mirror, profile, resolve, first, report).await?;
 
     // Rejections come first, because they explain the amount of a batch.
+    each(reports.clone(), async |(_, it)| statuses::note_acceptance(mirror, it).await).await?;
     let mut unanswered = Vec::new();
-    for file in files {
-        if let Content::Statuses(statuses) = &file.content
-            && !booking::answer(mirror, &file.name, statuses, &mut report).await?.is_empty()
-        {
-            unanswered.push((&file.name, statuses));
-        }
+    for it in reports {
+        let left = Box::pin(statuses::answer(mirror, it, &mut run.report)).await?;
+        run.note_unknown(&left.unknown).await?;
+        unanswered.extend((!left.findings.is_empty()).then_some(it));
     }
-    if let Some(first) = statements.iter().flat_map(|(_, it)| it.dates()).min() {
-        let from = first.min(mirror.today()).plus(-LOOKBACK_DAYS);
-        let mut register = Register::open(mirror, from).await?;
-        let (movements, findings) =
-            register.update(|known| Movements::identify(known, &statements)).await?;
-        report.findings.extend(findings);
-        let mut run = Run {
-            mirror,
-            register,
-            movements,
-            from,
-            report: &mut report,
-            examined: HashSet::new(),
-            tried: HashSet::new(),
-            failed: Vec::new(),
-        };
-        let disputed = Box::pin(run.settle_named_payouts()).await?;
-        let closed = mirror.client.closed_through().await?.map(Day::from).unwrap_or_default();
-        let open_period = closed.plus(1)..=mirror.today();
-        let matcher = Matcher {
-            profile,
-            accounts: &accounts,
-            currency: mirror.currency,
-            open_period,
-            disputed,
-        };
-        let contested = Box::pin(run.match_and_book(&matcher)).await?;
-        Box::pin(run.compare(&statements, &contested)).await?;
+    run.identify(&statements, &notices).await?;
+    if !notices.is_empty() {
+        Box::pin(run.book_early(&notices)).await?;
     }
+    let closings =
+        statements.iter().filter_map(|(_, it)| Some((it.days()?.1, it.balances?[1].amount)));
+    let mut report = Box::pin(run.finish(closings.max_by_key(|(day, _)| *day))).await?;
     // The statements may have resolved these.
-    for (file, statuses) in unanswered {
-        let findings = booking::answer(mirror, file, statuses, &mut report).await?;
-        report.findings.extend(findings);
+    for it in unanswered {
+        let left = Box::pin(statuses::answer(mirror, it, &mut report)).await?;
+        report.findings.extend(left.findings);
     }
     Ok(report)
 }
@@ -86,7 +71,7 @@ fn own_statements<'a>(
     profile: &Profile,
     files: &'a [BankFile],
     report: &mut Report,
-) -> Result<Vec<(&'a str, &'a Statement)>, Failure> {
+) -> Result<Vec<Named<'a>>, Failure> {
     let mut statements = Vec::new();
     for BankFile { name, content } in files {
         let Content::Statements(all) = content else { continue };
@@ -105,120 +90,165 @@ fn own_statements<'a>(
         report.skipped_statements += others.len();
         statements.extend(own.into_iter().map(|it| (name.as_str(), it)));
     }
-    statements.sort_by_cached_key(|(_, it)| (it.dates().max(), it.format, it.number));
+    statements.sort_by_cached_key(|(_, it)| (it.days().map(|days| days.1), it.format, it.number));
     report.statements = statements.len();
     Ok(statements)
 }
 
-struct Run<'a> {
-    mirror: &'a Mirror,
-    register: Register<'a>,
-    movements: Movements<'a>,
-    from: Day,
-    report: &'a mut Report,
-    /// The items that were searched for references of payouts.
-    examined: HashSet<String>,
-    /// The items whose decisions this run has carried out.
-    tried: HashSet<String>,
-    failed: Vec<Decision>,
+pub(super) struct Run<'a> {
+    pub(super) mirror: &'a Mirror,
+    pub(super) register: Register<'a>,
+    rules: Rules<'a>,
+    descriptions: Descriptions<'a>,
+    /// The items that the ledger would not book in this run, with the reason.
+    rejected: HashMap<String, String>,
+    pub(super) report: Report,
 }
 
-impl Run<'_> {
-    /// Returns the items that name a payout but do not fit it.
-    async fn settle_named_payouts(&mut self) -> Result<HashMap<String, String>, Failure> {
-        let (open, _) = self.movements.open(&self.register.known);
-        self.examined.extend(open.iter().map(|item| item.id.clone()));
-        let named = each(open, async |item| {
-            Ok(Box::pin(open_payouts::by_reference(self.mirror, &item))
-                .await?
-                .map(|it| (item.id, it)))
+impl<'a> Run<'a> {
+    /// `first` is the first day of the run's files.
+    pub(super) async fn start(
+        mirror: &'a Mirror,
+        profile: &'a Profile,
+        resolve: Resolve<'_>,
+        first: Option<Day>,
+        report: Report,
+    ) -> Result<Self, Failure> {
+        let rules = Rules::resolve(mirror, profile, resolve).await?;
+        let register = Register::open(mirror, first.unwrap_or(mirror.today())).await?;
+        let (descriptions, rejected) = (Descriptions::default(), HashMap::new());
+        Ok(Self { mirror, register, rules, descriptions, rejected, report })
+    }
+
+    async fn identify(
+        &mut self,
+        statements: &[Named<'a>],
+        notices: &[Named<'a>],
+    ) -> Result<(), Failure> {
+        let identified = self.register.update(|known| {
+            let mut descriptions = Descriptions::default();
+            statements.iter().for_each(|it| identify(known, *it, &mut descriptions));
+            notices
+                .iter()
+                .for_each(|it| notifications::lend_details(known, *it, &mut descriptions));
+            descriptions
         });
-        let named: HashMap<_, _> = named.await?.into_iter().flatten().collect();
-        let update = self.register.update(|known| {
-            for item in self.movements.open(known).0 {
-                if let Some(Ok(action)) = named.get(&item.id) {
-                    known.decide(&item.id, item.entry.amount, action.clone());
+        self.descriptions = identified.await?;
+        Ok(())
+    }
+
+    async fn note_unknown(&mut self, all: &[Unknown]) -> Result<(), Failure> {
+        let noted = self.register.update(|known| {
+            let open: HashSet<_> = known.unsettled().map(|it| it.reference.clone()).collect();
+            for it in all.iter().filter(|it| !open.contains(&it.reference)) {
+                if it.item.is_some() || !known.unknown.contains_key(&it.reference) {
+                    known.add(Record::Unknown(it.clone()));
                 }
             }
         });
-        update.await?;
-        self.carry_out().await?;
-        Ok(named.into_iter().filter_map(|(item, found)| Some((item, found.err()?))).collect())
+        noted.await
     }
 
-    /// Returns the transfers that findings name.
-    async fn match_and_book(&mut self, matcher: &Matcher<'_>) -> Result<HashSet<String>, Failure> {
-        let known = &self.register.known;
-        let books = Books::read(self.mirror, known, self.from).await?;
-        let payouts =
-            open_payouts::candidates(self.mirror, known, &self.movements.open(known).0).await?;
-        let update = self.register.update(|known| {
-            let (mut open, unfinished) = self.movements.open(known);
-            // Another run may have withdrawn a decision meanwhile.
-            open.retain(|item| self.examined.contains(&item.id));
-            let candidates = [books.candidates(known), payouts.clone()].concat();
-            matcher.join_batches(known, &self.movements.0, &mut open, &candidates);
-            (unfinished, matcher.decide(known, open, candidates))
-        });
-        let (unfinished, (findings, contested)) = update.await?;
-        self.report.findings.extend(unfinished.into_iter().chain(findings));
-        self.carry_out().await?;
-        let withdrawals = self.failed.iter().cloned().map(Record::Withdrawn);
-        self.register.update(|known| withdrawals.clone().for_each(|it| known.add(it))).await?;
-        Ok(contested)
-    }
-
-    /// Includes the decisions of earlier runs, which may have been killed.
-    async fn carry_out(&mut self) -> Result<(), Failure> {
-        let known = &self.register.known;
-        let all = self
-            .movements
-            .0
-            .iter()
-            .flat_map(|item| known.decisions_of(&item.id).map(move |it| (item, it)));
-        let work = all.filter(|(_, it)| self.tried.insert(it.item.clone())).collect();
-        self.failed.extend(booking::carry_out(self.mirror, work, self.report).await?);
-        Ok(())
-    }
-
-    async fn compare(
-        &mut self,
-        statements: &[(&str, &Statement)],
-        contested: &HashSet<String>,
-    ) -> Result<(), Failure> {
-        let known = &self.register.known;
-        // A notification does not claim to list everything.
-        let complete =
-            statements.iter().map(|(_, it)| *it).filter(|it| it.format != Format::Camt054);
-        let last =
-            complete.clone().flat_map(|it| it.spans().into_values()).max_by_key(|it| it.date);
-        let dates = complete.clone().flat_map(Statement::dates);
-        let Some(to) = last
-            .map(|span| span.date)
-            .or_else(|| complete.clone().flat_map(Statement::dates).max())
-        else {
-            return Ok(());
-        };
-        let starts = complete.filter_map(|it| it.balances).map(|[opening, _]| opening.date.plus(1));
-        let from = dates.chain(starts).chain(known.coverage.first().map(|it| it.span.date)).min();
-        let books = Books::read(self.mirror, known, self.from).await?;
-        let by_value_date = books.by_value_date(to);
-        let (books, mut findings) =
-            books.compare(self.mirror, known, from.unwrap_or(to), to).await?;
-        findings.retain(|it| it.id.as_ref().is_none_or(|id| !contested.contains(id)));
-        self.report.findings.extend(findings);
-        self.report.findings.extend(gaps::find(known, self.from, self.mirror.currency));
-        self.report.closing = last.map(|last| {
-            // The books may already have a later statement of the same day.
-            let is_later =
-                books != last.opening && known.spans_on(to).any(|it| it.closing == books);
-            Closing {
-                date: to.to_string(),
-                bank: if is_later { books } else { last.closing },
-                books,
-                timing_difference: books - by_value_date,
+    async fn book_early(&mut self, notices: &[Named<'a>]) -> Result<(), Failure> {
+        Box::pin(self.decide_all()).await?;
+        for (_, it) in notices {
+            Box::pin(statuses::post_notified(self.mirror, it, &mut self.report)).await?;
+        }
+        loop {
+            let mut books = self.read_books().await?;
+            let entries = notices
+                .iter()
+                .flat_map(|(_, it)| &it.entries)
+                .flat_map(|it| it.parts.iter().chain([it]));
+            let named = entries.filter(|it| it.amount > 0).flat_map(references_in);
+            let named = each(named, async |it| Standing::read_all(self.mirror, &it).await).await?;
+            books
+                .payouts
+                .extend(named.into_iter().flatten().map(|it| (it.reference().to_owned(), it)));
+            let (known, mut early) = (&mut self.register.known, Descriptions::default());
+            let waiting = notices
+                .iter()
+                .map(|it| notifications::book_early(known, &books, &self.rules, *it, &mut early));
+            self.report.waiting = waiting.sum();
+            if self.register.commit().await? {
+                self.descriptions.best.extend(early.best);
+                return Ok(());
             }
-        });
-        Ok(())
+        }
     }
+
+    /// Carries out what is decided, and reads the books as they are then.
+    pub(super) async fn read_books(&mut self) -> Result<Books, Failure> {
+        for _ in 0..ROUNDS_MAX {
+            let Self { mirror, register, descriptions, rejected, report, .. } = self;
+            Box::pin(booking::carry_out(mirror, register, descriptions, rejected, report)).await?;
+            let books = Box::pin(Books::read(mirror, register, descriptions)).await?;
+            // Otherwise the books may have transfers of another run, whose decisions this one has not seen or not finished.
+            let known = &register.known;
+            let is_pending =
+                |id: &str| known.decisions.contains_key(id) && !known.done.contains(id);
+            let is_idle =
+                !known.items().any(|it| is_pending(it.id) && !rejected.contains_key(it.id));
+            if !register.refresh().await? && is_idle {
+                return Ok(books);
+            }
+        }
+        Err(too_busy())
+    }
+
+    /// Decides and books until only doubts are left.
+    async fn decide_all(&mut self) -> Result<(Books, Plan), Failure> {
+        for _ in 0..ROUNDS_MAX {
+            let books = self.read_books().await?;
+            let known = &mut self.register.known;
+            let planner =
+                Planner::new(known, &books, &self.rules, &self.descriptions, self.mirror.currency);
+            let plan = planner.plan(&self.rejected);
+            if plan.decisions.is_empty() {
+                return Ok((books, plan));
+            }
+            plan.decisions
+                .into_iter()
+                .for_each(|(item, shares)| known.decide_shares(&item, shares));
+            self.register.commit().await?;
+        }
+        Err(too_busy())
+    }
+
+    /// Books what is certain, and reports the rest. `closing` is the last closing balance in the run's files.
+    pub(super) async fn finish(mut self, closing: Option<(Day, i128)>) -> Result<Report, Failure> {
+        let (books, plan) = Box::pin(self.decide_all()).await?;
+        let Self { mirror, register, descriptions, rejected, report, .. } = &mut self;
+        let (findings, open_since) =
+            Lister { mirror, register, books: &books, descriptions }.list(&plan, rejected);
+        let known = &mut register.known;
+        report.findings = findings;
+        report.closing =
+            Balance::of(known, &books).map(|it| it.closing(closing.unwrap_or(it.head)));
+        let in_files = known.items().filter(|it| {
+            descriptions.best.contains_key(it.id) || descriptions.counted.contains(&it.movement.id)
+        });
+        report.matched = in_files
+            .filter(|it| known.done.contains(it.id) && !report.moved.contains(it.id))
+            .count();
+
+        for (order, members) in &books.orders {
+            let is_open =
+                members.iter().filter_map(|it| books.payouts.get(it)).any(Standing::is_open);
+            if !is_open && !known.closed.contains(order) {
+                known.add(Record::Closed { order: order.clone() });
+            }
+        }
+        if known.open_since != Some(open_since) {
+            known.add(Record::OpenSince(open_since));
+        }
+        // These records only save later runs some reading, so a conflict may drop them.
+        register.commit().await?;
+        self.note_unknown(&plan.unknown).await?;
+        Ok(self.report)
+    }
+}
+
+fn too_busy() -> Failure {
+    Failure::new(exit::TEMPORARY, "too many other runs are working on this bank account")
 }

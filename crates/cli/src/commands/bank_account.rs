@@ -1,12 +1,13 @@
 //! `paycore bank`: a real bank account, by its files.
 
+mod listing;
 mod view;
 
 use std::path::PathBuf;
 
 use app::Invocation;
 use app::exit::{self, Failure, Verdict};
-use bank_files::{BankFile, Filing, Mirror, Profile};
+use bank_files::{Answer, BankFile, Filing, Mirror, Profile};
 use clap::Subcommand;
 use client::ValueDate;
 use encoding_rs::Encoding;
@@ -30,12 +31,13 @@ enum Command {
     #[command(after_help = "Example:\n  paycore bank read examples/statement.sta")]
     Read(Files),
     Reconcile(Reconcile),
+    Settle(Settle),
     Payout(Payout),
 }
 
 #[derive(Debug, clap::Args)]
 struct Files {
-    /// camt.053, camt.054, MT940, pain.002 or WeChat Pay trade bill; up to 64 MiB each
+    /// camt.052, camt.053, camt.054, MT940, pain.002 or WeChat Pay trade bill; up to 64 MiB each
     #[arg(value_name = "FILE", required = true)]
     files: Vec<PathBuf>,
     /// Encoding of files that are not Unicode, such as windows-1250 [default: detected]
@@ -45,7 +47,7 @@ struct Files {
 
 /// Match a bank's files with the books, book wires by rules, and settle payouts
 ///
-/// Files may repeat, overlap and come in any order. Exits with 1 if the books and the bank differ.
+/// Files may repeat, overlap and come in any order. Exits with 1 if anything is in doubt, a payout is overdue, or the books and the bank differ.
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Example:\n  paycore bank reconcile examples/statement.sta --profile examples/bank.toml"
@@ -58,6 +60,32 @@ struct Reconcile {
     profile: PathBuf,
 }
 
+/// Settle a finding of `bank reconcile`
+///
+/// Lists what is still open, and exits with 0 once this finding is settled.
+#[derive(Debug, clap::Args)]
+#[command(
+    group(clap::ArgGroup::new("answer").required(true).multiple(true)),
+    after_help = "Example:\n  paycore bank settle 2025-03-04.0001 --account acc_seller --profile examples/bank.toml"
+)]
+struct Settle {
+    /// The finding's id
+    #[arg(value_name = "ID")]
+    id: String,
+    /// Book the entry to this account. With --with, book the rest of its amount
+    #[arg(long, value_name = "ACCOUNT", group = "answer")]
+    account: Option<String>,
+    /// A transfer, notified wire, payout or order that the entry is, or includes. Repeat it for several
+    #[arg(long, value_name = "ID", group = "answer")]
+    with: Vec<String>,
+    /// Drop an entry that repeats another, accept a posting or a gap, or release a payout that the bank will not pay
+    #[arg(long, group = "answer", conflicts_with_all = ["account", "with"])]
+    dismiss: bool,
+    /// TOML file that names the bank account and its external account
+    #[arg(long, value_name = "FILE")]
+    profile: PathBuf,
+}
+
 /// Hold the money of payouts to bank accounts, and write a pain.001 file for the bank
 ///
 /// Each id is paid once. Running a file again adds its new rows, and shows the state of the others.
@@ -66,7 +94,7 @@ struct Reconcile {
     after_help = "Example:\n  paycore bank payout examples/payouts.csv --profile examples/bank.toml --out outbox"
 )]
 struct Payout {
-    /// CSV or .xlsx file with the columns id, payer, name, bank_account and amount, and optionally bic and memo
+    /// CSV or .xlsx file with the columns id, payer, name, bank_account and amount, and optionally bic, memo, address_street, address_postcode, address_town and address_country
     #[arg(value_name = "FILE")]
     file: PathBuf,
     /// TOML file that names the bank account and its external account
@@ -78,7 +106,7 @@ struct Payout {
     /// Day on which the bank is to pay, as YYYY-MM-DD [default: today]
     #[arg(long, value_name = "DATE")]
     date: Option<ValueDate>,
-    /// Write a lost file again, with the same message id, if all its money is still held
+    /// Write a lost file again, with the same message id, if nothing shows that the bank has it
     #[arg(long)]
     rewrite: bool,
     #[command(flatten)]
@@ -87,9 +115,12 @@ struct Payout {
 
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     match &args.command {
-        Command::Read(files) => invocation.screen.show(&view::files(&files.read()?)),
+        Command::Read(files) => listing::show(&files.read()?, &invocation.screen),
         Command::Reconcile(args) => {
             app::block_on(Box::pin(reconcile(args, &CliContext::new(invocation)?)))
+        }
+        Command::Settle(args) => {
+            app::block_on(Box::pin(settle(args, &CliContext::new(invocation)?)))
         }
         Command::Payout(args) => {
             app::block_on(Box::pin(payout(args, &CliContext::new(invocation)?)))
@@ -118,8 +149,31 @@ async fn reconcile(args: &Reconcile, context: &CliContext<'_>) -> Result<(), Fai
         return Err(Failure::verdict(Verdict::Violated, "the books and the bank differ").with_hint(if report.findings.is_empty() {
             "the cause is before these files: run the earlier ones again, or book the opening balance with --value-date"
         } else {
-            "resolve what is listed, then run the same files again"
+            "resolve what is listed, or answer it with `paycore bank settle`"
         }));
+    }
+    Ok(())
+}
+
+async fn settle(args: &Settle, context: &CliContext<'_>) -> Result<(), Failure> {
+    let profile = Profile::load(&args.profile)?;
+    let resolve = |name: &str| context.account(name);
+    let mirror = Mirror::open(context.connect().await?, &profile, &resolve).await?;
+    let account = args.account.as_deref().map(resolve).transpose()?;
+    let answer = if args.dismiss {
+        Answer::Dismiss
+    } else {
+        Answer::Is { with: args.with.clone(), account }
+    };
+    let report = Box::pin(bank_files::settle(&mirror, &profile, &args.id, &answer, &resolve))
+        .await
+        .map_err(resumable)?;
+    context.screen().show(&view::reconciliation(&report, mirror.currency))?;
+    if report.findings.iter().any(|it| it.id.as_ref() == Some(&args.id)) {
+        let cause = format!("{} is not settled", args.id);
+        return Err(
+            Failure::new(exit::REJECTED, cause).with_hint("remove the cause that is listed")
+        );
     }
     Ok(())
 }
@@ -137,7 +191,15 @@ async fn payout(args: &Payout, context: &CliContext<'_>) -> Result<(), Failure> 
     let report = Box::pin(bank_files::pay_out(&mirror, &profile, &table, &filing))
         .await
         .map_err(resumable)?;
+    for warning in &report.warnings {
+        context.screen().warn(format_args!("{warning}"));
+    }
     context.screen().show(&view::payouts(&report, mirror.currency))?;
+    if let Some(order) = report.interrupted.first() {
+        let cause = format!("another run began to write {order}.xml, which is not in this folder");
+        return Err(Failure::verdict(Verdict::Violated, cause)
+            .with_hint("if the bank has not got it, run the same command with --rewrite"));
+    }
     if report.payouts.iter().any(|payout| payout.error.is_some()) {
         return Err(Failure::new(
             exit::REJECTED,

@@ -7,6 +7,7 @@
     reason = "a test that cannot go on has failed"
 )]
 
+mod erasure;
 mod model;
 mod month;
 mod payouts;

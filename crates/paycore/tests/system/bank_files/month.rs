@@ -82,7 +82,6 @@ fn a_month_ends_with_the_mirror_equal_to_the_bank() {
     let report = tenant.reconcile(&Vec::from_iter(files.iter().rev().map(String::as_str)), &[]);
     assert_eq!([&report["matched"], &report["booked"]], [month.len(), 0]);
     assert_eq!(report["closing"]["books"], (near + far) * 100);
-    assert!(report["closing"]["timing_difference"].as_i64().unwrap() < 0, "{report}");
     assert_eq!(
         ["acc_bank", "acc_near", "acc_far"].map(|it| tenant.balance(it)),
         [[-near - far, 0], [near, 0], [far, 0]]

@@ -43,10 +43,11 @@ fn the_statement_has_the_last_word() {
     let [references, holds, orders] =
         ["reference", "hold", "order"].map(|it| column(&report["payouts"], it));
 
-    // A return, less a charge, overtakes its debit.
+    // A notified debit posts its hold. The return, less a charge, could be in the wire of the day before, so it waits.
+    tenant.reconcile(&[&camt054(&[entry(2, -10, references[0], "")])], &[]);
     let returned = [entry(3, 9, references[0], "Return")];
     tenant.reconcile(&[&camt054(&returned)], &[]);
-    assert_eq!(tenant.balance("acc_far"), [99, 62]);
+    assert_eq!(tenant.balance("acc_far"), [90, 62]);
 
     tenant.0.json(&format!("hold void {}", holds[1]));
     tenant.0.json("account freeze acc_far --scope debit --authority judicial");
@@ -59,7 +60,10 @@ fn the_statement_has_the_last_word() {
     let late = pain002(orders[2], Some(references[2]), "RJCT", "AC04");
     tenant.reconcile(&[&late], &["different"]);
     assert_eq!(tenant.balance("acc_far"), [37, 0]);
-    tenant.reconcile(&[&late, &camt053(37, &[entry(4, 35, "", "Return")])], &[]);
+    let listed = tenant.reconcile(&[&camt053(37, &[entry(4, 35, "", "Return")])], &["ambiguous"]);
+    let id = column(&listed["findings"], "id")[0];
+    tenant.0.json(&format!("bank settle {id} --with {} --profile bank.toml", references[2]));
+    tenant.reconcile(&[&late], &[]);
     tenant
         .reconcile(&[&camt053(72, &[entry(5, -20, references[1], "Paid twice")])], &["different"]);
     assert_eq!(tenant.balance("acc_far"), [72, 0]);

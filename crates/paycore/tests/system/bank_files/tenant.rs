@@ -17,14 +17,18 @@ impl Tenant {
         let cluster = Cluster::shared_tenant();
         let command = cluster.process();
         let number = command.get_envs().find(|(name, _)| *name == "PAYCORE__CLIENT__TENANT");
-        let number = number.unwrap().1.unwrap().display();
+        let number = number.unwrap().1.unwrap().display().to_string();
+        Self::of(cluster, &number)
+    }
+
+    pub(super) fn of(cluster: Cluster, number: &str) -> Self {
         cluster.json(&format!("treasury cap {number} 90000 --currency EUR"));
         for (slot, rest) in [
             ("001", "acc_bank --kind external --limit 90000"),
             ("002", "acc_near"),
             ("f00", "acc_far"),
         ] {
-            cluster.json(&format!("account open --currency EUR --id acc_01920000000070008000000ba{number}{slot} --alias {rest}"));
+            cluster.json(&format!("account open --currency EUR --id acc_01920000000070008000000ba{number:0>4}{slot} --alias {rest}"));
         }
         let tenant = Self(cluster);
         tenant.set_profile(RULES);

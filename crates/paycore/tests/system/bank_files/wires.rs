@@ -41,7 +41,7 @@ fn differences_are_listed_until_they_are_resolved() {
 #[test]
 fn new_rules_book_only_what_was_rejected() {
     let tenant = Tenant::new();
-    let entries = [entry(3, 10, "", "C-1"), entry(3, 20, "", "C-2")];
+    let entries = [entry(3, 10, "INV-1", "C-1"), entry(3, 20, "INV-2", "C-2")];
     tenant.0.json("account freeze acc_far --scope all --authority risk");
     tenant.reconcile(&[&camt054(&entries)], &["not_booked"]);
     tenant.0.json("account unfreeze acc_far --authority risk");
@@ -61,8 +61,8 @@ fn no_rule_books_what_may_have_been_booked_by_hand() {
         ));
     }
     let parts = "<TxDtls><Amt Ccy='EUR'>10</Amt></TxDtls><TxDtls><Amt Ccy='EUR'>20</Amt>";
-    let batch = camt054(&[entry(3, 30, "", "")]).replace("<TxDtls>", parts);
-    let mixed_up = camt054(&[entry(3, 8, "INV-1", ""), entry(3, 7, "INV-2", "")]);
+    let batch = camt053(0, &[entry(3, 30, "", "")]).replace("<TxDtls>", parts);
+    let mixed_up = camt053(30, &[entry(3, 8, "INV-1", ""), entry(3, 7, "INV-2", "")]);
     let report = tenant.reconcile(&[&batch, &mixed_up], &["different", "ambiguous"]);
-    assert_eq!([&report["matched"], &report["booked"]], [1, 0]);
+    assert_eq!([&report["matched"], &report["booked"]], [2, 0]);
 }

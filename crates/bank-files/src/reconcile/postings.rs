@@ -1,0 +1,221 @@
+//! Matches items with the postings that someone else made on the mirror.
+//!
+//! A match needs an item with one candidate that no other item wants. An item with a candidate is never booked by a rule.
+
+use std::collections::{BTreeSet, HashMap, HashSet};
+
+use super::books::Books;
+use super::identity::CANDIDATES_MAX;
+use super::plan::{Open, Planner, Verdict};
+use super::report::{Doubt, Kind};
+use super::rules::{Rules, Ruling};
+use crate::cluster::Posting;
+use crate::day::{Day, Days};
+use crate::register::{Known, Target};
+use crate::text::squeeze;
+
+/// Covers a weekend between the books and the bank.
+const DAYS_APART_MAX: i16 = 3;
+/// A shorter reference would match by chance.
+const REFERENCE_CHARS_MIN: usize = 4;
+
+pub(super) struct Postings<'a> {
+    all: &'a [Posting],
+    first_day: Day,
+    by_word: HashMap<String, Vec<usize>>,
+    by_amount: HashMap<i128, Vec<usize>>,
+    taken: HashSet<usize>,
+    /// Those that an item in doubt may be.
+    contested: HashSet<usize>,
+}
+
+impl<'a> Postings<'a> {
+    pub(super) fn new(known: &Known, books: &'a Books) -> Self {
+        let (mut by_word, mut by_amount) =
+            (HashMap::<_, Vec<_>>::new(), HashMap::<_, Vec<_>>::new());
+        for (at, Posting { text, amount, .. }) in books.strays.iter().enumerate() {
+            let values = text.metadata.values().chain([&text.memo]).map(String::as_str);
+            let words: BTreeSet<_> =
+                values.chain(text.memo.split_whitespace()).map(squeeze).collect();
+            words.into_iter().for_each(|word| by_word.entry(word).or_default().push(at));
+            by_amount.entry(*amount).or_default().push(at);
+        }
+        let (first_day, taken, contested) =
+            (known.first_day.unwrap_or_default(), HashSet::new(), HashSet::new());
+        Self { all: &books.strays, first_day, by_word, by_amount, taken, contested }
+    }
+
+    /// For a transfer that was given the item's id.
+    pub(super) fn match_by_id(&mut self, planner: &mut Planner<'_>) {
+        self.pass(
+            planner,
+            |this, it| this.quoting([it.item.id], Some(it.item.amount)),
+            |_, _| None,
+        );
+    }
+
+    pub(super) fn match_by_reference(&mut self, planner: &mut Planner<'_>) {
+        self.match_batches(planner);
+        let quoting = |this: &Self, it: &Open<'_>, amount| {
+            this.quoting(
+                it.entry.into_iter().flat_map(|it| it.references()).chain([it.item.id]),
+                amount,
+            )
+        };
+        self.pass(planner, |this, it| quoting(this, it, Some(it.item.amount)), |_, _| None);
+        let currency = planner.currency;
+        self.pass(
+            planner,
+            |this, it| quoting(this, it, None),
+            |_, posting| {
+                let amount = currency.display(posting.amount);
+                Some(Doubt::new(
+                    Kind::Different,
+                    format!("{} has its reference, but is {amount}", posting.transfer),
+                ))
+            },
+        );
+    }
+
+    pub(super) fn match_by_amount(&mut self, planner: &mut Planner<'_>) {
+        let rules = planner.rules;
+        let near = |this: &Self, it: &Open<'_>| {
+            this.of_amount(it.item.amount, |posting| is_near(it, posting))
+        };
+        self.pass(planner, near, |it, posting| {
+            let why = match it.entry {
+                None => "a posting has its amount; run its file again",
+                Some(_) if may_match(rules, it, posting) => return None,
+                Some(_) => {
+                    "a posting has its amount, but the rules do not name that account for it"
+                }
+            };
+            Some(Doubt::new(Kind::Ambiguous, why))
+        });
+        let far = |this: &Self, it: &Open<'_>| {
+            this.of_amount(it.item.amount, |posting| {
+                posting.date >= this.first_day
+                    && !matches!(it.ruling, Ruling::Named(other) if other != posting.account)
+            })
+        };
+        self.pass(planner, far, |_, _| {
+            Some(Doubt::new(Kind::Ambiguous, "a posting of another day has its amount"))
+        });
+    }
+
+    /// The books may have a batch as one sum, although the file lists its payments.
+    fn match_batches(&mut self, planner: &mut Planner<'_>) {
+        let mut batches = HashMap::<&str, Vec<&Open<'_>>>::new();
+        for it in planner.open.iter().filter(|it| it.item.amount != it.item.movement.amount) {
+            batches.entry(&it.item.movement.id).or_default().push(it);
+        }
+        let (mut sums, mut wanted) = (HashMap::new(), HashMap::<usize, usize>::new());
+        for (id, parts) in batches {
+            let Some(first) = parts.first() else { continue };
+            let amount = first.item.movement.amount;
+            let mut found = self.quoting([id], Some(amount));
+            if found.is_empty() {
+                found = self.of_amount(amount, |posting| is_near(first, posting));
+            }
+            if parts.iter().map(|it| it.item.amount).sum::<i128>() == amount {
+                found.iter().for_each(|(at, _)| *wanted.entry(*at).or_default() += 1);
+                sums.insert(id.to_owned(), found);
+            }
+        }
+        let singles: HashSet<_> = planner.open.iter().map(|it| it.item.amount).collect();
+        planner.step(|it| match sums.get(&it.item.movement.id)?[..] {
+            [] => None,
+            [(at, only)] if wanted.get(&at) == Some(&1) && !singles.contains(&only.amount) => {
+                self.taken.insert(at);
+                Some(Verdict::whole(&it.item, Target::Posting(only.name())))
+            }
+            ref all => {
+                let doubt = Doubt::new(Kind::Ambiguous, "a posting has the amount of its batch");
+                Some(Verdict::Doubt(doubt.among(all.iter().map(|(_, it)| &it.transfer))))
+            }
+        });
+    }
+
+    /// Matches each item with its only candidate, unless `objection` has a doubt about the two.
+    fn pass(
+        &mut self,
+        planner: &mut Planner<'_>,
+        candidates: impl Fn(&Self, &Open<'_>) -> Vec<(usize, &'a Posting)>,
+        objection: impl Fn(&Open<'_>, &Posting) -> Option<Doubt>,
+    ) {
+        if self.all.is_empty() {
+            return;
+        }
+        let found: Vec<_> = planner.open.iter().map(|it| candidates(self, it)).collect();
+        let mut wanted = HashMap::<usize, usize>::new();
+        found.iter().flatten().for_each(|(at, _)| *wanted.entry(*at).or_default() += 1);
+        // A list that was cut short may want postings that it does not show.
+        let crowded: HashSet<_> =
+            found.iter().filter_map(|it| it.get(CANDIDATES_MAX)).map(|(_, it)| it.amount).collect();
+        let mut found = found.into_iter();
+        planner.step(|it| {
+            let found = found.next()?;
+            let &(at, first) = found.first()?;
+            let doubt = objection(it, first).or_else(|| {
+                let is_wanted = wanted.get(&at) != Some(&1)
+                    || self.contested.contains(&at)
+                    || crowded.contains(&first.amount);
+                let why = if found.len() > 1 {
+                    "several postings fit"
+                } else {
+                    "another entry fits this posting too"
+                };
+                (found.len() > 1 || is_wanted).then(|| Doubt::new(Kind::Ambiguous, why))
+            });
+            let Some(doubt) = doubt else {
+                self.taken.insert(at);
+                return Some(Verdict::whole(&it.item, Target::Posting(first.name())));
+            };
+            self.contested.extend(found.iter().map(|(at, _)| at));
+            Some(Verdict::Doubt(doubt.among(found.iter().map(|(_, it)| &it.transfer))))
+        });
+    }
+
+    fn quoting<'r>(
+        &self,
+        references: impl IntoIterator<Item = &'r str>,
+        amount: Option<i128>,
+    ) -> Vec<(usize, &'a Posting)> {
+        let words =
+            references.into_iter().map(squeeze).filter(|it| it.len() >= REFERENCE_CHARS_MIN);
+        let all: BTreeSet<_> = words.filter_map(|word| self.by_word.get(&word)).flatten().collect();
+        self.free(all, |it| amount.is_none_or(|amount| it.amount == amount))
+    }
+
+    fn of_amount(
+        &self,
+        amount: i128,
+        fits: impl Fn(&Posting) -> bool,
+    ) -> Vec<(usize, &'a Posting)> {
+        self.free(self.by_amount.get(&amount).into_iter().flatten(), fits)
+    }
+
+    fn free<'p>(
+        &self,
+        among: impl IntoIterator<Item = &'p usize>,
+        fits: impl Fn(&Posting) -> bool,
+    ) -> Vec<(usize, &'a Posting)> {
+        let free = among.into_iter().filter(|at| !self.taken.contains(at));
+        let found = free.filter_map(|at| Some((*at, self.all.get(*at).filter(|it| fits(it))?)));
+        found.take(CANDIDATES_MAX + 1).collect()
+    }
+}
+
+fn is_near(open: &Open<'_>, posting: &Posting) -> bool {
+    let dates = [open.item.movement.date].into_iter().chain(open.entry.map(|it| it.value_date));
+    dates.into_iter().any(|date| Days::from(date).widened(DAYS_APART_MAX).meet(posting.date.into()))
+}
+
+/// If the rules know the posting's customer, the entry must be that customer's. Otherwise the customer's own wire could
+/// still come, and a rule would credit it again.
+fn may_match(rules: &Rules<'_>, open: &Open<'_>, posting: &Posting) -> bool {
+    match open.ruling {
+        Ruling::Named(account) => account == posting.account,
+        _ => !rules.recognise(posting.account, posting.amount),
+    }
+}

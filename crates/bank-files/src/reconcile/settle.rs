@@ -1,0 +1,171 @@
+//! Records a person's answer to a finding, and carries it out.
+
+use app::exit::Failure;
+use client::AccountId;
+
+use super::books::{self, Books};
+use super::gaps;
+use super::report::Report;
+use super::run::Run;
+use crate::mirror::Mirror;
+use crate::payouts::{self, Standing};
+use crate::profile::{Profile, Resolve};
+use crate::register::{Action, Item, Record, Share, Target};
+
+pub enum Answer {
+    /// The entry is these transfers, notified wires, payouts or orders. The account takes the rest of its amount.
+    Is { with: Vec<String>, account: Option<AccountId> },
+    /// The entry is a repeat, the posting needs no entry, the gap is accepted, or the payout will not be paid.
+    Dismiss,
+}
+
+pub async fn settle(
+    mirror: &Mirror,
+    profile: &Profile,
+    id: &str,
+    answer: &Answer,
+    resolve: Resolve<'_>,
+) -> Result<Report, Failure> {
+    let mut run = Run::start(mirror, profile, resolve, None, Report::default()).await?;
+    loop {
+        let books = run.read_books().await?;
+        match answer {
+            Answer::Is { with, account } => {
+                Box::pin(explain(&mut run, books, id, with, *account)).await?;
+            }
+            Answer::Dismiss => Box::pin(dismiss(&mut run, &books, id)).await?,
+        }
+        if run.register.commit().await? {
+            return Box::pin(run.finish(None)).await;
+        }
+    }
+}
+
+async fn explain(
+    run: &mut Run<'_>,
+    books: Books,
+    id: &str,
+    with: &[String],
+    account: Option<AccountId>,
+) -> Result<(), Failure> {
+    let (mirror, known) = (run.mirror, &run.register.known);
+    let item = known.open_items().find(|it| it.id == id).ok_or_else(|| not_listed("entry", id))?;
+    if with.iter().any(|it| item.rivals().contains(it)) {
+        let cause = format!("--with names an entry that {id} may repeat");
+        return Err(
+            refusal(cause).with_hint("use --dismiss if it does, and --account if it does not")
+        );
+    }
+    let mut shares = Vec::<Share>::new();
+    for name in with {
+        let postings = books.strays.iter().filter(|it| it.transfer == *name);
+        let early = books::notified(known).into_iter().filter(|it| it.id == name);
+        let mut found: Vec<_> = postings
+            .map(|it| Share { amount: it.amount, target: Target::Posting(it.name()) })
+            .chain(
+                early.map(|it| Share { amount: it.amount, target: Target::Notified(name.clone()) }),
+            )
+            .collect();
+        found.extend(payouts_of(mirror, name, &item).await?);
+        if found.is_empty()
+            || found.iter().any(|new| shares.iter().any(|old| old.target == new.target))
+        {
+            return Err(refusal(format!(
+                "--with: `{name}` is named twice, or is no transfer, notified wire, payout or order that waits for an entry"
+            )));
+        }
+        shares.append(&mut found);
+    }
+    // Banks take their charges out of a return.
+    if let ([Share { amount, target: Target::Payout(_) }], None, 1..) =
+        (&mut shares[..], account, item.amount)
+    {
+        *amount = item.amount.min(*amount);
+    }
+    let rest = item.amount - shares.iter().map(|it| it.amount).sum::<i128>();
+    match account {
+        _ if rest == 0 => {}
+        Some(account) => {
+            mirror.cluster.check_account(account).await?;
+            shares.push(Share { amount: rest, target: Target::Account(account.to_string()) });
+        }
+        None => {
+            let [entry, named] =
+                [item.amount, item.amount - rest].map(|it| mirror.currency.display(it));
+            let cause = format!("{id} is {entry}, but what --with names is {named}");
+            return Err(refusal(cause).with_hint("name the rest, or give it to an --account"));
+        }
+    }
+    // The bank has paid a lost payout, so its row must not be paid again.
+    for lost in known.unsettled().filter(|it| it.item.as_deref() == Some(id) && item.amount < 0) {
+        if !books.has(&lost.reference) {
+            payouts::mark_as_paid(mirror, &lost.reference, id).await?;
+        }
+    }
+    run.register.known.decide_shares(id, shares);
+    Ok(())
+}
+
+/// An order stands for those of its payouts that were not released.
+async fn payouts_of(
+    mirror: &Mirror,
+    reference: &str,
+    item: &Item<'_>,
+) -> Result<Vec<Share>, Failure> {
+    let all = Standing::read_all(mirror, reference).await?;
+    let named = all.iter().filter(|it| it.reference() == reference || !it.is_released());
+    let shares = named.filter(|it| it.is_free_for(item.id, item.amount)).map(|it| Share {
+        amount: item.amount.signum() * it.amount(),
+        target: Target::Payout(it.reference().to_owned()),
+    });
+    Ok(shares.collect())
+}
+
+async fn dismiss(run: &mut Run<'_>, books: &Books, id: &str) -> Result<(), Failure> {
+    let (mirror, known) = (run.mirror, &run.register.known);
+    let item = known.open_items().find(|it| it.id == id);
+    if let Some(item) = item {
+        if item.rivals().is_empty() {
+            let cause = format!("{id} is in the bank's balance, so it cannot be dismissed");
+            return Err(
+                refusal(cause).with_hint("book it with --account, or say with --with what it is")
+            );
+        }
+        let amount = item.amount;
+        run.register.known.decide(id, amount, Action::Repeat);
+        return Ok(());
+    }
+    let payouts: Vec<_> = books.named(id).into_iter().filter(|it| it.is_open()).collect();
+    if let Some(paid) = payouts.iter().find(|it| it.paid_ahead() != 0) {
+        let cause = format!(
+            "payout {} is posted, because the bank has reported it as paid",
+            paid.payout.terms.id
+        );
+        return Err(refusal(cause).with_hint("settle its debit with --with"));
+    }
+    for it in &payouts {
+        if let Some(why) = it.release(mirror).await?.obstacle {
+            return Err(refusal(why));
+        }
+        run.report.payouts_released += 1;
+    }
+    let is_listed = books.strays.iter().any(|it| it.transfer == id)
+        || books::notified(known).iter().any(|it| it.id == id)
+        || known.unsettled().any(|it| it.reference == id && it.item.is_none())
+        || gaps::find(&run.register, mirror.currency).iter().any(|it| it.id == id);
+    if is_listed {
+        run.register.known.add(Record::Dismissed { id: id.to_owned() });
+    } else if payouts.is_empty() {
+        return Err(not_listed("finding", id));
+    }
+    Ok(())
+}
+
+fn not_listed(what: &str, id: &str) -> Failure {
+    refusal(format!("no open {what} has the id `{}`", spreadsheet::shown(id)))
+        .with_hint("it may be settled already; `paycore bank reconcile` lists what is open")
+}
+
+fn refusal(cause: String) -> Failure {
+    Failure::coded("INVALID_FIELD", cause)
+}
