@@ -18,8 +18,8 @@ NEXT_LEVEL = RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/.ci/next-level
 # The released commits. Upgrades from each must always work.
 RELEASED = 314703a 05af7ef7 38957c62 3783fde9
 
-# Ignored tests that `make ignored` never runs: those with targets of their own, recorders, a long measurement, and one that another test starts.
-NOT_IN_CI = operations::steps:: upgrade:: stored::record:: store::sled:: slow_link::
+# Ignored tests that `make ignored` never runs: those with targets of their own, recorders, a long measurement, those that need a release, and one that another test starts.
+NOT_IN_CI = operations::steps:: upgrade:: stored::record:: store::sled:: slow_link:: modelled::released::
 
 # The tests whose `ignore` attribute leaves them to `make full`. `make ignored` runs them with PAYCORE_FULL=1, or if TESTS names them.
 ONLY_IN_FULL = $(shell grep -rhA1 --include='*.rs' 'run by `make full`"]' crates | sed -n 's/.*fn \([a-z0-9_]*\).*/\1/p')

@@ -9,6 +9,7 @@
 
 mod erasure;
 mod model;
+mod modelled;
 mod month;
 mod payouts;
 mod tenant;

@@ -1,0 +1,281 @@
+//! Single situations that the model's months do not have, or whose exact result matters.
+
+use serde_json::{Value, json};
+
+use super::bank::{FUNDS, values};
+use super::files::{File, IBAN, decimal};
+use super::memory::Memory;
+use super::month::Product;
+
+const PAYEE: &str = "DE02120300000000202051";
+
+/// A bank account whose statements follow one another. Amounts are whole euros.
+struct Account {
+    memory: Memory,
+    balance: i64,
+}
+
+impl Account {
+    fn new() -> Self {
+        let mut memory = Memory::new();
+        memory.begin_day("2027-03-10");
+        Self { memory, balance: 2 * FUNDS }
+    }
+
+    /// Each entry has its amount, its type and references, and its text.
+    fn statement(&mut self, day: u8, entries: &[(i64, &str, &str)]) -> String {
+        let mut text =
+            format!(":20:X\n:25:{IBAN}\n:60F:C2703{day:02}EUR{}\n", decimal(self.balance, ','));
+        for (amount, rest, details) in entries {
+            let side = if *amount < 0 { 'D' } else { 'C' };
+            text += &format!(
+                ":61:2703{day:02}03{day:02}{side}{},{rest}\n:86:{details}\n",
+                amount.abs()
+            );
+            self.balance += amount * 100;
+        }
+        text + &format!(":62F:C2703{day:02}EUR{}\n", decimal(self.balance, ','))
+    }
+
+    /// Expects findings of these kinds, and success if there are none.
+    #[track_caller]
+    fn read(&mut self, text: &str, expected: &[&str]) -> Vec<Value> {
+        let file = File { name: "file".into(), text: text.into(), ..File::default() };
+        let (report, is_ok) = self.memory.reconcile(&[&file]).unwrap();
+        let findings = report["findings"].as_array().unwrap().clone();
+        let kinds: Vec<_> = findings.iter().map(|it| it["kind"].as_str().unwrap()).collect();
+        assert_eq!((&kinds[..], is_ok), (expected, expected.is_empty()), "{report}");
+        findings
+    }
+
+    #[track_caller]
+    fn state(&mut self, day: u8, entries: &[(i64, &str, &str)], expected: &[&str]) -> Vec<Value> {
+        let text = self.statement(day, entries);
+        self.read(&text, expected)
+    }
+
+    /// Pays rows of `id,amount`, and returns the orders that appear.
+    fn pay(&mut self, rows: &str, rewrites: bool) -> Vec<String> {
+        let rows: String =
+            rows.split(' ').map(|it| format!("{it},acc_seller,Tea,{PAYEE}\n")).collect();
+        self.memory.pay(&format!("id,amount,payer,name,bank_account\n{rows}"), rewrites).0
+    }
+
+    fn booked(&mut self) -> String {
+        let all = self
+            .memory
+            .postings()
+            .into_iter()
+            .map(|it| format!("{} {}", it.account, it.amount / 100));
+        all.collect::<Vec<_>>().join(", ")
+    }
+}
+
+fn id(finding: &Value) -> &str {
+    finding["id"].as_str().unwrap()
+}
+
+fn status(order: &str, code: &str, reason: &str) -> String {
+    format!(
+        "<Document><CstmrPmtStsRpt><OrgnlGrpInfAndSts><OrgnlMsgId>{}</OrgnlMsgId><GrpSts>{code}</GrpSts>\
+         <StsRsnInf><AddtlInf>{reason}</AddtlInf></StsRsnInf></OrgnlGrpInfAndSts></CstmrPmtStsRpt></Document>",
+        values(order, "<MsgId>")[0]
+    )
+}
+
+#[test]
+fn a_rule_reads_the_senders_whole_words() {
+    let mut account = Account::new();
+    let entries = [
+        (1, "NTRFNONREF", "for c-10."),
+        (2, "NTRFNONREF", "客户C-104"),
+        (3, "NTRFNONREF//C-10", "gift"),
+        (4, "NTRFNONREF", "top-up C-10\nmany thanks"),
+        (5, "NTRFNONREF", "top-up C-8\n8"),
+        (6, "NTRFNONREF", "top-up C-10\n42"),
+        (7, "NTRFNONREF", "051>20A TOP-UP FOR MY WALLET C-10>2199"),
+        (8, "NTRFFOR WALLET, C-10", ""),
+    ];
+    let findings = account.state(9, &entries, &["ambiguous"; 3]);
+    assert_eq!(account.booked(), "c-10 1, c-104 2, suspense 3, c-10 4, c-88 5");
+    assert_eq!(findings[0]["candidates"].as_array().unwrap().len(), 2);
+    assert!(
+        !account.memory.settle(id(&findings[0]), &[], None),
+        "a real entry cannot be dismissed"
+    );
+    assert!(findings.iter().all(|it| account.memory.settle(id(it), &[], Some("c-1042"))));
+    assert!(!account.memory.settle(id(&findings[0]), &[], Some("c-10")));
+    account.state(10, &[], &[]);
+}
+
+#[test]
+fn no_credit_passes_the_closing_balance() {
+    let mut account = Account::new();
+    let wire = [(60, "NTRFNONREF", "C-10")];
+    account.state(8, &wire, &[]);
+    // The bank issues the same statement again under the next day's date.
+    account.balance = 2 * FUNDS;
+    account.state(9, &wire, &["not_booked", "missing_statement"]);
+    assert_eq!(account.booked(), "c-10 60");
+}
+
+#[test]
+fn the_earlier_records_are_recognised() {
+    let mut account = Account::new();
+    let span = json!({"date": 20_886, "opening": 2 * FUNDS, "closing": 2 * FUNDS + 6_000});
+    let book = json!({"account": account.memory.accounts["c-7"].to_string(), "memo": "C-10", "value_date": 20_886});
+    let records = json!([
+        {"Seen": {
+            "movement": "2027-03-09.0001", "format": "Camt053", "date": 20_886, "value_date": 20_886,
+            "has_booking_date": true, "span": span, "amount": 6_000, "fingerprint": "AB", "bank_reference": "",
+            "end_to_end": "", "party_account": "", "text": "TOPUP", "is_doubtful": false,
+        }},
+        {"Covered": {"span": span, "format": "Camt053", "number": null}},
+        {"Decided": {"item": "2027-03-09.0001", "attempt": 0, "amount": 6_000, "action": {"Book": book}}},
+    ]);
+    let commit = json!({"summary": {"latest": 20_886, "last_covered": null}, "records": {"digest": "D", "chunks": 1}});
+    let bookmarks = [("register/0", commit), ("blob/D/0", records)].map(|(name, json)| {
+        (format!("bank/{}/{name}", account.memory.accounts["bank"]), json.to_string())
+    });
+    account.memory.state.borrow_mut().bookmarks.extend(bookmarks);
+    account.state(9, &[(60, "NTRFNONREF", "C-10"), (5, "NTRFNONREF", "C-88")], &[]);
+    assert_eq!(account.booked(), "c-7 60, c-88 5");
+}
+
+#[test]
+fn a_wire_that_was_booked_by_hand_is_not_booked_again() {
+    let mut account = Account::new();
+    account.state(1, &[], &[]);
+    let transfer = account.memory.transfer("c-7", 3_000, "2027-03-02");
+    let other = account.statement(3, &[(30, "NTRFNONREF", "gift")]);
+    account.read(&other, &["ambiguous"]);
+    let own = account.statement(9, &[(30, "NTRFNONREF", "C-7")]);
+    let findings = account.read(&own, &["ambiguous"; 2]);
+    assert!(account.memory.settle(id(&findings[1]), &[transfer], None));
+    account.read(&other, &[]);
+    assert_eq!(account.booked(), "c-7 30, suspense 30");
+}
+
+#[test]
+fn a_debit_that_a_payout_could_explain_is_no_fee() {
+    let mut account = Account::new();
+    let order = account.pay("a,400 b,100", false).remove(0);
+    let entries = [
+        (-5, "NTRFNONREF", "Postage"),
+        (-400, "NTRFNONREF", "/MARF/M-1/EREF/BILL-17"),
+        (-412, "NTRFNONREF", "Transfer"),
+    ];
+    let findings = account.state(10, &entries, &["ambiguous"]);
+    assert_eq!(account.booked(), "fees -5, fees -400");
+    assert!(account.pay("a,400 b,100", true).is_empty());
+    let payout = [values(&order, "<EndToEndId>")[0].to_owned()];
+    assert!(!account.memory.settle(id(&findings[0]), &payout, None));
+    assert!(account.memory.settle(id(&findings[0]), &payout, Some("fees")));
+    assert_eq!(account.booked(), "fees -5, fees -400, seller -400, fees -12");
+
+    account.memory.begin_day("2027-12-01");
+    let findings = account.read(
+        &format!(":20:X\n:25:{IBAN}\n:60F:C271201EUR19183,\n:62F:C271201EUR19183,"),
+        &["overdue"],
+    );
+    assert!(account.memory.settle(id(&findings[0]), &[], None));
+    assert_eq!(account.memory.held(), 0);
+}
+
+#[test]
+fn a_rejection_that_may_be_of_a_copy_releases_nothing() {
+    for (is_accepted, reason, held) in [
+        (false, "0815;Duplicate message", 700),
+        (false, "Filen har redan mottagits", 700),
+        (true, "FF01", 700),
+        (false, "FF01", 0),
+        (true, "AM04", 0),
+    ] {
+        let mut account = Account::new();
+        let order = account.pay("a,7", false).remove(0);
+        account.read(&status(&order, if is_accepted { "ACSP" } else { "RCVD" }, ""), &[]);
+        account.read(&status(&order, "RJCT", reason), if held == 0 { &[] } else { &["different"] });
+        assert_eq!(account.memory.held(), held, "{reason}");
+    }
+}
+
+#[test]
+fn a_lost_payout_stops_new_ones_and_is_not_paid_again() {
+    for is_by_hand in [false, true] {
+        let mut account = Account::new();
+        account.memory.back_up();
+        let order = account.pay("a,7", false).remove(0);
+        account.memory.restore();
+        let debit = account
+            .statement(10, &[(-7, &format!("NTRF{}", values(&order, "<EndToEndId>")[0]), "")]);
+        let findings = account.read(&debit, &["unknown_payout"]);
+        if is_by_hand {
+            assert!(account.pay("b,9", false).is_empty());
+            assert!(account.memory.settle(id(&findings[0]), &[], Some("seller")));
+        } else {
+            assert!(account.pay("b,9 a,7", false).is_empty());
+        }
+        account.read(&debit, &[]);
+        assert_eq!(values(&account.pay("b,9 a,7", false).concat(), "Ccy=\"EUR\">"), ["9.00"]);
+        assert_eq!(account.booked(), "seller -7");
+    }
+}
+
+#[test]
+fn an_id_is_paid_once_in_any_spelling() {
+    let mut account = Account::new();
+    assert_eq!(account.pay("1003,4 2027.10,5 1.000,6", false).len(), 1);
+    for again in
+        ["1003.0,4", "\"1,003\",4", "01003,4", "1.003,4", "\"1,003.00\",4", "2027.1,5", "1000,6"]
+    {
+        assert!(account.pay(again, false).is_empty(), "{again}");
+    }
+    assert_eq!(account.pay("1,4 10030,4 1003.5,4", false).len(), 1);
+    assert_eq!(account.memory.held(), 2_700);
+}
+
+#[test]
+fn a_killed_run_never_writes_its_file_as_new_again() {
+    for point in 0..40 {
+        let mut account = Account::new();
+        account.memory.kill_next(point);
+        let files = [account.pay("a,7", false), account.pay("a,7", false)].concat();
+        let again = account.pay("a,7", true);
+        assert!(again.len() == 1 && (files.is_empty() || files == again), "{point}");
+    }
+}
+
+#[test]
+fn an_order_is_one_that_a_bank_accepts() {
+    let account = Account::new();
+    let pay = |rows: &str| {
+        let titles = "id,payer,amount,name,bank_account,bic,memo,address_town,address_country";
+        let rows: String =
+            rows.lines().zip(1..).map(|(it, id)| format!("x{id},acc_seller,1,{it}\n")).collect();
+        account.memory.try_pay(&format!("{titles}\n{rows}"), false)
+    };
+    for (row, fault) in [
+        ("A,DEO2120300000000202051,BYLADEM1,,,", "mistyped IBAN"),
+        ("A,IBAN DE02120300000000202051,BYLADEM1,,,", "mistyped IBAN"),
+        ("A,DE03120300000000202051,BYLADEM1,,,", "wrong check digits"),
+        ("A,DE5137040044053201300,,,,", "wrong length"),
+        ("A,CH9300762011623852957,,,Bern,Schweiz", "not a code"),
+    ] {
+        let error = pay(row).1.unwrap_err();
+        assert!(
+            error.message().contains("row 2: ") && error.message().contains(fault),
+            "{error:?}"
+        );
+    }
+    let (orders, report) = pay(&format!(
+        "Müller & Co,{PAYEE},,No_7,,\nA,CH9300762011623852957,,,Bern,ch\nB,CH9300762011623852957,,,,\n\
+         C,TR330006100519786457841326,,,Izmir,TR"
+    ));
+    let warnings = report.unwrap()["warnings"].to_string();
+    assert_eq!(values(&warnings.replace(':', "<"), "row "), ["2", "2", "4", "5"], "{warnings}");
+    let sepa = orders.iter().find(|it| it.contains("SEPA")).unwrap();
+    assert_eq!((orders.len(), values(sepa, "<Cdtr><Nm>")), (2, vec!["Muller + Co", "A", "B"]));
+    assert!(sepa.contains("<PstlAdr><TwnNm>Bern</TwnNm><Ctry>CH</Ctry></PstlAdr>"), "{sepa}");
+    let state = account.memory.state.borrow();
+    assert!(!state.bookmarks.values().any(|it| it.contains(PAYEE) || it.contains("Bern")));
+}

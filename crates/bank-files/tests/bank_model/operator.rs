@@ -1,0 +1,181 @@
+//! A person who closes the month: asks the bank what each listed entry really is, and settles it.
+
+use std::collections::BTreeMap;
+
+use jiff::civil::Date;
+use serde_json::Value;
+
+use super::bank::{Booking, Payment};
+use super::month::{Month, Posting, Product, sums, truth};
+
+/// A round settles all that it can.
+const ROUNDS_MAX: usize = 12;
+
+/// Returns how many findings needed an answer.
+pub(super) fn close(
+    month: &mut Month,
+    product: &mut impl Product,
+    day: i64,
+) -> Result<usize, String> {
+    let mut answers = 0;
+    for _ in 0..ROUNDS_MAX {
+        let report = month.read_all(product)?;
+        let findings = report["findings"].as_array().unwrap();
+        // An entry may be a repeat of one that is open, and a payout may be overdue because its debit is.
+        let turn = |it: &Value| match it["kind"].as_str().unwrap() {
+            "not_booked" | "only_in_books" | "missing_statement" => None,
+            "overdue" => Some(2),
+            _ if it["source"].as_str().is_none_or(|it| it.starts_with("status")) => Some(2),
+            _ => Some(usize::from(is_maybe_repeat(it))),
+        };
+        let Some(first) = findings.iter().filter_map(turn).min() else {
+            return check_end(month, product, &report).map(|()| answers);
+        };
+        let mut settled = 0;
+        let mut due: Vec<_> = findings.iter().filter(|it| turn(it) == Some(first)).collect();
+        if first == 1 {
+            // An equal payment of another week must not make a repeat look new.
+            let postings = product.postings();
+            due.sort_by_cached_key(|it| {
+                [0, 1, 2]
+                    .into_iter()
+                    .filter(|days| !is_lacking(month, &postings, it, *days))
+                    .count()
+            });
+        }
+        for finding in due {
+            let is_settled = if first == 2 {
+                product.settle(finding["id"].as_str().unwrap(), &[], None)
+            } else {
+                answer(month, product, finding, findings, day)
+            };
+            month.trace(format_args!("=== settled {is_settled}: {finding}"));
+            settled += usize::from(is_settled);
+        }
+        if settled == 0 {
+            return Err(format!("no answer is taken for {}", report["findings"]));
+        }
+        answers += settled;
+    }
+    Err("the findings do not end".to_owned())
+}
+
+fn is_maybe_repeat(finding: &Value) -> bool {
+    finding["detail"].as_str().unwrap().contains("another report")
+}
+
+fn payments_of<'a>(month: &'a Month, finding: &Value) -> &'a [Payment] {
+    let (name, line) = finding["source"].as_str().unwrap().split_once(", line ").unwrap();
+    let file = month.files.iter().find(|it| it.name == name).unwrap();
+    &file.truth[&line.parse().unwrap()]
+}
+
+/// Whether the books lack each of the finding's payments within so many days of it.
+fn is_lacking(month: &Month, postings: &[Posting], finding: &Value, days: i32) -> bool {
+    let date = |text: &str| text.parse::<Date>().unwrap();
+    let own = date(finding["date"].as_str().unwrap());
+    let is_near = |text: &str| (date(text) - own).get_days().abs() <= days;
+    let near = month
+        .bank
+        .booked
+        .iter()
+        .filter(|it| [it.day, it.value_day].iter().any(|day| is_near(&month.bank.date(*day))));
+    let moved: Vec<_> = near.flat_map(Booking::shares).collect();
+    payments_of(month, finding).iter().all(|Payment { account, amount, .. }| {
+        let booked = postings
+            .iter()
+            .filter(|it| (&it.account, it.amount) == (account, *amount) && is_near(&it.date));
+        moved.iter().filter(|it| (&it.account, it.amount) == (account, *amount)).count()
+            > booked.count()
+    })
+}
+
+fn answer(
+    month: &Month,
+    product: &mut impl Product,
+    finding: &Value,
+    all: &[Value],
+    day: i64,
+) -> bool {
+    let id = finding["id"].as_str().unwrap();
+    let payments = payments_of(month, finding);
+    // Another file may have listed the first payment of this batch.
+    let sum: i64 = payments.iter().map(|it| it.amount).sum();
+    let payments = &payments[usize::from(finding["amount"] != sum)..];
+    let postings = product.postings();
+    let mut lacking = lacking(month, &postings);
+    // The wires that notifications have booked, and that no entry has yet.
+    let candidates = all
+        .iter()
+        .filter(|it| !is_maybe_repeat(it))
+        .filter_map(|it| it["candidates"].as_array())
+        .flatten();
+    let unmatched = all.iter().filter(|it| it["kind"] == "only_in_books").map(|it| &it["id"]);
+    let early: Vec<_> = candidates.chain(unmatched).collect();
+    let mut early: Vec<_> =
+        postings.iter().filter(|it| early.iter().any(|id| **id == *it.id)).collect();
+    let (mut with, mut new, mut known) = (Vec::new(), Vec::<&Payment>::new(), 0);
+    for it in payments {
+        let count = lacking.entry((it.account.clone(), it.amount)).or_default();
+        if let Some(at) =
+            early.iter().position(|old| (&old.account, old.amount) == (&it.account, it.amount))
+        {
+            with.push(early.remove(at).id.clone());
+        } else if let Some(payout) = &it.payout {
+            with.push(payout.clone());
+        } else if *count > 0 {
+            *count -= 1;
+            new.push(it);
+        } else {
+            known += 1;
+        }
+    }
+    if known > 0 {
+        return is_maybe_repeat(finding) && product.settle(id, &[], None);
+    }
+    let last = new.pop().map(|it| it.account.as_str());
+    with.extend(
+        new.iter().map(|it| product.transfer(&it.account, it.amount, &month.bank.date(day))),
+    );
+    product.settle(id, &with, last) || is_maybe_repeat(finding) && product.settle(id, &[], None)
+}
+
+/// How many postings of each amount each account should still get.
+fn lacking(month: &Month, postings: &[Posting]) -> BTreeMap<(String, i64), i64> {
+    let mut counts = BTreeMap::new();
+    for it in month.bank.booked.iter().flat_map(Booking::shares) {
+        *counts.entry((it.account, it.amount)).or_default() += 1;
+    }
+    postings.iter().for_each(|it| *counts.entry((it.account.clone(), it.amount)).or_default() -= 1);
+    counts
+}
+
+fn check_end(month: &Month, product: &mut impl Product, report: &Value) -> Result<(), String> {
+    let (postings, closing) = (product.postings(), &report["closing"]);
+    let (booked, moved) =
+        (sums(postings.iter().map(|it| (it.account.clone(), it.amount))), truth(month.bank.all()));
+    if report["findings"] != Value::Array(Vec::new()) || closing["bank"] != closing["books"] {
+        return Err(format!("the month does not close: {report}"));
+    } else if booked != moved || product.held() != 0 {
+        return Err(format!(
+            "the books have {booked:?} and hold {}, but the bank has moved {moved:?}",
+            product.held()
+        ));
+    }
+    let on_a_day_of_the_bank = |it: &&Posting| {
+        let mut payouts = month
+            .bank
+            .all()
+            .filter(|booking| booking.payments.iter().any(|own| own.amount == it.amount));
+        payouts.any(|booking| month.bank.date(booking.day) == it.date)
+    };
+    let is_exact = month.bank.habits.keeps_references && product.dates_payouts();
+    match postings
+        .iter()
+        .filter(|it| is_exact && it.account == "seller")
+        .find(|it| !on_a_day_of_the_bank(it))
+    {
+        Some(it) => Err(format!("a payout counts on a day on which the bank has none: {it:?}")),
+        None => Ok(()),
+    }
+}
