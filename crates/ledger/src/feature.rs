@@ -283,6 +283,8 @@ features! {
         LateRefunds,
         /// The text of an external account's payment to several payees is nobody's, and no erasure reaches it.
         PayeesText,
+        /// The post of a hold takes no value date.
+        DatedPosts,
 
         // The products.
 

@@ -7,7 +7,9 @@
     reason = "a test that cannot go on has failed"
 )]
 
+mod erasure;
 mod model;
+mod modelled;
 mod month;
 mod payouts;
 mod tenant;
