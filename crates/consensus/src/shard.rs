@@ -12,10 +12,10 @@ pub(crate) mod step;
 use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::io;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use ledger::{Ledger, Products};
-use storage::store::{Checkpoints, StoreError};
+use storage::store::{Checkpoints, StoreError, Volume};
 
 use crate::offload::Offload;
 use crate::shard::state::State;
@@ -51,9 +51,21 @@ pub(crate) struct Archiving {
     /// The objects that a read has found lost, and the watch has not looked at yet.
     pub(crate) suspects: BTreeSet<String>,
     pub(crate) given_up: BTreeSet<String>,
+    /// Volumes that a snapshot has replaced by archived ones. They may be the last copy, so they
+    /// stay open until the archiver has seen the objects.
+    pub(crate) replaced: Vec<Arc<Volume>>,
 }
 
 impl Shard {
+    /// Leaves the archiver those of the volumes from before a snapshot whose steps are now archived.
+    pub(crate) fn keep_replaced(&self, before: &[Arc<Volume>]) {
+        let volumes = self.checkpoints.cold().volumes();
+        let end = volumes.iter().rfind(|it| it.is_archived()).map(|it| it.facts().interval.last);
+        let local = before.iter().filter(|it| !it.is_archived());
+        let replaced = local.filter(|it| Some(it.facts().interval.first) <= end).cloned();
+        self.archiving.lock().unwrap_or_else(PoisonError::into_inner).replaced.extend(replaced);
+    }
+
     pub(crate) fn new(
         ledger: Ledger,
         checkpoints: Checkpoints,

@@ -13,6 +13,8 @@ use crate::wording::Wording;
 const ACCOUNT: &[&str] = &["Id/IBAN", "Id/Othr/Id"];
 const TEXTS: &[&str] =
     &["RmtInf/Ustrd", "RmtInf/Strd/CdtrRefInf/Ref", "RmtInf/Strd/AddtlRmtInf", "AddtlTxInf"];
+/// The subfamilies of bank transaction codes that undo a transfer, a direct debit, a cheque or a card payment.
+const RETURNS: &[&str] = &["RRTN", "RPCR", "ARET", "AREV", "UPDD", "PRDD", "RCDD", "UPCQ", "UPCT"];
 /// Each payment of a batch repeats what the batch says. The schemas allow 500 characters of text.
 const SHARED_BYTES_MAX: usize = 2_000;
 const SHARED_REFERENCES_MAX: usize = 8;
@@ -271,7 +273,7 @@ fn references(element: Element<'_>, paths: &[&str]) -> Vec<String> {
 
 fn is_return(element: Element<'_>) -> bool {
     matches!(element.text(&["RvslInd"]).as_str(), "true" | "1")
-        || element.text(&["BkTxCd/Domn/Fmly/SubFmlyCd"]) == "RRTN"
+        || RETURNS.contains(&element.text(&["BkTxCd/Domn/Fmly/SubFmlyCd"]).as_str())
         || element.find("RtrInf").is_some()
 }
 

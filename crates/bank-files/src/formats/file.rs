@@ -54,6 +54,10 @@ pub(super) fn parse(
         Failure::coded("INVALID_FIELD", format!("{name}, line {line}: {cause}"))
             .with_hint("nothing was booked; use the file exactly as the bank issued it")
     };
+    if bytes.starts_with(b"PK\x03\x04") {
+        return Err(Failure::coded("INVALID_FIELD", format!("{name} is a ZIP archive"))
+            .with_hint("nothing was booked; unpack it, and give the files that it contains"));
+    }
     let text = decode(bytes, encoding).map_err(refuse)?;
     let content = if text.trim_start().starts_with('<') {
         read_xml(&text)

@@ -184,19 +184,21 @@ impl<'a> Early<'a> {
                 marked.entry((it.amount, mark)).or_default().push(*it);
             }
         }
-        planner.step(|open| {
-            let quoted = open
-                .entry
-                .into_iter()
-                .flat_map(|it| it.references())
-                .filter(|_| !marked.is_empty());
-            let marks = [open.item.looks.reference, open.item.looks.print].into_iter();
-            let marks = marks.chain(quoted.map(Mark::of_reference)).flatten();
-            let mut alike =
-                marks.filter_map(|mark| marked.get(&(open.item.amount, mark))).flatten();
-            let found = *alike.find(|it| self.may_be(open, it))?;
-            Some(self.confirm(&[found]))
-        });
+        // Two senders may use one reference, so the entries that a rule gives to the same customer go first.
+        for needs_rule in [true, false] {
+            planner.step(|open| {
+                if marked.is_empty() || needs_rule && !matches!(open.ruling, Ruling::Named(_)) {
+                    return None;
+                }
+                let quoted = open.entry.into_iter().flat_map(|it| it.references());
+                let marks = [open.item.looks.reference, open.item.looks.print].into_iter();
+                let marks = marks.chain(quoted.map(Mark::of_reference)).flatten();
+                let mut alike =
+                    marks.filter_map(|mark| marked.get(&(open.item.amount, mark))).flatten();
+                let found = *alike.find(|it| self.may_be(open, it))?;
+                Some(self.confirm(&[found]))
+            });
+        }
     }
 
     pub(super) fn confirm_or_doubt(&mut self, planner: &mut Planner<'a>) {
@@ -219,6 +221,7 @@ impl<'a> Early<'a> {
             let is_another_customers = |it: &Item<'_>| {
                 self.is_ruled_elsewhere(open, it)
                     && !open.item.looks.is_batch
+                    && !(open.item.looks.is_exact && it.looks.is_exact)
                     && self
                         .account_of(it)
                         .is_some_and(|account| rules.recognise(account, it.amount))
@@ -264,8 +267,7 @@ impl<'a> Early<'a> {
         !self.taken.contains(early.id)
             && is_due(open, early)
             && !open.item.looks.contradict(early.looks)
-            && (open.item.looks.is_exact && early.looks.is_exact
-                || !self.is_ruled_elsewhere(open, early))
+            && !self.is_ruled_elsewhere(open, early)
     }
 
     fn is_ruled_elsewhere(&self, open: &Open<'_>, early: &Item<'_>) -> bool {

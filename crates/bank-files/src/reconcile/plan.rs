@@ -118,7 +118,8 @@ impl<'a> Planner<'a> {
         });
     }
 
-    /// A reversal undoes the only other item with its sender's reference, if that has its amount.
+    /// A reversal undoes the only other item with its sender's reference, if that has its amount and no sign
+    /// of being another sender's.
     fn take_back(&mut self) {
         let (known, mut by_reference) = (self.known, HashMap::<_, Vec<_>>::new());
         if self.open.iter().any(|it| it.entry.is_some_and(|entry| entry.is_return)) {
@@ -126,15 +127,21 @@ impl<'a> Planner<'a> {
                 by_reference.entry(it.looks.reference).or_default().push(it);
             }
         }
+        let rules = self.rules;
         self.step(|Open { item, entry, .. }| {
-            entry.filter(|it| it.is_return)?;
+            let entry = entry.filter(|it| it.is_return)?;
+            let ruling = rules.ruling(&Entry { amount: -entry.amount, ..entry.clone() });
             let alike = item.looks.reference.and_then(|it| by_reference.get(&Some(it)));
             let account = match alike.map(Vec::as_slice) {
-                Some([one, other]) if one.amount == -other.amount => {
+                Some([one, other])
+                    if one.amount == -other.amount && !one.looks.contradict(other.looks) =>
+                {
                     known.account_of(if one.id == item.id { other.id } else { one.id })
                 }
                 _ => None,
             };
+            let account = account
+                .filter(|it| !matches!(ruling, Ruling::Named(other) if other.to_string() != *it));
             let why = "it is a return or reversal, and fits no payout or booking";
             Some(account.map_or_else(
                 || Verdict::Doubt(Doubt::new(Kind::OnlyAtBank, why)),

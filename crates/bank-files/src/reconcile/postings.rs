@@ -62,7 +62,15 @@ impl<'a> Postings<'a> {
                 amount,
             )
         };
-        self.pass(planner, |this, it| quoting(this, it, Some(it.item.amount)), |_, _| None);
+        self.pass(
+            planner,
+            |this, it| quoting(this, it, Some(it.item.amount)),
+            |it, posting| {
+                let why = "a posting has its reference, but a rule names another account";
+                matches!(it.ruling, Ruling::Named(other) if other != posting.account)
+                    .then(|| Doubt::new(Kind::Ambiguous, why))
+            },
+        );
         let currency = planner.currency;
         self.pass(
             planner,

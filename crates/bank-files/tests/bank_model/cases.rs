@@ -1,5 +1,6 @@
 //! Single situations that the model's months do not have, or whose exact result matters.
 
+use bank_files::cluster::Text;
 use serde_json::{Value, json};
 
 use super::bank::{FUNDS, values};
@@ -154,6 +155,85 @@ fn a_wire_that_was_booked_by_hand_is_not_booked_again() {
     assert!(account.memory.settle(id(&findings[1]), &[transfer], None));
     account.read(&other, &[]);
     assert_eq!(account.booked(), "c-7 30, suspense 30");
+}
+
+/// A camt entry of 60.00 with the reference `INVOICE-1`. `code` is the subfamily of its transaction code.
+fn invoice(side: &str, code: &str, text: &str) -> String {
+    format!(
+        "<Ntry><Amt Ccy='EUR'>60</Amt><CdtDbtInd>{side}</CdtDbtInd><Sts>BOOK</Sts><BookgDt><Dt>2027-03-09</Dt></BookgDt>\
+         <BkTxCd><Domn><Fmly><SubFmlyCd>{code}</SubFmlyCd></Fmly></Domn></BkTxCd><NtryDtls><TxDtls>\
+         <Refs><EndToEndId>INVOICE-1</EndToEndId></Refs><RmtInf><Ustrd>{text}</Ustrd></RmtInf></TxDtls></NtryDtls></Ntry>"
+    )
+}
+
+impl Account {
+    /// A statement whose entries add up to `sum`, or else a notification.
+    fn camt(&mut self, sum: Option<i64>, entries: &[String]) -> String {
+        let balance = |code, amount| {
+            format!(
+                "<Bal><Tp><CdOrPrtry><Cd>{code}</Cd></CdOrPrtry></Tp><Amt Ccy='EUR'>{}</Amt>\
+                 <CdtDbtInd>CRDT</CdtDbtInd><Dt><Dt>2027-03-09</Dt></Dt></Bal>",
+                decimal(amount, '.')
+            )
+        };
+        let opening = balance("OPBD", self.balance);
+        self.balance += sum.unwrap_or(0) * 100;
+        let (tag, balances) = match sum {
+            Some(_) => ("Stmt", opening + &balance("CLBD", self.balance)),
+            None => ("Ntfctn", String::new()),
+        };
+        let entries = entries.concat();
+        format!(
+            "<Document><{tag}><Acct><Id><IBAN>{IBAN}</IBAN></Id></Acct>{balances}{entries}</{tag}></Document>"
+        )
+    }
+
+    #[track_caller]
+    fn read_camt(&mut self, sum: Option<i64>, entries: &[String], expected: &[&str]) {
+        let text = self.camt(sum, entries);
+        self.read(&text, expected);
+    }
+}
+
+#[test]
+fn a_reference_that_two_senders_use_confirms_only_the_notified_wire() {
+    for (text, other) in [("C-1042", "c-1042"), ("gift", "suspense")] {
+        let mut account = Account::new();
+        account.state(8, &[], &[]);
+        account.read_camt(None, &[invoice("CRDT", "", "C-10")], &[]);
+        assert_eq!(account.booked(), "c-10 60");
+        account.read_camt(Some(120), &[text, "C-10"].map(|it| invoice("CRDT", "", it)), &[]);
+        assert_eq!(account.booked(), format!("c-10 60, {other} 60"));
+    }
+}
+
+#[test]
+fn a_reference_does_not_outweigh_a_rule_for_another_customer() {
+    let others = [invoice("CRDT", "", "C-1042")];
+    let mut notified = Account::new();
+    notified.state(8, &[], &[]);
+    notified.read_camt(None, &[invoice("CRDT", "", "C-10")], &[]);
+    notified.read_camt(Some(60), &others, &["ambiguous"]);
+    assert_eq!(notified.booked(), "c-10 60");
+
+    let mut by_hand = Account::new();
+    by_hand.state(8, &[], &[]);
+    let text = Text { memo: "INVOICE-1".into(), ..Text::default() };
+    by_hand.memory.state.borrow_mut().post(by_hand.memory.accounts["c-10"], 6_000, None, text);
+    by_hand.read_camt(Some(60), &others, &["ambiguous"]);
+
+    let mut reversed = Account::new();
+    reversed.read_camt(Some(60), &[invoice("CRDT", "", "C-10")], &[]);
+    reversed.read_camt(Some(-60), &[invoice("DBIT", "RRTN", "C-1042")], &["only_at_bank"]);
+    assert_eq!(reversed.booked(), "c-10 60");
+}
+
+#[test]
+fn an_unpaid_direct_debit_is_taken_back_from_its_customer() {
+    let mut account = Account::new();
+    account.read_camt(Some(60), &[invoice("CRDT", "ESDD", "C-10")], &[]);
+    account.read_camt(Some(-60), &[invoice("DBIT", "UPDD", "C-10")], &[]);
+    assert_eq!(account.booked(), "c-10 60, c-10 -60");
 }
 
 #[test]

@@ -48,7 +48,13 @@ impl State {
         self.balances.get(&account).unwrap_or(&0) - held.sum::<i128>()
     }
 
-    fn post(&mut self, account: AccountId, amount: i128, date: Option<Day>, text: Text) -> String {
+    pub(super) fn post(
+        &mut self,
+        account: AccountId,
+        amount: i128,
+        date: Option<Day>,
+        text: Text,
+    ) -> String {
         *self.balances.entry(account).or_default() += amount;
         let (transfer, date) = (format!("tr_{}", self.postings.len()), date.unwrap_or(self.today));
         self.postings.push(cluster::Posting {

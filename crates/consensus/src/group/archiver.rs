@@ -7,7 +7,7 @@
 //! 4. Its next checkpoint frees the old files.
 //!
 //! Steps 2 and 3 first ask [other nodes](sharing) to read the object. A replica that finds it lost in
-//! step 3 uploads its own records instead.
+//! step 3 uploads its own records instead. So does one that skips that step by a snapshot.
 //!
 //! Every step is derived from the ledger and the volumes, so any of them can be cut short. At worst
 //! the archive keeps an object that no log names.
@@ -94,6 +94,7 @@ impl Archiver {
             }
             let mut results = Vec::new();
             for replica in group.replicas() {
+                results.push(self.rescue(&replica).await);
                 results.push(self.upload_next(&replica).await);
                 results.push(self.drop_next(&replica).await);
             }
@@ -108,6 +109,31 @@ impl Archiver {
             let is_stuck = results.iter().any(Result::is_err) && progress <= Some(&Progress::Idle);
             pause = if is_stuck { pause.saturating_mul(2).min(PAUSE_MAX) } else { LOOK_EVERY };
         }
+    }
+
+    /// Uploads the records that a snapshot has replaced, where the store has lost their object.
+    async fn rescue(&self, replica: &Replica) -> Result<Progress, Failed> {
+        let replaced = replica.archiving().replaced.clone();
+        let is_due = self.options.is_external() && !replaced.is_empty();
+        for object in is_due.then(|| replica.dropped_objects()).into_iter().flatten() {
+            let Some(run) = records_of(&object, &replaced) else { continue };
+            let (folder, Object { name, facts }) = (folder_of(replica), object.clone());
+            let upload = move |checkpoints: &Checkpoints, pace: &mut Pace<'_>| {
+                let Finding::Lost(_) = checkpoints.tiers().inspect(&object, Depth::Whole, pace)?
+                else {
+                    return Ok(None);
+                };
+                checkpoints
+                    .upload_again(&run, facts.interval, &folder, Depth::Whole, pace)
+                    .map(Some)
+            };
+            if let Some(copy) = work(replica, &self.turns, facts.len, upload).await? {
+                let shard = replica.shard();
+                tracing::warn!(shard, object = name, copy = copy.name, "history uploaded again");
+            }
+        }
+        replica.archiving().replaced.drain(..replaced.len());
+        Ok(Progress::Idle)
     }
 
     async fn upload_next(&mut self, replica: &Replica) -> Result<Progress, Failed> {
@@ -309,6 +335,19 @@ fn fit(run: &mut Vec<Arc<Volume>>, object: &Object) -> Option<Interval> {
     };
     run.truncate(last.saturating_add(1));
     Some(object.facts.interval)
+}
+
+/// The run of volumes that has exactly an object's records, if there is one.
+fn records_of(object: &Object, volumes: &[Arc<Volume>]) -> Option<Vec<Arc<Volume>>> {
+    let Interval { first, last, .. } = object.facts.interval;
+    let mut near = volumes.to_vec();
+    near.retain(|it| it.facts().interval.last >= first && it.facts().interval.first <= last);
+    (0..near.len()).find_map(|start| {
+        let mut run = near.get(start..)?.to_vec();
+        fit(&mut run, object)?;
+        let digest = run.iter().map(|volume| volume.facts().digest).fold(0, u128::wrapping_add);
+        (digest == object.facts.digest).then_some(run)
+    })
 }
 
 /// The local volumes that have any of an object's steps, and their bytes.

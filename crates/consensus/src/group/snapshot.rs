@@ -180,6 +180,7 @@ impl Source {
         };
         for (shard, offer) in state.shards.iter().zip(offers) {
             let (books, checkpoints) = (shard.books, Arc::clone(&shard.checkpoints));
+            let before = checkpoints.cold().volumes();
             shard.state.begin_install();
             let installed = shard.offload.run(move || {
                 checkpoints
@@ -190,6 +191,7 @@ impl Source {
                 Box::pin(installed).await.map_err(|error| shard.store_failed(error))?;
             meta.resume(&mut ledger, &published.checkpoint);
             shard.state.replace(ledger);
+            shard.keep_replaced(&before);
             shard.state.set_image_bytes(published.checkpoint.pages.stream_len);
         }
         state.bytes_since_image.store(0, Ordering::Relaxed);

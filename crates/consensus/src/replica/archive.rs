@@ -251,7 +251,7 @@ impl Replica {
         self.archiving().suspects.extend(lost.map(str::to_owned));
         let is_given_up = lost.is_some_and(|name| self.archiving().given_up.contains(name));
         let text = if is_given_up {
-            format!("{error} and was given up, so a retry will not help; ask for other days")
+            format!("{error} and was given up; unless it is put back, ask for other days")
         } else {
             error.to_string()
         };
@@ -305,7 +305,7 @@ impl Replica {
         }
     }
 
-    fn archiving(&self) -> MutexGuard<'_, Archiving> {
+    pub(crate) fn archiving(&self) -> MutexGuard<'_, Archiving> {
         self.shard.archiving.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

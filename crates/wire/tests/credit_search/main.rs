@@ -97,7 +97,8 @@ fn level_4_breaks_the_promises_about_the_ends_of_cases_and_wallets() {
 
 #[test]
 fn the_newest_level_keeps_every_promise_under_every_credit_call() {
-    let pinned = ONCE_FAILED.map(plain).into_iter().chain(BROKEN_AT_4.map(|(_, seed)| seed));
+    let pinned = ONCE_FAILED.into_iter().chain(0..120).map(plain);
+    let pinned = pinned.chain(BROKEN_AT_4.map(|(_, seed)| seed));
     let search =
         Search::run(Trial::At(LEVEL_MAX), seeds(120).chain(pinned).chain(ONCE_FAILED_AT_5));
     assert!(search.found.is_empty(), "{}", search.report());

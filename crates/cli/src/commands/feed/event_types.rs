@@ -10,7 +10,7 @@ const TYPES: &[(&str, &str)] = &[
         "opened debited credited updated frozen unfrozen closed erased protected unprotected limit_set",
     ),
     ("authorization", "created used revoked"),
-    ("bill_link", "created removed"),
+    ("bill_link", "autopay_ended created removed"),
     ("card", "bound changed unbound owes owes_shared autopay_missed plan_missed"),
     ("charge", "created paid closed refunded shared share_returned settled"),
     ("closure", "notified objected objection_dismissed cancelled blocked unclaimed"),

@@ -119,6 +119,47 @@ fn a_lost_object_is_uploaded_again_by_the_replica_that_has_its_records() {
 }
 
 #[test]
+fn a_replica_that_catches_up_by_a_snapshot_uploads_the_last_copy() {
+    let folder = tempfile::tempdir().unwrap();
+    let (mut cluster, mut history) = start(folder.path(), 3);
+    history.pay(&cluster, 3);
+    cluster.settled();
+    cluster.stop_node(3);
+    let mut lost = Vec::new();
+    for count in [2, 4] {
+        until("the clock advances", || (cluster.run("clock advance 3d").0 == 0).then_some(()));
+        let dropped = |id| cluster.log_of(&format!("n{id}")).matches("history archived").count();
+        until("two nodes have archived", || (dropped(1).min(dropped(2)) >= count).then_some(()));
+        lost.extend(objects_in(folder.path()).into_iter().filter(|_| count == 2));
+        history.pay(&cluster, 3);
+    }
+    for object in lost {
+        fs::remove_file(folder.path().join(object)).unwrap();
+    }
+    cluster.start_node(3);
+    until("the archive is whole", || (cluster.run(CHECK).0 == 0).then_some(()));
+    assert!(!cluster.log_of("n3").contains("history archived"), "node 3 has followed the log");
+}
+
+#[test]
+fn an_archive_without_an_id_gets_one_and_no_other_is_taken_for_it() {
+    let home = tempfile::tempdir().unwrap();
+    let [folder, other] = ["archive", "other"].map(|name| home.path().join(name));
+    for path in [&folder, &other] {
+        fs::create_dir(path).unwrap();
+        fs::write(path.join("store"), "paycore archive\n").unwrap();
+    }
+    let (mut cluster, _) = start(&folder, 1);
+    cluster.json("clock advance 3d");
+    until_archived(&cluster);
+    cluster.edit_topology("cluster.toml", &[(folder.to_str().unwrap(), other.to_str().unwrap())]);
+    cluster.kill_node(1);
+    cluster.start_node(1);
+    until_status_says(&cluster, "another archive");
+    assert_eq!(other.read_dir().unwrap().count(), 1);
+}
+
+#[test]
 fn an_object_that_a_move_missed_fails_every_check_until_it_is_given_up() {
     let home = tempfile::tempdir().unwrap();
     let [old, new] = ["old", "new"].map(|name| home.path().join(name));

@@ -12,6 +12,11 @@ pub(super) fn blocks(page: &str) -> Vec<String> {
 /// For each command that starts with `prefix`, the words after it. `$N` is replaced by `node`.
 pub(super) fn commands(script: &str, prefix: &str, node: u64) -> Vec<Vec<String>> {
     let script = script.replace("$NAME", "nightly").replace("$N", &node.to_string());
+    // The one command substitution, which `deploy/tests/chart` runs for real.
+    let script = script.replace(
+        r#""$(grep -o 'paycore-node-4-0[^"]*' cluster.toml)""#,
+        "paycore-node-4-0.paycore-node.paycore.svc.cluster.local:7100",
+    );
     let found = script.lines().filter_map(|line| line.trim().strip_prefix(prefix));
     found.map(split).collect()
 }

@@ -14,6 +14,11 @@ use super::Client;
 
 pub(super) const MARKER: &str = "store";
 
+/// Every archive of feature level 4 has this marker. Its id is added in [`ADDED_ID`], since no object
+/// is ever overwritten.
+const NO_ID: &str = "paycore archive\n";
+const ADDED_ID: &str = "store.id";
+
 /// The file in the data directory.
 const RECORD: &str = "archive.json";
 
@@ -65,8 +70,11 @@ impl Binding {
             return Err(self.not_ours(found.is_some()));
         }
         let marker = match found {
-            Some(marker) => marker,
-            None => self.create_marker(record.as_ref().filter(|_| !known.is_empty()))?,
+            Some(marker) if marker != NO_ID => marker,
+            found => {
+                let name = if found.is_some() { ADDED_ID } else { MARKER };
+                self.create_marker(name, record.as_ref().filter(|_| !known.is_empty()))?
+            }
         };
         let new = Record { location, marker };
         if record.as_ref() != Some(&new) {
@@ -86,10 +94,10 @@ impl Binding {
     }
 
     /// Returns the marker that is then there, which may be another node's.
-    fn create_marker(&self, lost: Option<&Record>) -> io::Result<String> {
+    fn create_marker(&self, name: &str, lost: Option<&Record>) -> io::Result<String> {
         let new = || format!("paycore archive {}\n", uuid::Uuid::now_v7());
         let marker = lost.map_or_else(new, |record| record.marker.clone());
-        match self.client.objects()?.create(MARKER, marker.into_bytes()) {
+        match self.client.objects()?.create(name, marker.into_bytes()) {
             Ok(()) | Err(objects::Error::Taken(_)) => {}
             Err(why) => return Err(why.into()),
         }
@@ -97,7 +105,11 @@ impl Binding {
     }
 
     fn marker(&self) -> io::Result<Option<String>> {
-        Ok(self.client.note(MARKER)?.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()))
+        let mut marker = self.client.note(MARKER)?;
+        if marker.as_deref() == Some(NO_ID.as_bytes()) {
+            marker = self.client.note(ADDED_ID)?.or(marker);
+        }
+        Ok(marker.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()))
     }
 
     fn store(&self, record: &Record) -> io::Result<()> {
