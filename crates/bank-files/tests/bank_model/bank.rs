@@ -18,6 +18,8 @@ pub(super) const FUNDS: i64 = 1_000_000;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Payment {
+    /// Its booking's serial and its place there, which tell equal payments apart.
+    pub(super) id: (usize, usize),
     pub(super) amount: i64,
     /// The account that it belongs to.
     pub(super) account: String,
@@ -242,6 +244,7 @@ impl Bank {
             [..rng.random_range(0..66)];
         let filler = if rng.random_bool(0.3) { filler.trim_end() } else { "Top up" };
         Payment {
+            id: (0, 0),
             amount: *AMOUNTS.choose(rng).unwrap(),
             account: customer.map_or("suspense".into(), |it| it.to_lowercase()),
             end_to_end: match rng.random_range(0..10) {
@@ -268,8 +271,9 @@ impl Bank {
         }
     }
 
-    fn add(&mut self, kind: Kind, day: i64, payments: Vec<Payment>) -> &mut Booking {
+    fn add(&mut self, kind: Kind, day: i64, mut payments: Vec<Payment>) -> &mut Booking {
         self.serials += 1;
+        payments.iter_mut().enumerate().for_each(|(at, it)| it.id = (self.serials, at));
         let (serial, order) = (self.serials, String::new());
         self.pending.push(Booking {
             serial,
@@ -309,6 +313,7 @@ impl Bank {
                 if self.habits.quotes_payouts { reference.clone() } else { String::new() };
             let amount = -amount.replace('.', "").parse::<i64>().unwrap();
             accepted.push(Payment {
+                id: (0, 0),
                 amount,
                 account: "seller".into(),
                 end_to_end,

@@ -40,6 +40,8 @@ fn run(seeds: std::ops::Range<u64>) -> Tally {
 #[test]
 fn a_few_months_end_as_at_the_bank() {
     run(0..12);
+    // A batch and its payments are listed side by side, among equal wires.
+    run(293..294);
 }
 
 /// `PAYCORE_TEST_SEED` picks one month, and shows its files and runs.

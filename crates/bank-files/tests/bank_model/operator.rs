@@ -1,6 +1,6 @@
 //! A person who closes the month: asks the bank what each listed entry really is, and settles it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::civil::Date;
 use serde_json::Value;
@@ -17,7 +17,7 @@ pub(super) fn close(
     product: &mut impl Product,
     day: i64,
 ) -> Result<usize, String> {
-    let mut answers = 0;
+    let (mut answers, mut by_hand) = (0, BTreeSet::new());
     for _ in 0..ROUNDS_MAX {
         let report = month.read_all(product)?;
         let findings = report["findings"].as_array().unwrap();
@@ -47,7 +47,7 @@ pub(super) fn close(
             let is_settled = if first == 2 {
                 product.settle(finding["id"].as_str().unwrap(), &[], None)
             } else {
-                answer(month, product, finding, findings, day)
+                answer(month, product, finding, findings, day, &mut by_hand)
             };
             month.trace(format_args!("=== settled {is_settled}: {finding}"));
             settled += usize::from(is_settled);
@@ -90,12 +90,14 @@ fn is_lacking(month: &Month, postings: &[Posting], finding: &Value, days: i32) -
     })
 }
 
+/// `by_hand` has the payments that earlier answers booked. Another report of one must not pass for an equal payment.
 fn answer(
     month: &Month,
     product: &mut impl Product,
     finding: &Value,
     all: &[Value],
     day: i64,
+    by_hand: &mut BTreeSet<(usize, usize)>,
 ) -> bool {
     let id = finding["id"].as_str().unwrap();
     let payments = payments_of(month, finding);
@@ -123,7 +125,7 @@ fn answer(
             with.push(early.remove(at).id.clone());
         } else if let Some(payout) = &it.payout {
             with.push(payout.clone());
-        } else if *count > 0 {
+        } else if *count > 0 && !by_hand.contains(&it.id) {
             *count -= 1;
             new.push(it);
         } else {
@@ -133,11 +135,14 @@ fn answer(
     if known > 0 {
         return is_maybe_repeat(finding) && product.settle(id, &[], None);
     }
+    let booked: Vec<_> = new.iter().map(|it| it.id).collect();
     let last = new.pop().map(|it| it.account.as_str());
     with.extend(
         new.iter().map(|it| product.transfer(&it.account, it.amount, &month.bank.date(day))),
     );
-    product.settle(id, &with, last) || is_maybe_repeat(finding) && product.settle(id, &[], None)
+    let is_taken = product.settle(id, &with, last);
+    by_hand.extend(booked.into_iter().filter(|_| is_taken));
+    is_taken || is_maybe_repeat(finding) && product.settle(id, &[], None)
 }
 
 /// How many postings of each amount each account should still get.
