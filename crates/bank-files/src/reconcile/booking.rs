@@ -54,7 +54,7 @@ pub(super) async fn carry_out(
                 Executed::Steps(steps) => steps,
                 Executed::Withdrawn(why) => {
                     rejected.extend(why.map(|why| (id, why)));
-                    records.push(Record::Withdrawn((*decision).clone()));
+                    records.push(((*decision).clone(), Record::Withdrawn((*decision).clone())));
                     continue;
                 }
             };
@@ -67,11 +67,19 @@ pub(super) async fn carry_out(
                 transfers.extend(progress.transfers);
             }
             if !rejected.contains_key(&id) {
-                records.push(Record::Done { item: id, transfers });
+                records.push(((*decision).clone(), Record::Done { item: id, transfers }));
             }
         }
     }
-    register.update(|known| records.iter().for_each(|it| known.add(it.clone()))).await
+    let recorded = register.update(|known| {
+        for (decision, record) in &records {
+            // Another run may have replaced a dismissal meanwhile, and its decision is not done yet.
+            if known.decisions.get(&decision.item) == Some(decision) {
+                known.add(record.clone());
+            }
+        }
+    });
+    recorded.await
 }
 
 async fn execute(

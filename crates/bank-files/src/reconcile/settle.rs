@@ -7,6 +7,7 @@ use super::books::{self, Books};
 use super::gaps;
 use super::report::Report;
 use super::run::Run;
+use crate::day::Day;
 use crate::mirror::Mirror;
 use crate::payouts::{self, Standing};
 use crate::profile::{Profile, Resolve};
@@ -26,7 +27,9 @@ pub async fn settle(
     answer: &Answer,
     resolve: Resolve<'_>,
 ) -> Result<Report, Failure> {
-    let mut run = Run::start(mirror, profile, resolve, None, Report::default()).await?;
+    // An entry's id begins with its day. One that was dismissed may be older than all that is open.
+    let day = Day::parse(id).ok();
+    let mut run = Run::start(mirror, profile, resolve, day, Report::default()).await?;
     loop {
         let books = run.read_books().await?;
         match answer {
@@ -49,7 +52,9 @@ async fn explain(
     account: Option<AccountId>,
 ) -> Result<(), Failure> {
     let (mirror, known) = (run.mirror, &run.register.known);
-    let item = known.open_items().find(|it| it.id == id).ok_or_else(|| not_listed("entry", id))?;
+    let dismissed = || known.items().find(|it| it.id == id && known.is_repeat(id));
+    let item = known.open_items().find(|it| it.id == id).or_else(dismissed);
+    let item = item.ok_or_else(|| not_listed("entry", id))?;
     if with.iter().any(|it| item.rivals().contains(it)) {
         let cause = format!("--with names an entry that {id} may repeat");
         return Err(

@@ -165,6 +165,12 @@ impl Known {
                         Part { id: id.clone(), amount, looks: Looks::default() },
                     );
                 }
+                // A dismissal is taken back, so the item has something to carry out after all.
+                if self.is_repeat(&id) {
+                    self.done.remove(&id);
+                    let day = Day::parse(&id).ok();
+                    self.open_since = self.open_since.map(|it| it.min(day.unwrap_or(it)));
+                }
                 self.attempts.insert(id.clone(), decision.attempt + 1);
                 self.decisions.insert(id, decision);
             }

@@ -120,6 +120,28 @@ fn no_credit_passes_the_closing_balance() {
 }
 
 #[test]
+fn a_dismissed_entry_can_still_be_booked_once() {
+    for today in ["2027-03-10", "2027-08-01"] {
+        let mut account = Account::new();
+        account.state(9, &[(60, "NTRFNONREF", "C-10")], &[]);
+        // The bank corrects its statement: the wire was one of 70.
+        account.balance = 2 * FUNDS;
+        let corrected =
+            account.statement(9, &[(70, "NTRFNONREF", "C-10"), (-10, "NCHGNONREF", "")]);
+        let file = File { name: "file".into(), text: corrected, ..File::default() };
+        let report = account.memory.reconcile(&[&file]).unwrap().0;
+        let findings = report["findings"].as_array().unwrap();
+        let entry = id(findings.iter().find(|it| it["amount"] == 7_000).unwrap());
+        assert!(account.memory.settle(entry, &[], None), "{report}");
+        account.memory.begin_day(today);
+        assert!(account.memory.settle(entry, &[], Some("c-7")));
+        assert!(!account.memory.settle(entry, &[], Some("c-7")));
+        account.memory.reconcile(&[&file]).unwrap();
+        assert_eq!(account.booked().matches("c-7 70").count(), 1);
+    }
+}
+
+#[test]
 fn the_earlier_records_are_recognised() {
     let mut account = Account::new();
     let span = json!({"date": 20_886, "opening": 2 * FUNDS, "closing": 2 * FUNDS + 6_000});
