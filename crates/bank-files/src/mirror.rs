@@ -26,6 +26,8 @@ pub struct Mirror {
     /// The cluster's time at the start of the run.
     pub now: Time,
     pub closed_through: Option<Day>,
+    /// The index of the mirror's log at the start of the run.
+    pub log_index: u64,
 }
 
 /// A value that is stored in several bookmarks, under its hash.
@@ -56,6 +58,7 @@ impl Mirror {
         Ok(Self {
             id,
             currency: account.currency,
+            log_index: account.position.index,
             now: client.clock().await?.time,
             closed_through: client.closed_through().await?.map(Day::from),
             cluster: Box::new(Sdk { client, mirror: id, currency: account.currency }),

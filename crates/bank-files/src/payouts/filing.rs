@@ -79,20 +79,21 @@ pub async fn pay_out(
     let new: Vec<_> = new.await?.into_iter().flatten().collect();
     check_rows(mirror, &table.name, &new).await?;
 
-    let register = Register::open(mirror, mirror.today()).await?;
+    let register = Register::enter(mirror, mirror.today()).await?;
     let (format, report, errors) =
         (profile.payout_format, PayoutReport::default(), BTreeMap::new());
     let mut filer = Filer { mirror, register, format, debtor, date, report, errors };
     let lost = filer.lost().await?;
-    if lost.is_empty() {
-        Box::pin(filer.file(&new)).await?;
-    } else {
+    let is_stopped = !lost.is_empty() || filer.register.known.watch.lost.is_some();
+    if is_stopped {
         Box::pin(filer.adopt(new, &lost)).await?;
+    } else {
+        Box::pin(filer.file(&new)).await?;
     }
     let late = table.rows.iter().zip(&mut filed).filter(|(_, it)| it.is_none());
     each(late, async |(row, it)| find(row).await.map(|found| *it = found)).await?;
     for order in filed.iter().flatten().map(|it| &it.order).collect::<BTreeSet<_>>() {
-        Box::pin(filer.deliver(order, filing, !lost.is_empty())).await?;
+        Box::pin(filer.deliver(order, filing, is_stopped)).await?;
     }
     let lines =
         each(table.rows.iter().zip(filed), async |(row, payout)| filer.line(row, payout).await);
@@ -181,10 +182,8 @@ impl Filer<'_> {
             rows.into_iter().partition(|row| lost.contains(&row.reference));
         let held = self.hold(&named).await?;
         self.order(held, false, true).await?;
-        let first = lost.first().map_or("", String::as_str);
-        let why = format!(
-            "no new payout is made until `bank reconcile` lists no unknown payout, such as {first}"
-        );
+        let first = lost.first().map_or("a restore", String::as_str);
+        let why = format!("no new payout is made while `bank reconcile` lists {first}");
         self.errors.extend(others.into_iter().map(|row| (row.number, why.clone())));
         Ok(())
     }
@@ -293,7 +292,7 @@ impl Filer<'_> {
             )
             .await?
         } else if filing.rewrites || !Milestone::Written.is_reached(self.mirror, order).await? {
-            Delivery::Withheld("`bank reconcile` lists an unknown payout")
+            Delivery::Withheld("`bank reconcile` lists a restore or an unknown payout")
         } else {
             Delivery::Earlier
         };

@@ -28,7 +28,10 @@ mod standing;
 
 pub use filing::{Filing, PayoutReport, pay_out};
 pub(crate) use order::Milestone;
-pub(crate) use references::{is_of_our_form, references_in, references_of_our_form};
+pub(crate) use references::{
+    is_of_our_form, is_order, may_be_purchase_order, reference_of_order, reference_of_row,
+    references_in, references_of_our_form,
+};
 pub use rows::read_payouts;
 pub(crate) use standing::{Progress, Standing, mark_as_paid};
 

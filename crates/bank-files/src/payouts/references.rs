@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use sha2::{Digest, Sha256};
 
+use super::ids;
 use crate::mirror::Mirror;
 use crate::statement::Entry;
 use crate::text::{clip, digest, finish, squeeze};
@@ -26,6 +27,25 @@ pub(super) fn of_orders<'a>(
         hasher.update(payout);
         Some(named(ORDER_PREFIX, &finish(hasher.clone())))
     })
+}
+
+/// `row` is an id in any spelling, or the reference itself.
+pub(crate) fn reference_of_row(mirror: &Mirror, row: &str) -> String {
+    if is_of_our_form(row) { row.to_owned() } else { of_payout(mirror, &ids::normal(row)) }
+}
+
+pub(crate) fn reference_of_order(mirror: &Mirror, payouts: &[String]) -> Option<String> {
+    of_orders(mirror, payouts.iter().map(String::as_str)).last()
+}
+
+pub(crate) fn is_order(reference: &str) -> bool {
+    reference.starts_with(ORDER_PREFIX)
+}
+
+pub(crate) fn may_be_purchase_order(reference: &str) -> bool {
+    reference
+        .strip_prefix(ORDER_PREFIX)
+        .is_some_and(|it| it.bytes().all(|byte| byte.is_ascii_digit()))
 }
 
 fn named(prefix: &str, digest: &str) -> String {

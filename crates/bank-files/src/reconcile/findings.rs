@@ -7,14 +7,14 @@ use super::identity::{Description, Descriptions};
 use super::notifications::DAYS_APART_MAX;
 use super::plan::Plan;
 use super::report::{Doubt, Finding, Kind};
-use super::{balance, gaps};
+use super::{balance, gaps, restore};
 use crate::day::Day;
 use crate::mirror::Mirror;
 use crate::register::{Item, Register};
 use crate::text::{clip, tidy};
 
 /// A payout that the bank has not shown this long after its day is overdue. That covers a weekend and two holidays.
-const OVERDUE_DAYS: i16 = 7;
+pub(super) const OVERDUE_DAYS: i16 = 7;
 
 pub(super) struct Lister<'a> {
     pub(super) mirror: &'a Mirror,
@@ -89,6 +89,7 @@ impl Lister<'_> {
                 Some(Finding { id, date, ..Kind::MissingStatement.finding(gap.detail) }),
             );
         }
+        findings.extend(restore::finding(known));
         (findings, open_since)
     }
 

@@ -3,7 +3,7 @@
 //! 1. The statement is the truth, and its balance is a limit (`balance`).
 //! 2. An entry is its place in the chain of statements (`chain`, `identity`, `batches`). A notification books early only
 //!    what its statement will be recognised by (`notifications`).
-//! 3. A payout ends only on evidence about that payout (`evidence`, `statuses`).
+//! 3. A payout ends only on evidence about that payout (`evidence`, `statuses`, `restore`).
 //! 4. A rule matches the sender's own words, and books only what that sender sent (`rules`).
 //! 5. Doubt is listed with its candidates (`findings`), and one command settles it (`settle`).
 //!
@@ -24,6 +24,7 @@ mod notifications;
 mod plan;
 mod postings;
 mod report;
+mod restore;
 mod rules;
 mod run;
 mod settle;

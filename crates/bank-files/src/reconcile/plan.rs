@@ -12,7 +12,7 @@ use super::books::Books;
 use super::identity::Descriptions;
 use super::report::{Doubt, Kind};
 use super::rules::{Rules, Ruling};
-use super::{evidence, notifications, postings};
+use super::{evidence, notifications, postings, restore};
 use crate::register::{Item, Known, Share, Target, Unknown};
 use crate::statement::Entry;
 
@@ -91,6 +91,7 @@ impl<'a> Planner<'a> {
         let mut early = notifications::Early::new(self.known);
         early.confirm_by_reference(&mut self);
         evidence::by_reference(&mut self);
+        restore::doubt_debits(&mut self);
         postings.match_by_reference(&mut self);
         early.confirm_or_doubt(&mut self);
         // What is decided so far changes which payouts and postings are left, so they are read again first.

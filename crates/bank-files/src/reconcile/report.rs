@@ -84,6 +84,7 @@ pub enum Kind {
     MissingStatement,
     UnknownPayout,
     Overdue,
+    Restored,
 }
 
 impl Kind {
@@ -97,6 +98,7 @@ impl Kind {
             Self::MissingStatement => "missing statement",
             Self::UnknownPayout => "unknown payout",
             Self::Overdue => "overdue",
+            Self::Restored => "restored",
         }
     }
 

@@ -115,7 +115,7 @@ impl<'a> Run<'a> {
         report: Report,
     ) -> Result<Self, Failure> {
         let rules = Rules::resolve(mirror, profile, resolve).await?;
-        let register = Register::open(mirror, first.unwrap_or(mirror.today())).await?;
+        let register = Register::enter(mirror, first.unwrap_or(mirror.today())).await?;
         let (descriptions, rejected) = (Descriptions::default(), HashMap::new());
         Ok(Self { mirror, register, rules, descriptions, rejected, report })
     }

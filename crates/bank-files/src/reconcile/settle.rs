@@ -4,12 +4,12 @@ use app::exit::Failure;
 use client::AccountId;
 
 use super::books::{self, Books};
-use super::gaps;
 use super::report::Report;
 use super::run::Run;
+use super::{gaps, restore};
 use crate::day::Day;
 use crate::mirror::Mirror;
-use crate::payouts::{self, Standing};
+use crate::payouts::Standing;
 use crate::profile::{Profile, Resolve};
 use crate::register::{Action, Item, Record, Share, Target};
 
@@ -62,7 +62,7 @@ async fn explain(
         );
     }
     let mut shares = Vec::<Share>::new();
-    for name in with {
+    for name in with.iter().filter(|it| !restore::is_about_rows(it)) {
         let postings = books.strays.iter().filter(|it| it.transfer == *name);
         let early = books::notified(known).into_iter().filter(|it| it.id == name);
         let mut found: Vec<_> = postings
@@ -101,12 +101,7 @@ async fn explain(
             return Err(refusal(cause).with_hint("name the rest, or give it to an --account"));
         }
     }
-    // The bank has paid a lost payout, so its row must not be paid again.
-    for lost in known.unsettled().filter(|it| it.item.as_deref() == Some(id) && item.amount < 0) {
-        if !books.has(&lost.reference) {
-            payouts::mark_as_paid(mirror, &lost.reference, id).await?;
-        }
-    }
+    restore::mark_rows(mirror, (known, &books), &item, with, &shares).await?;
     run.register.known.decide_shares(id, shares);
     Ok(())
 }
@@ -128,6 +123,9 @@ async fn payouts_of(
 
 async fn dismiss(run: &mut Run<'_>, books: &Books, id: &str) -> Result<(), Failure> {
     let (mirror, known) = (run.mirror, &run.register.known);
+    if let Some(last) = restore::last_day(known).filter(|_| id == restore::ID) {
+        return restore::confirm(mirror, &mut run.register, last);
+    }
     let item = known.open_items().find(|it| it.id == id);
     if let Some(item) = item {
         if item.rivals().is_empty() {
@@ -171,6 +169,6 @@ fn not_listed(what: &str, id: &str) -> Failure {
         .with_hint("it may be settled already; `paycore bank reconcile` lists what is open")
 }
 
-fn refusal(cause: String) -> Failure {
+pub(super) fn refusal(cause: String) -> Failure {
     Failure::coded("INVALID_FIELD", cause)
 }

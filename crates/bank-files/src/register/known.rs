@@ -7,6 +7,7 @@ use super::looks::{Looks, Mark};
 use super::record::{
     Action, Decision, Movement, Origin, Part, Record, Share, Stretch, Target, Unknown,
 };
+use super::watch::Watch;
 use crate::day::Day;
 
 #[derive(Debug, Default)]
@@ -27,6 +28,7 @@ pub(crate) struct Known {
     pub(crate) first_day: Option<Day>,
     /// No doubt and no unpaid order is older.
     pub(crate) open_since: Option<Day>,
+    pub(crate) watch: Watch,
     pub(super) earlier: Earlier,
     pub(super) uncommitted: Vec<Record>,
 }
@@ -194,6 +196,7 @@ impl Known {
             }
             Record::Dismissed { id } => drop(self.dismissed.insert(id)),
             Record::OpenSince(day) => self.open_since = Some(day),
+            Record::Watched(watch) => self.watch = watch,
             Record::Covered(coverage) => self.earlier.coverage.push(coverage),
             Record::Seen(sighting) => self.earlier.sightings.push(sighting),
         }

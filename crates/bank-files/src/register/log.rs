@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::known::Known;
 use super::record::Record;
+use super::watch::Watch;
 use crate::day::Day;
 use crate::mirror::{Blob, Mirror, each};
 
@@ -25,6 +26,8 @@ struct Summary {
     latest: Day,
     first_day: Option<Day>,
     open_since: Option<Day>,
+    #[serde(default)]
+    watch: Watch,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -44,8 +47,20 @@ pub(crate) struct Register<'a> {
 }
 
 impl<'a> Register<'a> {
+    /// Opens the register for a run, and records whether the cluster was restored since the last one.
+    pub(crate) async fn enter(mirror: &'a Mirror, first: Day) -> Result<Self, Failure> {
+        let mut register = Self::open(mirror, first).await?;
+        let watched = register.update(|known| {
+            if let Some(watch) = known.watch.next(mirror) {
+                known.add(Record::Watched(watch));
+            }
+        });
+        watched.await?;
+        Ok(register)
+    }
+
     /// Reads what concerns `first` and later days, and all that is open.
-    pub(crate) async fn open(mirror: &'a Mirror, first: Day) -> Result<Self, Failure> {
+    async fn open(mirror: &'a Mirror, first: Day) -> Result<Self, Failure> {
         let commit = async |number| mirror.need::<Commit>(&name(number)).await;
         let next = first_commit(mirror, None).await?;
         let summary = match next.checked_sub(1) {
@@ -70,7 +85,7 @@ impl<'a> Register<'a> {
         stretches.into_iter().for_each(|it| known.apply(Record::Stated(it)));
         movements.into_iter().for_each(|it| known.apply(Record::Moved(it)));
         known.first_day = known.first_day.into_iter().chain(summary.first_day).min();
-        known.open_since = Some(open_since);
+        (known.open_since, known.watch) = (Some(open_since), summary.watch);
         Ok(Self { mirror, focus, latest: summary.latest, next, conflicts: 0, known })
     }
 
@@ -93,8 +108,8 @@ impl<'a> Register<'a> {
             _ => None,
         });
         self.latest = dates.fold(self.latest.max(self.mirror.today()), Day::max);
-        let Known { first_day, open_since, .. } = self.known;
-        let summary = Summary { latest: self.latest, first_day, open_since };
+        let Known { first_day, open_since, watch, .. } = self.known;
+        let summary = Summary { latest: self.latest, first_day, open_since, watch };
         let records = self.mirror.put_blob(&records).await?;
         if self.mirror.put(&name(self.next), &Commit { summary, records }).await? {
             self.next += 1;

@@ -8,6 +8,7 @@ mod known;
 mod log;
 mod looks;
 mod record;
+mod watch;
 
 pub(crate) use known::{Item, Known};
 pub(crate) use log::Register;

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::earlier::{Coverage, Sighting};
 use super::looks::{Looks, Mark};
+use super::watch::Watch;
 use crate::day::{Day, Days};
 use crate::statement::Format;
 
@@ -35,6 +36,7 @@ pub(crate) enum Record {
     },
     /// Nothing before this day is open.
     OpenSince(Day),
+    Watched(Watch),
     Covered(Coverage),
     Seen(Sighting),
 }

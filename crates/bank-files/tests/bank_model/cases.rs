@@ -230,17 +230,80 @@ fn a_lost_payout_stops_new_ones_and_is_not_paid_again() {
         account.memory.restore();
         let debit = account
             .statement(10, &[(-7, &format!("NTRF{}", values(&order, "<EndToEndId>")[0]), "")]);
-        let findings = account.read(&debit, &["unknown_payout"]);
+        let findings = account.read(&debit, &["unknown_payout", "restored"]);
         if is_by_hand {
             assert!(account.pay("b,9", false).is_empty());
-            assert!(account.memory.settle(id(&findings[0]), &[], Some("seller")));
+            assert!(account.memory.settle(id(&findings[0]), &["row:a".into()], Some("seller")));
         } else {
             assert!(account.pay("b,9 a,7", false).is_empty());
         }
-        account.read(&debit, &[]);
-        assert_eq!(values(&account.pay("b,9 a,7", false).concat(), "Ccy=\"EUR\">"), ["9.00"]);
+        account.read(&debit, &["restored"]);
+        assert_eq!(resume(&mut account, "b,9 a,7"), "9.00");
         assert_eq!(account.booked(), "seller -7");
     }
+}
+
+/// Pays the rows, and loses them in a restore. Returns their order.
+fn lose(account: &mut Account, rows: &str) -> String {
+    account.state(9, &[], &[]);
+    account.memory.back_up();
+    let order = account.pay(rows, false).remove(0);
+    account.memory.restore();
+    order
+}
+
+/// Lets a week pass, confirms the restore, and returns the amounts that the rows then pay.
+fn resume(account: &mut Account, rows: &str) -> String {
+    assert!(!account.memory.settle("restore", &[], None), "the bank may still pay an order");
+    account.memory.begin_day("2027-03-17");
+    account.state(17, &[], &["restored"]);
+    assert!(account.memory.settle("restore", &[], None));
+    values(&account.pay(rows, false).concat(), "Ccy=\"EUR\">").join(" ")
+}
+
+#[test]
+fn a_lost_payout_without_a_reference_is_no_fee_and_is_not_paid_again() {
+    let mut account = Account::new();
+    lose(&mut account, "1003,7");
+    assert!(account.pay("1003,7", false).is_empty());
+    let entries = [(-7, "NTRFNONREF", "Transfer"), (-5, "NTRFNONREF", "Postage")];
+    let findings = account.state(10, &entries, &["unknown_payout", "unknown_payout", "restored"]);
+    assert_eq!(account.booked(), "");
+    assert!(!account.memory.settle(id(&findings[0]), &[], Some("seller")));
+    assert!(account.memory.settle(id(&findings[0]), &["row:1003.0".into()], Some("seller")));
+    assert!(account.memory.settle(id(&findings[1]), &["no-payout".into()], Some("fees")));
+    assert_eq!(resume(&mut account, "1003,7 b,9"), "9.00");
+    account.state(18, &[(-2, "NTRFNONREF", "Postage")], &[]);
+    assert_eq!(account.booked(), "seller -7, fees -5, fees -2");
+
+    account.memory.back_up();
+    account.memory.begin_day("2027-03-18");
+    assert_eq!(account.pay("c,4", false).len(), 1);
+    account.memory.restore();
+    assert!(account.pay("c,4", false).is_empty(), "a second restore is noticed too");
+    account.memory.begin_day("2027-03-25");
+    account.state(25, &[(-4, "NTRFNONREF", "")], &["unknown_payout", "overdue", "restored"]);
+    assert!(!account.memory.settle("restore", &[], None), "a debit is open");
+}
+
+#[test]
+fn a_lost_order_is_settled_only_with_all_of_its_rows() {
+    let mut account = Account::new();
+    let order = lose(&mut account, "a,7 b,8");
+    let quoted = format!("NTRF{}", values(&order, "<MsgId>")[0]);
+    let file = account.statement(10, &[(-15, &quoted, "")]);
+    let file = File { name: "file".into(), text: file, ..File::default() };
+    let report = account.memory.reconcile(&[&file]).unwrap().0;
+    let mut settle = |with: &[&str]| {
+        let with: Vec<_> = with.iter().map(|it| (*it).to_owned()).collect();
+        account.memory.settle(id(&report["findings"][0]), &with, Some("seller"))
+    };
+    for with in [&[][..], &["no-payout"], &["row:a"], &["row:a", "row:c"]] {
+        assert!(!settle(with), "{with:?}");
+    }
+    assert!(settle(&["row:a", &format!("row:{}", values(&order, "<EndToEndId>")[1])]));
+    assert_eq!(resume(&mut account, "b,8 c,9 a,7"), "9.00");
+    assert_eq!(account.booked(), "seller -15");
 }
 
 #[test]

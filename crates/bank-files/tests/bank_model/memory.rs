@@ -25,6 +25,7 @@ pub(super) struct State {
     postings: Vec<cluster::Posting>,
     balances: BTreeMap<AccountId, i128>,
     today: Day,
+    log_index: u64,
     /// The writes that are left until the run is killed.
     fuse: Option<u32>,
 }
@@ -189,8 +190,15 @@ impl Memory {
         let now = Time(ValueDate::from(self.state.borrow().today).end().0 - 3_600_000);
         let (cluster, currency) =
             (Box::new(Link(self.state.clone())), Currency::from_code("EUR").unwrap());
-        let mirror =
-            Mirror { cluster, id: self.accounts["bank"], currency, now, closed_through: None };
+        let log_index = self.state.borrow().log_index;
+        let mirror = Mirror {
+            cluster,
+            id: self.accounts["bank"],
+            currency,
+            now,
+            closed_through: None,
+            log_index,
+        };
         let result =
             command(&mirror, &|alias| Ok(self.accounts[&alias[4..]])).now_or_never().unwrap();
         self.state.borrow_mut().fuse = None;
@@ -298,6 +306,7 @@ impl Product for Memory {
 
     fn restore(&mut self) -> bool {
         let today = self.state.borrow().today;
-        self.backup.take().map(|it| self.state.replace(State { today, ..it })).is_some()
+        let log_index = (ValueDate::from(today).end().0 - 3_600_000) * 1_000;
+        self.backup.take().map(|it| self.state.replace(State { today, log_index, ..it })).is_some()
     }
 }

@@ -89,6 +89,7 @@ pub(super) struct Tally {
 
 pub(super) struct Month {
     pub(super) bank: Bank,
+    seed: u64,
     rng: StdRng,
     is_traced: bool,
     /// Those that have reached the user, and those that are still on their way.
@@ -107,6 +108,7 @@ impl Month {
     pub(super) fn new(seed: u64, first_day: &str) -> Self {
         Self {
             bank: Bank::new(seed, first_day),
+            seed,
             rng: StdRng::seed_from_u64(!seed),
             is_traced: std::env::var_os("PAYCORE_TEST_SEED").is_some(),
             files: Vec::new(),
@@ -127,9 +129,10 @@ impl Month {
     /// Returns the first fault, after its date.
     pub(super) fn run(mut self, product: &mut impl Product) -> Result<Tally, String> {
         self.trace(format_args!("{:?}", self.bank.habits));
-        // After a restore, only a reference tells a lost payout from a fee.
-        let restores = self.bank.habits.quotes_payouts && self.rng.random_bool(0.4);
-        let backup_day = restores.then(|| self.rng.random_range(1..9));
+        let mut own = StdRng::seed_from_u64(self.seed.rotate_left(32));
+        let rng = if self.bank.habits.quotes_payouts { &mut self.rng } else { &mut own };
+        let backup_day = rng.random_bool(0.4).then(|| rng.random_range(1..9));
+        let mut was_restored = false;
         for day in 0..DAYS {
             let date = self.bank.date(day);
             product.begin_day(&date);
@@ -138,6 +141,7 @@ impl Month {
             }
             if Some(day - 4) == backup_day && product.restore() {
                 self.trace(format_args!("restore"));
+                was_restored = !self.tables.is_empty();
                 (self.stated, self.orders, self.restored_on) =
                     (BTreeSet::new(), BTreeSet::new(), Some(day));
             }
@@ -145,6 +149,11 @@ impl Month {
         }
         let closed = operator::close(&mut self, product, DAYS - 1);
         let by_hand = closed.map_err(|fault| format!("at the end: {fault}"))?;
+        if was_restored {
+            let rows = self.tables.concat();
+            self.pay(product, DAYS - 1, &rows, false)
+                .map_err(|fault| format!("afterwards: {fault}"))?;
+        }
         Ok(Tally { entries: self.bank.booked.len(), by_hand })
     }
 
@@ -293,6 +302,8 @@ impl Month {
             self.pay(product, day, &rows, false)?;
         }
         self.read_all(product)?;
+        // While a debit is open this is refused, and payouts wait for the end of the month.
+        product.settle("restore", &[], None);
         self.restored_on = None;
         Ok(())
     }

@@ -25,6 +25,7 @@ pub(super) fn close(
         let turn = |it: &Value| match it["kind"].as_str().unwrap() {
             "not_booked" | "only_in_books" | "missing_statement" => None,
             "overdue" => Some(2),
+            "restored" => Some(3),
             _ if it["source"].as_str().is_none_or(|it| it.starts_with("status")) => Some(2),
             _ => Some(usize::from(is_maybe_repeat(it))),
         };
@@ -44,7 +45,7 @@ pub(super) fn close(
             });
         }
         for finding in due {
-            let is_settled = if first == 2 {
+            let is_settled = if first >= 2 {
                 product.settle(finding["id"].as_str().unwrap(), &[], None)
             } else {
                 answer(month, product, finding, findings, day, &mut by_hand)
@@ -117,6 +118,7 @@ fn answer(
     let mut early: Vec<_> =
         postings.iter().filter(|it| early.iter().any(|id| **id == *it.id)).collect();
     let (mut with, mut new, mut known) = (Vec::new(), Vec::<&Payment>::new(), 0);
+    let mut is_repeat = false;
     for it in payments {
         let count = lacking.entry((it.account.clone(), it.amount)).or_default();
         if let Some(at) =
@@ -125,6 +127,7 @@ fn answer(
             with.push(early.remove(at).id.clone());
         } else if let Some(payout) = &it.payout {
             with.push(payout.clone());
+            is_repeat |= *count <= 0;
         } else if *count > 0 && !by_hand.contains(&it.id) {
             *count -= 1;
             new.push(it);
@@ -140,9 +143,28 @@ fn answer(
     with.extend(
         new.iter().map(|it| product.transfer(&it.account, it.amount, &month.bank.date(day))),
     );
-    let is_taken = product.settle(id, &with, last);
+    let is_taken =
+        product.settle(id, &with, last) || !is_repeat && settle_lost(product, id, &with, last);
     by_hand.extend(booked.into_iter().filter(|_| is_taken));
     is_taken || is_maybe_repeat(finding) && product.settle(id, &[], None)
+}
+
+/// After a restore, a debit is booked with the rows that it paid, and the return of a lost payout goes to the payer.
+fn settle_lost(product: &mut impl Product, id: &str, with: &[String], last: Option<&str>) -> bool {
+    let (payouts, others): (Vec<_>, Vec<_>) =
+        with.iter().cloned().partition(|it| it.starts_with("PY"));
+    if payouts.is_empty() {
+        return product.settle(id, &[others, vec!["no-payout".to_owned()]].concat(), last);
+    }
+    // The command refuses unless just those that the cluster lacks are named as rows.
+    (1..1_u32 << payouts.len()).any(|lost| {
+        let name = |(at, it): (usize, &String)| {
+            if lost >> at & 1 == 1 { format!("row:{it}") } else { it.clone() }
+        };
+        let with: Vec<_> = payouts.iter().enumerate().map(name).chain(others.clone()).collect();
+        product.settle(id, &with, Some("seller"))
+    }) || product.settle(id, &[with, &["no-payout".to_owned()]].concat(), last)
+        || product.settle(id, &others, Some("seller"))
 }
 
 /// How many postings of each amount each account should still get.

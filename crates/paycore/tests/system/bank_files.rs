@@ -12,5 +12,6 @@ mod model;
 mod modelled;
 mod month;
 mod payouts;
+mod restore;
 mod tenant;
 mod wires;
