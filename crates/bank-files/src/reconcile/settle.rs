@@ -4,11 +4,12 @@ use app::exit::Failure;
 use client::AccountId;
 
 use super::books::{self, Books};
-use super::gaps;
 use super::report::Report;
 use super::run::Run;
+use super::{gaps, restore};
+use crate::day::Day;
 use crate::mirror::Mirror;
-use crate::payouts::{self, Standing};
+use crate::payouts::Standing;
 use crate::profile::{Profile, Resolve};
 use crate::register::{Action, Item, Record, Share, Target};
 
@@ -26,7 +27,9 @@ pub async fn settle(
     answer: &Answer,
     resolve: Resolve<'_>,
 ) -> Result<Report, Failure> {
-    let mut run = Run::start(mirror, profile, resolve, None, Report::default()).await?;
+    // An entry's id begins with its day. One that was dismissed may be older than all that is open.
+    let day = Day::parse(id).ok();
+    let mut run = Run::start(mirror, profile, resolve, day, Report::default()).await?;
     loop {
         let books = run.read_books().await?;
         match answer {
@@ -49,7 +52,9 @@ async fn explain(
     account: Option<AccountId>,
 ) -> Result<(), Failure> {
     let (mirror, known) = (run.mirror, &run.register.known);
-    let item = known.open_items().find(|it| it.id == id).ok_or_else(|| not_listed("entry", id))?;
+    let dismissed = || known.items().find(|it| it.id == id && known.is_repeat(id));
+    let item = known.open_items().find(|it| it.id == id).or_else(dismissed);
+    let item = item.ok_or_else(|| not_listed("entry", id))?;
     if with.iter().any(|it| item.rivals().contains(it)) {
         let cause = format!("--with names an entry that {id} may repeat");
         return Err(
@@ -57,7 +62,7 @@ async fn explain(
         );
     }
     let mut shares = Vec::<Share>::new();
-    for name in with {
+    for name in with.iter().filter(|it| !restore::is_about_rows(it)) {
         let postings = books.strays.iter().filter(|it| it.transfer == *name);
         let early = books::notified(known).into_iter().filter(|it| it.id == name);
         let mut found: Vec<_> = postings
@@ -96,12 +101,7 @@ async fn explain(
             return Err(refusal(cause).with_hint("name the rest, or give it to an --account"));
         }
     }
-    // The bank has paid a lost payout, so its row must not be paid again.
-    for lost in known.unsettled().filter(|it| it.item.as_deref() == Some(id) && item.amount < 0) {
-        if !books.has(&lost.reference) {
-            payouts::mark_as_paid(mirror, &lost.reference, id).await?;
-        }
-    }
+    restore::mark_rows(mirror, (known, &books), &item, with, &shares).await?;
     run.register.known.decide_shares(id, shares);
     Ok(())
 }
@@ -123,6 +123,9 @@ async fn payouts_of(
 
 async fn dismiss(run: &mut Run<'_>, books: &Books, id: &str) -> Result<(), Failure> {
     let (mirror, known) = (run.mirror, &run.register.known);
+    if let Some(last) = restore::last_day(known).filter(|_| id == restore::ID) {
+        return restore::confirm(mirror, &mut run.register, last);
+    }
     let item = known.open_items().find(|it| it.id == id);
     if let Some(item) = item {
         if item.rivals().is_empty() {
@@ -166,6 +169,6 @@ fn not_listed(what: &str, id: &str) -> Failure {
         .with_hint("it may be settled already; `paycore bank reconcile` lists what is open")
 }
 
-fn refusal(cause: String) -> Failure {
+pub(super) fn refusal(cause: String) -> Failure {
     Failure::coded("INVALID_FIELD", cause)
 }

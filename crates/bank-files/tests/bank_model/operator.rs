@@ -1,6 +1,6 @@
 //! A person who closes the month: asks the bank what each listed entry really is, and settles it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::civil::Date;
 use serde_json::Value;
@@ -17,7 +17,7 @@ pub(super) fn close(
     product: &mut impl Product,
     day: i64,
 ) -> Result<usize, String> {
-    let mut answers = 0;
+    let (mut answers, mut by_hand) = (0, BTreeSet::new());
     for _ in 0..ROUNDS_MAX {
         let report = month.read_all(product)?;
         let findings = report["findings"].as_array().unwrap();
@@ -25,6 +25,7 @@ pub(super) fn close(
         let turn = |it: &Value| match it["kind"].as_str().unwrap() {
             "not_booked" | "only_in_books" | "missing_statement" => None,
             "overdue" => Some(2),
+            "restored" => Some(3),
             _ if it["source"].as_str().is_none_or(|it| it.starts_with("status")) => Some(2),
             _ => Some(usize::from(is_maybe_repeat(it))),
         };
@@ -44,10 +45,10 @@ pub(super) fn close(
             });
         }
         for finding in due {
-            let is_settled = if first == 2 {
+            let is_settled = if first >= 2 {
                 product.settle(finding["id"].as_str().unwrap(), &[], None)
             } else {
-                answer(month, product, finding, findings, day)
+                answer(month, product, finding, findings, day, &mut by_hand)
             };
             month.trace(format_args!("=== settled {is_settled}: {finding}"));
             settled += usize::from(is_settled);
@@ -90,12 +91,14 @@ fn is_lacking(month: &Month, postings: &[Posting], finding: &Value, days: i32) -
     })
 }
 
+/// `by_hand` has the payments that earlier answers booked. Another report of one must not pass for an equal payment.
 fn answer(
     month: &Month,
     product: &mut impl Product,
     finding: &Value,
     all: &[Value],
     day: i64,
+    by_hand: &mut BTreeSet<(usize, usize)>,
 ) -> bool {
     let id = finding["id"].as_str().unwrap();
     let payments = payments_of(month, finding);
@@ -115,6 +118,7 @@ fn answer(
     let mut early: Vec<_> =
         postings.iter().filter(|it| early.iter().any(|id| **id == *it.id)).collect();
     let (mut with, mut new, mut known) = (Vec::new(), Vec::<&Payment>::new(), 0);
+    let mut is_repeat = false;
     for it in payments {
         let count = lacking.entry((it.account.clone(), it.amount)).or_default();
         if let Some(at) =
@@ -123,7 +127,8 @@ fn answer(
             with.push(early.remove(at).id.clone());
         } else if let Some(payout) = &it.payout {
             with.push(payout.clone());
-        } else if *count > 0 {
+            is_repeat |= *count <= 0;
+        } else if *count > 0 && !by_hand.contains(&it.id) {
             *count -= 1;
             new.push(it);
         } else {
@@ -133,11 +138,33 @@ fn answer(
     if known > 0 {
         return is_maybe_repeat(finding) && product.settle(id, &[], None);
     }
+    let booked: Vec<_> = new.iter().map(|it| it.id).collect();
     let last = new.pop().map(|it| it.account.as_str());
     with.extend(
         new.iter().map(|it| product.transfer(&it.account, it.amount, &month.bank.date(day))),
     );
-    product.settle(id, &with, last) || is_maybe_repeat(finding) && product.settle(id, &[], None)
+    let is_taken =
+        product.settle(id, &with, last) || !is_repeat && settle_lost(product, id, &with, last);
+    by_hand.extend(booked.into_iter().filter(|_| is_taken));
+    is_taken || is_maybe_repeat(finding) && product.settle(id, &[], None)
+}
+
+/// After a restore, a debit is booked with the rows that it paid, and the return of a lost payout goes to the payer.
+fn settle_lost(product: &mut impl Product, id: &str, with: &[String], last: Option<&str>) -> bool {
+    let (payouts, others): (Vec<_>, Vec<_>) =
+        with.iter().cloned().partition(|it| it.starts_with("PY"));
+    if payouts.is_empty() {
+        return product.settle(id, &[others, vec!["no-payout".to_owned()]].concat(), last);
+    }
+    // The command refuses unless just those that the cluster lacks are named as rows.
+    (1..1_u32 << payouts.len()).any(|lost| {
+        let name = |(at, it): (usize, &String)| {
+            if lost >> at & 1 == 1 { format!("row:{it}") } else { it.clone() }
+        };
+        let with: Vec<_> = payouts.iter().enumerate().map(name).chain(others.clone()).collect();
+        product.settle(id, &with, Some("seller"))
+    }) || product.settle(id, &[with, &["no-payout".to_owned()]].concat(), last)
+        || product.settle(id, &others, Some("seller"))
 }
 
 /// How many postings of each amount each account should still get.
