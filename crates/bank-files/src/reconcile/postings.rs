@@ -8,6 +8,7 @@ use super::books::Books;
 use super::identity::CANDIDATES_MAX;
 use super::plan::{Open, Planner, Verdict};
 use super::report::{Doubt, Kind};
+use super::restore;
 use super::rules::{Rules, Ruling};
 use crate::cluster::Posting;
 use crate::day::{Day, Days};
@@ -47,10 +48,14 @@ impl<'a> Postings<'a> {
 
     /// For a transfer that was given the item's id.
     pub(super) fn match_by_id(&mut self, planner: &mut Planner<'_>) {
+        let known = planner.known;
         self.pass(
             planner,
             |this, it| this.quoting([it.item.id], Some(it.item.amount)),
-            |_, _| None,
+            |it, _| {
+                let why = "a transfer names it, but not the rows that the restore may have lost";
+                restore::may_be_lost(known, &it.item).then(|| Doubt::new(Kind::UnknownPayout, why))
+            },
         );
     }
 

@@ -21,7 +21,7 @@ pub(super) const ID: &str = "restore";
 const ROW: &str = "row:";
 const NO_PAYOUT: &str = "no-payout";
 
-fn may_be_lost(known: &Known, item: &Item<'_>) -> bool {
+pub(super) fn may_be_lost(known: &Known, item: &Item<'_>) -> bool {
     item.amount < 0 && known.watch.lost.is_some_and(|it| item.movement.days.1 >= it.0)
 }
 

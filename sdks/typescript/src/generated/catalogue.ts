@@ -559,6 +559,7 @@ export const EventType = {
   AUTHORIZATION_CREATED: "paycore.authorization.created.v1",
   AUTHORIZATION_REVOKED: "paycore.authorization.revoked.v1",
   AUTHORIZATION_USED: "paycore.authorization.used.v1",
+  BILL_LINK_AUTOPAY_ENDED: "paycore.bill_link.autopay_ended.v1",
   BILL_LINK_CREATED: "paycore.bill_link.created.v1",
   BILL_LINK_REMOVED: "paycore.bill_link.removed.v1",
   CARD_AUTOPAY_MISSED: "paycore.card.autopay_missed.v1",

@@ -1,8 +1,10 @@
 //! A store that is not the cluster's, or that loses objects.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
+use std::time::Duration;
 
 use super::{History, STATUS, objects_in, until_archived, until_status_says, with_archive};
 use crate::support::receiver::Receiver;
@@ -19,6 +21,28 @@ fn start(folder: &Path, nodes: u64) -> (Cluster, History) {
 
 fn has_dropped(cluster: &Cluster) -> bool {
     cluster.ids().iter().any(|id| cluster.log_of(&format!("n{id}")).contains("history archived"))
+}
+
+fn checkpoint_eagerly(cluster: &mut Cluster, id: u64) {
+    let eager = ("[archive]", "[store]\ncheckpoint_log_bytes = 1\n[archive]");
+    let topology = cluster.edit_topology("eager.toml", &[eager]);
+    cluster.stop_node(id);
+    cluster.start_node_with(id, &topology);
+    until("a checkpoint", || cluster.status(id).filter(|status| status.checkpoint_index > 0));
+}
+
+/// Pays, and waits until each shard has another object.
+fn archive_more(cluster: &Cluster, history: &mut History, folder: &Path) {
+    let before = objects_in(folder);
+    history.pay(cluster, 3);
+    // A payment may reach its second shard after the clock has advanced, so once is not enough.
+    until("archiving goes on", || {
+        cluster.run("clock advance 3d");
+        std::thread::sleep(Duration::from_secs(1));
+        let new = objects_in(folder).into_iter().filter(|it| !before.contains(it));
+        let shards = BTreeSet::from_iter(new.map(|it| Path::new(&it).parent().map(Path::to_owned)));
+        (shards.len() == 2).then_some(())
+    });
 }
 
 /// Archives two more periods on a node that has archived none.
@@ -83,11 +107,7 @@ fn a_lost_object_is_uploaded_again_by_the_replica_that_has_its_records() {
     let folder = tempfile::tempdir().unwrap();
     let (mut cluster, mut history) = start(folder.path(), 3);
     // Node 3 ends more volumes within the period, so its copy has other bytes.
-    let eager = ("[archive]", "[store]\ncheckpoint_log_bytes = 1\n[archive]");
-    let topology = cluster.edit_topology("eager.toml", &[eager]);
-    cluster.stop_node(3);
-    cluster.start_node_with(3, &topology);
-    until("a checkpoint", || cluster.status(3).filter(|status| status.checkpoint_index > 0));
+    checkpoint_eagerly(&mut cluster, 3);
     history.pay(&cluster, 3);
     cluster.json("clock advance 1d");
     let before = history.pages(&cluster);
@@ -111,28 +131,28 @@ fn a_lost_object_is_uploaded_again_by_the_replica_that_has_its_records() {
         until("the copy is adopted", || log().contains("copy adopted").then_some(()));
     }
     assert_eq!(history.pages(&cluster), before);
-
-    let objects = objects_in(folder.path()).len();
-    history.pay(&cluster, 3);
-    until("the clock advances", || (cluster.run("clock advance 3d").0 == 0).then_some(()));
-    until("archiving goes on", || (objects_in(folder.path()).len() >= objects + 2).then_some(()));
+    archive_more(&cluster, &mut history, folder.path());
 }
 
 #[test]
 fn a_replica_that_catches_up_by_a_snapshot_uploads_the_last_copy() {
     let folder = tempfile::tempdir().unwrap();
     let (mut cluster, mut history) = start(folder.path(), 3);
-    history.pay(&cluster, 3);
+    checkpoint_eagerly(&mut cluster, 3);
+    cluster.json("clock advance 1d");
+    history.pages(&cluster);
     cluster.settled();
+    let applied = cluster.status(3).unwrap().applied_index;
+    until("a checkpoint", || cluster.status(3).filter(|it| it.checkpoint_index >= applied));
     cluster.stop_node(3);
-    let mut lost = Vec::new();
-    for count in [2, 4] {
-        until("the clock advances", || (cluster.run("clock advance 3d").0 == 0).then_some(()));
-        let dropped = |id| cluster.log_of(&format!("n{id}")).matches("history archived").count();
-        until("two nodes have archived", || (dropped(1).min(dropped(2)) >= count).then_some(()));
-        lost.extend(objects_in(folder.path()).into_iter().filter(|_| count == 2));
-        history.pay(&cluster, 3);
-    }
+    until("the clock advances", || (cluster.run("clock advance 2d").0 == 0).then_some(()));
+    until("two nodes have archived", || {
+        [1, 2].map(|id| cluster.has_archived(id)).eq(&[true; 2]).then_some(())
+    });
+    let lost = objects_in(folder.path());
+    // Further checkpoints take from the log what node 3 lacks.
+    archive_more(&cluster, &mut history, folder.path());
+    archive_more(&cluster, &mut history, folder.path());
     for object in lost {
         fs::remove_file(folder.path().join(object)).unwrap();
     }
