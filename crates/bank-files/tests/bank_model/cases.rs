@@ -323,6 +323,17 @@ fn a_lost_payout_stops_new_ones_and_is_not_paid_again() {
     }
 }
 
+#[test]
+fn a_transfer_that_names_a_debit_does_not_say_which_rows_were_lost() {
+    let mut account = Account::new();
+    lose(&mut account, "a,7");
+    let debit = account.statement(10, &[(-7, "NTRFNONREF", "")]);
+    let findings = account.read(&debit, &["unknown_payout", "restored"]);
+    let text = Text { memo: id(&findings[0]).into(), ..Text::default() };
+    account.memory.state.borrow_mut().post(account.memory.accounts["seller"], -700, None, text);
+    account.read(&debit, &["unknown_payout", "restored"]);
+}
+
 /// Pays the rows, and loses them in a restore. Returns their order.
 fn lose(account: &mut Account, rows: &str) -> String {
     account.state(9, &[], &[]);

@@ -19,8 +19,8 @@ use crate::cross_shard_batch;
 /// Ticks to skip once everything is hashed. Recent journals are still in memory after that.
 const REST_TICKS: u16 = 4;
 
-/// Ticks to skip after a failed read: a minute.
-const RETRY_TICKS: u16 = 3_000;
+/// Ticks to skip after a failed read: ten seconds. Archiving waits for the seal meanwhile.
+const RETRY_TICKS: u16 = 500;
 
 /// The longest turn: a second. A step that waits for the archive must not hold up other shards.
 const TURN_TICKS: u16 = 50;

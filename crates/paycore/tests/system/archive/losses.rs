@@ -23,14 +23,6 @@ fn has_dropped(cluster: &Cluster) -> bool {
     cluster.ids().iter().any(|id| cluster.log_of(&format!("n{id}")).contains("history archived"))
 }
 
-fn checkpoint_eagerly(cluster: &mut Cluster, id: u64) {
-    let eager = ("[archive]", "[store]\ncheckpoint_log_bytes = 1\n[archive]");
-    let topology = cluster.edit_topology("eager.toml", &[eager]);
-    cluster.stop_node(id);
-    cluster.start_node_with(id, &topology);
-    until("a checkpoint", || cluster.status(id).filter(|status| status.checkpoint_index > 0));
-}
-
 /// Pays, and waits until each shard has another object.
 fn archive_more(cluster: &Cluster, history: &mut History, folder: &Path) {
     let before = objects_in(folder);
@@ -107,7 +99,11 @@ fn a_lost_object_is_uploaded_again_by_the_replica_that_has_its_records() {
     let folder = tempfile::tempdir().unwrap();
     let (mut cluster, mut history) = start(folder.path(), 3);
     // Node 3 ends more volumes within the period, so its copy has other bytes.
-    checkpoint_eagerly(&mut cluster, 3);
+    let eager = ("[archive]", "[store]\ncheckpoint_log_bytes = 1\n[archive]");
+    let topology = cluster.edit_topology("eager.toml", &[eager]);
+    cluster.stop_node(3);
+    cluster.start_node_with(3, &topology);
+    until("a checkpoint", || cluster.status(3).filter(|status| status.checkpoint_index > 0));
     history.pay(&cluster, 3);
     cluster.json("clock advance 1d");
     let before = history.pages(&cluster);
@@ -138,12 +134,10 @@ fn a_lost_object_is_uploaded_again_by_the_replica_that_has_its_records() {
 fn a_replica_that_catches_up_by_a_snapshot_uploads_the_last_copy() {
     let folder = tempfile::tempdir().unwrap();
     let (mut cluster, mut history) = start(folder.path(), 3);
-    checkpoint_eagerly(&mut cluster, 3);
-    cluster.json("clock advance 1d");
-    history.pages(&cluster);
     cluster.settled();
     let applied = cluster.status(3).unwrap().applied_index;
-    until("a checkpoint", || cluster.status(3).filter(|it| it.checkpoint_index >= applied));
+    cluster.json("clock advance 1d");
+    until("a checkpoint", || cluster.status(3).filter(|it| it.checkpoint_index > applied));
     cluster.stop_node(3);
     until("the clock advances", || (cluster.run("clock advance 2d").0 == 0).then_some(()));
     until("two nodes have archived", || {
