@@ -23,6 +23,14 @@ fn has_dropped(cluster: &Cluster) -> bool {
     cluster.ids().iter().any(|id| cluster.log_of(&format!("n{id}")).contains("history archived"))
 }
 
+fn checkpoint_eagerly(cluster: &mut Cluster, id: u64) {
+    let eager = ("[archive]", "[store]\ncheckpoint_log_bytes = 1\n[archive]");
+    let topology = cluster.edit_topology("eager.toml", &[eager]);
+    cluster.stop_node(id);
+    cluster.start_node_with(id, &topology);
+    until("a checkpoint", || cluster.status(id).filter(|status| status.checkpoint_index > 0));
+}
+
 /// Pays, and waits until each shard has another object.
 fn archive_more(cluster: &Cluster, history: &mut History, folder: &Path) {
     let before = objects_in(folder);
@@ -99,11 +107,7 @@ fn a_lost_object_is_uploaded_again_by_the_replica_that_has_its_records() {
     let folder = tempfile::tempdir().unwrap();
     let (mut cluster, mut history) = start(folder.path(), 3);
     // Node 3 ends more volumes within the period, so its copy has other bytes.
-    let eager = ("[archive]", "[store]\ncheckpoint_log_bytes = 1\n[archive]");
-    let topology = cluster.edit_topology("eager.toml", &[eager]);
-    cluster.stop_node(3);
-    cluster.start_node_with(3, &topology);
-    until("a checkpoint", || cluster.status(3).filter(|status| status.checkpoint_index > 0));
+    checkpoint_eagerly(&mut cluster, 3);
     history.pay(&cluster, 3);
     cluster.json("clock advance 1d");
     let before = history.pages(&cluster);
@@ -135,9 +139,13 @@ fn a_replica_that_catches_up_by_a_snapshot_uploads_the_last_copy() {
     let folder = tempfile::tempdir().unwrap();
     let (mut cluster, mut history) = start(folder.path(), 3);
     cluster.settled();
-    let applied = cluster.status(3).unwrap().applied_index;
     cluster.json("clock advance 1d");
-    until("a checkpoint", || cluster.status(3).filter(|it| it.checkpoint_index > applied));
+    let has_volume = |shard| {
+        let files = cluster.home.path().join(format!("n3/shard-0{shard}")).read_dir().unwrap();
+        files.flatten().any(|it| it.file_name().to_string_lossy().starts_with("vol-"))
+    };
+    until("the period has ended", || (0..2).all(has_volume).then_some(()));
+    checkpoint_eagerly(&mut cluster, 3);
     cluster.stop_node(3);
     until("the clock advances", || (cluster.run("clock advance 2d").0 == 0).then_some(()));
     until("two nodes have archived", || {
