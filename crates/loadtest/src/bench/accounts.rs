@@ -16,6 +16,7 @@ use super::intents::{Intents, OPENING};
 use super::keys::Keys;
 use super::lane::{Lane, RECONNECT_AFTER};
 use super::load::LIVENESS;
+use super::rush::Rush;
 use super::template::CURRENCY;
 
 pub(super) const BATCH_PATH: &str = "/paycore.v1.Payments/SubmitBatch";
@@ -107,7 +108,7 @@ impl Opener<'_> {
             account: self.intents.account(account).to_string(),
             owner: String::new(),
             buckets: None,
-            is_protected: None,
+            is_protected: self.intents.rush.and_then(Rush::eve).map(|_| true),
             currency_code: CURRENCY.to_owned(),
             kind: v1::AccountKind::Wallet.into(),
             opening_balance: Some(v1::Money { currency_code: CURRENCY.to_owned(), units_minor }),

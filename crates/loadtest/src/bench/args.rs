@@ -46,7 +46,7 @@ pub struct Args {
     /// Number of shards. With --cluster it is discovered
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=64))]
     #[arg(default_value_if("cluster", ArgPredicate::IsPresent, "1"))]
-    #[arg(default_value_if("preset", "festival", "16"))]
+    #[arg(default_value_if("preset", ArgPredicate::IsPresent, "16"))]
     pub(super) shards: u16,
     /// Number of Raft groups that carry the shards at the start [default: one for each shard]
     #[arg(long, value_name = "N", conflicts_with = "cluster", value_parser = clap::value_parser!(u16).range(1..=64))]
@@ -71,7 +71,8 @@ pub struct Args {
     pub(super) count: Option<u64>,
     /// Number of accounts
     #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u32).range(2..=100_000_000))]
-    #[arg(default_value_if("preset", "festival", "1000000"))]
+    #[arg(default_value_ifs([("door", "http", "10000"), ("door", "phone", "10000")]))]
+    #[arg(default_value_if("preset", ArgPredicate::IsPresent, "1000000"))]
     pub(super) accounts: u32,
     /// Maximum requests per frame [default: 8192; 1 for transfer-single, transfer-flood, marketplace, checkout, offer,
     /// repayment and wallet; 64 for envelope-rush and spring-festival]
@@ -113,12 +114,17 @@ pub struct Args {
     pub(super) views: u16,
     /// envelope-rush, spring-festival: API to read envelopes through
     #[arg(long, value_name = "API", value_enum, default_value_t = ViewApi::Unary)]
-    #[arg(default_value_if("preset", "festival", "session"))]
+    #[arg(default_value_ifs([("door", "http", "unary"), ("door", "phone", "unary")]))]
+    #[arg(default_value_if("preset", ArgPredicate::IsPresent, "session"))]
     pub(super) view_api: ViewApi,
     /// With --preset, how long claims and views go on after an envelope's last share, or a range such as `60s..65s`
     /// [default: 1m]
     #[arg(long, value_name = "TIME", requires = "preset")]
     pub(super) late: Option<Lateness>,
+    /// With --preset new-years-eve, percentage of envelopes that are sent with the password instead of a device's
+    /// signature [default: 0%]
+    #[arg(long, value_name = "P%", value_parser = percent)]
+    pub(super) by_password: Option<u8>,
     /// repayment, wallet: rate of each bank fault (dropped request, slow response, late payment, decline, and payment
     /// after a decline)
     #[arg(long, default_value = "5%", value_parser = percent)]
@@ -133,7 +139,7 @@ pub struct Args {
     pub(super) door: Option<Api>,
     /// Kind of idempotency keys
     #[arg(long, value_enum, default_value_t = KeyOrder::Ordered)]
-    #[arg(default_value_if("preset", "festival", "random"))]
+    #[arg(default_value_if("preset", ArgPredicate::IsPresent, "random"))]
     pub(super) keys: KeyOrder,
     /// Faults to inject, timed from the start, such as `leader-kill@10s,gateway-kill@20s`. Faults: leader-kill,
     /// node-kill, gateway-kill, all-kill, and bank-kill (repayment and wallet only). Killed processes restart after 2
@@ -257,6 +263,10 @@ pub(super) enum Preset {
     /// An assumed New Year's Eve: 2.6 shares an envelope with a long tail, 5% of envelopes unclaimed, and --late 1m
     /// --shards 16 --groups 1 --accounts 1000000 --keys random --view-api session
     Festival,
+    /// The same load with protected wallets, greetings and sends that a device signs. The cluster that the bench starts
+    /// has TLS, API keys, a risk engine that takes 20 ms, and a continuous backup. With --api phone or http:
+    /// --accounts 10000 --connections 256
+    NewYearsEve,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
@@ -290,6 +300,14 @@ pub(super) enum Api {
     Unary,
     /// One HTTP/JSON call per request, and one connection per caller
     Http,
+    /// As http, with a session for each customer instead of an API key. Needs --preset new-years-eve
+    Phone,
+}
+
+impl Api {
+    pub(super) const fn is_http(self) -> bool {
+        matches!(self, Self::Http | Self::Phone)
+    }
 }
 
 /// What idempotency keys look like.
@@ -358,6 +376,30 @@ mod tests {
         assert_eq!(plan(explicit), released);
         assert_eq!(plan("checkout --preset festival"), None);
         assert!(args("envelope-rush --preset festival --cluster 127.0.0.1:1").discovers_shards());
+    }
+
+    #[test]
+    fn new_years_eve_goes_in_sessions_or_over_http_and_refuses_what_it_cannot_use() {
+        let plan = |flags: &str| {
+            let words = "bench envelope-rush".split(' ').chain(flags.split(' '));
+            let args = Line::try_parse_from(words).unwrap().args;
+            let plan = Plan::of(&args, &Client::default()).map_err(|why| why.to_string())?;
+            Ok::<_, String>((plan.shards, plan.accounts, plan.connections, plan.view_api))
+        };
+        let eve = |flags: &str| plan(&format!("--preset new-years-eve {flags}"));
+        assert_eq!(eve("--by-password 1%"), plan("--preset festival"));
+        assert_eq!(eve("--api phone"), Ok((16, 10_000, 256, ViewApi::Unary)));
+        assert_eq!(eve("--api http"), eve("--api phone"));
+        for (refused, word) in [
+            (eve("--api unary"), "--api session"),
+            (eve("--api phone --cluster 127.0.0.1:1"), "--api phone supports neither"),
+            (eve("--api phone --view-api session"), "--view-api"),
+            (plan("--preset festival --api http"), "--api session"),
+            (plan("--preset festival --api phone"), "new-years-eve"),
+            (plan("--preset festival --by-password 1%"), "new-years-eve"),
+        ] {
+            assert!(refused.clone().is_err_and(|why| why.contains(word)), "{refused:?}");
+        }
     }
 
     #[test]

@@ -14,6 +14,9 @@ use tokio::net::TcpStream;
 
 use super::args::Store;
 use super::flow;
+use super::gate::GatewayAddress;
+use super::production::{self, BACKUP, Production};
+use super::risk::Judged;
 use super::status;
 use super::threads::Threads;
 use super::usage::Usage;
@@ -50,6 +53,8 @@ pub(super) struct Layout {
     /// Whether merchants are charged a fee, and customers can show payment codes.
     pub(super) is_retail: bool,
     pub(super) clock_start: Option<&'static str>,
+    /// Whether it has [what production has](production).
+    pub(super) is_production: bool,
 }
 
 /// The processes of a cluster. They are killed when it is dropped.
@@ -62,7 +67,8 @@ pub(crate) struct Cluster {
     bank: Option<(String, u8)>,
     gateway: String,
     http: String,
-    nodes: BTreeMap<u64, String>,
+    nodes: BTreeMap<u64, GatewayAddress>,
+    production: Option<Production>,
     /// The admin addresses of the nodes and the gateway.
     admins: BTreeMap<Role, String>,
     processes: launcher::Cluster,
@@ -93,7 +99,7 @@ impl Cluster {
             nodes: nodes.clone(),
             gateways: vec![Gateway { grpc: gateway.clone(), http: Some(http.clone()) }],
         };
-        let cluster = Self {
+        let mut cluster = Self {
             program: program.to_owned(),
             dir: dir.to_owned(),
             shards,
@@ -101,12 +107,26 @@ impl Cluster {
             bank: layout.bank_errors.map(|errors| (bank, errors)),
             gateway,
             http,
-            nodes,
+            nodes: nodes.iter().map(|(id, at)| (*id, GatewayAddress::plain(at))).collect(),
+            production: None,
             admins,
             processes: launcher::Cluster::with_folders(dir)?,
             past_usage: RefCell::default(),
         };
-        std::fs::write(cluster.topology(), format!("{topology}{}", cluster.sections(layout)?))?;
+        let (risk, security) = layout.is_production.then(production::sections).transpose()?.unzip();
+        let security = security.as_deref().unwrap_or("\n[tls]\nplaintext = true\n");
+        let sections = cluster.sections(layout)?;
+        std::fs::write(cluster.topology(), format!("{topology}{security}{sections}"))?;
+        if let Some(risk) = risk {
+            let production = Production::prepare(
+                || cluster.paycore(),
+                &cluster.processes,
+                &cluster.gateway,
+                risk,
+            )?;
+            cluster.nodes = nodes.iter().map(|(id, at)| (*id, production.peer.at(at))).collect();
+            cluster.production = Some(production);
+        }
         for role in cluster.admins.keys() {
             cluster.processes.define(*role, cluster.server(*role, cluster.topology()));
         }
@@ -121,9 +141,7 @@ impl Cluster {
         // Without a fee, a checkout moves money just like a transfer.
         let fee_ppm = if layout.is_retail { flow::wallet::MERCHANT_FEE_PPM } else { 0 };
         let store = toml::Value::try_from(layout.store)?;
-        let mut text = format!(
-            "\n[store]\nkind = {store}\n\n[tls]\nplaintext = true\n\n[charges]\nfee_ppm = {fee_ppm}\n"
-        );
+        let mut text = format!("\n[store]\nkind = {store}\n\n[charges]\nfee_ppm = {fee_ppm}\n");
         if let Some((address, errors)) = &self.bank {
             std::fs::write(self.dir.join(BANK_SECRET), format!("{:032x}", rand::random::<u128>()))?;
             let window_s = if *errors == 0 { PATIENT_WINDOW_S } else { BANK_WINDOW_S };
@@ -152,6 +170,9 @@ impl Cluster {
         let mut command = self.processes.server(self.paycore(), role, topology);
         command.arg(format!("--threads={threads}"));
         command.args(self.admin(role).into_iter().flat_map(|admin| ["--admin", admin]));
+        if let Some(production) = self.production.as_ref().filter(|_| role == Role::GATEWAY) {
+            command.arg("--keys").arg(production.key_file());
+        }
         command
     }
 
@@ -179,6 +200,11 @@ impl Cluster {
         self.processes.roles().into_iter().try_for_each(|role| self.start(role).map(drop))
     }
 
+    /// Starts the continuous backup, if there is one. The cluster must be ready.
+    pub(super) fn start_backup(&self) -> anyhow::Result<()> {
+        self.production.iter().try_for_each(|it| it.backup.borrow_mut().start().map(drop))
+    }
+
     /// Waits until every shard has a leader, and the gateway finds it.
     pub(super) async fn ready(&self) -> anyhow::Result<()> {
         self.processes.until_ready(READY_MAX, READY_LOOK, async || self.check_ready().await).await
@@ -193,7 +219,7 @@ impl Cluster {
         if let Some((bank, _)) = &self.bank {
             TcpStream::connect(bank).await.context("the bank")?;
         }
-        status::gateway_answers(&self.gateway).await.context("the gateway")
+        status::gateway_answers(&self.operator()).await.context("the gateway")
     }
 
     /// Restarts the bank without faults.
@@ -254,12 +280,21 @@ impl Cluster {
     }
 
     /// Processes that exited unexpectedly, with their exit status.
-    pub(super) fn died(&self) -> Vec<(Role, ExitStatus)> {
-        self.processes.deaths()
+    pub(super) fn died(&self) -> Vec<(String, ExitStatus)> {
+        let deaths = self.processes.deaths().into_iter();
+        let mut deaths: Vec<_> = deaths.map(|(role, how)| (role.to_string(), how)).collect();
+        if let Some(production) = &self.production {
+            let mut backup = production.backup.borrow_mut();
+            deaths.extend(backup.deaths().iter().map(|how| (BACKUP.to_owned(), *how)));
+        }
+        deaths
     }
 
     /// Stops all processes. The gateway goes first, so that no new requests arrive.
     pub(super) async fn stop_all(&self) -> anyhow::Result<()> {
+        if let Some(production) = &self.production {
+            production.backup.borrow_mut().kill()?;
+        }
         let bank = self.bank.iter().map(|_| Role::Bank).collect();
         for roles in [vec![Role::GATEWAY], self.nodes().map(Role::Node).collect(), bank] {
             self.processes.stop(&roles).await?;
@@ -269,7 +304,9 @@ impl Cluster {
 
     pub(super) fn usage(&self) -> BTreeMap<String, Usage> {
         let roles = self.processes.roles().into_iter();
-        roles.map(|role| (role.to_string(), self.usage_of(role))).collect()
+        let backup = self.production.as_ref().and_then(|it| it.backup.borrow().pid());
+        let backup = backup.map(|pid| (BACKUP.to_owned(), Usage::of(pid)));
+        roles.map(|role| (role.to_string(), self.usage_of(role))).chain(backup).collect()
     }
 
     fn usage_of(&self, role: Role) -> Usage {
@@ -279,7 +316,14 @@ impl Cluster {
 
     pub(super) fn disk_bytes(&self) -> BTreeMap<String, u64> {
         let bytes = |id| (Role::Node(id).to_string(), bytes_below(&self.processes.data(id)));
-        self.nodes().map(bytes).collect()
+        let backup = self.production.as_ref().map(Production::backup_folder);
+        let backup = backup.map(|folder| (BACKUP.to_owned(), bytes_below(&folder)));
+        self.nodes().map(bytes).chain(backup).collect()
+    }
+
+    /// What the risk engine was asked, if there is one.
+    pub(super) fn judged(&self) -> Option<Judged> {
+        self.production.as_ref().map(|it| it.risk.judged())
     }
 
     /// Deletes the nodes' data. They must have stopped.
@@ -299,7 +343,7 @@ impl Cluster {
     }
 
     /// The nodes' gRPC addresses.
-    pub(super) const fn addresses(&self) -> &BTreeMap<u64, String> {
+    pub(super) const fn addresses(&self) -> &BTreeMap<u64, GatewayAddress> {
         &self.nodes
     }
 
@@ -312,6 +356,17 @@ impl Cluster {
     /// The gateway's gRPC address.
     pub(super) fn gateway(&self) -> &str {
         &self.gateway
+    }
+
+    /// The gateway's gRPC API, as the operator reaches it.
+    pub(super) fn operator(&self) -> GatewayAddress {
+        let plain = || GatewayAddress::plain(&self.gateway);
+        self.production.as_ref().map_or_else(plain, |it| it.operator.clone())
+    }
+
+    /// The same for a tenant's server, if the gateway has API keys.
+    pub(super) fn tenant(&self) -> Option<&GatewayAddress> {
+        self.production.as_ref().map(|it| &it.tenant)
     }
 
     /// The gateway's HTTP address.
@@ -351,10 +406,12 @@ mod tests {
             bank_errors: Some(5),
             is_retail: false,
             clock_start: None,
+            is_production: false,
         };
         let cluster = Cluster::lay_out(Path::new("paycore"), dir.path(), layout).unwrap();
         let read = app::config::Topology::load(cluster.topology()).unwrap();
-        assert_eq!((&read.peers(), read.shards().count()), (cluster.addresses(), 16));
+        let nodes = cluster.addresses().iter().map(|(id, it)| (*id, it.address().to_owned()));
+        assert_eq!((read.peers(), read.shards().count()), (nodes.collect(), 16));
         assert_eq!((read.gateways.len(), read.banks.len()), (1, 1));
         for (role, flag) in [(Role::Node(1), "--threads=4"), (Role::GATEWAY, "--threads=2")] {
             let command = cluster.server(role, cluster.topology());

@@ -3,7 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::args::{Api, KeyOrder, Store, ViewApi, Workload};
+use super::args::{Api, KeyOrder, Preset, Store, ViewApi, Workload, flag};
 use super::chaos::Fault;
 use super::plan::{Plan, Target, Until};
 
@@ -52,17 +52,21 @@ pub(super) struct Mix {
     views: u16,
     view_api: ViewApi,
     late: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    by_password_percent: Option<u8>,
 }
 
 impl Mix {
     pub(super) fn of(plan: &Plan) -> Option<Self> {
+        let preset = if plan.is_eve() { Preset::NewYearsEve } else { Preset::Festival };
         plan.rush.map(|rush| Self {
-            preset: rush.festival.map(|_| "festival".to_owned()),
+            preset: rush.festival.map(|_| flag(&preset)),
             shares: rush.festival.map_or(Some(rush.shares), |festival| festival.shares),
             claims: rush.claims,
             views: rush.views,
             view_api: plan.view_api,
             late: rush.festival.map(|festival| festival.late.to_string()),
+            by_password_percent: rush.eve().map(|eve| eve.by_password),
         })
     }
 }

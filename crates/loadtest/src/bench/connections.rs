@@ -22,7 +22,7 @@ use super::lane::Lane;
 use super::load::SharedLoad;
 use super::marketplace::Buyer;
 use super::plan::Plan;
-use super::rush;
+use super::rush::{self, Phones};
 use super::session::{self, SendMode};
 use super::statements::ENVELOPE_PATH;
 use super::unary::{self, Caller, GrpcCaller};
@@ -37,6 +37,8 @@ pub(super) struct Connections {
     /// The gateway's HTTP address, if the run started it.
     pub(super) http: Option<String>,
     pub(super) wallets: Option<Arc<Wallets>>,
+    /// Set if envelopes are claimed and viewed over HTTP.
+    pub(super) phones: Option<Arc<Phones>>,
 }
 
 impl Connections {
@@ -61,8 +63,13 @@ impl Connections {
     }
 
     async fn drive(self, thread: usize) -> anyhow::Result<()> {
+        let connections = (thread..self.plan.connections).step_by(self.plan.generator_threads);
+        if let Some(phones) = &self.phones {
+            phones.run(&self.load, connections.len()).await;
+            return Ok(());
+        }
         let mut workers = Vec::new();
-        for _ in (thread..self.plan.connections).step_by(self.plan.generator_threads) {
+        for _ in connections {
             workers.extend(self.connect(Traffic::Ordinary)?);
             if self.plan.is_flood() {
                 workers.extend(self.connect(Traffic::Flood)?);
@@ -98,7 +105,7 @@ impl Connections {
                 let method = Rc::new(lane.method(unary::PATH)?);
                 self.callers(traffic, GrpcCaller::on(&lane, &method))
             }
-            Api::Http => {
+            Api::Http | Api::Phone => {
                 let address = self.http.as_deref().context("HTTP needs a spawned cluster")?;
                 let caller = HttpCaller::to(address.into());
                 vec![Box::pin(unary::run(self.load.clone(), traffic, caller))]

@@ -77,7 +77,9 @@ impl Expected {
     /// Starts with no expectations, for a run with about `events` events in total.
     pub(super) fn among(intents: Intents, events: usize) -> Self {
         let one_in = u32::try_from(events.div_ceil(EVENTS_MAX)).unwrap_or(u32::MAX).max(1);
-        Self { intents, first: intents.accounts.div_ceil(one_in), accounts: BTreeMap::new() }
+        // Most events are those of the senders, which come first.
+        let busy = intents.rush.map_or(intents.accounts, |rush| rush.senders(intents.accounts));
+        Self { intents, first: busy.div_ceil(one_in), accounts: BTreeMap::new() }
     }
 
     /// Requires exactly one such event.

@@ -68,6 +68,11 @@ impl GatewayAddress {
         Ok(gate)
     }
 
+    /// Another port of the same host, with the same certificates and credentials.
+    pub(super) fn at(&self, address: &str) -> Self {
+        Self { address: address.to_owned(), ..self.clone() }
+    }
+
     /// The address as `host:port`.
     pub(super) fn address(&self) -> &str {
         &self.address
@@ -103,16 +108,18 @@ fn connector(settings: &Client) -> anyhow::Result<TlsConnector> {
     let mut config = match settings.cert.as_ref().zip(settings.key.as_ref()) {
         None => config.with_no_client_auth(),
         Some((cert, key)) => {
-            let secret = PrivateKeyDer::from_pem_slice(&read(key)?);
-            let secret = secret.with_context(|| key.display().to_string())?;
-            config.with_client_auth_cert(certificates(cert)?, secret)?
+            config.with_client_auth_cert(certificates(cert)?, private_key(key)?)?
         }
     };
     config.alpn_protocols.push(b"h2".to_vec());
     Ok(TlsConnector::from(Arc::new(config)))
 }
 
-fn certificates(file: &Path) -> anyhow::Result<Vec<CertificateDer<'static>>> {
+pub(super) fn private_key(file: &Path) -> anyhow::Result<PrivateKeyDer<'static>> {
+    PrivateKeyDer::from_pem_slice(&read(file)?).with_context(|| file.display().to_string())
+}
+
+pub(super) fn certificates(file: &Path) -> anyhow::Result<Vec<CertificateDer<'static>>> {
     let text = read(file)?;
     let found = CertificateDer::pem_slice_iter(&text).collect::<Result<Vec<_>, _>>();
     let found = found.with_context(|| file.display().to_string())?;

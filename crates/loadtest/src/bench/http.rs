@@ -20,9 +20,9 @@ use super::unary::Caller;
 
 const PATH: &str = "/v1/transfers";
 
-/// Limits for a response. The gateway's have a few headers and a few hundred bytes.
-const HEADERS_MAX: usize = 32;
-const ANSWER_BYTES_MAX: usize = 64 << 10;
+/// Limits for a response. The gateway's have a few headers and at most an envelope with all its shares.
+pub(super) const HEADERS_MAX: usize = 32;
+pub(super) const ANSWER_BYTES_MAX: usize = 64 << 10;
 
 /// The header that marks a replayed outcome.
 const REPLAYED: &str = "idempotent-replayed";
@@ -44,11 +44,21 @@ struct Answer {
     is_last: bool,
 }
 
+pub(super) struct Response<'a> {
+    pub(super) status: StatusCode,
+    pub(super) body: &'a [u8],
+    is_repeated: bool,
+    /// Whether the gateway closes the connection after it.
+    pub(super) is_last: bool,
+}
+
 /// The fields of a success response that the verdict needs.
 #[derive(Deserialize)]
 struct Posted {
     transfer: String,
     replayed: bool,
+    #[serde(default)]
+    share_minor: i64,
 }
 
 /// The fields of an error response that the verdict needs.
@@ -117,20 +127,39 @@ impl Caller for HttpCaller {
     }
 }
 
-/// Parses a response. `None` if it is incomplete.
+impl<'a> Response<'a> {
+    /// `None` if it is incomplete.
+    pub(super) fn parse(bytes: &'a [u8]) -> anyhow::Result<Option<Self>> {
+        let mut headers = [httparse::EMPTY_HEADER; HEADERS_MAX];
+        let mut answer = httparse::Response::new(&mut headers);
+        let httparse::Status::Complete(head) = answer.parse(bytes)? else { return Ok(None) };
+        let length = content_length(answer.headers)?;
+        let body = bytes.get(head..).unwrap_or_default();
+        ensure!(body.len() <= length, "more than one answer");
+        let status = StatusCode::from_u16(answer.code.unwrap_or(0))?;
+        let is_last = header(answer.headers, "connection")
+            .is_some_and(|it| it.eq_ignore_ascii_case(b"close"));
+        let is_repeated = header(answer.headers, REPLAYED).is_some();
+        Ok((body.len() == length).then_some(Self { status, body, is_repeated, is_last }))
+    }
+
+    pub(super) fn result(&self) -> AttemptResult {
+        heard(self.status, self.is_repeated, self.body)
+    }
+}
+
+fn header<'a>(headers: &[httparse::Header<'a>], name: &str) -> Option<&'a [u8]> {
+    headers.iter().find(|header| header.name.eq_ignore_ascii_case(name)).map(|header| header.value)
+}
+
+pub(super) fn content_length(headers: &[httparse::Header<'_>]) -> anyhow::Result<usize> {
+    let length = header(headers, "content-length").context("a message without a length")?;
+    Ok(str::from_utf8(length)?.parse()?)
+}
+
+/// Parses the response to a transfer. `None` if it is incomplete.
 fn read(bytes: &[u8]) -> anyhow::Result<Option<Answer>> {
-    let mut headers = [httparse::EMPTY_HEADER; HEADERS_MAX];
-    let mut answer = httparse::Response::new(&mut headers);
-    let httparse::Status::Complete(head) = answer.parse(bytes)? else { return Ok(None) };
-    let header = |name| answer.headers.iter().find(|header| header.name.eq_ignore_ascii_case(name));
-    let length = header("content-length").context("an answer without a length")?;
-    let length: usize = str::from_utf8(length.value)?.parse()?;
-    let body = bytes.get(head..).unwrap_or_default();
-    ensure!(body.len() <= length, "more than one answer");
-    let status = StatusCode::from_u16(answer.code.unwrap_or(0))?;
-    let is_last = header("connection").is_some_and(|it| it.value.eq_ignore_ascii_case(b"close"));
-    let result = || heard(status, header(REPLAYED).is_some(), body);
-    Ok((body.len() == length).then(|| Answer { result: result(), is_last }))
+    Ok(Response::parse(bytes)?.map(|it| Answer { result: it.result(), is_last: it.is_last }))
 }
 
 fn heard(status: StatusCode, is_repeated: bool, body: &[u8]) -> AttemptResult {
@@ -138,7 +167,7 @@ fn heard(status: StatusCode, is_repeated: bool, body: &[u8]) -> AttemptResult {
         let posted = serde_json::from_slice(body);
         return posted.map_or_else(
             |_| AttemptResult::nonsense(),
-            |Posted { transfer, replayed }| AttemptResult::posted(&transfer, replayed, 0),
+            |it: Posted| AttemptResult::posted(&it.transfer, it.replayed, it.share_minor),
         );
     }
     let problem = serde_json::from_slice(body).ok();

@@ -555,17 +555,21 @@ impl Load {
     }
 
     /// Appends the encoded request to `to`.
-    pub(super) fn put(&self, &Item { n, late, .. }: &Item, template: &Template, to: &mut Vec<u8>) {
-        let claim = match late.zip(self.intents.rush) {
+    pub(super) fn put(&self, item: &Item, template: &Template, to: &mut Vec<u8>) {
+        match self.claim_of(item) {
+            Some(claim) => template.put_claim(&claim, to),
+            None => template.put(&self.transfer(item.n), to),
+        }
+    }
+
+    /// An open request's claim, in an envelope workload.
+    pub(super) fn claim_of(&self, &Item { n, late, .. }: &Item) -> Option<Claim> {
+        match late.zip(self.intents.rush) {
             Some((envelope, rush)) => self.with_ids(
                 n,
                 rush.late_claim(envelope, self.intents.mark(n), self.intents.accounts),
             ),
             None => self.claim(n),
-        };
-        match claim {
-            Some(claim) => template.put_claim(&claim, to),
-            None => template.put(&self.transfer(n), to),
         }
     }
 
@@ -605,6 +609,14 @@ impl Load {
             if !self.is_troubled(start, now) {
                 self.tally.latency_views.saturating_record(now.saturating_sub(start) / 1_000);
             }
+        }
+    }
+
+    /// Records the latency of an envelope's send that began at `start`.
+    pub(super) fn sent(&mut self, start: u64) {
+        let now = self.clock.now();
+        if !self.is_troubled(start, now) {
+            self.tally.latency_sends.saturating_record(now.saturating_sub(start) / 1_000);
         }
     }
 

@@ -17,6 +17,7 @@
 //!   test clock.
 //! - [`flood`] overloads one account, and [`failover`] times each leader kill.
 //! - [`cluster`] starts the nodes and the gateway as child processes, which never outlive the run.
+//!   [`production`] gives them TLS, API keys, a [`risk`] engine and a backup.
 
 mod accounts;
 mod answers;
@@ -44,6 +45,7 @@ mod gate;
 mod grpc;
 mod history;
 mod http;
+mod https;
 mod intents;
 mod keyboard;
 mod keys;
@@ -57,11 +59,13 @@ mod page;
 mod pauses;
 mod peak;
 mod plan;
+mod production;
 mod reads;
 mod record;
 mod replays;
 mod replicas;
 mod rhythm;
+mod risk;
 mod run;
 mod rush;
 mod scaling;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::args::{Api, Args, KeyOrder, Store, ViewApi, Workload};
+use super::args::{Api, Args, KeyOrder, Preset, Store, ViewApi, Workload, flag};
 use super::chaos::{Fault, FaultSeries, ScheduledFault};
 use super::flow::{Flow, wallet};
 use super::gate::GatewayAddress;
@@ -10,7 +10,7 @@ use super::history::CALLS_MAX;
 use super::marketplace;
 use super::mass::{MassKind, MassPlan};
 use super::rhythm::RateSchedule;
-use super::rush::{self, Festival, Lateness, Rush};
+use super::rush::{self, Eve, Festival, Lateness, Rush};
 use super::slo::Objective;
 use super::threads::{self, Threads};
 use app::config::settings::Client;
@@ -116,7 +116,8 @@ impl Plan {
         check_api(args, api, one_each)?;
         let is_rush = is_rush(args);
         let (batch, connections) = match (is_rush, one_each) {
-            (true, _) => (64, 50),
+            (true, false) => (64, 50),
+            (true, true) => (1, 256),
             (false, true) => (1, connections_single(is_flow, single)),
             (false, false) => (8_192, 4),
         };
@@ -209,6 +210,10 @@ impl Plan {
 
     pub(super) fn is_festival(&self) -> bool {
         self.workload == Workload::SpringFestival
+    }
+
+    pub(super) fn is_eve(&self) -> bool {
+        self.rush.and_then(Rush::eve).is_some()
     }
 
     pub(super) fn is_wallet(&self) -> bool {
@@ -343,6 +348,7 @@ const fn is_rush(args: &Args) -> bool {
 /// There must be more accounts than claims per envelope, so that no account claims an envelope
 /// twice, or claims its own.
 fn rush(args: &Args, api: Api) -> Result<Option<Rush>, exit::Failure> {
+    let eve = eve(args, api)?;
     if !is_rush(args) {
         if args.preset.is_some() || args.view_api != ViewApi::Unary {
             let why = "--preset and --view-api need envelope-rush or spring-festival";
@@ -350,7 +356,8 @@ fn rush(args: &Args, api: Api) -> Result<Option<Rush>, exit::Failure> {
         }
         return Ok(None);
     }
-    if api != Api::Session || args.cross.is_some() {
+    let is_open = api == Api::Session || eve.is_some() && api.is_http();
+    if !is_open || args.cross.is_some() {
         return Err(exit::Failure::usage(
             "envelope workloads need --api session and cannot use --cross",
         ));
@@ -360,7 +367,7 @@ fn rush(args: &Args, api: Api) -> Result<Option<Rush>, exit::Failure> {
     let is_festival = args.workload == Workload::SpringFestival;
     let (shares, together) = if is_festival { (10, 8) } else { (100, rush::TOGETHER) };
     let late = args.late.unwrap_or(Lateness::MINUTE);
-    let festival = args.preset.map(|_| Festival::new(args.shares, args.claims, late));
+    let festival = args.preset.map(|_| Festival::new(args.shares, args.claims, late, eve));
     let rush = Rush {
         shares: args.shares.or(festival.map(|_| rush::LARGEST)).unwrap_or(shares),
         claims: args.claims,
@@ -374,6 +381,21 @@ fn rush(args: &Args, api: Api) -> Result<Option<Rush>, exit::Failure> {
         return Err(exit::Failure::usage(why));
     }
     Ok(Some(rush))
+}
+
+fn eve(args: &Args, api: Api) -> Result<Option<Eve>, exit::Failure> {
+    if args.preset != Some(Preset::NewYearsEve) {
+        if api == Api::Phone || args.by_password.is_some() {
+            let why = "--api phone and --by-password need --preset new-years-eve";
+            return Err(exit::Failure::usage(why));
+        }
+        return Ok(None);
+    }
+    if api.is_http() && args.view_api == ViewApi::Session {
+        let why = format!("--api {} also reads over HTTP; omit --view-api", flag(&api));
+        return Err(exit::Failure::usage(why));
+    }
+    Ok(Some(Eve { by_password: args.by_password.unwrap_or(0) }))
 }
 
 fn is_traced(args: &Args, api: Api) -> Result<bool, exit::Failure> {
@@ -390,10 +412,11 @@ fn check_api(args: &Args, api: Api, one_each: bool) -> Result<(), exit::Failure>
             "--batch must be 1 when each request is its own call; omit --batch",
         ));
     }
-    if api == Api::Http && (args.inflight != 1 || args.cluster.is_some()) {
-        return Err(exit::Failure::usage(
-            "--api http supports neither --cluster nor --inflight above 1; omit them",
-        ));
+    if api.is_http() && (args.inflight != 1 || args.cluster.is_some()) {
+        return Err(exit::Failure::usage(format!(
+            "--api {} supports neither --cluster nor --inflight above 1; omit them",
+            flag(&api)
+        )));
     }
     Ok(())
 }

@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use prost::Message;
+use serde::Deserialize;
 use wire::convert::EnvelopeId;
 pub(super) use wire::limits::BATCH_READS_MAX;
 use wire::proto::v1;
@@ -33,7 +34,7 @@ pub(super) struct ReadAnswer {
 }
 
 /// A subset of `Envelope`.
-#[derive(Clone, PartialEq, Message)]
+#[derive(Clone, PartialEq, Message, Deserialize)]
 pub(super) struct EnvelopeAnswer {
     #[prost(message, required, tag = "3")]
     amount: MinorAnswer,
@@ -52,7 +53,7 @@ impl EnvelopeAnswer {
 }
 
 /// A subset of `EnvelopeShare`.
-#[derive(Clone, PartialEq, Message)]
+#[derive(Clone, PartialEq, Message, Deserialize)]
 struct ShareAnswer {
     #[prost(message, required, tag = "2")]
     amount: MinorAnswer,
@@ -66,9 +67,10 @@ pub(super) struct AccountAnswer {
 }
 
 /// `Money` without the currency, of which a run has only one.
-#[derive(Clone, Copy, PartialEq, Message)]
+#[derive(Clone, Copy, PartialEq, Message, Deserialize)]
 pub(super) struct MinorAnswer {
     #[prost(int64, tag = "2")]
+    #[serde(rename = "amount")]
     pub(super) units_minor: i64,
 }
 

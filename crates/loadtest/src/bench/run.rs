@@ -4,6 +4,7 @@ mod judging;
 
 use std::cell::RefCell;
 use std::path::Path;
+use std::rc::Rc;
 use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -14,7 +15,7 @@ use hdrhistogram::serialization::interval_log::IntervalLogWriterBuilder;
 use tokio::sync::Notify;
 
 use super::accounts;
-use super::args::{ViewApi, Workload, flag};
+use super::args::{Api, ViewApi, Workload, flag};
 use super::baseline::Baseline;
 use super::books;
 use super::chaos;
@@ -39,7 +40,7 @@ use super::midnight::Midnight;
 use super::page;
 use super::plan::{Plan, Target};
 use super::replicas;
-use super::rush::{Envelopes, Sender};
+use super::rush::{Envelopes, Payers, Phones, Sender};
 use super::stages;
 use super::statements::Reader;
 use super::status;
@@ -73,7 +74,7 @@ impl Stage<'_> {
         let scene = self.scene(&gate).await?;
         let performance =
             self.perform(cluster.as_ref(), &gate, midnight.as_ref(), mass.as_ref()).await?;
-        let Performance { load, seen, struck, cost, wallets, started_ms } = performance;
+        let Performance { load, seen, struck, cost, wallets, payers, started_ms } = performance;
         let mut summary = Summary::of(self.plan, &load, &cost, &seen);
         summary.started_ms = started_ms;
         summary.steered = load.steering.steered().to_vec();
@@ -82,6 +83,7 @@ impl Stage<'_> {
         }
         if let Some(rush) = load.intents.rush {
             summary = summary.of_rush(rush, &load);
+            summary.risk_engine = cluster.as_ref().and_then(Cluster::judged);
         }
 
         self.screen.say(format_args!("reading the ledger's record …"));
@@ -97,7 +99,8 @@ impl Stage<'_> {
                     Some(midnight) => vec![midnight.ended().await?, midnight.counted().await?],
                     None => Vec::new(),
                 };
-                let mut verdict = self.judge(&load, &scene, &mut summary).await?;
+                let mut verdict =
+                    self.judge(&load, &scene, payers.as_deref(), &mut summary).await?;
                 for check in done {
                     verdict.add(check, |verdict| &mut verdict.wrong);
                 }
@@ -165,13 +168,15 @@ impl Stage<'_> {
                 bank_errors: *bank_errors,
                 is_retail: self.plan.is_wallet(),
                 clock_start: self.plan.mass.map(|_| CLOCK_START),
+                is_production: self.plan.is_eve(),
             },
         };
         self.screen.say(format_args!("starting {} nodes and a gateway …", layout.nodes));
         let cluster = Cluster::lay_out(self.program, self.files.dir(), layout)?;
         cluster.start_all()?;
         cluster.ready().await?;
-        let gate = GatewayAddress::plain(cluster.gateway());
+        cluster.start_backup()?;
+        let gate = cluster.operator();
         Ok((Some(cluster), gate))
     }
 
@@ -226,7 +231,10 @@ impl Stage<'_> {
     ) -> anyhow::Result<Performance> {
         let intents = self.intents()?;
         let wallets = self.open_accounts(gate, cluster, intents).await?;
-        let (sender, envelopes) = Box::pin(self.first_envelopes(gate, intents)).await?;
+        let gate = cluster.and_then(Cluster::tenant).unwrap_or(gate);
+        let payers = Box::pin(self.enrol(gate, cluster, intents)).await?;
+        let (sender, envelopes) =
+            Box::pin(self.first_envelopes(gate, intents, payers.clone())).await?;
         self.wait_for_start().await;
         if let Some(midnight) = midnight {
             midnight.begins().await?;
@@ -249,6 +257,7 @@ impl Stage<'_> {
             gate: gate.clone(),
             http: cluster.map(|cluster| cluster.http().to_owned()),
             wallets: wallets.clone(),
+            phones: payers.as_ref().and_then(|payers| payers.phones()),
         };
         let sends = OptionFuture::from(sender.map(|it| Box::pin(it.keep_ahead(load.clone()))));
         let working = async {
@@ -291,7 +300,7 @@ impl Stage<'_> {
         let mut seen = seen.into_inner();
         seen.history_indexed = lines.and_then(|(before, now)| status::lines_since(&before, &now));
         let load = load.into_inner().context("a worker outlived the run")?;
-        Ok(Performance { load, seen, struck, cost, wallets, started_ms })
+        Ok(Performance { load, seen, struck, cost, wallets, payers, started_ms })
     }
 
     /// Opens the accounts, and binds cards to them for the `wallet` workload.
@@ -309,6 +318,30 @@ impl Stage<'_> {
         Ok(Some(Arc::new(wallets.context("binding their cards")?)))
     }
 
+    /// Gives the senders of `new-years-eve` their passwords and device keys, and phones their sessions.
+    async fn enrol(
+        &self,
+        gate: &GatewayAddress,
+        cluster: Option<&Cluster>,
+        intents: Intents,
+    ) -> anyhow::Result<Option<Rc<Payers>>> {
+        let Some(rush) = intents.rush.filter(|_| self.plan.is_eve()) else { return Ok(None) };
+        let senders = rush.senders(intents.accounts);
+        self.screen.say(format_args!("enrolling the devices of {senders} senders …"));
+        let mut payers = Payers::enrol(gate, intents, rush)
+            .await
+            .context("enrolling the senders, which needs a password secret and feature level 5")?;
+        if let Some(cluster) = cluster.filter(|_| self.plan.api.is_http()) {
+            let mut phones = Phones::with_key(&gate.at(cluster.http()), intents)?;
+            if self.plan.api == Api::Phone {
+                self.screen.say(format_args!("signing in {} customers …", intents.accounts));
+                phones.sign_in(&Lane::to(gate)).await.context("creating the sessions")?;
+            }
+            payers.send_from(phones);
+        }
+        Ok(Some(Rc::new(payers)))
+    }
+
     /// The nodes' counts of statement lines. `None` with faults, because a restart resets them.
     async fn statement_lines(&self, cluster: Option<&Cluster>) -> Option<status::Lines> {
         let cluster = cluster.filter(|_| self.plan.chaos.is_empty())?;
@@ -320,6 +353,7 @@ impl Stage<'_> {
         &self,
         gate: &GatewayAddress,
         intents: Intents,
+        payers: Option<Rc<Payers>>,
     ) -> anyhow::Result<(Option<Sender>, Envelopes)> {
         let Some(rush) = intents.rush else { return Ok((None, Envelopes::none())) };
         if rush.views > 0 && self.plan.view_api == ViewApi::Session {
@@ -328,7 +362,7 @@ impl Stage<'_> {
                     .with_hint("a gateway before 0.4.0 needs --view-api unary")
             })?;
         }
-        let sender = Sender::to(gate, intents, rush, self.plan.count_max())?;
+        let sender = Sender::to(gate, intents, rush, self.plan.count_max(), payers)?;
         let envelopes = sender.first().await.context("sending the first envelopes")?;
         Ok((Some(sender), envelopes))
     }
@@ -354,6 +388,11 @@ impl Stage<'_> {
             "{workload} · {pace} · {api}, {} connections × {} in flight × {} a frame · {} accounts · seed {}",
             plan.connections, plan.inflight, plan.batch, plan.accounts, plan.seed
         ));
+        if plan.is_eve() && matches!(plan.target, Target::Cluster { .. }) {
+            self.screen.say(format_args!(
+                "note: with --cluster, TLS, the risk engine and the backup are only what that cluster has"
+            ));
+        }
         if cfg!(debug_assertions) {
             self.screen.say(format_args!(
                 "warning: this binary is not optimised; for real figures, use `cargo build --release`"
@@ -370,6 +409,7 @@ struct Performance {
     cost: Cost,
     started_ms: u64,
     wallets: Option<Arc<Wallets>>,
+    payers: Option<Rc<Payers>>,
 }
 
 /// The cluster's state before the run.

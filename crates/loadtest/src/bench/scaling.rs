@@ -5,7 +5,6 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 
 use super::cluster::Cluster;
-use super::gate::GatewayAddress;
 use super::status;
 
 const LOOK_EVERY: Duration = Duration::from_millis(50);
@@ -26,7 +25,7 @@ pub(super) async fn scale(cluster: &Cluster, groups: u16) -> anyhow::Result<()> 
         tokio::time::sleep(LOOK_EVERY).await;
     };
     ensure!(ended.success(), "the command ended with {ended}; see {}", command.log().display());
-    let gateway = GatewayAddress::plain(cluster.gateway());
+    let gateway = cluster.operator();
     let reported = tokio::time::timeout(REPORT_MAX, async {
         while status::group_count(&gateway).await != Some(groups) {
             tokio::time::sleep(LOOK_EVERY).await;

@@ -26,13 +26,12 @@ const ASK_AGAIN: Duration = Duration::from_millis(200);
 
 /// The status of a node's replicas of these shards. Shards that it does not host are omitted.
 pub(super) async fn ask(
-    address: &str,
+    node: &GatewayAddress,
     shards: &[u16],
 ) -> anyhow::Result<Vec<(u16, ReplicaStatus)>> {
-    let gate = GatewayAddress::plain(address);
-    let method = MethodHead::new(&gate, "/paycore.cluster.v1.Shard/Read")?;
+    let method = MethodHead::new(node, "/paycore.cluster.v1.Shard/Read")?;
     let asking = async {
-        let channel = Channel::connect(&gate).await?;
+        let channel = Channel::connect(node).await?;
         let mut statuses = Vec::new();
         for shard in shards {
             let question = ReadRequest {
@@ -109,12 +108,11 @@ pub(super) fn lines_since(before: &Lines, now: &Lines) -> Option<u64> {
 }
 
 /// Checks that the gateway can reach a shard, by reading an account that does not exist.
-pub(super) async fn gateway_answers(address: &str) -> anyhow::Result<()> {
-    let gate = GatewayAddress::plain(address);
-    let method = MethodHead::new(&gate, "/paycore.v1.Payments/GetAccount")?;
+pub(super) async fn gateway_answers(gate: &GatewayAddress) -> anyhow::Result<()> {
+    let method = MethodHead::new(gate, "/paycore.v1.Payments/GetAccount")?;
     let nobody = GetAccountRequest { name: format!("acc_{:032x}", 1), stale_ok: false };
     let asking = async {
-        let channel = Channel::connect(&gate).await?;
+        let channel = Channel::connect(gate).await?;
         match channel.unary(&method, encoded(&nobody)).await {
             Err(CallError::Status(status)) if status.code() == tonic::Code::NotFound => Ok(()),
             Ok(_) => Ok(()),

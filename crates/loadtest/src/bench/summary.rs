@@ -18,7 +18,8 @@ use super::load::Load;
 use super::mass::MassReport;
 use super::plan::{Plan, Target, Until};
 use super::rhythm::Part;
-use super::rush::{Expiry, Rush};
+use super::risk::Judged;
+use super::rush::{Expiry, Rush, Sends};
 use super::slo::Objective;
 use super::stages::StageLatency;
 use super::steering::{self, Steered};
@@ -104,6 +105,9 @@ pub(super) struct Summary {
     /// The latency of envelope views that no fault delayed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) latency_us_views: Option<Latency>,
+    /// The latency of the sends of `new-years-eve` that no fault delayed. A merged run has none.
+    #[serde(skip_serializing_if = "Option::is_none", skip_deserializing)]
+    latency_us_sends: Option<Latency>,
     /// The run's phases, if it has several. Those of a mass event exclude requests that a fault
     /// delayed.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -129,6 +133,11 @@ pub(super) struct Summary {
     /// Those of them that were sent after the clock started.
     #[serde(skip_serializing_if = "Option::is_none")]
     envelopes_timed: Option<u64>,
+    /// How the envelopes of `new-years-eve` were authorized.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) sends: Option<Sends>,
+    #[serde(skip_serializing_if = "Option::is_none", skip_deserializing)]
+    pub(super) risk_engine: Option<Judged>,
     /// Envelope reads.
     #[serde(skip_serializing_if = "Option::is_none")]
     views: Option<u64>,
@@ -354,6 +363,7 @@ impl Summary {
         (self.envelopes, self.envelopes_timed) = Some(load.envelopes.counts()).unzip();
         (self.views, self.views_unanswered) = (Some(views), Some(due.saturating_sub(views)));
         self.latency_us_views = Latency::of_any(&load.tally.latency_views);
+        self.latency_us_sends = rush.eve().and(Latency::of_any(&load.tally.latency_sends));
         self
     }
 
@@ -527,6 +537,7 @@ impl Summary {
             lines.push(format!("no faults  {}  ({} requests)", calm.text(), self.calm_requests));
         }
         lines.extend(self.latency_us_views.map(|it| format!("views      {}", it.text())));
+        lines.extend(self.latency_us_sends.map(|it| format!("sends      {}", it.text())));
         for Phase { name, rate, ended, unsent, latency_us, .. } in &self.phases {
             let unsent = if *unsent > 0 { format!("  {unsent} never sent") } else { String::new() };
             lines.push(format!(
@@ -582,6 +593,7 @@ impl Show for Summary {
         if let (Some(envelopes), Some(views)) = (self.envelopes, self.views) {
             lines.push(format!("envelopes  {envelopes:>12}  viewed {views} times"));
         }
+        lines.extend(self.sends.as_ref().map(Sends::line));
         if let Some(Expiry { envelopes, claimed, refunded }) = self.expiry {
             let [claimed, refunded] =
                 [claimed, refunded].map(|fen| money(fen.into(), Currency::CNY));

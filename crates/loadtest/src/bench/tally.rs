@@ -46,6 +46,8 @@ pub(super) struct Tally {
     pub(super) latency_calm: Histogram<u64>,
     /// The latency of envelope views that no fault delayed.
     pub(super) latency_views: Histogram<u64>,
+    /// The same for the sends of envelopes.
+    pub(super) latency_sends: Histogram<u64>,
     /// The latency in each phase of an open loop.
     pub(super) parts: Vec<Histogram<u64>>,
     /// The latency in each phase, of requests that no fault delayed.
@@ -119,6 +121,7 @@ impl Tally {
             latency_flood: histogram(3),
             latency_calm: histogram(3),
             latency_views: histogram(3),
+            latency_sends: histogram(3),
             parts: vec![histogram(3); parts],
             calm_parts: vec![histogram(3); parts],
             slowest: Vec::with_capacity(SLOWEST.saturating_add(1)),

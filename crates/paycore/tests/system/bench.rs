@@ -228,6 +228,35 @@ fn the_festival_preset_keeps_its_mix_and_stores_no_late_claim() {
 }
 
 #[test]
+fn new_years_eve_pays_only_what_was_signed_in_batches_and_from_phones() {
+    // So few wallets need few password hashes, and their calls fit a session's burst.
+    let load = "bench envelope-rush --preset new-years-eve --spawn 1 --shards 2 --accounts 16 --shares 2 \
+                --claims 4 --views 2 --count 400 --connections 4 --by-password 2% -o json";
+    for api in ["session", "phone"] {
+        let home = tempfile::tempdir().unwrap();
+        let out = home.path().join("run");
+        let dir = out.to_str().unwrap();
+        let words: Vec<_> = load.split(' ').chain(["--api", api, "--out", dir]).collect();
+        let output = run(home.path(), &words);
+        let summary = String::from_utf8_lossy(&output.stdout);
+        assert_eq!(output.status.code(), Some(0), "{api}: {}{summary}", errors(&output));
+
+        let summary: Value = serde_json::from_str(&summary).unwrap();
+        let number = |path: &str| summary.pointer(path).and_then(Value::as_u64).expect(path);
+        let (signed, by_password) = (number("/sends/signed"), number("/sends/by_password"));
+        assert!(by_password > 0 && signed > 10 * by_password, "{summary}");
+        assert_eq!(signed + by_password, number("/envelopes"));
+        assert!(number("/posted") >= 100 && number("/views") >= 100, "{summary}");
+        assert_eq!(["/sends/forged", "/sends/forged_posted"].map(number), [3, 0]);
+        assert_eq!(facts(&summary, "no send with a missing or spoiled signature"), 3);
+        assert!(number("/risk_engine/payments") >= number("/envelopes"), "{summary}");
+        assert!(number("/disk_bytes/backup") > 0 && summary["cpu_s"]["backup"].is_f64());
+        assert!(!out.join("data").exists(), "no secret is left");
+        assert_eq!(run(home.path(), &["verify", dir]).status.code(), Some(0));
+    }
+}
+
+#[test]
 #[ignore = "slow; run by `make full`"]
 fn a_flood_is_measured_apart_and_judged_with_the_other_transfers() {
     let home = tempfile::tempdir().unwrap();

@@ -15,7 +15,7 @@ use crate::bench::lane::Lane;
 use crate::bench::load::Load;
 use crate::bench::record::RunRecord;
 use crate::bench::replays;
-use crate::bench::rush::{self, Judge, Rush};
+use crate::bench::rush::{self, Judge, Payers, Rush};
 use crate::bench::statements::{self, Keep, LedgerAccess};
 use crate::bench::summary::Summary;
 use crate::verify::{
@@ -68,6 +68,7 @@ impl Stage<'_> {
         &self,
         load: &Load,
         scene: &Scene<'_>,
+        payers: Option<&Payers>,
         summary: &mut Summary,
     ) -> anyhow::Result<Verdict> {
         let mut verdict = Verdict::default();
@@ -93,9 +94,12 @@ impl Stage<'_> {
             let mut events = rush::reported(load.intents, rush, &load.envelopes, &record);
             if self.plan.is_festival() {
                 self.screen.say(format_args!("expiry: waiting for the last envelopes to expire …"));
-                let api = (scene.gate, &scene.reader);
+                let api = (scene.gate, &scene.reader, payers);
                 let expiry = rush::expire(api, load.intents, &record, &mut events, &mut verdict);
                 summary.expiry = Box::pin(expiry).await?;
+            }
+            if let Some(payers) = payers {
+                summary.sends = Some(Box::pin(payers.judge(&mut verdict)).await?);
             }
             events.check(&scene.reader, &mut verdict).await;
             return Ok(verdict);

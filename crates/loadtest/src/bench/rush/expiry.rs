@@ -16,6 +16,7 @@ use wire::convert::{EnvelopeId, envelope_name};
 use wire::proto::v1;
 use wire::status::Said;
 
+use super::Payers;
 use super::send::{self, ask, made};
 use crate::bench::events::Expected;
 use crate::bench::gate::GatewayAddress;
@@ -70,6 +71,7 @@ struct EnvelopeApi<'a> {
     send: MethodHead,
     claim: MethodHead,
     reader: &'a Reader,
+    payers: Option<&'a Payers>,
     intents: Intents,
 }
 
@@ -77,7 +79,7 @@ struct EnvelopeApi<'a> {
 /// is skipped if the verdict is already violated or undecided, because the expected balances are
 /// then unknown.
 pub(in crate::bench) async fn expire(
-    (gate, reader): (&GatewayAddress, &Reader),
+    (gate, reader, payers): (&GatewayAddress, &Reader, Option<&Payers>),
     intents: Intents,
     record: &RushRecord,
     events: &mut Expected,
@@ -88,7 +90,7 @@ pub(in crate::bench) async fn expire(
     }
     let lane = Lane::to(gate);
     let (send, claim) = (lane.method(send::PATH)?, lane.method(CLAIM_PATH)?);
-    let api = EnvelopeApi { lane, send, claim, reader, intents };
+    let api = EnvelopeApi { lane, send, claim, reader, payers, intents };
     let before: Vec<i64> = record.balances.iter().take(ENVELOPES).map(|(_, has)| *has).collect();
     let people = 0..u32::try_from(before.len())?;
     let pairs = people.clone().zip(people.cycle().skip(1));
@@ -190,8 +192,13 @@ impl EnvelopeApi<'_> {
             ttl: Some(prost_types::Duration { seconds: OPEN_S, nanos: 0 }),
             ..v1::CreateEnvelopeRequest::default()
         };
+        if let Some(payers) = self.payers {
+            return Box::pin(payers.send_signed(sender, &request)).await;
+        }
         let answer = ask(&self.lane, &self.send, &request).await?;
-        made(&answer.map_err(|status| anyhow!("account {sender} cannot send: {status}"))?)
+        let sent: v1::Posted =
+            answer.map_err(|status| anyhow!("account {sender} cannot send: {status}"))?;
+        made(&sent.resource)
     }
 
     /// Claims a share. Returns 0 if the envelope has expired.
@@ -201,7 +208,7 @@ impl EnvelopeApi<'_> {
             name: envelope_name(envelope),
             receiver_account: self.intents.account(receiver).to_string(),
         };
-        let status = match ask(&self.lane, &self.claim, &request).await? {
+        let status = match ask::<v1::Posted>(&self.lane, &self.claim, &request).await? {
             Ok(posted) => return Ok(posted.share_minor),
             Err(status) => status,
         };

@@ -6,6 +6,7 @@
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
+use super::eve::Eve;
 use super::late::Lateness;
 use super::{divided, number};
 
@@ -31,11 +32,18 @@ pub(crate) struct Festival {
     /// Racing claims for each share.
     pub(super) racing: u16,
     pub(in crate::bench) late: Lateness,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) eve: Option<Eve>,
 }
 
 impl Festival {
-    pub(in crate::bench) fn new(shares: Option<u16>, claims: u16, late: Lateness) -> Self {
-        Self { shares, racing: claims.min(RACING_MAX), late }
+    pub(in crate::bench) fn new(
+        shares: Option<u16>,
+        claims: u16,
+        late: Lateness,
+        eve: Option<Eve>,
+    ) -> Self {
+        Self { shares, racing: claims.min(RACING_MAX), late, eve }
     }
 
     /// For each size, the number of envelopes and the racing claims of each.
@@ -118,7 +126,7 @@ mod tests {
     #[test]
     fn every_share_is_raced_for_except_those_of_one_envelope_in_twenty() {
         for (shares, claims, paid) in [(None, 20, 2_600), (None, 1, 2_600), (Some(7), 3, 6_650)] {
-            let mix = Festival::new(shares, claims, Lateness::MINUTE);
+            let mix = Festival::new(shares, claims, Lateness::MINUTE, None);
             let shares = shares.unwrap_or(LARGEST);
             let rush = Rush { shares, claims, views: 0, together: 1, festival: Some(mix) };
             let accounts = rush.claims_each() + 1;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use futures::StreamExt;
 use futures::stream;
 use wire::convert::{EnvelopeId, envelope_name};
@@ -34,7 +34,7 @@ pub(in crate::bench) async fn check(
     let mut shares = Shares::new(kept, envelopes.shares());
 
     let mut readable = Check::of("every envelope could be read");
-    let reading = envelopes.sent.iter().map(|id| read(whose.reader, intents, *id));
+    let reading = (0..).zip(&envelopes.sent).map(|(n, id)| read(whose.reader, intents, n, *id));
     let mut reading = stream::iter(reading).buffered(CONCURRENT);
     while let Some(envelope) = reading.next().await {
         readable.looked_at(1);
@@ -89,8 +89,15 @@ pub(in crate::bench) fn reported(
     expected
 }
 
-async fn read(reader: &Reader, intents: Intents, id: EnvelopeId) -> anyhow::Result<Envelope> {
+async fn read(
+    reader: &Reader,
+    intents: Intents,
+    number: u32,
+    id: EnvelopeId,
+) -> anyhow::Result<Envelope> {
     let found = reader.envelope(id).await?.context("a sent envelope is missing")?;
+    let greeting = intents.rush.map_or("", |rush| rush.greeting(number));
+    ensure!(found.greeting == greeting, "{id} has the greeting {:?}", found.greeting);
     let minor = |money: Option<v1::Money>| -> anyhow::Result<u64> {
         Ok(u64::try_from(money.map_or(0, |money| money.units_minor))?)
     };

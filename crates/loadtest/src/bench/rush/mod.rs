@@ -7,26 +7,37 @@
 //! the claims' outcomes. `spring-festival` then also tests [expiry].
 //!
 //! The [festival] preset has envelopes of many sizes, and claims and views that come [late].
+//! [New Year's Eve](eve) is the same mix from protected wallets, whose [payers] sign each send on
+//! their [devices]. Its calls can also come from [phones].
 
+mod devices;
 mod envelopes;
+mod eve;
 mod expiry;
 mod festival;
 mod history;
 mod judge;
 mod late;
+mod payers;
+mod phones;
 mod send;
+mod sends;
 mod sizes;
 mod view;
 
 use serde::{Deserialize, Serialize};
 
 pub(super) use envelopes::Envelopes;
+pub(super) use eve::Eve;
 pub(super) use expiry::{Expiry, expire};
 pub(super) use festival::{Festival, LARGEST};
 pub(super) use history::{ended, grab, sent};
 pub(super) use judge::{Judge, check, reported};
 pub(super) use late::Lateness;
+pub(super) use payers::Payers;
+pub(super) use phones::Phones;
 pub(super) use send::Sender;
+pub(super) use sends::Sends;
 pub(super) use sizes::{sizes, sizes_expected};
 pub(super) use view::{View, view_by_calls, view_in_session};
 
@@ -80,8 +91,21 @@ impl Rush {
         u64::from(self.shares_of(envelope)).saturating_mul(EACH)
     }
 
+    pub(super) fn eve(self) -> Option<Eve> {
+        self.festival?.eve
+    }
+
+    /// The number of accounts that send envelopes. They are the first ones.
+    pub(super) fn senders(self, accounts: u32) -> u32 {
+        self.eve().map_or(accounts, |_| accounts.min(eve::SENDERS))
+    }
+
+    fn greeting(self, envelope: u32) -> &'static str {
+        self.eve().map_or("", |_| eve::greeting(envelope))
+    }
+
     pub(crate) fn sender(self, envelope: u32, accounts: u32) -> u32 {
-        number(divided(u64::from(envelope).saturating_mul(SENDER_STEP), accounts).1)
+        number(divided(u64::from(envelope).saturating_mul(SENDER_STEP), self.senders(accounts)).1)
     }
 
     /// The claim of request `n`. Requests go round-robin over `together` lanes, each with one open

@@ -35,11 +35,22 @@ pub(in crate::bench) async fn view_by_calls(
     method: MethodHead,
 ) {
     let lane = Lane::to(&gate);
-    let call = async |view: View| {
+    let read = async |view: View| {
         let question =
             v1::GetEnvelopeRequest { name: envelope_name(view.envelope), stale_ok: true };
-        let answer = lane.call(&method, encoded(&question)).await.ok();
-        let seen = answer.and_then(|answer| EnvelopeAnswer::decode(answer).ok());
+        EnvelopeAnswer::decode(lane.call(&method, encoded(&question)).await.ok()?).ok()
+    };
+    view_with(&load, CALLS, read).await;
+}
+
+/// Keeps up to `calls_max` reads in flight until the run ends.
+pub(super) async fn view_with(
+    load: &SharedLoad,
+    calls_max: usize,
+    read: impl AsyncFn(View) -> Option<EnvelopeAnswer>,
+) {
+    let call = async |view: View| {
+        let seen = read(view).await;
         load.lock().viewed(seen.as_ref().map(|seen| (view, seen)));
         if seen.is_none() {
             tokio::time::sleep(RECONNECT_AFTER).await;
@@ -47,7 +58,7 @@ pub(in crate::bench) async fn view_by_calls(
     };
     let (mut calls, mut views) = (FuturesUnordered::new(), Vec::new());
     loop {
-        let goes_on = load.lock().take_views(CALLS.saturating_sub(calls.len()), &mut views);
+        let goes_on = load.lock().take_views(calls_max.saturating_sub(calls.len()), &mut views);
         calls.extend(views.drain(..).map(&call));
         match calls.next().await {
             Some(()) => {}

@@ -134,6 +134,9 @@ impl Summary {
             sum.claimed = sum.claimed.saturating_add(more.claimed);
             sum.refunded = sum.refunded.saturating_add(more.refunded);
         }
+        if let Some((sum, more)) = self.sends.as_mut().zip(other.sends) {
+            sum.add(more);
+        }
         for mut slow in other.slowest {
             add(&mut slow.at_ms, offset_ms);
             self.slowest.push(slow);
