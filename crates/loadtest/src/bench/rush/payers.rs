@@ -99,6 +99,7 @@ impl Payers {
                 return self.send_signed(sender, request).await;
             }
             Box::pin(self.authorize(sender, request)).await?;
+            // Only the authorization tells it from an unsigned forgery.
             created(self.submit(sender, request, Some(Forgery::Unsigned)).await?)
         };
         let forging = eve::forgery(envelope).map(|forgery| {
