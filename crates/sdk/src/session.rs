@@ -401,7 +401,7 @@ impl Driver {
     /// Waits for the answers to the frames that were sent.
     async fn settle(
         &mut self,
-        answers: &mut (impl Stream<Item = Result<SessionResponse, Status>> + Unpin),
+        answers: &mut (impl Stream<Item = Result<SessionResponse, Status>> + Send + Unpin),
     ) -> Ended {
         while self.unanswered.values().any(|frame| frame.is_sent) {
             let Some(Ok(answer)) = answers.next().await else { return Ended::Broken };
