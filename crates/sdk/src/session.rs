@@ -335,7 +335,7 @@ impl Driver {
     async fn run_stream(
         &mut self,
         frames: mpsc::Sender<SessionRequest>,
-        mut answers: impl Stream<Item = Result<SessionResponse, Status>> + Unpin,
+        mut answers: impl Stream<Item = Result<SessionResponse, Status>> + Send + Unpin,
         destination: Option<Destination>,
     ) -> Ended {
         let mut unsent: Vec<u64> = self.unanswered.keys().copied().rev().collect();
