@@ -84,6 +84,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         // These would enlarge every request of a batch.
         config.boxed(".paycore.v1.Request.command.create_transaction");
         config.boxed(".paycore.v1.Request.command.reverse_transaction");
+        config.boxed(".paycore.v1.Request.command.create_envelope");
+        config.boxed(".paycore.v1.Request.command.signed");
         // Internal messages use `Bytes`, so that records and replies are not copied out of the
         // receive buffer.
         tonic_prost_build::configure()

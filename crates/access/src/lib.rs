@@ -4,6 +4,7 @@
 
 mod api_key;
 mod callbacks;
+mod device;
 mod incoming;
 pub mod keyring;
 mod rate;
@@ -13,6 +14,7 @@ mod token;
 
 pub use api_key::{ApiKey, KeyMac, MacKey};
 pub use callbacks::{Callbacks, EndpointKeys, is_private};
+pub use device::{PasskeyOrigins, is_on_curve};
 pub use incoming::{Connection, Incoming, Port, Remote, Shown, connections, deal};
 pub use keyring::Keyring;
 pub use rate::Bucket;

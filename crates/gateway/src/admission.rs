@@ -11,7 +11,7 @@ use wire::audit_log::REASON;
 use wire::status;
 
 use crate::api::{Api, refused};
-use crate::auth::{AUTHORIZATION, Admitted, Grant, TENANT};
+use crate::auth::{AUTHORIZATION, Admitted, Grant, SignedCall, TENANT};
 use crate::deadline;
 use crate::outer::Outer;
 use crate::trace::About;
@@ -102,6 +102,10 @@ impl Head<'_> {
                 self.api.access.grant(header(AUTHORIZATION), header(TENANT)).map_err(refused)?
             }
         };
+        let grant = match self.extensions.get::<SignedCall>() {
+            Some(signature) => grant.with_signature(signature.clone()),
+            None => grant,
+        };
         grant.with_origin(header(REASON), self.extensions.get()).map_err(refused)
     }
 
@@ -152,7 +156,8 @@ impl Head<'_> {
         let proof = header(PROOF).map(Arc::from);
         let operator = grant.operator_write(self.message_type);
         let sender = Some(grant.sender());
-        Caller { deadline: deadline::of_call(self.metadata), trace, proof, operator, sender }
+        let (deadline, signature) = (deadline::of_call(self.metadata), grant.signature().cloned());
+        Caller { deadline, trace, proof, operator, sender, signature }
     }
 
     /// The full name of the method that takes the call's message.

@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, Weak};
 
-use access::{Callbacks, TokenLimits};
+use access::{Callbacks, PasskeyOrigins, TokenLimits};
 use tokio::sync::{Semaphore, watch};
 use tonic::{Request, Response, Status};
 use wire::card_banks::CardBanks;
@@ -44,6 +44,7 @@ pub struct Api {
     pub(crate) token_limits: Arc<TokenLimits>,
     /// See [`crate::Options::public_url`].
     pub(crate) public_url: String,
+    pub(crate) origins: PasskeyOrigins,
     pub(crate) has_test_clock: bool,
     /// The open event streams.
     pub(crate) watchers: Arc<Watchers>,

@@ -7,6 +7,7 @@
 
 mod attribution;
 mod restricted;
+mod signed;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,6 +23,7 @@ use wire::convert::{
 pub(crate) use self::attribution::is_privileged;
 pub use self::restricted::Admitted;
 use self::restricted::Restriction;
+pub use self::signed::SignedCall;
 use crate::cached::Cached;
 use crate::keys::Keys;
 use crate::outer::Outer;
@@ -54,6 +56,7 @@ pub struct Grant {
     key: Option<(Arc<Keyring>, KeyMac)>,
     /// The restricted credential that the caller has instead of a key.
     restriction: Option<Arc<Restriction>>,
+    signature: Option<SignedCall>,
     certificate: Option<Fingerprint>,
     reason: String,
     bucket: Option<Arc<Bucket>>,
@@ -85,6 +88,7 @@ impl Access {
                 scopes: [Scope::Admin].into_iter().collect(),
                 key: None,
                 restriction: None,
+                signature: None,
                 certificate: None,
                 reason: String::new(),
                 bucket: None,
@@ -145,6 +149,7 @@ impl Access {
             scopes,
             key,
             restriction: None,
+            signature: None,
             certificate: None,
             reason: String::new(),
             bucket,
@@ -175,10 +180,11 @@ fn read_tenant(header: &[u8]) -> Result<TenantId, Refusal> {
 impl Grant {
     /// The call's tenant, with its aliases.
     pub fn context(&self) -> TenantContext<'_> {
-        match &self.directory {
+        let context = match &self.directory {
             Some(directory) => TenantContext::new(self.tenant, directory),
             None => TenantContext::before_directory(self.tenant),
-        }
+        };
+        if self.signature.is_some() { context.signed() } else { context }
     }
 
     /// Checks that the caller may write.

@@ -57,6 +57,7 @@ use crate::api::refused;
 use crate::cached::Cached;
 use crate::dial::Dial;
 use crate::link::{Link, Suspicion, pause, voters};
+use crate::pair_tags::PairTags;
 use crate::write::Router;
 
 /// The most attempts of a read, the same as for a write.
@@ -93,6 +94,7 @@ pub struct Reads {
     known: Cached<Arc<Directory>>,
     envelope_views: Arc<EnvelopeViews>,
     batcher: Arc<Batcher>,
+    pub(crate) pair_tags: PairTags,
 }
 
 /// One read, with its freshness and deadline.
@@ -110,9 +112,10 @@ impl Reads {
         replicas: Vec<Vec<u64>>,
         known: Cached<Arc<Directory>>,
         envelope_views: Arc<EnvelopeViews>,
+        pair_tags: PairTags,
     ) -> Self {
         let batcher = Batcher::new(Arc::clone(&nodes));
-        Self { router, nodes, replicas, known, envelope_views, batcher }
+        Self { router, nodes, replicas, known, envelope_views, batcher, pair_tags }
     }
 
     /// The directory, for its tables. Fails until the directory has been read, so that no response

@@ -16,11 +16,11 @@ use wire::session::{Frame, Outcomes, Request};
 use wire::{Failure, status};
 
 use crate::api::{Api, check_batch_with_reads};
-use crate::auth::{Access, Grant};
+use crate::auth::Grant;
+use crate::calls::{Calls, OwnCall};
 use crate::deadline;
-use crate::reads::Reads;
 use crate::trace::{About, TRACEPARENT};
-use crate::write::{Caller, FrameDone, Halt, Router, Transactions, Way, Writer};
+use crate::write::{Caller, Finished, FrameDone, Halt, Transactions, Way, Writer};
 
 /// The most requests that one session may have in flight or unread: four full frames. Beyond that,
 /// its next frame is not read, so that one session cannot use up the gateway's budget.
@@ -52,12 +52,10 @@ pub(crate) fn open(
     let room = Arc::new(Semaphore::new(
         usize::try_from(REQUESTS_IN_FLIGHT_MAX).expect("32,768 fits in usize"),
     ));
-    let (router, reads, writer) =
-        (Arc::clone(&api.router), Arc::clone(&api.reads), Arc::clone(&api.writer));
-    let access = api.access.clone();
-    let reader = Reader { router, reads, writer, access, grant, proof, told, room };
-    let _goes_on = runtime::spawn(reader.run(frames, draining));
+    let api = api.this.upgrade().expect("the caller has it");
     let writer = Arc::clone(&api.writer);
+    let reader = Reader { api, grant, proof, told, room };
+    let _goes_on = runtime::spawn(reader.run(frames, draining));
     UnboundedReceiverStream::new(answers)
         .then(move |told| answer(Arc::clone(&writer), told))
         .boxed()
@@ -65,13 +63,10 @@ pub(crate) fn open(
 
 async fn answer(writer: Arc<Writer>, told: Result<FrameDone, Status>) -> Result<Outcomes, Status> {
     let mut done = told?;
-    let mut outcomes = match &mut done.requests {
-        Some(finished) => {
-            writer.complete(finished).await;
-            finished.answer(done.id)
-        }
-        None => Outcomes::new(done.id, 0),
-    };
+    if let Some(finished) = &mut done.requests {
+        writer.complete(finished).await;
+    }
+    let mut outcomes = Finished::answer(done.requests.as_ref(), done.id, done.calls);
     if let Some(read) = &done.reads {
         outcomes.push_results(&read.results);
     }
@@ -94,10 +89,7 @@ pub(crate) fn read_all(
 }
 
 struct Reader {
-    router: Arc<Router>,
-    reads: Arc<Reads>,
-    writer: Arc<Writer>,
-    access: Access,
+    api: Arc<Api>,
     grant: Grant,
     /// How the session's payer was verified.
     proof: Option<Arc<str>>,
@@ -131,7 +123,7 @@ impl Reader {
 
     /// A session ends when its key loses the right to write. One that never had it goes on reading.
     fn renewed(&self) -> Result<Grant, Refusal> {
-        let grant = self.access.renew(&self.grant)?;
+        let grant = self.api.access.renew(&self.grant)?;
         if self.grant.check_moves().is_ok() {
             grant.check_moves()?;
         }
@@ -141,7 +133,7 @@ impl Reader {
     /// Starts a frame once the session has room for it. `None` if the caller has
     /// disconnected.
     async fn take(&self, frame: Frame, grant: Grant) -> Option<()> {
-        let Frame { head, requests, reads } = frame;
+        let Frame { head, mut requests, reads } = frame;
         let deadline = deadline::of_frame(head.timeout_ms);
         let weight = reads.len().saturating_mul(READ_WEIGHT).saturating_add(requests.len());
         let weight = u32::try_from(weight).ok()?;
@@ -153,35 +145,40 @@ impl Reader {
         let about = || About::rpc(format!("{SERVICE_NAME}/Session frame"));
         let parent = head.traceparent.as_deref();
         let said = |name: &str| parent.filter(|_| name == TRACEPARENT);
-        let trace = self.router.sampling().begin(said, about);
+        let trace = self.api.router.sampling().begin(said, about);
         let caller = Caller {
             deadline,
             trace: trace.clone(),
             proof: self.proof.clone(),
             operator: grant.operator_write("SessionRequest"),
             sender: Some(grant.sender()),
+            signature: None,
         };
         let (id, answers) = (head.id, self.told.clone());
-        if reads.is_empty() {
+        let calls = Calls::take(&mut requests, |request| {
+            if let Request::Message(message) = request { OwnCall::of(message) } else { None }
+        });
+        if reads.is_empty() && calls.is_empty() {
             self.route(requests, &grant, caller, Way::Session { id, answers, room }).await;
             return Some(());
         }
         let mut written = None;
         if !requests.is_empty() {
             let (to, finished) = oneshot::channel();
-            self.route(requests, &grant, caller, Way::Once(to)).await;
+            self.route(requests, &grant, caller.clone(), Way::Once(to)).await;
             written = Some(finished);
         }
-        let (source, writer) = (Arc::clone(&self.reads), Arc::clone(&self.writer));
+        let api = Arc::clone(&self.api);
         let _goes_on = runtime::spawn(async move {
+            let calls = api.carry_out(calls, &grant, &caller).await;
             // The sender is dropped only when the gateway stops.
             let Ok(mut requests) = OptionFuture::from(written).await.transpose() else { return };
             // The reads must see the frame's writes, also those that are sent again.
             if let Some(finished) = &mut requests {
-                writer.complete(finished).await;
+                api.writer.complete(finished).await;
             }
-            let reads = Some(source.many(&grant, &reads, deadline).await);
-            drop(answers.send(Ok(FrameDone { id, requests, reads, _room: room })));
+            let reads = Some(api.reads.many(&grant, &reads, deadline).await);
+            drop(answers.send(Ok(FrameDone { id, requests, calls, reads, _room: room })));
             drop(trace);
         });
         Some(())
@@ -190,15 +187,15 @@ impl Reader {
     async fn route(&self, wanted: Vec<Request>, grant: &Grant, caller: Caller, way: Way) {
         if let Err(refusal) = grant.check_moves() {
             let refused = wanted.iter().map(|_| Err(refusal.clone().into()));
-            return self.writer.start_frame(refused, None, caller, way).await;
+            return self.api.writer.start_frame(refused, None, caller, way).await;
         }
-        if self.router.is_too_full_for(grant.tenant, wanted.len()) {
-            return self.writer.fail_frame(wanted.len(), Failure::Overloaded, caller, way);
+        if self.api.router.is_too_full_for(grant.tenant, wanted.len()) {
+            return self.api.writer.fail_frame(wanted.len(), Failure::Overloaded, caller, way);
         }
         let needs_reads = wanted.iter().any(Request::needs_reads);
         let transactions = needs_reads
             .then(|| Transactions::among(wanted.iter().map(Request::transaction), grant));
-        self.writer.start_frame(read_all(grant, wanted), transactions, caller, way).await;
+        self.api.writer.start_frame(read_all(grant, wanted), transactions, caller, way).await;
     }
 
     /// Ends the session with an error, after everything in flight is answered.

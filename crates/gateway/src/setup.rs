@@ -8,7 +8,7 @@
 use std::num::NonZeroUsize;
 use std::sync::Arc;
 
-use access::{Callbacks, Keyring, TokenLimits};
+use access::{Callbacks, Keyring, PasskeyOrigins, TokenLimits};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use tokio::sync::watch;
@@ -26,6 +26,7 @@ use crate::directory::{Follower, SharedDirectory};
 use crate::keys::Keys;
 use crate::link::{self, Link};
 use crate::meter::{Meter, Standing, Vitals};
+use crate::pair_tags::PairTags;
 use crate::reads::{EnvelopeViews, Reads};
 use crate::services::buckets::Merchants;
 use crate::services::events::Watchers;
@@ -59,6 +60,8 @@ pub struct Options {
     pub passwords: Option<Passwords>,
     /// The origin at which customers reach the HTTP listener. If it is empty, the wallet's addresses are paths alone.
     pub public_url: String,
+    /// The other origins whose pages may sign with a passkey.
+    pub allowed_origins: Vec<String>,
     /// Whether the gateway takes its time from the cluster's test clock.
     pub has_test_clock: bool,
 }
@@ -179,6 +182,7 @@ impl Setup {
             replicas,
             directory.clone(),
             shared.views,
+            PairTags(options.passwords.as_ref().map(|it| it.secrets().clone())),
         );
         let reads = Arc::new(reads);
         let follower =
@@ -217,6 +221,7 @@ impl Setup {
             callbacks: options.callbacks,
             passwords: options.passwords,
             token_limits: shared.token_limits,
+            origins: PasskeyOrigins::new(&options.public_url, &options.allowed_origins),
             public_url: options.public_url,
             has_test_clock: options.has_test_clock,
             watchers: shared.watchers,

@@ -5,7 +5,7 @@
 //! | Resolve | Reads what a transaction or a reversal leaves out | `transactions` |
 //! | Judge | Asks the risk engine | `risk` |
 //! | Fit | Gives a request the form of an older feature level | `earlier` |
-//! | Attribute | Attaches the operator's audit record, and names a restricted credential | `operator_write`, `pipeline` |
+//! | Attribute | Attaches the operator's audit record, a device's signature and the tags of metadata, and names a restricted credential | `operator_write`, `signed`, `pipeline` |
 //! | Submit | Queues the request for its shard's leader, and waits for the reply | `router`, `call` |
 //! | Explain | Adds the reasons to a multi-leg transfer that was returned | `pipeline` |
 //! | Retry | Sends a request again if `KEY_REUSED` was not about it | `retries`, `other_scope` |
@@ -27,6 +27,7 @@ mod pipeline;
 mod retries;
 mod risk;
 mod router;
+mod signed;
 mod transactions;
 
 #[cfg(test)]

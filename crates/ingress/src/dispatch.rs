@@ -7,18 +7,21 @@ use std::task::{Context, Poll};
 
 use access::{Remote, TokenKind};
 use futures::future::{BoxFuture, Either, ready};
-use gateway::{AUTHORIZATION, Api, TENANT, refused};
+use gateway::{AUTHORIZATION, Api, TENANT, deadline, refused};
 use tonic::Status;
 use tonic::body::Body;
 use tonic::codegen::Service;
 use tonic::codegen::http::{Request, Response};
 use tonic::service::Routes;
+use wire::Unary;
 use wire::convert::Refusal;
 use wire::proto::gateway::envelopes_server::{self, EnvelopesServer};
 use wire::proto::gateway::payments_server::{self, PaymentsServer};
+use wire::proto::v1;
 use wire::proto::v1::personal_data_server::{self, PersonalDataServer};
 
 use crate::AllowedHosts;
+use crate::guard::Verified;
 use crate::personal_data::Downloads;
 use crate::renewal::{Renewal, follows_goaway};
 
@@ -49,6 +52,25 @@ impl Services {
             remote.assign(self.api.access.grant(header(AUTHORIZATION), header(TENANT))?.tenant);
         }
         Ok(())
+    }
+
+    /// Refuses a caller without a valid credential, before its message is read.
+    pub(crate) async fn authenticated(
+        &self,
+        mut call: Request<Body>,
+    ) -> Result<Request<Body>, Status> {
+        if !is_restricted(&call) {
+            return self.identify(&call, call.extensions().get()).map(|()| call).map_err(refused);
+        }
+        let header = |name: &str| call.headers().get(name).map(|value| value.as_bytes().to_vec());
+        let [origin, timeout, secret, tenant] =
+            ["origin", deadline::TIMEOUT, AUTHORIZATION, TENANT].map(header);
+        self.hosts.check(None, origin.as_deref()).map_err(refused)?;
+        let deadline = deadline::of_header(timeout.as_deref()).map_err(refused)?;
+        let grant =
+            self.api.verify(&secret.unwrap_or_default(), tenant.as_deref(), deadline).await?;
+        call.extensions_mut().insert(Verified(grant));
+        Ok(call)
     }
 
     #[inline]
@@ -90,7 +112,10 @@ impl Service<Request<Body>> for Services {
         if let Some(remote) = remote {
             remote.note_movable(|| follows_goaway(call.headers()));
         }
-        if is_restricted(&call) {
+        if call.uri().path() == v1::SignedRequest::PATH {
+            let sent = self.clone().send_signed(call);
+            Either::Right(Box::pin(async { Ok(sent.await.unwrap_or_else(Status::into_http)) }))
+        } else if is_restricted(&call) {
             let guarded = self.clone().guard(call);
             Either::Right(Box::pin(async { Ok(guarded.await.unwrap_or_else(Status::into_http)) }))
         } else if let Err(refusal) = self.identify(&call, remote) {

@@ -55,6 +55,7 @@ mod requests;
 mod resources;
 mod server;
 mod server_sent;
+mod signed;
 mod trace;
 mod transfers;
 

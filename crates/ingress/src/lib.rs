@@ -14,6 +14,7 @@ mod personal_data;
 mod renewal;
 mod routes;
 mod server;
+mod signed;
 mod threads;
 mod web;
 mod worker;

@@ -5,6 +5,7 @@ use crate::model::id::{AccountId, OrderId, TenantId};
 use crate::model::key::ScopedKey;
 use crate::model::peer_set::PeerSet;
 use crate::privacy::Cipher;
+use crate::protocol::batch::Signed;
 use crate::protocol::message::two_phase::TransactionMessage;
 use crate::protocol::outcome::{Decided, Outcome};
 use crate::protocol::rejection::Rejection;
@@ -32,6 +33,8 @@ pub(crate) struct EntryOutput {
     pub(crate) direct: Option<Vec<(u16, TransactionMessage)>>,
     /// While a request is executed: how its text is stored.
     pub(crate) author: Cipher,
+    /// While a request is executed: its device signature.
+    pub(crate) signed: Option<Signed>,
     /// Whether the meta group is owed an acknowledgement.
     pub(crate) owes_meta_ack: bool,
     /// Numbers the entry's events.

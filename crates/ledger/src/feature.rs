@@ -285,6 +285,10 @@ features! {
         PayeesText,
         /// The post of a hold takes no value date.
         DatedPosts,
+        /// A wallet's metadata is indexed by a hash without a key, and so is the text of its denied payment. Both can confirm a guess.
+        KeyedMetadata,
+        /// A wallet has no device keys, and no request is signed.
+        DeviceKeys,
 
         // The products.
 

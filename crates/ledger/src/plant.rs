@@ -110,10 +110,16 @@ pub enum Plant {
     SkipUnreadable,
     /// An original that the archive does not give counts as absent.
     MissOriginal,
+    /// A device signature is accepted after its expiry.
+    LateSignature,
+    /// A signature also counts for the requests that follow its own.
+    LastingSignature,
+    /// A new password leaves the device keys.
+    KeepDeviceKeys,
 }
 
 impl Plant {
-    pub const ALL: [Self; 49] = [
+    pub const ALL: [Self; 52] = [
         Self::SkipSync,
         Self::AcknowledgeUnwritten,
         Self::VoteUnwritten,
@@ -163,6 +169,9 @@ impl Plant {
         Self::TrustUpload,
         Self::SkipUnreadable,
         Self::MissOriginal,
+        Self::LateSignature,
+        Self::LastingSignature,
+        Self::KeepDeviceKeys,
     ];
 
     /// Its name in `PAYCORE_PLANT`.
@@ -218,6 +227,9 @@ impl Plant {
             Self::TrustUpload => "trust-upload",
             Self::SkipUnreadable => "skip-unreadable",
             Self::MissOriginal => "miss-original",
+            Self::LateSignature => "late-signature",
+            Self::LastingSignature => "lasting-signature",
+            Self::KeepDeviceKeys => "keep-device-keys",
         }
     }
 

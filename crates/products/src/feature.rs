@@ -11,6 +11,7 @@ use ledger::{Feature, Input, Present, Setting, TenantId, codec};
 use crate::credit::line::Line;
 use crate::credit::order::CreditEvent;
 use crate::customer::access::AccessAction;
+use crate::customer::wallet::{Method, WalletEvent};
 use crate::event::EventKind;
 use crate::household::HouseholdEvent;
 use crate::service_order::{Change, ServiceOrderEvent};
@@ -214,9 +215,16 @@ impl Leveled for customer::ServiceAction {
 
 impl Leveled for customer::wallet::WalletAction {
     fn level(&self) -> u32 {
-        use customer::wallet::Scope;
+        use customer::wallet::{Scope, Verification};
         let feature = match self {
             Self::Protect | Self::Unprotect(_) | Self::Revoke(_) => Feature::ProtectedWallets,
+            Self::Authorize {
+                verification: Verification::Signed | Verification::Attested(Method::DeviceKey),
+                ..
+            }
+            | Self::Enrol { .. }
+            | Self::RevokeKey(_)
+            | Self::SignedConsent(_) => Feature::DeviceKeys,
             Self::Authorize { payments, .. } => {
                 let names_credit = payments.iter().any(|(payee, _)| payee.credit().is_some());
                 if names_credit { Feature::CreditAuthorizations } else { Feature::ProtectedWallets }
@@ -227,6 +235,24 @@ impl Leveled for customer::wallet::WalletAction {
                 Scope::Bills(_) => Feature::HouseholdBills,
             },
             Self::Consent(..) => Feature::BoundConsent,
+        };
+        feature.level()
+    }
+}
+
+impl Leveled for WalletEvent {
+    fn level(&self) -> u32 {
+        let feature = match self {
+            Self::KeyCreated(_)
+            | Self::KeyRevoked(_)
+            | Self::Signed { .. }
+            | Self::Created(_, Method::DeviceKey)
+            | Self::Used { method: Some(Method::DeviceKey), .. } => Feature::DeviceKeys,
+            Self::Protected
+            | Self::Unprotected
+            | Self::Created(..)
+            | Self::Used { .. }
+            | Self::Revoked(_) => Feature::ProtectedWallets,
         };
         feature.level()
     }
@@ -309,7 +335,7 @@ impl Leveled for EventKind {
             Self::Household(HouseholdEvent::AutopayEnded(..)) => Feature::EndedMandates.level(),
             Self::Household(_) => Feature::HouseholdBills.level(),
             Self::Score(_) => Feature::PayScore.level(),
-            Self::Wallet(_) => Feature::ProtectedWallets.level(),
+            Self::Wallet(event) => event.level(),
             Self::LimitSet { .. } => Feature::Overdrafts.level(),
             Self::Transaction { .. } => Feature::Transactions.level(),
             #[cfg(next_level)]

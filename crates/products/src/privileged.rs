@@ -6,6 +6,7 @@ use ledger::{
 
 use crate::bank::Word;
 use crate::customer::access::{AccessAction, CredentialId, CredentialKind};
+use crate::customer::wallet::WalletAction;
 use crate::repayment::{Action, Kind, Terms};
 use crate::service_order::authorization;
 use crate::{closure, credit, customer, endpoint, score};
@@ -35,11 +36,12 @@ pub(crate) fn owner(order: &Order) -> Option<AccountId> {
     })
 }
 
-/// Audits a password that was set without the old one, and merchant keys. Sessions are not audited,
+/// Audits a password that was set without the old one, merchant keys and device keys. Sessions are not audited,
 /// because every sign-in creates one.
 pub(crate) fn of_customer(order: &Order, input: Input<'_>) -> Option<Privileged> {
     let Input::Action(action) = input else { return None };
     let action: customer::Action = codec::get_hot(action).ok()?;
+    let body = || codec::get_hot::<customer::Body>(&order.body).ok();
     let of_key = |id: CredentialId, what| {
         let is_key = id.kind() == CredentialKind::MerchantKey;
         is_key.then(|| (AuditAction::ApiKey, format!("merchant key {id} {what}")))
@@ -51,11 +53,14 @@ pub(crate) fn of_customer(order: &Order, input: Input<'_>) -> Option<Privileged>
         of_key(id, "created")?
     } else if let customer::Action::Access(AccessAction::Revoke(id)) = action {
         of_key(id, "revoked")?
+    } else if let customer::Action::Wallet(WalletAction::Enrol { .. }) = action {
+        (AuditAction::ApiKey, format!("device key {} created", body()?.device_keys().last()?.id))
+    } else if let customer::Action::Wallet(WalletAction::RevokeKey(id)) = action {
+        (AuditAction::ApiKey, format!("device key {id} revoked"))
     } else {
         return None;
     };
-    let account = codec::get_hot::<customer::Body>(&order.body).ok()?.account;
-    Some(action.on(account.to_string(), detail))
+    Some(action.on(body()?.account.to_string(), detail))
 }
 
 /// Audits bookings into and out of suspense, settlements, and operators' verdicts.

@@ -27,6 +27,7 @@ use wire::{Encoded, Streamed, Unary};
 
 use crate::client::Client;
 use crate::credentials::Transport;
+use crate::device_keys::Device;
 use crate::error::Error;
 use crate::posted::Posted;
 use crate::retry::Attempts;
@@ -48,6 +49,10 @@ impl<R> Call<R> {
         let (message, additions) = (Encoded::of(request), Additions::of(request));
         Self { path: Q::PATH, message, additions, response: PhantomData }
     }
+
+    pub(crate) fn signed(&self, device: &Device) -> v1::SignedRequest {
+        device.sign(self.path, &self.message)
+    }
 }
 
 impl Client {
@@ -62,6 +67,25 @@ impl Client {
         call: Call<R>,
         read: impl Fn(R) -> Result<T, Error>,
     ) -> Result<T, Error> {
+        if let Some(device) = &self.device {
+            return Box::pin(self.write_signed(&call.signed(device), read)).await;
+        }
+        self.write_with(|left| self.unary(timed(call.clone(), left)), read).await
+    }
+
+    pub(crate) async fn write_signed<R: Message + Default, T>(
+        &self,
+        signed: &v1::SignedRequest,
+        read: impl Fn(R) -> Result<T, Error>,
+    ) -> Result<T, Error> {
+        let call = Call::of(signed);
+        let read = |answer: v1::SignedResponse| {
+            read(
+                Encoded::from(answer.response)
+                    .read()
+                    .map_err(|status| Error::of_status(&status))?,
+            )
+        };
         self.write_with(|left| self.unary(timed(call.clone(), left)), read).await
     }
 

@@ -10,11 +10,11 @@ use tonic::transport::Channel;
 use wire::convert::Refusal;
 use wire::limits::{BATCH_REQUESTS_MAX, DEADLINE_DEFAULT, MESSAGE_BYTES_MAX};
 use wire::proto::v1;
-use wire::proto::v1::request::Command;
 use wire::status;
 
 use crate::call::Call;
 use crate::credentials::{Credentials, Transport};
+use crate::device_keys::Device;
 use crate::dial::AnyGateway;
 use crate::error::Error;
 use crate::gateways::Gateways;
@@ -31,6 +31,7 @@ pub struct Client {
     credentials: Credentials,
     timeout: Duration,
     pub(crate) password: PaymentPassword,
+    pub(crate) device: Option<Arc<Device>>,
 }
 
 impl Client {
@@ -82,6 +83,7 @@ impl Client {
             credentials: Credentials::default(),
             timeout: DEADLINE_DEFAULT,
             password: PaymentPassword::default(),
+            device: None,
         }
     }
 
@@ -140,26 +142,12 @@ impl Client {
     /// # Errors
     /// A rejection, refusal or failure. After [`Error::Unknown`], send the same request again.
     pub async fn send(&self, request: &Request) -> Result<Posted, Error> {
-        self.write(match request.command() {
-            Command::Transfer(message) => Call::of(message),
-            Command::MultiTransfer(message) => Call::of(message),
-            Command::ReverseTransfer(message) => Call::of(message),
-            Command::PlaceHold(message) => Call::of(message),
-            Command::PostHold(message) => Call::of(message),
-            Command::VoidHold(message) => Call::of(message),
-            Command::OpenAccount(message) => Call::of(message),
-            Command::FreezeAccount(message) => Call::of(message),
-            Command::UnfreezeAccount(message) => Call::of(message),
-            Command::CloseAccount(message) => Call::of(message),
-            Command::ClaimEnvelope(message) => Call::of(message),
-            Command::AcceptOffer(message) => Call::of(message),
-            Command::ReturnOffer(message) => Call::of(message),
-            Command::CreateTransaction(message) => Call::of(&**message),
-            Command::PostTransaction(message) => Call::of(message),
-            Command::VoidTransaction(message) => Call::of(message),
-            Command::ReverseTransaction(message) => Call::of(&**message),
-        })
-        .await
+        match request.signature() {
+            Some(signed) => {
+                Box::pin(self.write_signed(signed, |posted| Posted::read(&posted))).await
+            }
+            None => self.write(request.call()).await,
+        }
     }
 
     /// Sends 1 to 8,192 independent requests; the batch is not atomic. Returns one result per request, in order.

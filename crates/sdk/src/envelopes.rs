@@ -110,6 +110,13 @@ impl NewEnvelope {
     }
 }
 
+/// The send as a request of a batch or a session, under the same key.
+impl From<NewEnvelope> for crate::Request {
+    fn from(new: NewEnvelope) -> Self {
+        Self::of(v1::request::Command::CreateEnvelope(Box::new(new.message)))
+    }
+}
+
 /// The state of an envelope.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum EnvelopeState {

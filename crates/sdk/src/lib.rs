@@ -51,6 +51,7 @@ mod connections;
 mod credentials;
 pub mod credit;
 mod customers;
+mod device_keys;
 mod dial;
 mod directory;
 mod endpoint_details;
@@ -112,6 +113,7 @@ pub use customers::{
     Autopay, AutopayEnd, Card, CardBill, Customer, CustomerRequest, Identity, NewCard, Part,
     Schedule,
 };
+pub use device_keys::{Device, DeviceKey, NewDeviceKey, Signer};
 pub use dial::Dial;
 pub use directory::AliasState;
 pub use endpoint_details::{DeliveryFailure, EndpointDetails};

@@ -12,6 +12,8 @@ use wire::convert::{
 use wire::proto::v1;
 use wire::proto::v1::request::Command;
 
+use crate::call::Call;
+use crate::device_keys::Device;
 use crate::money::{Money, units};
 
 /// A ledger operation and its idempotency key, which is a fresh UUIDv7 unless set by [`Request::with_key`].
@@ -21,6 +23,9 @@ use crate::money::{Money, units};
 #[derive(Clone, Debug, PartialEq)]
 pub struct Request {
     command: Command,
+    /// It counts until the command changes.
+    signed: Option<Box<v1::SignedRequest>>,
+    is_changed: bool,
 }
 
 impl Request {
@@ -189,7 +194,7 @@ impl Request {
     /// Sets a new account's opening balance, in its currency. Has no effect on other requests.
     #[must_use]
     pub fn with_opening(mut self, amount: Amount) -> Self {
-        if let Command::OpenAccount(open) = &mut self.command {
+        if let Command::OpenAccount(open) = self.command_mut() {
             let currency_code = open.currency_code.clone();
             open.opening_balance = Some(v1::Money { currency_code, units_minor: units(amount) });
         }
@@ -199,7 +204,7 @@ impl Request {
     /// Opens an account that may go below zero, in place of a wallet. Has no effect on other requests.
     #[must_use]
     pub fn with_overdraft(mut self, kind: crate::OverdraftKind) -> Self {
-        if let Command::OpenAccount(open) = &mut self.command {
+        if let Command::OpenAccount(open) = self.command_mut() {
             open.set_kind(match kind {
                 crate::OverdraftKind::Overdraft => v1::AccountKind::Overdraft,
                 crate::OverdraftKind::External => v1::AccountKind::External,
@@ -212,7 +217,7 @@ impl Request {
     /// effect on other requests.
     #[must_use]
     pub const fn with_protection(mut self, is_protected: bool) -> Self {
-        if let Command::OpenAccount(open) = &mut self.command {
+        if let Command::OpenAccount(open) = self.command_mut() {
             open.is_protected = Some(is_protected);
         }
         self
@@ -221,7 +226,7 @@ impl Request {
     /// Co-locates a new account with this owner's other accounts. Has no effect on other requests.
     #[must_use]
     pub fn with_owner(mut self, owner: impl Into<String>) -> Self {
-        if let Command::OpenAccount(open) = &mut self.command {
+        if let Command::OpenAccount(open) = self.command_mut() {
             open.owner = owner.into();
         }
         self
@@ -232,7 +237,7 @@ impl Request {
     /// requests.
     #[must_use]
     pub const fn with_buckets(mut self, buckets: u32) -> Self {
-        if let Command::OpenAccount(open) = &mut self.command {
+        if let Command::OpenAccount(open) = self.command_mut() {
             open.buckets = Some(buckets);
         }
         self
@@ -241,7 +246,7 @@ impl Request {
     /// Sets a new account's id, which is otherwise derived from the idempotency key. Has no effect on other requests.
     #[must_use]
     pub fn with_account(mut self, account: AccountId) -> Self {
-        if let Command::OpenAccount(open) = &mut self.command {
+        if let Command::OpenAccount(open) = self.command_mut() {
             open.account = account_name(account);
         }
         self
@@ -251,7 +256,7 @@ impl Request {
     /// those of the debit account. Has no effect on other requests.
     #[must_use]
     pub fn with_hold(mut self, hold: HoldId) -> Self {
-        if let Command::PlaceHold(place) = &mut self.command {
+        if let Command::PlaceHold(place) = self.command_mut() {
             place.hold = hold_name(hold);
         }
         self
@@ -283,7 +288,7 @@ impl Request {
     /// differ in a retry, and is ignored below feature level 2. Has no effect on other requests.
     #[must_use]
     pub fn with_batch(mut self, batch: impl Into<String>) -> Self {
-        if let Command::Transfer(transfer) = &mut self.command {
+        if let Command::Transfer(transfer) = self.command_mut() {
             transfer.batch = batch.into();
         }
         self
@@ -293,7 +298,7 @@ impl Request {
     /// level 3, and level 5 for a post. Has no effect on other requests.
     #[must_use]
     pub fn with_value_date(mut self, date: ValueDate) -> Self {
-        let field = match &mut self.command {
+        let field = match self.command_mut() {
             Command::Transfer(it) => &mut it.value_date,
             Command::MultiTransfer(it) => &mut it.value_date,
             Command::ReverseTransfer(it) => &mut it.value_date,
@@ -307,13 +312,14 @@ impl Request {
     }
 
     fn annotation_mut(&mut self) -> Option<(&mut String, &mut Metadata)> {
-        Some(match &mut self.command {
+        Some(match self.command_mut() {
             Command::Transfer(it) => (&mut it.memo, &mut it.metadata),
             Command::MultiTransfer(it) => (&mut it.memo, &mut it.metadata),
             Command::PlaceHold(it) => (&mut it.memo, &mut it.metadata),
             Command::OpenAccount(it) => (&mut it.memo, &mut it.metadata),
             Command::CreateTransaction(it) => (&mut it.memo, &mut it.metadata),
             Command::ReverseTransaction(it) => (&mut it.memo, &mut it.metadata),
+            Command::CreateEnvelope(it) => (&mut it.greeting, &mut it.metadata),
             _ => return None,
         })
     }
@@ -339,11 +345,13 @@ impl Request {
             Command::PostTransaction(message) => &message.idempotency_key,
             Command::VoidTransaction(message) => &message.idempotency_key,
             Command::ReverseTransaction(message) => &message.idempotency_key,
+            Command::CreateEnvelope(message) => &message.idempotency_key,
+            Command::Signed(_) => unreachable!("a signature is kept beside its command"),
         }
     }
 
     fn key_mut(&mut self) -> &mut String {
-        match &mut self.command {
+        match self.command_mut() {
             Command::Transfer(message) => &mut message.idempotency_key,
             Command::MultiTransfer(message) => &mut message.idempotency_key,
             Command::ReverseTransfer(message) => &mut message.idempotency_key,
@@ -361,21 +369,65 @@ impl Request {
             Command::PostTransaction(message) => &mut message.idempotency_key,
             Command::VoidTransaction(message) => &mut message.idempotency_key,
             Command::ReverseTransaction(message) => &mut message.idempotency_key,
+            Command::CreateEnvelope(message) => &mut message.idempotency_key,
+            Command::Signed(_) => unreachable!("a signature is kept beside its command"),
         }
     }
 
-    pub(crate) fn fresh(command: Command) -> Self {
-        Self { command }.with_key(crate::new_key())
+    /// Has a device sign it, so that it needs no authorization. Do this last, because a later change drops the signature. In a batch or
+    /// a session, only transfers, holds and envelopes can be signed.
+    #[must_use]
+    pub fn signed(self, device: &Device) -> Self {
+        Self { signed: Some(Box::new(self.call().signed(device))), is_changed: false, ..self }
     }
 
-    /// The message for a single call.
-    pub(crate) const fn command(&self) -> &Command {
-        &self.command
+    pub(crate) fn fresh(command: Command) -> Self {
+        Self::of(command).with_key(crate::new_key())
+    }
+
+    /// A command that has its key.
+    pub(crate) const fn of(command: Command) -> Self {
+        Self { command, signed: None, is_changed: true }
+    }
+
+    const fn command_mut(&mut self) -> &mut Command {
+        self.is_changed = true;
+        &mut self.command
+    }
+
+    pub(crate) fn signature(&self) -> Option<&v1::SignedRequest> {
+        self.signed.as_deref().filter(|_| !self.is_changed)
+    }
+
+    /// The single call, without a signature.
+    pub(crate) fn call(&self) -> Call {
+        match &self.command {
+            Command::Transfer(message) => Call::of(message),
+            Command::MultiTransfer(message) => Call::of(message),
+            Command::ReverseTransfer(message) => Call::of(message),
+            Command::PlaceHold(message) => Call::of(message),
+            Command::PostHold(message) => Call::of(message),
+            Command::VoidHold(message) => Call::of(message),
+            Command::OpenAccount(message) => Call::of(message),
+            Command::FreezeAccount(message) => Call::of(message),
+            Command::UnfreezeAccount(message) => Call::of(message),
+            Command::CloseAccount(message) => Call::of(message),
+            Command::ClaimEnvelope(message) => Call::of(message),
+            Command::AcceptOffer(message) => Call::of(message),
+            Command::ReturnOffer(message) => Call::of(message),
+            Command::CreateTransaction(message) => Call::of(&**message),
+            Command::PostTransaction(message) => Call::of(message),
+            Command::VoidTransaction(message) => Call::of(message),
+            Command::ReverseTransaction(message) => Call::of(&**message),
+            Command::CreateEnvelope(message) => Call::of(&**message),
+            Command::Signed(_) => unreachable!("a signature is kept beside its command"),
+        }
     }
 
     /// The message for a batch or a session frame.
     pub(crate) fn message(&self) -> v1::Request {
-        v1::Request { command: Some(self.command.clone()) }
+        let signed = self.signature().cloned().map(Box::new).map(Command::Signed);
+        v1::Request { command: Some(signed.unwrap_or_else(|| self.command.clone())) }
     }
 }
 

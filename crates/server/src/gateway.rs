@@ -220,8 +220,9 @@ async fn serve_until(
     let meter = Arc::new(Meter::new(&*metrics.recorder()));
     let sampling =
         trace.otlp.as_ref().map(|_| Sampling::of(trace.sample_ratio)).unwrap_or_default();
+    let (public_url, allowed_origins) = (plan.public_url, plan.web.allowed_origins.clone());
     let options =
-        Options { keys, meter, sampling, public_url: plan.public_url, ..options(&topology)? };
+        Options { keys, meter, sampling, public_url, allowed_origins, ..options(&topology)? };
     let findings = Arc::clone(&options.findings);
     let gateway = Gateway::new(GatewayConfig::new(places), options)
         .map_err(|why| Failure::config(why.to_string()))?;

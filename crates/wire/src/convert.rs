@@ -145,4 +145,4 @@ pub use unclaimed::{unclaimed, unclaimed_id};
 pub use value_dates::{
     add_value_date, get_day, optional_date, put_day, value_date, value_date_text,
 };
-pub use wallets::{NewAuthorization, NewStanding, protection, unprotect_wallet};
+pub use wallets::{NewAuthorization, NewStanding, device_keys, protection, unprotect_wallet};

@@ -31,6 +31,7 @@ pub mod lists;
 pub mod proto;
 pub mod reply;
 pub mod session;
+pub mod signature;
 pub mod split;
 pub mod spreadsheet;
 pub mod status;

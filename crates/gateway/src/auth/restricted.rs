@@ -107,6 +107,7 @@ impl Access {
             scopes: [Scope::Tenant].into_iter().collect(),
             key: None,
             restriction: Some(Arc::new(restriction)),
+            signature: None,
             certificate: None,
             reason: String::new(),
             bucket: self.keys.as_ref().and_then(|keys| keys.now().bucket(tenant)),

@@ -1,5 +1,6 @@
 //! A page of a list, from the leaders of all shards that can have rows.
 
+use futures::future::try_join_all;
 use ledger::lists::{Slice, Window};
 use ledger::{AccountId, Time, codec};
 use runtime::Instant;
@@ -33,7 +34,14 @@ impl Reads {
         let shards = self.router.shards();
         let home = account.or_else(|| list.home()).map(|id| shards.shard(id.slot()));
         let groups = home.map_or(0..shards.count(), |shard| shard..shard.saturating_add(1));
-        let fetch = |shard, window| self.list_slice(shard, &list, window, deadline);
+        let forms = &list.for_each_index(|tenant, kind, key, value| {
+            self.pair_tags.indexes(tenant, kind, key, value)
+        });
+        let fetch = |shard, window: Window| async move {
+            let slices = forms.iter().map(|form| self.list_slice(shard, form, window, deadline));
+            let mut slices = try_join_all(slices).await?;
+            Ok(slices.pop_if(|_| forms.len() == 1).unwrap_or_else(|| window.union(slices)))
+        };
         let pager = Pager::new(query, groups, &list).map_err(refused)?;
         if matches!(list, List::Events(_)) {
             self.check_cursor(&list, &pager.read_up_to(), deadline).await?;

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use futures::future::join;
 use tonic::{Request, Response, Status, Streaming};
 use wire::proto::gateway::payments_server::Payments;
 use wire::proto::v1;
@@ -9,6 +10,7 @@ use wire::session::{Frame, READS_HEADER, Read, batch_response};
 use wire::{Encoded, Failure};
 
 use crate::api::{Api, check_batch_with_reads, refused, respond};
+use crate::calls::{Calls, OwnCall};
 use crate::session::{self, Answers, read_all};
 use crate::unread;
 use crate::write::{Caller, PROOF, Transactions};
@@ -110,12 +112,15 @@ impl Payments for Api {
             if only_reads { self.authenticate(&call) } else { self.authorize_batch(&call) }?;
         let caller = self.caller(&grant, &call);
         let (deadline, _traced) = (caller.deadline, caller.trace.clone());
-        let v1::SubmitBatchRequest { requests, reads } = call.into_inner();
+        let v1::SubmitBatchRequest { mut requests, reads } = call.into_inner();
         check_batch_with_reads(requests.len(), reads.len()).map_err(refused)?;
+        let calls = Calls::take(&mut requests, OwnCall::of);
         let transactions =
             Transactions::among(requests.iter().map(v1::Request::transaction), &grant);
         let intents = read_all(&grant, requests).collect();
-        let outcomes = self.writer.write_batch(intents, Some(transactions), caller).await?;
+        let batch = self.writer.write_batch(intents, Some(transactions), caller.clone());
+        let (outcomes, calls) = join(batch, self.carry_out(calls, &grant, &caller)).await;
+        let outcomes = Calls::merge(outcomes?, calls);
         let reads: Vec<_> = reads.into_iter().map(Read::Message).collect();
         let read = self.reads.many(&grant, &reads, deadline).await;
         Ok(Response::new(batch_response(outcomes, &read.results)))

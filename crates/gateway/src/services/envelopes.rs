@@ -14,7 +14,7 @@ use crate::auth::Grant;
 use crate::write::{Caller, WriteResult, Written, payer};
 
 impl Api {
-    async fn send_envelope(
+    pub(crate) async fn send_envelope(
         &self,
         grant: &Grant,
         asked: &v1::CreateEnvelopeRequest,

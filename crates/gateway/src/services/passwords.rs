@@ -5,12 +5,14 @@ use std::sync::Arc;
 
 use access::Secrets;
 use argon2::{Algorithm, Argon2, Params, Version};
-use ledger::{AccountId, Command, Rejection, TenantId, Time};
+use ledger::{AccountId, Command, Rejection, Request, Signature, TenantId, Time};
 use products::customer::wallet::{RequestDigest, WalletAction};
 use products::customer::{Action, Body, Proof};
+use products::service_order::is_service_order;
 use runtime::{Instant, timeout_at};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tonic::{Code, Status};
+use wire::convert::device_keys::{NewDeviceKey, signed_consent};
 use wire::convert::{
     Intent, NewPassword, Password, PasswordIntent, PasswordOwner, Refusal, account_name,
     customer_of, new_password, shown_password,
@@ -198,8 +200,44 @@ impl Api {
         if !password.is_empty() {
             Box::pin(self.record_consent(grant, &intent, account, password, caller.deadline))
                 .await?;
+        } else if caller.signature.is_some() {
+            Box::pin(self.record_signed_consent(grant, &intent, account, &caller)).await?;
         }
         self.writer.write(Ok(intent), caller).await
+    }
+
+    /// A service order asks its customer's record for the consent later, when the signature no longer counts.
+    async fn record_signed_consent(
+        &self,
+        grant: &Grant,
+        Intent { request, .. }: &Intent,
+        account: AccountId,
+        caller: &Caller,
+    ) -> Result<(), WriteError> {
+        let signed =
+            caller.signature().and_then(Signature::verified).filter(|it| it.wallet == account);
+        let (Command::Act { order, action }, Some(signed)) = (request.command.bare(), signed)
+        else {
+            return Ok(());
+        };
+        if !is_service_order(*order) || self.is_answered(grant, request, caller.deadline).await? {
+            return Ok(());
+        }
+        let consent = signed_consent(request, RequestDigest::new(*order, action), signed);
+        let caller =
+            Caller { signature: caller.signature.clone(), ..Caller::from(caller.deadline) };
+        self.writer.send(consent, caller).await.map(drop)
+    }
+
+    /// Whether a request would replay, and so leave a consent unused.
+    async fn is_answered(
+        &self,
+        grant: &Grant,
+        request: &Request,
+        deadline: Instant,
+    ) -> Result<bool, Status> {
+        let own = self.reads.payment_key(request.scoped_key(), grant.sender(), deadline).await?;
+        self.reads.is_known(&own, deadline).await
     }
 
     async fn record_consent(
@@ -212,9 +250,7 @@ impl Api {
     ) -> Result<(), WriteError> {
         let key = intent.request.scoped_key();
         let Command::Act { order, action } = intent.request.command.bare() else { return Ok(()) };
-        // A retry replays, and would leave the consent unused.
-        let own = self.reads.payment_key(key, grant.sender(), deadline).await?;
-        if self.reads.is_known(&own, deadline).await? {
+        if self.is_answered(grant, &intent.request, deadline).await? {
             return Ok(());
         }
         let check = v1::CheckPasswordRequest {
@@ -251,6 +287,24 @@ impl Api {
         let now = self.now(caller.deadline).await?;
         let asked = requests(owner, &proofs, action, now);
         Ok(self.ask_once(asked, caller).await.or_missing(Rejection::PasswordNotSet)?)
+    }
+
+    /// Enrols a device's key. Its id depends on the proof that the ledger has, which comes first.
+    pub(crate) async fn enrol(
+        &self,
+        grant: &Grant,
+        new: &NewDeviceKey,
+        caller: Caller,
+    ) -> Result<v1::DeviceKey, Status> {
+        let proofs = self.shown_proofs(new.owner, new.password.clone(), caller.deadline).await?;
+        let now = self.now(caller.deadline).await?;
+        let mut forms =
+            requests(new.owner, &proofs, |proof| Action::Wallet(new.action(proof)), now);
+        for form in &mut forms {
+            form.now = grant.attribute(form.now.clone());
+        }
+        let posted = self.ask_once(forms, caller).await.or_missing(Rejection::PasswordNotSet)?;
+        Ok(new.created(*proofs.first().expect("there is always a current secret"), &posted))
     }
 
     /// Sends the first form of a request, unless an earlier attempt used another form.

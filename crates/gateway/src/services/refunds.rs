@@ -90,13 +90,18 @@ impl Api {
                     // This step moves the money, so it is recorded even if no other follows.
                     if let Some(attached) = refund.request.command.attachments() {
                         let record = attached.operator_write.clone();
-                        transfer.request.attach(|it| it.operator_write = record);
+                        let signature = attached.signature;
+                        transfer
+                            .request
+                            .attach(|it| (it.operator_write, it.signature) = (record, signature));
                     }
                     *transfer
                 }
                 ControlFlow::Continue(FundingStep::Ask(ScopedKey { key, .. })) => {
                     let mut again = refund.clone();
                     again.request.key = key;
+                    // The money is in the charge, and must not be left there by a signature that expires now.
+                    again.request.attach(|it| it.signature = None);
                     again
                 }
             };

@@ -6,6 +6,7 @@ use ledger::directory::{Name, SUPPORT_URL_BYTES_MAX};
 use products::customer::Action;
 use products::customer::wallet::WalletAction;
 use tonic::{Code, Request, Response, Status};
+use wire::convert::device_keys::{NewDeviceKey, point};
 use wire::convert::{self, Forbidden, NewAuthorization, NewStanding, Refusal, invalid};
 use wire::proto::v1;
 use wire::proto::v1::wallets_server::Wallets;
@@ -122,6 +123,31 @@ impl Wallets for Api {
         call: Request<v1::RevokeAuthorizationRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
         respond(self.write_one(call).await.or_missing(Rejection::AuthorizationNotFound))
+    }
+
+    async fn create_device_key(
+        &self,
+        call: Request<v1::CreateDeviceKeyRequest>,
+    ) -> Result<Response<v1::DeviceKey>, Status> {
+        let (grant, caller) = self.authorize_write(&call)?;
+        let new = NewDeviceKey::read(call.get_ref(), grant.context()).map_err(refused)?;
+        if !access::is_on_curve(&point(&new.device.public_key)) {
+            return Err(refused(Refusal::field(
+                "public_key",
+                "is not a point of the curve P-256; send the device's own key",
+            )));
+        }
+        self.reads.require(Feature::DeviceKeys, caller.deadline).await?;
+        self.enrol(&grant, &new, caller).await.map(Response::new)
+    }
+
+    async fn revoke_device_key(
+        &self,
+        call: Request<v1::RevokeDeviceKeyRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        let (grant, caller) = self.authorize_write(&call)?;
+        let intent = grant.read(call.get_ref()).map(|intent| grant.attribute(intent));
+        respond(self.writer.write(intent, caller).await.or_missing(Rejection::DeviceKeyNotFound))
     }
 
     async fn get_protection(

@@ -2,7 +2,9 @@
 
 use std::sync::{Arc, Mutex, MutexGuard};
 
-use ledger::{AccountId, Answer, CredentialKind, Key, OrderId, Request, ScopedKey, TenantId};
+use ledger::{
+    AccountId, Answer, CredentialKind, Key, OrderId, Request, ScopedKey, Signature, TenantId,
+};
 use runtime::Instant;
 use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
 use tonic::Status;
@@ -13,6 +15,7 @@ use wire::{Failure, Reply, status};
 
 use super::error::{WriteError, Written};
 use super::operator_write::OperatorWrite;
+use crate::auth::SignedCall;
 use crate::budget::Permit;
 use crate::meter::{CallKind, Meter, Told};
 use crate::reads::ReadResults;
@@ -79,6 +82,8 @@ pub(crate) enum Way {
 pub(crate) struct FrameDone {
     pub(crate) id: u64,
     pub(crate) requests: Option<Finished>,
+    /// The outcomes of the frame's [`crate::Calls`], with their places.
+    pub(crate) calls: Vec<(usize, v1::Outcome)>,
     pub(crate) reads: Option<ReadResults>,
     pub(crate) _room: OwnedSemaphorePermit,
 }
@@ -104,6 +109,7 @@ pub struct Caller {
     pub operator: Option<Box<OperatorWrite>>,
     /// `None` for a step that only prepares the caller's request.
     pub sender: Option<Sender>,
+    pub signature: Option<SignedCall>,
 }
 
 /// The kind of caller that sends a request.
@@ -124,6 +130,10 @@ impl Sender {
 }
 
 impl Caller {
+    pub(crate) fn signature(&self) -> Option<&Signature> {
+        self.signature.as_ref().map(|it| &*it.0)
+    }
+
     /// For a request whose key also names something else, such as a payment code, and must not be replaced.
     pub(crate) fn without_spare_key(self) -> Self {
         Self { sender: self.sender.map(|it| Sender { may_use_spare: false, ..it }), ..self }
@@ -132,7 +142,7 @@ impl Caller {
 
 impl From<Instant> for Caller {
     fn from(deadline: Instant) -> Self {
-        Self { deadline, trace: None, proof: None, operator: None, sender: None }
+        Self { deadline, trace: None, proof: None, operator: None, sender: None, signature: None }
     }
 }
 
@@ -201,9 +211,9 @@ impl Opening {
             reused: Vec::new(),
             end: None,
         });
-        let Caller { deadline, trace, proof, sender, .. } = caller.into();
+        let Caller { deadline, trace, proof, sender, signature, .. } = caller.into();
         let call = Arc::new(Call { deadline, trace, state });
-        let caller = Caller { proof, sender, ..deadline.into() };
+        let caller = Caller { proof, sender, signature, ..deadline.into() };
         let notes = Notes { caller, made: Vec::new(), payers: Vec::new(), splits: Vec::new() };
         let end = End { notes, permit, way, begun: Instant::now(), meter };
         Self { call, end }
@@ -330,6 +340,7 @@ impl Call {
                 drop(answers.send(Ok(FrameDone {
                     id,
                     requests: Some(finished),
+                    calls: Vec::new(),
                     reads: None,
                     _room: room,
                 })));
@@ -414,6 +425,12 @@ impl Finished {
                 let posted = convert::posted(&posted, replayed, made);
                 Ok(v1::Posted { share_minor: share.into(), ..posted })
             }
+            // The key is still free, so no service may treat this as the call's end.
+            Some(Place::Replied(Reply::Answer(Answer { outcome: Err(why), replayed: false })))
+                if why.is_of_signature() =>
+            {
+                Err(status::rejection(&why, false).into())
+            }
             Some(Place::Replied(Reply::Answer(Answer { outcome: Err(why), replayed }))) => {
                 Err(WriteError::Rejected { why, replayed, order })
             }
@@ -426,7 +443,9 @@ impl Finished {
 
     /// The ledger's answer to the one request of a call. Here a rejection is not an error.
     pub(super) fn only_answer(self) -> Result<Answer, WriteError> {
-        if let Some(Place::Replied(Reply::Answer(answer))) = self.places.last() {
+        if let Some(Place::Replied(Reply::Answer(answer))) = self.places.last()
+            && !answer.outcome.is_err_and(|why| why.is_of_signature())
+        {
             return Ok(*answer);
         }
         self.posted(None).and(Err(Failure::OutcomeUnknown.into()))
@@ -453,13 +472,23 @@ impl Finished {
         self.said().map(outcome).collect()
     }
 
-    /// The outcomes as the response to a session's frame.
-    pub(crate) fn answer(&self, frame: u64) -> Outcomes {
-        let mut outcomes = Outcomes::new(frame, self.places.len());
-        for (said, made) in self.said() {
-            match said {
-                Ok(reply) => outcomes.push(&reply, made),
-                Err(outcome) => outcomes.push_message(*outcome),
+    /// The outcomes as the response to a session's frame, with those of its `calls` at their places.
+    pub(crate) fn answer(
+        this: Option<&Self>,
+        frame: u64,
+        calls: Vec<(usize, v1::Outcome)>,
+    ) -> Outcomes {
+        let count = this.map_or(0, |it| it.places.len()).saturating_add(calls.len());
+        let (mut outcomes, mut said) = (Outcomes::new(frame, count), this.map(Self::said));
+        let mut calls = calls.into_iter().peekable();
+        for place in 0..count {
+            match calls.next_if(|(at, _)| *at == place) {
+                Some((_, outcome)) => outcomes.push_message(outcome),
+                None => match said.as_mut().and_then(Iterator::next) {
+                    Some((Ok(reply), made)) => outcomes.push(&reply, made),
+                    Some((Err(outcome), _)) => outcomes.push_message(*outcome),
+                    None => {}
+                },
             }
         }
         outcomes

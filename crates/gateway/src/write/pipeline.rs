@@ -67,7 +67,7 @@ impl Writer {
         intent: Intent,
         caller: Caller,
     ) -> Result<(Intent, Answer), WriteError> {
-        let mut requests = [Ok(intent)];
+        let mut requests = [self.with_tags(Ok(intent))];
         self.prepare(&mut requests, None, &caller, Form::Judged).await;
         let [request] = requests;
         let mut intent = request?;
@@ -90,7 +90,8 @@ impl Writer {
             return Ok(Vec::new());
         }
         self.prepare(&mut requests, transactions, &caller, Form::Batch).await;
-        Ok(self.finish(self.router.send(caller, requests.into_iter())).await?.outcomes())
+        let requests = requests.into_iter().map(|it| self.with_tags(it));
+        Ok(self.finish(self.router.send(caller, requests)).await?.outcomes())
     }
 
     /// Starts a session's frame. It arrives at `way` once it has its replies, and must then be [completed](Self::complete).
@@ -103,11 +104,11 @@ impl Writer {
         way: Way,
     ) {
         if transactions.is_none() && !self.needs_preparing(&caller, Form::Batch) {
-            return self.router.submit(caller, requests, way);
+            return self.router.submit(caller, requests.map(|it| self.with_tags(it)), way);
         }
         let mut requests: Vec<_> = requests.collect();
         self.prepare(&mut requests, transactions, &caller, Form::Batch).await;
-        self.router.submit(caller, requests.into_iter(), way);
+        self.router.submit(caller, requests.into_iter().map(|it| self.with_tags(it)), way);
     }
 
     /// Fails a whole frame. Under overload that must be cheap, so its requests are not even read.
@@ -165,12 +166,24 @@ impl Writer {
             _ => None,
         };
         let needs_read = intent.unresolved_reversal().is_some();
-        let mut requests = [Ok(intent)];
+        let mut requests = [self.with_tags(Ok(intent))];
         if needs_read || self.needs_preparing(&caller, form) {
             // Boxed, so that other calls do not carry its state.
             Box::pin(self.prepare(&mut requests, None, &caller, form)).await;
         }
         self.finish(self.router.send(caller, requests.into_iter())).await?.posted(order)
+    }
+
+    /// Attaches the tags of a request's metadata, once every node can read them.
+    #[inline]
+    fn with_tags(&self, mut request: Result<Intent, Halt>) -> Result<Intent, Halt> {
+        if let Ok(Intent { request, .. }) = &mut request
+            && request.annotation().is_some_and(|it| !it.metadata().is_empty())
+            && self.reads.is_proven(Feature::KeyedMetadata)
+        {
+            self.reads.pair_tags.attach(request);
+        }
+        request
     }
 
     /// Whether [`Self::prepare`] could change a request that needs no read.
@@ -179,6 +192,7 @@ impl Writer {
         (self.risk.is_some() && form != Form::Judged)
             || self.may_need_fitting()
             || caller.operator.is_some()
+            || caller.signature.is_some()
             || caller.sender.is_some_and(|sender| sender.credential.is_some())
     }
 
@@ -201,6 +215,9 @@ impl Writer {
         self.fit_to_level(requests, deadline).await;
         if let Some(operator) = &caller.operator {
             Box::pin(operator.attach(requests, form, &self.reads, deadline)).await;
+        }
+        if let Some(signature) = caller.signature() {
+            self.attach_signature(requests, signature, deadline).await;
         }
         if let Some(sender) = caller.sender.filter(|sender| sender.credential.is_some()) {
             Box::pin(self.mark_contested(requests, sender, deadline)).await;

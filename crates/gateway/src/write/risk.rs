@@ -24,7 +24,7 @@ use futures::{StreamExt, stream};
 use ledger::codec::get_hot;
 use ledger::{
     AccountId, AccountKind, Amount, Command, Currency, Deferral, Deferred, Leg, OrderId, Request,
-    TransactionLeg,
+    Signature, TransactionLeg,
 };
 use products::credit::order as credit;
 use products::{customer, merchant};
@@ -93,7 +93,7 @@ pub struct Payment {
     /// Absent for a share, which is in the charge's currency.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub currency: Option<&'static str>,
-    /// How the payer's identity was verified, as the caller states it.
+    /// How the payer's identity was verified, as the caller states it, or else `device_key` if the payer has signed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub proof: Option<Arc<str>>,
 }
@@ -241,8 +241,11 @@ impl Part {
         }
     }
 
-    fn payment(&self, request: &Request, proof: Option<&Arc<str>>) -> Payment {
+    fn payment(&self, request: &Request, caller: &Caller) -> Payment {
         let Self { by, payer, ref payees, minor, currency } = *self;
+        // The payment goes ahead only if its payer has enrolled the key.
+        let is_signed =
+            caller.signature().and_then(Signature::verified).is_some_and(|it| it.wallet == payer);
         Payment {
             tenant: request.tenant.0,
             key: format!("{:032x}", request.key.to_u128()),
@@ -251,7 +254,7 @@ impl Part {
             payees: payees.iter().copied().map(counter_name).collect(),
             units_minor: minor,
             currency: currency.map(Currency::code),
-            proof: proof.cloned(),
+            proof: caller.proof.clone().or_else(|| is_signed.then(|| "device_key".into())),
         }
     }
 
@@ -340,12 +343,16 @@ struct Case<'a> {
 impl RiskCheck {
     /// Judges the requests' payments. Leaves each request as it should be sent, or why it is not.
     pub(super) async fn judge(&self, requests: &mut [Result<Intent, Halt>], caller: &Caller) {
-        let (proof, deadline) = (caller.proof.as_ref(), caller.deadline);
+        // Such a call can only replay, and a denial would use up its key.
+        if caller.signature() == Some(&Signature::Invalid) {
+            return;
+        }
+        let deadline = caller.deadline;
         let cases = self.cases(requests, deadline).await;
         let mut asked = Vec::new();
         for case in &cases {
             if let Ok(intent) = &case.request {
-                asked.extend(case.parts.iter().map(|part| part.payment(&intent.request, proof)));
+                asked.extend(case.parts.iter().map(|part| part.payment(&intent.request, caller)));
             }
         }
         if asked.is_empty() {

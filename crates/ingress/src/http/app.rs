@@ -18,7 +18,7 @@ use super::problem::Problem;
 use super::trace::Scheme;
 use super::{
     aliases, banks, batch, bills, clock, derived, events, feed, files, openapi, pages, payroll,
-    personal_data, reads, transfers,
+    personal_data, reads, signed, transfers,
 };
 use crate::Web;
 use crate::dispatch::Services;
@@ -121,6 +121,16 @@ fn resource(path: &str, handlers: BTreeMap<Verb, Route>) -> Resource {
     };
     // No id contains a colon, so a suffix such as `:pay` is never parsed as part of an id.
     let mut resource = web::resource(path.replace('}', ":[^/:]+}"));
+    if handlers.contains_key(&Verb::Post) {
+        let route =
+            transcode::routes().iter().find(|it| it.verb == Verb::Post && it.path() == path);
+        let is_signed = guard::fn_guard(|it| {
+            it.head().method == Method::POST
+                && it.head().headers.contains_key(wire::signature::HEADER)
+        });
+        resource = resource
+            .route(web::to(move |call, body| signed::serve(route, call, body)).guard(is_signed));
+    }
     for (verb, handler) in handlers {
         resource = resource.route(match verb {
             Verb::Get => handler.guard(guard::Any(guard::Get()).or(guard::Head())),

@@ -10,8 +10,11 @@ use std::sync::Arc;
 use actix_web::dev::Payload;
 use actix_web::web::{self, Data};
 use actix_web::{FromRequest, HttpRequest, HttpResponse};
+use futures::future::join;
 use futures::{StreamExt, stream};
-use gateway::{Api, Halt, TenantPermit, TenantPool, Transactions, check_batch_with_reads};
+use gateway::{
+    Api, Calls, Halt, OwnCall, TenantPermit, TenantPool, Transactions, check_batch_with_reads,
+};
 use serde::{Deserialize, Serialize};
 use transcode::strict::{self, Bounded, object};
 use utoipa::ToSchema;
@@ -25,7 +28,7 @@ use wire::status::{GatewayLimit, Said, exceeded};
 use super::amounts::AmountError;
 use super::batch_reads::{Read, ReadResult};
 use super::batch_transactions::{
-    CreateTransaction, PostTransaction, ReverseTransaction, VoidTransaction,
+    CreateEnvelope, CreateTransaction, PostTransaction, ReverseTransaction, VoidTransaction,
 };
 use super::extract::{BODY_BYTES_MAX, Call, grant_of, json_body};
 use super::outcome::{Answer, Outcome};
@@ -35,6 +38,7 @@ use super::requests::{
     AcceptOffer, ClaimEnvelope, CloseAccount, FreezeAccount, Member, MultiTransfer, OpenAccount,
     PlaceHold, PostHold, ReturnOffer, ReverseTransfer, Transfer, UnfreezeAccount, VoidHold,
 };
+use super::signed::SignedItem;
 
 /// The most batches and payrolls in progress at once. One tenant may use half, which is as many
 /// full batches as the request budget holds.
@@ -63,9 +67,9 @@ pub(super) struct Batch {
 #[serde(deny_unknown_fields, expecting = "an object")]
 #[schema(as = Request)]
 pub(super) struct Item {
-    /// Idempotency key.
+    /// Idempotency key. Required, except beside `signed`.
     #[serde(default)]
-    #[schema(required = true, min_length = 1, max_length = 255)]
+    #[schema(min_length = 1, max_length = 255)]
     idempotency_key: String,
     /// The account, hold, transfer, transaction, envelope or offer: `accounts/acc_…`, `holds/hold_…`, `transfers/tr_…`,
     /// `transactions/tr_…`, `envelopes/env_…`, `offers/off_…`, or the bare id.
@@ -122,9 +126,32 @@ pub(super) struct Item {
     /// The body of `POST /v1/transactions/{id}:reverse`. The name may also be a transfer's.
     #[serde(default)]
     reverse_transaction: Option<ReverseTransaction>,
+    /// The body of `POST /v1/envelopes`.
+    #[serde(default)]
+    create_envelope: Option<CreateEnvelope>,
+    /// A signed call, in place of all other fields.
+    #[serde(default, deserialize_with = "object")]
+    signed: Option<SignedItem>,
 }
 
 impl Item {
+    /// The call that the item is, if it is a valid send or is signed.
+    fn take_call(&mut self) -> Option<OwnCall> {
+        if self.signed.is_none() && self.create_envelope.is_none() {
+            return None;
+        }
+        let (signed, has_key) = (self.signed.take(), !self.idempotency_key.is_empty());
+        Some(match (signed, std::mem::take(self).message().1) {
+            (Some(signed), Ok(v1::Request { command: None })) if !has_key => signed.into_call(),
+            (None, Ok(v1::Request { command: Some(command) })) => OwnCall::Item(command),
+            (_, Err(refusal)) => OwnCall::Refused(refusal),
+            _ => OwnCall::Refused(Refusal::field(
+                "command",
+                "must have exactly one operation, and no idempotency_key beside `signed`",
+            )),
+        })
+    }
+
     const fn has_amounts(&self) -> bool {
         self.multi_transfer.is_some() || self.post_hold.is_some()
     }
@@ -164,7 +191,7 @@ impl Item {
                 }
             )*};
         }
-        find! { open_account transfer multi_transfer place_hold create_transaction }
+        find! { open_account transfer multi_transfer place_hold create_transaction create_envelope }
         if is_named && let Some((method, _)) = found.first() {
             return (method, Err(Refusal::field("name", "is not used by this operation; omit it")));
         }
@@ -275,8 +302,13 @@ pub(super) async fn submit(call: Call, body: web::Payload) -> Answer {
     let (Batch { requests, reads }, room) = read_body(&call, body.into_inner()).await?;
     let Bounded { mut kept, count } = requests;
     check_batch_with_reads(count, reads.count)?;
+    let own_methods: Vec<_> = kept
+        .iter()
+        .map(|item| if item.signed.is_some() { "signed" } else { "create_envelope" })
+        .collect();
+    let calls = Calls::take(&mut kept, Item::take_call);
     let mut methods = Vec::with_capacity(count);
-    let admitted = call.grant.charge(count);
+    let admitted = call.grant.charge(kept.len());
     let mut unresolved = resolve_amounts(&call, &mut kept, admitted).await;
     let mut transactions = Vec::new();
     let intents = kept.into_iter().enumerate().map(|(place, item)| {
@@ -297,11 +329,15 @@ pub(super) async fn submit(call: Call, body: web::Payload) -> Answer {
     let intents = intents.collect();
     let transactions = Some(Transactions { grant: &call.grant, placed: transactions });
     let caller = call.caller::<v1::SubmitBatchRequest>();
-    let outcomes = call.api.writer.write_batch(intents, transactions, caller).await?;
-    let shown =
-        outcomes.into_iter().zip(methods).enumerate().map(|(at, (outcome, method))| {
-            Outcome::shown(outcome, |field| place(at, method, field))
-        });
+    let batch = call.api.writer.write_batch(intents, transactions, caller.clone());
+    let (outcomes, calls) = join(batch, call.api.carry_out(calls, &call.grant, &caller)).await;
+    let calls =
+        calls.into_iter().filter_map(|(at, outcome)| Some((at, (outcome, *own_methods.get(at)?))));
+    let outcomes = Calls::merge(outcomes?.into_iter().zip(methods).collect(), calls.collect());
+    let shown = outcomes
+        .into_iter()
+        .enumerate()
+        .map(|(at, (outcome, method))| Outcome::shown(outcome, |field| place(at, method, field)));
     let messages: Vec<_> = reads.kept.iter().map(Read::message).collect();
     let read = call.api.reads.many(&call.grant, &messages, call.deadline).await;
     let results = reads.kept.iter().zip(read.results).enumerate();

@@ -1,4 +1,4 @@
-//! Transactions as items of a batch. Their JSON and their schemas are those of their derived routes.
+//! Transactions and sends as items of a batch. Their JSON and their schemas are those of their derived routes.
 
 use std::sync::LazyLock;
 
@@ -12,7 +12,7 @@ use wire::proto::v1::request::Command;
 
 fn route_taking(message: &str) -> &'static Route {
     let found = transcode::routes().iter().find(|route| route.method.input().name() == message);
-    found.expect("every method of `Transactions` has a derived route")
+    found.expect("each of these methods has a derived route")
 }
 
 /// `$name` is the message's field for the item's `name`, if it has one.
@@ -47,6 +47,7 @@ macro_rules! items {
 }
 
 items! {
+    CreateEnvelope(CreateEnvelopeRequest)
     CreateTransaction(CreateTransactionRequest)
     PostTransaction(PostTransactionRequest, name)
     VoidTransaction(VoidTransactionRequest, name)

@@ -54,9 +54,18 @@ impl Call {
                 .await?
             }
         };
+        self.admit_body(route, key.map(|key| key.0), &body).await
+    }
+
+    /// [`Self::admit`], once the key and the body have been read.
+    pub(super) async fn admit_body(
+        &self,
+        route: &Route,
+        key: Option<String>,
+        body: &[u8],
+    ) -> Result<Decoded, Problem> {
         let path: Vec<_> = self.request.match_info().iter().map(|(_, value)| value).collect();
-        let request =
-            route.decode(&path, self.request.query_string(), key.map(|key| key.0), &body)?;
+        let request = route.decode(&path, self.request.query_string(), key, body)?;
         self.charge()?;
         if let Some(first) = request.amounts.first() {
             let currency =
@@ -141,6 +150,9 @@ impl Call {
         }
         if self.grant.token_kind().is_some() {
             request = request.extension(Verified(self.grant.clone()));
+        }
+        if let Some(signature) = self.grant.signature() {
+            request = request.extension(signature.clone());
         }
         let request = request.body(message).map_err(|why| Status::internal(why.to_string()))?;
         self.services().clone().call_in_process(self.outer(), request).await

@@ -106,6 +106,7 @@ impl Call {
             proof,
             operator,
             sender: Some(self.grant.sender()),
+            signature: self.grant.signature().cloned(),
         }
     }
 

@@ -23,6 +23,7 @@ pub(crate) mod owner;
 pub(crate) mod payment_meter;
 pub(crate) mod protection;
 mod reverse;
+mod signatures;
 pub(crate) mod system_rows;
 pub(crate) mod total_changes;
 pub(crate) mod transfer;

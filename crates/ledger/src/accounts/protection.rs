@@ -20,6 +20,7 @@ use crate::model::id::{AccountId, HoldId, OrderId, TenantId, Time, TransferId};
 use crate::orders::order::Order;
 use crate::orders::product::Present;
 use crate::orders::step::Report;
+use crate::protocol::batch::Signed;
 use crate::protocol::directory::{Name, Record};
 use crate::protocol::rejection::Rejection;
 use crate::protocol::setting::Setting;
@@ -42,6 +43,9 @@ pub trait Guard {
     fn has_approved(&self, order: &Order, wallet: AccountId) -> bool;
 
     fn has_password(&self, record: &Order) -> bool;
+
+    /// Whether the wallet has enrolled the key of a signature.
+    fn has_device_key(&self, record: &Order, signed: &Signed) -> bool;
 
     /// Approves and counts a debit. Returns the record's new body, and an event.
     ///

@@ -2,7 +2,7 @@
 //!
 //! | Phase | What it does | Ends the request if |
 //! | --- | --- | --- |
-//! | Replay | Looks the idempotency key up (A4) | the key is in use |
+//! | Replay | Looks the idempotency key up (A4) | the key is in use; or it is free, and stays so, because the signature does not hold |
 //! | Admit | Checks that the request can be decided now | it cannot; the key stays free |
 //! | Execute | Runs the command, audits it, and pays other shards | it waits for them; the key is pending |
 //! | Record | Stores the outcome | |
@@ -74,11 +74,17 @@ impl Ledger {
         answer(self.record_outcome(&attempt, result))
     }
 
-    /// Answers a request whose key is in use. A creation that travels with the request has a key of its own, and is decided first.
+    /// Answers a request whose key is in use. A creation that travels with the request has a key of its own, and is decided first,
+    /// unless the request is new and its signature does not hold.
     #[inline]
     fn replay(&mut self, attempt: &Attempt<'_>) -> Option<Said> {
         let Attempt { position, request, fetched, .. } = *attempt;
         let key_use = self.key_use(attempt);
+        if let Some(signature) = request.signature().filter(|_| key_use == KeyUse::Free)
+            && let Err(why) = self.check_signature(request, signature)
+        {
+            return Some(answer(Err(why)));
+        }
         if let Some(creation) = request.creation()
             && let Some(rejected) = self.create_first(attempt, creation, key_use)
         {
@@ -156,6 +162,7 @@ impl Ledger {
         let is_plain = is_plain(&request.command);
         if !is_plain {
             self.mark_key(request);
+            self.begin_signed(request);
             attempt.fingerprint = self.begin_text(&request.command, attempt.fingerprint, fetched);
         }
         let executed = self.run_annotated(position, request, fetched);
@@ -181,6 +188,7 @@ impl Ledger {
             self.audit_request(position, request, fetched);
         }
         self.end_text();
+        self.end_signed();
         if !(is_done && request.command.is_reported()) {
             return false;
         }

@@ -42,6 +42,7 @@ impl Ledger {
         self.orders.unpin(line);
         let (key, fingerprint) = (pending.scoped, pending.fingerprint);
         let attempt = Attempt { position, request, key, fingerprint, fetched };
+        self.begin_signed(request);
         self.begin_text(&request.command, fingerprint, fetched);
         let executed = self.run_annotated(position, request, fetched);
         self.publish(&attempt, executed.is_ok());

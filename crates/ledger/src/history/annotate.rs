@@ -13,9 +13,10 @@ use crate::history::cold::ColdName;
 use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
 use crate::model::annotation::Annotation;
-use crate::model::id::{AccountId, OrderId, TenantId};
+use crate::model::id::{AccountId, OrderId};
 use crate::model::posting::JournalKind;
-use crate::protocol::batch::{Attachments, Command, Request};
+use crate::privacy::Cipher;
+use crate::protocol::batch::{Attachments, Command, PairTag, Request};
 use crate::protocol::message::privacy::{PrivacyMessage, TextKey};
 use crate::protocol::message::{Annotated, Message, StoredAnnotation};
 use crate::protocol::rejection::Rejection;
@@ -26,7 +27,13 @@ pub(crate) struct Annotating {
     /// Its stored form.
     value: Vec<u8>,
     /// A new annotation and its index. `None` for an order's existing one, which is only copied.
-    new: Option<(StoredAnnotation, ObjectType)>,
+    new: Option<(Indexed, ObjectType)>,
+}
+
+/// An annotation, with a tag for each of its personal pairs or for none.
+struct Indexed {
+    stored: StoredAnnotation,
+    tags: Vec<PairTag>,
 }
 
 impl Command {
@@ -78,13 +85,35 @@ impl Ledger {
     /// Decodes an annotation's stored form. An erased one has only its references.
     #[must_use]
     pub fn read_annotation(&self, value: &[u8]) -> Option<StoredAnnotation> {
+        self.read_indexed(value).map(|read| read.stored)
+    }
+
+    fn read_indexed(&self, value: &[u8]) -> Option<Indexed> {
+        let untagged = |stored| Indexed { stored, tags: Vec::new() };
         let Some((references, ciphertext)) = StoredAnnotation::encrypted(value) else {
-            return StoredAnnotation::read(value);
+            return StoredAnnotation::read(value).map(untagged);
         };
-        let Some(plain) = self.keys.decrypt(ciphertext) else { return Some(references) };
-        let personal: Annotation = codec::get_cold(&plain).ok()?;
+        let Some(plain) = self.keys.decrypt(ciphertext) else { return Some(untagged(references)) };
+        let (personal, length): (Annotation, _) = codec::take_cold(&plain).ok()?;
+        let tags = plain.get(length..)?.as_chunks().0.iter().copied().map(PairTag).collect();
         let annotation = personal.with_references(references.annotation);
-        Some(StoredAnnotation { annotation, ..references })
+        Some(Indexed { stored: StoredAnnotation { annotation, ..references }, tags })
+    }
+
+    /// How a request's annotation is indexed, given whose text it is.
+    fn indexed(&self, request: &Request, mut annotation: Annotation) -> Indexed {
+        let mut tags = Vec::new();
+        match self.output.author {
+            _ if !self.has(Feature::KeyedMetadata) => {}
+            Cipher::Plain => {}
+            Cipher::Erased => annotation = annotation.split_references().0,
+            Cipher::Key(_) => {
+                let sent = request.command.attachments().and_then(|it| it.pair_tags.as_ref());
+                let whole = sent.filter(|tags| tags.len() == annotation.personal_pairs().count());
+                tags.extend(whole.into_iter().flatten());
+            }
+        }
+        Indexed { stored: StoredAnnotation { tenant: request.tenant, annotation }, tags }
     }
 
     pub(crate) fn key_of_annotation(&self, value: &[u8]) -> Option<TextKey> {
@@ -124,8 +153,10 @@ impl Ledger {
     ) -> Option<Annotating> {
         let command = request.command.bare();
         let (value, stored) = if let Some(annotation) = request.command.annotation() {
-            let stored = StoredAnnotation { tenant: request.tenant, annotation };
-            (stored.protected(self.output.author), stored)
+            let new = self.indexed(request, annotation);
+            // A hold's posts are indexed too, and their requests do not know its pairs.
+            let kept: &[_] = if matches!(command, Command::Hold { .. }) { &new.tags } else { &[] };
+            (new.stored.protected(self.output.author, kept), new)
         } else {
             let object = self.possible_source(command)?;
             let value = self.newest_child(object.parent(), fetched).map(<[u8]>::to_vec);
@@ -133,7 +164,7 @@ impl Ledger {
                 self.orders.note_annotated(order, value.is_some());
                 return Some(Annotating { object, value: value?, new: None });
             }
-            let stored = self.read_annotation(value.as_deref()?)?;
+            let stored = self.read_indexed(value.as_deref()?)?;
             (value?, stored)
         };
         let (object, index) = self.created_by(position, command, fetched)?;
@@ -188,7 +219,7 @@ impl Ledger {
         if let (Ok(_), Some((stored, index))) = (executed, new) {
             self.store_annotation(*object, value);
             let entry = IndexEntry { object: *object, subject: request.command.subject() };
-            self.index_pairs(stored.tenant, *index, entry, stored.annotation.metadata());
+            self.index_pairs(stored, *index, entry, &Annotation::default());
         }
     }
 
@@ -229,15 +260,17 @@ impl Ledger {
             opened
         });
         let annotation = request.command.annotation().unwrap_or_default();
-        let new = StoredAnnotation { tenant, annotation: annotation.with_memo_of(&old.annotation) };
-        let value = new.protected(self.output.author);
+        let new = self.indexed(request, annotation.with_memo_of(&old.annotation));
+        let value = new.stored.protected(self.output.author, &[]);
         self.store_annotation(object, &value);
         // The update's event shows this version, whatever comes later.
         self.store_annotation(Annotated::Transfer(self.transfer_at(position)), &value);
-        let pairs = new.annotation.metadata().iter();
-        let gained = pairs.filter(|(key, value)| old.annotation.get(key) != Some(value.as_str()));
-        let entry = IndexEntry { object, subject };
-        self.index_pairs(tenant, ObjectType::Account, entry, gained);
+        self.index_pairs(
+            &new,
+            ObjectType::Account,
+            IndexEntry { object, subject },
+            &old.annotation,
+        );
         self.write_account(account.changed(), None);
         Ok(())
     }
@@ -255,18 +288,25 @@ impl Ledger {
         }
     }
 
-    fn index_pairs<'a>(
+    /// Indexes the pairs that the object did not have `before`.
+    fn index_pairs(
         &mut self,
-        tenant: TenantId,
+        Indexed { stored: StoredAnnotation { tenant, annotation }, tags }: &Indexed,
         kind: ObjectType,
         entry: IndexEntry,
-        pairs: impl IntoIterator<Item = (&'a String, &'a String)>,
+        before: &Annotation,
     ) {
         let mut bytes = Vec::with_capacity(40);
         codec::put_cold(&entry, &mut bytes);
-        for (key, value) in pairs {
+        let mut tagged = annotation.personal_pairs().zip(tags).peekable();
+        for (key, value) in annotation.metadata() {
+            let parent = match tagged.next_if(|((personal, _), _)| *personal == key) {
+                _ if before.get(key) == Some(value.as_str()) => continue,
+                Some((_, tag)) => tag.index(*tenant, kind),
+                None => metadata_index(*tenant, kind, key, value),
+            };
             let position = self.next_metadata_position(entry.object);
-            self.put_child(metadata_index(tenant, kind, key, value), position, &bytes);
+            self.put_child(parent, position, &bytes);
         }
     }
 }

@@ -6,6 +6,8 @@
 //! | Metadata index | A tenant, an [`ObjectType`], a key and a value | An [`IndexEntry`] for each object |
 //! | Spans | A span of one shard's log | Empty. They say that some transfer in the span is annotated. |
 //!
+//! A hash of a wallet's pair would outlive its erasure, and confirm a guess. So such a pair is indexed by its [`PairTag`] instead.
+//!
 //! Spans spare a statement of plain transfers one look-up for each line.
 
 use bincode::{Decode, Encode};
@@ -16,6 +18,7 @@ use crate::model::account_kind::AccountKind;
 use crate::model::annotation::Annotation;
 use crate::model::id::{OrderId, TenantId, TransferId};
 use crate::privacy::Cipher;
+use crate::protocol::batch::PairTag;
 use crate::protocol::child::{Family, Parent};
 use crate::protocol::message::{Annotated, StoredAnnotation};
 
@@ -85,8 +88,8 @@ impl StoredAnnotation {
         value
     }
 
-    /// Its stored form. An encrypted one has its references in plain, and then the ciphertext of the rest.
-    pub(crate) fn protected(&self, cipher: Cipher) -> Vec<u8> {
+    /// Its stored form. An encrypted one has its references in plain, and then the ciphertext of the rest and of any `tags`.
+    pub(crate) fn protected(&self, cipher: Cipher, tags: &[PairTag]) -> Vec<u8> {
         if cipher == Cipher::Plain {
             return self.bytes();
         }
@@ -95,6 +98,7 @@ impl StoredAnnotation {
         let Cipher::Key(key) = cipher else { return references };
         let mut plain = Vec::with_capacity(64);
         codec::put_cold(&personal, &mut plain);
+        plain.extend(tags.iter().flat_map(|tag| tag.0));
         [ENCRYPTED, &references, &key.encrypt(&plain)].concat()
     }
 
@@ -127,6 +131,9 @@ pub enum ObjectType {
 }
 
 impl ObjectType {
+    pub const ALL: [Self; 6] =
+        [Self::Account, Self::Transfer, Self::Hold, Self::Charge, Self::Refund, Self::Envelope];
+
     pub(crate) fn of_order(order: OrderId) -> Option<Self> {
         let kind = order.kind()?;
         let charge = (kind == AccountKind::Charge).then_some(Self::Charge);
@@ -138,6 +145,15 @@ impl ObjectType {
 #[must_use]
 pub fn metadata_index(tenant: TenantId, kind: ObjectType, key: &str, value: &str) -> Parent {
     Parent::named(METADATA_INDEX, &(tenant, kind, key, value))
+}
+
+impl PairTag {
+    /// Like [`metadata_index`], for the objects that are indexed by this tag.
+    #[must_use]
+    pub fn index(self, tenant: TenantId, kind: ObjectType) -> Parent {
+        // No pair has an empty key.
+        Parent::named(METADATA_INDEX, &(tenant, kind, "", self))
+    }
 }
 
 /// An object in the metadata index. Only the shard that ran its request has the entry.

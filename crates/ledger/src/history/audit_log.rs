@@ -24,10 +24,19 @@ use crate::protocol::rejection::Rejection;
 
 impl Ledger {
     /// Records a request that has just succeeded for the first time, if it is privileged.
-    /// A restricted credential gets no record but that of [`Self::audit_freeze`].
+    /// A restricted credential gets no record but those of a wallet's keys and of [`Self::audit_freeze`].
     pub(crate) fn audit_request(&mut self, position: u16, request: &Request, fetched: &Fetched) {
         let by = request.command.attachments().and_then(|it| it.attribution.as_ref());
-        if !self.has(Feature::AuditLog) || self.credential_of(&request.command).is_some() {
+        if !self.has(Feature::AuditLog) {
+            return;
+        }
+        if self.credential_of(&request.command).is_some() {
+            if let Some(by) = by.filter(|_| self.has(Feature::DeviceKeys))
+                && let Some((tenant, what)) = self.classify(request, true, fetched)
+                && what.action == AuditAction::ApiKey
+            {
+                self.record(&AuditRecord { tenant, what, by: by.clone() });
+            }
             return;
         }
         let attached = request.command.operator_write();

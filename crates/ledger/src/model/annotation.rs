@@ -111,6 +111,11 @@ impl Annotation {
         Self { metadata: BTreeMap::new(), ..self }
     }
 
+    /// The pairs that an erasure removes, in the order of their keys.
+    pub fn personal_pairs(&self) -> impl Iterator<Item = (&String, &String)> {
+        self.metadata.iter().filter(|(key, _)| !REFERENCE_KEYS.contains(&key.as_str()))
+    }
+
     /// Splits it into what an erasure leaves, and the rest.
     pub(crate) fn split_references(mut self) -> (Self, Self) {
         let references = REFERENCE_KEYS.iter().filter_map(|key| self.metadata.remove_entry(*key));

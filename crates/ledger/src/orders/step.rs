@@ -175,6 +175,12 @@ impl Step {
     }
 
     #[must_use]
+    pub fn with_all(mut self, effects: Vec<Effect>) -> Self {
+        self.effects.extend(effects);
+        self
+    }
+
+    #[must_use]
     pub fn post(self, movement: Movement) -> Self {
         self.with(Effect::Post(movement))
     }

@@ -106,6 +106,11 @@ impl Ledger {
             Command::Deny { subject, operation: Operation::Transfer | Operation::Hold, .. } => {
                 self.personal(AccountId::from_u128(*subject))
             }
+            Command::Deny { subject, operation: Operation::Act, .. }
+                if self.has(Feature::KeyedMetadata) =>
+            {
+                self.products.owner(self.orders.get(&OrderId::from_u128(*subject))?)
+            }
             Command::Direct { record: Record::Alias(account), .. } => Some(*account),
             Command::Direct { name: name @ Name::Alias(..), .. } => {
                 self.directory.alias_owner(name)

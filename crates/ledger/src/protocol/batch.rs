@@ -17,14 +17,16 @@ mod allowed;
 mod attachments;
 mod creation;
 mod deferred;
+mod signature;
 mod transfer;
 
 use bincode::{Decode, Encode};
 
 pub use self::allowed::Allowed;
-pub use self::attachments::{Attached, Attachments};
+pub use self::attachments::{Attached, Attachments, PairTag};
 pub use self::creation::Creation;
 pub use self::deferred::{Deferral, Deferred};
+pub use self::signature::{DeviceKeyId, SIGNED_MS_MAX, Signature, Signed};
 use crate::collections::prefetch::prefetch;
 use crate::model::account_kind::AccountKind;
 use crate::model::amount::{Amount, Currency};

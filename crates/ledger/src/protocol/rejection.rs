@@ -1018,6 +1018,36 @@ generate::rejections! {
         #[error("due_date is in the past, or more than 60 days ahead")]
         #[action("Send a date from today to 60 days ahead, with a new idempotency key.")]
         DueDateOutOfRange,
+        #[code("SIGNATURE_INVALID", 660, PRECONDITION)]
+        #[error("the device signature is not one of this call")]
+        #[action("Sign the published message with the exact bytes that are sent. A passkey must verify its user, at an origin that the gateway allows. The idempotency key stays free.")]
+        SignatureInvalid,
+        #[code("SIGNATURE_EXPIRED", 661, PRECONDITION)]
+        #[error("the device signature has expired, or expires more than five minutes ahead")]
+        #[action("Sign the call again, with the same idempotency key and an expiry about two minutes after `now`.")]
+        SignatureExpired {
+            /// The log time.
+            now: Time,
+        },
+        #[code("DEVICE_KEY_NOT_FOUND", 662, NOT_FOUND)]
+        #[error("the wallet has no such device key")]
+        #[action("It was removed, or the password has changed. Pay by password, with the same idempotency key, and enrol the device again.")]
+        DeviceKeyNotFound,
+        #[code("TOO_MANY_DEVICE_KEYS", 663, PRECONDITION)]
+        #[error("a wallet has at most 5 device keys")]
+        #[action("Remove one, then use a new idempotency key.")]
+        TooManyDeviceKeys,
+    }
+}
+
+impl Rejection {
+    /// Whether it refuses a request's signature. It is then not the outcome of the request's key.
+    #[must_use]
+    pub const fn is_of_signature(&self) -> bool {
+        matches!(
+            self,
+            Self::SignatureInvalid | Self::SignatureExpired { .. } | Self::DeviceKeyNotFound
+        )
     }
 }
 

@@ -21,8 +21,8 @@ pub(crate) struct Proxy {
 
 impl Proxy {
     pub(crate) fn to(server: String) -> Self {
-        let address = super::free();
-        let listener = StdListener::bind(&address).unwrap();
+        let listener = StdListener::bind("127.0.0.1:0").unwrap();
+        let address = listener.local_addr().unwrap().to_string();
         listener.set_nonblocking(true).unwrap();
         let (holds_requests, requests) = watch::channel(false);
         let (holds_responses, responses) = watch::channel(false);

@@ -79,6 +79,7 @@ impl Body {
         self.card_funding.clear();
         self.card_state = CardState::default();
         let mut effects = self.release_handles(tenant);
+        effects.extend(self.end_device_keys());
         effects.extend(self.remove_bill_links());
         let unbound = self.cards.drain(..).map(|card| EventKind::CardUnbound { card: card.id });
         effects.extend(unbound.filter_map(|event| event.to(self.account)).map(Effect::Report));

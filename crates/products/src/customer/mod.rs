@@ -154,6 +154,7 @@ pub struct Body {
     household: Option<Box<bill_links::Household>>,
     /// The bill links whose mandate a new password has ended, until they get another.
     ended_mandates: Vec<crate::household::LinkId>,
+    device_keys: Vec<wallet::DeviceKey>,
 }
 
 impl Body {
@@ -183,6 +184,7 @@ impl Body {
             handles: None,
             household: None,
             ended_mandates: Vec::new(),
+            device_keys: Vec::new(),
         }
     }
 

@@ -3,6 +3,7 @@
 use ledger::{AccountId, AccountKind, Answer, HoldId, Posted, Rejection, Slot, Time};
 use products::customer::CardId;
 use prost_types::Timestamp;
+use tonic::Status;
 
 use super::names::{
     ChargeId, EnvelopeId, OfferId, RepaymentId, ServiceOrderId, account_name, card_name,
@@ -10,10 +11,12 @@ use super::names::{
     transfer_name,
 };
 use super::refusal::{FieldViolation, Refusal};
+use crate::catalogue::Kind;
 use crate::failure::Failure;
 use crate::proto::v1;
 use crate::proto::v1::outcome::Result as Said;
 use crate::reply::{self, Reply};
+use crate::status;
 
 /// The resource that a request creates. The response names it, because its id may have been
 /// derived.
@@ -133,5 +136,31 @@ impl From<&Refusal> for v1::Outcome {
             field_violations,
         };
         Self { result: Some(Said::Failed(failed)) }
+    }
+}
+
+/// The error of a single call, as the outcome of a request in a batch.
+impl From<&Status> for v1::Outcome {
+    fn from(status: &Status) -> Self {
+        let status::Said::Coded { entry, message, metadata, violations, .. } =
+            status::Said::read(status)
+        else {
+            return Self { result: Some(Said::Failed(failed(Failure::OutcomeUnknown))) };
+        };
+        let code = entry.code.to_owned();
+        let result = if entry.kind == Kind::Rejection {
+            let replayed = metadata.iter().any(|(name, _)| name == "replayed");
+            let metadata = metadata.into_iter().filter(|(name, _)| name != "replayed").collect();
+            Said::Rejected(v1::Rejected { code, message, metadata, replayed })
+        } else {
+            Said::Failed(v1::Failed {
+                code,
+                message,
+                outcome_unknown: entry.kind == Kind::Unknown,
+                retryable: entry.retryable,
+                field_violations: violations.into_iter().map(Into::into).collect(),
+            })
+        };
+        Self { result: Some(result) }
     }
 }

@@ -11,25 +11,36 @@ pub struct TenantContext<'a> {
     pub tenant: TenantId,
     directory: Option<&'a Directory>,
     is_directory_read: bool,
+    is_signed: bool,
 }
 
 impl From<TenantId> for TenantContext<'_> {
     /// A tenant without aliases.
     fn from(tenant: TenantId) -> Self {
-        Self { tenant, directory: None, is_directory_read: true }
+        Self { tenant, directory: None, is_directory_read: true, is_signed: false }
     }
 }
 
 impl<'a> TenantContext<'a> {
     #[must_use]
     pub const fn new(tenant: TenantId, directory: &'a Directory) -> Self {
-        Self { tenant, directory: Some(directory), is_directory_read: true }
+        Self { tenant, directory: Some(directory), is_directory_read: true, is_signed: false }
     }
 
     /// A tenant at a gateway that has not read the directory yet, and so cannot tell whether an alias exists.
     #[must_use]
     pub const fn before_directory(tenant: TenantId) -> Self {
-        Self { tenant, directory: None, is_directory_read: false }
+        Self { tenant, directory: None, is_directory_read: false, is_signed: false }
+    }
+
+    /// The context of a call that a device has signed. It has no aliases, because one could be pointed at another payee afterwards.
+    #[must_use]
+    pub const fn signed(self) -> Self {
+        Self { directory: None, is_signed: true, ..self }
+    }
+
+    pub(super) const fn is_signed(&self) -> bool {
+        self.is_signed
     }
 
     /// Checks that the directory has been read, so that an answer may rely on it.

@@ -56,7 +56,14 @@ impl<'a> Fields<'a> {
     ) -> Option<AccountId> {
         let read = self.context.account(text);
         if read.is_err() && read_alias(text).is_some() {
-            self.unknown.get_or_insert_with(|| text.to_owned());
+            if self.context.is_signed() {
+                self.wrong(
+                    field,
+                    invalid::text(text, "is an alias", "the account's id in a signed request"),
+                );
+            } else {
+                self.unknown.get_or_insert_with(|| text.to_owned());
+            }
             return None;
         }
         self.id(field, text, read)

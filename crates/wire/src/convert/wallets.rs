@@ -1,5 +1,6 @@
 //! Protected wallets: requests, the payments that they name, and responses.
 
+pub mod device_keys;
 mod payment;
 mod requests;
 mod views;

@@ -2,7 +2,9 @@
 
 use bincode::{Decode, Encode};
 use ledger::lists::{Selection, Slice};
-use ledger::{AccountId, OrderId, Parent, Sequence, TenantId, Time, codec};
+use ledger::{
+    AccountId, ObjectType, OrderId, Parent, Sequence, TenantId, Time, codec, metadata_index,
+};
 use prost::Message;
 
 use crate::convert::lending::LineWork;
@@ -60,6 +62,30 @@ impl List {
             *time = now;
         }
         self
+    }
+
+    /// The list as it is read from each index that `indexes` gives for its metadata pair. Without a pair it has one form.
+    pub fn for_each_index(
+        &self,
+        indexes: impl Fn(TenantId, ObjectType, &str, &str) -> Vec<Parent>,
+    ) -> Vec<Self> {
+        let Self::Objects(list @ ObjectList { metadata: Some(pair), .. }) = self else {
+            return vec![self.clone()];
+        };
+        let (tenant, MetadataFilter { key, value, index }) = (list.selection.tenant, pair);
+        let kind = ObjectType::ALL
+            .into_iter()
+            .find(|kind| metadata_index(tenant, *kind, key, value) == *index);
+        let form = |index| {
+            Self::Objects(ObjectList {
+                metadata: Some(MetadataFilter { index, ..pair.clone() }),
+                ..list.clone()
+            })
+        };
+        kind.map_or_else(|| vec![*index], |kind| indexes(tenant, kind, key, value))
+            .into_iter()
+            .map(form)
+            .collect()
     }
 
     /// An id on the only shard that can have rows, if the filters imply one.

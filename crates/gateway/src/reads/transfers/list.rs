@@ -3,7 +3,7 @@
 use ledger::lists::{Slice, Window};
 use ledger::{
     AccountId, Annotated, Annotation, Direction, IndexEntry, KEY_SKEW_MS, ObjectType, Rejection,
-    Sequence, TransferId, metadata_index,
+    Sequence, TransferId,
 };
 use tonic::Status;
 use wire::convert::{self, Refusal, TenantContext, TransferView};
@@ -188,13 +188,16 @@ impl TransferReader<'_> {
         shard: u16,
         window: Window,
     ) -> Result<Slice<TransferId>, Status> {
-        let scan = window.scan(metadata_index(self.tenant, ObjectType::Transfer, key, value));
-        let entries = self.reads.children(shard, &[scan], self.deadline).await?.concat();
-        Ok(window.children(entries).filter_map(|_, entry| {
-            let Annotated::Transfer(id) = IndexEntry::read(&entry.value)?.object else {
-                return None;
-            };
-            Some(id)
-        }))
+        let indexes = self.reads.pair_tags.indexes(self.tenant, ObjectType::Transfer, key, value);
+        let scans: Vec<_> = indexes.into_iter().map(|index| window.scan(index)).collect();
+        let entries = self.reads.children(shard, &scans, self.deadline).await?;
+        Ok(window.union(entries.into_iter().map(|it| window.children(it))).filter_map(
+            |_, entry| {
+                let Annotated::Transfer(id) = IndexEntry::read(&entry.value)?.object else {
+                    return None;
+                };
+                Some(id)
+            },
+        ))
     }
 }

@@ -19,11 +19,15 @@ use crate::model::key::{Operation, ScopedKey};
 use crate::model::value_date::ValueDate;
 use crate::protocol::archive::OriginalLookup;
 use crate::protocol::audit::{Attribution, AuditRecord};
-use crate::protocol::batch::{Command, Creation, Request};
+use crate::protocol::batch::{Command, Creation, Request, Signature};
 use crate::{codec, hash};
 
 /// The encoded number of [`Command::Attached`].
 pub(super) const ATTACHED: [u8; 4] = 23_u32.to_le_bytes();
+
+/// A gateway's MAC of a tenant's metadata pair. Its secret is on no node, and so in neither the archive nor a backup.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct PairTag(pub [u8; 16]);
 
 /// What a request may carry beside its command.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -53,9 +57,13 @@ pub struct Attachments {
     /// The first index at which a transaction's legs are not those of this request, because its split left out a share, or because it
     /// is a retry in another order. From feature level 5 on.
     pub renumbered_from: Option<u8>,
+    /// A tag for each [personal pair](Annotation::personal_pairs) of the annotation, or of the creation's. From feature level 5 on.
+    pub pair_tags: Option<Vec<PairTag>>,
+    /// What the gateway has found of the call's device signature. From feature level 5 on.
+    pub signature: Option<Signature>,
 }
 
-extended!(codec Attachments { annotation, batch [protected + renumbered_from]; attribution + operator_write + value_date + owner + credential + creation + original + other_key });
+extended!(codec Attachments { annotation, batch [protected + renumbered_from + pair_tags + signature]; attribution + operator_write + value_date + owner + credential + creation + original + other_key });
 
 impl Attachments {
     fn of_denial(&self) -> Self {
@@ -67,8 +75,11 @@ impl Attachments {
     /// A batch name or an attribution must not fail a request while the level is being raised.
     /// Gateways attach them only once the cluster is at level 2, and a shard that has not reached
     /// it yet ignores them. Likewise, they attach an operator's write or an owner only at level 3,
-    /// a credential only at level 4, and a renumbering only at level 5, when every node can read it.
+    /// a credential only at level 4, and a renumbering or tags only at level 5, when every node can read it.
     pub(crate) fn level(&self) -> u32 {
+        if self.signature.is_some() {
+            return Feature::DeviceKeys.level();
+        }
         if self.other_key.is_some() {
             return Feature::OtherScopes.level();
         }
@@ -85,6 +96,7 @@ impl Attachments {
             owner: None,
             credential: None,
             renumbered_from: None,
+            pair_tags: None,
             ..self.clone()
         };
         if others == Self::default() && *self != others {

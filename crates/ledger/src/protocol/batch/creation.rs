@@ -36,7 +36,8 @@ impl Creation {
         let command = Command::Make { order, currency, terms, seed };
         let mut request = Request { key: payment.key, tenant: payment.tenant, command };
         if !annotation.is_empty() {
-            request.attach(|it| it.annotation = annotation);
+            let tags = payment.command.attachments().and_then(|it| it.pair_tags.clone());
+            request.attach(|it| (it.annotation, it.pair_tags) = (annotation, tags));
         }
         let mut bytes = Vec::with_capacity(128);
         codec::put_hot(&request.command, &mut bytes);
@@ -53,6 +54,14 @@ impl Request {
         let annotation = make.attachments().map(|it| it.annotation.clone()).unwrap_or_default();
         let creation = Creation { order, currency, terms, seed, annotation };
         self.attach(|it| it.creation = Some(Box::new(creation)));
+    }
+
+    /// The annotation that it stores: its creation's, or its own.
+    #[inline]
+    #[must_use]
+    pub fn annotation(&self) -> Option<&Annotation> {
+        let attached = self.command.attachments()?;
+        Some(attached.creation.as_ref().map_or(&attached.annotation, |it| &it.annotation))
     }
 
     #[inline]

@@ -297,6 +297,8 @@ impl Trial<'_> {
         routes.sort_by_key(|(caller, _)| !matches!(*caller, "session" | "merchant"));
         for (caller, entry) in routes {
             match self.scene.send(client, caller, entry, call, 1).error {
+                // A customer only requests a return, and must not keep the merchant from making it.
+                None if caller == "session" && self.row.method() == "ReturnServiceOrder" => {}
                 None => return Ok(()),
                 Some((code, _)) if code == "PERMISSION_DENIED" => {}
                 // A batch cannot carry every field, such as a password.

@@ -2,12 +2,13 @@
 
 use bincode::{Decode, Encode};
 use ledger::{
-    AccountId, Amount, Currency, Effect, Limit, Order, Present, Rejection, Report, Step, Time,
+    AccountId, Amount, Currency, DeviceKeyId, Effect, Limit, Order, Present, Rejection, Report,
+    Step,
 };
 
 use super::{
-    AUTHORIZED_MAX, AUTHORIZED_MS_MAX, AuthorizationId, Authorized, Method, Payee, RequestDigest,
-    STANDING_MAX, STANDING_MS_MAX, Scope, Standing, StandingTerms,
+    AUTHORIZED_MAX, AUTHORIZED_MS_MAX, AuthorizationId, Authorized, Device, DeviceKey, Method,
+    Payee, RequestDigest, STANDING_MAX, STANDING_MS_MAX, Scope, Standing, StandingTerms,
 };
 use crate::customer::{Body, Proof, password};
 use crate::event::EventKind;
@@ -19,6 +20,8 @@ pub enum Verification {
     Password(Proof),
     /// Any other method, attested by the tenant.
     Attested(Method),
+    /// The request's own signature.
+    Signed,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -51,6 +54,16 @@ pub enum WalletAction {
     Revoke(AuthorizationId),
     /// Gives the password for one request.
     Consent(Proof, RequestDigest),
+    /// Enrols a device's key.
+    Enrol {
+        /// See [`DeviceKey::new`].
+        nonce: u64,
+        proof: Proof,
+        device: Device,
+    },
+    RevokeKey(DeviceKeyId),
+    /// Gives the signature of this action as the consent to a request.
+    SignedConsent(RequestDigest),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
@@ -68,6 +81,14 @@ pub enum WalletEvent {
         amount: Amount,
     },
     Revoked(AuthorizationId),
+    KeyCreated(DeviceKeyId),
+    KeyRevoked(DeviceKeyId),
+    /// A payment came with a device's signature.
+    Signed {
+        key: DeviceKeyId,
+        payee: Payee,
+        amount: Amount,
+    },
 }
 
 impl WalletEvent {
@@ -82,8 +103,13 @@ impl WalletAction {
             Self::Unprotect(proof)
             | Self::Consent(proof, _)
             | Self::AuthorizeStanding { proof, .. }
+            | Self::Enrol { proof, .. }
             | Self::Authorize { verification: Verification::Password(proof), .. } => Some(proof),
-            Self::Protect | Self::Revoke(_) | Self::Authorize { .. } => None,
+            Self::Protect
+            | Self::Revoke(_)
+            | Self::Authorize { .. }
+            | Self::RevokeKey(_)
+            | Self::SignedConsent(_) => None,
         }
     }
 
@@ -124,12 +150,13 @@ impl WalletAction {
             Self::Unprotect(_) => {
                 body.revoke_all();
                 body.access.end_sessions();
-                return Ok(switch(&body, false, present));
+                let ended = body.end_device_keys();
+                return Ok(switch(&body, false, present).with_all(ended));
             }
             Self::Authorize { nonce, verification, payments, currency, ttl_ms } => {
                 let expires = expiry(currency, ttl_ms, AUTHORIZED_MS_MAX)?;
                 let (id, method) =
-                    (AuthorizationId::new(nonce, now), method(&body, verification, now)?);
+                    (AuthorizationId::new(nonce, now), method(&body, verification, present)?);
                 let bound = payments.into_iter().map(|(payee, amount)| Authorized {
                     id,
                     method,
@@ -155,6 +182,23 @@ impl WalletAction {
                 body.add_consent(request, now);
                 return Ok(body.step());
             }
+            Self::SignedConsent(request) => {
+                body.signer(present)?.ok_or(Rejection::PasswordNeeded)?;
+                body.add_consent(request, now);
+                return Ok(body.step());
+            }
+            Self::Enrol { nonce, proof: _, device } => {
+                if body.is_retired(record, present) {
+                    return Err(Rejection::AccountClosed);
+                }
+                let events = body.enrol(DeviceKey::new(nonce, device, now))?;
+                return Ok(body.step().with_all(events));
+            }
+            Self::RevokeKey(id) => {
+                let events = body.remove_device_keys(|key| key.id == id);
+                events.first().ok_or(Rejection::DeviceKeyNotFound)?;
+                return Ok(body.step().with_all(events));
+            }
             Self::Revoke(id) => {
                 revoke(&mut body, id)?;
                 WalletEvent::Revoked(id)
@@ -173,12 +217,21 @@ fn switch(body: &Body, is_on: bool, present: Present<'_>) -> Step {
 }
 
 /// An attested method stands in for the password, which must be set and not locked.
-fn method(body: &Body, verification: Verification, now: Time) -> Result<Method, Rejection> {
+fn method(
+    body: &Body,
+    verification: Verification,
+    present: Present<'_>,
+) -> Result<Method, Rejection> {
     body.password.ok_or(Rejection::PasswordNotSet)?;
-    body.check_unlocked(now)?;
+    body.check_unlocked(present.now)?;
     match verification {
         Verification::Password(_) => Ok(Method::Password),
-        Verification::Attested(Method::Password) => Err(Rejection::InvalidCommand),
+        Verification::Signed => {
+            body.signer(present)?.map(|_| Method::DeviceKey).ok_or(Rejection::PasswordNeeded)
+        }
+        Verification::Attested(Method::Password | Method::DeviceKey) => {
+            Err(Rejection::InvalidCommand)
+        }
         Verification::Attested(method) => Ok(method),
     }
 }

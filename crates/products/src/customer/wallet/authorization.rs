@@ -48,13 +48,14 @@ impl fmt::Display for AuthorizationId {
     }
 }
 
-/// How the payer was verified. The tenant attests all but the password.
+/// How the payer was verified. The tenant attests all but the password and a device key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Method {
     Password,
     OneTimeCode,
     Face,
     Fingerprint,
+    DeviceKey,
 }
 
 /// Where an authorized payment goes.

@@ -4,6 +4,8 @@
 //! They are two commands because a replayed key would otherwise test guesses without counting them.
 //! If the request fails, what is left behind allows only that same request, for five minutes.
 //!
+//! A device's signature is the consent to its own request. Only a request to another shard's order sends it ahead in the same way.
+//!
 //! With the setting `unbound-consent`, an API key may send a password check first instead. A request
 //! that brings its own password is still bound, so that password never serves another request.
 
@@ -93,7 +95,11 @@ impl Body {
         }
         self.check_unlocked(present.now)?;
         let is_given = self.take_consent(present.now, |given| given == request);
-        if is_given { Ok(()) } else { Err(Rejection::PasswordNeeded) }
+        if is_given || self.signer(present)?.is_some() {
+            Ok(())
+        } else {
+            Err(Rejection::PasswordNeeded)
+        }
     }
 
     /// Like [`Self::use_consent`], but an unprotected account may use a password check, as it does to pay.
@@ -116,6 +122,6 @@ impl Body {
     ) -> Result<(), Rejection> {
         self.check_unlocked(present.now)?;
         let is_given = self.take_consent(present.now, matches);
-        if is_given { Ok(()) } else { self.use_check(present) }
+        if is_given || self.signer(present)?.is_some() { Ok(()) } else { self.use_check(present) }
     }
 }

@@ -3,7 +3,7 @@
 use bincode::{Decode, Encode};
 use ledger::{
     AccountId, AccountKind, Amount, Debit, DebitId, Guard, Order, OrderId, Present, Rejection,
-    Report, TenantId, Time,
+    Report, Signed, TenantId, Time,
 };
 use sha2::{Digest, Sha256};
 
@@ -78,6 +78,10 @@ impl Guard for WalletGuard {
 
     fn has_password(&self, record: &Order) -> bool {
         Body::of(record).password.is_some()
+    }
+
+    fn has_device_key(&self, record: &Order, signed: &Signed) -> bool {
+        Body::of(record).has_device_key(signed)
     }
 
     fn approve(

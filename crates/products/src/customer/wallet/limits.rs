@@ -22,7 +22,7 @@ pub struct Allowance {
 pub(super) fn attested_limit(method: Method, directory: &Directory, now: Time) -> Option<Cap> {
     let table = || Authorizations::at(directory, now);
     let (count, max) = match method {
-        Method::Password => return None,
+        Method::Password | Method::DeviceKey => return None,
         Method::OneTimeCode => (Count::OneTimeCode, table().one_time_code_day_max_minor),
         Method::Face | Method::Fingerprint => (Count::Biometric, table().biometric_day_max_minor),
     };

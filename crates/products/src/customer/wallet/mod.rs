@@ -2,7 +2,7 @@
 //!
 //! A *bound* authorization names a payee and an amount, lasts a few minutes and is used once. A
 //! *standing* one covers many small payments. A payment does not name its authorization: the record
-//! finds one that matches, so every call that can pay works unchanged.
+//! finds one that matches, so every call that can pay works unchanged. A payment that a device has signed needs neither.
 //!
 //! The ledger brings each debit to `guard`. The record's own payments may come from a card, which the
 //! ledger never sees, so they call `Body::authorize` directly, and count against the same limits.
@@ -10,6 +10,7 @@
 mod action;
 mod authorization;
 mod consent;
+mod device_keys;
 mod guard;
 mod limits;
 mod scheduled;
@@ -22,6 +23,7 @@ pub use authorization::{
 };
 pub(super) use consent::Consented;
 pub use consent::RequestDigest;
+pub use device_keys::{CREDENTIAL_ID_BYTES_MAX, DEVICE_KEYS_MAX, Device, DeviceKey, PublicKey};
 pub(crate) use guard::WalletGuard;
 pub use guard::record_id;
 pub use limits::Allowance;

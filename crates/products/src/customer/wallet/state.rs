@@ -57,6 +57,10 @@ impl Body {
         let (now, account) = (present.now, self.account);
         self.check_unlocked(now)?;
         self.drop_expired(now);
+        if let Some(key) = self.signer(present)? {
+            let event = WalletEvent::Signed { key, payee, amount }.to(account);
+            return Ok(Consent { is_verified: true, limit: None, event });
+        }
         let used = |id, method| WalletEvent::Used { id, method, payee, amount }.to(account);
         // Newest first, because a payer who hits one method's limit verifies again with another.
         let find = |payee| {
@@ -157,6 +161,7 @@ impl Body {
             effects.extend(report.map(Effect::Report));
         }
         self.revoke_all();
+        effects.extend(self.end_device_keys());
         effects
     }
 

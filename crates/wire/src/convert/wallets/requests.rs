@@ -25,7 +25,7 @@ use crate::proto::v1::{self, StandingScope, VerificationMethod};
 pub struct NewAuthorization {
     /// The payer.
     pub owner: PasswordOwner,
-    /// The password, unless the tenant attests another method.
+    /// The password, unless the method is another.
     pub password: Option<Password>,
     /// Orders to create first, so that their keys can no longer be used for another receiver.
     pub orders: Vec<Intent>,
@@ -47,7 +47,7 @@ impl NewAuthorization {
                 fields.wrong("payments", invalid::list(asked.payments.len(), AUTHORIZED_MAX));
             }
             let ttl_ms = ttl(fields, asked.ttl.as_ref(), AUTHORIZED_MS_MAX, "5 minutes");
-            verification(fields, asked).zip(ttl_ms)
+            verification(fields, asked, context.is_signed()).zip(ttl_ms)
         })?;
         let (mut orders, mut payments, mut currency) = (Vec::new(), Vec::new(), Currency::CNY);
         for (place, one) in asked.payments.iter().enumerate() {
@@ -104,16 +104,21 @@ impl NewAuthorization {
     /// The action, given the password's proof if there is a password.
     #[must_use]
     pub fn action(&self, proof: Option<Proof>) -> WalletAction {
+        let verification = match proof {
+            Some(proof) => Verification::Password(proof),
+            None if self.method == Method::DeviceKey => Verification::Signed,
+            None => Verification::Attested(self.method),
+        };
         WalletAction::Authorize {
             nonce: nonce(self.owner),
-            verification: proof.map_or(Verification::Attested(self.method), Verification::Password),
+            verification,
             payments: self.payments.clone(),
             currency: self.currency,
             ttl_ms: self.ttl_ms,
         }
     }
 
-    /// The request for an attested method.
+    /// The request for a method other than the password.
     #[must_use]
     pub fn attested(&self) -> Intent {
         act(self.owner, self.action(None))
@@ -134,15 +139,19 @@ impl NewAuthorization {
 fn verification(
     fields: &mut Fields<'_>,
     asked: &v1::CreateAuthorizationRequest,
+    is_signed: bool,
 ) -> Option<(Method, Option<Password>)> {
     let method = match VerificationMethod::try_from(asked.method) {
+        Ok(VerificationMethod::Unspecified | VerificationMethod::DeviceKey) if is_signed => {
+            Method::DeviceKey
+        }
         Ok(VerificationMethod::Unspecified | VerificationMethod::Password) => {
             return Some((Method::Password, Some(password(fields, "password", &asked.password)?)));
         }
         Ok(VerificationMethod::OneTimeCode) => Method::OneTimeCode,
         Ok(VerificationMethod::Face) => Method::Face,
         Ok(VerificationMethod::Fingerprint) => Method::Fingerprint,
-        Err(_) => {
+        Ok(VerificationMethod::DeviceKey) | Err(_) => {
             let expected = "password, one_time_code, face or fingerprint";
             fields.wrong("method", invalid::choice(asked.method, expected));
             return None;
@@ -268,13 +277,20 @@ fn nonce(owner: PasswordOwner) -> u64 {
 
 /// The id and the expiry that the ledger has given an authorization.
 fn created(owner: PasswordOwner, posted: &v1::Posted, ttl_ms: u64) -> (AuthorizationId, Time) {
-    let prost_types::Timestamp { seconds, nanos } = posted.post_time.unwrap_or_default();
-    let at = Time(whole_ms(&Duration { seconds, nanos }).unwrap_or_default());
+    let at = post_time(posted);
     (AuthorizationId::new(nonce(owner), at), at.plus_ms(ttl_ms))
 }
 
+pub(super) fn post_time(posted: &v1::Posted) -> Time {
+    let prost_types::Timestamp { seconds, nanos } = posted.post_time.unwrap_or_default();
+    Time(whole_ms(&Duration { seconds, nanos }).unwrap_or_default())
+}
+
 /// An action without a password. One with a password goes through [`PasswordOwner::asks`].
-fn act(PasswordOwner { tenant, account, key }: PasswordOwner, action: WalletAction) -> Intent {
+pub(super) fn act(
+    PasswordOwner { tenant, account, key }: PasswordOwner,
+    action: WalletAction,
+) -> Intent {
     let (order, action) = (customer_of(tenant, account), Action::Wallet(action).encode());
     intent(key, tenant, Command::Act { order, action })
 }

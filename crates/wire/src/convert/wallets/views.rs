@@ -7,6 +7,7 @@ use products::customer::wallet::{
 };
 use products::customer::{Body, Count};
 
+use super::device_keys;
 use crate::convert::credit::shown_instalments;
 use crate::convert::envelopes::money;
 use crate::convert::names::bill_link_name;
@@ -36,6 +37,11 @@ pub fn protection(
         authorizations: bound.map(|payments| authorization(payments, wallet)).collect(),
         standing_authorizations: explicit.chain(repayments).collect(),
         limits: limits.into_iter().filter_map(|one| limit(one, account.currency)).collect(),
+        device_keys: body
+            .device_keys()
+            .iter()
+            .map(|key| device_keys::view(account.id, key))
+            .collect(),
     }
 }
 
@@ -127,8 +133,10 @@ pub(in crate::convert) const fn event_word(event: &WalletEvent) -> &'static str 
         WalletEvent::Protected => "account.protected",
         WalletEvent::Unprotected => "account.unprotected",
         WalletEvent::Created(..) => "authorization.created",
-        WalletEvent::Used { .. } => "authorization.used",
+        WalletEvent::Used { .. } | WalletEvent::Signed { .. } => "authorization.used",
         WalletEvent::Revoked(_) => "authorization.revoked",
+        WalletEvent::KeyCreated(_) => "device_key.created",
+        WalletEvent::KeyRevoked(_) => "device_key.revoked",
     }
 }
 
@@ -152,6 +160,16 @@ pub(in crate::convert) fn event(
             ..shown
         },
         WalletEvent::Revoked(id) => v1::Event { subject: name(account, id), ..shown },
+        WalletEvent::KeyCreated(key) | WalletEvent::KeyRevoked(key) => {
+            v1::Event { subject: device_keys::name(account, key), ..shown }
+        }
+        WalletEvent::Signed { key, payee, amount } => v1::Event {
+            subject: device_keys::name(account, key),
+            method: verification(Method::DeviceKey),
+            counter_account: payee_name(account, payee),
+            amount: Some(money(currency, amount.minor())),
+            ..shown
+        },
     }
 }
 
@@ -174,5 +192,6 @@ fn verification(method: Method) -> i32 {
         Method::OneTimeCode => VerificationMethod::OneTimeCode,
         Method::Face => VerificationMethod::Face,
         Method::Fingerprint => VerificationMethod::Fingerprint,
+        Method::DeviceKey => VerificationMethod::DeviceKey,
     })
 }

@@ -1,0 +1,196 @@
+//! The requests of a batch or a frame that are calls of their own: sends, and requests with a signature.
+//!
+//! A send may take several steps, and a signature belongs to one caller. So each goes the way of a single call, beside the rest of
+//! its batch. They still share the frames to the leaders, and the requests to the risk engine.
+
+use futures::future::{BoxFuture, ready};
+use futures::stream::FuturesUnordered;
+use futures::{FutureExt, StreamExt};
+use prost::Message;
+use tonic::Status;
+use wire::convert::{Refusal, invalid};
+use wire::proto::v1;
+use wire::proto::v1::request::Command;
+use wire::{Failure, Unary};
+
+use crate::api::Api;
+use crate::auth::Grant;
+use crate::write::{Caller, WriteError, Written};
+
+/// How many calls of one batch are under way at once.
+const AT_ONCE: usize = 1_024;
+
+/// Signatures that are verified before the thread serves others: about a millisecond's work.
+const VERIFIED_IN_A_ROW: usize = 16;
+
+#[derive(Debug)]
+pub enum OwnCall {
+    /// `create_envelope` or `signed`, as gRPC has them.
+    Item(Command),
+    /// A request that was signed as the body of an HTTP call.
+    Signed {
+        command: Command,
+        signature: Box<v1::DeviceSignature>,
+        call: String,
+        idempotency_key: String,
+        body: String,
+    },
+    Refused(Refusal),
+}
+
+/// A batch's own calls, with their places in it.
+#[derive(Debug, Default)]
+pub struct Calls(Vec<(usize, OwnCall)>);
+
+impl Calls {
+    /// Takes them out of a batch. `own` yields the call that a request is, if it is one.
+    pub fn take<T>(requests: &mut Vec<T>, mut own: impl FnMut(&mut T) -> Option<OwnCall>) -> Self {
+        let (mut calls, mut places) = (Vec::new(), 0..);
+        requests.retain_mut(|request| {
+            let call = places.next().zip(own(request));
+            let is_kept = call.is_none();
+            calls.extend(call);
+            is_kept
+        });
+        Self(calls)
+    }
+
+    #[must_use]
+    pub const fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Puts what belongs to the calls back among the rest of their batch.
+    pub fn merge<T>(rest: Vec<T>, calls: Vec<(usize, T)>) -> Vec<T> {
+        let (mut all, mut rest) = (Vec::new(), rest.into_iter());
+        for (place, call) in calls {
+            all.extend(rest.by_ref().take(place.saturating_sub(all.len())));
+            all.push(call);
+        }
+        all.extend(rest);
+        all
+    }
+}
+
+impl OwnCall {
+    #[inline]
+    pub fn of(request: &mut v1::Request) -> Option<Self> {
+        let is_call =
+            |it: &mut Command| matches!(it, Command::CreateEnvelope(_) | Command::Signed(_));
+        request.command.take_if(is_call).map(Self::Item)
+    }
+
+    /// The request that a signed item has for a method.
+    ///
+    /// # Errors
+    /// If a batch does not take the method, or the bytes are not its request.
+    pub fn command(method: &str, request: &[u8]) -> Result<Command, Refusal> {
+        let command = match method {
+            v1::TransferRequest::PATH => Message::decode(request).map(Command::Transfer),
+            v1::MultiTransferRequest::PATH => Message::decode(request).map(Command::MultiTransfer),
+            v1::PlaceHoldRequest::PATH => Message::decode(request).map(Command::PlaceHold),
+            v1::CreateEnvelopeRequest::PATH => {
+                Message::decode(request).map(Command::CreateEnvelope)
+            }
+            other => {
+                let expected = "a transfer, a multi-leg transfer, a hold or an envelope, or make a single call";
+                return Err(Refusal::field(
+                    "method",
+                    invalid::text(other, "cannot be signed in a batch", expected),
+                ));
+            }
+        };
+        command.map_err(|why| {
+            Refusal::field("request", format!("is not a request of the method: {why}"))
+        })
+    }
+}
+
+impl Api {
+    /// Counts the calls against the rate limit, carries them out, and returns their outcomes in the order of their places.
+    pub fn carry_out<'a>(
+        &'a self,
+        calls: Calls,
+        grant: &'a Grant,
+        caller: &'a Caller,
+    ) -> BoxFuture<'a, Vec<(usize, v1::Outcome)>> {
+        if calls.is_empty() {
+            return Box::pin(ready(Vec::new()));
+        }
+        let admitted = grant.charge(calls.0.len());
+        Box::pin(async move {
+            let (mut running, mut outcomes) = (FuturesUnordered::new(), Vec::new());
+            for (number, (place, call)) in calls.0.into_iter().enumerate() {
+                let opened = if number < admitted {
+                    self.open_call(call, grant)
+                } else {
+                    Err(Failure::RateLimited.into())
+                };
+                running.push(self.outcome_of(place, opened, caller));
+                if running.len() >= AT_ONCE {
+                    outcomes.extend(running.next().await);
+                }
+                if number > 0 && number.is_multiple_of(VERIFIED_IN_A_ROW) {
+                    // Starts those that are verified.
+                    outcomes.extend(running.next().now_or_never().flatten());
+                    tokio::task::yield_now().await;
+                }
+            }
+            outcomes.extend(running.collect::<Vec<_>>().await);
+            outcomes.sort_unstable_by_key(|(place, _)| *place);
+            outcomes
+        })
+    }
+
+    async fn outcome_of(
+        &self,
+        place: usize,
+        opened: Result<(Command, Grant), WriteError>,
+        caller: &Caller,
+    ) -> (usize, v1::Outcome) {
+        let written = match opened {
+            Ok((command, grant)) => self.run_call(command, &grant, caller).await,
+            Err(error) => Err(error),
+        };
+        let outcome = match written {
+            Ok(posted) => v1::Outcome { result: Some(v1::outcome::Result::Posted(posted)) },
+            Err(error) => v1::Outcome::from(&Status::from(error)),
+        };
+        (place, outcome)
+    }
+
+    /// A call's request, and its grant with the signature. Under overload nothing is verified.
+    fn open_call(&self, call: OwnCall, grant: &Grant) -> Result<(Command, Grant), WriteError> {
+        grant.check_moves()?;
+        if self.router.is_too_full_for(grant.tenant, 1) {
+            return Err(Failure::Overloaded.into());
+        }
+        let (command, signature) = match call {
+            OwnCall::Item(Command::Signed(signed)) => {
+                let v1::SignedRequest { method, request, signature } = *signed;
+                let command = OwnCall::command(&method, &request)?;
+                (
+                    command,
+                    self.verify_signature(&signature.unwrap_or_default(), &method, "", &request)?,
+                )
+            }
+            OwnCall::Refused(refusal) => return Err(refusal.into()),
+            OwnCall::Item(command) => return Ok((command, grant.clone())),
+            OwnCall::Signed { command, signature, call, idempotency_key, body } => (
+                command,
+                self.verify_signature(&signature, &call, &idempotency_key, body.as_bytes())?,
+            ),
+        };
+        Ok((command, grant.clone().with_signature(signature)))
+    }
+
+    async fn run_call(&self, command: Command, grant: &Grant, caller: &Caller) -> Written {
+        let caller = Caller { signature: grant.signature().cloned(), ..caller.clone() };
+        match command {
+            Command::CreateEnvelope(asked) => self.send_envelope(grant, &asked, caller).await,
+            other => {
+                self.writer.write(grant.read(&v1::Request { command: Some(other) }), caller).await
+            }
+        }
+    }
+}
