@@ -335,7 +335,7 @@ impl Driver {
     async fn run_stream(
         &mut self,
         frames: mpsc::Sender<SessionRequest>,
-        mut answers: impl Stream<Item = Result<SessionResponse, Status>> + Unpin,
+        mut answers: impl Stream<Item = Result<SessionResponse, Status>> + Send + Unpin,
         destination: Option<Destination>,
     ) -> Ended {
         let mut unsent: Vec<u64> = self.unanswered.keys().copied().rev().collect();
@@ -401,7 +401,7 @@ impl Driver {
     /// Waits for the answers to the frames that were sent.
     async fn settle(
         &mut self,
-        answers: &mut (impl Stream<Item = Result<SessionResponse, Status>> + Unpin),
+        answers: &mut (impl Stream<Item = Result<SessionResponse, Status>> + Send + Unpin),
     ) -> Ended {
         while self.unanswered.values().any(|frame| frame.is_sent) {
             let Some(Ok(answer)) = answers.next().await else { return Ended::Broken };
