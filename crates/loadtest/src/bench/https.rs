@@ -19,12 +19,12 @@ use super::lane::ANSWER_TIMEOUT;
 #[derive(Debug)]
 pub(super) struct Pool {
     gate: GatewayAddress,
-    idle: RefCell<Vec<Box<Connection>>>,
+    idle: RefCell<Vec<Connection>>,
 }
 
 #[derive(Debug)]
 struct Connection {
-    stream: TlsStream<TcpStream>,
+    stream: Box<TlsStream<TcpStream>>,
     /// The buffer for the request, reused for the response.
     bytes: Vec<u8>,
 }
@@ -75,12 +75,12 @@ impl Pool {
         Ok(answer)
     }
 
-    async fn connect(&self) -> anyhow::Result<Box<Connection>> {
+    async fn connect(&self) -> anyhow::Result<Connection> {
         let (tls, name) = self.gate.tls().context("the gateway has no TLS")?;
         let tcp = TcpStream::connect(self.gate.address()).await?;
         tcp.set_nodelay(true)?;
         let stream = tls.with_alpn(vec![b"http/1.1".to_vec()]).connect(name.clone(), tcp).await?;
-        Ok(Box::new(Connection { stream, bytes: Vec::with_capacity(2_048) }))
+        Ok(Connection { stream: Box::new(stream), bytes: Vec::with_capacity(2_048) })
     }
 }
 

@@ -77,13 +77,13 @@ impl Stage<'_> {
         let Performance { load, seen, struck, cost, wallets, payers, started_ms } = performance;
         let mut summary = Summary::of(self.plan, &load, &cost, &seen);
         summary.started_ms = started_ms;
+        summary.risk_engine = cluster.as_ref().and_then(Cluster::judged);
         summary.steered = load.steering.steered().to_vec();
         if self.plan.is_flood() {
             summary = summary.of_flood(&load.tally.latency_flood);
         }
         if let Some(rush) = load.intents.rush {
             summary = summary.of_rush(rush, &load);
-            summary.risk_engine = cluster.as_ref().and_then(Cluster::judged);
         }
 
         self.screen.say(format_args!("reading the ledger's record …"));
@@ -132,13 +132,23 @@ impl Stage<'_> {
             cluster.remove_data()?;
         }
 
-        self.files.write_json("summary.json", &summary)?;
-        self.files.write("latency.hdr", &latency_log(&load.tally)?)?;
-        let timings = Timings::of(&load.tally);
-        self.files.write_json("timings.json", &timings)?;
-        let page = page::write(&summary, &timings, &seen.applied, &environment)?;
-        self.files.write("report.html", page.as_bytes())?;
+        self.write_results(&summary, &load.tally, &seen, &environment)?;
         Ok(summary)
+    }
+
+    fn write_results(
+        &self,
+        summary: &Summary,
+        tally: &Tally,
+        seen: &Seen,
+        environment: &Environment,
+    ) -> anyhow::Result<()> {
+        self.files.write_json("summary.json", summary)?;
+        self.files.write("latency.hdr", &latency_log(tally)?)?;
+        let timings = Timings::of(tally);
+        self.files.write_json("timings.json", &timings)?;
+        let page = page::write(summary, &timings, &seen.applied, environment)?;
+        self.files.write("report.html", page.as_bytes())
     }
 
     /// Sets up the deadlines that fall due during the run.
@@ -286,11 +296,7 @@ impl Stage<'_> {
         };
         worked.and(event.transpose())?;
         let struck = struck.context("the faults")?;
-        let by_hand = steering::faults(load.lock().steering.steered());
-        let missed = self.plan.chaos.len().saturating_add(by_hand).saturating_sub(struck.len());
-        if cluster.is_some() && missed > 0 {
-            self.screen.warn(format_args!("the run ended before {missed} of its faults"));
-        }
+        self.warn_of_missed_faults(cluster, &load, struck.len());
 
         load.lock().close();
         load.lock().tick();
@@ -301,6 +307,14 @@ impl Stage<'_> {
         seen.history_indexed = lines.and_then(|(before, now)| status::lines_since(&before, &now));
         let load = load.into_inner().context("a worker outlived the run")?;
         Ok(Performance { load, seen, struck, cost, wallets, payers, started_ms })
+    }
+
+    fn warn_of_missed_faults(&self, cluster: Option<&Cluster>, load: &SharedLoad, struck: usize) {
+        let by_hand = steering::faults(load.lock().steering.steered());
+        let missed = self.plan.chaos.len().saturating_add(by_hand).saturating_sub(struck);
+        if cluster.is_some() && missed > 0 {
+            self.screen.warn(format_args!("the run ended before {missed} of its faults"));
+        }
     }
 
     /// Opens the accounts, and binds cards to them for the `wallet` workload.

@@ -107,8 +107,8 @@ impl Device {
         Ok(v1::DeviceSignature {
             key: name.to_owned(),
             expire_ms,
-            public_key: self.key.public_key().as_ref().to_vec().into(),
-            signature: signature.as_ref().to_vec().into(),
+            public_key: self.key.public_key().as_ref().to_vec(),
+            signature: signature.as_ref().to_vec(),
             ..Default::default()
         })
     }

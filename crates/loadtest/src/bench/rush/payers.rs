@@ -162,7 +162,7 @@ impl Payers {
         let command = match self.sign(sender, forgery, PATH, "", &body)? {
             None => v1::request::Command::CreateEnvelope(send.clone().into()),
             signature => {
-                let (method, request) = (PATH.to_owned(), body.into());
+                let (method, request) = (PATH.to_owned(), body);
                 v1::request::Command::Signed(
                     v1::SignedRequest { method, request, signature }.into(),
                 )
@@ -190,9 +190,7 @@ impl Payers {
         };
         let mut signature = device(signer)?.sign(&device(sender)?.name, call, key, body)?;
         if forgery == Some(Forgery::Spoiled) {
-            let mut bytes = signature.signature.to_vec();
-            *bytes.last_mut().context("an empty signature")? ^= 1;
-            signature.signature = bytes.into();
+            *signature.signature.last_mut().context("an empty signature")? ^= 1;
         }
         Ok(Some(signature))
     }
