@@ -155,9 +155,11 @@ impl Phones {
         signature: Option<&v1::DeviceSignature>,
         json: &str,
     ) -> Attempt {
-        let signed = signature.map(|signature| signature_header(signature, key));
-        let key = signed.as_deref().map_or((KEY_HEADER, key), |it| (wire::signature::HEADER, it));
-        let post = Some(Post { key, json });
+        let (header, value) = match signature {
+            Some(signature) => (wire::signature::HEADER, signature_header(signature, key)),
+            None => (KEY_HEADER, quoted(key)),
+        };
+        let post = Some(Post { key: (header, &value), json });
         let call = Call { path: SEND_PATH, credential: self.credential(sender), post };
         pool.call(&call, created).await?
     }
@@ -177,7 +179,7 @@ impl Phones {
         let call = Call {
             path: &format!("/v1/accounts/{}/authorizations", send.sender_account),
             credential: self.credential(sender),
-            post: Some(Post { key: (KEY_HEADER, key), json: &json }),
+            post: Some(Post { key: (KEY_HEADER, &quoted(key)), json: &json }),
         };
         pool.call(&call, created).await?
     }
@@ -202,6 +204,11 @@ pub(super) fn send_json(send: &v1::CreateEnvelopeRequest) -> String {
 
 fn amount(send: &v1::CreateEnvelopeRequest) -> serde_json::Value {
     json!({"amount": send.amount.as_ref().map(|money| money.units_minor), "currency": CURRENCY})
+}
+
+/// A key with spaces needs quotes in its own header.
+fn quoted(key: &str) -> String {
+    format!("\"{key}\"")
 }
 
 fn signature_header(signature: &v1::DeviceSignature, idempotency_key: &str) -> String {
