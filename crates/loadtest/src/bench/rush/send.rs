@@ -136,7 +136,7 @@ pub(super) async fn demand<A: Message + Default>(
     method: &MethodHead,
     request: &impl Message,
 ) -> anyhow::Result<A> {
-    ask(lane, method, request).await?.map_err(|status| anyhow!("{status}"))
+    ask(lane, method, request).await?.map_err(|status| anyhow!("{}", status.message()))
 }
 
 /// Retries a request until it is answered or refused.
