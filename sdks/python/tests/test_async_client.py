@@ -54,6 +54,15 @@ class AsyncClientTest(test_client.ClientTest):
             client.runner.run(run())
         self.assertEqual(caught.filename, __file__)
 
+    def test_a_signer_may_be_a_coroutine_that_outlasts_the_timeout(self):
+        async def sign(_message):
+            await asyncio.sleep(1)
+            return b"sig"
+
+        client, requests = self.script(POSTED, timeout=1)
+        client.transfer(TRANSFER, device=paycore.Device("k", "BA", sign, expire_ms=5))
+        self.assertRegex(requests[0].headers["Paycore-Signature"], "expires=5&.*signature=c2ln$")
+
     def test_each_event_loop_has_its_own_connections(self):
         async def run():
             async with client.inner as inner:

@@ -14,6 +14,7 @@ import uuid
 import warnings
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from itertools import islice
+from urllib.parse import parse_qsl
 
 import paycore
 
@@ -126,6 +127,30 @@ class ClientTest(unittest.TestCase):
         port = self.enterContext(socket.socket())
         port.bind(("127.0.0.1", 0))
         return f"http://127.0.0.1:{port.getsockname()[1]}"
+
+    def test_a_call_is_signed_once_and_every_attempt_carries_that_signature(self):
+        client, requests = self.script(NO_LEADER, UNKNOWN, drop, POSTED)
+        messages = []
+        device = paycore.Device("accounts/acc_a/device-keys/dk_1", "BA", lambda text: messages.append(text) or b"sig")
+        key = 'tea "1"'
+        client.pay_from_account("accounts/acc_a", {"payee": "acc_b", "memo": "茶"}, device=device, idempotency_key=key)
+        sent = [(one.headers["Paycore-Signature"], one.headers["Idempotency-Key"], one.body) for one in requests]
+        header, _, body = sent[0]
+        self.assertEqual(sent, [(header, None, body)] * 4)
+        fields = dict(parse_qsl(header))
+        expire_ms = int(fields.pop("expires"))
+        self.assertAlmostEqual(expire_ms / 1000, time.time() + 120, delta=60)
+        self.assertEqual(fields, {"key": device.name, "idempotency_key": key, "public_key": "BA", "signature": "c2ln"})
+        call = f"POST {requests[0].path}"
+        self.assertEqual(messages, [paycore.signature_message(device.name, expire_ms, call, key, body)])
+
+    def test_a_call_that_cannot_be_signed_is_not_sent(self):
+        client, requests = self.script(POSTED)
+        with self.assertRaisesRegex(TypeError, "device.sign: returned NoneType"):
+            client.transfer(TRANSFER, device=paycore.Device("k", "BA", lambda _: None))
+        with self.assertRaisesRegex(ValueError, "device: /v1/clock:advance"):
+            client.advance_clock(device=paycore.Device("k", "BA", lambda _: b"sig"))
+        self.assertEqual(requests, [])
 
     def test_every_attempt_has_the_same_key_and_every_call_a_new_one(self):
         client, requests = self.script(NO_LEADER, UNKNOWN, drop, reply(502, b"<html>", "text/html"), POSTED)

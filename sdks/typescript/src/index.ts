@@ -15,6 +15,7 @@ export { ErrorCode, EventType } from "./generated/catalogue.js";
 export type { Schemas } from "./generated/schemas.js";
 export { type Input, stringify } from "./json.js";
 export { newIdempotencyKey } from "./keys.js";
+export { type Assertion, type Device, signatureChallenge, signatureHeader, signatureMessage } from "./signatures.js";
 export type { Message } from "./sse.js";
 export type { ClientOptions, Options, StreamOptions, WriteOptions } from "./transport.js";
 export { Webhook, type WebhookHeaders } from "./webhooks.js";

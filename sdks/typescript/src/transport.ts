@@ -18,6 +18,7 @@ import type { Schemas } from "./generated/schemas.js";
 import { decode, encode } from "./json.js";
 import { newIdempotencyKey, quoteKey } from "./keys.js";
 import { type Request, target } from "./request.js";
+import { type Device, signCall } from "./signatures.js";
 import { type Message, readMessages } from "./sse.js";
 
 /** Long enough for an attempt that times out, an election and another attempt. */
@@ -71,6 +72,8 @@ export interface Options extends Timeouts {
 export interface WriteOptions extends Options {
   /** Without one, the call gets a new key. */
   idempotencyKey?: string;
+  /** Signs the call. */
+  device?: Device;
 }
 
 /** Settings of a stream. The timeouts apply to each connection until it is open. */
@@ -152,8 +155,8 @@ export class Transport {
   }
 
   async #call<T>(request: Request, options: WriteOptions, receive: Receive<T>): Promise<T> {
-    const { signal } = options;
-    const deadline = performance.now() + this.#limit("timeoutMs", options, TIMEOUT_MS);
+    const { signal, device } = options;
+    const timeoutMs = this.#limit("timeoutMs", options, TIMEOUT_MS);
     const attemptTimeoutMs = this.#limit("attemptTimeoutMs", options, ATTEMPT_TIMEOUT_MS);
     const key = request.safety === "keyed" ? (options.idempotencyKey ?? newIdempotencyKey()) : undefined;
     const path = target(request);
@@ -161,6 +164,17 @@ export class Transport {
     const init = { method: request.method, headers: this.#headers(options, key, body !== undefined), body, signal };
 
     signal?.throwIfAborted();
+    if (device) {
+      if (key === undefined || request.method !== "POST") {
+        throw new RangeError(`device: ${request.route} is no POST with an idempotency key; send it unsigned`);
+      }
+      // The signature's header names the key.
+      init.headers.delete("Idempotency-Key");
+      init.headers.set("Paycore-Signature", await signCall(device, `POST ${path.replace(/\?.*/, "")}`, key, body ?? ""));
+      signal?.throwIfAborted();
+    }
+    // The time limit starts after signing, since a person may have been asked.
+    const deadline = performance.now() + timeoutMs;
     let isUnknown = false;
     const tlsMismatches = new Set<number>();
     for (let failures = 0; ; failures++) {

@@ -10,7 +10,17 @@ import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
 import { after, test } from "node:test";
 
-import { type CallError, Client, type ClientOptions, ErrorCode, EventType, PartlyPaidError, RejectedError, stringify } from "paycore";
+import {
+  type CallError,
+  Client,
+  type ClientOptions,
+  ErrorCode,
+  EventType,
+  PartlyPaidError,
+  RejectedError,
+  signatureMessage,
+  stringify,
+} from "paycore";
 
 type Answer = (response: ServerResponse) => void;
 
@@ -72,6 +82,34 @@ test("one string can list several gateways", async () => {
   const working = await gateway(POSTED);
   await new Client(`${await deadUrl()}, ${working.url}`).transfer(TRANSFER);
   assert.equal(working.requests.length, 1);
+});
+
+test("a call is signed once, and every attempt carries that signature", async () => {
+  const { client, requests } = await script([NO_LEADER, UNKNOWN, drop, POSTED]);
+  const [name, key] = ["accounts/acc_a/device-keys/dk_1", 'tea "1"'];
+  const messages: Uint8Array[] = [];
+  const sign = (message: Uint8Array) => {
+    messages.push(message);
+    return Promise.resolve(Buffer.from("sig"));
+  };
+  const payment = { payee: "acc_b", amount: TRANSFER.amount, memo: "茶" };
+  await client.payFromAccount("accounts/acc_a", payment, { device: { name, publicKey: "BA", sign }, idempotencyKey: key });
+  const [{ headers, body, path }] = requests;
+  const header = String(headers["paycore-signature"]);
+  const sent = requests.map((one) => [one.headers["paycore-signature"], one.headers["idempotency-key"], one.body]);
+  assert.deepEqual(sent, Array(4).fill([header, undefined, body]));
+  const { expires, ...fields } = Object.fromEntries(new URLSearchParams(header));
+  assert.ok(Math.abs(Number(expires) - Date.now() - 120_000) < 60_000);
+  assert.deepEqual(fields, { key: name, idempotency_key: key, public_key: "BA", signature: "c2ln" });
+  assert.deepEqual(messages, [signatureMessage(name, Number(expires), `POST ${path}`, key, body)]);
+});
+
+test("a call that cannot be signed is not sent", async () => {
+  const { client, requests } = await script([POSTED]);
+  const options = { timeoutMs: 1_000, device: { name: "k", publicKey: "BA", sign: () => Promise.reject(new Error("declined")) } };
+  await assert.rejects(client.transfer(TRANSFER, options), /declined/);
+  await assert.rejects(client.advanceClock({}, options), /device: \/v1\/clock:advance/);
+  assert.equal(requests.length, 0);
 });
 
 test("a split that is paid in part has its own error", async () => {

@@ -20,6 +20,7 @@ from ._errors import (
     WebhookError,
 )
 from ._keys import new_idempotency_key
+from ._signatures import Assertion, Device, signature_challenge, signature_header, signature_message
 from ._sse import Message
 from ._webhooks import Webhook
 
@@ -27,9 +28,11 @@ from ._webhooks import Webhook
 __path__ = extend_path(__path__, __name__)
 
 __all__ = [
+    "Assertion",
     "AsyncClient",
     "CallError",
     "Client",
+    "Device",
     "ErrorCode",
     "EventType",
     "Message",
@@ -43,4 +46,7 @@ __all__ = [
     "WebhookError",
     "models",
     "new_idempotency_key",
+    "signature_challenge",
+    "signature_header",
+    "signature_message",
 ]

@@ -53,6 +53,9 @@ class AsyncTransport:
             await asyncio.sleep(stream.pause())
 
     async def _send(self, call: Call, receive: Callable[[httpx.Response, float], Awaitable[T]]) -> T:
+        if call.signing:
+            signed = call.signing.ask()
+            call.attach(call.signing.header(await signed if isinstance(signed, Awaitable) else signed))
         pool = self._connections.pool()
         while True:
             try:

@@ -19,6 +19,7 @@ from ._catalogue import REJECTIONS
 from ._errors import CallError, OutcomeUnknownError, PartlyPaidError, RefusedError, RejectedError, UnavailableError
 from ._keys import new_idempotency_key, quote_key
 from ._request import Request
+from ._signatures import Device, Signing
 from .models import Problem
 
 # The gateway retries by itself before it answers, so short pauses suffice. Jitter lengthens each by up to its length.
@@ -43,9 +44,10 @@ class Options(TypedDict, total=False):
 
 
 class WriteOptions(Options, total=False):
-    """Without `idempotency_key`, the call gets a new one."""
+    """Without `idempotency_key`, the call gets a new one. With `device`, it is sent signed."""
 
     idempotency_key: str
+    device: Device
 
 
 class StreamOptions(Options, total=False):
@@ -93,12 +95,16 @@ class Gateways:
 
 
 class Call:
-    """One call. A transport sends `next_attempt`, and after a failure sleeps for `pause_after` and repeats."""
+    """One call. A transport sends `next_attempt`, and after a failure sleeps for `pause_after` and repeats.
+
+    If it has a `signing`, the transport first asks that for the signature, and passes it to `attach`.
+    """
 
     def __init__(
         self, gateways: Gateways, request: Request, options: Options, headers: Mapping[str, str] | None = None
     ) -> None:
-        self.deadline = time.monotonic() + _seconds("timeout", options.get("timeout", gateways.timeout))
+        self._timeout = _seconds("timeout", options.get("timeout", gateways.timeout))
+        self.deadline = time.monotonic() + self._timeout
         self._attempt_timeout = _seconds("attempt_timeout", options.get("attempt_timeout", gateways.attempt_timeout))
         self._headers = _encode_headers(gateways.headers, options.get("headers", {}), headers or {})
         self._key = None
@@ -113,12 +119,23 @@ class Call:
         if request.body is not None:
             self._body = json.dumps(request.body, ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode()
             self._headers["Content-Type"] = "application/json"
+        self.signing = None
+        if device := cast(WriteOptions, options).get("device"):
+            if self._key is None or request.method != "POST":
+                raise ValueError(f"device: {request.route} is no POST with an idempotency key; send it unsigned")
+            self.signing = Signing(device, f"POST {self._target.partition('?')[0]}", self._key, self._body or b"")
         self._request = request
         self._gateways = gateways
         self._gateway = gateways.current
         self._pauses = pauses()
         self._is_unknown = False
         self._tls_mismatches: set[int] = set()
+
+    def attach(self, signature: str) -> None:
+        """The signature's header names the key. The time limit starts again, since a person may have been asked."""
+        del self._headers["Idempotency-Key"]
+        self._headers["Paycore-Signature"] = signature
+        self.deadline = time.monotonic() + self._timeout
 
     def next_attempt(self, http: httpx.Client | httpx.AsyncClient) -> tuple[httpx.Request, float]:
         """The request to send, and the monotonic time by which its response must be complete."""

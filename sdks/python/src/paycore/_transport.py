@@ -48,6 +48,8 @@ class Transport:
             time.sleep(stream.pause())
 
     def _send(self, call: Call, receive: Callable[[httpx.Response, float], T]) -> T:
+        if call.signing:
+            call.attach(call.signing.header(call.signing.ask()))
         http = self._connections.pool()
         while True:
             try:
