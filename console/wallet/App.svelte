@@ -1,7 +1,9 @@
 <script lang="ts">
   import { untrack } from 'svelte';
   import { t } from '../src/state/preferences.svelte';
+  import PasskeyOffer from './pay/PasskeyOffer.svelte';
   import PasswordSheet from './pay/PasswordSheet.svelte';
+  import { offer } from './pay/offer.svelte';
   import { sheet } from './pay/sheet.svelte';
   import { FOR_OPEN_WALLETS, screenOf } from './screens';
   import SignIn from './screens/SignIn.svelte';
@@ -68,7 +70,7 @@
   {/if}
 {/key}
 
-{#if sheet.shown}<PasswordSheet shown={sheet.shown} />{/if}
+{#if sheet.shown}<PasswordSheet shown={sheet.shown} />{:else if offer.stage !== 'none'}<PasskeyOffer />{/if}
 
 <style>
   aside { display: flex; align-items: center; gap: 0.5rem; border-radius: 0; }

@@ -55,6 +55,7 @@ import Freeze from './screens/security/Freeze.svelte';
 import Limits from './screens/security/Limits.svelte';
 import Mandates from './screens/security/Mandates.svelte';
 import Me from './screens/security/Me.svelte';
+import Passkeys from './screens/security/Passkeys.svelte';
 import Password from './screens/security/Password.svelte';
 import Sessions from './screens/security/Sessions.svelte';
 
@@ -62,7 +63,7 @@ const WITHOUT_ID: Record<string, Component> = {
   household: Household, 'add-bill-link': AddBillLink,
   '': Home, notices: Notices, scan: Scan, code: PaymentCode, collect: Collect, transfer: Transfer, 'top-up': TopUp, withdraw: Withdraw,
   envelopes: Envelopes, cards: Cards, 'add-card': AddCard, credit: Credit, score: Score, bills: Bills,
-  me: Me, password: Password, limits: Limits, mandates: Mandates, sessions: Sessions, freeze: Freeze, close: Close, closing: Closing, claim: Claim,
+  me: Me, password: Password, passkeys: Passkeys, limits: Limits, mandates: Mandates, sessions: Sessions, freeze: Freeze, close: Close, closing: Closing, claim: Claim,
 };
 
 const WITH_ID: Record<string, Component<{ id: string }>> = {

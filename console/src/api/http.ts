@@ -73,9 +73,12 @@ export async function get<T>(path: string, headers?: Record<string, string>): Pr
 
 const currencyOf = (body: object) => Object.values(body).map((value?: Partial<Money>) => value?.currency).find(Boolean);
 
+/** A device's signature of one request, as its header. It names the idempotency key itself. */
+export interface Signed { signature: string }
+
 /** Name the `currency` of a request that moves money but has no amount in its body. */
-export async function post<T>(path: string, body: object, key?: string, currency = currencyOf(body)): Promise<T> {
-  const headers = { 'Content-Type': 'application/json', ...(key && { 'Idempotency-Key': key }) };
+export async function post<T>(path: string, body: object, key?: string | Signed, currency = currencyOf(body)): Promise<T> {
+  const headers = { 'Content-Type': 'application/json', ...(typeof key === 'object' ? { 'Paycore-Signature': key.signature } : key && { 'Idempotency-Key': key }) };
   return parse(await call(path, { method: 'POST', body: stringify(body), signal: AbortSignal.timeout(WAIT_MS) }, headers, currency)) as T;
 }
 

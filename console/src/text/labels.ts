@@ -26,7 +26,7 @@ const CHINESE: Record<string, string> = {
   treasury: '资金管理', erasure: '删除个人信息', income_payout: '收入提取',
   operator_write: '运营方代操作', full: '全额', minimum: '最低还款额',
   notified: '已通知', objected: '已提出异议', closing: '注销中', dormancy: '长期未使用',
-  held: '已预留', voided: '已撤销', accepted: '已收款', customer_session: '用户会话', merchant_key: '商户密钥',
+  held: '已预留', voided: '已撤销', accepted: '已收款', customer_session: '用户会话', merchant_key: '商户密钥', device_key: '设备密钥',
 };
 
 const TONES: [Tone, string][] = [

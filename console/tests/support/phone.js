@@ -105,6 +105,16 @@ export class Phone {
     await this.sheet.waitFor({ state: 'detached' });
   }
 
+  /** The calls to the API that a step makes, such as `GET envelopes/env_…`. */
+  async callsOf(step) {
+    const calls = [];
+    const note = (request) => request.url().includes('/v1/') && calls.push(`${request.method()} ${request.url().split('/v1/')[1]}`);
+    this.page.on('request', note);
+    await step();
+    this.page.off('request', note);
+    return calls;
+  }
+
   /** Runs a step whose write is carried out, but whose first answer is lost. */
   async losingAnswer(url, step) {
     await this.page.route(url, (route) => route.fetch().then(() => route.abort()), { times: 1 });

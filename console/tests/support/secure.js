@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { request } from 'node:https';
 import { join } from 'node:path';
-import { json, text } from 'node:stream/consumers';
+import { json } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { fen, freeAddress, home, shell, start } from './demo.js';
 
@@ -20,8 +20,11 @@ const gateways = [];
 let [started, origin, bank, strictBank, strictStarted] = [];
 export let bankProcess;
 
+/** WebAuthn refuses an IP address. */
+export const byName = (address) => address.replace('127.0.0.1', 'localhost');
+
 export async function startGateway() {
-  const flags = ['--keys', 'secure/keys.toml', '--public-url', origin, '--sign-in-url', SIGN_IN_URL, '--threads', '1'];
+  const flags = ['--keys', 'secure/keys.toml', '--public-url', origin, '--allowed-origins', byName(origin), '--sign-in-url', SIGN_IN_URL, '--threads', '1'];
   gateways.push(await start(['gateway', ...flags], 'stderr', /"opened"/, { ...env, PAYCORE__LOG__LEVEL: 'info,gateway=debug,ingress=debug' }));
 }
 
@@ -72,14 +75,18 @@ export async function api(path, body) {
 }
 
 async function call(path, body) {
+  const answer = await send(`/v1/${path}`, JSON.stringify(body), path === 'clock:advance' ? {} : { 'Idempotency-Key': randomUUID() });
+  if (answer.status >= 300) throw new Error(`${path}: ${JSON.stringify(answer.body)}`);
+  return answer.body;
+}
+
+/** Sends exactly this text, with a session or else as the operator, and returns any answer. */
+export async function send(path, body, more = {}, session) {
   const ca = readFileSync(env.PAYCORE__CLIENT__CA);
-  const headers = {
-    Authorization: `Bearer ${env.PAYCORE_API_KEY}`, 'Paycore-Tenant': TENANT, 'Content-Type': 'application/json', 'Idempotency-Key': randomUUID(), 'Grpc-Timeout': '60S',
-  };
-  if (path === 'clock:advance') delete headers['Idempotency-Key'];
-  const [response] = await once(request(`${origin}/v1/${path}`, { method: body ? 'POST' : 'GET', headers, ca, agent: false }).end(JSON.stringify(body)), 'response');
-  if (response.statusCode >= 300) throw new Error(`${path}: ${await text(response)}`);
-  return json(response);
+  const caller = session ? { Authorization: `Bearer ${session}` } : { Authorization: `Bearer ${env.PAYCORE_API_KEY}`, 'Paycore-Tenant': TENANT };
+  const headers = { ...caller, 'Content-Type': 'application/json', 'Grpc-Timeout': '60S', ...more };
+  const [response] = await once(request(`${origin}${path}`, { method: body ? 'POST' : 'GET', headers, ca, agent: false }).end(body), 'response');
+  return { status: response.statusCode, body: await json(response) };
 }
 
 export const balanceOf = async (account) => (await api(account)).posted.amount;

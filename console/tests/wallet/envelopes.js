@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MARKUP } from '../support/browser.js';
+import { fen } from '../support/demo.js';
 import { onPhone, signedIn } from '../support/phone.js';
-import { api, balanceOf, bindDeclinedCard, customer } from '../support/secure.js';
+import { api, balanceOf, bindDeclinedCard, customer, merchant } from '../support/secure.js';
 
 test('Wallet envelopes: two browsers race for the last share', async () => {
   const [sender, ...rivals] = [await customer('Lin'), await customer('Chen'), await customer('Zhou')];
@@ -34,6 +35,7 @@ test('Wallet envelopes: two browsers race for the last share', async () => {
         assert.deepEqual(ends.toSorted(), ['Added to your balance', 'Too slow! Every share is taken.']);
 
         const winner = ends.indexOf('Added to your balance');
+        await both[winner].tap('See everyone’s shares');
         await both[winner].sees('Luckiest');
         await both[winner].audit('opened-envelope');
         const { shares } = await api(route.replace('/envelope', 'envelopes'));
@@ -65,5 +67,38 @@ test('Wallet envelopes: one whose card is declined neither waits nor is listed a
     await phone.goTo('/envelopes');
     await phone.sees('Funded');
     assert.equal(await phone.main.getByText('Declined').count(), 0);
+  });
+});
+
+test('Wallet envelopes: a stale view that misses the envelope or a claim is read again, and names are read on request', async () => {
+  const [me, sender] = [await customer('Lin'), await merchant('Chen')];
+  const { resource: rich } = await api('accounts', { currency_code: 'CNY', opening_balance: fen(3000) });
+  await api('transfers', { debit_account: rich, credit_account: sender, amount: fen(3000) });
+  const { resource: envelope } = await api('envelopes', { sender_account: sender, amount: fen(3000), share_count: 30, split: 'even' });
+  for (let guest = 1; guest <= 12; guest++) await api(`${envelope}:claim`, { receiver_account: await merchant(`Guest ${guest}`) });
+  const [sealed, stale] = [await api(envelope), /stale_ok=true/];
+
+  await onPhone(await signedIn(me, '/sessions'), { refusals: [stale] }, async (phone) => {
+    await phone.sees('This device');
+    const missing = { status: 404, contentType: 'application/problem+json', json: { code: 'ORDER_NOT_FOUND', detail: 'the replica lags' } };
+    await phone.page.route(stale, (route) => route.fulfill(missing), { times: 1 });
+    await phone.goTo(envelope.replace('envelopes', '/envelope'));
+    await phone.tap('Who sent it?');
+    await phone.sees('Chen');
+    await phone.tap('Open');
+    await phone.sees('Added to your balance');
+
+    await phone.page.route(stale, (route) => route.fulfill({ json: sealed }));
+    await phone.page.reload();
+    await phone.sees('Added to your balance');
+    const calls = await phone.callsOf(async () => {
+      await phone.tap('See everyone’s shares');
+      await phone.sees('13 of 30 opened');
+      await phone.sees('Guest 10');
+      await phone.audit('envelope-shares');
+    });
+    assert.equal(calls.filter((call) => call.endsWith('/payee')).length, 1 + 10);
+    await phone.tap('Show more');
+    await phone.sees(/^You$/);
   });
 });

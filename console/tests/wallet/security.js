@@ -39,7 +39,7 @@ test('Wallet security: limits, mandates, devices, freezing and the password', as
     await phone.tap('Revoke');
     await phone.main.getByText('Payment code').waitFor({ state: 'detached' });
     await phone.tap('Revoke');
-    await phone.sees('Nothing can take money without your password.');
+    await phone.sees('Nothing can take money without your password or a passkey.');
 
     await phone.tap('Back', 'Signed-in devices');
     await phone.sees(MARKUP);

@@ -61,6 +61,9 @@ export function displayName(name: string): Promise<string> {
   return known;
 }
 
+/** Whether `displayName` needs no call. */
+export const isNameKnown = (name: string) => names.has(keyOf(name));
+
 /** Finds another account by phone number, handle or id. */
 export async function findPayee(typed: string): Promise<Payee> {
   const id = idOf(typed.trim());

@@ -4,8 +4,8 @@ import type * as shared from '../../src/api/resources';
 import type { CreditActivity, CreditApplication, Money } from '../../src/api/resources';
 
 export type {
-  Account, AccountEvent as Notice, BillLink, CardBill, Clock, Closure, CreditActivity, CreditApplication, CreditCase, CreditLine, CreditMark, CreditQuote, Envelope,
-  Household, Incident, Money, Offer, Page, Period, Schedule, Score, ScoreChange,
+  Account, AccountEvent as Notice, BillLink, CardBill, Clock, Closure, CreditActivity, CreditApplication, CreditCase, CreditLine, CreditMark, CreditQuote,
+  DeviceKey, Envelope, Household, Incident, Money, Offer, Page, Period, Schedule, Score, ScoreChange,
 } from '../../src/api/resources';
 
 export interface Settings { sign_in_url: string | null; banks?: string[] }
@@ -18,7 +18,7 @@ export interface Checkout {
 }
 export interface Posted {
   resource?: string; repayment?: Repayment; credit_activity?: CreditActivity; credit_application?: CreditApplication;
-  service_order?: ServiceOrder;
+  service_order?: ServiceOrder; share_minor?: bigint;
 }
 export interface Posting extends shared.Posting { leg: number }
 
@@ -48,7 +48,7 @@ export interface Limit { name: string; max: Money; left: Money }
 export interface StandingAuthorization { name: string; scope: string; payee?: string; payment_max?: Money; day_max?: Money; credit_line?: string }
 export interface Security {
   password: { is_set: boolean; unlock_time?: string }; freezes: shared.Freeze[]; cards: Card[];
-  protection: { standing_authorizations: StandingAuthorization[]; limits: Limit[] };
+  protection: { standing_authorizations: StandingAuthorization[]; limits: Limit[]; device_keys?: shared.DeviceKey[] };
   service_authorizations: { service: string; authorized: boolean; day_max?: Money }[];
   credit_autopays: { line: string; autopay: string }[];
 }

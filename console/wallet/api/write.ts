@@ -1,6 +1,6 @@
 // Writes that are repeated under one idempotency key until the gateway gives a final answer.
 
-import { Problem, post } from '../../src/api/http';
+import { Problem, type Signed, post } from '../../src/api/http';
 import { changes } from '../../src/state/changes.svelte';
 import { session } from '../state/session.svelte';
 import type { Posted } from './resources';
@@ -12,7 +12,7 @@ const PAUSES_MS = [500, 1000, 1000, 2000, 2000, 3000, 3000, 5000, 5000, 5000];
 export const newKey = () => Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) => byte.toString(16).padStart(2, '0')).join('');
 
 /** `onRetry` hears of each failure that is followed by another attempt. The last failure is thrown. */
-export async function write<T = Posted>(path: string, body: object = {}, key = newKey(), onRetry?: (problem: Problem) => void): Promise<T> {
+export async function write<T = Posted>(path: string, body: object = {}, key: string | Signed = newKey(), onRetry?: (problem: Problem) => void): Promise<T> {
   const { account, currency } = session;
   for (let attempt = 0; ; attempt++) {
     try {

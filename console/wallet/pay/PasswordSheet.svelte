@@ -1,21 +1,27 @@
 <script lang="ts">
   import { t } from '../../src/state/preferences.svelte';
-  import { query } from '../../src/state/query.svelte';
+  import { Query, query } from '../../src/state/query.svelte';
   import { money } from '../../src/text/money';
   import type { Security } from '../api/resources';
+  import { recentSecurity } from '../api/security';
   import { session } from '../state/session.svelte';
   import Facts from '../ui/Facts.svelte';
   import Icon from '../ui/Icon.svelte';
   import Status from '../ui/Status.svelte';
   import Keypad from './Keypad.svelte';
   import Receipt from './Receipt.svelte';
-  import type { Confirmation } from './confirmation';
+  import { type Confirmation, isSignable } from './confirmation';
+  import { ownKey } from './passkey';
   import { sheet } from './sheet.svelte';
 
   let { shown }: { shown: Confirmation } = $props();
-  const security = query<Security>(() => session.account && `${session.account}/security`);
+  // It is read once, and not again after each write.
+  const security: Query<Security> = new Query(() => session.account, async () => security.data ?? recentSecurity());
+  const keys = $derived(security.data && (security.data.protection.device_keys ?? []));
+  const passkey = $derived(isSignable(shown) ? ownKey(keys) : undefined);
   // The API does not say whose account is frozen.
-  const isOwnFreeze = $derived(sheet.code === 'ACCOUNT_FROZEN' && security.data?.freezes.length);
+  const frozen = query<Security>(() => (sheet.stage === 'failed' && sheet.code === 'ACCOUNT_FROZEN' ? `${session.account}/security` : ''));
+  const isOwnFreeze = $derived(frozen.data?.freezes.length);
   const failure = $derived(isOwnFreeze ? t('This wallet is frozen. Contact customer support to unfreeze it.', '本钱包已冻结，如需解冻请联系客服。') : sheet.error);
   let dialog: HTMLDialogElement;
   $effect(() => dialog.showModal());
@@ -42,8 +48,17 @@
       <Status tone="warn" title={t('Set a payment password first', '请先设置支付密码')} />
       <a class="button primary" href="#/password" onclick={() => sheet.close()}>{t('Set a password', '去设置')}</a>
     </div>
+  {:else if sheet.stage === 'password' && passkey && !sheet.usesPassword}
+    <div class="outcome stack">
+      <Status tone="passkey" title={t('Fingerprint, face or screen lock', '指纹、面容或锁屏密码')} />
+      <div class="stack">
+        <button class="primary" aria-busy={Boolean(sheet.prompt)} onclick={() => sheet.submitSigned(passkey)}>{t('Confirm with your passkey', '用通行密钥确认')}</button>
+        <button class="plain" onclick={() => sheet.choose(true)}>{t('Use the password', '改用支付密码')}</button>
+      </div>
+    </div>
   {:else if sheet.stage === 'password'}
-    <Keypad error={sheet.error} verb={shown.amount ? t('Confirm', '确认') : t('OK', '确定')} onsubmit={(password) => sheet.submit(password)} />
+    <Keypad error={sheet.error} verb={shown.amount ? t('Confirm', '确认') : t('OK', '确定')} onsubmit={(password) => sheet.submit(password, keys)} />
+    {#if passkey}<button class="plain other" onclick={() => sheet.choose(false)}>{t('Use the passkey', '改用通行密钥')}</button>{/if}
   {:else}
     <div class="outcome stack" role="status">
       {#if sheet.stage === 'sending'}
@@ -65,14 +80,10 @@
 </dialog>
 
 <style>
-  dialog {
-    width: 100%; max-width: var(--width); max-height: 100dvh; margin: auto auto 0; padding: 0.5rem 1.25rem max(1rem, env(safe-area-inset-bottom));
-    border: 0; border-radius: 22px 22px 0 0; background: var(--card); color: inherit; animation: rise 0.22s ease-out;
-  }
-  dialog::backdrop { background: #0b1a1699; }
   header { display: flex; align-items: center; justify-content: space-between; margin-right: -0.75rem; }
   h2 { font-size: 1.05rem; }
   .figure { margin-bottom: 0.25rem; }
   .outcome { min-height: 14rem; padding-top: 1rem; justify-content: space-between; border-top: 1px solid var(--rule); }
-  @keyframes rise { from { translate: 0 30%; } }
+  .other { width: 100%; margin: 0.25rem 0 -0.5rem; }
+  .other, .outcome .plain { color: var(--jade); }
 </style>

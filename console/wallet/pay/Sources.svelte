@@ -5,14 +5,14 @@
   import { query } from '../../src/state/query.svelte';
   import { money } from '../../src/text/money';
   import { lends } from '../api/lines';
-  import type { Account, CreditLine, Customer, Page } from '../api/resources';
+  import type { Account, CreditLine, Customer, Money, Page } from '../api/resources';
   import { session } from '../state/session.svelte';
   import { cardKind } from '../text/words';
   import Choices from '../ui/Choices.svelte';
   import { type Source, sourceName } from './facts';
 
-  interface Props { source?: Source; title?: string; hasBalance?: boolean; hasCredit?: boolean; except?: string }
-  let { source = $bindable(), title = t('Pay from', '付款方式'), hasBalance = true, hasCredit = false, except }: Props = $props();
+  interface Props { source?: Source; balance?: Money; title?: string; hasBalance?: boolean; hasCredit?: boolean; except?: string }
+  let { source = $bindable(), balance = $bindable(), title = t('Pay from', '付款方式'), hasBalance = true, hasCredit = false, except }: Props = $props();
 
   const account = query<Account>(() => (hasBalance ? session.account : ''));
   const customer = query<Customer>(() => `${session.account}/customer`);
@@ -26,6 +26,7 @@
   ]);
   const keyOf = (each?: Source) => (each?.card ?? each?.line)?.name ?? '';
   $effect(() => void (source ??= sources[0]));
+  $effect(() => void (balance = account.data?.available));
 
   const choices = $derived(
     sources.map((each) => {

@@ -3,7 +3,8 @@
 import { get } from '../../src/api/http';
 import { t } from '../../src/state/preferences.svelte';
 import { money } from '../../src/text/money';
-import type { Account, Money, Security } from '../api/resources';
+import type { Account, Money } from '../api/resources';
+import { readSecurity } from '../api/security';
 import { session } from '../state/session.svelte';
 import { Mistake } from '../text/problems';
 import { word } from '../text/words';
@@ -41,13 +42,13 @@ const frozen = () => new Mistake(t('This wallet is frozen. Contact customer supp
 
 /** For what any freeze stops, and no limit counts. */
 export async function checkNotFrozen() {
-  const { freezes } = await get<Security>(`${session.account}/security`);
+  const { freezes } = await readSecurity();
   if (freezes.length) throw frozen();
 }
 
 /** Checks the wallet's freezes and limits. */
 export async function checkAllowed(use: keyof typeof LIMITS, amount: Money) {
-  const { freezes, protection } = await get<Security>(`${session.account}/security`);
+  const { freezes, protection } = await readSecurity();
   if (freezes.some(({ scope }) => scope === 'all' || use !== 'top_up')) throw frozen();
   if (['own_card', 'others_card', 'top_up'].includes(use)) await checkCardCap(amount, use === 'others_card');
   const [tightest] = protection.limits.filter(({ name }) => LIMITS[use].includes(name)).sort((one, other) => Number(one.left.amount - other.left.amount));

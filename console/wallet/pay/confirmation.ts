@@ -1,4 +1,4 @@
-// What a customer is asked to confirm with the password, and how that becomes requests.
+// What a customer is asked to confirm with the password or a passkey, and how that becomes requests.
 
 import type { Money } from '../api/resources';
 
@@ -21,10 +21,13 @@ export interface Confirmation {
   key?: string;
   /** The payment that the password authorizes first. */
   authorized?: Authorized;
-  /** Whether the password goes into a check ahead of the request, or into the request's `password` field. */
-  password?: 'check' | 'field';
+  /** Whether the password goes into a check ahead of the request, or into the request's `password` field. `only` is a field that no signature can replace. */
+  password?: 'check' | 'field' | 'only';
   /** The screen that follows. `{id}` stands for what the request has created. */
   next?: string;
   /** Whether that screen shows the result, so that the sheet need not. */
   skipsReceipt?: boolean;
 }
+
+/** A signature covers payments and consents. It cannot loosen a protection, or give a mandate. */
+export const isSignable = ({ password = 'field' }: Confirmation) => password === 'field';

@@ -2,8 +2,8 @@
   import Icon from './Icon.svelte';
   import Message from './Message.svelte';
 
-  let { tone, title, text }: { tone: 'good' | 'bad' | 'warn' | 'wait' | 'busy'; title: string; text?: string } = $props();
-  const ICONS = { good: 'check', bad: 'close', warn: 'alert', wait: 'clock' } as const;
+  let { tone, title, text }: { tone: 'good' | 'bad' | 'warn' | 'wait' | 'busy' | 'passkey'; title: string; text?: string } = $props();
+  const ICONS = { good: 'check', bad: 'close', warn: 'alert', wait: 'clock', passkey: 'passkey' } as const;
 </script>
 
 <div>
@@ -20,6 +20,7 @@
   .bad { background: var(--red); }
   .warn { background: var(--amber); }
   .wait { background: var(--warn-wash); color: var(--amber); }
+  .passkey { --icon: 2.3rem; background: var(--good-wash); color: var(--jade); }
   .busy { border: 4px solid var(--good-wash); border-top-color: var(--jade); animation: spin 0.9s linear infinite; }
   @keyframes spin { to { rotate: 1turn; } }
 </style>

@@ -42,6 +42,14 @@
         <dd>{protection.is_protected ? t('Every debit needs an authorization', '每笔支出均需授权') : t('Off', '未开启')}</dd>
         <dt>{t('Payment password', '支付密码')}</dt>
         <dd>{passwordText(password)}</dd>
+        <dt>{t('Device keys', '设备密钥')}</dt>
+        <dd>
+          {#each protection.device_keys ?? [] as key (key.name)}
+            <p title={idOf(key.name)}><bdi>{key.label || idOf(key.name)}</bdi> · {key.credential_id ? t('passkey', '通行密钥') : t('app', '应用')} · {time(key.create_time).slice(0, 16)}</p>
+          {:else}
+            {t('None', '无')}
+          {/each}
+        </dd>
         <dt>{t('Cards', '银行卡')}</dt>
         <dd>{cards.map((card) => `${card.label || card.brand} •••• ${card.last_four}`).join(', ') || t('None', '无')}</dd>
         <dt>{t('Services that collect', '可扣款的服务')}</dt>

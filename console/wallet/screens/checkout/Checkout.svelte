@@ -13,6 +13,7 @@
   import type { Fact } from '../../pay/confirmation';
   import type { Source } from '../../pay/facts';
   import { FAILURES, follow } from '../../pay/follow';
+  import { offer } from '../../pay/offer.svelte';
   import { purchase } from '../../pay/purchase';
   import { sheet } from '../../pay/sheet.svelte';
   import { addressOf, linkOf, route } from '../../state/route.svelte';
@@ -53,7 +54,7 @@
   const shop = $derived(/^https?:/.test(checkout.data?.return_url ?? '') ? checkout.data?.return_url : undefined);
   const isReturning = $derived(link && shop && checkout.data?.state === 'paid' && (session.account ? checkout.data.is_paid_by_caller : wasUnpaid));
   $effect(() => {
-    if (!isReturning || !shop || sheet.shown) return;
+    if (!isReturning || !shop || sheet.shown || offer.stage !== 'none') return;
     const timer = setTimeout((address: string) => location.replace(address), RETURN_MS, shop);
     return () => clearTimeout(timer);
   });

@@ -4,7 +4,7 @@
   import { t } from '../../../src/state/preferences.svelte';
   import { query } from '../../../src/state/query.svelte';
   import { money } from '../../../src/text/money';
-  import type { Envelope, Page } from '../../api/resources';
+  import type { Envelope, Money, Page } from '../../api/resources';
   import { newKey } from '../../api/write';
   import Sources from '../../pay/Sources.svelte';
   import { checkAllowed, checkBalance, checkCardCap } from '../../pay/checks';
@@ -26,6 +26,7 @@
   let split = $state('lucky');
   let greeting = $state('');
   let source = $state.raw<Source>();
+  let balance = $state.raw<Money>();
 
   async function run() {
     const [amount, key] = [amountOf(typed), newKey()];
@@ -33,7 +34,9 @@
       const [least, most] = [1n, SHARE_MAX].map((minor) => money({ ...amount, amount: minor }));
       throw new Mistake(t(`Each share must be ${least} to ${most}.`, `单个红包须在 ${least} 至 ${most} 之间。`));
     }
-    await (source?.card ? checkCardCap(amount) : checkBalance(amount));
+    if (source?.card) await checkCardCap(amount);
+    // The balance on the screen is read again only before it refuses a send.
+    else if (!balance || balance.amount < amount.amount) await checkBalance(amount);
     await checkAllowed('payment', amount);
     sheet.open({
       title: t('Red envelope', '发红包'), amount, key,
@@ -59,7 +62,7 @@
       </div>
       <label>{t('Greeting', '祝福语')}<input bind:value={greeting} placeholder={usual} maxlength="64" /></label>
     </div>
-    <Sources bind:source />
+    <Sources bind:source bind:balance />
   </Form>
   {#if sent.length}
     <h2 class="heading">{t('Sent', '我发出的')}</h2>

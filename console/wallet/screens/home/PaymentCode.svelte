@@ -29,7 +29,7 @@
     sheet.open({
       title: t('Turn on the payment code', '开通付款码'),
       facts: [to(t('Merchants who scan your code', '扫描你付款码的商户')), from({}), [t('Each payment', '单笔限额'), money(body.payment_max)], [t('Each day', '每日限额'), money(body.day_max)]],
-      path: `${session.account}/standing-authorizations`, body, password: 'field',
+      path: `${session.account}/standing-authorizations`, body, password: 'only',
     });
   }
 </script>

@@ -27,7 +27,7 @@
     sheet.open({
       title: t('Autopay', '自动缴费'),
       facts: [toPayee(await get<Payee>(`${biller_account}/payee`)), [t('Number', '户号'), customer_number], from({}), [t('Each month', '每月限额'), money(payment_max)]],
-      path: `${session.account}/standing-authorizations`, body: { scope: 'bills', payee: name, payment_max }, password: 'field', next: '/household',
+      path: `${session.account}/standing-authorizations`, body: { scope: 'bills', payee: name, payment_max }, password: 'only', next: '/household',
     });
   }
 

@@ -47,7 +47,7 @@
         {#each mandatesOf(current) as { title, payee, notes, path, body } (path)}
           <Row {title} {payee} note={notes.filter(Boolean).join(' · ')}><Form verb={t('Revoke', '关闭')} look="small danger" run={() => write(path, body)} /></Row>
         {:else}
-          <p class="empty">{t('Nothing can take money without your password.', '没有免密或自动扣款项目。')}</p>
+          <p class="empty">{t('Nothing can take money without your password or a passkey.', '没有免密或自动扣款项目。')}</p>
         {/each}
       </div>
     {/snippet}

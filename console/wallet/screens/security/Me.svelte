@@ -35,6 +35,7 @@
   <h2 class="heading">{t('Security', '安全')}</h2>
   <div class="list">
     <Row icon="lock" title={t('Payment password', '支付密码')} note={lock ? t(`Locked until ${lock}`, `已锁定至 ${lock}`) : unset} href="/password" />
+    <Row icon="passkey" title={t('Passkeys', '通行密钥')} end={String(security.data?.protection.device_keys?.length || '')} href="/passkeys" />
     <Row icon="score" title={t('Limits', '支付限额')} href="/limits" />
     <Row icon="bill" title={t('Mandates', '免密与自动扣款')} href="/mandates" />
     <Row icon="shield" title={t('Signed-in devices', '登录设备')} href="/sessions" />
