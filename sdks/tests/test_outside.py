@@ -19,6 +19,36 @@ HOME = Path(os.environ["SDK_HOME"])
 WEALTH = 10**16 + 1
 OPENING, PRICE, REFUND, ORDERS = 100_000, 8_800, 1_000, 3
 
+# These enrol a key, and call the function in each page's section on signed calls.
+SIGN_PYTHON = """
+import base64
+from cryptography.hazmat.primitives import hashes, serialization as forms
+from cryptography.hazmat.primitives.asymmetric import ec
+
+secret = ec.generate_private_key(ec.SECP256R1())
+public = secret.public_key().public_bytes(forms.Encoding.DER, forms.PublicFormat.SubjectPublicKeyInfo)
+wallet, shop = (client.get_account(alias)["name"] for alias in ("acc_mei", "acc_shop"))
+public_key = base64.urlsafe_b64encode(public).decode().rstrip("=")
+client.create_device_key(wallet, {"password": "246810", "public_key": public_key})
+before = client.get_account(wallet)["posted"]["amount"]
+for _ in range(2):
+    pay_signed(wallet, shop, lambda message: secret.sign(message, ec.ECDSA(hashes.SHA256())))
+print("paid", before - client.get_account(wallet)["posted"]["amount"])
+"""
+SIGN_TYPESCRIPT = """
+const pair = await crypto.subtle.generateKey({ name: "ECDSA", namedCurve: "P-256" }, false, ["sign"]);
+const point = btoa(String.fromCharCode(...new Uint8Array(await crypto.subtle.exportKey("raw", pair.publicKey))));
+const [wallet, shop] = [await client.getAccount("acc_mei"), await client.getAccount("acc_shop")];
+const public_key = point.replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
+await client.createDeviceKey(wallet.name, { password: "246810", public_key });
+for (const _ of [1, 2]) await paySigned(wallet.name, shop.name, pair.privateKey);
+console.log(`paid ${wallet.posted.amount - (await client.getAccount(wallet.name)).posted.amount}`);
+"""
+
+
+def signing(programs: list[str], driver: str) -> str:
+    return "\n".join([programs[0], *(program for program in programs if "device_keys" in program), driver])
+
 
 class Shop:
     """The test that every client passes."""
@@ -89,6 +119,7 @@ class Outside(Shop):
 
     page: str
     language: str
+    signed: tuple[str, ...]
 
     def test_a_shop_runs_on_the_raised_cluster_of_each_release(self) -> None:
         for level in (2, 3):
@@ -108,15 +139,19 @@ class Outside(Shop):
             command = self.build([program.replace("http://127.0.0.1:7200", url) for program in programs])
             # Its keys are fixed, so a second run pays nothing.
             self.assertEqual([self.run_program(command), self.run_program(command)], [shown, shown])
+            # The demo's protected wallet pays nothing without an authorization or a signature.
+            self.assertEqual(self.run_program(self.signed), shown + "paid 8800\n")
 
 
 class Python(Outside, unittest.TestCase):
     page, language, shop = "docs/python-sdk.md", "python", ("venv/bin/python", "shop.py")
+    signed = ("venv/bin/python", "signed.py")
 
     def build(self, programs):
         """Checks the types of all the page's code against the installed wheel. The first block is the quick start."""
         (HOME / "quickstart.py").write_text(programs[0])
         (HOME / "page.py").write_text("\n".join(programs))
+        (HOME / "signed.py").write_text(signing(programs, SIGN_PYTHON))
         # The cache of `sdks/check` already has the standard library and the dependencies.
         tools = ROOT / "target/sdk-tools"
         mypy = [tools / "bin/mypy", "--cache-dir", tools / "mypy"]
@@ -130,11 +165,14 @@ class AsyncPython(Shop, unittest.TestCase):
 
 class TypeScript(Outside, unittest.TestCase):
     page, language, shop = "docs/typescript-sdk.md", "ts", ("node", "shop.js")
+    signed = ("node", "signed.mjs")
 
     def build(self, programs):
         """Compiles all the page's code against the installed tarball. The first block is the quick start."""
         (HOME / "quickstart.mts").write_text(programs[0])
         (HOME / "page.mts").write_text("\n".join(programs))
+        (HOME / "signed.mts").write_text(signing(programs, SIGN_TYPESCRIPT))
         tsc = ROOT / "sdks/typescript/node_modules/.bin/tsc"
-        self.run_program([tsc, "--strict", "--skipLibCheck", "--module", "nodenext", "quickstart.mts", "page.mts"])
+        files = ["quickstart.mts", "page.mts", "signed.mts"]
+        self.run_program([tsc, "--strict", "--skipLibCheck", "--module", "nodenext", *files])
         return ["node", "quickstart.mjs"]

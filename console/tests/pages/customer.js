@@ -66,3 +66,22 @@ test('Customer: support goes from a phone number to the arrears in two steps', a
     }
   });
 });
+
+test('Customer: the page lists the device keys, and its timeline their changes', async () => {
+  const account = await open('acc_keyed', 100);
+  await api(`${account}/password:set`, { new_password: '246810' });
+  await api(`${account}:protect`, {});
+  async function enrol(label) {
+    const public_key = generateKeyPairSync('ec', { namedCurve: 'P-256' }).publicKey.export({ type: 'spki', format: 'der' }).toString('base64url');
+    return (await api(`${account}/device-keys`, { password: '246810', public_key, label })).name;
+  }
+  await enrol(MARKUP);
+  await api(`${await enrol('Lost phone')}:revoke`, {});
+  await visit('accounts/acc_keyed', {}, async (user) => {
+    await user.sees(`${MARKUP} · app`, user.panel('Security'));
+    assert.doesNotMatch(await user.panel('Security').innerText(), /Lost phone/);
+    await user.sees('Device key enrolled', user.panel('Timeline'));
+    await user.sees('Device key removed', user.panel('Timeline'));
+    await user.audit('device-keys');
+  });
+});

@@ -6,6 +6,8 @@ import { WAIT_MS, browser, checkLook } from './browser.js';
 import * as secure from './secure.js';
 
 const TOKEN = /pc[sl]_\w/;
+/** Chromium warns that a passkey is not also asked for as RSA, which paycore does not verify. */
+const ONLY_P256 = /^publicKey\.pubKeyCredParams is missing/;
 
 /** The address at which a tenant's server would open a screen for a customer. */
 export async function signedIn(account, route = '/', label = 'Phone') {
@@ -34,7 +36,7 @@ export async function onPhone(address, { refusals = [], shop }, path) {
   context.on('console', (message) => {
     const { url } = message.location();
     const isExpected = message.text().startsWith('Failed to load resource') && refusals.some((refusal) => refusal.test(url));
-    if (['error', 'warning'].includes(message.type()) && !isExpected) faults.push(`${message.text()} (${url})`);
+    if (['error', 'warning'].includes(message.type()) && !isExpected && !ONLY_P256.test(message.text())) faults.push(`${message.text()} (${url})`);
   });
   if (shop) await context.route(`${origins[1]}/**`, (route) => route.fulfill({ contentType: 'text/html', body: '<link rel="icon" href="data:,">' }));
   // With $WALLET_BUILD, the script and the styles come from that folder, uncompressed. The size test then fails.

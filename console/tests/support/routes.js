@@ -25,6 +25,8 @@ export async function createObjects(me) {
     holds: await create('holds', { debit_account: me, credit_account: shop, amount, ttl_ms: 86_400_000 }),
     transfers: (await api('transfers', { debit_account: me, credit_account: shop, amount })).transfer,
     transactions: await create('transactions', { legs: [{ debit_account: me, credit_account: shop, amount }], ttl_ms: 86_400_000 }),
+    posted: await create('transactions', { legs: [{ debit_account: me, credit_account: shop, amount }] }),
+    application: (await api(`${me}/credit-applications`, { product: 'cash-loan', birth_date: '1990-05-17' })).resource,
     repayments: await create(`${card}:withdraw`, { amount }),
     services: rentals,
     'service-orders': await create('service-orders', { service: rentals, out_order_no: 'R-1', risk_fund: amount }),
@@ -44,7 +46,7 @@ export async function validRequests(objects) {
   const ids = {
     accounts: me, cards: card, 'credit-lines': line, activities: activity, plans: '1', marks: 'mk_1-1-1', incidents: '1', aliases: 'acc_none',
     authorizations: 'auth_0000000000000001', 'bill-links': 'link_0000000000000001', credentials: 'cred_0000000000000001', 'device-keys': 'dk_0000000000000001',
-    'credit-applications': 'app_0192000000008200800000000deadb12', 'api-keys': 'key_0000000000000001', unclaimed: 'ord_0192000000008200800000000deadb12',
+    'credit-applications': objects.application, 'api-keys': 'key_0000000000000001', unclaimed: 'ord_0192000000008200800000000deadb12',
   };
   /** Required fields by name, where the schema alone would not give a valid value. */
   const values = {
@@ -63,6 +65,8 @@ export async function validRequests(objects) {
     [/:(cancel-draw|refund)$/, { amount }],
     [/\{card\}:confirm$/, { code: '1234' }],
     [/:set-terms$/, { bill_day: 2 }],
+    [/income-payouts$/, { amount: fen(1) }],
+    [/\{credit_application\}:decide$/, { limit: amount }],
     [/fee-rate$/, { fee_ppm: 1 }],
     [/payee:set$/, { display_name: 'x' }],
     [/assets$/, { code: 'PTS' }],
@@ -90,7 +94,7 @@ export async function validRequests(objects) {
   return Object.entries(document.paths).filter(([, { post }]) => isKeyed(post)).map(([route, { post }]) => {
     const schema = post.requestBody && resolve(post.requestBody).content['application/json'].schema;
     const path = route.replace(/([\w-]+)\/\{\w+\}/g, (_, collection) => {
-      const name = objects[collection] ?? ids[collection];
+      const name = route === '/v1/transactions/{id}:reverse' ? objects.posted : (objects[collection] ?? ids[collection]);
       assert(name, `${route} needs an id of ${collection}`);
       return `${collection}/${idOf(name)}`;
     });

@@ -99,6 +99,6 @@ test('Wallet envelopes: a stale view that misses the envelope or a claim is read
     });
     assert.equal(calls.filter((call) => call.endsWith('/payee')).length, 1 + 10);
     await phone.tap('Show more');
-    await phone.sees(/^You$/);
+    await phone.sees(/Guest 12\s*¥1\.00\s*You\s*¥1\.00/);
   });
 });

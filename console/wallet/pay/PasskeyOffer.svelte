@@ -28,4 +28,5 @@
 
 <style>
   div.stack { padding-top: 1rem; }
+  .plain { color: var(--jade); }
 </style>

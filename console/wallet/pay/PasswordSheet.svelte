@@ -50,7 +50,7 @@
     </div>
   {:else if sheet.stage === 'password' && passkey && !sheet.usesPassword}
     <div class="outcome stack">
-      <Status tone="passkey" title={t('Fingerprint, face or screen lock', '指纹、面容或锁屏密码')} />
+      <Status tone="passkey" title={t('No password needed', '无需支付密码')} text={t('Use your fingerprint, face or screen lock.', '请验证指纹、面容或锁屏密码。')} />
       <div class="stack">
         <button class="primary" aria-busy={Boolean(sheet.prompt)} onclick={() => sheet.submitSigned(passkey)}>{t('Confirm with your passkey', '用通行密钥确认')}</button>
         <button class="plain" onclick={() => sheet.choose(true)}>{t('Use the password', '改用支付密码')}</button>

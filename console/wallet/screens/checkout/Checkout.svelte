@@ -52,9 +52,9 @@
   );
 
   const shop = $derived(/^https?:/.test(checkout.data?.return_url ?? '') ? checkout.data?.return_url : undefined);
-  const isReturning = $derived(link && shop && checkout.data?.state === 'paid' && (session.account ? checkout.data.is_paid_by_caller : wasUnpaid));
+  const isReturning = $derived(link && shop && offer.stage === 'none' && checkout.data?.state === 'paid' && (session.account ? checkout.data.is_paid_by_caller : wasUnpaid));
   $effect(() => {
-    if (!isReturning || !shop || sheet.shown || offer.stage !== 'none') return;
+    if (!isReturning || !shop || sheet.shown) return;
     const timer = setTimeout((address: string) => location.replace(address), RETURN_MS, shop);
     return () => clearTimeout(timer);
   });

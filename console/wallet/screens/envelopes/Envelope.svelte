@@ -105,7 +105,7 @@
               </Row>
             {/each}
           </div>
-          {#if !rows}
+          {#if !rows && (shares.length || !isSender)}
             <Form verb={t('See everyone’s shares', '看看大家的手气')} look="" run={list} />
           {:else if shares.length > rows}
             <button onclick={() => (rows += ROWS)}>{t('Show more', '显示更多')}</button>
@@ -126,7 +126,7 @@
   }
   section h2 { font-size: 1.05rem; line-height: 2.25rem; }
   .sender { min-height: 2.25rem; border-radius: 2rem; background: #0002; color: inherit; font-size: 0.9rem; }
-  .greeting { font-size: 1.35rem; }
+  .greeting { margin-top: 0.25rem; font-size: 1.35rem; }
   .figure { margin-top: 0.75rem; font-size: 3rem; animation: pop 0.35s ease-out; }
   .is-sealed { margin-bottom: 2.75rem; padding-bottom: 0; }
   .is-tall { padding-top: 16vh; }

@@ -34,7 +34,7 @@
     {#snippet children({ device_keys: keys = [] })}
       <div class="list">
         {#each keys as key (key.name)}
-          {const added = $derived(time(key.create_time).slice(0, 16))}
+          {const added = $derived(time(key.create_time).slice(0, 10))}
           <Row icon="passkey" title={key.label || t('Unnamed device', '未命名设备')} note={key === own ? t(`This device · ${added}`, `本机 · ${added}`) : added}>
             <Form verb={t('Remove', '移除')} look="small danger" run={() => remove(key)} />
           </Row>
