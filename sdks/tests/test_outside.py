@@ -29,10 +29,10 @@ secret = ec.generate_private_key(ec.SECP256R1())
 public = secret.public_key().public_bytes(forms.Encoding.DER, forms.PublicFormat.SubjectPublicKeyInfo)
 wallet, shop = (client.get_account(alias)["name"] for alias in ("acc_mei", "acc_shop"))
 public_key = base64.urlsafe_b64encode(public).decode().rstrip("=")
-client.create_device_key(wallet, {"password": "246810", "public_key": public_key})
+key = client.create_device_key(wallet, {"password": "246810", "public_key": public_key})
 before = client.get_account(wallet)["posted"]["amount"]
 for _ in range(2):
-    pay_signed(wallet, shop, lambda message: secret.sign(message, ec.ECDSA(hashes.SHA256())))
+    pay_signed(wallet, shop, key, lambda message: secret.sign(message, ec.ECDSA(hashes.SHA256())))
 print("paid", before - client.get_account(wallet)["posted"]["amount"])
 """
 SIGN_TYPESCRIPT = """
@@ -40,14 +40,14 @@ const pair = await crypto.subtle.generateKey({ name: "ECDSA", namedCurve: "P-256
 const point = btoa(String.fromCharCode(...new Uint8Array(await crypto.subtle.exportKey("raw", pair.publicKey))));
 const [wallet, shop] = [await client.getAccount("acc_mei"), await client.getAccount("acc_shop")];
 const public_key = point.replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
-await client.createDeviceKey(wallet.name, { password: "246810", public_key });
-for (const _ of [1, 2]) await paySigned(wallet.name, shop.name, pair.privateKey);
+const key = await client.createDeviceKey(wallet.name, { password: "246810", public_key });
+for (const _ of [1, 2]) await paySigned(wallet.name, shop.name, key, pair.privateKey);
 console.log(`paid ${wallet.posted.amount - (await client.getAccount(wallet.name)).posted.amount}`);
 """
 
 
 def signing(programs: list[str], driver: str) -> str:
-    return "\n".join([programs[0], *(program for program in programs if "device_keys" in program), driver])
+    return "\n".join([programs[0], *(program for program in programs if "DeviceKey" in program), driver])
 
 
 class Shop:

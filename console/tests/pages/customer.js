@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { generateKeyPairSync } from 'node:crypto';
 import { test } from 'node:test';
 import { MARKUP, visit } from '../support/browser.js';
 import { api, fen, open, shell } from '../support/demo.js';
