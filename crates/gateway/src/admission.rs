@@ -138,6 +138,12 @@ impl Head<'_> {
     fn operate(self) -> Result<(Grant, Instant), Status> {
         let (grant, caller) = self.read()?;
         grant.check_operates().map_err(refused)?;
+        if grant.signature().is_some() {
+            return Err(refused(Refusal::field(
+                "signature",
+                "no wallet signs an operator's call; omit it",
+            )));
+        }
         Ok((grant, caller.deadline))
     }
 

@@ -17,6 +17,7 @@ mod products;
 mod refunds;
 mod service_orders;
 mod settings;
+mod signatures;
 mod transactions;
 mod views;
 mod wallets;

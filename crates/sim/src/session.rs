@@ -73,6 +73,7 @@ pub(crate) struct Session {
     believes: BTreeMap<u16, u64>,
     /// The envelope that the current request creates before it pays.
     creation: Option<Command>,
+    signature: Option<ledger::Signature>,
 }
 
 /// How a client's requests get to their shards.
@@ -144,6 +145,7 @@ impl Session {
             streams,
             believes,
             creation: None,
+            signature: None,
         }
     }
 
@@ -176,10 +178,25 @@ impl Session {
         paid
     }
 
+    /// Sends a request with a signature, which the oracle does not see.
+    pub(crate) async fn ask_signed(
+        &mut self,
+        request: Request,
+        signature: Option<ledger::Signature>,
+    ) -> Outcome {
+        self.signature = signature;
+        let outcome = self.ask(request).await;
+        self.signature = None;
+        outcome
+    }
+
     fn as_sent(&self, request: &Request) -> Request {
         let mut sent = request.clone();
         if let Some(make) = &self.creation {
             sent.create_first(make);
+        }
+        if self.signature.is_some() {
+            sent.attach(|it| it.signature = self.signature);
         }
         sent
     }
@@ -352,7 +369,9 @@ impl Session {
                 return if failure.is_unknown() { Word::Perhaps } else { Word::NotDone };
             }
         };
-        self.oracle.heard(request, answer.outcome, answer.replayed);
+        if !answer.outcome.is_err_and(|why| why.is_of_signature()) {
+            self.oracle.heard(request, answer.outcome, answer.replayed);
+        }
         if let Ok(posted) = answer.outcome
             && is_ahead(&self.cluster, posted.at)
         {

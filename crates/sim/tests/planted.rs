@@ -14,7 +14,7 @@ use ledger::Plant;
 
 /// Each bug, and a seed that catches it. If that seed no longer does, the test tries others and
 /// prints the first that does.
-const CAUGHT: [(Plant, u64); 49] = [
+const CAUGHT: [(Plant, u64); 52] = [
     (Plant::SkipSync, 2),
     (Plant::AcknowledgeUnwritten, 2),
     (Plant::VoteUnwritten, 2),
@@ -64,6 +64,9 @@ const CAUGHT: [(Plant, u64); 49] = [
     (Plant::TrustUpload, 1),
     (Plant::SkipUnreadable, 1),
     (Plant::MissOriginal, 1),
+    (Plant::LateSignature, 1),
+    (Plant::LastingSignature, 1),
+    (Plant::KeepDeviceKeys, 1),
 ];
 
 /// The draw for [`Plant::PlainRead`], which needs many reads and deposed leaders. Only one ordinary
@@ -114,6 +117,10 @@ const TRANSACTIONS: &str =
 /// The draw for the bugs in archiving.
 const ARCHIVE: &str = "nodes=3 shards=2 replicas=3 clients=16 archive=1000 harm=12000 \
                        work=transfer:2,reverse:1 faults=break";
+
+/// The draw for the bugs in device signatures.
+const SIGNATURES: &str =
+    "nodes=3 shards=2 replicas=3 clients=12 harm=5000 work=password:1 faults=kill,lead";
 
 /// A bug counts as missed after this many seeds.
 const SEEDS_MAX: u64 = 100;
@@ -169,6 +176,7 @@ fn special_draw(plant: Plant) -> Option<&'static str> {
             Some(TRANSACTIONS)
         }
         Plant::TrustUpload | Plant::SkipUnreadable | Plant::MissOriginal => Some(ARCHIVE),
+        Plant::LateSignature | Plant::LastingSignature | Plant::KeepDeviceKeys => Some(SIGNATURES),
         _ => None,
     }
 }

@@ -89,21 +89,21 @@ struct Allow {
     key: KeyArg,
 }
 
-/// End a bound or standing authorization
+/// End a bound or standing authorization, or remove a device key
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore wallet revoke acc_mei auth_5f0c19a7d2e43b68")]
 struct Revoke {
     /// Account alias or id
     #[arg(value_name = "ACCOUNT")]
     account: String,
-    /// Id from `paycore wallet show`
+    /// Id of an authorization or a device key, from `paycore wallet show`
     #[arg(value_name = "AUTHORIZATION")]
     authorization: String,
     #[command(flatten)]
     key: KeyArg,
 }
 
-/// List a wallet's authorizations and limits
+/// List a wallet's authorizations, device keys and limits
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore wallet show acc_mei")]
 struct Show {
@@ -152,9 +152,20 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
         Command::Allow(args) => allow(args, context),
         Command::Revoke(args) => {
             let id = view::id(&args.authorization);
-            let name = format!("accounts/{}/authorizations/{id}", context.account(&args.account)?);
+            let account = context.account(&args.account)?;
             send("revoked", &args.key, context, async |client, key| {
-                client.revoke_authorization(&name, key).await
+                if id.starts_with("dk_") {
+                    client
+                        .revoke_device_key(&format!("accounts/{account}/device-keys/{id}"), key)
+                        .await
+                } else {
+                    client
+                        .revoke_authorization(
+                            &format!("accounts/{account}/authorizations/{id}"),
+                            key,
+                        )
+                        .await
+                }
             })
         }
         Command::Show(args) => {

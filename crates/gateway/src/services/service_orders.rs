@@ -231,7 +231,7 @@ impl ServiceOrders for Api {
         let ((grant, caller), asked) = (self.authorize_write(&call)?, call.into_inner());
         let intent = grant.read(&asked).map_err(refused)?;
         let v1::PayServiceOrderRequest { idempotency_key, name, password, .. } = asked;
-        if !password.is_empty() {
+        if !password.is_empty() || caller.signature.is_some() {
             let id = convert::service_order_id("name", &name).map_err(refused)?;
             let order = self.service_order(&grant, id, &caller).await?;
             if order.state() == v1::ServiceOrderState::Completed {

@@ -37,15 +37,15 @@ impl Writer {
                 return Err(Halt::Failed(Failure::LevelTooLow));
             }
         }
-        // Other shards debit their payers later, and a leg that takes what there is makes the first payer wait for them.
+        // Only the shard that runs a transaction sees its signature, and only until it waits for others, as a leg with `up_to` may.
         if let (Command::Transaction { action, .. }, Some(signed)) =
             (request.command.bare(), signature.verified())
         {
             let is_first = request.command.subject() == signed.wallet.to_u128();
             let is_only = action.legs().iter().all(|leg| leg.debit == signed.wallet);
-            if !(is_only || (is_first && matches!(**action, TransactionAction::Create { .. }))) {
-                let why = "must begin with the wallet that signs, and have no other payer beside `up_to`; sign an authorization instead";
-                return Err(Refusal::field("legs", why).into());
+            if !(is_first && (is_only || matches!(**action, TransactionAction::Create { .. }))) {
+                let why = "covers a transaction only if it is new and its wallet is the first payer, or with `up_to` the only one; sign an authorization instead";
+                return Err(Refusal::field("signature", why).into());
             }
         }
         request.attach(|it| it.signature = Some(*signature));

@@ -69,8 +69,7 @@ pub(super) async fn serve(
     payload: Payload,
 ) -> Answer {
     let route = route.filter(|route| route.takes_key());
-    let route =
-        route.ok_or_else(|| wrong("the route takes no idempotency key, and so no signature"))?;
+    let route = route.ok_or_else(|| wrong("this route cannot be signed; omit the header"))?;
     let mut call = Call::open(&request, &route.method).await?;
     let mut values = request.headers().get_all(HEADER);
     let value = values.next().filter(|_| values.next().is_none()).and_then(|it| it.to_str().ok());

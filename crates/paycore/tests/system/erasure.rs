@@ -2,9 +2,10 @@
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a test that panics has failed")]
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use ledger::{AccountId, Shards};
+use ledger::{AccountId, ObjectType, Shards, TenantId, metadata_index};
 
 use crate::script::{Script, Step, lines};
 use crate::support::payments::account_on_each;
@@ -54,6 +55,37 @@ pub(crate) fn files_with(path: &Path, wanted: &[u8]) -> Vec<PathBuf> {
     }
     let bytes = std::fs::read(path).unwrap_or_default().to_ascii_lowercase();
     Vec::from_iter(memchr::memmem::find(&bytes, wanted).map(|_| path.to_owned()))
+}
+
+/// What anybody could compute from a guess of the table's values: the names of their indexes, and that of the handle's entry.
+fn hashes(table: &str, script: &Script) -> Vec<(String, u128)> {
+    let handle = products::handle::Handle::parse(&script.fill("$mark-handle")).unwrap();
+    let mut hashes = vec![("the handle".to_owned(), handle.entry(TenantId(0)).to_u128())];
+    for metadata in script.fill(table).split(r#""metadata": "#).skip(1) {
+        let pairs = metadata.split_inclusive('}').next().unwrap();
+        for (key, value) in serde_json::from_str::<BTreeMap<String, String>>(pairs).unwrap() {
+            let hash = |kind| {
+                (
+                    format!("{kind:?} {key}={value}"),
+                    metadata_index(TenantId(0), kind, &key, &value).owner,
+                )
+            };
+            hashes.extend(ObjectType::ALL.map(hash));
+        }
+    }
+    hashes
+}
+
+/// The names of the hashes that a folder has. Prefix compression and LZ4 may both take a hash's ends, so its middle is searched.
+fn hashes_in<'a>(folder: &Path, hashes: &'a [(String, u128)]) -> BTreeSet<&'a str> {
+    if let Ok(entries) = folder.read_dir() {
+        return entries.flatten().flat_map(|entry| hashes_in(&entry.path(), hashes)).collect();
+    }
+    let bytes = std::fs::read(folder).unwrap_or_default();
+    let has = |hash: [u8; 16]| memchr::memmem::find(&bytes, &hash[4..12]).is_some();
+    let found =
+        hashes.iter().filter(|(_, hash)| has(hash.to_be_bytes()) || has(hash.to_le_bytes()));
+    found.map(|(name, _)| name.as_str()).collect()
 }
 
 #[test]
@@ -106,6 +138,10 @@ fn an_erased_customer_is_in_no_read_and_no_file() {
             assert_eq!(files_with(folder, wanted), [] as [PathBuf; 0]);
         }
     }
+    // The marks of bookings are the tenant's. They stay, and show that the search can find a hash.
+    let (hashes, folders) = (hashes(&table, &erased), [&home.join("backup"), archive.path()]);
+    let found: BTreeSet<_> = folders.iter().flat_map(|folder| hashes_in(folder, &hashes)).collect();
+    assert_eq!(found, ["Transfer bank_booking=W-1", "Transfer bank_payout=P-1"].into());
     for folder in ["n1", "backup", "tables"] {
         assert!(!files_with(&home.join(folder), KEPT.as_bytes()).is_empty(), "{folder}");
     }

@@ -52,6 +52,7 @@ mod operator_slips;
 mod outages;
 mod outbound_tls;
 mod payments;
+mod phone;
 mod processes;
 mod purge;
 mod read_all;

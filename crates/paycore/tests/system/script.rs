@@ -14,6 +14,7 @@ use std::time::Instant;
 
 use serde_json::Value;
 
+use crate::phone::Phone;
 use crate::support::{PATIENCE, ask, until};
 
 pub(crate) fn first_word(text: &str) -> (&str, &str) {
@@ -62,15 +63,21 @@ pub(crate) struct Request {
 pub(crate) type Answer = Result<Value, Value>;
 
 impl Request {
+    /// Moves the idempotency key into a signature.
+    pub(crate) fn signed(mut self, phone: &Phone) -> Self {
+        let (key, body) = (std::mem::take(&mut self.idempotency_key), self.body.as_deref());
+        self.headers.push(("paycore-signature", phone.header(&self.path, &key, body.unwrap())));
+        self
+    }
+
     pub(crate) fn send(&self, http: &str) -> Answer {
         let verb = if self.body.is_some() { "POST" } else { "GET" };
         let mut head = format!("{verb} {} HTTP/1.1\r\n", self.path);
         head.extend(self.headers.iter().map(|(name, value)| format!("{name}: {value}\r\n")));
         head.extend(self.body.iter().map(|body| {
-            let (key, length) = (&self.idempotency_key, body.len());
-            format!(
-                "Idempotency-Key: {key}\r\nContent-Type: application/json\r\nContent-Length: {length}\r\n"
-            )
+            let key = Some(&self.idempotency_key).filter(|key| !key.is_empty());
+            let key = key.map(|key| format!("Idempotency-Key: {key}\r\n")).unwrap_or_default();
+            format!("{key}Content-Type: application/json\r\nContent-Length: {}\r\n", body.len())
         }));
         let (status, text) = ask(http, &head, self.body.as_deref().unwrap_or_default()).unwrap();
         let answer = serde_json::from_str(&text).unwrap_or(Value::String(text));

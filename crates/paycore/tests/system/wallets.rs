@@ -8,6 +8,7 @@
 )]
 
 mod consent;
+mod device_keys;
 mod operations;
 mod race;
 mod table;

@@ -22,6 +22,7 @@ impl Client {
     pub(super) async fn password_and_wallet(&mut self) {
         self.password().await;
         self.wallet().await;
+        self.signatures().await;
     }
 
     async fn wallet(&mut self) {

@@ -49,6 +49,14 @@ impl View {
         let mut lines = vec![state(all.is_protected).to_owned()];
         lines.extend(all.authorizations.iter().map(|one| Self::bound(one).text));
         lines.extend(all.standing_authorizations.iter().map(|one| Self::standing(one).text));
+        lines.extend(all.device_keys.iter().map(|key| {
+            format!(
+                "{}  device key {:?}, since {}",
+                id(&key.name),
+                key.label,
+                field(&to_json(key), "create_time")
+            )
+        }));
         lines.extend(all.limits.iter().map(|v1::WalletLimit { name, max, left, .. }| {
             format!("{name:<18} {:>16} left of {}", money(left.as_ref()), money(max.as_ref()))
         }));

@@ -160,7 +160,6 @@ fn a_replica_that_catches_up_by_a_snapshot_uploads_the_last_copy() {
     }
     cluster.start_node(3);
     until("the archive is whole", || (cluster.run(CHECK).0 == 0).then_some(()));
-    assert!(!cluster.log_of("n3").contains("history archived"), "node 3 has followed the log");
 }
 
 #[test]

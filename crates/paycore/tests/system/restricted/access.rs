@@ -27,7 +27,7 @@ fn the_table_has_every_rpc() {
     let open: BTreeSet<_> = CREDENTIALS.iter().flat_map(|it| open_to(&table, it)).collect();
     let closed: BTreeSet<_> = lines(&table, "closed").flat_map(str::split_whitespace).collect();
     assert!(open.is_disjoint(&closed), "open and closed: {:?}", &open & &closed);
-    let all: BTreeSet<_> = methods().iter().map(|method| method.name()).collect();
+    let all: BTreeSet<_> = ruled_methods().iter().map(|method| method.name()).collect();
     let differing = &all ^ &(&open | &closed);
     assert!(differing.is_empty(), "add to restricted/access.txt, or remove: {differing:?}");
 }
@@ -65,7 +65,7 @@ fn other_methods_are_closed_and_an_ended_credential_opens_none() {
     script.run(&table, "once").unwrap();
     let mut untried = operations(&site.cluster.http);
     let mut failures = Vec::new();
-    for (methods, round) in methods().chunks(METHODS_AT_ONCE).zip(1..) {
+    for (methods, round) in ruled_methods().chunks(METHODS_AT_ONCE).zip(1..) {
         // A checkout link outlives its charge by a day.
         let start: jiff::Timestamp = "2027-01-15T00:00:00Z".parse().unwrap();
         script.set("$later", &(start + jiff::SignedDuration::from_hours(48 * round)).to_string());
@@ -89,6 +89,11 @@ fn other_methods_are_closed_and_an_ended_credential_opens_none() {
     }
     assert!(untried.is_empty(), "add a `route` to restricted/access.txt for {untried:?}");
     assert!(failures.is_empty(), "{}", failures.join("\n"));
+}
+
+/// A signed call has the rule of the method inside it, which `wallets::device_keys` tries.
+fn ruled_methods() -> Vec<&'static MethodDescriptor> {
+    methods().iter().filter(|method| method.name() != "SendSigned").collect()
 }
 
 /// The methods that have a row for a credential.

@@ -8,7 +8,8 @@ use serde_json::{Value, json};
 
 use super::PASSWORD;
 use super::table::DEBITS;
-use crate::script::{Script, first_word, lines};
+use crate::phone::Phone;
+use crate::script::{Request, Script, Step, first_word, lines};
 use crate::support::sim::BankSim;
 use crate::support::{Cluster, free};
 
@@ -51,10 +52,12 @@ fn a_protected_wallet_consents_to_just_what_is_done() {
     let mut failures = Vec::new();
     for (number, row) in table.split("\n\n").enumerate() {
         let Some(name) = lines(row, "row").next() else { continue };
-        let mut script = shared.clone();
-        script.set("$number", &number.to_string());
-        if let Err(why) = script.run(&table, "each").and_then(|()| try_row(&mut script, row)) {
-            failures.push(format!("{name}: {why}"));
+        for (way, trial) in [("plain", try_row as fn(&mut _, &_) -> _), ("signed", try_signed)] {
+            let mut script = shared.clone();
+            script.set("$number", &format!("{number}-{way}"));
+            if let Err(why) = script.run(&table, "each").and_then(|()| trial(&mut script, row)) {
+                failures.push(format!("{name}, {way}: {why}"));
+            }
         }
     }
     assert!(failures.is_empty(), "{}", failures.join("\n"));
@@ -92,6 +95,50 @@ fn try_row(script: &mut Script, row: &str) -> Result<(), String> {
     script.run(row, "before")?;
     script.step(&consented)?;
     script.run(row, "then")
+}
+
+/// A signature is all that a call needs, unless the call loosens a protection. One that fails leaves the key free.
+fn try_signed(script: &mut Script, row: &str) -> Result<(), String> {
+    if row.contains("payment_code") {
+        // The merchant sends this call.
+        return Ok(());
+    }
+    let mut phone = Phone::new();
+    script.run(row, "given")?;
+    script.step(r#"$me/password:set {"new_password": "$password"}"#)?;
+    script.step("$me:protect {}")?;
+    let key = phone.public_key();
+    script.step(&format!(
+        r#"$phone/name = $me/device-keys {{"password": "$password", "public_key": "{key}"}}"#
+    ))?;
+    phone.name = script.fill("$phone");
+    if row.contains("row ClaimBalance") {
+        script.run(row, "despite")?;
+    }
+    let call = script.request(&Step::parse(lines(row, "call").next().unwrap()));
+    let send =
+        |request: Request| request.send(&script.http).map_err(|error| error["code"].to_string());
+
+    if lines(row, "needs").next() == Some("check") {
+        let refusal = send(call.signed(&phone)).err().unwrap_or_default();
+        return if refusal.contains("PASSWORD_NEEDED") {
+            Ok(())
+        } else {
+            Err(format!("got {refusal:?}"))
+        };
+    }
+    let stranger = Phone { name: phone.name.clone(), ..Phone::new() };
+    let mut spoiled = call.clone().signed(&phone);
+    spoiled.body.as_mut().unwrap().push(' ');
+    let refusals = [send(call.clone().signed(&stranger)).err(), send(spoiled).err()]
+        .map(Option::unwrap_or_default);
+    if refusals != [r#""DEVICE_KEY_NOT_FOUND""#, r#""SIGNATURE_INVALID""#] {
+        return Err(format!("wrong signatures got {refusals:?}"));
+    }
+    let signed = call.signed(&phone);
+    send(signed.clone())?;
+    let again = send(signed)?;
+    if again["replayed"] == true { Ok(()) } else { Err(format!("no replay: {again}")) }
 }
 
 fn with_password(script: &Script, step: &str) -> String {

@@ -7,8 +7,9 @@ use client::{
 };
 use ledger::Limit;
 
-use super::operations::Scene;
+use super::operations::{Call, Scene};
 use super::{PASSWORD, available, fen, open, used};
+use crate::phone::Phone;
 use crate::support::bank::Bank;
 use crate::support::sim::BankSim;
 use crate::support::{Cluster, free};
@@ -51,6 +52,7 @@ const CLASS_1_MAX: u64 = 100_000;
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Case {
     Authorized,
+    Signed,
     NoAuthorization,
     LockedPassword,
     OwnLimit,
@@ -59,13 +61,13 @@ enum Case {
 
 #[test]
 fn every_debit_meets_every_protection() {
-    use Case::{Authorized, ClassLimit, LockedPassword, NoAuthorization, OwnLimit};
+    use Case::{Authorized, ClassLimit, LockedPassword, NoAuthorization, OwnLimit, Signed};
     let address = free();
     let cluster = Cluster::builder().shards(2).start_with_bank(&address, 60);
     let _bank = BankSim::start(&cluster, &address, "");
     cluster.introduced();
     let bank = Bank::open(&cluster.endpoint);
-    let cases = [Authorized, NoAuthorization, LockedPassword, OwnLimit, ClassLimit];
+    let cases = [Authorized, Signed, NoAuthorization, LockedPassword, OwnLimit, ClassLimit];
     bank.runtime
         .block_on(futures::future::join_all(cases.map(|case| Box::pin(run(&bank.client, case)))));
 }
@@ -82,14 +84,26 @@ async fn run(client: &Client, case: Case) {
     for (operation, units) in DEBITS.iter().zip(1_000..) {
         let (payment, call) =
             Box::pin(Scene { money: fen(units), ..scene }.prepare(operation)).await;
-        payments.extend(payment);
-        calls.push((operation, units, call));
+        // A batch or a payroll is not one call, and a transaction's reversal runs on its original's shard.
+        let is_signed = case == Case::Signed
+            && !matches!(
+                call,
+                Call::Batch(_)
+                    | Call::Session(_)
+                    | Call::Payroll(_)
+                    | Call::ReverseTransaction(_)
+                    | Call::TransferReversal(_)
+            );
+        payments.extend(payment.filter(|_| !is_signed));
+        calls.push((operation, units, call, is_signed));
     }
-    Box::pin(protect(scene, payments, case)).await;
+    let signing = Box::pin(protect(scene, payments, case)).await;
+    let is_paid = matches!(case, Case::Authorized | Case::Signed);
 
     let before = (available(client, wallet).await, client.protection(wallet).await.unwrap());
     let mut counted = 0;
-    for (operation, units, call) in calls {
+    for (operation, units, call, is_signed) in calls {
+        let client = if is_signed { &signing } else { client };
         let outcome = Box::pin(call.send(client)).await;
         let rejection = outcome.as_ref().err().and_then(client::Error::rejection);
         let leg_fails_with = |code: &str| {
@@ -105,14 +119,14 @@ async fn run(client: &Client, case: Case) {
             outcome.as_ref().is_err_and(|error| error.code() == Some(code)) || leg_fails_with(code)
         };
         let is_right = match case {
-            Case::Authorized => outcome.is_ok(),
+            Case::Authorized | Case::Signed => outcome.is_ok(),
             Case::NoAuthorization => fails_with("AUTHORIZATION_NEEDED"),
             Case::LockedPassword => fails_with("PASSWORD_LOCKED"),
             Case::OwnLimit => over(100, Limit::User),
             Case::ClassLimit => over(0, Limit::Ever),
         };
         assert!(is_right, "{operation}, {case:?}: {outcome:?}");
-        if case == Case::Authorized {
+        if is_paid {
             assert!(Box::pin(call.send(client)).await.unwrap().replayed, "{operation}");
             // The returned fee of 0.6 % pays a part of a refund.
             counted += if *operation == "RefundCharge" { units - 6 } else { units };
@@ -124,14 +138,15 @@ async fn run(client: &Client, case: Case) {
         }
     }
     let after = (available(client, wallet).await, client.protection(wallet).await.unwrap());
-    if case == Case::Authorized {
+    if is_paid {
         assert_eq!(after.1.authorizations, []);
     } else {
         assert_eq!(after, before, "{case:?}: no money, limit or authorization is used");
     }
 }
 
-async fn protect(scene: Scene<'_>, mut payments: Vec<AuthorizedPayment>, case: Case) {
+/// Returns the client that signs.
+async fn protect(scene: Scene<'_>, mut payments: Vec<AuthorizedPayment>, case: Case) -> Client {
     let Scene { client, wallet, payee, .. } = scene;
     client.protect_wallet(wallet, "protect").await.unwrap();
     if case == Case::ClassLimit {
@@ -145,6 +160,9 @@ async fn protect(scene: Scene<'_>, mut payments: Vec<AuthorizedPayment>, case: C
     }
     match case {
         Case::Authorized => {}
+        Case::Signed => {
+            return client.with_device(&Phone::enrolled(client, wallet, PASSWORD).await.device());
+        }
         // An unbound password check must not stand in for one.
         Case::NoAuthorization => {
             client.ask_password(&PasswordRequest::check(wallet, PASSWORD)).await.unwrap();
@@ -164,4 +182,5 @@ async fn protect(scene: Scene<'_>, mut payments: Vec<AuthorizedPayment>, case: C
             client.send(&Request::transfer(wallet, payee, fen(CLASS_1_MAX))).await.unwrap();
         }
     }
+    client.clone()
 }
