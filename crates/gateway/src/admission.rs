@@ -8,6 +8,7 @@ use runtime::Instant;
 use tonic::metadata::MetadataMap;
 use tonic::{Extensions, Request, Status};
 use wire::audit_log::REASON;
+use wire::convert::Refusal;
 use wire::status;
 
 use crate::api::{Api, refused};

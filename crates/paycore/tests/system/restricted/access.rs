@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use protox::prost_reflect::DynamicMessage;
+use protox::prost_reflect::{DynamicMessage, MethodDescriptor};
 use serde_json::Value;
 
 use super::transport::Transport::{Grpc, Http};
