@@ -216,7 +216,7 @@ impl Api {
         // already, and the caller must learn that.
         let pay = self.writer.judge(pay, &caller).await?;
         let mut is_reused = false;
-        if let Some(make) = make {
+        if let Some(make) = make.filter(|_| !caller.can_only_replay()) {
             self.check_merchant(merchant_field, &make, caller.deadline).await?;
             let creation = make.request.scoped_key();
             let made = self.writer.send(make, caller.deadline).await;

@@ -72,7 +72,7 @@ impl Wallets for Api {
         if !new.orders.is_empty() {
             self.reads.require(Feature::ProtectedWallets, caller.deadline).await?;
         }
-        for make in new.orders.clone() {
+        for make in new.orders.clone().into_iter().filter(|_| !caller.can_only_replay()) {
             let mut made = self.writer.send(make.clone(), caller.deadline).await;
             if made.is_rejected(Rejection::KeyReused)
                 && self

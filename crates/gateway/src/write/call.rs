@@ -130,6 +130,11 @@ impl Sender {
 }
 
 impl Caller {
+    /// A call whose signature is invalid must leave its key free, and so create no order for its payment.
+    pub(crate) fn can_only_replay(&self) -> bool {
+        self.signature() == Some(&Signature::Invalid)
+    }
+
     pub(crate) fn signature(&self) -> Option<&Signature> {
         self.signature.as_ref().map(|it| &*it.0)
     }

@@ -142,10 +142,11 @@ impl Writer {
         caller: &Caller,
     ) -> Result<(Intent, bool), WriteError> {
         let pay = self.judge(pay, caller).await?;
-        let is_new = match make.filter(|_| !pay.request.command.is_denial()) {
-            Some(make) => !self.send(make, caller.deadline).await?.replayed,
-            None => false,
-        };
+        let is_new =
+            match make.filter(|_| !pay.request.command.is_denial() && !caller.can_only_replay()) {
+                Some(make) => !self.send(make, caller.deadline).await?.replayed,
+                None => false,
+            };
         Ok((pay, is_new))
     }
 

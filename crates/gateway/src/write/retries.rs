@@ -147,6 +147,10 @@ impl Writer {
             return Ok(Some(own.key));
         }
         if !is_payment(intent) {
+            // Under each caller's own spare, one signature could give several authorizations.
+            if attached.is_some_and(|it| it.signature.is_some()) {
+                return Ok(None);
+            }
             return Ok(reads.is_taken_by_another(&key, sender, deadline).await?.then_some(own.key));
         }
         if returns_goods(intent)

@@ -343,8 +343,8 @@ struct Case<'a> {
 impl RiskCheck {
     /// Judges the requests' payments. Leaves each request as it should be sent, or why it is not.
     pub(super) async fn judge(&self, requests: &mut [Result<Intent, Halt>], caller: &Caller) {
-        // Such a call can only replay, and a denial would use up its key.
-        if caller.signature() == Some(&Signature::Invalid) {
+        // A denial would use up its key.
+        if caller.can_only_replay() {
             return;
         }
         let deadline = caller.deadline;

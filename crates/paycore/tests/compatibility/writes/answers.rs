@@ -144,7 +144,9 @@ impl Recorded {
         if entry == entry.single() {
             return self.copies == 1;
         }
+        // Release 0.4.0 took no send in a batch.
         entry.carries(&self.call)
+            && self.call.method.name() != "CreateEnvelope"
             && !self.caller.as_deref().is_some_and(|it| RESTRICTED.contains(&it))
     }
 }

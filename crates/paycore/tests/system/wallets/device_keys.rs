@@ -199,7 +199,7 @@ last !INVALID_FIELD $me/authorizations {"method": "device_key", "payments": [{"p
 last $me/personal-data -> $public
 last as $session $phone:revoke {}
 last !AUTHORIZATION_NEEDED $me:pay {"payee": "$shop", "amount": ¥4}
-last $me /available/amount 8900
+last $me /available/amount 8800
 last $me/events?limit=200 -> device_key.created
 last $me/events?limit=200 -> device_key.revoked
 last $me/events?limit=200 -> "method":"device_key"
@@ -211,6 +211,26 @@ last audit/records ~> device key"#;
             .step_with(&Step::parse(step), |request| request.signed(&phone).send(&cluster.http))
             .unwrap();
     }
+
+    // A changed request must not take the key for an offer of its own.
+    let offer = r#"offers {"sender_account": "$me", "receiver_account": "$shop", "amount": ¥1}"#;
+    let offer = script.request(&Step::parse(offer)).signed(&phone);
+    let changed = crate::script::Request {
+        body: offer.body.as_ref().map(|it| it.replace(": 100,", ": 900,")),
+        ..offer.clone()
+    };
+    assert_eq!(changed.send(&cluster.http).unwrap_err()["code"], "SIGNATURE_INVALID");
+    offer.send(&cluster.http).unwrap();
+
+    // Each kind of caller could get a spare key of its own for an authorization.
+    let mut taken = script
+        .request(&Step::parse(r#"as $session $me/customer:set-limit {"day_max_minor": 100000}"#));
+    let authorize = script.request(&Step::parse(
+        r#"$me/authorizations {"payments": [{"payee": "$shop", "amount": ¥9}]}"#,
+    ));
+    taken.idempotency_key.clone_from(&authorize.idempotency_key);
+    taken.send(&cluster.http).unwrap();
+    assert_eq!(authorize.signed(&phone).send(&cluster.http).unwrap_err()["code"], "KEY_REUSED");
 
     let send = script.request(&Step::parse(
         r#"envelopes {"sender_account": "$me", "amount": ¥5, "share_count": 1, "split": "even"}"#,
