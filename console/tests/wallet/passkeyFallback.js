@@ -80,8 +80,10 @@ test('Wallet passkeys: one signs each kind of payment and consent, but no mandat
   const [me, shop] = [await customer('Lin', grantCredit), await merchant('Teahouse')];
   await api(`${me}/score:open`, { birth_date: '1990-05-17' });
   await api(`${me}/customer:set-limit`, { day_max_minor: 2_000_000 });
-  const { resource: order } = await api('service-orders', { service: await service('Rentals', 'deposit_free'), out_order_no: 'R-1', risk_fund: fen(9900) });
-  await onPasskeyPhone(me, '/me', { refusals: [/./] }, async (phone) => {
+  const boutique = await service('Boutique', 'use_first');
+  const { resource: order } = await api('service-orders', { service: boutique, out_order_no: 'R-1', risk_fund: fen(9900), pay_later: true });
+  // Closing the wallet ends the session, under the home screen's reads.
+  await onPasskeyPhone(me, '/me', { refusals: [/\/v1\//] }, async (phone) => {
     await enrol(phone);
     async function signs(route, steps, hasReceipt = true) {
       await phone.goTo(route);
@@ -104,7 +106,11 @@ test('Wallet passkeys: one signs each kind of payment and consent, but no mandat
     await signs('/line/pay-later', () => phone.tap('Repay everything', 'Continue'));
     await signs('/line-autopay/pay-later', () => phone.choose('The minimum').then(() => phone.tap('Save')), false);
     await signs(order.replace('service-orders', '/order'), () => phone.tap('Confirm the order'), false);
-    await phone.sees(/^Waived$/);
+    await api(`${order}:complete`, { items: [{ name: 'Scarf', amount_minor: 3900 }], total_minor: 3900 });
+    await signs(order.replace('service-orders', '/order'), () => phone.tap('Pay now'), false);
+    await phone.sees('Finished');
+    await signs(boutique.replace('services', '/authorize'), () => phone.fill({ 'At most each day': '150' }).then(() => phone.tap('Authorize')), false);
+    await phone.sees('¥150.00 a day');
 
     await phone.goTo('/limits');
     await phone.tap('Remove my limit');
@@ -113,7 +119,6 @@ test('Wallet passkeys: one signs each kind of payment and consent, but no mandat
     await phone.tap('Turn on');
     await phone.approve(/Turn on the payment code/);
 
-    await api(`${order}:cancel`, {});
     await signs('/close', () => phone.choose('Salary').then(() => phone.tap('Close it for good')), false);
     assert.equal((await api(me)).state, 'closed');
   });

@@ -13,9 +13,9 @@ const [USER_PRESENT, USER_VERIFIED, FLAGS_AT] = [1, 4, 32];
 
 /**
  * The routes that refuse a valid request before its signature counts: this cluster has no webhooks, card verification, credit mark, alias,
- * payment in suspense or unclaimed amount. Setting an alias takes no signature at all.
+ * stored API key, payment in suspense or unclaimed amount.
  */
-const REFUSED_EARLIER = /endpoint:(set|replay)$|\{card\}:confirm$|:amend$|^\/v1\/(aliases|suspense:clear|unclaimed)/;
+const REFUSED_EARLIER = /endpoint:(set|replay)$|\{card\}:confirm$|:amend$|^\/v1\/(aliases\/|api-keys|suspense:clear|unclaimed)/;
 
 const bytesOf = (text) => Buffer.from(text, 'base64url');
 const sha256 = (data) => createHash('sha256').update(data).digest();
@@ -146,7 +146,8 @@ test('Wallet signatures: an assertion that has paid does nothing on any other ro
         const { status, body: answer } = await sendSigned({ ...signed, path, body, session });
         codes[answer.code] = (codes[answer.code] ?? 0) + 1;
         // A valid request must get as far as its signature, or its refusal would show nothing.
-        const isUntested = body === valid && !session && !['SIGNATURE_INVALID', 'KEY_REUSED'].includes(answer.code) && !REFUSED_EARLIER.test(name);
+        const isForSignature = ['SIGNATURE_INVALID', 'KEY_REUSED'].includes(answer.code) || answer.detail?.startsWith('/signature:');
+        const isUntested = body === valid && !session && !isForSignature && !REFUSED_EARLIER.test(name);
         if (status < 400 || status >= 500 || isUntested) faults.push(`${name} ${session ? 'session' : 'key'} ${body}: ${status} ${answer.code} ${answer.detail}`);
       }
     }
