@@ -38,12 +38,14 @@ struct ClientData {
 }
 
 impl PasskeyOrigins {
-    /// Without a public URL, the gateway's own pages are taken to be on `localhost`.
+    /// Without a public URL, or with one on 127.0.0.1, where WebAuthn does not work, the gateway's own pages are on `localhost`.
     #[must_use]
     pub fn new(public_url: &str, others: &[String]) -> Self {
         let own = Some(public_url.to_owned()).filter(|url| !url.is_empty());
         Self {
-            allows_localhost: own.is_none(),
+            allows_localhost: Url::parse(public_url)
+                .ok()
+                .is_none_or(|url| url.host_str() == Some("127.0.0.1")),
             origins: own.into_iter().chain(others.to_vec()).collect(),
         }
     }
@@ -157,7 +159,9 @@ mod tests {
         let local = || json!({"origin": "http://localhost:7200"});
         assert!(holds(&ours, "pay.example.com", 5, json!({})));
         assert!(holds(&ours, "example.org", 0x1d, json!({"origin": "https://app.example.org"})));
-        assert!(holds(&PasskeyOrigins::new("", &[]), "localhost", 5, local()));
+        for public_url in ["", "http://127.0.0.1:7200"] {
+            assert!(holds(&PasskeyOrigins::new(public_url, &[]), "localhost", 5, local()));
+        }
         for (party, flags, change) in [
             ("pay.example.com", 1, json!({})),
             ("pay.example.com", 4, json!({})),

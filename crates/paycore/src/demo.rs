@@ -514,8 +514,10 @@ fn show_pages(
     let Some(http) = http_address(topology) else { return Ok(()) };
     screen.line(&paint.bold(&format!("\nConsole http://{http}/")))?;
     let Some(customers) = customers else { return Ok(()) };
+    // Browsers offer no passkey at an IP address.
+    let http = http.replace("127.0.0.1", "localhost");
     screen.line(&paint.bold(&format!("Wallet  http://{http}/wallet")))?;
-    customers.show(screen, http)
+    customers.show(screen, &http)
 }
 
 fn show(

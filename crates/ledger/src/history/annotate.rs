@@ -288,7 +288,7 @@ impl Ledger {
         }
     }
 
-    /// Indexes the pairs that the object did not have `before`.
+    /// Indexes the pairs that have a tag, and the others unless the object had them `before`.
     fn index_pairs(
         &mut self,
         Indexed { stored: StoredAnnotation { tenant, annotation }, tags }: &Indexed,
@@ -301,8 +301,9 @@ impl Ledger {
         let mut tagged = annotation.personal_pairs().zip(tags).peekable();
         for (key, value) in annotation.metadata() {
             let parent = match tagged.next_if(|((personal, _), _)| *personal == key) {
-                _ if before.get(key) == Some(value.as_str()) => continue,
+                // The secret may have changed since.
                 Some((_, tag)) => tag.index(*tenant, kind),
+                None if before.get(key) == Some(value.as_str()) => continue,
                 None => metadata_index(*tenant, kind, key, value),
             };
             let position = self.next_metadata_position(entry.object);

@@ -37,7 +37,7 @@ fn a_newcomers_first_minutes() {
 fn the_demos_customers_use_sessions_and_its_shop_a_merchant_key() {
     let mut demo = Cluster::builder().start_demo("--data data");
     let screen = demo.log_of("demo");
-    let wallet = format!("Wallet  http://{}/wallet\n", demo.http);
+    let wallet = format!("Wallet  http://{}/wallet\n", demo.http.replace("127.0.0.1", "localhost"));
     assert!(screen.contains(&wallet) && screen.contains("#/order/sord_"), "{screen}");
     let line = demo.json("credit show acc_lan");
     demo.json("payee set acc_lan --name Lan");

@@ -186,6 +186,10 @@ impl TransferReader<'_> {
             let names: Vec<_> = named.rows.iter().map(|(_, id)| *id).collect();
             let mut found = self.transactions(&names).await?;
             found.retain(|_, it| state.is_none() || it.state == request.state);
+            // The index still has the pairs of an erased wallet.
+            found.retain(|_, it| {
+                pair.is_none_or(|(key, value)| it.metadata.get(key).is_some_and(|it| it == value))
+            });
             found.retain(|_, it| account.is_none_or(|account| convert::involves(it, account)));
             Ok::<_, Status>(named.filter_map(|_, id| found.remove(&id)))
         };
