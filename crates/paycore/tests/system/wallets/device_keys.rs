@@ -212,15 +212,21 @@ last audit/records ~> device key"#;
             .unwrap();
     }
 
+    try_other_uses_of_a_key(&script, &phone);
+    try_batch(&script, &phone);
+    script.run(steps, "last").unwrap();
+}
+
+fn try_other_uses_of_a_key(script: &Script, phone: &Phone) {
     // A changed request must not take the key for an offer of its own.
     let offer = r#"offers {"sender_account": "$me", "receiver_account": "$shop", "amount": ¥1}"#;
-    let offer = script.request(&Step::parse(offer)).signed(&phone);
+    let offer = script.request(&Step::parse(offer)).signed(phone);
     let changed = crate::script::Request {
         body: offer.body.as_ref().map(|it| it.replace(": 100,", ": 900,")),
         ..offer.clone()
     };
-    assert_eq!(changed.send(&cluster.http).unwrap_err()["code"], "SIGNATURE_INVALID");
-    offer.send(&cluster.http).unwrap();
+    assert_eq!(changed.send(&script.http).unwrap_err()["code"], "SIGNATURE_INVALID");
+    offer.send(&script.http).unwrap();
 
     // Each kind of caller could get a spare key of its own for an authorization.
     let mut taken = script
@@ -229,15 +235,17 @@ last audit/records ~> device key"#;
         r#"$me/authorizations {"payments": [{"payee": "$shop", "amount": ¥9}]}"#,
     ));
     taken.idempotency_key.clone_from(&authorize.idempotency_key);
-    taken.send(&cluster.http).unwrap();
-    assert_eq!(authorize.signed(&phone).send(&cluster.http).unwrap_err()["code"], "KEY_REUSED");
+    taken.send(&script.http).unwrap();
+    assert_eq!(authorize.signed(phone).send(&script.http).unwrap_err()["code"], "KEY_REUSED");
+}
 
+fn try_batch(script: &Script, phone: &Phone) {
     let send = script.request(&Step::parse(
         r#"envelopes {"sender_account": "$me", "amount": ¥5, "share_count": 1, "split": "even"}"#,
     ));
-    let mut both = send.clone().signed(&phone);
+    let mut both = send.clone().signed(phone);
     both.idempotency_key.clone_from(&send.idempotency_key);
-    assert_eq!(both.send(&cluster.http).unwrap_err()["code"], "INVALID_FIELD");
+    assert_eq!(both.send(&script.http).unwrap_err()["code"], "INVALID_FIELD");
     let body = send.body.as_deref().unwrap();
     let signed = |key| json!({"signed": {"path": send.path, "body": body, "signature": phone.header(&send.path, key, body)}});
     let mut spoiled = signed("spoiled");
@@ -247,7 +255,7 @@ last audit/records ~> device key"#;
         json!({"idempotency_key": "close", "name": script.fill("$shop"), "close_account": {}});
     let batch = json!({"requests": [spoiled, close, signed("once"), plain]});
     let answer =
-        script.request(&Step::parse(&format!("batches {batch}"))).send(&cluster.http).unwrap();
+        script.request(&Step::parse(&format!("batches {batch}"))).send(&script.http).unwrap();
     for (place, text) in
         ["SIGNATURE_INVALID", "ACCOUNT_IN_USE", "envelopes/env_", "AUTHORIZATION_NEEDED"]
             .iter()
@@ -255,5 +263,4 @@ last audit/records ~> device key"#;
     {
         assert!(answer["outcomes"][place].to_string().contains(text), "{place}: {answer}");
     }
-    script.run(steps, "last").unwrap();
 }
