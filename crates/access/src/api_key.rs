@@ -75,14 +75,23 @@ impl MacKey {
 
     /// Derives a key for another purpose. The derived key reveals nothing about this secret.
     pub fn derive(&self, purpose: &[u8], name: &[u8]) -> [u8; 32] {
+        self.hmac(purpose, name).finalize().into_bytes().into()
+    }
+
+    /// Whether [`Self::derive`] gives a key that starts with these bytes. The comparison takes constant time.
+    pub(crate) fn derives<const N: usize>(
+        &self,
+        purpose: &[u8],
+        name: &[u8],
+        start: &[u8; N],
+    ) -> bool {
+        self.hmac(purpose, name).verify_truncated_left(start).is_ok()
+    }
+
+    fn hmac(&self, purpose: &[u8], name: &[u8]) -> Hmac<Sha256> {
         let mac = <Hmac<Sha256> as KeyInit>::new_from_slice(&self.0);
         let mac = mac.expect("HMAC takes a key of any length");
-        mac.chain_update(purpose)
-            .chain_update([0])
-            .chain_update(name)
-            .finalize()
-            .into_bytes()
-            .into()
+        mac.chain_update(purpose).chain_update([0]).chain_update(name)
     }
 }
 

@@ -76,10 +76,8 @@ impl Token {
         let (kind, text) = TokenKind::of_header(header)?;
         let bytes = URL_SAFE_NO_PAD.decode(text).ok()?;
         let (claims, shown) = bytes.split_at_checked(CLAIMS_BYTES)?;
-        // Compare digests, so that timing reveals nothing about the correct MAC.
-        let digest = |mac: &[u8]| secrets.current().derive(b"seen token", mac);
-        let shown = digest(shown);
-        secrets.all().find(|secret| digest(&mac(secret, kind, claims)) == shown)?;
+        let shown: &[u8; MAC_BYTES] = shown.try_into().ok()?;
+        secrets.all().find(|secret| secret.derives(kind.prefix().as_bytes(), claims, shown))?;
         let (tenant, rest) = claims.split_first_chunk()?;
         let (subject, id) = rest.split_first_chunk()?;
         Some(Self {

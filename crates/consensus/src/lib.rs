@@ -142,6 +142,7 @@ pub use peers::witness::Forgotten;
 pub use raft::DiskId;
 pub use replica::Replica;
 pub use replica::archive::{GiveUpError, HistoryStatus};
+pub use shard::revocations::{Revocations, RevocationsAfter};
 pub use stop::StopReason;
 pub use storage::store::{Fill, Keep, ObjectStore};
 pub use transport::{Certified, PeerService, PeerTls, Roads, tune};

@@ -31,6 +31,7 @@ use crate::group::reads::ReadError;
 use crate::shard::Shard;
 use crate::shard::cold;
 use crate::shard::cold::of_account;
+use crate::shard::revocations::Revocations;
 use crate::stop::StopReason;
 
 /// One shard of a group on this node. A split or a merge replaces it.
@@ -95,6 +96,12 @@ impl Replica {
             return self.may_be_cold(scoped);
         }
         self.shard.checkpoints.cold().maybe(cold::filter_of_name(name))
+    }
+
+    /// A revocation is listed before its entry counts as applied.
+    #[must_use]
+    pub fn revocations(&self) -> &Revocations {
+        &self.shard.state.revocations
     }
 
     #[must_use]

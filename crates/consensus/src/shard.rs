@@ -5,6 +5,7 @@
 
 pub(crate) mod cold;
 pub(crate) mod image;
+pub(crate) mod revocations;
 pub(crate) mod spill;
 pub(crate) mod state;
 pub(crate) mod step;

@@ -14,6 +14,7 @@ use wire::{Failure, status};
 use crate::auth::Access;
 use crate::cluster_check::Findings;
 use crate::directory::Follower;
+use crate::leases::Leases;
 use crate::reads::Reads;
 use crate::services::buckets::Merchants;
 use crate::services::events::Watchers;
@@ -42,6 +43,7 @@ pub struct Api {
     /// Computes payment password proofs. Without it, payment passwords are disabled.
     pub(crate) passwords: Option<Passwords>,
     pub(crate) token_limits: Arc<TokenLimits>,
+    pub(crate) leases: Arc<Leases>,
     /// See [`crate::Options::public_url`].
     pub(crate) public_url: String,
     pub(crate) has_test_clock: bool,

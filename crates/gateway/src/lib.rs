@@ -37,6 +37,7 @@ pub mod deadline;
 mod dial;
 mod directory;
 mod keys;
+mod leases;
 mod link;
 pub mod meter;
 mod nodes;

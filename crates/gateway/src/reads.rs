@@ -9,6 +9,7 @@ mod batcher;
 mod charges;
 mod children;
 mod closures;
+mod credentials;
 mod envelope_views;
 mod level;
 mod lists;
@@ -616,13 +617,13 @@ impl Reads {
         reported.unwrap_or_else(configured)
     }
 
-    /// The class of a read that may travel in a batch. Only accounts and envelopes are small enough.
+    /// The class of a read that may travel in a batch. Only accounts, envelopes and credentials are small enough.
     fn class(&self, ask: &Ask) -> Option<Class> {
         let is_small = match &ask.question {
             Question::Order(asked) => convert::sixteen(&asked.order).is_some_and(|id| {
                 OrderId::from_u128(id).product() == Some(AccountKind::Envelope.into())
             }),
-            other => matches!(other, Question::Account(_)),
+            other => matches!(other, Question::Account(_) | Question::Credentials(_)),
         };
         (is_small && self.is_proven(Feature::ReadBatches))
             .then(|| Class { group: ask.link.group(), stale_ok: ask.stale_ok })

@@ -3,7 +3,7 @@
 //!
 //! A gateway has one or more workers. Each has its own [`Api`], router and links. They share all
 //! state that a client can observe: the budget, the directory, the keyring with its rate limiters,
-//! the pools, and the views of envelopes.
+//! the pools, the views of envelopes, and the confirmed credentials.
 
 use std::num::NonZeroUsize;
 use std::sync::Arc;
@@ -24,6 +24,7 @@ use crate::config::GatewayConfig;
 use crate::dial::Dial;
 use crate::directory::{Follower, SharedDirectory};
 use crate::keys::Keys;
+use crate::leases::Leases;
 use crate::link::{self, Link};
 use crate::meter::{Meter, Standing, Vitals};
 use crate::reads::{EnvelopeViews, Reads};
@@ -84,6 +85,7 @@ struct Shared {
     turns: Turns,
     reporter: Arc<Reporter>,
     token_limits: Arc<TokenLimits>,
+    leases: Arc<Leases>,
 }
 
 /// A worker's place among the gateway's workers.
@@ -114,6 +116,7 @@ impl Setup {
             turns: Turns::default(),
             reporter: Arc::default(),
             token_limits: Arc::default(),
+            leases: Arc::new(Leases::new(config.topology.shards(), NonZeroUsize::MIN)),
         };
         let keys = options.keys.clone().map(|file| Keys::new(file, shared.directory.subscribe()));
         let standing = watch::Sender::default();
@@ -123,10 +126,12 @@ impl Setup {
     /// Divides the gateway into workers, all of which must be started. [`Self::vitals`] obtained
     /// before the split cover all workers.
     #[must_use]
-    pub fn split(self, workers: NonZeroUsize) -> Vec<Self> {
+    pub fn split(mut self, workers: NonZeroUsize) -> Vec<Self> {
         if workers == NonZeroUsize::MIN {
             return vec![self];
         }
+        self.options.passwords = self.options.passwords.map(|it| it.for_workers(workers));
+        self.shared.leases = Arc::new(Leases::new(self.config.topology.shards(), workers));
         let worker = |_| Self {
             config: self.config.clone(),
             options: self.options.clone(),
@@ -217,6 +222,7 @@ impl Setup {
             callbacks: options.callbacks,
             passwords: options.passwords,
             token_limits: shared.token_limits,
+            leases: shared.leases,
             public_url: options.public_url,
             has_test_clock: options.has_test_clock,
             watchers: shared.watchers,

@@ -3,7 +3,7 @@
 use std::future::Future;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use access::MacKey;
+use access::{MacKey, Token};
 use futures::stream::BoxStream;
 use futures::{FutureExt, Stream, StreamExt};
 use ledger::{AccountId, Request, TenantId, Time};
@@ -99,6 +99,19 @@ impl Edge {
 #[must_use]
 pub fn payment_code(secret: &MacKey, payer: AccountId, until: Time) -> String {
     PaymentCodes(&secret.clone().into()).write(TenantId::default(), payer, until, "")
+}
+
+/// Whether a gateway admits a session. Its wall clock and its rate limits are not simulated, so the caller gives the time.
+///
+/// # Errors
+/// If the gateway must read, and cannot.
+pub async fn admits(
+    api: &Api,
+    token: &Token,
+    now: Time,
+    deadline: Instant,
+) -> Result<bool, Status> {
+    api.is_valid(token, now, deadline).await
 }
 
 /// Encodes a message and decodes it as the receiver's type.

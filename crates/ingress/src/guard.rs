@@ -12,6 +12,7 @@ use gateway::{AUTHORIZATION, Admitted, Grant, Outer, PROOF, TENANT, deadline, re
 use http_body_util::{BodyExt, Full, Limited};
 use tonic::Status;
 use tonic::body::Body;
+use tonic::codegen::http::request::Builder;
 use tonic::codegen::http::{HeaderMap, HeaderValue, Request, Response};
 use transcode::{
     Audience, DynamicMessage, MethodDescriptor, Route, Value, enum_value, field_name, method_at,
@@ -37,14 +38,30 @@ const COLLECTIONS: [(&str, &str); 6] = [
     ("svc_", "services/"),
 ];
 
-/// A request extension: the HTTP listener has verified this credential, so the guard need not do that again.
-#[derive(Clone, Debug)]
-pub(crate) struct Verified(pub(crate) Grant);
-
 /// The rule that opens a method to a restricted caller.
-pub(crate) fn rule(grant: &Grant, method: &MethodDescriptor) -> Result<AccessRule, Refusal> {
+pub(crate) fn rule(
+    grant: &Grant,
+    method: &MethodDescriptor,
+) -> Result<&'static AccessRule, Refusal> {
     let rule = audience(grant).and_then(|audience| audience.rule(method));
     rule.ok_or(Refusal::PermissionDenied(Forbidden::Closed))
+}
+
+/// Whether a caller may read a resource by this name, with no more to remove from it than its hidden fields. If not, the request
+/// must pass the whole guard.
+pub(crate) fn admits_read(grant: &Grant, method: &MethodDescriptor, name: &str) -> bool {
+    let Some(audience) = audience(grant) else { return true };
+    audience.rule(method).is_some_and(|rule| {
+        let AccessRule { own, own_if_set, own_rows, unset, only, hides_rejection_details } = rule;
+        own.iter().all(|field| field == "name" && grant.owns(name))
+            && [own_if_set, unset, only].iter().all(|fields| fields.is_empty())
+            && own_rows.is_empty()
+            && !hides_rejection_details
+    })
+}
+
+pub(crate) fn sees_hidden_fields(grant: &Grant) -> bool {
+    audience(grant).is_none_or(Audience::sees_hidden_fields)
 }
 
 fn audience(grant: &Grant) -> Option<Audience> {
@@ -69,13 +86,9 @@ impl Services {
         let (mut head, body) = call.into_parts();
         let header = |name: &str| head.headers.get(name).map(HeaderValue::as_bytes);
         let deadline = deadline::of_header(header(deadline::TIMEOUT)).map_err(refused)?;
-        let grant = if let Some(Verified(grant)) = head.extensions.get() {
-            grant.clone()
-        } else {
-            self.hosts.check(None, header("origin")).map_err(refused)?;
-            let authorization = header(AUTHORIZATION).unwrap_or_default();
-            self.api.verify(authorization, header(TENANT), deadline).await?
-        };
+        self.hosts.check(None, header("origin")).map_err(refused)?;
+        let authorization = header(AUTHORIZATION).unwrap_or_default();
+        let grant = self.api.verify(authorization, header(TENANT), deadline).await?;
         if let Some(remote) = head.extensions.get::<Remote>() {
             remote.assign(grant.tenant);
         }
@@ -87,7 +100,7 @@ impl Services {
         let request = unframe(&body.to_bytes())
             .and_then(|bytes| DynamicMessage::decode(method.input(), bytes).ok())
             .ok_or_else(|| Status::invalid_argument("send one uncompressed request message"))?;
-        self.check(&grant, &rule, &request, Outer { deadline, trace: None }).await?;
+        self.check(&grant, rule, &request, Outer { deadline, trace: None }).await?;
 
         // A proof attests something to the risk engine, which only the tenant may do.
         head.headers.remove(PROOF);
@@ -99,7 +112,7 @@ impl Services {
         if method.is_server_streaming() {
             return Ok(response);
         }
-        filter(&grant, &rule, &method, response).await
+        filter(&grant, rule, &method, response).await
     }
 
     /// Checks a request against its method's rule. A rule that names no field of it admits nothing.
@@ -154,27 +167,28 @@ impl Services {
         let name = [collection.map_or("", |(_, collection)| collection), name].concat();
         let Some((route, ids)) = Route::reading(&name) else { return Ok(None) };
         let request = route.decode(&ids, "", None, &[]).map_err(refused)?.message;
-        let response = self.admit(grant, route, &request, outer).await?;
+        let response = self.admit(grant, route, &request, None, outer).await?;
         decode(&route.method, message_of(response).await?).map(Some)
     }
 
-    /// Reads for an authenticated caller, with the checks and filters that its own call would pass.
-    pub(crate) async fn read_as(
+    /// Calls a method for an authenticated caller, with the checks and filters that its own gRPC call would pass. `head` has the
+    /// headers and extensions that the method sees.
+    pub(crate) async fn call_as(
         &self,
         grant: &Grant,
         route: &Route,
         request: &DynamicMessage,
+        head: Option<Builder>,
         outer: Outer,
     ) -> Result<DynamicMessage, Status> {
-        let response = if grant.token_kind().is_some() {
-            let rule = rule(grant, &route.method).map_err(refused)?;
-            self.check(grant, &rule, request, outer.clone()).await?;
-            let response = self.admit(grant, route, request, outer).await?;
-            filter(grant, &rule, &route.method, response).await?
-        } else {
-            self.admit(grant, route, request, outer).await?
-        };
-        decode(&route.method, message_of(response).await?)
+        if grant.token_kind().is_none() {
+            let response = self.admit(grant, route, request, head, outer).await?;
+            return decode(&route.method, message_of(response).await?);
+        }
+        let rule = rule(grant, &route.method).map_err(refused)?;
+        self.check(grant, rule, request, outer.clone()).await?;
+        let response = self.admit(grant, route, request, head, outer).await?;
+        shown(grant, rule, &route.method, response).await
     }
 
     async fn admit(
@@ -182,12 +196,15 @@ impl Services {
         grant: &Grant,
         route: &Route,
         request: &DynamicMessage,
+        head: Option<Builder>,
         outer: Outer,
     ) -> Result<Response<Body>, Status> {
-        let call = Request::post(route.grpc_path())
+        let mut call = head
+            .unwrap_or_else(|| Request::post(route.grpc_path()))
             .extension(Admitted(grant.clone()))
             .body(Body::new(Full::new(frame(request))))
             .map_err(|why| Status::internal(why.to_string()))?;
+        call.headers_mut().remove(PROOF);
         let Ok(response) = outer.scope(async { self.clone().route(call).await }).await;
         Ok(response)
     }
@@ -197,14 +214,13 @@ fn decode(method: &MethodDescriptor, bytes: Bytes) -> Result<DynamicMessage, Sta
     DynamicMessage::decode(method.output(), bytes).map_err(|why| Status::internal(why.to_string()))
 }
 
-/// A unary response without what the caller may not see.
-async fn filter(
+/// A unary response's message, without what the caller may not see.
+async fn shown(
     grant: &Grant,
     rule: &AccessRule,
     method: &MethodDescriptor,
     response: Response<Body>,
-) -> Result<Response<Body>, Status> {
-    let headers = response.headers().clone();
+) -> Result<DynamicMessage, Status> {
     let bytes = message_of(response).await;
     let mut message = decode(method, bytes.map_err(|status| without_details(rule, status))?)?;
     if !rule.own_rows.is_empty() {
@@ -217,6 +233,18 @@ async fn filter(
         }
     }
     audience(grant).into_iter().for_each(|audience| audience.redact(&mut message));
+    Ok(message)
+}
+
+/// Like [`shown`], as a gRPC response.
+async fn filter(
+    grant: &Grant,
+    rule: &AccessRule,
+    method: &MethodDescriptor,
+    response: Response<Body>,
+) -> Result<Response<Body>, Status> {
+    let headers = response.headers().clone();
+    let message = shown(grant, rule, method, response).await?;
     let mut trailers = HeaderMap::new();
     Status::ok("").add_header(&mut trailers)?;
     let body = Full::new(frame(&message)).with_trailers(ready(Some(Ok(trailers))));

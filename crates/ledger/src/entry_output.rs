@@ -6,7 +6,7 @@ use crate::model::key::ScopedKey;
 use crate::model::peer_set::PeerSet;
 use crate::privacy::Cipher;
 use crate::protocol::message::two_phase::TransactionMessage;
-use crate::protocol::outcome::{Decided, Outcome};
+use crate::protocol::outcome::{Decided, Outcome, Revocation};
 use crate::protocol::rejection::Rejection;
 use crate::protocol::rejection::cause::Refusal;
 
@@ -18,6 +18,7 @@ pub(crate) struct EntryOutput {
     /// See [`Decided::shares`].
     pub(crate) shares: Vec<(u16, u32)>,
     pub(crate) ended_envelopes: Vec<OrderId>,
+    pub(crate) revoked: Vec<Revocation>,
     /// The orders whose external calls the leader must make.
     pub(crate) external_calls: Vec<OrderId>,
     /// See [`Decided::reported`].
@@ -49,6 +50,7 @@ impl EntryOutput {
             can_wait,
             shares: self.shares,
             ended_envelopes: self.ended_envelopes,
+            revoked: self.revoked,
             settled,
             child_bytes: self.child_bytes,
             external_calls: self.external_calls,

@@ -283,6 +283,8 @@ features! {
         LateRefunds,
         /// The text of an external account's payment to several payees is nobody's, and no erasure reaches it.
         PayeesText,
+        /// Gateways read a restricted credential for every call, and a revocation is answered at once.
+        CredentialLeases,
         /// The post of a hold takes no value date.
         DatedPosts,
 

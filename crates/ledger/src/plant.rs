@@ -88,6 +88,10 @@ pub enum Plant {
     LeaveChargeOpen,
     /// A gateway keeps the view of an open envelope as if the envelope had ended.
     StaleView,
+    /// A gateway trusts its cached sessions after their lease has ended.
+    EndlessLease,
+    /// A new leader does not wait for the leases that its predecessor granted.
+    ForgetLeases,
     /// A group keeps serving its shards after its seal.
     ServeSealed,
     /// A group restarts from each shard's newest checkpoint, although they are of different entries.
@@ -113,7 +117,7 @@ pub enum Plant {
 }
 
 impl Plant {
-    pub const ALL: [Self; 49] = [
+    pub const ALL: [Self; 51] = [
         Self::SkipSync,
         Self::AcknowledgeUnwritten,
         Self::VoteUnwritten,
@@ -152,6 +156,8 @@ impl Plant {
         Self::LendAfterClosing,
         Self::LeaveChargeOpen,
         Self::StaleView,
+        Self::EndlessLease,
+        Self::ForgetLeases,
         Self::ServeSealed,
         Self::MixCheckpoints,
         Self::ForgetChannels,
@@ -207,6 +213,8 @@ impl Plant {
             Self::LendAfterClosing => "lend-after-closing",
             Self::LeaveChargeOpen => "leave-charge-open",
             Self::StaleView => "stale-view",
+            Self::EndlessLease => "endless-lease",
+            Self::ForgetLeases => "forget-leases",
             Self::ServeSealed => "serve-sealed",
             Self::MixCheckpoints => "mix-checkpoints",
             Self::ForgetChannels => "forget-channels",

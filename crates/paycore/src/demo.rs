@@ -438,6 +438,7 @@ async fn status(address: &str, group: u16) -> Option<ReplicaStatus> {
         | Answer::Clock(_)
         | Answer::IsSettled(_)
         | Answer::TrialBalance(_)
+        | Answer::Credentials(_)
         | Answer::Children(_)
         | Answer::List(_)
         | Answer::Batch(_)

@@ -17,6 +17,7 @@ mod claims;
 mod entropy;
 mod external_calls;
 mod relaying;
+mod revocations;
 mod sealing;
 mod shards;
 mod tenant_webhooks;
@@ -204,6 +205,9 @@ impl<A: AccountActor> GroupRuntime<A> {
                 self.relay.written(shard, unread.iter().filter(|to| !group.has(*to)).collect());
             }
             tracing::info!(shard, %group, term = self.leadership.term, "leads the shard");
+            let duties = &mut self.shards[shard];
+            duties.revocations_noted =
+                if Plant::ForgetLeases.is_on() { duties.replica.revocations().count() } else { 0 };
             // Ahead of all requests, so that a new cluster stores no text in plain.
             self.shards[shard].entropy_due_ms = 0;
             self.propose_entropy(shard);
@@ -437,6 +441,7 @@ impl<A: AccountActor> GroupRuntime<A> {
             stages: applied.stages,
             replied: Instant::now(),
         });
+        self.note_revocations();
         // If its leader term has ended, the callers were already told that the outcome is unknown.
         if let Some(leader_state) = self.state_of(entry.leader_term) {
             let decided = result.as_ref().map(|applied| &applied.decided);
@@ -509,6 +514,7 @@ impl<A: AccountActor> GroupRuntime<A> {
 
     /// Acts on the timers that ran in an entry without clients' requests.
     fn follow_timers(&mut self, leader_term: u64, applied: &Applied) {
+        self.note_revocations();
         // A later leader term picks this work up from the ledger when it begins.
         let Some(leader_state) = self.state_of(leader_term) else { return };
         let effects = leader_state.time_passed(&applied.decided);

@@ -34,6 +34,7 @@ use self::reversals::Reversals;
 use crate::account::{AccountActor, AccountState, Accounts, Activity, Admission, QueuedRequest};
 use crate::cross_shard_batch::CrossShardBatch;
 use crate::frames::{Answered, FrameNo, Frames, Waiter};
+use crate::leases::Withheld;
 use crate::outgoing::{self, Away, Books, GroupBooks, Outgoing};
 use crate::pending::Pending;
 use crate::proposer::{CLIENTS_WAITING_MAX, ENTRIES_IN_FLIGHT_MAX, Entry, LIMITS};
@@ -102,6 +103,7 @@ pub struct LeaderState<A = AccountState> {
     crowd: Crowd,
     reversals: Reversals,
     pending: Pending,
+    pub(crate) withheld: Withheld,
     outgoing: Outgoing,
     effects: Vec<Effect>,
     tally: Tally,
@@ -123,6 +125,7 @@ impl<A: AccountActor> LeaderState<A> {
             crowd: Crowd::new(group_id, 0),
             reversals: Reversals::default(),
             pending: Pending::default(),
+            withheld: Withheld::default(),
             outgoing: Outgoing::default(),
             effects: Vec::new(),
             tally: Tally::default(),
@@ -303,8 +306,11 @@ impl<A: AccountActor> LeaderState<A> {
         }
     }
 
-    /// Answers the frames whose deadline has passed.
+    /// Sends the replies that have waited for leases, and answers the frames whose deadline has passed.
     pub fn tick(&mut self, now_ms: u64) -> Vec<Effect> {
+        for (waiter, operation, reply) in self.withheld.release(now_ms) {
+            self.answer(waiter, operation, &reply);
+        }
         let mut have_gone = false;
         while let Some((frame, tickets)) = self.frames.overdue(now_ms) {
             for ticket in tickets {
@@ -523,9 +529,9 @@ impl<A: AccountActor> LeaderState<A> {
     fn land(&mut self, key: &ScopedKey, waiter: Waiter, reply: Reply) {
         let joined = self.complete(key, waiter);
         self.pending.discard_early(key);
-        self.answer(waiter, key.operation, &reply);
+        self.conclude(waiter, key, &reply);
         for other in joined {
-            self.answer(other, key.operation, &repeated(reply));
+            self.conclude(other, key, &repeated(reply));
         }
     }
 
@@ -545,7 +551,7 @@ impl<A: AccountActor> LeaderState<A> {
     fn became_final(&mut self, key: &ScopedKey, outcome: Outcome) {
         let waiters = self.pending.became_final(key, outcome, self.accounts.has(*key));
         for (waiter, replayed) in waiters {
-            self.answer(waiter, key.operation, &Reply::Answer(Answer { outcome, replayed }));
+            self.conclude(waiter, key, &Reply::Answer(Answer { outcome, replayed }));
         }
     }
 
@@ -577,6 +583,16 @@ impl<A: AccountActor> LeaderState<A> {
         self.tally.count(kind, &reply);
         let answered = self.frames.answer(waiter, &reply);
         self.send(answered);
+    }
+
+    /// Answers a request that was proposed, unless a gateway may still trust a credential that it has ended.
+    #[inline]
+    fn conclude(&mut self, waiter: Waiter, key: &ScopedKey, reply: &Reply) {
+        if self.withheld.keep(key, waiter, reply) {
+            self.frames.defer(waiter);
+        } else {
+            self.answer(waiter, key.operation, reply);
+        }
     }
 
     fn answer(&mut self, waiter: Waiter, kind: Operation, reply: &Reply) {

@@ -29,6 +29,7 @@ mod frame_guard;
 mod frames;
 mod group_runtime;
 mod leader_state;
+mod leases;
 pub mod meter;
 #[cfg(test)]
 #[path = "../../ledger/tests/mutants/mod.rs"]

@@ -3,6 +3,7 @@
 mod transfers;
 
 mod batch;
+mod credentials;
 mod event_dates;
 mod lists;
 pub(crate) mod text;
@@ -88,6 +89,7 @@ async fn read(
         Question::Directory(question) => Some(directory(replica, &question)),
         Question::CutPage(question) => cut_page(replica, &question).await?,
         Question::Order(question) => order(replica, &question).await?,
+        Question::Credentials(question) => Some(credentials::answer(replica, &question).await?),
         Question::Group(question) => Some(group(replica, &question)?),
         Question::Events(question) => events(replica, &question, &mut mentioned).await?,
         Question::Unclaimed(question) => Some(unclaimed(replica, &question)?),
@@ -292,6 +294,9 @@ async fn outcome(
     }
     if let (None, Some(otherwise)) = (&outcome, &question.otherwise) {
         return order(replica, otherwise).await;
+    }
+    if outcome.is_some() {
+        crate::leases::outlast(replica, &key).await;
     }
     Ok(outcome.map(|outcome| {
         let reply = Reply::Answer(Answer { outcome, replayed: true });

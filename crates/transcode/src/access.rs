@@ -1,10 +1,37 @@
 //! What the proto files let a restricted credential send and see.
 
+use std::collections::{HashMap, HashSet};
+use std::sync::LazyLock;
+
 use prost_reflect::{DynamicMessage, MethodDescriptor, ReflectMessage, Value};
 use wire::proto::v1::AccessRule;
 
-use crate::descriptors::POOL;
-use crate::field::fields;
+use crate::descriptors::{POOL, methods};
+use crate::field::{Field, Form, fields};
+
+/// The rules of each method, by its full name.
+static RULES: LazyLock<HashMap<String, Vec<(Audience, AccessRule)>>> = LazyLock::new(|| {
+    let rules = |method: MethodDescriptor| {
+        let open = Audience::ALL.into_iter().filter_map(|it| Some((it, it.read_rule(&method)?)));
+        (method.full_name().to_owned(), open.collect())
+    };
+    methods().map(rules).collect()
+});
+
+/// The fields of each message that are hidden from customers, or contain one that is.
+static HIDING: LazyLock<HashMap<String, Vec<&'static Field>>> = LazyLock::new(|| {
+    let hiding = POOL.all_messages().map(|message| {
+        let hiding = fields(&message).iter().filter(|it| hides(it, &mut HashSet::new()));
+        (message.full_name().to_owned(), hiding.collect())
+    });
+    hiding.collect()
+});
+
+fn hides(field: &'static Field, seen: &mut HashSet<&'static str>) -> bool {
+    field.rule.hidden_from_customers
+        || (matches!(&field.form, Form::Object(message) if seen.insert(message.full_name()))
+            && field.children().iter().any(|child| hides(child, seen)))
+}
 
 /// The holder of a restricted credential.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -20,7 +47,12 @@ impl Audience {
 
     /// The rule that opens a method to this audience. `None` if it is closed.
     #[must_use]
-    pub fn rule(self, method: &MethodDescriptor) -> Option<AccessRule> {
+    pub fn rule(self, method: &MethodDescriptor) -> Option<&'static AccessRule> {
+        let rules = RULES.get(method.full_name())?;
+        rules.iter().find(|(audience, _)| *audience == self).map(|(_, rule)| rule)
+    }
+
+    fn read_rule(self, method: &MethodDescriptor) -> Option<AccessRule> {
         let options = method.options();
         let mut set = options.extensions();
         let (_, rule) = set.find(|(extension, _)| extension.name() == self.option())?;
@@ -35,10 +67,19 @@ impl Audience {
         }
     }
 
+    /// Whether it sees the fields that are `hidden_from_customers`.
+    #[must_use]
+    pub const fn sees_hidden_fields(self) -> bool {
+        matches!(self, Self::Merchant)
+    }
+
     /// Clears the fields of a response, at any depth, that this audience may not see.
     pub fn redact(self, message: &mut DynamicMessage) {
-        for field in fields(&message.descriptor()) {
-            if field.rule.hidden_from_customers && self != Self::Merchant {
+        if self.sees_hidden_fields() {
+            return;
+        }
+        for field in HIDING.get(message.descriptor().full_name()).into_iter().flatten() {
+            if field.rule.hidden_from_customers {
                 message.clear_field(&field.descriptor);
             } else if message.has_field(&field.descriptor) {
                 match message.get_field_mut(&field.descriptor) {

@@ -58,3 +58,7 @@ pub const TEST_CLOCK_MS_MIN: u64 = 946_684_800_000;
 /// The latest time to which a test clock can be set, 2200-01-01 UTC. An advance cannot be undone,
 /// so a typo must be caught.
 pub const TEST_CLOCK_MS_MAX: u64 = 7_258_118_400_000;
+
+/// How long a gateway may trust the credentials that a shard has confirmed, from when it asked. A revocation waits that long, so it
+/// is as short as a loaded leader's answers allow.
+pub const CREDENTIAL_LEASE_MS: u64 = 500;

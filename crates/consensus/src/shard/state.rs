@@ -8,6 +8,7 @@ use ledger::{CUT_IMAGE_MS_MAX, History, Image, Ledger, Products, Time};
 use tokio::sync::OwnedMutexGuard;
 
 use crate::backup::StateImage;
+use crate::shard::revocations::Revocations;
 
 /// The ledger, and the bookkeeping for its spills and checkpoints.
 ///
@@ -38,11 +39,17 @@ pub(crate) struct State {
     bytes_since_history: AtomicU64,
     /// The image of the last state cut, until it expires.
     state_image: Mutex<Option<Arc<StateImage>>>,
+    pub(crate) revocations: Revocations,
 }
 
 impl State {
     pub(crate) fn new(ledger: Ledger, products: &'static dyn Products) -> Self {
+        let revocations = Revocations::default();
+        if ledger.index() > 0 {
+            revocations.skip();
+        }
         Self {
+            revocations,
             ledger: Mutex::new(ledger.with_products(products)),
             products,
             life: AtomicU64::new(0),
@@ -206,6 +213,7 @@ impl State {
         // Change the generation under the ledger's lock, so that a freeze sees a matching pair.
         let mut current = self.ledger();
         *current = ledger.with_products(self.products);
+        self.revocations.skip();
         self.life.fetch_add(1, Ordering::AcqRel);
         self.is_installing.store(false, Ordering::Release);
         self.bytes_since_history.store(0, Ordering::Relaxed);

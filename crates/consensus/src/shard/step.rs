@@ -65,6 +65,7 @@ impl Shard {
             let (shard, index) = (self.number, self.state.ledger().index());
             tracing::warn!(shard, index, %order, code = why.code(), "an order could not take its step");
         }
+        decided.revoked.iter().for_each(|it| self.state.revocations.add(*it));
         self.look_for_state_cut();
     }
 

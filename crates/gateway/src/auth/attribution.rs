@@ -23,8 +23,8 @@ impl Grant {
     }
 
     pub(crate) fn attribution(&self) -> Attribution {
-        let actor = match self.credential().and_then(|it| it.name.rsplit('/').next()) {
-            Some(id) => format!("credential:{id}"),
+        let actor = match self.credential() {
+            Some((_, id)) => format!("credential:{id}"),
             None => actor(self.key_name(), self.certificate),
         };
         Attribution { actor, reason: self.reason.clone() }

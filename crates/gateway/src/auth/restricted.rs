@@ -7,10 +7,11 @@ use std::sync::Arc;
 
 use access::keyring::Scope;
 use access::{Token, TokenKind};
-use ledger::{AccountId, CredentialKind, Setting, Time};
+use ledger::{AccountId, CredentialKind, Feature, Setting, Time};
 use products::customer::CardId;
+use products::customer::access::CredentialId;
 use runtime::Instant;
-use tonic::Status;
+use tonic::{Code, Status};
 use wire::convert::credentials::credential;
 use wire::convert::{CredentialFault, Forbidden, Refusal, charge_id, named_account};
 use wire::proto::v1;
@@ -18,6 +19,7 @@ use wire::status::{self, GatewayLimit};
 
 use super::{Access, Grant, read_tenant};
 use crate::api::{Api, refused};
+use crate::leases::{Miss, Moment};
 use crate::reads::ReadOptions;
 use crate::write::Sender;
 
@@ -29,16 +31,13 @@ pub struct Admitted(pub Grant);
 #[derive(Debug)]
 pub(super) struct Restriction {
     token: Token,
-    /// `None` for a checkout link.
-    credential: Option<v1::Credential>,
 }
 
 impl Api {
-    /// Authenticates a restricted credential, counts the call against its rate limit, and asks its account's shard whether it is
-    /// still valid.
+    /// Authenticates a restricted credential, counts the call against its rate limit, and checks that it is still valid.
     ///
     /// # Errors
-    /// `UNAUTHENTICATED`, `RATE_LIMITED`, or the failure of that read.
+    /// `UNAUTHENTICATED`, `RATE_LIMITED`, or the failure of a read.
     pub async fn verify(
         &self,
         authorization: &[u8],
@@ -58,23 +57,16 @@ impl Api {
         }
         let too_fast = |wait| status::exceeded(GatewayLimit::CredentialRate, Some(wait));
         self.token_limits.take_one(&token).map_err(too_fast)?;
-        let (now, ended) = (self.now(deadline).await?, || unauthenticated(CredentialFault::Ended));
-        let credential = if token.kind == TokenKind::CheckoutLink {
-            if now >= Time(token.id) {
-                return Err(ended());
-            }
-            None
+        let now = self.now(deadline).await?;
+        let is_valid = if token.kind == TokenKind::CheckoutLink {
+            now < Time(token.id)
         } else {
-            let account = AccountId::from_u128(token.subject);
-            let record = self.customer_record(token.tenant, account, deadline).await?;
-            let record = record.ok_or_else(ended)?;
-            let found = record.credentials(now).find(|one| one.id.0 == token.id);
-            if found.is_none() && token.kind == TokenKind::Session {
-                return Err(unauthenticated(Box::pin(self.why_ended(&token, deadline)).await?));
-            }
-            Some(credential(account, found.ok_or_else(ended)?))
+            self.is_valid(&token, now, deadline).await?
         };
-        let grant = self.access.restricted(Restriction { token, credential });
+        if !is_valid {
+            return Err(unauthenticated(Box::pin(self.why_ended(&token, deadline)).await?));
+        }
+        let grant = self.access.restricted(Restriction { token });
         // Only a valid session counts, so that a revoked one cannot use up its owner's share.
         if let (TokenKind::Session, Some(bucket)) = (token.kind, &grant.bucket)
             && let Some(directory) = &grant.directory
@@ -86,14 +78,68 @@ impl Api {
         Ok(grant)
     }
 
+    /// Whether a session or a merchant key has neither expired nor been revoked.
+    pub(crate) async fn is_valid(
+        &self,
+        token: &Token,
+        now: Time,
+        deadline: Instant,
+    ) -> Result<bool, Status> {
+        match self.leases.check(token, Moment { instant: Instant::now(), time: now }) {
+            Ok(()) => Ok(true),
+            // Boxed, so that other calls do not carry the state of a read.
+            Err(miss) => Box::pin(self.confirm(token, now, miss, deadline)).await,
+        }
+    }
+
+    async fn confirm(
+        &self,
+        token: &Token,
+        now: Time,
+        miss: Miss,
+        deadline: Instant,
+    ) -> Result<bool, Status> {
+        let account = AccountId::from_u128(token.subject);
+        if !self.reads.is_proven(Feature::CredentialLeases) {
+            let record = self.customer_record(token.tenant, account, deadline).await?;
+            return Ok(record.is_some_and(|it| it.credentials(now).any(|it| it.id.0 == token.id)));
+        }
+        let answer = self.reads.credentials(token.tenant, account, miss.after, deadline).await?;
+        if let Some(lease) = &answer.lease {
+            self.leases.renew(token, miss, &answer.credentials, lease);
+        }
+        Ok(answer.credentials.iter().any(|it| it.id == token.id && now.0 < it.expires_ms))
+    }
+
+    /// Reads the caller's session or merchant key, if it has one.
+    pub(crate) async fn own_credential(
+        &self,
+        grant: &Grant,
+        deadline: Instant,
+    ) -> Result<Option<v1::Credential>, Status> {
+        let Some((account, id)) = grant.credential() else { return Ok(None) };
+        let record = self.customer_record(grant.tenant, account, deadline).await?;
+        let found = record.iter().flat_map(|it| it.credentials(Time(0))).find(|it| it.id == id);
+        let ended = || refused(Refusal::Unauthenticated(CredentialFault::Ended));
+        Ok(Some(credential(account, found.ok_or_else(ended)?)))
+    }
+
     /// Closing can end the session that asked for it, which must still learn the result.
     async fn why_ended(
         &self,
         session: &Token,
         deadline: Instant,
     ) -> Result<CredentialFault, Status> {
+        if session.kind != TokenKind::Session {
+            return Ok(CredentialFault::Ended);
+        }
         let (id, options) = (AccountId::from_u128(session.subject), ReadOptions::fresh(deadline));
-        let (wallet, _) = self.reads.account_by_id(session.tenant, id, options).await?;
+        let wallet = match self.reads.account_by_id(session.tenant, id, options).await {
+            Ok((wallet, _)) => wallet,
+            // A restore can forget a wallet.
+            Err(status) if status.code() == Code::NotFound => return Ok(CredentialFault::Ended),
+            Err(status) => return Err(status),
+        };
         let is_closed = self.reads.is_paid_out(&wallet, deadline).await?;
         Ok(if is_closed { CredentialFault::WalletClosed } else { CredentialFault::Ended })
     }
@@ -133,16 +179,18 @@ impl Grant {
         Sender::new(credential)
     }
 
-    /// The caller's session or merchant key.
-    pub(crate) fn credential(&self) -> Option<&v1::Credential> {
-        self.restriction.as_ref()?.credential.as_ref()
+    /// The account and the id of the caller's session or merchant key.
+    pub(crate) fn credential(&self) -> Option<(AccountId, CredentialId)> {
+        let token = &self.restriction.as_ref()?.token;
+        (token.kind != TokenKind::CheckoutLink)
+            .then(|| (AccountId::from_u128(token.subject), CredentialId(token.id)))
     }
 
     /// Whether a resource name is the restricted caller's account, a resource under it, or a
     /// checkout link's charge.
     #[must_use]
     pub fn owns(&self, name: &str) -> bool {
-        let Some(Restriction { token, .. }) = self.restriction.as_deref() else { return false };
+        let Some(Restriction { token }) = self.restriction.as_deref() else { return false };
         if token.kind == TokenKind::CheckoutLink {
             return charge_id("", name).is_ok_and(|id| id.order().to_u128() == token.subject);
         }

@@ -197,7 +197,10 @@ impl Directory for DirectoryApi {
             key_name: grant.key_name().unwrap_or_default().to_owned(),
             is_demo: self.is_demo,
             day_offset: ledger::DayOffset::current().to_string(),
-            credential: grant.credential().cloned(),
+            credential: self
+                .api
+                .own_credential(&grant, crate::deadline::of_call(call.metadata()))
+                .await?,
             support_url: self.api.follower.known().support_url(grant.tenant).to_owned(),
         }))
     }

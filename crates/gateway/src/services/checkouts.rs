@@ -167,9 +167,7 @@ impl Checkouts for Api {
         let handle = credentials::handle(&call.get_ref().handle).map_err(refused)?;
         self.reads.require(Feature::Handles, deadline).await?;
         // The ledger counts first, so concurrent lookups cannot exceed the budget.
-        if let Some(session) = grant.credential() {
-            let wallet =
-                named_account("account", &session.account, grant.context()).map_err(refused)?;
+        if let Some((wallet, _)) = grant.credential() {
             self.writer
                 .send(AccessChange::count_lookup(grant.tenant, wallet).intent(), deadline)
                 .await?;

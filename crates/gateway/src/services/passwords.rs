@@ -1,6 +1,7 @@
 //! Payment passwords. The gateway derives a *proof* from a password and the cluster's secret with a
 //! slow hash, and the ledger compares only proofs. The password is never stored or forwarded.
 
+use std::num::NonZeroUsize;
 use std::sync::Arc;
 
 use access::Secrets;
@@ -29,8 +30,8 @@ use crate::write::{Caller, WriteError, WriteResult, Written};
 const MEMORY_KIB: u32 = 19 << 10;
 const PASSES: u32 = 2;
 
-/// Concurrent hashes. Each takes a core for tens of milliseconds.
-const AT_ONCE: usize = 2;
+/// The concurrent hashes of the smallest gateway, so that one check does not delay all others.
+const AT_ONCE_MIN: usize = 2;
 
 #[derive(Clone, Debug)]
 pub struct Passwords {
@@ -44,8 +45,15 @@ impl Passwords {
     /// Every gateway of a cluster needs the same secrets.
     #[must_use]
     pub fn new(secrets: impl Into<Secrets>) -> Self {
-        let room = Arc::new(TenantPool::new(AT_ONCE, AT_ONCE));
+        let room = Arc::new(TenantPool::new(AT_ONCE_MIN, AT_ONCE_MIN));
         Self { secrets: secrets.into(), room, turns: Arc::new(PerUser::new()) }
+    }
+
+    /// Allows one hash at a time for every two worker threads. Each takes a core for tens of milliseconds, and [`MEMORY_KIB`].
+    /// The threads already fit the gateway's cores and memory, so hashes take at most half of the one and a sixth of the other.
+    pub(crate) fn for_workers(self, workers: NonZeroUsize) -> Self {
+        let at_once = (workers.get() / 2).max(AT_ONCE_MIN);
+        Self { room: Arc::new(TenantPool::new(at_once, at_once)), ..self }
     }
 
     /// These secrets also authenticate payment codes and key the card fingerprints.
@@ -305,6 +313,18 @@ mod tests {
         assert_eq!(Said::read(&third), refusal(GatewayLimit::GatewayPasswords));
         drop(first);
         drop(admit(3).await.unwrap());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn half_as_many_hashes_as_workers_run_at_once() {
+        for (workers, at_once) in [(1, 2), (5, 2), (6, 3), (64, 32)] {
+            let passwords = Passwords::new(MacKey::random().unwrap())
+                .for_workers(NonZeroUsize::new(workers).unwrap());
+            let deadline = Instant::now().checked_add(std::time::Duration::from_secs(1)).unwrap();
+            let admit = |it| passwords.admit(TenantId(1), AccountId::from_u128(it), deadline);
+            let admitted = futures::future::join_all((0..100).map(admit)).await;
+            assert_eq!(admitted.iter().flatten().count(), at_once);
+        }
     }
 
     #[tokio::test]

@@ -58,7 +58,7 @@ async fn parts(id: Id, request: &HttpRequest) -> Result<(Call, Parts), Problem> 
     let asked = v1::DownloadBillRequest { account: id.0, date, kind: kind.into() };
     if call.grant.token_kind().is_some() {
         let rule = guard::rule(&call.grant, &method)?;
-        call.services().check(&call.grant, &rule, &to_dynamic(&asked), call.outer()).await?;
+        call.services().check(&call.grant, rule, &to_dynamic(&asked), call.outer()).await?;
     }
     let parts = call.api.bill(&call.grant, &asked, call.deadline).await?;
     Ok((call, parts))

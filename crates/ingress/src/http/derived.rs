@@ -9,6 +9,7 @@ use gateway::Outer;
 use prost::Message;
 use tonic::Status;
 use tonic::codegen::http::Request;
+use tonic::codegen::http::request::Builder;
 use transcode::{Decoded, DynamicMessage, Json, Route, Verb, currency_of, query};
 use wire::convert::Refusal;
 
@@ -17,7 +18,6 @@ use super::key::IdempotencyKey;
 use super::outcome::Answer;
 use super::problem::{Problem, REPLAYED_HEADER};
 use crate::dispatch::Services;
-use crate::guard::Verified;
 
 /// The handler of every route that has none of its own.
 pub(super) async fn serve(route: &'static Route, request: HttpRequest, payload: Payload) -> Answer {
@@ -120,16 +120,32 @@ impl Call {
 
     /// Calls a route's method. An invalid field is reported where the caller sent it.
     pub(super) async fn invoke(&self, route: &Route, request: &Decoded) -> Result<Json, Problem> {
-        let method = &route.method;
-        let bytes = self.grpc(&route.grpc_path(), &request.message).await.map_err(|status| {
+        let (path, message) = (route.grpc_path(), &request.message);
+        let problem = |status| {
             Problem::from(status).relocated(|field, why| route.locate(field, why, &request.amounts))
-        })?;
-        DynamicMessage::decode(method.output(), bytes).map(Json).map_err(|why| undecodable(&why))
+        };
+        if self.grant.token_kind().is_some() {
+            let head = Some(self.head(&path));
+            // Boxed, so that calls with an API key do not carry its state.
+            let guarded =
+                Box::pin(self.services().call_as(&self.grant, route, message, head, self.outer()));
+            return guarded.await.map(Json).map_err(problem);
+        }
+        let bytes = self.grpc(&path, message).await.map_err(problem)?;
+        DynamicMessage::decode(route.method.output(), bytes)
+            .map(Json)
+            .map_err(|why| undecodable(&why))
     }
 
-    /// Calls a method with the request's headers as metadata, except for `grpc-*` and `content-*`,
-    /// which describe the transport.
     pub(super) async fn grpc(&self, path: &str, message: &impl Message) -> Result<Bytes, Status> {
+        let request =
+            self.head(path).body(message).map_err(|why| Status::internal(why.to_string()))?;
+        self.services().clone().call_in_process(self.outer(), request).await
+    }
+
+    /// A gRPC call with the request's headers as metadata, except for `grpc-*` and `content-*`,
+    /// which describe the transport.
+    fn head(&self, path: &str) -> Builder {
         let mut request = Request::post(path);
         for (name, value) in self.request.headers() {
             if !["grpc-", "content-"].iter().any(|prefix| name.as_str().starts_with(prefix)) {
@@ -139,11 +155,7 @@ impl Call {
         if let Some(remote) = self.request.conn_data::<Remote>() {
             request = request.extension(remote.clone());
         }
-        if self.grant.token_kind().is_some() {
-            request = request.extension(Verified(self.grant.clone()));
-        }
-        let request = request.body(message).map_err(|why| Status::internal(why.to_string()))?;
-        self.services().clone().call_in_process(self.outer(), request).await
+        request
     }
 
     pub(super) fn services(&self) -> &Services {

@@ -94,10 +94,16 @@ fn time(time: Option<Timestamp>) -> String {
 #[cfg(test)]
 mod tests {
     use serde_json::to_string;
-    use transcode::Json;
+    use transcode::{Audience, Json, to_dynamic};
     use wire::convert::Metadata;
 
     use super::*;
+
+    fn assert_redacts<T: prost::Name>(whole: &T, shown: &T) {
+        let mut message = to_dynamic(whole);
+        Audience::Customer.redact(&mut message);
+        assert_eq!(to_string(&Json(message)).unwrap(), to_string(&Json::of(shown)).unwrap());
+    }
 
     #[test]
     fn it_equals_the_derived_json() {
@@ -152,6 +158,12 @@ mod tests {
                 to_string(&Shown(&account)).unwrap(),
                 to_string(&Json::of(&account)).unwrap()
             );
+            // `reads.rs` hides these fields by hand.
+            assert_redacts(
+                &envelope,
+                &v1::Envelope { metadata: Metadata::new(), ..envelope.clone() },
+            );
+            assert_redacts(&account, &v1::Account { metadata: Metadata::new(), ..account.clone() });
         }
     }
 }

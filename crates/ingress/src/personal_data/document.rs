@@ -179,10 +179,11 @@ impl Document {
         let subject = transcode::Value::String(pages.subject.to_owned());
         request.set_field_by_name(subject_field(pages.route), subject);
         let outer = Outer { deadline: deadline::within(DEADLINE_DEFAULT), trace: None };
-        let page = match self.services.read_as(&self.grant, pages.route, &request, outer).await {
-            Err(why) if query.is_empty() && is_absent(&why) => return Ok(None),
-            page => Json(page?),
-        };
+        let page =
+            match self.services.call_as(&self.grant, pages.route, &request, None, outer).await {
+                Err(why) if query.is_empty() && is_absent(&why) => return Ok(None),
+                page => Json(page?),
+            };
         pages.query = page.next_page().map(|cursor| query::with_cursor("", &cursor));
         let mut page = json!(page);
         Ok(Some(match page.get_mut("data") {

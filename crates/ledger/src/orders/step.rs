@@ -67,6 +67,8 @@ pub enum Effect {
         wallet: AccountId,
         reader: AccountId,
     },
+    /// Notes that credentials of an account have ended, in [`crate::Decided::revoked`]. It changes no state.
+    Revoked(AccountId),
     /// Tells the credit lines of a wallet on this shard that its means of payment have changed.
     TellLines(AccountId),
     /// Freezes, unfreezes or closes a wallet of the order's shard and tenant, after the step's
@@ -304,6 +306,7 @@ impl Effect {
             | Self::Answer(..)
             | Self::CountPayment(..)
             | Self::Audit(_)
+            | Self::Revoked(_)
             | Self::ShareKey { .. } => true,
             Self::Lend { needed, .. } => has_own_position || *needed == 0,
             Self::Meter(_) => matches!(trigger, Trigger::Made { .. }),

@@ -2,9 +2,10 @@
 
 use bincode::{Decode, Encode};
 
+use crate::model::account_kind::AccountKind;
 use crate::model::id::{AccountId, OrderId, TenantId, Time, TransferId};
-use crate::model::key::ScopedKey;
-use crate::model::order_kind::OrderKind;
+use crate::model::key::{Operation, ScopedKey};
+use crate::model::order_kind::{OrderKind, SubKind};
 use crate::model::peer_set::PeerSet;
 use crate::model::slots::Slot;
 use crate::protocol::rejection::Rejection;
@@ -51,6 +52,8 @@ pub struct Decided {
     pub shares: Vec<(u16, u32)>,
     /// The envelopes that have ended, for the leader to cache.
     pub ended_envelopes: Vec<OrderId>,
+    /// The accounts that have lost credentials, which gateways may have cached.
+    pub revoked: Vec<Revocation>,
     /// The number of orders that were due, got a message or became dormant. They add history that
     /// the entry's size does not show.
     pub settled: u16,
@@ -65,6 +68,32 @@ pub struct Decided {
     pub reported: Vec<(TenantId, AccountId)>,
     /// The first order whose background step failed, and why.
     pub failed_step: Option<(OrderId, Rejection)>,
+}
+
+/// An account that has lost credentials, and its orders through which a request can end them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Revocation {
+    pub account: AccountId,
+    pub record: OrderId,
+    pub closure: OrderId,
+}
+
+impl Revocation {
+    /// The [subjects](ScopedKey::subject) of the requests that may have caused it.
+    #[must_use]
+    pub fn subjects(&self) -> [u128; 3] {
+        [self.account.to_u128(), self.record.to_u128(), self.closure.to_u128()]
+    }
+
+    /// Whether a request with this key can end any credential.
+    #[must_use]
+    pub fn may_follow(key: &ScopedKey) -> bool {
+        let order = OrderId::from_u128(key.subject);
+        key.operation == Operation::Close
+            || (key.operation == Operation::Act
+                && (order.kind() == Some(AccountKind::Customer)
+                    || order.product() == Some(SubKind::Closure.into())))
+    }
 }
 
 /// A batch's result for one request.

@@ -1,15 +1,17 @@
 //! An account's restricted credentials, and the profile that payers see.
 //!
 //! A gateway authenticates a credential's secret by itself, and then checks here that the
-//! credential is still valid. So the entry that removes a credential revokes it on every gateway.
-//! No secret is stored.
+//! credential is still valid. No secret is stored.
+//!
+//! Invariant: a step that removes a credential before it expires has [`Effect::Revoked`], since
+//! gateways cache credentials until they hear of that.
 
 use std::fmt;
 use std::str::FromStr;
 
 use bincode::{Decode, Encode};
 pub use ledger::CredentialKind;
-use ledger::{Order, Present, Rejection, Step, Time};
+use ledger::{AccountId, Effect, Order, Present, Rejection, Step, Time};
 
 use super::Body;
 use crate::event::EventKind;
@@ -141,15 +143,15 @@ impl AccessAction {
                     }
                 }
                 let expires = ttl_ms.map(|ms| now.plus_ms(ms));
-                access.add(Credential { id, label, created: now, expires })?;
-                Ok(body.step())
+                let has_evicted = access.add(Credential { id, label, created: now, expires })?;
+                Ok(body.step().with(has_evicted.then_some(Effect::Revoked(account))))
             }
             Self::SetHandle(new) => body.set_handle(new, record, present),
             Self::CountLookup => body.count_lookup(present),
             Self::Revoke(id) => {
                 let place = access.credentials.iter().position(|one| one.id == id);
                 access.credentials.remove(place.ok_or(Rejection::CredentialNotFound)?);
-                Ok(body.step())
+                Ok(body.step().with(Effect::Revoked(account)))
             }
             Self::SetProfile { display_name, return_url } => {
                 let profile = &mut access.profile;
@@ -172,7 +174,8 @@ const fn check_length(text: &str, bytes_max: usize) -> Result<(), Rejection> {
 }
 
 impl Access {
-    fn add(&mut self, new: Credential) -> Result<(), Rejection> {
+    /// Returns whether it has evicted a session.
+    fn add(&mut self, new: Credential) -> Result<bool, Rejection> {
         let kind = new.id.kind();
         let same_kind = || self.credentials.iter().filter(|one| one.id.kind() == kind);
         if same_kind().any(|one| one.id == new.id) {
@@ -185,15 +188,23 @@ impl Access {
         let ended = same_kind().next().map(|oldest| oldest.id).filter(|_| is_full);
         self.credentials.retain(|one| Some(one.id) != ended);
         self.credentials.push(new);
-        Ok(())
+        Ok(ended.is_some())
     }
 
     pub(super) fn drop_expired(&mut self, now: Time) {
         self.credentials.retain(|one| one.is_valid(now));
     }
 
-    pub(super) fn end_sessions(&mut self) {
+    #[must_use]
+    pub(super) fn end_sessions(&mut self, account: AccountId) -> Option<Effect> {
+        let before = self.credentials.len();
         self.credentials.retain(|one| one.id.kind() != CredentialKind::Session);
+        (self.credentials.len() < before).then_some(Effect::Revoked(account))
+    }
+
+    #[must_use]
+    pub(super) fn end_all(&mut self, account: AccountId) -> Option<Effect> {
+        (!std::mem::take(&mut self.credentials).is_empty()).then_some(Effect::Revoked(account))
     }
 }
 

@@ -62,7 +62,9 @@ impl Body {
     /// only amounts, and stay because orders may still report to them. The owner stays because a
     /// repayment can bounce at any time, and sanctions follow the person.
     fn erased(mut self, tenant: TenantId, present: Present<'_>) -> (Self, Vec<Effect>) {
-        let effects = self.give_up_access(tenant);
+        let revoked = self.access.end_all(self.account);
+        let mut effects = self.give_up_access(tenant);
+        effects.extend(revoked);
         let mut blank = Self { counters: self.counters, ..Self::new(self.account) };
         if present.has(Feature::LastingOwners) {
             (blank.owner, blank.findings) = (self.owner, self.findings.erased(present));
@@ -71,7 +73,7 @@ impl Body {
     }
 
     fn give_up_access(&mut self, tenant: TenantId) -> Vec<Effect> {
-        self.access.end_sessions();
+        let revoked = self.access.end_sessions(self.account);
         self.revoke_all();
         self.autopays.clear();
         self.cycles.clear();
@@ -80,6 +82,7 @@ impl Body {
         self.card_state = CardState::default();
         let mut effects = self.release_handles(tenant);
         effects.extend(self.remove_bill_links());
+        effects.extend(revoked);
         let unbound = self.cards.drain(..).map(|card| EventKind::CardUnbound { card: card.id });
         effects.extend(unbound.filter_map(|event| event.to(self.account)).map(Effect::Report));
         effects

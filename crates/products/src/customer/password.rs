@@ -136,14 +136,14 @@ pub(super) fn change(
         }
     }
     // Setting the first password does not end the customer's session.
-    if body.password.is_some() {
-        body.access.end_sessions();
-    }
+    let revoked = body.password.and_then(|_| body.access.end_sessions(body.account));
     body.password = new.map(Password::new);
     body.shown_until = Time(0);
     let effects = body.revoke_all_and_report(present);
     body.end_verification();
-    Step { effects, ..body.step() }.report(EventKind::PasswordChanged.to(body.account))
+    Step { effects, ..body.step() }
+        .with(revoked)
+        .report(EventKind::PasswordChanged.to(body.account))
 }
 
 /// Stores the result of an attempt, and reports an event if it locked the password.

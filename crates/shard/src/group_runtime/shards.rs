@@ -20,6 +20,8 @@ pub(super) struct ShardDuties {
     pub(super) is_backfilling: bool,
     /// The uptime from which entropy may be proposed again.
     pub(super) entropy_due_ms: u64,
+    /// The number of the last revocation that the leader state knows of.
+    pub(super) revocations_noted: u64,
 }
 
 /// The shards of a group, indexed by their numbers.
@@ -37,6 +39,7 @@ impl GroupShards {
             sealing: Sealing::default(),
             is_backfilling: false,
             entropy_due_ms: 0,
+            revocations_noted: 0,
         };
         Self { first: group.id().first(), shards: group.replicas().map(duties).collect() }
     }

@@ -34,7 +34,10 @@ pub async fn answer_any(
     }
     let mut reads = Vec::with_capacity(batch.reads.len());
     for read in batch.reads {
-        let is_small = matches!(read.question, Some(Question::Account(_) | Question::Order(_)));
+        let is_small = matches!(
+            read.question,
+            Some(Question::Account(_) | Question::Order(_) | Question::Credentials(_))
+        );
         let own =
             find(read.shard).filter(|own| is_small && own.group().id() == replica.group().id());
         reads.push((own.ok_or(Failure::InvalidRecord)?, read));

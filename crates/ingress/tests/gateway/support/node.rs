@@ -209,6 +209,7 @@ impl FakeNode {
             Question::Batch(_)
             | Question::Dated(_)
             | Question::TrialBalance(_)
+            | Question::Credentials(_)
             | Question::Group(_) => None,
             Question::Period(_) => Some(Told::IsSettled(true)),
             Question::Statements(asked) => Some(Told::Statements(statements(&ledger, &asked))),

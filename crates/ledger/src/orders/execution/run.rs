@@ -10,7 +10,7 @@ use crate::orders::product::{Present, Product, Trigger};
 use crate::orders::step::{Effect, Making, Next, Spending, Step};
 use crate::protocol::batch::Leg;
 use crate::protocol::message::MessageKind;
-use crate::protocol::outcome::Posted;
+use crate::protocol::outcome::{Posted, Revocation};
 use crate::protocol::rejection::Rejection;
 
 impl Ledger {
@@ -193,6 +193,12 @@ impl Ledger {
                 self.audit_policy(order.tenant, what);
             } else if let Effect::ShareKey { wallet, reader } = *effect {
                 self.share_key(wallet, reader);
+            } else if let Effect::Revoked(account) = *effect
+                && let Some(guard) = self.products.guard()
+            {
+                let record = guard.record(order.tenant, account);
+                let closure = guard.closure(order.tenant, account);
+                self.output.revoked.push(Revocation { account, record, closure });
             }
         }
         let before = order.clone();

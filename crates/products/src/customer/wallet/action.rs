@@ -123,8 +123,8 @@ impl WalletAction {
             Self::Protect => return Ok(switch(&body, true, present)),
             Self::Unprotect(_) => {
                 body.revoke_all();
-                body.access.end_sessions();
-                return Ok(switch(&body, false, present));
+                let revoked = body.access.end_sessions(body.account);
+                return Ok(switch(&body, false, present).with(revoked));
             }
             Self::Authorize { nonce, verification, payments, currency, ttl_ms } => {
                 let expires = expiry(currency, ttl_ms, AUTHORIZED_MS_MAX)?;
