@@ -6,6 +6,7 @@ mod appeals;
 mod cards;
 mod codes;
 mod credit;
+mod customer_sessions;
 mod directed;
 mod envelopes;
 mod files;
@@ -149,6 +150,7 @@ impl Client {
                 Work::ServiceOrder => self.service_orders().await,
                 Work::Transaction => Box::pin(self.transact()).await,
                 Work::Flexible => Box::pin(self.transact_flexibly()).await,
+                Work::Session => Box::pin(self.race_session()).await,
                 Work::Appeal => self.appeal_against_freeze().await,
             }
             let pause = self.session.rng.time(0, 250);

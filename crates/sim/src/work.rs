@@ -91,10 +91,12 @@ pub enum Work {
     Transaction,
     /// Posts in part, `up_to` legs and forced reversals race with other requests. No seed chooses it either.
     Flexible,
+    /// Customer sessions are used while they are ended. It too must be requested.
+    Session,
 }
 
 impl Work {
-    pub const ALL: [Self; 42] = [
+    pub const ALL: [Self; 43] = [
         Self::Transfer,
         Self::Hot,
         Self::Storm,
@@ -137,6 +139,7 @@ impl Work {
         Self::Credit,
         Self::Transaction,
         Self::Flexible,
+        Self::Session,
     ];
 
     /// Its name in a draw's line and in reports.
@@ -185,6 +188,7 @@ impl Work {
             Self::Credit => "credit",
             Self::Transaction => "transaction",
             Self::Flexible => "flexible",
+            Self::Session => "session",
         }
     }
 

@@ -14,7 +14,7 @@ use ledger::Plant;
 
 /// Each bug, and a seed that catches it. If that seed no longer does, the test tries others and
 /// prints the first that does.
-const CAUGHT: [(Plant, u64); 49] = [
+const CAUGHT: [(Plant, u64); 51] = [
     (Plant::SkipSync, 2),
     (Plant::AcknowledgeUnwritten, 2),
     (Plant::VoteUnwritten, 2),
@@ -53,6 +53,8 @@ const CAUGHT: [(Plant, u64); 49] = [
     (Plant::LateAcknowledgement, 37),
     (Plant::LeaveChargeOpen, 1),
     (Plant::StaleView, 1),
+    (Plant::EndlessLease, 1),
+    (Plant::ForgetLeases, 1),
     (Plant::ServeSealed, 1),
     (Plant::MixCheckpoints, 2),
     (Plant::ForgetChannels, 11),
@@ -93,6 +95,10 @@ const CODES: &str = "nodes=3 shards=2 replicas=3 clients=8 gateways=2 harm=5000 
 /// The draw for [`Plant::StaleView`]: envelopes are viewed while leaders and groups change.
 const VIEWS: &str = "nodes=3 shards=4 replicas=3 clients=8 groups=2 gateways=2 harm=6000 work=expiry:1 \
                      faults=kill,lead,regroup";
+
+/// The draw for the bugs in the leases on sessions.
+const SESSIONS: &str = "nodes=3 shards=2 replicas=3 clients=16 gateways=2 harm=8000 work=session:1 \
+                        faults=lead,gateway-cut";
 
 /// The draw for the bugs in splits and merges.
 const GROUPS: &str = "nodes=3 shards=4 replicas=3 clients=3 groups=2 harm=12000 work=transfer:1 \
@@ -162,6 +168,7 @@ fn special_draw(plant: Plant) -> Option<&'static str> {
         Plant::LateAcknowledgement => Some(SLOW_LINKS),
         Plant::LeaveChargeOpen => Some(CODES),
         Plant::StaleView => Some(VIEWS),
+        Plant::EndlessLease | Plant::ForgetLeases => Some(SESSIONS),
         Plant::ServeSealed | Plant::MixCheckpoints | Plant::RetireEarly => Some(GROUPS),
         Plant::ForgetChannels => Some(LAST_MERGE),
         Plant::LeaveSealToLeader => Some(CUT_MERGE),

@@ -237,6 +237,23 @@ fn flexible_legs_hold_through_leader_deaths_splits_and_merges() {
     run_until_transactions_end(draw, "posted-in-part took-all took-less forced left-debt");
 }
 
+#[test]
+fn no_gateway_serves_a_session_whose_end_was_answered() {
+    let draw = "nodes=3 shards=2 replicas=3 clients=16 gateways=2 harm=8000 work=session:1 \
+                faults=kill,lead,cut-off,regroup,gateway-cut,gateway-pause";
+    let mut summary = Summary::default();
+    for seed in 1..=SEEDS {
+        let report = run(seed, &draw.parse().expect("a draw"), false);
+        assert!(report.broken.is_empty(), "{report}");
+        summary.add(&report);
+        let has = |end| summary.ends.contains_key(&format!("session:{end}"));
+        if summary.counted > 0 && "revoked password raced unprotected evicted".split(' ').all(has) {
+            return;
+        }
+    }
+    panic!("too few faults, or not every end of a session: {summary}");
+}
+
 fn run_until_transactions_end(draw: &str, ends: &str) {
     let mut summary = Summary::default();
     for seed in 1..=SEEDS {

@@ -1,13 +1,21 @@
 //! Calls of a gateway's real gRPC services, repeated until the answer is final.
 
+use std::time::Duration;
+
+use access::Token;
 use futures::future::BoxFuture;
 use gateway::Api;
-use runtime::simulated;
+use gateway::simulated::admits;
+use ledger::Time;
+use runtime::{Instant, simulated};
 use tonic::{Request, Response, Status};
 use wire::catalogue::Kind;
 use wire::status::Said;
 
 use super::{GRACE, PATIENCE_MS, Session, WITHIN_MS_MIN};
+
+/// Short, so that a gateway that is cut off gets many calls.
+const ADMISSION_MAX: Duration = Duration::from_millis(150);
 
 /// A unary method of a service.
 type Method<Q, A> = fn(&Api, Request<Q>) -> BoxFuture<'_, Result<Response<A>, Status>>;
@@ -15,6 +23,20 @@ type Method<Q, A> = fn(&Api, Request<Q>) -> BoxFuture<'_, Result<Response<A>, St
 impl Session {
     pub(crate) fn has_gateways(&self) -> bool {
         !self.gateways.ids().is_empty()
+    }
+
+    pub(crate) fn gateway_ids(&self) -> Vec<u64> {
+        self.gateways.ids()
+    }
+
+    /// Whether a gateway admits a customer's session. `None` if it cannot tell soon.
+    pub(crate) async fn is_admitted(&self, gateway: u64, token: &Token) -> Option<bool> {
+        let (life, api) = self.gateways.services(gateway)?;
+        let check = life.live(async {
+            let now = Time(self.cluster.plan.calendar.honest_ms());
+            admits(&api, token, now, Instant::now().checked_add(ADMISSION_MAX)?).await.ok()
+        });
+        simulated::timeout(ADMISSION_MAX, check).await.flatten()
     }
 
     /// Calls a method at any gateway, and retries failures. An error is the code of a rejection.
