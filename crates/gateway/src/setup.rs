@@ -8,7 +8,7 @@
 use std::num::NonZeroUsize;
 use std::sync::Arc;
 
-use access::{Callbacks, Keyring, TokenLimits};
+use access::{Callbacks, Keyring, PasskeyOrigins, TokenLimits};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use tokio::sync::watch;
@@ -27,6 +27,7 @@ use crate::keys::Keys;
 use crate::leases::Leases;
 use crate::link::{self, Link};
 use crate::meter::{Meter, Standing, Vitals};
+use crate::pair_tags::PairTags;
 use crate::reads::{EnvelopeViews, Reads};
 use crate::services::buckets::Merchants;
 use crate::services::events::Watchers;
@@ -60,6 +61,8 @@ pub struct Options {
     pub passwords: Option<Passwords>,
     /// The origin at which customers reach the HTTP listener. If it is empty, the wallet's addresses are paths alone.
     pub public_url: String,
+    /// The other origins whose pages may sign with a passkey.
+    pub allowed_origins: Vec<String>,
     /// Whether the gateway takes its time from the cluster's test clock.
     pub has_test_clock: bool,
 }
@@ -184,6 +187,7 @@ impl Setup {
             replicas,
             directory.clone(),
             shared.views,
+            PairTags(options.passwords.as_ref().map(|it| it.secrets().clone())),
         );
         let reads = Arc::new(reads);
         let follower =
@@ -223,6 +227,7 @@ impl Setup {
             passwords: options.passwords,
             token_limits: shared.token_limits,
             leases: shared.leases,
+            origins: PasskeyOrigins::new(&options.public_url, &options.allowed_origins),
             public_url: options.public_url,
             has_test_clock: options.has_test_clock,
             watchers: shared.watchers,

@@ -38,6 +38,10 @@ const COLLECTIONS: [(&str, &str); 6] = [
     ("svc_", "services/"),
 ];
 
+/// A request extension: this credential has been verified, so the guard need not do that again.
+#[derive(Clone, Debug)]
+pub(crate) struct Verified(pub(crate) Grant);
+
 /// The rule that opens a method to a restricted caller.
 pub(crate) fn rule(
     grant: &Grant,
@@ -86,9 +90,13 @@ impl Services {
         let (mut head, body) = call.into_parts();
         let header = |name: &str| head.headers.get(name).map(HeaderValue::as_bytes);
         let deadline = deadline::of_header(header(deadline::TIMEOUT)).map_err(refused)?;
-        self.hosts.check(None, header("origin")).map_err(refused)?;
-        let authorization = header(AUTHORIZATION).unwrap_or_default();
-        let grant = self.api.verify(authorization, header(TENANT), deadline).await?;
+        let grant = if let Some(Verified(grant)) = head.extensions.get() {
+            grant.clone()
+        } else {
+            self.hosts.check(None, header("origin")).map_err(refused)?;
+            let authorization = header(AUTHORIZATION).unwrap_or_default();
+            self.api.verify(authorization, header(TENANT), deadline).await?
+        };
         if let Some(remote) = head.extensions.get::<Remote>() {
             remote.assign(grant.tenant);
         }

@@ -287,6 +287,10 @@ features! {
         CredentialLeases,
         /// The post of a hold takes no value date.
         DatedPosts,
+        /// A wallet's metadata is indexed by a hash without a key, and so is the text of its denied payment. Both can confirm a guess.
+        KeyedMetadata,
+        /// A wallet has no device keys, and no request is signed.
+        DeviceKeys,
 
         // The products.
 

@@ -81,6 +81,7 @@ impl Body {
         self.card_funding.clear();
         self.card_state = CardState::default();
         let mut effects = self.release_handles(tenant);
+        effects.extend(self.end_device_keys());
         effects.extend(self.remove_bill_links());
         effects.extend(revoked);
         let unbound = self.cards.drain(..).map(|card| EventKind::CardUnbound { card: card.id });
