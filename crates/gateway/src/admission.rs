@@ -8,6 +8,7 @@ use runtime::Instant;
 use tonic::metadata::MetadataMap;
 use tonic::{Extensions, Request, Status};
 use wire::audit_log::REASON;
+use wire::convert::Refusal;
 use wire::status;
 
 use crate::api::{Api, refused};
@@ -138,6 +139,12 @@ impl Head<'_> {
     fn operate(self) -> Result<(Grant, Instant), Status> {
         let (grant, caller) = self.read()?;
         grant.check_operates().map_err(refused)?;
+        if grant.signature().is_some() {
+            return Err(refused(Refusal::field(
+                "signature",
+                "no wallet signs an operator's call; omit it",
+            )));
+        }
         Ok((grant, caller.deadline))
     }
 
