@@ -36,7 +36,7 @@ impl Client {
         let Some(key) = self.enrol(wallet).await else { return };
         let signed =
             Signed { wallet, key: key.id, x: KEY.x, expires: key.created.plus_ms(LIFETIME_MS) };
-        let late = self.payment(wallet, payee);
+        let late = self.wallet_payment(wallet, payee);
         let late = self.ask_signed(late, Signed { expires: key.created, ..signed }).await;
         self.expect(matches!(late, Err(Rejection::SignatureExpired { .. })), || {
             format!("signature: {wallet:?} paid with an expired one: {late:?}")
@@ -49,10 +49,10 @@ impl Client {
         });
         let mut racing = vec![(end, None)];
         for _ in 0..RACING {
-            let payment = self.payment(wallet, payee);
+            let payment = self.wallet_payment(wallet, payee);
             racing.extend([
                 (payment.clone(), Some(signed)),
-                (self.payment(wallet, payee), None),
+                (self.wallet_payment(wallet, payee), None),
                 (payment, Some(signed)),
             ]);
         }
@@ -75,7 +75,7 @@ impl Client {
             self.close_key(request, *outcome).await;
         }
 
-        let after = self.payment(wallet, payee);
+        let after = self.wallet_payment(wallet, payee);
         let after = self.ask_signed(after, signed).await;
         self.expect(after.is_err_and(|why| why.is_of_signature()), || {
             format!("signature: {wallet:?} paid after its key was {name}: {after:?}")
@@ -107,7 +107,7 @@ impl Client {
         }
     }
 
-    fn payment(&mut self, debit: AccountId, credit: AccountId) -> Request {
+    fn wallet_payment(&mut self, debit: AccountId, credit: AccountId) -> Request {
         let amount = Amount::from_minor(PAID).expect("a valid amount");
         let command = if self.session.rng.happens(500) {
             accounts::transfer(Leg { debit, credit, amount })
