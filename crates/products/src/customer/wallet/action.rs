@@ -149,9 +149,9 @@ impl WalletAction {
             Self::Protect => return Ok(switch(&body, true, present)),
             Self::Unprotect(_) => {
                 body.revoke_all();
-                body.access.end_sessions();
+                let revoked = body.access.end_sessions(body.account);
                 let ended = body.end_device_keys();
-                return Ok(switch(&body, false, present).with_all(ended));
+                return Ok(switch(&body, false, present).with_all(ended).with(revoked));
             }
             Self::Authorize { nonce, verification, payments, currency, ttl_ms } => {
                 let expires = expiry(currency, ttl_ms, AUTHORIZED_MS_MAX)?;
