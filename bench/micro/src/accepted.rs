@@ -21,7 +21,7 @@ pub fn compare(file: &str, counts: &Counts, out: &mut dyn Write) -> Result<(), B
     for (part, count) in counts {
         let before = accepted.get(part).copied().unwrap_or(0);
         let limit = before.saturating_mul(100 + GROWTH_PERCENT_MAX) / 100;
-        writeln!(out, "{part:24}{count:6} instructions, accepted {before:6}, limit {limit:6}")?;
+        writeln!(out, "{part:30}{count:6} instructions, accepted {before:6}, limit {limit:6}")?;
         if *count > limit {
             grown.push(part.as_str());
         }

@@ -2,10 +2,11 @@
 
 use std::hint::black_box;
 
+use ledger::directory::{Name, Record};
 use ledger::privacy::Secret;
 use ledger::{
     AccountId, AccountKind, Batch, Books, Command, Currency, Decided, Key, LEVEL_MAX, Ledger,
-    Request, Said, Shards, Slot, TenantId,
+    Request, Said, Shards, Slot, TenantId, Time,
 };
 use ledger::{AuditEntry, GroupEntry, GroupId, Participant};
 use products::Business;
@@ -66,6 +67,21 @@ impl Cluster {
             ledger.evict(history.number());
         }
         (self.tally, self.is_counting) = (Tally::default(), true);
+    }
+
+    /// Publishes a table that is in force at once.
+    pub(crate) fn publish(&mut self, name: &str, content: &str) {
+        let (name, record) = (Name::Table(name.into(), Time(0)), Record::Table(content.into()));
+        let command = Command::Direct { books: AccountId::from_u128(0), name, record };
+        let request = Request { key: Key::from_digest([8; 16]), tenant: TenantId(0), command };
+        self.apply(self.shards.meta(), vec![request]);
+        self.deliver_all();
+    }
+
+    /// The ledger that has an account.
+    pub(crate) fn home(&self, account: AccountId) -> &Ledger {
+        let shard = usize::from(self.shards.shard(account.slot()));
+        self.groups.get(shard).expect("a shard of this cluster")
     }
 
     /// Applies requests in full batches, each on its own shard, and delivers the messages that follow. All must succeed.

@@ -1,7 +1,12 @@
 //! What the festival's envelopes cost each replica, on 16 shards of one group.
 
-use ledger::{AccountKind, Command, Currency, OrderId, Request};
+use std::collections::BTreeMap;
+
+use ledger::{AccountId, AccountKind, Annotated, Annotation, Command, Currency, OrderId, Request};
+use products::customer::wallet::{AUTHORIZED_MS_MAX, Payee, Verification, WalletAction, record_id};
+use products::customer::{self, CLASS_MAX, Identity, Proof};
 use products::envelope::{Action, Split, Terms};
+use products::tables::PAYMENTS;
 
 use crate::cluster::Cluster;
 use crate::work::{ACCOUNTS, TENANT, account_id, amount, key, uuid_v7};
@@ -12,11 +17,32 @@ const SHARDS: u16 = 16;
 /// The amount of each envelope, in minor units.
 const TOTAL: u64 = 8_800;
 
+const GREETING: &str = "恭喜发财，大吉大利";
+
+const PASSWORD: Proof = Proof([1; 32]);
+
 pub(crate) fn sends() {
     let mut cluster = Cluster::new(SHARDS);
     cluster.start_counting();
     send(&mut cluster, OPERATIONS, 3);
     finish("send", cluster);
+}
+
+/// Envelopes with a greeting, from protected wallets with limits. Authorizing them is not counted.
+pub(crate) fn protected_sends() {
+    let mut cluster = Cluster::new(SHARDS);
+    cluster.publish(PAYMENTS, r#"{ "class_3_year_max_minor": 20000000 }"#);
+    cluster.submit((0..OPERATIONS).flat_map(protection));
+    cluster.submit((0..OPERATIONS).map(authorization));
+    cluster.start_counting();
+    send_with(&mut cluster, OPERATIONS, 3, GREETING);
+    let used = |ledger: &ledger::Ledger, number| {
+        let record = ledger.order(&record_id(TENANT, account_id(number)))?;
+        let today = products::BusinessDate::at(ledger.now());
+        Some(customer::Body::of(record).counters.used(customer::Count::Out, today).sum())
+    };
+    assert!((0..OPERATIONS).all(|it| used(cluster.home(account_id(it)), it) == Some(TOTAL)));
+    finish("protected-send", cluster);
 }
 
 /// Paying claims, by receivers on any shard.
@@ -25,9 +51,67 @@ pub(crate) fn claims(shares: u16) {
     let envelopes = OPERATIONS.div_ceil(shares.into());
     send(&mut cluster, envelopes, shares);
     cluster.start_counting();
+    claim_all(&mut cluster, envelopes);
+    finish(&format!("share-of-{shares}"), cluster);
+}
+
+/// The same claims, of envelopes with a greeting. No receiver's shard has the sender's key yet.
+pub(crate) fn greeted_claims(shares: u16) {
+    let mut cluster = Cluster::new(SHARDS);
+    let envelopes = OPERATIONS.div_ceil(shares.into());
+    send_with(&mut cluster, envelopes, shares, GREETING);
+    cluster.start_counting();
+    claim_all(&mut cluster, envelopes);
+    for number in 0..OPERATIONS {
+        let (ledger, envelope) = (cluster.home(receiver(number)), claimed(number, envelopes));
+        if ledger.order(&envelope).is_some() {
+            // The envelope's own shard has the original, which has left memory.
+            continue;
+        }
+        let scan = Annotated::Order(envelope).scan();
+        let copy = ledger.recent_children(&scan).pop().expect("the receiver's shard has a copy");
+        let read = ledger.read_annotation(&copy.value).expect("it decodes");
+        assert_eq!(read.annotation.memo(), GREETING);
+    }
+    finish(&format!("greeted-share-of-{shares}"), cluster);
+}
+
+fn claim_all(cluster: &mut Cluster, envelopes: u64) {
     cluster.submit_to_group(&(0..OPERATIONS).map(|it| claim(it, envelopes)).collect::<Vec<_>>());
     assert_eq!((cluster.tally.shares, cluster.total(AccountKind::Unclaimed)), (OPERATIONS, 0));
-    finish(&format!("share-of-{shares}"), cluster);
+}
+
+/// Gives a wallet a verified identity, a daily limit and a password, and protects it.
+fn protection(number: u64) -> impl Iterator<Item = Request> {
+    let account = account_id(number);
+    let (order, terms) = (record_id(TENANT, account), customer::Terms { account }.encode());
+    let identity = Identity { class: CLASS_MAX, is_name_checked: true, is_face_checked: true };
+    let actions = [
+        customer::Action::Identify(identity),
+        customer::Action::Limit(Some(100 * TOTAL)),
+        customer::Action::Password { old: None, new: Some(PASSWORD) },
+        customer::Action::Wallet(WalletAction::Protect),
+    ];
+    let make = Command::Make { order, currency: Currency::CNY, terms, seed: [7; 32] };
+    let actions = actions.map(|it| Command::Act { order, action: it.encode() });
+    let commands = [make].into_iter().chain(actions).zip(1..);
+    commands.map(|(command, step)| Request { key: key(step), tenant: TENANT, command })
+}
+
+fn authorization(number: u64) -> Request {
+    let action = customer::Action::Wallet(WalletAction::Authorize {
+        nonce: number,
+        verification: Verification::Password(PASSWORD),
+        payments: vec![(Payee::of(envelope_id(number).payee()), amount(TOTAL))],
+        currency: Currency::CNY,
+        ttl_ms: AUTHORIZED_MS_MAX,
+    });
+    let order = record_id(TENANT, account_id(number));
+    Request {
+        key: key(0),
+        tenant: TENANT,
+        command: Command::Act { order, action: action.encode() },
+    }
 }
 
 pub(crate) fn envelope_id(number: u64) -> OrderId {
@@ -35,23 +119,37 @@ pub(crate) fn envelope_id(number: u64) -> OrderId {
 }
 
 /// Claims go to the envelopes in turn.
+fn claimed(number: u64, envelopes: u64) -> OrderId {
+    envelope_id(number.checked_rem(envelopes).expect("there are envelopes"))
+}
+
+fn receiver(number: u64) -> AccountId {
+    account_id(number.wrapping_add(ACCOUNTS / 2 + 1) % ACCOUNTS)
+}
+
 pub(crate) fn claim(number: u64, envelopes: u64) -> Request {
-    let receiver = account_id(number.wrapping_add(ACCOUNTS / 2 + 1) % ACCOUNTS);
-    let order = envelope_id(number.checked_rem(envelopes).expect("there are envelopes"));
-    let command = Command::Act { order, action: Action::Open { receiver }.encode() };
+    let action = Action::Open { receiver: receiver(number) }.encode();
+    let command = Command::Act { order: claimed(number, envelopes), action };
     Request { key: key(number), tenant: TENANT, command }
 }
 
 pub(crate) fn send(cluster: &mut Cluster, envelopes: u64, shares: u16) {
+    send_with(cluster, envelopes, shares, "");
+}
+
+fn send_with(cluster: &mut Cluster, envelopes: u64, shares: u16, greeting: &str) {
+    let annotation = Annotation::new(greeting.to_owned(), BTreeMap::new()).expect("it is short");
     let (total, currency) = (amount(TOTAL), Currency::CNY);
     let request = |number| {
         let (sender, order) = (account_id(number), envelope_id(number));
         let terms = Terms { sender, total, shares, split: Split::Lucky }.encode();
         let make = Command::Make { order, currency, terms, seed: [7; 32] };
+        let mut make = Request { key: key(number), tenant: TENANT, command: make };
+        make.attach(|it| it.annotation = annotation.clone());
         let pay =
             Command::Transfer { debit: sender, credit: order.payee(), amount: total, currency };
         let mut request = Request { key: key(number), tenant: TENANT, command: pay };
-        request.create_first(&make);
+        request.create_first(&make.command);
         request
     };
     cluster.submit_to_group(&(0..envelopes).map(request).collect::<Vec<_>>());

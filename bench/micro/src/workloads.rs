@@ -32,6 +32,9 @@ pub const WORKLOADS: &[(&str, fn())] = &[
     ("send", festival::sends),
     ("share-of-3", || festival::claims(3)),
     ("share-of-100", || festival::claims(100)),
+    ("protected-send", festival::protected_sends),
+    ("greeted-share-of-3", || festival::greeted_claims(3)),
+    ("greeted-share-of-100", || festival::greeted_claims(100)),
     ("checkout", checkouts),
     #[cfg(feature = "gateway")]
     ("gateway", crate::gateway::read_and_answer),
