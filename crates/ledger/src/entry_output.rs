@@ -4,7 +4,7 @@ use crate::model::event::Numbering;
 use crate::model::id::{AccountId, OrderId, TenantId};
 use crate::model::key::ScopedKey;
 use crate::model::peer_set::PeerSet;
-use crate::privacy::Cipher;
+use crate::privacy::Author;
 use crate::protocol::message::two_phase::TransactionMessage;
 use crate::protocol::outcome::{Decided, Outcome};
 use crate::protocol::rejection::Rejection;
@@ -31,7 +31,7 @@ pub(crate) struct EntryOutput {
     /// While a transaction runs within a joint step: its messages, which skip the channels.
     pub(crate) direct: Option<Vec<(u16, TransactionMessage)>>,
     /// While a request is executed: how its text is stored.
-    pub(crate) author: Cipher,
+    pub(crate) author: Author,
     /// Whether the meta group is owed an acknowledgement.
     pub(crate) owes_meta_ack: bool,
     /// Numbers the entry's events.

@@ -285,6 +285,8 @@ features! {
         PayeesText,
         /// The post of a hold takes no value date.
         DatedPosts,
+        /// A payment with a greeting or a memo goes through the channel, also within a group.
+        DirectAnnotations,
 
         // The products.
 

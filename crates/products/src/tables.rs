@@ -32,6 +32,7 @@
 mod applied;
 mod authorizations;
 mod credit;
+mod parsed;
 mod score;
 
 use std::collections::BTreeSet;
@@ -42,6 +43,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
+use self::parsed::Parsed;
 use crate::calendar::BusinessDate;
 use crate::customer::{DAY_MAX, MINUTES_A_DAY};
 use crate::rate::{Fee, Rate};
@@ -196,7 +198,10 @@ impl Default for Payments {
 impl Payments {
     #[must_use]
     pub fn at(directory: &Directory, now: Time) -> Self {
-        in_force(directory, PAYMENTS, now).filter(Self::is_sound).unwrap_or_default()
+        thread_local!(static LAST: Parsed<Payments> = const { Parsed::new() });
+        LAST.with(|it| it.in_force(directory, PAYMENTS, now))
+            .filter(Self::is_sound)
+            .unwrap_or_default()
     }
 
     /// The daily limit for codes other than static ones.

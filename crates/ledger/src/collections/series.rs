@@ -58,13 +58,15 @@ impl<K: Copy + Ord + Hash, P: Copy + Ord, V> Series<K, P, V> {
     }
 
     pub(crate) fn insert(&mut self, key: K, position: P, value: V) {
-        let number = self.find(&key).unwrap_or_else(|| {
-            let number = self.runs.push(Run { key, last: position, numbers: SmallVec::new() });
-            self.index.insert(Place::of(&key), narrow(number));
-            number
-        });
-        let Run { last, numbers, .. } = self.runs.get_mut(number).expect("it was found or added");
-        if numbers.is_empty() || *last < position {
+        let place = Place::of(&key);
+        let Some(number) = self.find_at(place, &key) else {
+            let numbers =
+                SmallVec::from_buf_and_len([narrow(self.rows.push((position, value))); 4], 1);
+            let number = self.runs.push(Run { key, last: position, numbers });
+            return self.index.insert(place, narrow(number));
+        };
+        let Run { last, numbers, .. } = self.runs.get_mut(number).expect("it was found");
+        if *last < position {
             *last = position;
             return numbers.push(narrow(self.rows.push((position, value))));
         }
@@ -76,13 +78,15 @@ impl<K: Copy + Ord + Hash, P: Copy + Ord, V> Series<K, P, V> {
     }
 
     #[inline]
-    fn find(&self, key: &K) -> Option<usize> {
+    fn find_at(&self, place: Place, key: &K) -> Option<usize> {
         let is_it = |run| self.runs.get(run as usize).is_some_and(|run| run.key == *key);
-        self.index.find(Place::of(key), is_it).map(|run| run as usize)
+        self.index.find(place, is_it).map(|run| run as usize)
     }
 
     fn numbers(&self, key: &K) -> &[u32] {
-        self.find(key).and_then(|run| self.runs.get(run)).map_or(&[], |run| &run.numbers)
+        self.find_at(Place::of(key), key)
+            .and_then(|run| self.runs.get(run))
+            .map_or(&[], |run| &run.numbers)
     }
 
     /// Prepares an insertion.
@@ -133,8 +137,13 @@ impl<K: Copy + Ord + Hash, P: Copy + Ord, V> Series<K, P, V> {
         let mut late = self.late.iter().peekable();
         for (_, Run { key, numbers, .. }) in runs {
             let first = rows.len();
-            let own = numbers.iter().map(|number| row(&self.rows, *number));
-            rows.extend(own.map(|(at, value)| (key, at, value)));
+            for number in numbers {
+                let (at, value) = row(&self.rows, *number);
+                rows.push((key, at, value));
+            }
+            if self.late.is_empty() {
+                continue;
+            }
             let own = from_fn(|| late.next_if(|((of, _), _)| of == key));
             rows.extend(own.map(|((_, at), value)| (key, at, value)));
             if let Some(own) = rows.get_mut(first..).filter(|own| own.len() > numbers.len()) {

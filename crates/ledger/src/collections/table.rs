@@ -94,6 +94,23 @@ impl<V: Record> Table<V> {
         self.change(record.id(), |_| record);
     }
 
+    /// Adds a record without a lookup. Its id must not be in the table.
+    ///
+    /// # Panics
+    /// At 2^32 records.
+    pub(crate) fn put_new(&mut self, record: V) {
+        let row = self.add_row(&record.id());
+        *self.cell(row) = Some(record);
+    }
+
+    #[inline]
+    fn add_row(&mut self, id: &V::Id) -> u32 {
+        let row = self.free_row();
+        self.index.insert(Place::of(id), row);
+        self.len = self.len.saturating_add(1);
+        row
+    }
+
     /// Adds records without a lookup. Their ids must not be in the table.
     ///
     /// # Panics
@@ -130,12 +147,7 @@ impl<V: Record> Table<V> {
         becomes: impl FnOnce(Option<&V>) -> V,
     ) -> u32 {
         let row = row.filter(|row| self.in_row(*row).is_some_and(|it| it.id() == id));
-        let row = row.or_else(|| self.row(&id)).unwrap_or_else(|| {
-            let row = self.free_row();
-            self.index.insert(Place::of(&id), row);
-            self.len = self.len.saturating_add(1);
-            row
-        });
+        let row = row.or_else(|| self.row(&id)).unwrap_or_else(|| self.add_row(&id));
         let cell = self.cell(row);
         *cell = Some(becomes(cell.as_ref()));
         row

@@ -247,7 +247,7 @@ impl Channel {
         self.drop_done();
     }
 
-    /// Counts a payment as sent and settled, and returns its number. The peer must have read
+    /// Counts a message as sent and settled, and returns its number. The peer must have read
     /// everything before it, and no payment may be unsettled.
     pub(crate) fn pass(&mut self) -> u64 {
         let number = self.last().saturating_add(1);

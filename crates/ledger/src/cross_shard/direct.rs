@@ -5,11 +5,16 @@
 //! that would carry them. A payment that the payee refuses falls back to the channel, and is
 //! returned like any other.
 //!
+//! A payment's memo or greeting, with its key, is stored on the payee's shard just before the money. It
+//! counts as a message that was sent and settled, so the next payment can be direct too.
+//!
 //! **Invariant:** a payment is direct only while no message is in flight between the two shards, in
 //! either direction, so it overtakes nothing. Since a cut sends its markers at once, both shards
 //! are on the same side of every cut.
 
 use crate::cross_shard::dispatch::Dispatch;
+use crate::feature::Feature;
+use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
 use crate::model::account_kind::AccountKind;
 use crate::model::id::{AccountId, OrderId};
@@ -57,6 +62,7 @@ impl Ledger {
         to: &mut Self,
     ) -> bool {
         let Ok(Some(dispatch)) = executed else {
+            self.deliver_annotation(to);
             self.deliver_payout(position, to);
             return true;
         };
@@ -67,16 +73,51 @@ impl Ledger {
         };
         let payment = dispatch.payment(self.transfer_at(position), self.sending_day(), away);
         // The request's annotation may have been sent first.
-        to.has_read_all(self) && to.take_payment(position, self.books.shard, &payment).is_ok()
+        (to.has_read_all(self) || self.deliver_annotation(to))
+            && to.take_payment(position, self.books.shard, &payment).is_ok()
+    }
+
+    /// Copies an envelope's annotation, if it has one. Both ledgers end as if it had gone through the
+    /// channel and [`Self::deliver_annotation`].
+    #[inline]
+    pub(crate) fn hand_greeting(&mut self, envelope: OrderId, fetched: &Fetched, to: &mut Self) {
+        if !self.orders.is_known_unannotated(&envelope) && self.copy_to(envelope, fetched, to) {
+            self.pass_to(to);
+        }
+    }
+
+    /// Takes the copy of an annotation out of the channel, if it comes next. Returns whether it did, and
+    /// the channel is now empty.
+    #[inline(never)]
+    fn deliver_annotation(&mut self, to: &mut Self) -> bool {
+        let (own, peer) = (self.books.shard, to.books.shard);
+        if self.has(Feature::DirectAnnotations)
+            && let Some(Numbered { number, message }) = self.next_for(to)
+            && to.take_copy(&message)
+        {
+            to.channels.peer(own).applied(number);
+            self.channels.peer(peer).settle(number, 0);
+            return to.has_read_all(self);
+        }
+        false
+    }
+
+    fn next_for(&self, to: &Self) -> Option<Numbered> {
+        self.outbox(to.books.shard, to.inbox(self.books.shard)).next()
+    }
+
+    /// Counts a message that skipped the channel.
+    #[inline]
+    fn pass_to(&mut self, to: &mut Self) {
+        to.channels.peer(self.books.shard).applied(self.channels.peer(to.books.shard).pass());
     }
 
     /// Credits an order's payout. Unless it is refused, both ledgers end as if it had gone through
     /// the channel and [`Self::deliver_payout`].
     pub(crate) fn hand_payout(&mut self, position: u16, payment: &Payment, to: &mut Self) -> bool {
-        let (own, peer) = (self.books.shard, to.books.shard);
-        let is_taken = to.take_payment(position, own, payment).is_ok();
+        let is_taken = to.take_payment(position, self.books.shard, payment).is_ok();
         if is_taken {
-            to.channels.peer(own).applied(self.channels.peer(peer).pass());
+            self.pass_to(to);
         }
         is_taken
     }
@@ -84,8 +125,7 @@ impl Ledger {
     /// An order's payout is in the channel already, perhaps with a report behind it.
     fn deliver_payout(&mut self, position: u16, to: &mut Self) {
         let (own, peer) = (self.books.shard, to.books.shard);
-        let next = self.outbox(peer, to.inbox(own)).next();
-        if let Some(Numbered { number, message: Message::Pay(payment) }) = next
+        if let Some(Numbered { number, message: Message::Pay(payment) }) = self.next_for(to)
             && payment.is_from_order()
             && payment.kind == JournalKind::Order
             && to.take_payment(position, own, &payment).is_ok()

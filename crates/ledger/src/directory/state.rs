@@ -124,9 +124,9 @@ impl Directory {
     /// The table in force at a log time: its effective time, version and content.
     #[must_use]
     pub fn table_at(&self, name: &str, at: Time) -> Option<(Time, u64, &str)> {
-        let from = Name::Table(name.to_owned(), Time(0));
-        let to = Name::Table(name.to_owned(), at);
-        let mut published = self.records.range(from..=to).rev();
+        let earlier = self.records.range(..=Name::Table(name.to_owned(), at)).rev();
+        let mut published =
+            earlier.take_while(|(it, _)| matches!(it, Name::Table(it, _) if it == name));
         published.find_map(|(name, (version, record))| match (name, record) {
             (Name::Table(_, since), Record::Table(content)) => {
                 Some((*since, *version, content.as_str()))

@@ -3,6 +3,9 @@
 //! A copy enters a channel ahead of the request's money and notices. So a posting or an event has its
 //! annotation from the start, and reading a statement never needs another shard. The exception is the
 //! payer of a charge on another shard, whose copy comes back just ahead of the payment's outcome.
+//! A [direct payment](crate::cross_shard) hands its copy over within the step.
+
+use std::sync::Arc;
 
 use crate::codec;
 use crate::cross_shard::dispatch::Dispatch;
@@ -15,10 +18,14 @@ use crate::ledger::Ledger;
 use crate::model::annotation::Annotation;
 use crate::model::id::{AccountId, OrderId, TenantId};
 use crate::model::posting::JournalKind;
+use crate::orders::open_orders::Greeting;
 use crate::protocol::batch::{Attachments, Command, Request};
-use crate::protocol::message::privacy::{PrivacyMessage, TextKey};
+use crate::protocol::message::privacy::{KeyId, PrivacyMessage, TextKey};
 use crate::protocol::message::{Annotated, Message, StoredAnnotation};
 use crate::protocol::rejection::Rejection;
+
+/// The longest stored annotation that stays in memory with its envelope: any greeting, and a few pairs.
+const GREETING_BYTES_MAX: usize = 512;
 
 /// The annotation of the request that is being executed.
 pub(crate) struct Annotating {
@@ -61,7 +68,9 @@ impl Ledger {
     /// Asks for the annotation that a command needs, unless memory has it.
     #[inline]
     pub(crate) fn missing_annotation(&self, command: &Command, ask: &mut impl FnMut(ColdName)) {
-        if let Some(source) = self.possible_source(command.bare()) {
+        if let Some(source) = self.possible_source(command.bare())
+            && self.greeting(source).is_none()
+        {
             self.missing_newest(source.parent(), ask);
         }
     }
@@ -73,6 +82,18 @@ impl Ledger {
         command.annotation_source().filter(|source| {
             !matches!(source, Annotated::Order(order) if self.orders.is_known_unannotated(order))
         })
+    }
+
+    /// An envelope that ends loses this within the entry. It sends nothing afterwards, so the loss changes no result.
+    #[inline]
+    fn greeting(&self, object: Annotated) -> Option<&Greeting> {
+        if let Annotated::Order(order) = object { self.orders.greeting(&order) } else { None }
+    }
+
+    /// The stored form of an annotation that [`Self::missing_annotation`] has seen to.
+    fn source_value<'a>(&'a self, object: Annotated, fetched: &'a Fetched) -> Option<&'a [u8]> {
+        let cached = self.greeting(object).map(|it| &*it.value);
+        cached.or_else(|| self.newest_child(object.parent(), fetched))
     }
 
     /// Decodes an annotation's stored form. An erased one has only its references.
@@ -88,7 +109,7 @@ impl Ledger {
     }
 
     pub(crate) fn key_of_annotation(&self, value: &[u8]) -> Option<TextKey> {
-        self.keys.key_of(StoredAnnotation::encrypted(value)?.1)
+        self.keys.key_of(StoredAnnotation::ciphertext(value)?)
     }
 
     /// The message that copies a stored annotation.
@@ -97,6 +118,39 @@ impl Ledger {
             return Some(Message::Annotation(Box::new((object, self.read_annotation(value)?))));
         };
         Some(Message::Privacy(Box::new(PrivacyMessage::Annotation(key, object, value.to_vec()))))
+    }
+
+    /// Stores what [`Self::copy_of`] made. Returns whether the message is such a copy.
+    pub(crate) fn take_copy(&mut self, message: &Message) -> bool {
+        if let Message::Annotation(copy) = message {
+            self.store_annotation(copy.0, &copy.1.bytes());
+        } else if let Message::Privacy(message) = message
+            && let PrivacyMessage::Annotation(key, object, value) = &**message
+        {
+            self.keys.keep(*key);
+            self.store_annotation(*object, value);
+        } else {
+            return false;
+        }
+        true
+    }
+
+    /// Copies an envelope's annotation to another ledger. Returns whether it has one.
+    #[inline(never)]
+    pub(crate) fn copy_to(&mut self, order: OrderId, fetched: &Fetched, to: &mut Self) -> bool {
+        let object = Annotated::Order(order);
+        if let Some(Greeting { value, key }) = self.greeting(object)
+            && let Some(key) = self.keys.get(*key)
+        {
+            to.keys.keep(key);
+            to.add_shared_child(object.parent(), Arc::clone(value));
+            return true;
+        }
+        let Some(value) = self.source_value(object, fetched) else {
+            self.orders.note_annotated(order, false);
+            return false;
+        };
+        self.copy_of(object, value).is_some_and(|copy| to.take_copy(&copy))
     }
 
     /// Runs before a request is executed. The result must be passed to [`Self::end_annotation`].
@@ -125,10 +179,10 @@ impl Ledger {
         let command = request.command.bare();
         let (value, stored) = if let Some(annotation) = request.command.annotation() {
             let stored = StoredAnnotation { tenant: request.tenant, annotation };
-            (stored.protected(self.output.author), stored)
+            (stored.protected(&self.output.author), stored)
         } else {
             let object = self.possible_source(command)?;
-            let value = self.newest_child(object.parent(), fetched).map(<[u8]>::to_vec);
+            let value = self.source_value(object, fetched).map(<[u8]>::to_vec);
             if let Annotated::Order(order) = object {
                 self.orders.note_annotated(order, value.is_some());
                 return Some(Annotating { object, value: value?, new: None });
@@ -187,8 +241,19 @@ impl Ledger {
         self.channels.set_preface(None);
         if let (Ok(_), Some((stored, index))) = (executed, new) {
             self.store_annotation(*object, value);
+            self.cache_greeting(*object, value);
             let entry = IndexEntry { object: *object, subject: request.command.subject() };
             self.index_pairs(stored.tenant, *index, entry, stored.annotation.metadata());
+        }
+    }
+
+    fn cache_greeting(&mut self, object: Annotated, value: &[u8]) {
+        if let Annotated::Order(order) = object
+            && ObjectType::of_order(order) == Some(ObjectType::Envelope)
+            && value.len() <= GREETING_BYTES_MAX
+            && let Some(key) = StoredAnnotation::ciphertext(value).and_then(KeyId::of)
+        {
+            self.orders.note_greeting(order, Greeting { value: value.into(), key });
         }
     }
 
@@ -230,7 +295,7 @@ impl Ledger {
         });
         let annotation = request.command.annotation().unwrap_or_default();
         let new = StoredAnnotation { tenant, annotation: annotation.with_memo_of(&old.annotation) };
-        let value = new.protected(self.output.author);
+        let value = new.protected(&self.output.author);
         self.store_annotation(object, &value);
         // The update's event shows this version, whatever comes later.
         self.store_annotation(Annotated::Transfer(self.transfer_at(position)), &value);

@@ -15,7 +15,7 @@ use crate::history::children::{ChildScan, Direction};
 use crate::model::account_kind::AccountKind;
 use crate::model::annotation::Annotation;
 use crate::model::id::{OrderId, TenantId, TransferId};
-use crate::privacy::Cipher;
+use crate::privacy::{Author, Cipher};
 use crate::protocol::child::{Family, Parent};
 use crate::protocol::message::{Annotated, StoredAnnotation};
 
@@ -28,6 +28,9 @@ const SPANS: Family = Family(34);
 
 /// Begins an encrypted annotation. No tenant's number is encoded so.
 const ENCRYPTED: &[u8] = &[0xff];
+
+/// An empty memo and no pairs, encoded.
+const NO_REFERENCES: &[u8] = &[0, 0];
 
 /// A span has 65,536 log entries, so that most pages of a statement fall into a few spans.
 const SPAN_BITS: u32 = 16;
@@ -86,16 +89,26 @@ impl StoredAnnotation {
     }
 
     /// Its stored form. An encrypted one has its references in plain, and then the ciphertext of the rest.
-    pub(crate) fn protected(&self, cipher: Cipher) -> Vec<u8> {
-        if cipher == Cipher::Plain {
+    pub(crate) fn protected(&self, author: &Author) -> Vec<u8> {
+        if author.cipher == Cipher::Plain {
             return self.bytes();
         }
         let (references, personal) = self.annotation.clone().split_references();
-        let references = Self { tenant: self.tenant, annotation: references }.bytes();
-        let Cipher::Key(key) = cipher else { return references };
-        let mut plain = Vec::with_capacity(64);
+        let references = Self { tenant: self.tenant, annotation: references };
+        let Some(key) = &author.key else { return references.bytes() };
+        let (mut plain, mut value) = (Vec::with_capacity(64), Vec::with_capacity(128));
         codec::put_cold(&personal, &mut plain);
-        [ENCRYPTED, &references, &key.encrypt(&plain)].concat()
+        value.extend_from_slice(ENCRYPTED);
+        codec::put_cold(&references, &mut value);
+        key.encrypt(&plain, &mut value);
+        value
+    }
+
+    /// The ciphertext of [`Self::encrypted`]. Most annotations have no references to decode.
+    pub(crate) fn ciphertext(value: &[u8]) -> Option<&[u8]> {
+        let rest = value.strip_prefix(ENCRYPTED)?;
+        let (_, length) = codec::take_cold::<TenantId>(rest).ok()?;
+        rest.get(length..)?.strip_prefix(NO_REFERENCES).or_else(|| Some(Self::encrypted(value)?.1))
     }
 
     /// The references and the ciphertext in a stored form, unless that is plain.

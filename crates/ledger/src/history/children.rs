@@ -118,6 +118,13 @@ impl Ledger {
         self.add_child_at(parent, self.now, value)
     }
 
+    /// Like [`Self::add_child`], without copying the value.
+    pub(crate) fn add_shared_child(&mut self, parent: Parent, value: Arc<[u8]>) {
+        let sequence = self.next_sequence(self.now);
+        self.count_child(&value);
+        self.recent.keep_shared_child(self.now, (parent, sequence), value);
+    }
+
     /// Writes a backdated child record. [`Self::newest_child`] must not be used on such a parent.
     pub(crate) fn add_child_at(&mut self, parent: Parent, at: Time, value: &[u8]) -> Sequence {
         let sequence = self.next_sequence(at);
@@ -128,9 +135,13 @@ impl Ledger {
     /// Writes a child record under a sequence that the caller derives. Its time must not be in the
     /// future, and the parent must never get the same sequence twice: volumes could not be merged.
     pub(crate) fn put_child(&mut self, parent: Parent, sequence: Sequence, value: &[u8]) {
+        self.count_child(value);
+        self.recent.keep_child(self.now, (parent, sequence), value);
+    }
+
+    const fn count_child(&mut self, value: &[u8]) {
         let bytes = value.len().saturating_add(CHILD_OVERHEAD_BYTES);
         self.output.child_bytes = self.output.child_bytes.saturating_add(bytes);
-        self.recent.keep_child(self.now, (parent, sequence), value);
     }
 
     /// Takes a sequence that no other call returns.

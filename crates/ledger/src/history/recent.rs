@@ -595,9 +595,24 @@ impl Recent {
     }
 
     pub(crate) fn keep_child(&mut self, now: Time, key: (Parent, Sequence), value: &[u8]) {
+        self.count_child(now, key, value);
+        self.open.children.insert(key.0, key.1, value.into());
+    }
+
+    pub(crate) fn keep_shared_child(
+        &mut self,
+        now: Time,
+        key: (Parent, Sequence),
+        value: Arc<[u8]>,
+    ) {
+        self.count_child(now, key, &value);
+        self.open.children.insert(key.0, key.1, SmallBytes::Shared(value));
+    }
+
+    #[inline(always)]
+    fn count_child(&mut self, now: Time, key: (Parent, Sequence), value: &[u8]) {
         self.open.count(now, child_part(ColdName::Child(key.0, key.1), value));
         self.open.value_bytes = self.open.value_bytes.saturating_add(value.len());
-        self.open.children.insert(key.0, key.1, value.into());
     }
 
     pub(crate) fn newest_child(&self, parent: Parent) -> Option<&[u8]> {

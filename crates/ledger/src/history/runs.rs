@@ -103,18 +103,31 @@ impl<E, F: FnMut(Stored<'_>) -> Result<(), E>> Packer<F> {
     /// Stores child records, which must be in key order.
     pub(super) fn pack_children(&mut self, all: &[ChildRow<'_>]) -> Result<(), E> {
         let mut short = Vec::with_capacity(RUN_RECORDS_MAX);
-        let siblings = all.chunk_by(|(one, ..), (next, ..)| one == next);
-        for some in siblings.flat_map(|siblings| siblings.chunks(RUN_RECORDS_MAX)) {
-            if some.first().is_some_and(|(parent, ..)| **parent == Parent::JOURNAL) {
-                self.pack_blocks(some)?;
-                continue;
+        for siblings in all.chunk_by(|(one, ..), (next, ..)| one == next) {
+            match *siblings {
+                [(&Parent::JOURNAL, ..), ..] => {
+                    siblings.chunks(RUN_RECORDS_MAX).try_for_each(|some| self.pack_blocks(some))?;
+                }
+                [(parent, key, value)] => self.single(|to| to.set_child(*parent, *key, value))?,
+                _ => self.pack_siblings(siblings, &mut short)?,
             }
+        }
+        Ok(())
+    }
+
+    /// `short` is a buffer.
+    fn pack_siblings(
+        &mut self,
+        all: &[ChildRow<'_>],
+        short: &mut Vec<ShortChild>,
+    ) -> Result<(), E> {
+        for some in all.chunks(RUN_RECORDS_MAX) {
             short.clear();
             if some.len() >= RUN_RECORDS_MIN {
                 let convert =
                     |&(parent, key, value): &ChildRow<'_>| ShortChild::new(*parent, *key, value);
                 short.extend(some.iter().map_while(convert));
-                self.pack(&short)?;
+                self.pack(short)?;
             }
             self.single_children(some.get(short.len()..).unwrap_or_default())?;
         }

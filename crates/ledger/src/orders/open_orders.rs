@@ -19,6 +19,7 @@ use crate::model::amount::{Amount, Currency};
 use crate::model::id::{AccountId, OrderId, TenantId, Time};
 use crate::orders::order::Order;
 use crate::orders::product::{Links, NoProducts, Products, RefundWatch};
+use crate::protocol::message::privacy::KeyId;
 
 /// An order with its cached digest contribution, so that a change need not rehash the old state.
 #[derive(Clone, Debug)]
@@ -33,6 +34,13 @@ impl Record for StoredOrder {
     fn id(&self) -> OrderId {
         self.order.id
     }
+}
+
+/// An envelope's encrypted annotation as it is stored, and the id of its key. The key itself may be erased at any time.
+#[derive(Debug)]
+pub(crate) struct Greeting {
+    pub(crate) value: Arc<[u8]>,
+    pub(crate) key: KeyId,
 }
 
 /// An account that orders may still pay, with those orders' tenant and kind.
@@ -60,6 +68,8 @@ pub(crate) struct Orders {
     /// A cache of the orders known to have no annotation, which saves volume lookups. It may differ
     /// between replicas.
     unannotated: HashSet<OrderId, Fixed>,
+    /// A cache for the claims of open envelopes. It may differ between replicas too.
+    greetings: HashMap<OrderId, Greeting, Fixed>,
     products: &'static dyn Products,
     digest: u128,
     /// Total balances in minor units, summed from the orders independently of the postings.
@@ -91,14 +101,16 @@ impl Linked {
         if let Some(watch) = old.watches {
             self.watching.remove(&(watch, order.id));
         }
-        if let Some(name) = old.group {
-            self.grouped.remove(&(name, order.id));
+        if old.group != new.group {
+            if let Some(name) = old.group {
+                self.grouped.remove(&(name, order.id));
+            }
+            self.grouped.extend(new.group.map(|name| (name, order.id)));
         }
         if let Some(account) = old.follows {
             self.followed.remove(&account);
         }
         self.watching.extend(new.watches.map(|watch| (watch, order.id)));
-        self.grouped.extend(new.group.map(|name| (name, order.id)));
         self.followed.extend(new.follows);
     }
 }
@@ -125,6 +137,7 @@ impl Orders {
             idle: BTreeSet::new(),
             pinned: HashMap::default(),
             unannotated: HashSet::default(),
+            greetings: HashMap::default(),
             products: &NoProducts,
             digest: 0,
             balances: Balances::new(),
@@ -181,6 +194,18 @@ impl Orders {
             self.unannotated.remove(&id);
         } else if self.open.contains(&id) {
             self.unannotated.insert(id);
+        }
+    }
+
+    #[inline]
+    pub(crate) fn greeting(&self, id: &OrderId) -> Option<&Greeting> {
+        self.greetings.get(id)
+    }
+
+    /// Caches an envelope's greeting while it is open.
+    pub(crate) fn note_greeting(&mut self, id: OrderId, greeting: Greeting) {
+        if self.open.contains(&id) {
+            self.greetings.insert(id, greeting);
         }
     }
 
@@ -329,6 +354,9 @@ impl Orders {
             count_balance(&mut self.balances, &order, i128::saturating_sub);
             self.unclaimed.remove(id);
             self.unannotated.remove(id);
+            if !self.greetings.is_empty() {
+                self.greetings.remove(id);
+            }
             self.digest = self.digest.wrapping_sub(part.into());
             self.linked.update(self.products, Some(&order), None);
             self.idle.remove(&idle_key(&order));

@@ -14,7 +14,8 @@ impl Ledger {
         self.rewrite_record(&mut record, &mut |text| has_text |= !text.is_empty());
         if has_text {
             let wallet = account_of(&record).and_then(|id| self.personal(id));
-            let cipher: Cipher = wallet.map_or(self.output.author, |it| self.kept_cipher(it));
+            let cipher: Cipher =
+                wallet.map_or(self.output.author.cipher, |it| self.kept_cipher(it));
             self.rewrite_record(&mut record, &mut |text| *text = cipher.text(text));
         }
         record

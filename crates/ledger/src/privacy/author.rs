@@ -9,7 +9,7 @@ use crate::model::account_kind::AccountKind;
 use crate::model::id::{AccountId, HoldId, OrderId};
 use crate::model::key::Operation;
 use crate::orders::product::Input;
-use crate::privacy::Cipher;
+use crate::privacy::{Author, Cipher};
 use crate::protocol::audit::AuditEntry;
 use crate::protocol::batch::{Attachments, Command};
 use crate::protocol::directory::{Name, Record};
@@ -43,15 +43,15 @@ impl Ledger {
                 plain
             };
         };
-        self.output.author = self.kept_cipher(wallet);
-        if self.output.author == Cipher::Erased {
+        self.output.author = Author::new(self.kept_cipher(wallet));
+        if self.output.author.cipher == Cipher::Erased {
             return Person::of(wallet).fingerprint([0; 6]);
         }
         self.output.author.fingerprint(plain)
     }
 
-    pub(crate) const fn end_text(&mut self) {
-        self.output.author = Cipher::Plain;
+    pub(crate) fn end_text(&mut self) {
+        self.output.author = Author::default();
     }
 
     /// Whether a command repeats the one whose fingerprint is stored under its key.

@@ -54,7 +54,9 @@ impl Cipher {
             _ if text.is_empty() => String::new(),
             Self::Plain => text.to_owned(),
             Self::Key(key) => {
-                [PREFIX, &URL_SAFE_NO_PAD.encode(key.encrypt(text.as_bytes()))].concat()
+                let mut ciphertext = Vec::new();
+                key.expand().encrypt(text.as_bytes(), &mut ciphertext);
+                [PREFIX, &URL_SAFE_NO_PAD.encode(ciphertext)].concat()
             }
             Self::Erased => ERASED.to_owned(),
         }
@@ -63,8 +65,25 @@ impl Cipher {
     /// The stored form of a hash of text, from which the text cannot be guessed without the key.
     #[must_use]
     pub fn fingerprint(self, plain: u128) -> u128 {
-        let Self::Key(TextKey { id, secret }) = self else { return plain };
-        id.person.fingerprint(secret.derive(Purpose::Fingerprint, &plain.to_le_bytes()))
+        Author::new(self).fingerprint(plain)
+    }
+}
+
+/// The cipher of the request that is being executed. Its fingerprint and its text share one expansion of the key.
+#[derive(Debug, Default)]
+pub(crate) struct Author {
+    pub(crate) cipher: Cipher,
+    pub(crate) key: Option<ExpandedKey>,
+}
+
+impl Author {
+    pub(super) fn new(cipher: Cipher) -> Self {
+        Self { cipher, key: if let Cipher::Key(key) = cipher { Some(key.expand()) } else { None } }
+    }
+
+    pub(super) fn fingerprint(&self, plain: u128) -> u128 {
+        let Some(ExpandedKey { id, mac }) = &self.key else { return plain };
+        id.person.fingerprint(mac.derive(Purpose::Fingerprint, &plain.to_le_bytes()))
     }
 }
 
@@ -96,30 +115,67 @@ impl<'a> Ciphertext<'a> {
     }
 
     pub(super) fn decrypt(self, secret: Secret) -> Option<Vec<u8>> {
-        let plain = secret.stream(self.tag, self.body);
-        (secret.derive(Purpose::Tag, &plain) == self.tag).then_some(plain)
+        let (mac, mut plain) = (secret.mac(), self.body.to_vec());
+        mac.stream(self.tag, &mut plain);
+        (mac.derive(Purpose::Tag, &plain) == self.tag).then_some(plain)
+    }
+}
+
+impl KeyId {
+    pub(crate) fn of(ciphertext: &[u8]) -> Option<Self> {
+        Some(Ciphertext::read(ciphertext)?.id)
     }
 }
 
 impl TextKey {
-    pub(crate) fn encrypt(self, plain: &[u8]) -> Vec<u8> {
-        let Self { id: KeyId { person, shard }, secret } = self;
-        let tag = secret.derive(Purpose::Tag, plain);
-        [person.0.as_slice(), &shard.to_le_bytes(), &tag, &secret.stream(tag, plain)].concat()
+    fn expand(self) -> ExpandedKey {
+        ExpandedKey { id: self.id, mac: self.secret.mac() }
+    }
+}
+
+#[derive(Debug)]
+pub(crate) struct ExpandedKey {
+    id: KeyId,
+    mac: KeyedMac,
+}
+
+impl ExpandedKey {
+    /// Appends the ciphertext.
+    pub(crate) fn encrypt(&self, plain: &[u8], to: &mut Vec<u8>) {
+        let Self { id: KeyId { person, shard }, mac } = self;
+        let tag = mac.derive(Purpose::Tag, plain);
+        for part in [person.0.as_slice(), &shard.to_le_bytes(), &tag] {
+            to.extend_from_slice(part);
+        }
+        let head = to.len();
+        to.extend_from_slice(plain);
+        mac.stream(tag, to.split_at_mut(head).1);
     }
 }
 
 impl Secret {
     pub(super) fn derive<const N: usize>(self, purpose: Purpose, input: &[u8]) -> [u8; N] {
-        let mac = Hmac::<Sha256>::new_from_slice(&self.0).expect("HMAC takes any key");
-        let mac = mac.chain_update([purpose as u8]).chain_update(input).finalize().into_bytes();
-        *mac.first_chunk().expect("nothing longer than a SHA-256 is derived")
+        self.mac().derive(purpose, input)
     }
 
-    fn stream(self, tag: [u8; TAG_BYTES], bytes: &[u8]) -> Vec<u8> {
-        let (key, mut bytes) = (self.derive::<32>(Purpose::Stream, &tag), bytes.to_vec());
-        ChaCha20::new(&key.into(), &tag.into()).apply_keystream(&mut bytes);
-        bytes
+    fn mac(self) -> KeyedMac {
+        KeyedMac(Hmac::new_from_slice(&self.0).expect("HMAC takes any key"))
+    }
+}
+
+/// An HMAC that has taken its key, which is half the work for a short input.
+#[derive(Debug)]
+struct KeyedMac(Hmac<Sha256>);
+
+impl KeyedMac {
+    fn derive<const N: usize>(&self, purpose: Purpose, input: &[u8]) -> [u8; N] {
+        let mac = self.0.clone().chain_update([purpose as u8]).chain_update(input).finalize();
+        *mac.into_bytes().first_chunk().expect("nothing longer than a SHA-256 is derived")
+    }
+
+    fn stream(&self, tag: [u8; TAG_BYTES], bytes: &mut [u8]) {
+        let key = self.derive::<32>(Purpose::Stream, &tag);
+        ChaCha20::new(&key.into(), &tag.into()).apply_keystream(bytes);
     }
 }
 

@@ -21,11 +21,20 @@ const ERASED: u16 = u16::MAX;
 const PAGES_TOGETHER: usize = 16;
 
 impl Record for TextKey {
-    type Id = KeyId;
+    type Id = u128;
 
-    fn id(&self) -> KeyId {
-        self.id
+    fn id(&self) -> u128 {
+        row_id(self.id)
     }
+}
+
+/// One number is hashed and compared faster than a key id's fields.
+#[inline]
+fn row_id(KeyId { person, shard }: KeyId) -> u128 {
+    let mut bytes = [0; 16];
+    bytes[..10].copy_from_slice(&person.0);
+    bytes[10..12].copy_from_slice(&shard.to_le_bytes());
+    u128::from_le_bytes(bytes)
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Encode, Decode)]
@@ -64,8 +73,8 @@ impl Keys {
     /// A new key must be [kept](Self::keep) before the seed changes.
     pub(super) fn cipher(&self, person: Person, shard: u16) -> Cipher {
         let id = KeyId { person, shard };
-        match (self.table.get(&id), self.head.seed) {
-            (Some(key), _) => Cipher::Key(*key),
+        match (self.get(id), self.head.seed) {
+            (Some(key), _) => Cipher::Key(key),
             _ if self.is_erased(person) => Cipher::Erased,
             (None, Some(seed)) => {
                 Cipher::Key(TextKey { id, secret: Secret(seed.derive(Purpose::Key, &person.0)) })
@@ -75,24 +84,25 @@ impl Keys {
     }
 
     pub(crate) fn keep(&mut self, key: TextKey) {
-        if !self.table.contains(&key.id) && !self.is_erased(key.id.person) {
+        if !self.table.contains(&key.id()) && !self.is_erased(key.id.person) {
             self.head.has_new_keys = true;
             self.put(key);
         }
     }
 
+    /// The table must not have its id.
     fn put(&mut self, key: TextKey) {
         self.rows_digest = self.rows_digest.wrapping_add(hash::part(&key));
-        self.table.put(key);
+        self.table.put_new(key);
     }
 
     pub(super) fn is_erased(&self, person: Person) -> bool {
-        self.table.contains(&KeyId { person, shard: ERASED })
+        self.head.erased_at.is_some() && self.get(KeyId { person, shard: ERASED }).is_some()
     }
 
     pub(super) fn erase(&mut self, person: Person, shards: Shards, step: u64) {
         for shard in shards.groups().chain([ERASED]) {
-            if let Some(key) = self.table.remove(&KeyId { person, shard }) {
+            if let Some(key) = self.table.remove(&row_id(KeyId { person, shard })) {
                 self.rows_digest = self.rows_digest.wrapping_sub(hash::part(&key));
             }
         }
@@ -102,9 +112,14 @@ impl Keys {
         self.head.erased_at = Some(step);
     }
 
-    /// The key of a ciphertext, unless it was erased.
+    /// `None` if it was erased, or has not reached this shard.
+    #[inline]
+    pub(crate) fn get(&self, id: KeyId) -> Option<TextKey> {
+        self.table.get(&row_id(id)).copied()
+    }
+
     pub(crate) fn key_of(&self, ciphertext: &[u8]) -> Option<TextKey> {
-        self.table.get(&Ciphertext::read(ciphertext)?.id).copied()
+        self.get(KeyId::of(ciphertext)?)
     }
 
     pub(crate) fn decrypt(&self, ciphertext: &[u8]) -> Option<Vec<u8>> {
@@ -114,8 +129,8 @@ impl Keys {
     /// See [`crate::Present::is_fingerprint`].
     pub(super) fn is_fingerprint(&self, stored: u128, plain: u128, shard: u16) -> Option<bool> {
         let person = Person::of_fingerprint(stored);
-        match self.table.get(&KeyId { person, shard }) {
-            Some(key) => Some(Cipher::Key(*key).fingerprint(plain) == stored),
+        match self.get(KeyId { person, shard }) {
+            Some(key) => Some(Cipher::Key(key).fingerprint(plain) == stored),
             None => (!self.is_erased(person)).then_some(plain == stored),
         }
     }

@@ -19,6 +19,7 @@ mod cipher;
 pub(crate) mod keys;
 mod reveal;
 
+pub(crate) use self::cipher::Author;
 pub use self::cipher::{Cipher, ERASED, text_len};
 pub use self::reveal::{Rewrite, TextRules};
 pub use crate::protocol::message::privacy::{PrivacyMessage, Secret};
@@ -74,7 +75,7 @@ impl Ledger {
 
     /// An erased wallet's text or key has entered the log again, so nodes must purge it again.
     fn note_if_erased(&mut self, person: Person) {
-        if self.erased_at().is_some() && self.keys.is_erased(person) {
+        if self.keys.is_erased(person) {
             self.keys.head.erased_at = Some(self.index);
         }
     }
@@ -127,7 +128,7 @@ impl Present<'_> {
     /// The stored form of a text in the caller's input. See [`crate::Product::person`].
     #[must_use]
     pub fn protect(self, text: &str) -> String {
-        self.ledger.output.author.text(text)
+        self.ledger.output.author.cipher.text(text)
     }
 
     /// A wallet's cipher, for text that is not the caller's. The step needs [`crate::Effect::ShareKey`].

@@ -11,6 +11,7 @@ mod bad_inputs;
 mod channels;
 mod currencies;
 mod denials;
+mod direct_memos;
 mod directory;
 mod encoding;
 mod group_log;
@@ -36,6 +37,7 @@ mod group_replay;
 mod hex;
 #[path = "../mutants/mod.rs"]
 mod mutants;
+mod net;
 #[path = "../sample/properties.rs"]
 mod properties;
 mod receivables;

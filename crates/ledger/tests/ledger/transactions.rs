@@ -1,7 +1,6 @@
 //! Tests atomic transactions: an example for each rule, and races against a model.
 
 mod flexible;
-mod net;
 mod races;
 
 use ledger::batch::LEGS_MAX;
@@ -12,7 +11,7 @@ use ledger::{
     TransactionLeg, TransactionMode, TransactionState, TransferId, apportion,
 };
 
-use self::net::{Net, account, shards};
+use crate::net::{Net, TENANT, account, shards};
 use crate::world::{START, request};
 
 const HOLD: TransactionMode = TransactionMode::Hold { timeout_ms: 60_000 };
@@ -167,8 +166,7 @@ fn a_reserved_credit_is_posted_into_a_full_account() {
         let open = Command::Open { account: debit, currency, kind, opening: Some(amount) };
         [open, Command::Transfer { debit, credit, amount, currency }]
     });
-    let fill =
-        fill.zip(1_000..).map(|(it, key)| Request { tenant: net::TENANT, ..request(key, it) });
+    let fill = fill.zip(1_000..).map(|(it, key)| Request { tenant: TENANT, ..request(key, it) });
     let (batch, ledger) = (ledger::Batch::new(START, fill.collect()).unwrap(), &mut net.ledgers[2]);
     ledger.apply(ledger.index() + 1, &batch, &ledger.begin_fetch());
     net.run(post(id)).unwrap();

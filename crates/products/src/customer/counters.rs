@@ -61,6 +61,9 @@ pub(super) struct Committed {
 impl Count {
     /// Whether two dates fall in the same period of this counter.
     fn is_same(self, one: BusinessDate, other: BusinessDate) -> bool {
+        if one == other {
+            return true;
+        }
         match self {
             Self::Out
             | Self::Moved
@@ -68,7 +71,7 @@ impl Count {
             | Self::Codes
             | Self::OneTimeCode
             | Self::Biometric
-            | Self::Standing(_) => one == other,
+            | Self::Standing(_) => false,
             Self::ByCard | Self::Others | Self::Bills(_) => one.month() == other.month(),
             Self::Year | Self::TopUpsYear => one.year() == other.year(),
             Self::Ever | Self::TopUpsEver => true,

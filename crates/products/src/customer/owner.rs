@@ -103,6 +103,9 @@ impl Body {
         limits: &[(Count, (Limit, u64))],
         others: &Others,
     ) -> Result<Counted, Refused> {
+        if others.0.is_empty() {
+            return self.counters.count(today, minor, limits);
+        }
         let left = limits.iter().map(|&(count, (limit, most))| {
             (count, (limit, most.saturating_sub(others.used(count, today).sum())))
         });

@@ -7,18 +7,19 @@
     reason = "a test that panics has failed"
 )]
 
+mod greetings;
+
 use std::collections::BTreeMap;
 
 use ledger::{
-    AccountId, AccountKind, Amount, Authority, Batch, Books, Command, Currency, FreezeScope,
-    GroupEntry, GroupId, LEVEL_MAX, Ledger, OrderId, Participant, Products, Rejection, Request,
-    Said, Shards, compare,
+    AccountId, AccountKind, Amount, Authority, Batch, Books, ChildScan, ColdName, Command,
+    Currency, Fetched, FreezeScope, GroupEntry, GroupId, LEVEL_MAX, Ledger, OrderId, Participant,
+    Products, Rejection, Request, Said, Shards, compare,
 };
 use products::Business;
 use products::envelope::{Action, Split, Terms};
 use proptest::prelude::*;
 
-use crate::envelopes::short_path::General;
 use crate::properties::sampled;
 use crate::world::{START, request};
 
@@ -51,6 +52,12 @@ fn envelope() -> OrderId {
     OrderId::new(AccountKind::Envelope, 1 << 20, account(0).slot())
 }
 
+fn make(sender: u16) -> Command {
+    let terms = Terms { sender: account(sender), total: minor(50), shares: 5, split: Split::Even };
+    let (order, terms) = (envelope(), terms.encode());
+    Command::Make { order, currency: Currency::CNY, terms, seed: [0; 32] }
+}
+
 fn claim(receiver: u16) -> Command {
     Command::Act {
         order: envelope(),
@@ -68,22 +75,26 @@ fn freeze(number: u16) -> Command {
 
 struct Group {
     ledgers: Vec<Ledger>,
+    volumes: Vec<BTreeMap<Vec<u8>, Vec<u8>>>,
     requests: Vec<Request>,
 }
 
 impl Group {
+    /// Account 0 has paid for an envelope with five shares of 10.
     fn new() -> Self {
-        Self::with(&Business)
+        let mut group = Self::opened(&Business, LEVEL_MAX);
+        group.apply([make(0), pay(0, envelope().payee(), 50)]);
+        group
     }
 
-    /// Account 0 has paid for an envelope with five shares of 10.
-    fn with(products: &'static dyn Products) -> Self {
+    fn opened(products: &'static dyn Products, level: u32) -> Self {
         let ledger = |shard| {
             let mut ledger = Ledger::new(Books { shard, shards: shards() }).with_products(products);
-            ledger.start_at_level(LEVEL_MAX).unwrap();
+            ledger.start_at_level(level).unwrap();
             ledger
         };
-        let mut group = Self { ledgers: (0..SHARDS).map(ledger).collect(), requests: Vec::new() };
+        let (ledgers, volumes) = (0..SHARDS).map(|it| (ledger(it), BTreeMap::new())).unzip();
+        let mut group = Self { ledgers, volumes, requests: Vec::new() };
         let (currency, kind, opening) = (Currency::CNY, AccountKind::Wallet, Some(minor(OPENING)));
         group.apply((0..ACCOUNTS).map(|it| Command::Open {
             account: account(it),
@@ -91,13 +102,22 @@ impl Group {
             kind,
             opening,
         }));
-        let terms =
-            Terms { sender: account(0), total: minor(50), shares: 5, split: Split::Even }.encode();
-        group.apply([
-            Command::Make { order: envelope(), currency, terms, seed: [0; 32] },
-            pay(0, envelope().payee(), 50),
-        ]);
         group
+    }
+
+    fn fetch(&self, place: usize, batch: &Batch) -> Fetched {
+        let (ledger, volume) = (&self.ledgers[place], &self.volumes[place]);
+        let mut fetched = ledger.begin_fetch();
+        ledger.missing(batch, |name| {
+            let value = if let ColdName::Newest(parent) = name {
+                let (from, to) = ChildScan::newest(parent).key_range();
+                volume.range(from..to).next_back().map(|(_, value)| value)
+            } else {
+                volume.get(&name.key())
+            };
+            value.into_iter().for_each(|value| fetched.put(name, value).unwrap());
+        });
+        fetched
     }
 
     fn apply(&mut self, commands: impl IntoIterator<Item = Command>) -> Vec<Said> {
@@ -108,9 +128,11 @@ impl Group {
         entry
             .read(&Batch::new(START, requests).unwrap().encode().unwrap(), &self.ledgers[0])
             .unwrap();
-        let fetched = self.ledgers[0].begin_fetch();
+        let fetched: Vec<_> =
+            (0..SHARDS.into()).map(|it| self.fetch(it, entry.batch(it))).collect();
+        let all = self.ledgers.iter_mut().zip(&fetched);
         let mut all: Vec<_> =
-            self.ledgers.iter_mut().map(|it| Some(Participant::new(it, &fetched))).collect();
+            all.map(|(it, fetched)| Some(Participant::new(it, fetched))).collect();
         let (answers, _) = entry.apply(&mut all).unwrap();
         self.ledgers.iter().for_each(|ledger| ledger.audit().unwrap());
         answers
@@ -120,8 +142,9 @@ impl Group {
     fn deliver(&mut self, from: u16, to: u16) -> bool {
         let (after, mut batch) = (self.ledgers[usize::from(to)].inbox(from), Batch::empty(START));
         batch.add_deliveries(self.ledgers[usize::from(from)].deliveries(to, after));
+        let fetched = self.fetch(to.into(), &batch);
         let ledger = &mut self.ledgers[usize::from(to)];
-        let answers = ledger.apply(ledger.index() + 1, &batch, &ledger.begin_fetch()).answers;
+        let answers = ledger.apply(ledger.index() + 1, &batch, &fetched).answers;
         assert!(answers.iter().all(|said| said.now().unwrap().outcome.is_ok()), "{answers:?}");
         !answers.is_empty()
     }
@@ -212,23 +235,6 @@ fn commands() -> impl Strategy<Value = Command> {
 
 proptest! {
     #![proptest_config(sampled(400))]
-
-    #[test]
-    fn a_share_that_skips_the_channel_leaves_the_same_state(
-        entries in prop::collection::vec((commands(), 0..=ACCOUNTS, any::<bool>()), 1..12),
-    ) {
-        let mut groups = [Group::new(), Group::with(&General)];
-        for (command, receiver, settles) in entries {
-            let [short, general] = groups.each_mut().map(|group| {
-                let answers = group.apply([command.clone(), claim(receiver)]);
-                if settles {
-                    group.settle();
-                }
-                (answers, group.ledgers.iter().map(Ledger::digest).collect::<Vec<_>>())
-            });
-            prop_assert_eq!(short, general);
-        }
-    }
 
     #[test]
     fn balances_follow_the_outcomes_and_cuts_add_up(

@@ -1,9 +1,10 @@
 //! The short path of a claim that pays a share.
 //!
-//! Invariant: it writes exactly what [`crate::NewShare::step`] would, so it needs no feature level.
-//! Whatever is unusual, such as a receiver that cannot be credited, is left to the general path.
+//! Invariant: it writes exactly what [`crate::NewShare::step`] would, so it needs no feature level
+//! of its own. Whatever is unusual, such as a receiver that cannot be credited, is left to the general path.
 
 use crate::cross_shard::deliver::credited;
+use crate::feature::Feature;
 use crate::history::fetched::Fetched;
 use crate::history::journal::{Journal, PostedLeg, Remote};
 use crate::ledger::Ledger;
@@ -31,19 +32,22 @@ impl Ledger {
         neighbour: &mut Self,
     ) -> bool {
         let Command::Act { order, action } = &request.command else { return false };
-        // An annotation must reach the receiver's shard ahead of the money.
-        self.annotation_of(position, request, fetched).is_none()
-            && self.pay_share(position, request.tenant, *order, action, Some(neighbour)).is_some()
+        (self.has(Feature::DirectAnnotations)
+            || self.annotation_of(position, request, fetched).is_none())
+            && self
+                .pay_share(position, request.tenant, *order, action, Some((neighbour, fetched)))
+                .is_some()
     }
 
-    /// `None` if the action took no share. Nothing has changed then.
+    /// `None` if the action took no share. Nothing has changed then. Without a neighbour, the caller
+    /// sees to the envelope's greeting.
     pub(super) fn pay_share(
         &mut self,
         position: u16,
         tenant: TenantId,
         id: OrderId,
         action: &[u8],
-        neighbour: Option<&mut Self>,
+        neighbour: Option<(&mut Self, &Fetched)>,
     ) -> Option<()> {
         // During the migration of lists, any step may have to list its order.
         if id.kind() != Some(AccountKind::Envelope) || self.is_migrating() {
@@ -55,6 +59,10 @@ impl Ledger {
         let (minor, NewShare { payout, agreed_at, body, last }) = (share.minor(), share);
         let balance = order.balance.checked_sub(payout.amount.minor());
         let balance = balance.filter(|left| (*left == 0) == last.is_some())?;
+        // An event for a sender on another shard may need the greeting ahead of it.
+        if neighbour.is_some() && last.as_ref().is_some_and(|event| !self.is_here(&event.to)) {
+            return None;
+        }
         let origin = self.origin(tenant, Some(agreed_at));
         let legs = [self.share_leg(order, payout, origin)?];
         let emptied = last.is_some().then(|| Order { balance, ..order.clone() });
@@ -65,7 +73,11 @@ impl Ledger {
             self.report_received(id, payout);
         } else {
             let payment = Payment { origin, ..self.remote_payout(position, id, currency, payout) };
-            if !neighbour.is_some_and(|to| self.hand_payout(position, &payment, to)) {
+            let is_paid = neighbour.is_some_and(|(to, fetched)| {
+                self.hand_greeting(id, fetched, to);
+                self.hand_payout(position, &payment, to)
+            });
+            if !is_paid {
                 self.channels.pay(self.shard_of(&payout.receiver), payment);
             }
         }

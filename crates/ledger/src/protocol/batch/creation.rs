@@ -35,11 +35,13 @@ impl Creation {
         let Self { order, currency, terms, seed, annotation } = self.clone();
         let command = Command::Make { order, currency, terms, seed };
         let mut request = Request { key: payment.key, tenant: payment.tenant, command };
-        if !annotation.is_empty() {
+        let mut bytes = Vec::with_capacity(128);
+        if annotation.is_empty() {
+            codec::put_hot(&request.command, &mut bytes);
+        } else {
+            // The fingerprint of a command with attachments does not use its bytes.
             request.attach(|it| it.annotation = annotation);
         }
-        let mut bytes = Vec::with_capacity(128);
-        codec::put_hot(&request.command, &mut bytes);
         let fingerprint = command_fingerprint(&request.command, &bytes);
         (request, fingerprint)
     }

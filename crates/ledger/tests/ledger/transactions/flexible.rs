@@ -5,8 +5,8 @@ use ledger::{
     Request, Reversal, TenantId, TransactionAction, TransactionLeg, TransactionMode, TransferId,
 };
 
-use super::net::{Net, account, shards};
 use super::{HOLD, balances, cause, create, freeze, legs, minor, net_at, post, reverse};
+use crate::net::{Net, account, shards};
 use crate::world::{START, request};
 
 const POST: TransactionMode = TransactionMode::Post;

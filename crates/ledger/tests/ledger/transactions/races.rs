@@ -12,8 +12,8 @@ use ledger::{
     TransactionAction, TransactionLeg, TransactionMode, TransferId,
 };
 
-use super::net::{Net, SHARDS, account, shards};
 use super::{create, minor, usd};
+use crate::net::{Net, SHARDS, account, shards};
 use crate::world::START;
 
 const ACCOUNTS: u16 = 12;

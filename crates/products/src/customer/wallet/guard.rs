@@ -90,7 +90,9 @@ impl Guard for WalletGuard {
         let mut body = Body::of(record);
         let amount = requested(&body, debit, now);
         let consent = body.authorize(Payee::of(debit.payee), amount, Way::Online, present)?;
-        let mut limits = vec![body.own_limit()];
+        // Room for the limits of the authorization and of cards too.
+        let mut limits = Vec::with_capacity(5);
+        limits.push(body.own_limit());
         limits.extend(body.class_limits(&Payments::at(directory, now)));
         limits.extend(consent.limit);
         if OrderId::of_payee(debit.payee).and_then(OrderId::kind) == Some(AccountKind::Repayment) {

@@ -170,9 +170,7 @@ impl Body {
 
     /// Removes standing authorizations with their counters.
     pub(in crate::customer) fn drop_standing(&mut self, is_dropped: impl Fn(&Standing) -> bool) {
-        let all = std::mem::take(&mut self.wallet.standing);
-        let (dropped, kept): (Vec<_>, _) = all.into_iter().partition(is_dropped);
-        self.wallet.standing = kept;
-        dropped.iter().for_each(|one| self.counters.remove(Count::Standing(one.id)));
+        let dropped = self.wallet.standing.extract_if(.., |one| is_dropped(one));
+        dropped.for_each(|one| self.counters.remove(Count::Standing(one.id)));
     }
 }

@@ -22,6 +22,10 @@ impl Product for General {
         envelopes().decide(order, on, at)
     }
 
+    fn person(&self, order: Option<&Order>, input: Input<'_>) -> Option<AccountId> {
+        envelopes().person(order, input)
+    }
+
     fn level(&self, input: Input<'_>) -> u32 {
         envelopes().level(input)
     }

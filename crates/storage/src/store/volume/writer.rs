@@ -208,7 +208,7 @@ impl Out {
             file,
             format,
             path,
-            gathered: Vec::new(),
+            gathered: Vec::with_capacity(WRITE_LEN + BLOCK_LEN_MAX),
             unsynced: 0,
             hash: Xxh3::new(),
             len: 0,

@@ -13,32 +13,32 @@ use ledger::{
 
 use crate::world::{START, request};
 
-pub(super) const SHARDS: u16 = 4;
+pub(crate) const SHARDS: u16 = 4;
 const GROUPED: u16 = 3;
-pub(super) const TENANT: TenantId = TenantId(5);
+pub(crate) const TENANT: TenantId = TenantId(5);
 
-pub(super) fn shards() -> Shards {
+pub(crate) fn shards() -> Shards {
     Shards::new(SHARDS).unwrap()
 }
 
 /// Accounts are assigned to the shards round-robin.
-pub(super) fn account(number: u16) -> AccountId {
+pub(crate) fn account(number: u16) -> AccountId {
     let bits = 0x0192_0000_0000_7000_8000_0000_0000_0000 | u128::from(number) << 12;
     AccountId::in_slot(bits, shards().first_slot(number % SHARDS))
 }
 
-pub(super) struct Net {
-    pub(super) ledgers: Vec<Ledger>,
+pub(crate) struct Net {
+    pub(crate) ledgers: Vec<Ledger>,
     volumes: Vec<BTreeMap<Vec<u8>, Vec<u8>>>,
-    pub(super) at: Time,
+    pub(crate) at: Time,
     /// Whether requests go through the group's joint step.
-    pub(super) is_joint: bool,
-    pub(super) outcomes: BTreeMap<ScopedKey, Outcome>,
+    pub(crate) is_joint: bool,
+    pub(crate) outcomes: BTreeMap<ScopedKey, Outcome>,
     keys: u64,
 }
 
 impl Net {
-    pub(super) fn new(level: u32) -> Self {
+    pub(crate) fn new(level: u32) -> Self {
         let begin = |shard| {
             let mut ledger = Ledger::new(Books { shard, shards: shards() });
             ledger.start_at_level(level).unwrap();
@@ -54,13 +54,13 @@ impl Net {
         }
     }
 
-    pub(super) fn open(&mut self, number: u16, currency: Currency, minor: u64) {
+    pub(crate) fn open(&mut self, number: u16, currency: Currency, minor: u64) {
         let (kind, opening) = (AccountKind::Wallet, Amount::from_minor(minor).ok());
         self.run(Command::Open { account: account(number), currency, kind, opening }).unwrap();
     }
 
     /// Opens an overdraft in yuan. A meta group exists just long enough to grant its limit, so this works once.
-    pub(super) fn open_overdraft(&mut self, number: u16, limit: u64) {
+    pub(crate) fn open_overdraft(&mut self, number: u16, limit: u64) {
         let (account, currency, shard) = (account(number), Currency::CNY, number % SHARDS);
         self.run(Command::Open { account, currency, kind: AccountKind::Overdraft, opening: None })
             .unwrap();
@@ -77,7 +77,7 @@ impl Net {
     }
 
     /// A transaction's latest record.
-    pub(super) fn record(&self, id: TransferId) -> TransactionRecord {
+    pub(crate) fn record(&self, id: TransferId) -> TransactionRecord {
         let (scan, shard) = (ChildScan::newest(Parent::transaction(id)), usize::from(id.shard));
         let (recent, (from, to)) = (self.ledgers[shard].recent_children(&scan), scan.key_range());
         let stored = self.volumes[shard].range(from..to).next_back().map(|(_, it)| &it[..]);
@@ -85,19 +85,19 @@ impl Net {
     }
 
     /// An account's balance, and what is held of it.
-    pub(super) fn balance(&self, id: AccountId) -> (i128, u64) {
+    pub(crate) fn balance(&self, id: AccountId) -> (i128, u64) {
         let found = self.ledgers[usize::from(shards().shard(id.slot()))].account(&id).unwrap();
         (found.posted, found.held)
     }
 
     /// Sends a command, and carries messages until none is left.
-    pub(super) fn run(&mut self, command: Command) -> Outcome {
+    pub(crate) fn run(&mut self, command: Command) -> Outcome {
         let key = self.send(command).scoped_key();
         self.drain();
         self.outcomes[&key]
     }
 
-    pub(super) fn send(&mut self, command: Command) -> Request {
+    pub(crate) fn send(&mut self, command: Command) -> Request {
         self.keys += 1;
         let is_cut = matches!(command, Command::Cut { .. });
         let tenant = if is_cut { TenantId(0) } else { TENANT };
@@ -106,7 +106,7 @@ impl Net {
         request
     }
 
-    pub(super) fn submit(&mut self, request: &Request) {
+    pub(crate) fn submit(&mut self, request: &Request) {
         let shard = shards().shard(Slot::of(request.command.subject()));
         let batch = Batch::new(self.at, vec![request.clone()]).unwrap();
         let answers = if self.is_joint && shard < GROUPED {
@@ -167,7 +167,7 @@ impl Net {
     }
 
     /// Carries some messages, beginning with `repeated` ones that have arrived before. Returns whether any was new.
-    pub(super) fn carry(&mut self, from: u16, to: u16, repeated: u64, count: usize) -> bool {
+    pub(crate) fn carry(&mut self, from: u16, to: u16, repeated: u64, count: usize) -> bool {
         let inbox = self.ledgers[usize::from(to)].inbox(from);
         let messages =
             self.ledgers[usize::from(from)].deliveries(to, inbox.saturating_sub(repeated));
@@ -178,13 +178,13 @@ impl Net {
         self.ledgers[usize::from(to)].inbox(from) > inbox
     }
 
-    pub(super) fn drain(&mut self) {
+    pub(crate) fn drain(&mut self) {
         let pairs = || (0..SHARDS).flat_map(|from| (0..SHARDS).map(move |to| (from, to)));
         while pairs().filter(|(from, to)| self.carry(*from, *to, 0, 2_048)).count() > 0 {}
     }
 
     /// Advances time. A shard takes a step only if one of its timers is due.
-    pub(super) fn wait(&mut self, ms: u64) {
+    pub(crate) fn wait(&mut self, ms: u64) {
         self.at = self.at.plus_ms(ms);
         for shard in 0..SHARDS {
             if self.ledgers[usize::from(shard)].next_timer().is_some_and(|due| due <= self.at) {
@@ -194,7 +194,7 @@ impl Net {
     }
 
     /// Writes a shard's checkpoint, and restarts from it with all history in volumes.
-    pub(super) fn restart(&mut self, shard: u16) {
+    pub(crate) fn restart(&mut self, shard: u16) {
         let ledger = &mut self.ledgers[usize::from(shard)];
         let (image, mut restore) = (ledger.freeze(), Restore::new(ledger.books()));
         let records = image.history().records().map(|record| (record.key, record.value));
@@ -204,14 +204,14 @@ impl Net {
     }
 
     /// Checks what a backup checks: the shards agree on the money between them.
-    pub(super) fn check_standing(&self) {
+    pub(crate) fn check_standing(&self) {
         let standings = (0..).zip(self.ledgers.iter().map(Ledger::standing)).collect();
         assert_eq!(compare(&parts(&standings)), []);
         assert_eq!(disagreements(&standings), []);
     }
 
     /// Checks a cut if every shard has finished it, and returns whether they had.
-    pub(super) fn check_cut(&self, number: u64) -> bool {
+    pub(crate) fn check_cut(&self, number: u64) -> bool {
         let finished =
             |ledger: &Ledger| ledger.cut_of(number).filter(|it| it.is_finished()).cloned();
         let cuts: BTreeMap<_, _> = (0..).zip(self.ledgers.iter().filter_map(finished)).collect();
