@@ -40,7 +40,8 @@ impl Creation {
             codec::put_hot(&request.command, &mut bytes);
         } else {
             // The fingerprint of a command with attachments does not use its bytes.
-            request.attach(|it| it.annotation = annotation);
+            let tags = payment.command.attachments().and_then(|it| it.pair_tags.clone());
+            request.attach(|it| (it.annotation, it.pair_tags) = (annotation, tags));
         }
         let fingerprint = command_fingerprint(&request.command, &bytes);
         (request, fingerprint)
@@ -55,6 +56,14 @@ impl Request {
         let annotation = make.attachments().map(|it| it.annotation.clone()).unwrap_or_default();
         let creation = Creation { order, currency, terms, seed, annotation };
         self.attach(|it| it.creation = Some(Box::new(creation)));
+    }
+
+    /// The annotation that it stores: its creation's, or its own.
+    #[inline]
+    #[must_use]
+    pub fn annotation(&self) -> Option<&Annotation> {
+        let attached = self.command.attachments()?;
+        Some(attached.creation.as_ref().map_or(&attached.annotation, |it| &it.annotation))
     }
 
     #[inline]
