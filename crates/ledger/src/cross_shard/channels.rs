@@ -247,10 +247,10 @@ impl Channel {
         self.drop_done();
     }
 
-    /// Counts a message as sent and settled, and returns its number. The peer must have read
-    /// everything before it, and no payment may be unsettled.
-    pub(crate) fn pass(&mut self) -> u64 {
-        let number = self.last().saturating_add(1);
+    /// Counts messages as sent and settled, and returns the last one's number. The peer must have
+    /// read everything before them, and no payment may be unsettled.
+    pub(crate) fn pass(&mut self, messages: u64) -> u64 {
+        let number = self.last().saturating_add(messages);
         self.settle(number, 0);
         self.cursors.dropped = number;
         number

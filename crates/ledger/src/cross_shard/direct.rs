@@ -77,15 +77,6 @@ impl Ledger {
             && to.take_payment(position, self.books.shard, &payment).is_ok()
     }
 
-    /// Copies an envelope's annotation, if it has one. Both ledgers end as if it had gone through the
-    /// channel and [`Self::deliver_annotation`].
-    #[inline]
-    pub(crate) fn hand_greeting(&mut self, envelope: OrderId, fetched: &Fetched, to: &mut Self) {
-        if !self.orders.is_known_unannotated(&envelope) && self.copy_to(envelope, fetched, to) {
-            self.pass_to(to);
-        }
-    }
-
     /// Takes the copy of an annotation out of the channel, if it comes next. Returns whether it did, and
     /// the channel is now empty.
     #[inline(never)]
@@ -106,18 +97,23 @@ impl Ledger {
         self.outbox(to.books.shard, to.inbox(self.books.shard)).next()
     }
 
-    /// Counts a message that skipped the channel.
-    #[inline]
-    fn pass_to(&mut self, to: &mut Self) {
-        to.channels.peer(self.books.shard).applied(self.channels.peer(to.books.shard).pass());
-    }
-
-    /// Credits an order's payout. Unless it is refused, both ledgers end as if it had gone through
-    /// the channel and [`Self::deliver_payout`].
-    pub(crate) fn hand_payout(&mut self, position: u16, payment: &Payment, to: &mut Self) -> bool {
-        let is_taken = to.take_payment(position, self.books.shard, payment).is_ok();
-        if is_taken {
-            self.pass_to(to);
+    /// Copies an envelope's greeting, if it has one, and credits its share. Returns whether the share was taken. Both
+    /// ledgers end as after the channel, [`Self::deliver_annotation`] and [`Self::deliver_payout`].
+    pub(crate) fn hand_share(
+        &mut self,
+        position: u16,
+        envelope: OrderId,
+        payment: &Payment,
+        fetched: &Fetched,
+        to: &mut Self,
+    ) -> bool {
+        let (own, peer) = (self.books.shard, to.books.shard);
+        let is_greeted =
+            !self.orders.is_known_unannotated(&envelope) && self.copy_to(envelope, fetched, to);
+        let is_taken = to.take_payment(position, own, payment).is_ok();
+        let messages = u64::from(is_greeted).saturating_add(is_taken.into());
+        if messages > 0 {
+            to.channels.peer(own).applied(self.channels.peer(peer).pass(messages));
         }
         is_taken
     }

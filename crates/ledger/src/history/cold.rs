@@ -276,6 +276,7 @@ impl ColdRecord {
         codec::put_cold(content, &mut self.value);
     }
 
+    #[inline]
     pub(crate) fn set_child(&mut self, parent: Parent, sequence: Sequence, value: &[u8]) {
         self.set(&ColdName::Child(parent, sequence), &());
         self.value.extend_from_slice(value);

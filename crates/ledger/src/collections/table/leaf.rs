@@ -75,8 +75,11 @@ impl<V: Clone> Leaf<V> {
     }
 
     /// The whole page, which is copied if an image still has it.
+    #[inline]
     pub(super) fn page_mut(&mut self) -> &mut Page<V> {
-        *self = Self::Own(self.take());
+        if !matches!(self, Self::Own(_)) {
+            *self = Self::Own(self.take());
+        }
         let Self::Own(page) = self else { unreachable!("it was taken back") };
         page
     }

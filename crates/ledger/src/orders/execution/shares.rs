@@ -73,10 +73,8 @@ impl Ledger {
             self.report_received(id, payout);
         } else {
             let payment = Payment { origin, ..self.remote_payout(position, id, currency, payout) };
-            let is_paid = neighbour.is_some_and(|(to, fetched)| {
-                self.hand_greeting(id, fetched, to);
-                self.hand_payout(position, &payment, to)
-            });
+            let is_paid = neighbour
+                .is_some_and(|(to, fetched)| self.hand_share(position, id, &payment, fetched, to));
             if !is_paid {
                 self.channels.pay(self.shard_of(&payout.receiver), payment);
             }
