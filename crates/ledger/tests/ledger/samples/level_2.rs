@@ -102,6 +102,8 @@ fn attached(command: Command) -> Command {
             original: None,
             other_key: None,
             renumbered_from: None,
+            pair_tags: None,
+            signature: None,
         };
     });
     request.command
