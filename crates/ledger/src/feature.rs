@@ -291,6 +291,8 @@ features! {
         KeyedMetadata,
         /// A wallet has no device keys, and no request is signed.
         DeviceKeys,
+        /// A payment with a greeting or a memo goes through the channel, also within a group.
+        DirectAnnotations,
 
         // The products.
 
