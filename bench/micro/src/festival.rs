@@ -2,8 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use ledger::{AccountId, AccountKind, Annotated, Annotation, Command, Currency, OrderId, Request};
-use products::customer::wallet::{AUTHORIZED_MS_MAX, Payee, Verification, WalletAction, record_id};
+use ledger::{
+    AccountId, AccountKind, Annotated, Annotation, Command, Currency, OrderId, Request,
+    SIGNED_MS_MAX, Signature, Signed,
+};
+use products::customer::wallet::{Device, PublicKey, WalletAction, record_id};
 use products::customer::{self, CLASS_MAX, Identity, Proof};
 use products::envelope::{Action, Split, Terms};
 use products::tables::PAYMENTS;
@@ -21,6 +24,8 @@ const GREETING: &str = "恭喜发财，大吉大利";
 
 const PASSWORD: Proof = Proof([1; 32]);
 
+const PUBLIC_KEY: PublicKey = PublicKey { x: [1; 32], y: [2; 32] };
+
 pub(crate) fn sends() {
     let mut cluster = Cluster::new(SHARDS);
     cluster.start_counting();
@@ -28,14 +33,14 @@ pub(crate) fn sends() {
     finish("send", cluster);
 }
 
-/// Envelopes with a greeting, from protected wallets with limits. Authorizing them is not counted.
+/// Envelopes with a greeting and a device's signature, from protected wallets with limits.
 pub(crate) fn protected_sends() {
     let mut cluster = Cluster::new(SHARDS);
     cluster.publish(PAYMENTS, r#"{ "class_3_year_max_minor": 20000000 }"#);
     cluster.submit((0..OPERATIONS).flat_map(protection));
-    cluster.submit((0..OPERATIONS).map(authorization));
+    let signatures: Vec<_> = (0..OPERATIONS).map(|it| signature(&cluster, it)).collect();
     cluster.start_counting();
-    send_with(&mut cluster, OPERATIONS, 3, GREETING);
+    send_with(&mut cluster, OPERATIONS, 3, GREETING, &signatures);
     let used = |ledger: &ledger::Ledger, number| {
         let record = ledger.order(&record_id(TENANT, account_id(number)))?;
         let today = products::BusinessDate::at(ledger.now());
@@ -59,7 +64,7 @@ pub(crate) fn claims(shares: u16) {
 pub(crate) fn greeted_claims(shares: u16) {
     let mut cluster = Cluster::new(SHARDS);
     let envelopes = OPERATIONS.div_ceil(shares.into());
-    send_with(&mut cluster, envelopes, shares, GREETING);
+    send_with(&mut cluster, envelopes, shares, GREETING, &[]);
     cluster.start_counting();
     claim_all(&mut cluster, envelopes);
     for number in 0..OPERATIONS {
@@ -81,16 +86,19 @@ fn claim_all(cluster: &mut Cluster, envelopes: u64) {
     assert_eq!((cluster.tally.shares, cluster.total(AccountKind::Unclaimed)), (OPERATIONS, 0));
 }
 
-/// Gives a wallet a verified identity, a daily limit and a password, and protects it.
+/// Gives a wallet a verified identity, a daily limit, a password and a device key, and protects it.
 fn protection(number: u64) -> impl Iterator<Item = Request> {
     let account = account_id(number);
     let (order, terms) = (record_id(TENANT, account), customer::Terms { account }.encode());
     let identity = Identity { class: CLASS_MAX, is_name_checked: true, is_face_checked: true };
+    let device =
+        Device { public_key: PUBLIC_KEY, label: "Phone".to_owned(), credential_id: vec![3; 20] };
     let actions = [
         customer::Action::Identify(identity),
         customer::Action::Limit(Some(100 * TOTAL)),
         customer::Action::Password { old: None, new: Some(PASSWORD) },
         customer::Action::Wallet(WalletAction::Protect),
+        customer::Action::Wallet(WalletAction::Enrol { nonce: number, proof: PASSWORD, device }),
     ];
     let make = Command::Make { order, currency: Currency::CNY, terms, seed: [7; 32] };
     let actions = actions.map(|it| Command::Act { order, action: it.encode() });
@@ -98,20 +106,12 @@ fn protection(number: u64) -> impl Iterator<Item = Request> {
     commands.map(|(command, step)| Request { key: key(step), tenant: TENANT, command })
 }
 
-fn authorization(number: u64) -> Request {
-    let action = customer::Action::Wallet(WalletAction::Authorize {
-        nonce: number,
-        verification: Verification::Password(PASSWORD),
-        payments: vec![(Payee::of(envelope_id(number).payee()), amount(TOTAL))],
-        currency: Currency::CNY,
-        ttl_ms: AUTHORIZED_MS_MAX,
-    });
-    let order = record_id(TENANT, account_id(number));
-    Request {
-        key: key(0),
-        tenant: TENANT,
-        command: Command::Act { order, action: action.encode() },
-    }
+fn signature(cluster: &Cluster, number: u64) -> Signature {
+    let (wallet, x) = (account_id(number), PUBLIC_KEY.x);
+    let ledger = cluster.home(wallet);
+    let record = ledger.order(&record_id(TENANT, wallet)).expect("it was made");
+    let key = customer::Body::of(record).device_keys().first().expect("it was enrolled").id;
+    Signature::Verified(Signed { wallet, key, x, expires: ledger.now().plus_ms(SIGNED_MS_MAX) })
 }
 
 pub(crate) fn envelope_id(number: u64) -> OrderId {
@@ -134,12 +134,19 @@ pub(crate) fn claim(number: u64, envelopes: u64) -> Request {
 }
 
 pub(crate) fn send(cluster: &mut Cluster, envelopes: u64, shares: u16) {
-    send_with(cluster, envelopes, shares, "");
+    send_with(cluster, envelopes, shares, "", &[]);
 }
 
-fn send_with(cluster: &mut Cluster, envelopes: u64, shares: u16, greeting: &str) {
+fn send_with(
+    cluster: &mut Cluster,
+    envelopes: u64,
+    shares: u16,
+    greeting: &str,
+    signatures: &[Signature],
+) {
     let annotation = Annotation::new(greeting.to_owned(), BTreeMap::new()).expect("it is short");
     let (total, currency) = (amount(TOTAL), Currency::CNY);
+    let mut signatures = signatures.iter().copied();
     let request = |number| {
         let (sender, order) = (account_id(number), envelope_id(number));
         let terms = Terms { sender, total, shares, split: Split::Lucky }.encode();
@@ -150,6 +157,7 @@ fn send_with(cluster: &mut Cluster, envelopes: u64, shares: u16, greeting: &str)
             Command::Transfer { debit: sender, credit: order.payee(), amount: total, currency };
         let mut request = Request { key: key(number), tenant: TENANT, command: pay };
         request.create_first(&make.command);
+        request.attach(|it| it.signature = signatures.next());
         request
     };
     cluster.submit_to_group(&(0..envelopes).map(request).collect::<Vec<_>>());

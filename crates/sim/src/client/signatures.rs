@@ -56,7 +56,7 @@ impl Client {
                 (payment, Some(signed)),
             ]);
         }
-        let turn = usize::try_from(self.session.rng.below(3 * RACING as u64)).expect("a few");
+        let turn = usize::try_from(self.session.rng.below(racing.len() as u64)).expect("a few");
         racing.rotate_right(turn);
         let asking = racing.iter().cloned().map(|(request, signed)| {
             let mut session = self.session.clone();
