@@ -178,6 +178,10 @@ class Operations:
         """Creates a session for a protected wallet whose owner the tenant has signed in."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}/sessions", "keyed", [id], body=body or {}), options)
 
+    def create_device_key(self, id: str, body: m.CreateDeviceKey, **options: Unpack[WriteOptions]) -> m.DeviceKey:
+        """Enrols a phone's public key, whose signatures then stand in for the password in payments and consents."""
+        return self._transport.json(Request("POST", "/v1/accounts/{id}/device-keys", "keyed", [id], body=body), options)
+
     def create_envelope(self, body: m.CreateEnvelope, **options: Unpack[WriteOptions]) -> m.Posted:
         """Creates an envelope and funds it from the sender's account."""
         return self._transport.json(Request("POST", "/v1/envelopes", "keyed", body=body), options)
@@ -458,7 +462,7 @@ class Operations:
         return self._transport.rows(Request("GET", "/v1/credit-portfolio", "read", query=query), options)
 
     def get_protection(self, id: str, **options: Unpack[Options]) -> m.Protection:
-        """Lists an account's authorizations and limits."""
+        """Lists an account's authorizations, device keys and limits."""
         return self._transport.json(Request("GET", "/v1/accounts/{id}/protection", "read", [id]), options)
 
     def get_refund(self, id: str, **options: Unpack[Options]) -> m.Refund:
@@ -960,6 +964,10 @@ class Operations:
     def revoke_credential(self, id: str, credential: str = "", body: m.RevokeCredential | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Ends a session or a merchant key, on every gateway at once."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}/credentials/{credential}:revoke", "keyed", [id, credential], body=body or {}), options)
+
+    def revoke_device_key(self, id: str, device_key: str, body: m.RevokeDeviceKey | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Removes a device key."""
+        return self._transport.json(Request("POST", "/v1/accounts/{id}/device-keys/{device_key}:revoke", "keyed", [id, device_key], body=body or {}), options)
 
     def rotate_endpoint_secret(self, id: str, body: m.RotateEndpointSecret | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Rotates an endpoint's keys."""

@@ -769,6 +769,19 @@ class CreateCustomerSession(TypedDict):
     """How long it is valid: at most 24 hours. Default: 30 minutes."""
 
 
+class CreateDeviceKey(TypedDict):
+    """Enrols a device key."""
+
+    credential_id: NotRequired[str]
+    """For a passkey: its id of up to 256 bytes, in URL-safe Base64."""
+    label: NotRequired[str]
+    """A name by which the customer knows the device."""
+    password: str
+    """The payment password."""
+    public_key: str
+    """A P-256 key in URL-safe Base64: an uncompressed point of 65 bytes, or a SubjectPublicKeyInfo in DER."""
+
+
 class CreateMerchantKey(TypedDict):
     """Creates a merchant key."""
 
@@ -1314,6 +1327,23 @@ Why a delivery failed.
 class DescribeBillQuery(TypedDict):
     kind: BillKind
     """The kind of bill"""
+
+
+class DeviceKey(TypedDict):
+    """The public key of a customer's device."""
+
+    create_time: NotRequired[str]
+    """When it was enrolled, in log time."""
+    credential_id: NotRequired[str]
+    """A passkey's id, in URL-safe Base64."""
+    label: str
+    """The name by which the customer knows the device."""
+    name: str
+    """`accounts/acc_…/device-keys/dk_…`."""
+    public_key: str
+    """The uncompressed point, in URL-safe Base64."""
+    replayed: NotRequired[bool]
+    """Whether this is the result of an earlier request with the same key. It may have been removed since."""
 
 
 class DirectoryNode(TypedDict):
@@ -3065,6 +3095,10 @@ class RevokeCredential(TypedDict):
     """Ends a credential."""
 
 
+class RevokeDeviceKey(TypedDict):
+    """Removes a device key."""
+
+
 class RiskDecision(TypedDict):
     """A decision of the risk engine."""
 
@@ -3734,6 +3768,17 @@ class SignService(TypedDict):
     """The customers who may order from the sandbox stage on: `accounts/acc_…`."""
 
 
+class SignedItem(TypedDict):
+    """A call that a customer's device has signed, as an item of a batch. Its idempotency key is in its signature."""
+
+    body: str
+    """The JSON body, exactly as it was signed."""
+    path: str
+    """`/v1/transfers`, `/v1/multi-transfers`, `/v1/holds` or `/v1/envelopes`."""
+    signature: str
+    """The value that the header `Paycore-Signature` would have."""
+
+
 Split: TypeAlias = Literal["even", "lucky", "directed"]
 """
 How an envelope is divided.
@@ -4126,16 +4171,17 @@ class UnprotectWallet(TypedDict):
 
 
 VerificationMethod: TypeAlias = Literal[
-    "unspecified", "password", "one_time_code", "face", "fingerprint"
+    "unspecified", "password", "one_time_code", "face", "fingerprint", "device_key"
 ]
 """
-How a payer was verified. The tenant attests all but the password, and each of those has a daily limit.
+How a payer was verified. The tenant attests all but the password and a device key, and each of those has a daily limit.
 
 - `unspecified`: In a request: the password.
 - `password`: The payment password.
 - `one_time_code`: A one-time code that the tenant has sent and checked.
 - `face`: Face recognition.
 - `fingerprint`: A fingerprint.
+- `device_key`: The signature of a device key. A signed request leaves the method out.
 """
 
 
@@ -4748,7 +4794,7 @@ class CreateAuthorization(TypedDict):
     method: NotRequired[VerificationMethod]
     """Defaults to the password."""
     password: NotRequired[str]
-    """The payment password. Omit it for another method."""
+    """The payment password. Omit it for another method, and in a signed request."""
     payments: list[AuthorizedPayment]
     """One payment, or one for each leg of a transfer or row of a payroll. At most 64 can wait in a wallet."""
     ttl_ms: NotRequired[int]
@@ -6980,6 +7026,8 @@ class Protection(TypedDict):
 
     authorizations: list[Authorization]
     """The bound authorizations that can still be used, the oldest first."""
+    device_keys: NotRequired[list[DeviceKey]]
+    """The device keys, the oldest first."""
     is_protected: bool
     """Whether it is a protected wallet."""
     limits: list[WalletLimit]
@@ -7069,12 +7117,14 @@ class Request(TypedDict):
     """The body of `POST /v1/envelopes/{id}:claim`."""
     close_account: NotRequired[CloseAccount | None]
     """The body of `POST /v1/accounts/{id}:close`."""
+    create_envelope: NotRequired[CreateEnvelope | None]
+    """The body of `POST /v1/envelopes`."""
     create_transaction: NotRequired[CreateTransaction | None]
     """The body of `POST /v1/transactions`."""
     freeze_account: NotRequired[FreezeAccount | None]
     """The body of `POST /v1/accounts/{id}:freeze`."""
-    idempotency_key: str
-    """Idempotency key."""
+    idempotency_key: NotRequired[str]
+    """Idempotency key. Required, except beside `signed`."""
     multi_transfer: NotRequired[MultiTransfer | None]
     """The body of `POST /v1/multi-transfers`."""
     name: NotRequired[str]
@@ -7096,6 +7146,8 @@ class Request(TypedDict):
     """The body of `POST /v1/transactions/{id}:reverse`. The name may also be a transfer's."""
     reverse_transfer: NotRequired[ReverseTransfer | None]
     """The body of `POST /v1/transfers/{id}:reverse`."""
+    signed: NotRequired[SignedItem | None]
+    """A signed call, in place of all other fields."""
     transfer: NotRequired[Transfer | None]
     """The body of `POST /v1/transfers`."""
     unfreeze_account: NotRequired[UnfreezeAccount | None]

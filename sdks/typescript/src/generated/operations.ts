@@ -207,6 +207,11 @@ export class Operations {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/sessions", safety: "keyed", ids: [id], body }, options);
   }
 
+  /** Enrols a phone's public key, whose signatures then stand in for the password in payments and consents. */
+  createDeviceKey(id: string, body: Input<Schemas["CreateDeviceKey"]>, options?: WriteOptions): Promise<Schemas["DeviceKey"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/device-keys", safety: "keyed", ids: [id], body }, options);
+  }
+
   /** Creates an envelope and funds it from the sender's account. */
   createEnvelope(body: Input<Schemas["CreateEnvelope"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/envelopes", safety: "keyed", body }, options);
@@ -537,7 +542,7 @@ export class Operations {
     return this.#transport.rows({ method: "GET", route: "/v1/credit-portfolio", safety: "read", query }, options);
   }
 
-  /** Lists an account's authorizations and limits. */
+  /** Lists an account's authorizations, device keys and limits. */
   getProtection(id: string, options?: Options): Promise<Schemas["Protection"]> {
     return this.#transport.json({ method: "GET", route: "/v1/accounts/{id}/protection", safety: "read", ids: [id] }, options);
   }
@@ -1165,6 +1170,11 @@ export class Operations {
   /** Ends a session or a merchant key, on every gateway at once. */
   revokeCredential(id: string, credential = "", body: Input<Schemas["RevokeCredential"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/credentials/{credential}:revoke", safety: "keyed", ids: [id, credential], body }, options);
+  }
+
+  /** Removes a device key. */
+  revokeDeviceKey(id: string, deviceKey: string, body: Input<Schemas["RevokeDeviceKey"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/device-keys/{device_key}:revoke", safety: "keyed", ids: [id, deviceKey], body }, options);
   }
 
   /** Rotates an endpoint's keys. */

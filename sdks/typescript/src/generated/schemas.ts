@@ -1169,7 +1169,7 @@ export interface Schemas {
   CreateAuthorization: {
     /** Defaults to the password. */
     method?: Schemas["VerificationMethod"];
-    /** The payment password. Omit it for another method. */
+    /** The payment password. Omit it for another method, and in a signed request. */
     password?: string;
     /** One payment, or one for each leg of a transfer or row of a payroll. At most 64 can wait in a wallet. */
     payments: Schemas["AuthorizedPayment"][];
@@ -1220,6 +1220,17 @@ export interface Schemas {
     label?: string;
     /** How long it is valid: at most 24 hours. Default: 30 minutes. */
     ttl_ms?: bigint;
+  };
+  /** Enrols a device key. */
+  CreateDeviceKey: {
+    /** For a passkey: its id of up to 256 bytes, in URL-safe Base64. */
+    credential_id?: string;
+    /** A name by which the customer knows the device. */
+    label?: string;
+    /** The payment password. */
+    password: string;
+    /** A P-256 key in URL-safe Base64: an uncompressed point of 65 bytes, or a SubjectPublicKeyInfo in DER. */
+    public_key: string;
   };
   /** Creates an envelope. */
   CreateEnvelope: {
@@ -2130,6 +2141,21 @@ export interface Schemas {
   DescribeBillQuery: {
     /** The kind of bill */
     kind: Schemas["BillKind"];
+  };
+  /** The public key of a customer's device. */
+  DeviceKey: {
+    /** When it was enrolled, in log time. */
+    create_time?: string;
+    /** A passkey's id, in URL-safe Base64. */
+    credential_id?: string;
+    /** The name by which the customer knows the device. */
+    label: string;
+    /** `accounts/acc_…/device-keys/dk_…`. */
+    name: string;
+    /** The uncompressed point, in URL-safe Base64. */
+    public_key: string;
+    /** Whether this is the result of an earlier request with the same key. It may have been removed since. */
+    replayed?: boolean;
   };
   /** One receiver's share of a directed envelope. */
   DirectedShare: {
@@ -4371,6 +4397,8 @@ export interface Schemas {
   Protection: {
     /** The bound authorizations that can still be used, the oldest first. */
     authorizations: Schemas["Authorization"][];
+    /** The device keys, the oldest first. */
+    device_keys?: Schemas["DeviceKey"][];
     /** Whether it is a protected wallet. */
     is_protected: boolean;
     /** The limits that apply. */
@@ -4658,12 +4686,14 @@ export interface Schemas {
     claim_envelope?: Schemas["ClaimEnvelope"] | null;
     /** The body of `POST /v1/accounts/{id}:close`. */
     close_account?: Schemas["CloseAccount"] | null;
+    /** The body of `POST /v1/envelopes`. */
+    create_envelope?: Schemas["CreateEnvelope"] | null;
     /** The body of `POST /v1/transactions`. */
     create_transaction?: Schemas["CreateTransaction"] | null;
     /** The body of `POST /v1/accounts/{id}:freeze`. */
     freeze_account?: Schemas["FreezeAccount"] | null;
-    /** Idempotency key. */
-    idempotency_key: string;
+    /** Idempotency key. Required, except beside `signed`. */
+    idempotency_key?: string;
     /** The body of `POST /v1/multi-transfers`. */
     multi_transfer?: Schemas["MultiTransfer"] | null;
     /**
@@ -4685,6 +4715,8 @@ export interface Schemas {
     reverse_transaction?: Schemas["ReverseTransaction"] | null;
     /** The body of `POST /v1/transfers/{id}:reverse`. */
     reverse_transfer?: Schemas["ReverseTransfer"] | null;
+    /** A signed call, in place of all other fields. */
+    signed?: Schemas["SignedItem"] | null;
     /** The body of `POST /v1/transfers`. */
     transfer?: Schemas["Transfer"] | null;
     /** The body of `POST /v1/accounts/{id}:unfreeze`. */
@@ -4795,6 +4827,8 @@ export interface Schemas {
   RevokeAuthorization: Record<string, never>;
   /** Ends a credential. */
   RevokeCredential: Record<string, never>;
+  /** Removes a device key. */
+  RevokeDeviceKey: Record<string, never>;
   /** A decision of the risk engine. */
   RiskDecision: {
     /** The amount of a challenged or held payment. */
@@ -5579,6 +5613,15 @@ export interface Schemas {
     /** The customers who may order from the sandbox stage on: `accounts/acc_…`. */
     tester_accounts?: string[];
   };
+  /** A call that a customer's device has signed, as an item of a batch. Its idempotency key is in its signature. */
+  SignedItem: {
+    /** The JSON body, exactly as it was signed. */
+    body: string;
+    /** `/v1/transfers`, `/v1/multi-transfers`, `/v1/holds` or `/v1/envelopes`. */
+    path: string;
+    /** The value that the header `Paycore-Signature` would have. */
+    signature: string;
+  };
   /**
    * How an envelope is divided.
    *
@@ -6049,15 +6092,16 @@ export interface Schemas {
     password: string;
   };
   /**
-   * How a payer was verified. The tenant attests all but the password, and each of those has a daily limit.
+   * How a payer was verified. The tenant attests all but the password and a device key, and each of those has a daily limit.
    *
    *   - `unspecified`: In a request: the password.
    *   - `password`: The payment password.
    *   - `one_time_code`: A one-time code that the tenant has sent and checked.
    *   - `face`: Face recognition.
    *   - `fingerprint`: A fingerprint.
+   *   - `device_key`: The signature of a device key. A signed request leaves the method out.
    */
-  VerificationMethod: "unspecified" | "password" | "one_time_code" | "face" | "fingerprint";
+  VerificationMethod: "unspecified" | "password" | "one_time_code" | "face" | "fingerprint" | "device_key";
   /** Starts a verified binding. */
   VerifyCard: {
     /** The issuing bank's name in the cluster configuration. */
