@@ -336,7 +336,9 @@ async fn record_requests(
     while let Some(frame) = sent.recv().await {
         for record in records(&frame.records) {
             let request = record.and_then(|record| get_record(record, 0));
-            let request = request.expect("a gateway writes valid records");
+            let mut request = request.expect("a gateway writes valid records");
+            // The oracle knows a signed request without its signature.
+            request.attach(|it| it.signature = None);
             if let Command::Make { order, .. } | Command::Act { order, .. } = request.command.bare()
                 && matches!(order.kind(), Some(AccountKind::Charge | AccountKind::Customer))
             {
