@@ -40,6 +40,9 @@ const LEAD_MAX: Duration = Duration::from_secs(5);
 /// About a round trip and a sync, which a new leader needs for its first commit.
 const FIRST_COMMIT_LOOK: Duration = Duration::from_millis(10);
 
+/// How often a committed change looks for itself in the metrics. They stand still only if Raft has stopped.
+const METRICS_LOOKS_MAX: u32 = 100;
+
 /// The timeout for connecting to a new learner.
 const REACH_MAX: Duration = Duration::from_secs(5);
 const REACH_LOOK: Duration = Duration::from_millis(25);
@@ -453,6 +456,14 @@ where
     match changed {
         Ok(done) => {
             tracing::info!(shard, index = done.log_id.index, "the membership has changed");
+            // A lone voter can commit before its metrics show the entry, and the next change starts from them.
+            let is_shown = || {
+                *host.raft.metrics().borrow_watched().membership_config.log_id()
+                    >= Some(done.log_id)
+            };
+            for _ in (0..METRICS_LOOKS_MAX).take_while(|_| !is_shown()) {
+                runtime::sleep(FIRST_COMMIT_LOOK).await;
+            }
             Ok(DONE)
         }
         Err(RaftError::APIError(ClientWriteError::ForwardToLeader(forward))) => {

@@ -35,6 +35,7 @@ const TYPES: &[(&str, &str)] = &[
         "pending done failed bounced",
     ),
     ("customer", "changed password_changed password_locked"),
+    ("device_key", "created revoked"),
     ("envelope", "created paid opened emptied expired closed"),
     ("hold", "placed posted released expired extended"),
     ("transaction", "held posted voided expired"),
