@@ -79,6 +79,13 @@ groups:
         annotations:
           summary: "{{ $value | humanize }} requests a second are refused as OVERLOADED"
           action: "Check which stage is slow (paycore_operation_duration_seconds), and whether one account gets most of the load."
+      - alert: PaycoreShedding
+        expr: sum by (job, priority) (rate(paycore_gateway_requests_shed_total[2m])) > 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Gateways shed {{ $value | humanize }} requests a second of priority {{ $labels.priority }}"
+          action: "The cluster gets more than it can serve. See who waits in paycore_gateway_priority_duration_seconds, then add groups or gateways, or set a rate limit."
 
   - name: paycore-processes
     rules:

@@ -144,6 +144,7 @@ tests:
       - {series: 'paycore_gateway_leader_known{job="paycore",instance="g1",shard="0"}', values: '0x45'}
       - {series: 'paycore_gateway_requests_total{job="paycore",instance="g1",outcome="unknown"}', values: '0+60x45'}
       - {series: 'paycore_operations_total{job="paycore",instance="n1",kind="transfer",outcome="OVERLOADED"}', values: '0+600x45'}
+      - {series: 'paycore_gateway_requests_shed_total{job="paycore",instance="g1",priority="bulk"}', values: '0+600x45'}
       - {series: 'paycore_disk_has_room{job="paycore",instance="n1"}', values: '0x45'}
       - {series: 'paycore_pulse_seconds{job="paycore",instance="n1"}', values: '2x45'}
       - {series: 'paycore_process_start_timestamp_seconds{job="paycore",instance="n1"}', values: '0+60x45'}
@@ -196,6 +197,7 @@ tests:
           - {labels: '{alertname="PaycoreRestarting"}', value: 1}
           - {labels: '{alertname="PaycoreScrubFound"}', value: 1}
           - {labels: '{alertname="PaycoreScrubLate"}', value: 1}
+          - {labels: '{alertname="PaycoreShedding"}', value: 1}
           - {labels: '{alertname="PaycoreSlowSync"}', value: 1}
           - {labels: '{alertname="PaycoreSlowTurns"}', value: 1}
 

@@ -22,6 +22,7 @@ export interface Shard {
 }
 export interface Traffic {
   uptime_ms: number; posted: number; rejected: number; failed: number; latency: { max_micros: number; calls: number }[];
+  priorities: { priority: string; calls: number; total_micros: number; shed: number }[];
 }
 export interface Cluster { nodes: ClusterNode[]; shards: Shard[]; traffic: Traffic }
 export interface AuditSum {

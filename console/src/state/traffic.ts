@@ -12,7 +12,11 @@ export interface Sample {
   /** In milliseconds. Undefined if no call ended between the readings. */
   median?: number;
   p99?: number;
+  priorities: PrioritySample[];
 }
+
+/** Calls and shed requests a second, and the mean duration of those calls in milliseconds. */
+export interface PrioritySample { priority: string; calls: number; mean?: number; shed: number }
 
 /** The upper bound of the bucket that holds the quantile. */
 function quantile(before: Traffic, after: Traffic, part: number): number | undefined {
@@ -24,8 +28,14 @@ function quantile(before: Traffic, after: Traffic, part: number): number | undef
 
 function sample(before: Traffic, after: Traffic): Sample {
   const answered = after.posted + after.rejected - before.posted - before.rejected;
-  const rate = (answered * 1000) / (after.uptime_ms - before.uptime_ms);
-  return { rate, median: quantile(before, after, 0.5), p99: quantile(before, after, 0.99) };
+  const perSecond = (count: number) => (count * 1000) / (after.uptime_ms - before.uptime_ms);
+  const priorities = after.priorities.map((now, index) => {
+    const then = before.priorities[index] ?? now;
+    const calls = now.calls - then.calls;
+    const mean = calls > 0 ? (now.total_micros - then.total_micros) / calls / 1000 : undefined;
+    return { priority: now.priority, calls: perSecond(calls), mean, shed: perSecond(now.shed - then.shed) };
+  });
+  return { rate: perSecond(answered), median: quantile(before, after, 0.5), p99: quantile(before, after, 0.99), priorities };
 }
 
 /** The cluster's status and its latest samples, kept current while the calling component lives. */

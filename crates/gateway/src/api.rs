@@ -15,6 +15,7 @@ use crate::auth::Access;
 use crate::cluster_check::Findings;
 use crate::directory::Follower;
 use crate::leases::Leases;
+use crate::priority;
 use crate::reads::Reads;
 use crate::services::buckets::Merchants;
 use crate::services::events::Watchers;
@@ -74,7 +75,9 @@ impl Api {
     /// Like [`Self::one`], for a method that looks at the error.
     pub(crate) async fn write_one<T: ToIntent>(&self, call: Request<T>) -> Written {
         let (grant, caller) = self.authorize_write(&call)?;
-        self.writer.write(grant.read(call.get_ref()), caller).await
+        let intent = grant.read(call.get_ref())?;
+        self.router.take_turn(grant.tenant, priority::of(&intent.request.command)).await?;
+        self.writer.write(Ok(intent), caller).await
     }
 
     /// Authorizes and carries out a lending decision.

@@ -2,12 +2,16 @@
 //!
 //! All workers share the same atomic counters. The gateway's bounds are exact. A tenant's share is
 //! checked before it is taken, so each additional worker can exceed it by one request.
+//!
+//! A backlog fills the budget, while work that is served at once needs little of it. So each priority
+//! has a small reserve beyond the bounds, which no other can take.
 
 mod counter;
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 
+use group_commit::Priority;
 use ledger::TenantId;
 
 use self::counter::Counter;
@@ -16,6 +20,9 @@ use crate::pool::PerTenant;
 /// A tenant may hold up to this multiple of what is still free. That comes to three quarters of
 /// what the other tenants leave.
 const HELD_PER_FREE: usize = 3;
+
+/// A priority's reserve is this part of the bounds.
+const RESERVE_DIVISOR: usize = 32;
 
 /// One worker's handle on the gateway's budget.
 #[derive(Debug)]
@@ -26,6 +33,8 @@ pub(crate) struct Budget {
     tenants: OnceLock<Arc<PerTenant<Usage>>>,
     /// The entries of `tenants` that this worker has used, so that a call does not take the shared lock.
     seen: PerTenant<Arc<Usage>>,
+    /// By priority. A reserve has none of its own.
+    reserves: Vec<Arc<Self>>,
 }
 
 #[derive(Debug, Default)]
@@ -45,7 +54,14 @@ impl Counter {
 
 impl Budget {
     pub(crate) fn new(requests: usize, bytes: usize) -> Arc<Self> {
+        let reserve =
+            |_| Self::with(requests / RESERVE_DIVISOR, bytes / RESERVE_DIVISOR, Vec::new());
+        Self::with(requests, bytes, Priority::ALL.map(reserve).into())
+    }
+
+    fn with(requests: usize, bytes: usize, reserves: Vec<Arc<Self>>) -> Arc<Self> {
         Arc::new(Self {
+            reserves,
             requests: Arc::new(Counter::new(requests)),
             bytes: Arc::new(Counter::new(bytes)),
             tenants: OnceLock::new(),
@@ -59,6 +75,7 @@ impl Budget {
             requests: Arc::clone(&self.requests),
             bytes: Arc::clone(&self.bytes),
             tenants: self.tenants.clone(),
+            reserves: self.reserves.iter().map(|reserve| reserve.for_worker()).collect(),
             seen: PerTenant::new(),
         })
     }
@@ -66,6 +83,7 @@ impl Budget {
     /// Limits each tenant to its share. Call it before [`Self::for_worker`].
     pub(crate) fn share_by_tenant(&self) {
         self.tenants.get_or_init(|| Arc::new(PerTenant::new()));
+        self.reserves.iter().for_each(|reserve| reserve.share_by_tenant());
     }
 
     fn usage(&self, tenant: TenantId) -> Option<Arc<Usage>> {
@@ -75,19 +93,32 @@ impl Budget {
     }
 
     pub(crate) fn requests_taken(&self) -> usize {
-        self.requests.taken()
+        self.reserves
+            .iter()
+            .map(|it| it.requests.taken())
+            .fold(self.requests.taken(), usize::saturating_add)
     }
 
     /// Whether `requests` more would fit now. A batch above the bound counts as the bound. Nothing
     /// is reserved, so the answer can become stale.
-    pub(crate) fn has_room(&self, tenant: TenantId, requests: usize) -> bool {
-        let max = self.requests.max;
-        self.requests_taken().saturating_add(requests.min(max)) <= max
+    pub(crate) fn has_room(&self, tenant: TenantId, priority: Priority, requests: usize) -> bool {
+        self.fits(tenant, requests, requests.min(self.requests.max))
+            || self
+                .reserves
+                .get(priority as usize)
+                .is_some_and(|it| it.fits(tenant, requests, requests))
+    }
+
+    fn fits(&self, tenant: TenantId, requests: usize, counted: usize) -> bool {
+        self.requests.taken().saturating_add(counted) <= self.requests.max
             && self.usage(tenant).is_none_or(|own| self.requests.is_fair(&own.requests, requests))
     }
 
     pub(crate) fn bytes_taken(&self) -> usize {
-        self.bytes.taken()
+        self.reserves
+            .iter()
+            .map(|it| it.bytes.taken())
+            .fold(self.bytes.taken(), usize::saturating_add)
     }
 }
 
@@ -99,17 +130,31 @@ pub(crate) struct Permit {
     usage: Option<Arc<Usage>>,
     requests: usize,
     bytes: usize,
+    /// Its shares of the reserves, by priority. Empty until it needs one.
+    reserved: Vec<Self>,
 }
 
 impl Permit {
     pub(crate) const fn empty(budget: Arc<Budget>) -> Self {
-        Self { budget, usage: None, requests: 0, bytes: 0 }
+        Self { budget, usage: None, requests: 0, bytes: 0, reserved: Vec::new() }
     }
 
     /// Reserves one more request of `bytes`. Returns `false` and reserves nothing if the gateway or
-    /// the tenant's share is full.
+    /// the tenant's share is full, and so is the priority's reserve.
     #[must_use]
-    pub(crate) fn grow(&mut self, tenant: TenantId, bytes: usize) -> bool {
+    pub(crate) fn grow(&mut self, tenant: TenantId, priority: Priority, bytes: usize) -> bool {
+        self.take(tenant, bytes) || self.take_reserve(tenant, priority, bytes)
+    }
+
+    #[cold]
+    fn take_reserve(&mut self, tenant: TenantId, priority: Priority, bytes: usize) -> bool {
+        if self.reserved.is_empty() {
+            self.reserved.extend(self.budget.reserves.iter().cloned().map(Self::empty));
+        }
+        self.reserved.get_mut(priority as usize).is_some_and(|it| it.take(tenant, bytes))
+    }
+
+    fn take(&mut self, tenant: TenantId, bytes: usize) -> bool {
         if self.requests == 0 {
             self.usage = self.budget.usage(tenant);
         }
@@ -156,14 +201,34 @@ mod tests {
         let (budget, shop) = (Budget::new(3, 100), TenantId(1));
         let mut first = Permit::empty(Arc::clone(&budget));
         let mut second = Permit::empty(Arc::clone(&budget));
-        assert!(first.grow(shop, 60) && !first.grow(shop, 60) && first.grow(shop, 40));
-        assert!(!second.grow(shop, 1), "no bytes left");
-        assert!(budget.has_room(shop, 1) && !budget.has_room(shop, 2));
-        assert!(first.grow(shop, 0) && !second.grow(shop, 0), "no requests left");
+        assert!(first.take(shop, 60) && !first.take(shop, 60) && first.take(shop, 40));
+        assert!(!second.take(shop, 1), "no bytes left");
+        assert!(
+            budget.has_room(shop, Priority::Bulk, 1) && !budget.has_room(shop, Priority::Bulk, 2)
+        );
+        assert!(first.take(shop, 0) && !second.take(shop, 0), "no requests left");
         drop(first);
-        assert!(second.grow(shop, 100));
+        assert!(second.take(shop, 100));
         drop(second);
         assert_eq!(budget.requests.taken(), 0);
         assert_eq!(budget.bytes.taken(), 0);
+    }
+
+    #[test]
+    fn a_backlog_leaves_each_other_priority_its_reserve() {
+        let (budget, shop) = (Budget::new(320, 32_000), TenantId(1));
+        let mut permit = Permit::empty(Arc::clone(&budget));
+        let mut fill = |priority| (0..).take_while(|_| permit.grow(shop, priority, 1)).count();
+        assert_eq!(
+            [Priority::Bulk, Priority::View, Priority::Merchant].map(&mut fill),
+            [330, 10, 10]
+        );
+        assert!(budget.has_room(shop, Priority::Payment, 10));
+        assert!(
+            !budget.has_room(shop, Priority::Payment, 11)
+                && !budget.has_room(shop, Priority::Bulk, 1)
+        );
+        drop(permit);
+        assert_eq!((budget.requests_taken(), budget.bytes_taken()), (0, 0));
     }
 }

@@ -3,25 +3,25 @@
 //! A send may take several steps, and a signature belongs to one caller. So each goes the way of a single call, beside the rest of
 //! its batch. They still share the frames to the leaders, and the requests to the risk engine.
 
-use futures::future::{BoxFuture, ready};
-use futures::stream::FuturesUnordered;
-use futures::{FutureExt, StreamExt};
+use futures::future::{BoxFuture, OptionFuture, ready};
+use futures::{FutureExt, StreamExt, stream};
+use group_commit::{Lane, Priority};
 use prost::Message;
 use tonic::Status;
 use wire::convert::{Refusal, invalid};
 use wire::proto::v1;
 use wire::proto::v1::request::Command;
+use wire::status::GatewayLimit;
 use wire::{Failure, Unary};
 
 use crate::api::Api;
 use crate::auth::Grant;
+use crate::priority::GATHERED_MAX;
+use crate::turnstile::{SIGNED_CALL, SINGLE_CALL, Shed};
 use crate::write::{Caller, WriteError, Written};
 
 /// How many calls of one batch are under way at once.
 const AT_ONCE: usize = 1_024;
-
-/// Signatures that are verified before the thread serves others: about a millisecond's work.
-const VERIFIED_IN_A_ROW: usize = 16;
 
 #[derive(Debug)]
 pub enum OwnCall {
@@ -80,6 +80,21 @@ impl OwnCall {
         request.command.take_if(is_call).map(Self::Item)
     }
 
+    /// Its priority and its cost at the turnstile.
+    fn weight(&self) -> (Priority, usize) {
+        let (is_send, cost) = match self {
+            Self::Item(Command::Signed(signed)) => {
+                (signed.method == v1::CreateEnvelopeRequest::PATH, SIGNED_CALL)
+            }
+            Self::Signed { command, .. } => {
+                (matches!(command, Command::CreateEnvelope(_)), SIGNED_CALL)
+            }
+            Self::Item(_) => (true, SINGLE_CALL),
+            Self::Refused(_) => (false, 1),
+        };
+        (if is_send { Priority::Bulk } else { Priority::Payment }, cost)
+    }
+
     /// The request that a signed item has for a method.
     ///
     /// # Errors
@@ -118,28 +133,29 @@ impl Api {
             return Box::pin(ready(Vec::new()));
         }
         let admitted = grant.charge(calls.0.len());
-        Box::pin(async move {
-            let (mut running, mut outcomes) = (FuturesUnordered::new(), Vec::new());
-            for (number, (place, call)) in calls.0.into_iter().enumerate() {
-                let opened = if number < admitted {
-                    self.open_call(call, grant)
-                } else {
-                    Err(Failure::RateLimited.into())
+        let highest = if calls.0.len() > GATHERED_MAX { Priority::Bulk } else { Priority::Payment };
+        // All take their places at once, so that batches are served one after another and not side by side.
+        let queued = calls.0.into_iter().enumerate().map(|(number, (place, call))| {
+            let (priority, cost) = call.weight();
+            let lane = Lane::new(priority.max(highest), grant.tenant.0);
+            let turn = (number < admitted).then(|| self.router.turnstile.pass(lane, cost));
+            async move {
+                let opened = match OptionFuture::from(turn).await {
+                    Some(Ok(())) => self.open_call(call, lane.priority, grant),
+                    Some(Err(Shed)) => {
+                        Err(self.router.shed(lane.priority, GatewayLimit::Priority).into())
+                    }
+                    None => Err(Failure::RateLimited.into()),
                 };
-                running.push(self.outcome_of(place, opened, caller));
-                if running.len() >= AT_ONCE {
-                    outcomes.extend(running.next().await);
-                }
-                if number > 0 && number.is_multiple_of(VERIFIED_IN_A_ROW) {
-                    // Starts those that are verified.
-                    outcomes.extend(running.next().now_or_never().flatten());
-                    tokio::task::yield_now().await;
-                }
+                // Boxed, so that a call that waits for its turn takes little memory.
+                Box::pin(self.outcome_of(place, opened, caller)).await
             }
-            outcomes.extend(running.collect::<Vec<_>>().await);
+        });
+        let outcomes = stream::iter(Vec::from_iter(queued)).buffer_unordered(AT_ONCE).collect();
+        Box::pin(outcomes.map(|mut outcomes: Vec<(usize, v1::Outcome)>| {
             outcomes.sort_unstable_by_key(|(place, _)| *place);
             outcomes
-        })
+        }))
     }
 
     async fn outcome_of(
@@ -160,24 +176,35 @@ impl Api {
     }
 
     /// A call's request, and its grant with the signature. Under overload nothing is verified.
-    fn open_call(&self, call: OwnCall, grant: &Grant) -> Result<(Command, Grant), WriteError> {
+    fn open_call(
+        &self,
+        call: OwnCall,
+        priority: Priority,
+        grant: &Grant,
+    ) -> Result<(Command, Grant), WriteError> {
         grant.check_moves()?;
-        if self.router.is_too_full_for(grant.tenant, 1) {
-            return Err(Failure::Overloaded.into());
+        if self.router.is_too_full_for(grant.tenant, priority, 1) {
+            return Err(self.router.shed(priority, GatewayLimit::Requests).into());
         }
+        let admit = |command: Command| {
+            if let Command::CreateEnvelope(asked) = &command {
+                self.check_room_for_send(grant, asked)?;
+            }
+            Ok::<_, Status>(command)
+        };
         let (command, signature) = match call {
             OwnCall::Item(Command::Signed(signed)) => {
                 let v1::SignedRequest { method, request, signature } = *signed;
-                let command = OwnCall::command(&method, &request)?;
+                let command = admit(OwnCall::command(&method, &request)?)?;
                 (
                     command,
                     self.verify_signature(&signature.unwrap_or_default(), &method, "", &request)?,
                 )
             }
             OwnCall::Refused(refusal) => return Err(refusal.into()),
-            OwnCall::Item(command) => return Ok((command, grant.clone())),
+            OwnCall::Item(command) => return Ok((admit(command)?, grant.clone())),
             OwnCall::Signed { command, signature, call, idempotency_key, body } => (
-                command,
+                admit(command)?,
                 self.verify_signature(&signature, &call, &idempotency_key, body.as_bytes())?,
             ),
         };

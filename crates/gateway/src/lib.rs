@@ -19,6 +19,9 @@
 //! same records with the same keys until their deadlines. That is safe because the ledger, not the
 //! network, provides exactly-once.
 //!
+//! Under overload, each queue on that way serves its lanes by priority (`priority.rs`) and by tenant: the `turnstile` before the work
+//! on a call, the `budget`, and the links.
+//!
 //! Invariants:
 //! - A gateway keeps nothing that a restart would miss (A9).
 //! - A request that may have been proposed is never reported as not proposed. If its stream broke
@@ -45,6 +48,7 @@ mod nodes;
 mod outer;
 mod pair_tags;
 mod pool;
+mod priority;
 mod reads;
 mod services;
 mod session;
@@ -54,6 +58,7 @@ pub mod simulated;
 mod trace;
 mod traffic;
 mod trial_balance;
+mod turnstile;
 mod unread;
 mod write;
 

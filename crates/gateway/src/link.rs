@@ -11,6 +11,7 @@
 
 mod driver;
 mod frame;
+mod lanes;
 mod queue;
 mod routes;
 mod search;
@@ -21,7 +22,8 @@ use std::sync::Arc;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use ledger::{BatchError, Directory, Request, Shards};
+use group_commit::{Lane, Priority};
+use ledger::{Directory, Request, Shards};
 use tokio::sync::watch;
 use wire::proto::cluster::Leader;
 
@@ -40,6 +42,15 @@ pub(crate) use search::{pause, voters};
 pub(crate) struct Link {
     shard: u16,
     routes: Arc<Routes>,
+}
+
+/// Why a request is not queued.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Unqueued {
+    /// It is too large for a record.
+    TooLarge,
+    /// Its lane's backlog is too old.
+    Shed,
 }
 
 /// A report that a node refused a read because it is not the leader.
@@ -95,16 +106,20 @@ impl Link {
     }
 
     /// Queues a request. Its reply will be stored at index `place` of `call`.
-    ///
-    /// # Errors
-    /// If the request is too large for a record. Nothing is queued then.
     pub(crate) fn push(
         &self,
         request: &Request,
+        priority: Priority,
         call: &Arc<Call>,
         place: usize,
-    ) -> Result<(), BatchError> {
-        self.routes.submit(self.shard, |queue| queue.push(self.shard, request, call, place))
+    ) -> Result<(), Unqueued> {
+        self.routes
+            .submit(self.shard, |queue| queue.push(self.shard, request, priority, call, place))
+    }
+
+    /// Whether a request of this lane would be shed now.
+    pub(crate) fn sheds(&self, lane: Lane) -> bool {
+        self.routes.with_queue(self.group(), |queue| queue.sheds(lane))
     }
 
     /// The shard's leader, for readiness and metrics. It does not drop to `None` during a short

@@ -7,6 +7,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
+use group_commit::Priority;
 use metrics::{Counter, Histogram, Recorder, counter, histogram};
 use tokio::sync::watch;
 
@@ -16,6 +17,8 @@ use crate::write::Verdict;
 
 const REQUESTS: &str = "paycore_gateway_requests_total";
 const CALL: &str = "paycore_gateway_call_duration_seconds";
+const WAIT: &str = "paycore_gateway_priority_duration_seconds";
+const SHED: &str = "paycore_gateway_requests_shed_total";
 const FRAMES: &str = "paycore_gateway_frames_total";
 const FRAME: &str = "paycore_gateway_frame_duration_seconds";
 const RESENT: &str = "paycore_gateway_requests_resent_total";
@@ -26,6 +29,11 @@ const CALLED: &str = "paycore_gateway_bank_callbacks_total";
 pub const SERIES: &[(&str, &str)] = &[
     (REQUESTS, "Requests answered, by outcome: posted, rejected, refused, failed or unknown."),
     (CALL, "Time from receiving a call, a batch or a session's frame to its last reply."),
+    (
+        WAIT,
+        "The same time for the calls that were sent on, by priority: finishing, merchant, payment, bulk or view.",
+    ),
+    (SHED, "Requests and reads that the gateway refused as OVERLOADED, by priority."),
     (FRAMES, "Frames sent to the shards' leaders."),
     (FRAME, "How long a leader took to answer a frame."),
     (
@@ -48,7 +56,7 @@ const SECONDS: &[f64] = &[
 ];
 
 /// The buckets of its histograms, in seconds.
-pub const BUCKETS: &[(&str, &[f64])] = &[(CALL, SECONDS), (FRAME, SECONDS)];
+pub const BUCKETS: &[(&str, &[f64])] = &[(CALL, SECONDS), (WAIT, SECONDS), (FRAME, SECONDS)];
 
 /// The `outcome` label of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -93,6 +101,8 @@ pub struct Meter {
     requests: [Counter; 5],
     call: Histogram,
     session: Histogram,
+    waits: [Histogram; Priority::COUNT],
+    shed: [Counter; Priority::COUNT],
     frames: Counter,
     frame: Histogram,
     resent: Counter,
@@ -121,6 +131,8 @@ impl Meter {
             requests: Told::ALL.map(|told| counter!(REQUESTS, "outcome" => told.name())),
             call: histogram!(CALL, "door" => "call"),
             session: histogram!(CALL, "door" => "session"),
+            waits: Priority::ALL.map(|it| histogram!(WAIT, "priority" => it.name())),
+            shed: Priority::ALL.map(|it| counter!(SHED, "priority" => it.name())),
             frames: counter!(FRAMES),
             frame: histogram!(FRAME),
             resent: counter!(RESENT),
@@ -132,7 +144,7 @@ impl Meter {
     }
 
     /// The writes that were answered so far.
-    pub(crate) fn traffic(&self) -> wire::proto::v1::GatewayTraffic {
+    pub fn traffic(&self) -> wire::proto::v1::GatewayTraffic {
         self.traffic.read()
     }
 
@@ -165,6 +177,18 @@ impl Meter {
                 counter.increment(count);
             }
         }
+    }
+
+    /// Records how long a call took whose lowest priority was this.
+    pub(crate) fn waited(&self, priority: Priority, took: Duration) {
+        priority.of(&self.waits).record(took);
+        self.traffic.waited(priority, took);
+    }
+
+    /// Counts requests that are refused under overload.
+    pub(crate) fn shed(&self, priority: Priority, requests: usize) {
+        priority.of(&self.shed).increment(requests as u64);
+        self.traffic.shed(priority, requests as u64);
     }
 
     /// Counts a verdict of the risk engine.

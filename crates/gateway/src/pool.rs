@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use group_commit::{Lane, Priority};
 use ledger::TenantId;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
@@ -35,7 +36,7 @@ impl<K: Ord, T> PerUser<K, T> {
 #[derive(Debug)]
 pub struct TenantPool {
     all: Arc<Semaphore>,
-    tenants: PerTenant<Semaphore>,
+    lanes: PerUser<Lane, Semaphore>,
     tenant_max: usize,
 }
 
@@ -49,7 +50,7 @@ impl TenantPool {
     /// A pool of `max` places, of which one tenant holds at most `tenant_max`.
     #[must_use]
     pub fn new(max: usize, tenant_max: usize) -> Self {
-        Self { all: Arc::new(Semaphore::new(max)), tenants: PerTenant::new(), tenant_max }
+        Self { all: Arc::new(Semaphore::new(max)), lanes: PerUser::new(), tenant_max }
     }
 
     /// Waits for a place, behind at most `tenant_max` waiters of each other tenant. The caller
@@ -58,7 +59,12 @@ impl TenantPool {
     /// # Panics
     /// Never: the semaphores are not closed.
     pub async fn acquire(&self, tenant: TenantId) -> TenantPermit {
-        let own = self.own(tenant).acquire_owned().await.expect("it is never closed");
+        self.acquire_at(tenant, Priority::default()).await
+    }
+
+    /// Like [`Self::acquire`], where each priority of a tenant waits as a tenant of its own.
+    pub(crate) async fn acquire_at(&self, tenant: TenantId, priority: Priority) -> TenantPermit {
+        let own = self.own(tenant, priority).acquire_owned().await.expect("it is never closed");
         let shared = Arc::clone(&self.all).acquire_owned().await.expect("it is never closed");
         TenantPermit { _permits: [shared, own] }
     }
@@ -66,7 +72,7 @@ impl TenantPool {
     /// Takes a place at once, unless the tenant already holds as many as are free. So a stalled
     /// tenant takes at most half of the free places.
     pub fn try_acquire(&self, tenant: TenantId) -> Option<TenantPermit> {
-        let own = self.own(tenant);
+        let own = self.own(tenant, Priority::default());
         if self.tenant_max.saturating_sub(own.available_permits()) >= self.all.available_permits() {
             return None;
         }
@@ -74,7 +80,7 @@ impl TenantPool {
         Some(TenantPermit { _permits: [shared, own.try_acquire_owned().ok()?] })
     }
 
-    fn own(&self, tenant: TenantId) -> Arc<Semaphore> {
-        self.tenants.get(tenant, || Semaphore::new(self.tenant_max))
+    fn own(&self, tenant: TenantId, priority: Priority) -> Arc<Semaphore> {
+        self.lanes.get(Lane::new(priority, tenant.0), || Semaphore::new(self.tenant_max))
     }
 }

@@ -7,18 +7,21 @@ use std::sync::Arc;
 
 use futures::future::OptionFuture;
 use futures::{Stream, StreamExt};
+use group_commit::{Lane, Priority};
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 use tokio_stream::wrappers::UnboundedReceiverStream;
 use tonic::Status;
 use wire::convert::{Intent, Refusal, ToIntent};
 use wire::proto::gateway::payments_server::SERVICE_NAME;
 use wire::session::{Frame, Outcomes, Request};
+use wire::status::GatewayLimit;
 use wire::{Failure, status};
 
 use crate::api::{Api, check_batch_with_reads};
 use crate::auth::Grant;
 use crate::calls::{Calls, OwnCall};
 use crate::deadline;
+use crate::priority::GATHERED_MAX;
 use crate::trace::{About, TRACEPARENT};
 use crate::write::{Caller, Finished, FrameDone, Halt, Transactions, Way, Writer};
 
@@ -189,8 +192,27 @@ impl Reader {
             let refused = wanted.iter().map(|_| Err(refusal.clone().into()));
             return self.api.writer.start_frame(refused, None, caller, way).await;
         }
-        if self.api.router.is_too_full_for(grant.tenant, wanted.len()) {
-            return self.api.writer.fail_frame(wanted.len(), Failure::Overloaded, caller, way);
+        // The frame's requests are ranked one by one later. This is a guess that needs none of them read.
+        let (count, router) = (wanted.len(), &self.api.router);
+        let is_bulk = count > GATHERED_MAX && !matches!(wanted.first(), Some(Request::Claim(_)));
+        let priority = if is_bulk { Priority::Bulk } else { Priority::Payment };
+        if router.turnstile.pass(Lane::new(priority, grant.tenant.0), count).await.is_err() {
+            return self.api.writer.shed_frame(
+                count,
+                priority,
+                GatewayLimit::Priority,
+                caller,
+                way,
+            );
+        }
+        if router.is_too_full_for(grant.tenant, priority, count) {
+            return self.api.writer.shed_frame(
+                count,
+                priority,
+                GatewayLimit::Requests,
+                caller,
+                way,
+            );
         }
         let needs_reads = wanted.iter().any(Request::needs_reads);
         let transactions = needs_reads

@@ -175,7 +175,7 @@ impl Setup {
         let directory = shared.directory.subscribe();
         let (links, meta) =
             link::begin(shards, dial, &directory, limits.frames_in_flight, &meter, spawn);
-        let router = Router::new(shards, links.clone(), meta, budget);
+        let router = Router::new(shards, links.clone(), meta, budget, Arc::clone(&shared.views));
         let router = Arc::new(router.watched(Arc::clone(&meter), options.sampling));
 
         let replicas = topology.replicas().iter();

@@ -3,6 +3,7 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
+use group_commit::Priority;
 use wire::proto::v1;
 
 /// The upper bounds of the latency buckets, in microseconds, up to the longest deadline.
@@ -18,11 +19,20 @@ pub(crate) struct Traffic {
     /// Posted, rejected, refused, failed and unknown.
     requests: [AtomicU64; 5],
     calls: [AtomicU64; BOUNDS.len()],
+    priorities: [PriorityTotals; Priority::COUNT],
+}
+
+#[derive(Debug, Default)]
+struct PriorityTotals {
+    calls: AtomicU64,
+    micros: AtomicU64,
+    shed: AtomicU64,
 }
 
 impl Traffic {
     pub(crate) fn new() -> Self {
-        Self { since: Instant::now(), requests: Default::default(), calls: Default::default() }
+        let (requests, calls, priorities) = Default::default();
+        Self { since: Instant::now(), requests, calls, priorities }
     }
 
     /// Counts one call, and its requests by outcome.
@@ -36,13 +46,32 @@ impl Traffic {
         }
     }
 
+    pub(crate) fn waited(&self, priority: Priority, took: Duration) {
+        let totals = priority.of(&self.priorities);
+        totals.calls.fetch_add(1, Ordering::Relaxed);
+        totals.micros.fetch_add(took.as_micros().try_into().unwrap_or(0), Ordering::Relaxed);
+    }
+
+    pub(crate) fn shed(&self, priority: Priority, requests: u64) {
+        priority.of(&self.priorities).shed.fetch_add(requests, Ordering::Relaxed);
+    }
+
     pub(crate) fn read(&self) -> v1::GatewayTraffic {
         let [posted, rejected, refused, failed, unknown] =
             self.requests.each_ref().map(|total| total.load(Ordering::Relaxed));
         let latency = BOUNDS.into_iter().zip(&self.calls).map(|(max_micros, calls)| {
             v1::LatencyBucket { max_micros, calls: calls.load(Ordering::Relaxed) }
         });
+        let priorities = Priority::ALL.iter().zip(&self.priorities).map(|(priority, totals)| {
+            v1::PriorityTraffic {
+                priority: priority.name().to_owned(),
+                calls: totals.calls.load(Ordering::Relaxed),
+                total_micros: totals.micros.load(Ordering::Relaxed),
+                shed: totals.shed.load(Ordering::Relaxed),
+            }
+        });
         v1::GatewayTraffic {
+            priorities: priorities.collect(),
             uptime: self.since.elapsed().try_into().ok(),
             posted,
             rejected: rejected.saturating_add(refused),

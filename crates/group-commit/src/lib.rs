@@ -36,8 +36,9 @@
 //!
 //! - **G1** Each queued item is handed out exactly once: in a batch, by [`GroupCommit::cancel`], or
 //!   by [`GroupCommit::close`]. A refused item is never queued, and is returned with the error.
-//! - **G2** Order is FIFO, within and across batches. An item that does not fit ends the batch, and
-//!   smaller items behind it do not overtake it.
+//! - **G2** Each [`Lane`] is FIFO, within and across batches, and the lanes share the batches as in a
+//!   [`FairQueue`]. An item that does not fit ends the batch, and smaller items behind it do not
+//!   overtake it.
 //! - **G3** There are never two drivers.
 //! - **G4** The queue, each batch and the number of batches in flight are bounded. No batch is
 //!   empty.
@@ -60,8 +61,12 @@
 //! A drop does not create a driver, because that would run the owner's code during a shutdown or a
 //! panic.
 
+mod fair;
+mod lane;
 mod queue;
 mod turn;
 
+pub use fair::{FairQueue, Place};
+pub use lane::{Lane, Priority};
 pub use queue::{Limits, Refused, Ticket, Weight};
 pub use turn::{Batch, Driver, Flight, GroupCommit, Joined};

@@ -3,8 +3,10 @@
 //! Each method is one atomic step. `turn.rs` runs it under a single lock, which leaves little
 //! concurrency to verify.
 
-use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, Ordering};
+
+use crate::fair::{FairQueue, Place};
+use crate::lane::Lane;
 
 /// The size of an item. One item may be a frame of many requests.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -69,6 +71,7 @@ pub struct Ticket {
     /// Prevents a stale ticket from cancelling an item of another queue.
     queue: u64,
     number: u64,
+    place: Place,
 }
 
 /// The source of queue ids in this process. It guards no data, so loom need not see it.
@@ -76,7 +79,6 @@ static QUEUES: AtomicU64 = AtomicU64::new(0);
 
 #[derive(Debug)]
 struct Waiting<T> {
-    ticket: Ticket,
     weight: Weight,
     item: T,
 }
@@ -84,9 +86,8 @@ struct Waiting<T> {
 #[derive(Debug)]
 pub(crate) struct Queue<T> {
     limits: Limits,
-    next: Ticket,
-    /// In join order, and thus sorted by ticket.
-    waiting: VecDeque<Waiting<T>>,
+    id: u64,
+    waiting: FairQueue<Waiting<T>>,
     /// The total weight of `waiting`.
     weight: Weight,
     in_flight: usize,
@@ -102,8 +103,8 @@ impl<T> Queue<T> {
         assert!(batch_max.fits(waiting_max), "batch_max exceeds waiting_max");
         Self {
             limits,
-            next: Ticket { queue: QUEUES.fetch_add(1, Ordering::Relaxed), number: 0 },
-            waiting: VecDeque::new(),
+            id: QUEUES.fetch_add(1, Ordering::Relaxed),
+            waiting: FairQueue::default(),
             weight: Weight::default(),
             in_flight: 0,
             is_driven: false,
@@ -111,8 +112,13 @@ impl<T> Queue<T> {
         }
     }
 
-    /// Appends an item. Returns `true` if the caller becomes the driver.
-    pub(crate) fn join(&mut self, item: T, weight: Weight) -> Result<(Ticket, bool), Refused<T>> {
+    /// Appends an item to its lane. Returns `true` if the caller becomes the driver.
+    pub(crate) fn join(
+        &mut self,
+        lane: Lane,
+        item: T,
+        weight: Weight,
+    ) -> Result<(Ticket, bool), Refused<T>> {
         let weight = Weight { items: weight.items.max(1), ..weight };
         if !weight.fits(self.limits.batch_max) {
             return Err(Refused::TooLarge(item));
@@ -125,8 +131,8 @@ impl<T> Queue<T> {
             return Err(Refused::Full(item));
         };
 
-        let ticket = self.issue_ticket();
-        self.waiting.push_back(Waiting { ticket, weight, item });
+        let place = self.waiting.push(lane, weight.items, Waiting { weight, item });
+        let ticket = Ticket { queue: self.id, number: place.number, place };
         self.weight = sum;
         self.check();
         Ok((ticket, self.begin_turn()))
@@ -144,17 +150,16 @@ impl<T> Queue<T> {
         self.is_driven = false;
     }
 
-    /// Takes the longest prefix of the queue that fits a batch. Ends the turn if the queue is empty
-    /// or no slot is free.
-    pub(crate) fn seal(&mut self) -> Option<Vec<T>> {
+    /// Takes the longest prefix of the queue that fits a batch, but stops at `enough` requests. Ends the
+    /// turn if the queue is empty or no slot is free.
+    pub(crate) fn seal(&mut self, enough: usize) -> Option<Vec<T>> {
         assert!(self.is_driven, "G3: only the driver seals");
         if self.waiting.is_empty() || !self.has_place() {
             self.end_turn();
             return None;
         }
 
-        let (weight, len) = self.next_batch();
-        let items: Vec<T> = self.waiting.drain(..len).map(|waiting| waiting.item).collect();
+        let (weight, items) = self.take_batch(enough);
         self.weight = self.weight.minus(weight);
         self.in_flight = self.in_flight.checked_add(1).expect("G4: a slot was free");
         self.check();
@@ -166,8 +171,8 @@ impl<T> Queue<T> {
     }
 
     pub(crate) fn cancel(&mut self, ticket: Ticket) -> Option<T> {
-        let at = self.waiting.binary_search_by_key(&ticket, |waiting| waiting.ticket).ok()?;
-        let Waiting { weight, item, .. } = self.waiting.remove(at)?;
+        let place = (ticket.queue == self.id).then_some(ticket.place)?;
+        let Waiting { weight, item } = self.waiting.remove(place)?;
         self.weight = self.weight.minus(weight);
         self.check();
         Some(item)
@@ -177,11 +182,15 @@ impl<T> Queue<T> {
     pub(crate) fn close(&mut self) -> Vec<T> {
         self.is_closed = true;
         self.weight = Weight::default();
-        std::mem::take(&mut self.waiting).into_iter().map(|waiting| waiting.item).collect()
+        self.waiting.remove_all(|_| true).into_iter().map(|waiting| waiting.item).collect()
     }
 
     pub(crate) fn waiting(&self) -> Weight {
         self.weight
+    }
+
+    pub(crate) fn waiting_in(&self, lane: Lane) -> usize {
+        self.waiting.size_of(lane)
     }
 
     pub(crate) fn in_flight(&self) -> usize {
@@ -192,20 +201,19 @@ impl<T> Queue<T> {
         self.in_flight < self.limits.batches_in_flight_max
     }
 
-    fn issue_ticket(&mut self) -> Ticket {
-        let ticket = self.next;
-        let number = ticket.number.checked_add(1);
-        self.next.number = number.expect("2^64 items take centuries to join");
-        ticket
-    }
-
-    /// The weight and the number of items of the next batch, which is never empty.
-    fn next_batch(&self) -> (Weight, usize) {
-        let sums = self.waiting.iter().scan(Weight::default(), |sum, waiting| {
-            *sum = sum.plus(waiting.weight)?;
-            sum.fits(self.limits.batch_max).then_some(*sum)
-        });
-        sums.zip(1..).last().expect("G4: the first queued item fits a batch")
+    /// The weight and the items of the next batch. It is never empty, because every queued item fits a batch.
+    fn take_batch(&mut self, enough: usize) -> (Weight, Vec<T>) {
+        let (mut sum, mut items) = (Weight::default(), Vec::new());
+        while let Some(next) = self.waiting.pop_if(|next| {
+            let more = sum.plus(next.weight).filter(|more| more.fits(self.limits.batch_max));
+            more.inspect(|more| sum = *more).is_some()
+        }) {
+            items.push(next.item);
+            if sum.items >= enough {
+                break;
+            }
+        }
+        (sum, items)
     }
 
     fn check(&self) {

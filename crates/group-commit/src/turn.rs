@@ -9,6 +9,7 @@ use std::sync::{Mutex, MutexGuard};
 #[cfg(loom)]
 use loom::sync::{Mutex, MutexGuard};
 
+use crate::lane::Lane;
 use crate::queue::{Limits, Queue, Refused, Ticket, Weight};
 
 #[cfg(all(test, not(loom)))]
@@ -29,9 +30,14 @@ impl<T> GroupCommit<T> {
         Self { queue: Arc::new(Mutex::new(Queue::new(limits))) }
     }
 
-    /// Queues an item. The caller becomes the driver if there is none and a slot is free.
+    /// Queues an item in the default lane.
     pub fn join(&self, item: T, weight: Weight) -> Result<Joined<T>, Refused<T>> {
-        let (ticket, drives) = self.lock().join(item, weight)?;
+        self.join_lane(Lane::default(), item, weight)
+    }
+
+    /// Queues an item. The caller becomes the driver if there is none and a slot is free.
+    pub fn join_lane(&self, lane: Lane, item: T, weight: Weight) -> Result<Joined<T>, Refused<T>> {
+        let (ticket, drives) = self.lock().join(lane, item, weight)?;
         Ok(Joined { ticket, driver: drives.then(|| Driver::new(self)) })
     }
 
@@ -61,6 +67,11 @@ impl<T> GroupCommit<T> {
 
     pub fn waiting(&self) -> Weight {
         self.lock().waiting()
+    }
+
+    /// The requests that wait in a lane.
+    pub fn waiting_in(&self, lane: Lane) -> usize {
+        self.lock().waiting_in(lane)
     }
 
     pub fn in_flight(&self) -> usize {
@@ -118,13 +129,18 @@ impl<T> Driver<T> {
         Self { group: group.clone(), has_turn: true }
     }
 
-    /// Takes the next batch, oldest items first. Returns `None` and ends the turn if the queue is
+    /// Takes the next batch. Returns `None` and ends the turn if the queue is
     /// empty or no slot is free. All later calls on this driver also return `None`.
     pub fn seal(&mut self) -> Option<Batch<T>> {
+        self.seal_at(usize::MAX)
+    }
+
+    /// Like [`Self::seal`], but the batch ends with the item that brings it to `enough` requests.
+    pub fn seal_at(&mut self, enough: usize) -> Option<Batch<T>> {
         if !self.has_turn {
             return None;
         }
-        let sealed = self.group.lock().seal();
+        let sealed = self.group.lock().seal(enough);
         self.has_turn = sealed.is_some();
         Some(Batch {
             items: sealed?,
@@ -144,7 +160,7 @@ impl<T> Drop for Driver<T> {
 #[derive(Debug)]
 #[must_use = "these items are handed out here, and nowhere else"]
 pub struct Batch<T> {
-    /// In join order, and never empty.
+    /// Never empty. Those of one lane are in join order.
     pub items: Vec<T>,
     /// Land this when the batch has succeeded or failed.
     pub flight: Flight<T>,

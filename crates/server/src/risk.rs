@@ -30,7 +30,7 @@ use app::outbound::{cause, read_body};
 
 /// The most concurrent requests, of which one tenant gets half. Further ones wait, which counts
 /// towards their timeout. Calls that are repeated alone have as many places again, so that they
-/// cannot crowd out new payments.
+/// cannot crowd out new payments, and so have requests with an urgent payment.
 const QUESTIONS_MAX: usize = 512;
 
 /// The longest that a call waits behind a request in flight. A busy tenant thus sends a slow
@@ -71,6 +71,7 @@ struct Http {
     timeout: Duration,
     otherwise: Verdict,
     room: TenantPool,
+    urgent_room: TenantPool,
     repeat_room: TenantPool,
     /// The next request of each tenant that has a task in [`Http::run`].
     unsent: Mutex<BTreeMap<TenantId, Option<Batch>>>,
@@ -105,10 +106,19 @@ pub(crate) fn engine(spec: &RiskSpec, directory: &Path) -> Result<Arc<dyn RiskEn
 
 impl Engine {
     fn new(client: Client, url: Url, timeout: Duration, otherwise: Verdict) -> Self {
-        let [room, repeat_room] =
-            [(); 2].map(|()| TenantPool::new(QUESTIONS_MAX, QUESTIONS_MAX / 2));
+        let [room, urgent_room, repeat_room] =
+            [(); 3].map(|()| TenantPool::new(QUESTIONS_MAX, QUESTIONS_MAX / 2));
         let unsent = Mutex::default();
-        Self(Arc::new(Http { client, url, timeout, otherwise, room, repeat_room, unsent }))
+        Self(Arc::new(Http {
+            client,
+            url,
+            timeout,
+            otherwise,
+            room,
+            urgent_room,
+            repeat_room,
+            unsent,
+        }))
     }
 }
 
@@ -181,7 +191,9 @@ impl Http {
             let answer = self.ask(room, tenant, asked.flatten().collect());
             answer.map(move |answer| (first, count, answer))
         };
-        let mut asks = FuturesUnordered::from_iter([ask(&self.room, 0, calls.len())]);
+        let is_urgent = calls.iter().flatten().any(Payment::is_urgent);
+        let room = if is_urgent { &self.urgent_room } else { &self.room };
+        let mut asks = FuturesUnordered::from_iter([ask(room, 0, calls.len())]);
         let (mut may_repeat, mut open, mut why) = (calls.len() > 1, calls.len(), None);
         while open > 0 {
             match timeout_at(if may_repeat { after(half) } else { end }, asks.next()).await {

@@ -3,7 +3,7 @@
 //! Every request passes through the actor of its *subject*: the paying account, or the hold or
 //! order that it names. The actor does three things before a request reaches the group commit:
 //!
-//! - It keeps the account's requests in arrival order.
+//! - It passes the account's requests on in arrival order. In the group commit, a more urgent one may still overtake.
 //! - It joins a retry to its original if that is still open, so both get one answer from one log
 //!   record.
 //! - It limits the account to a fair share of the batches in flight, and queues the rest in its

@@ -10,7 +10,7 @@
 use std::collections::BTreeSet;
 use std::time::Instant;
 
-use group_commit::Ticket;
+use group_commit::{Lane, Ticket};
 use hashbrown::HashMap;
 use wire::Reply;
 use wire::reply::{self, REPLY_BYTES};
@@ -77,6 +77,7 @@ struct Pending {
     is_touched: bool,
     deadline_ms: u64,
     arrived: Instant,
+    lane: Lane,
     tickets: Vec<Ticket>,
     names_leader: bool,
 }
@@ -100,7 +101,7 @@ impl Frames {
 
     /// Registers a frame that waits for `count` replies.
     pub(crate) fn begin(&mut self, frame: &FrameIn, count: usize) -> FrameNo {
-        let FrameIn { session, id, deadline_ms, arrived, in_parts, .. } = *frame;
+        let FrameIn { session, id, deadline_ms, arrived, in_parts, lane, .. } = *frame;
         self.next = self.next.wrapping_add(1);
         let number = FrameNo(self.next);
         #[cfg(feature = "planted")]
@@ -117,6 +118,7 @@ impl Frames {
             is_touched: false,
             deadline_ms,
             arrived,
+            lane,
             tickets: Vec::new(),
             names_leader: false,
         };
@@ -138,6 +140,10 @@ impl Frames {
 
     pub(crate) fn arrived(&self, frame: FrameNo) -> Option<Instant> {
         self.waiting.get(&frame).map(|pending| pending.arrived)
+    }
+
+    pub(crate) fn lane(&self, frame: FrameNo) -> Lane {
+        self.waiting.get(&frame).map(|pending| pending.lane).unwrap_or_default()
     }
 
     /// The number of a frame's unanswered records.

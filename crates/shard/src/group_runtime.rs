@@ -33,6 +33,7 @@ use consensus::failpoint::{Moment, Traffic};
 use consensus::{Applied, Group, Leadership, ProposeError, Refused, ShardEffects};
 use futures::FutureExt;
 use futures::future::BoxFuture;
+use group_commit::{Lane, Priority};
 use ledger::batch::Batch;
 use ledger::{ColdName, ColdValue, Ledger, Plant, Shards, Time};
 use tokio::sync::mpsc;
@@ -46,6 +47,7 @@ use crate::frames::Answered;
 use crate::leader_state::{Effect, FrameIn, LeaderState, Reversal, SessionId, refuse};
 use crate::meter::{Meter, Passage, WebhookBacklog};
 use crate::outgoing::WholeBooks;
+use crate::pace::Pace;
 use crate::proposer::Entry;
 use crate::relay::{Relay, Trip};
 use crate::rounds::{InFlight, Rounds};
@@ -129,6 +131,7 @@ pub struct GroupRuntime<A = AccountState> {
     incoming: BTreeMap<CrossShardBatchNo, relaying::Incoming>,
     batches_read: u64,
     relay: Relay,
+    pace: Pace,
     awaits_round: bool,
     /// Set while a small batch waits for more records.
     is_gathering: bool,
@@ -164,6 +167,7 @@ impl<A: AccountActor> GroupRuntime<A> {
             incoming: BTreeMap::new(),
             batches_read: 0,
             relay: Relay::default(),
+            pace: Pace::default(),
             awaits_round: false,
             is_gathering: false,
             ticking: false,
@@ -197,6 +201,7 @@ impl<A: AccountActor> GroupRuntime<A> {
             leader_state.accept_future_keys();
         }
         self.leader_state = Some(leader_state);
+        self.pace = Pace::default();
         for shard in group.shards() {
             let (now, unread) = self.shards.with_ledger(shard, |it| (it.now(), it.unread()));
             // The log may hold a jump or an advance of the clock that this node has not noticed yet.
@@ -248,7 +253,11 @@ impl<A: AccountActor> GroupRuntime<A> {
             deadline_ms: now_ms.saturating_add(u64::from(frame.timeout_ms)),
             arrived: Instant::now(),
             in_parts: frame.in_parts,
+            lane: Lane { priority: Priority::from_number(frame.priority), tenant: frame.tenant },
         };
+        if frame.lane.priority == Priority::Merchant {
+            self.pace.note_merchant(now_ms);
+        }
         if self.leader_state.is_some() && !self.draining {
             Traffic::of(&frame.records).reaches(Moment::Taken);
         }
@@ -260,7 +269,7 @@ impl<A: AccountActor> GroupRuntime<A> {
         let now = self.log_now();
         let effects = match self.leader_state.as_mut() {
             _ if self.draining => vec![self.refuse(frame, Failure::Draining)],
-            Some(full) if full.waiting_bytes() >= self.group.queue_bytes() => {
+            Some(full) if full.lacks_memory_for(frame.lane, self.group.queue_bytes()) => {
                 vec![self.refuse(frame, Failure::Overloaded)]
             }
             Some(leader_state) => match self.shards.single() {
@@ -305,6 +314,9 @@ impl<A: AccountActor> GroupRuntime<A> {
         match done.0 {
             End::Landed { entry, sealed, in_flight, result } => {
                 self.gather_after(&entry, in_flight.elapsed());
+                if result.is_ok() {
+                    self.pace.landed(entry.count as usize, in_flight.elapsed());
+                }
                 drop(in_flight);
                 self.landed(*entry, sealed, result);
                 self.deliver_messages();

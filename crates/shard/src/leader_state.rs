@@ -19,7 +19,7 @@
 use std::time::Instant;
 
 use bytes::Bytes;
-use group_commit::{GroupCommit, Refused, Ticket, Weight};
+use group_commit::{GroupCommit, Lane, Priority, Refused, Ticket, Weight};
 use ledger::batch::{get_record, records};
 use ledger::directory::TABLES_AGE_MS_MAX;
 use ledger::{
@@ -37,7 +37,9 @@ use crate::frames::{Answered, FrameNo, Frames, Waiter};
 use crate::leases::Withheld;
 use crate::outgoing::{self, Away, Books, GroupBooks, Outgoing};
 use crate::pending::Pending;
-use crate::proposer::{CLIENTS_WAITING_MAX, ENTRIES_IN_FLIGHT_MAX, Entry, LIMITS};
+use crate::proposer::{
+    CLIENTS_WAITING_MAX, ENTRIES_IN_FLIGHT_MAX, Entry, LANE_RESERVE, LIMITS, RESERVED_WAITING_MAX,
+};
 use crate::run::{CrossShardBatchNo, Gathering, Load, Requests, Run};
 use crate::tally::Tally;
 
@@ -73,6 +75,7 @@ pub struct FrameIn {
     pub arrived: Instant,
     /// Whether the gateway accepts partial answers.
     pub in_parts: bool,
+    pub lane: Lane,
 }
 
 /// An action for the caller to perform.
@@ -197,14 +200,36 @@ impl<A: AccountActor> LeaderState<A> {
 
     /// Seals the next entry, if it is [sealable](Self::sealable). The caller proposes it, and reports to [`Self::landed`].
     pub fn seal(&mut self, now: Time) -> Option<Entry> {
-        let batch = self.group.drive()?.seal()?;
+        self.seal_at(usize::MAX, now)
+    }
+
+    /// Like [`Self::seal`], but the entry ends with the run that brings it to `enough` records.
+    pub(crate) fn seal_at(&mut self, enough: usize, now: Time) -> Option<Entry> {
+        let batch = self.group.drive()?.seal_at(enough)?;
         Some(Entry::new(self.leader_term, now.max(self.judged_at), batch))
     }
 
-    /// The approximate memory of the requests that wait to be proposed.
-    pub(crate) fn waiting_bytes(&self) -> u64 {
+    /// Whether the requests that wait to be proposed leave no memory for a frame of this lane. A lane with nothing queued may
+    /// exceed `bytes_max` by a quarter.
+    pub(crate) fn lacks_memory_for(&self, lane: Lane, bytes_max: u64) -> bool {
         let Weight { items, bytes } = self.group.waiting();
-        items.saturating_mul(REQUEST_OVERHEAD_BYTES).saturating_add(bytes) as u64
+        let taken = items.saturating_mul(REQUEST_OVERHEAD_BYTES).saturating_add(bytes) as u64;
+        taken >= bytes_max
+            && (self.group.waiting_in(lane) > 0 || taken >= bytes_max.saturating_add(bytes_max / 4))
+    }
+
+    /// Whether the group commit takes `count` more requests of a lane.
+    fn has_room_for(&self, lane: Lane, count: usize) -> bool {
+        let after = self.waiting().saturating_add(count);
+        // Many tenants' backlogs could fill the reserves, so half of them are for urgent lanes alone.
+        let reserved_max = if lane.priority.is_urgent() {
+            RESERVED_WAITING_MAX
+        } else {
+            RESERVED_WAITING_MAX.midpoint(CLIENTS_WAITING_MAX)
+        };
+        after <= CLIENTS_WAITING_MAX
+            || (after <= reserved_max
+                && self.group.waiting_in(lane).saturating_add(count) <= LANE_RESERVE)
     }
 
     pub(crate) fn take_activity(&mut self) -> Activity {
@@ -232,7 +257,7 @@ impl<A: AccountActor> LeaderState<A> {
         cross_shard_batch: CrossShardBatch,
     ) -> Vec<Effect> {
         let CrossShardBatch { count, records, .. } = cross_shard_batch;
-        self.join(Run { load: Load::CrossShardBatch(number), count, records });
+        self.join(Lane::INTERNAL, Run { load: Load::CrossShardBatch(number), count, records });
         self.take_effects()
     }
 
@@ -383,7 +408,9 @@ impl<A: AccountActor> LeaderState<A> {
                 let claim = Claim { waiter, request, record, shard, target };
                 books.with_shard(shard, |books| self.take_claim(claim, now, books))
             } else {
-                let admitted = books.with_shard(shard, |it| self.admit(&request, shard, now, it));
+                let priority = frame.lane.priority;
+                let admitted =
+                    books.with_shard(shard, |it| self.admit(&request, shard, priority, now, it));
                 self.submit(waiter, key, record, admitted)
             });
         }
@@ -440,10 +467,11 @@ impl<A: AccountActor> LeaderState<A> {
         &self,
         request: &Request,
         shard: u16,
+        priority: Priority,
         now: Time,
         books: &impl Books,
     ) -> Result<Away, Reply> {
-        let away = self.check(request, shard, now, books).map_err(Reply::Failure)?;
+        let away = self.check(request, shard, priority, now, books).map_err(Reply::Failure)?;
         match books.permanent_refusal(request) {
             Some(refusal) => Err(Reply::Answer(Answer { outcome: Err(refusal), replayed: false })),
             // Refuse it here, so that it does not fail an entry that also has a freeze or an audit.
@@ -459,6 +487,7 @@ impl<A: AccountActor> LeaderState<A> {
         &self,
         request: &Request,
         shard: u16,
+        priority: Priority,
         now: Time,
         books: &impl Books,
     ) -> Result<Away, Failure> {
@@ -483,7 +512,7 @@ impl<A: AccountActor> LeaderState<A> {
             return Err(Failure::PeerBehind);
         }
         let mut away = outgoing::away(command, (self.shards, shard), books);
-        if !self.outgoing.has_room(&away, books) {
+        if !self.outgoing.has_room(&away, priority, books) {
             return Err(Failure::PeerBehind);
         }
         // A single payment within the group is settled in its own entry, so it reserves no room in
@@ -494,7 +523,7 @@ impl<A: AccountActor> LeaderState<A> {
         Ok(away)
     }
 
-    /// Puts requests into the group commit. Consecutive requests of one frame form one run.
+    /// Puts requests into the group commit. Consecutive requests of one frame form runs.
     fn queue(&mut self, requests: Vec<QueuedRequest>) {
         let mut requests = requests.into_iter();
         while let Some(first) = requests.next() {
@@ -504,18 +533,18 @@ impl<A: AccountActor> LeaderState<A> {
                 run.push(&requests.next().expect("it was seen"));
             }
             let run = run.finish(self.frames.arrived(frame));
-            let waiting = self.group.waiting().items;
-            if waiting.saturating_add(run.count) > CLIENTS_WAITING_MAX {
+            let lane = self.frames.lane(frame);
+            if !self.has_room_for(lane, run.count) {
                 self.fail_load(run.load, Failure::Overloaded);
-            } else if let Some(ticket) = self.join(run) {
+            } else if let Some(ticket) = self.join(lane, run) {
                 self.frames.hold_ticket(frame, ticket);
             }
         }
     }
 
-    fn join(&mut self, run: Run) -> Option<Ticket> {
+    fn join(&mut self, lane: Lane, run: Run) -> Option<Ticket> {
         let weight = Weight { items: run.count, bytes: run.records.len() };
-        match self.group.join(run, weight) {
+        match self.group.join_lane(lane, run, weight) {
             Ok(joined) => return Some(joined.ticket),
             Err(Refused::Full(run)) => self.fail_load(run.load, Failure::Overloaded),
             Err(Refused::Closed(run) | Refused::TooLarge(run)) => {

@@ -6,6 +6,7 @@
 //! 1. The *actor of its account* (`account.rs`), which orders the account's requests, joins
 //!    duplicates and limits a flood.
 //! 2. The *group commit*, which gathers the requests of all accounts, on all the group's shards.
+//!    Under overload it serves them by priority and by tenant, as their frames state.
 //! 3. A *round* (`rounds.rs`), in which the groups of a thread seal their batches into log entries.
 //!
 //! A claim that comes too late for its envelope is refused before the first stage
@@ -36,6 +37,7 @@ pub mod meter;
 mod mutants;
 mod operations;
 mod outgoing;
+mod pace;
 mod pending;
 mod proposer;
 mod reads;

@@ -2,6 +2,7 @@
 //! ledger, plus those counted here that are admitted but not yet applied.
 
 use consensus::Replica;
+use group_commit::Priority;
 use hashbrown::HashMap;
 use ledger::Feature;
 use ledger::{
@@ -174,12 +175,24 @@ pub(crate) struct Outgoing {
 }
 
 impl Outgoing {
-    /// Whether the channels have room for a request's payments.
-    pub(crate) fn has_room(&self, away: &[(Channel, u32)], books: &impl Books) -> bool {
+    /// Whether the channels have room for a request's payments. A channel is never reordered, so each lower priority leaves a
+    /// sixteenth of it to those above.
+    pub(crate) fn has_room(
+        &self,
+        away: &[(Channel, u32)],
+        priority: Priority,
+        books: &impl Books,
+    ) -> bool {
+        const SIXTEENTH: u64 = UNSETTLED_MAX as u64 / 16;
+        let max = match priority {
+            Priority::Finishing | Priority::Merchant => 16 * SIXTEENTH,
+            Priority::Payment => 15 * SIXTEENTH,
+            Priority::Bulk | Priority::View => 14 * SIXTEENTH,
+        };
         away.iter().all(|(channel, payments)| {
             let on_their_way = self.by_channel.get(channel).copied().unwrap_or(0);
             let wanted = u64::from(on_their_way).saturating_add(u64::from(*payments));
-            books.unsettled(channel.to).saturating_add(wanted) <= UNSETTLED_MAX as u64
+            books.unsettled(channel.to).saturating_add(wanted) <= max
         })
     }
 

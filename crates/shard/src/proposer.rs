@@ -25,10 +25,16 @@ pub(crate) const REQUESTS_IN_FLIGHT_MAX: usize = ENTRIES_IN_FLIGHT_MAX * BATCH_R
 /// The most queued client requests: 32 full batches, a fraction of a second's work.
 pub(crate) const CLIENTS_WAITING_MAX: usize = 32 * BATCH_REQUESTS_MAX;
 
+/// Beyond that, a lane may still queue this many, so that one lane's backlog shuts out no other.
+pub(crate) const LANE_RESERVE: usize = BATCH_REQUESTS_MAX;
+
+/// The most queued client requests, with the lanes' reserves.
+pub(crate) const RESERVED_WAITING_MAX: usize = CLIENTS_WAITING_MAX + 8 * LANE_RESERVE;
+
 /// The most queued records, including cross-shard batches. Those have reserved room, so that a
 /// flood of requests cannot block the answers that other clients wait for. A batch that does not
 /// fit is sent again.
-const WAITING_REQUESTS_MAX: usize = CLIENTS_WAITING_MAX + 32 * BATCH_REQUESTS_MAX;
+const WAITING_REQUESTS_MAX: usize = RESERVED_WAITING_MAX + 32 * BATCH_REQUESTS_MAX;
 
 const WAITING_BYTES_MAX: usize = 64 << 20;
 

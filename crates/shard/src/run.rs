@@ -4,13 +4,15 @@
 use std::time::Instant;
 
 use bytes::Bytes;
-use ledger::batch::BATCH_REQUESTS_MAX;
 use ledger::{Operation, ScopedKey};
 
 use crate::account::QueuedRequest;
 use crate::cross_shard_batch::Channel;
 use crate::frames::Waiter;
 use crate::proposer::ENTRY_BYTES_MAX;
+
+/// The most requests in a run. Entries and turns end between runs, so a large frame is cut into many.
+const RUN_REQUESTS_MAX: usize = 256;
 
 /// A cross-shard batch's number within a leader term.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -71,7 +73,7 @@ impl Gathering {
     /// Starts with `first`, and preallocates for the following requests of the same frame.
     pub(crate) fn new(first: &QueuedRequest, next: &[QueuedRequest]) -> Self {
         let beside = next.iter().take_while(|next| next.waiter.frame == first.waiter.frame);
-        let orders = std::iter::once(first).chain(beside).take(BATCH_REQUESTS_MAX);
+        let orders = std::iter::once(first).chain(beside).take(RUN_REQUESTS_MAX);
         let (count, bytes) = orders.fold((0_usize, 0_usize), |(count, bytes), order| {
             (count.saturating_add(1), bytes.saturating_add(order.record.len()))
         });
@@ -85,7 +87,7 @@ impl Gathering {
     /// Whether a request belongs to the same frame, and fits.
     pub(crate) fn takes(&self, order: &QueuedRequest) -> bool {
         self.requests.waiters.first().is_some_and(|first| first.frame == order.waiter.frame)
-            && self.requests.keys.len() < BATCH_REQUESTS_MAX
+            && self.requests.keys.len() < RUN_REQUESTS_MAX
             && self.records.len().saturating_add(order.record.len()) <= ENTRY_BYTES_MAX
     }
 

@@ -54,6 +54,8 @@ pub struct Draw {
     pub has_quota: bool,
     /// History is archived after this many milliseconds. With 0 there is no archive.
     pub archive_ms: u64,
+    /// Whether a flood keeps the gateways full. It needs gateways.
+    pub is_overloaded: bool,
     /// The relative weight of each workload.
     pub work: BTreeMap<Work, u64>,
     pub faults: BTreeSet<Fault>,
@@ -135,6 +137,7 @@ impl Draw {
             faults,
             lasting: None,
             archive_ms: 0,
+            is_overloaded: false,
         }
     }
 
@@ -225,6 +228,7 @@ impl fmt::Display for Draw {
             faults,
             lasting,
             archive_ms,
+            is_overloaded,
         } = self;
         let work: Vec<_> = work.iter().map(|(kind, weight)| format!("{kind}:{weight}")).collect();
         let faults: Vec<_> = faults.iter().map(|fault| fault.name()).collect();
@@ -243,6 +247,9 @@ impl fmt::Display for Draw {
         }
         if *archive_ms > 0 {
             write!(f, "archive={archive_ms} ")?;
+        }
+        if *is_overloaded {
+            write!(f, "overload=1 ")?;
         }
         if *has_quota {
             write!(f, "year=2018 ")?;
@@ -310,6 +317,7 @@ impl FromStr for Draw {
             work,
             faults,
             archive_ms: perhaps("archive")?,
+            is_overloaded: perhaps("overload")? > 0 && gateways > 0,
             lasting: fields.get("lasting").map(|it| it.parse()).transpose().map_err(|_| bad())?,
         })
     }

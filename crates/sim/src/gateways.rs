@@ -28,6 +28,7 @@ use crate::draw::Draw;
 use crate::host::address;
 use crate::lines::{ClientEnd, GatewayEnd, LINE_MAX, Lines, Said};
 use crate::oracle::Oracle;
+use crate::overload;
 use crate::rng::Rng;
 use crate::session::CLIENT_ID;
 use crate::wires::answers;
@@ -78,6 +79,7 @@ impl Gateways {
         let place = |number: u64| {
             let mut rng = Rng::of(seed, &format!("gateway {number}"));
             let requests = usize::try_from(rng.between(6, 40)).unwrap_or(6);
+            let requests = if draw.is_overloaded { overload::REQUESTS_IN_FLIGHT } else { requests };
             let limits = Limits {
                 requests_in_flight: requests,
                 bytes_in_flight: requests.saturating_mul(REQUEST_BYTES),

@@ -64,6 +64,7 @@ mod nights;
 mod operator;
 mod oracle;
 mod outside;
+mod overload;
 mod owners;
 mod receiver;
 mod report;

@@ -23,6 +23,7 @@ use crate::invariants::{self, View};
 use crate::nemesis::Nemesis;
 use crate::operator::Operator;
 use crate::oracle::Oracle;
+use crate::overload::Overload;
 use crate::owners::Owners;
 use crate::report::Report;
 use crate::session::Session;
@@ -82,6 +83,9 @@ async fn live(seed: u64, draw: Draw, prints: bool) -> Report {
     let mut clients: Vec<Client> =
         (0..draw.clients).map(|number| client(number, &gateways.ids())).collect();
     let working = join_all(clients.iter_mut().map(|client| client.work(until)));
+    if let Some(&account) = accounts.first().filter(|_| draw.is_overloaded) {
+        simulated::spawn(Overload { seed, gateways, oracle: oracle.clone(), account, until }.run());
+    }
     let reads = try_archive(seed, &cluster, &oracle, &accounts, until);
     if finish(harm(nemesis, &draw, until), working).await {
         come_to_rest(&cluster, &oracle, &operator, &mut first, reads).await;

@@ -254,6 +254,17 @@ fn no_gateway_serves_a_session_whose_end_was_answered() {
     panic!("too few faults, or not every end of a session: {summary}");
 }
 
+#[test]
+fn under_overload_every_priority_is_served_and_all_money_arrives() {
+    let draw = "nodes=3 shards=2 replicas=3 clients=8 gateways=1 sessions=2 overload=1 harm=5000 \
+                work=transfer:3,envelope:1,card-repayment:1,payment-code:1 \
+                faults=kill,lead,cut-off,break,regroup,gateway-kill";
+    let runs = (1..=SEEDS).map(|seed| (seed, draw.parse().expect("a draw")));
+    for report in run_all(&sample::choose(2, runs)) {
+        assert!(report.broken.is_empty() && report.ends.contains_key("overload:shed"), "{report}");
+    }
+}
+
 fn run_until_transactions_end(draw: &str, ends: &str) {
     let mut summary = Summary::default();
     for seed in 1..=SEEDS {

@@ -12,6 +12,7 @@
   import Loaded from '../../ui/Loaded.svelte';
   import Stats from '../../ui/Stats.svelte';
   import Groups from './Groups.svelte';
+  import Priorities from './Priorities.svelte';
   import TrafficCharts from './TrafficCharts.svelte';
 
   const AUDIT_EVERY_MS = 60_000;
@@ -49,6 +50,7 @@
       ]}
     />
     <TrafficCharts {samples} />
+    <Priorities priorities={samples.at(-1)?.priorities ?? []} />
     <div class="tiles">
       {#each nodes as node (node.node_id)}
         {const leads = $derived(groups.filter((group) => group.leader === node.node_id).length)}

@@ -7,7 +7,7 @@
 
   let { samples }: { samples: Sample[] } = $props();
 
-  const seriesOf = (name: keyof Sample) => Array.from({ length: SAMPLES_MAX }, (_, index) => samples[samples.length - SAMPLES_MAX + index]?.[name]);
+  const seriesOf = (name: 'rate' | 'median' | 'p99') => Array.from({ length: SAMPLES_MAX }, (_, index) => samples[samples.length - SAMPLES_MAX + index]?.[name]);
   const ticks = $derived([t('A minute ago', '一分钟前'), t('Now', '现在')]);
   const rate = $derived(t('Writes a second through this gateway', '本网关每秒写入'));
   const latency = $derived(t('Latency of a call, in ms', '调用延迟（毫秒）'));

@@ -3,7 +3,7 @@
 //! A frame is sent at once if none is in flight. Up to a few more are pipelined when enough
 //! requests are waiting. A request that waits for another shard, or for its turn at an account,
 //! gets a *deferred* reply: the rest of its frame is answered first, and the frame stops counting
-//! against the in-flight limit.
+//! against the in-flight limit. While the leader is slow, that limit holds for each priority (`queue.rs`).
 //!
 //! When a stream ends, the requests in flight are *perhaps proposed*. They are resent first on the
 //! next stream with the same keys, so the outcome is the same as if the stream had not broken. A
@@ -15,6 +15,7 @@ use std::time::Duration;
 
 use futures::future::Fuse;
 use futures::{FutureExt, StreamExt};
+use group_commit::Lane;
 use ledger::{GroupId, Plant};
 use runtime::{Instant, sleep_until};
 use wire::Failure;
@@ -22,7 +23,7 @@ use wire::proto::cluster::{FrameAnswer, Leader};
 
 use super::Suspicion;
 use super::frame::Frame;
-use super::queue::Queue;
+use super::queue::{Queue, Window};
 use super::routes::Routes;
 use super::search::{Search, pause};
 use crate::dial::Wire;
@@ -59,6 +60,12 @@ const STEADY_AFTER: Duration = Duration::from_secs(1);
 /// leader cannot learn of its successor from its peers.
 const DOUBT_AFTER: Duration = Duration::from_secs(1);
 
+/// A leader has a backlog if a frame takes this much longer than the stream's fastest.
+const SLOW_BY: Duration = Duration::from_millis(25);
+
+/// How long it then counts as slow.
+const SLOW_FOR: Duration = Duration::from_secs(1);
+
 /// Drives the link of the group whose first shard is `shard`. It sleeps while there is no such
 /// group.
 #[derive(Debug)]
@@ -78,6 +85,11 @@ pub(super) struct Driver {
     leave_at: Option<Instant>,
     /// When to check on the leader, unless an outcome arrives first.
     doubt_at: Option<Instant>,
+    /// When the stream was opened.
+    opened: Instant,
+    /// The stream's shortest round trip, which tells distance from a backlog.
+    fastest: Option<Duration>,
+    slow_until: Option<Instant>,
     meter: Arc<Meter>,
 }
 
@@ -103,6 +115,9 @@ impl Driver {
             failed: 0,
             leave_at: None,
             doubt_at: None,
+            opened: Instant::now(),
+            fastest: None,
+            slow_until: None,
             meter,
         }
     }
@@ -118,7 +133,7 @@ impl Driver {
             };
             let (node, began) = (stream.node, Instant::now());
             tracing::info!(shard, shards = %group, node, "found the group's leader");
-            self.group = group;
+            (self.group, self.opened, self.fastest) = (group, began, None);
             self.routes.publish(group, Some(node));
             match self.run_stream(stream).await {
                 Leave::Broken => {
@@ -212,7 +227,7 @@ impl Driver {
                 has_stepped_down = &mut doubt => if has_stepped_down {
                     return Leave::NotLeader;
                 },
-                () = self.until(self.due()) => {}
+                () = self.until(self.due(now)) => {}
             }
         }
     }
@@ -240,8 +255,7 @@ impl Driver {
             Some(_) => return None,
             None => {}
         }
-        while self.may_send(now) {
-            let Some(frame) = self.queue(|queue| queue.next(now)) else { break };
+        while let Some(frame) = self.next_frame(now) {
             if let Some(leave) = self.send(stream, frame, now) {
                 return Some(leave);
             }
@@ -249,26 +263,56 @@ impl Driver {
         None
     }
 
-    /// The number of frames that count against the in-flight limit, and when the last one was sent.
-    fn worked_on(&self) -> (usize, Option<Instant>) {
-        let frames = self.in_flight.iter().map(|(_, frame)| frame);
+    fn next_frame(&self, now: Instant) -> Option<Frame> {
+        let mut open = self.windows(now).filter(|window| self.may_send(*window, now));
+        open.find_map(|window| self.queue(|queue| queue.next(window, now)))
+    }
+
+    fn windows(&self, now: Instant) -> impl Iterator<Item = Window> {
+        let is_slow = self.is_slow(now);
+        self.queue(|queue| queue.windows(is_slow))
+    }
+
+    fn is_slow(&self, now: Instant) -> bool {
+        self.slow_until.is_some_and(|until| now < until)
+            || self.slow_at().is_some_and(|at| at <= now)
+    }
+
+    /// When the oldest frame that the leader works on shows that it has a backlog.
+    fn slow_at(&self) -> Option<Instant> {
+        let (_, oldest) = self.in_flight.iter().find(|(_, frame)| !frame.is_deferred)?;
+        oldest.sent?.checked_add(self.fastest.unwrap_or_default().saturating_add(SLOW_BY))
+    }
+
+    fn in_flight(&self, window: Window) -> impl DoubleEndedIterator<Item = &Frame> + Clone {
+        self.in_flight
+            .iter()
+            .map(|(_, frame)| frame)
+            .filter(move |frame| window.has(frame.lane.priority))
+    }
+
+    /// The number of a window's frames that count against the in-flight limit, and when the last one was sent.
+    fn worked_on(&self, window: Window) -> (usize, Option<Instant>) {
+        let frames = self.in_flight(window);
+        let (all, deferred) = frames.clone().fold((0_usize, 0_usize), |(all, deferred), frame| {
+            (all.saturating_add(1), deferred.saturating_add(frame.is_deferred.into()))
+        });
         let deferred_max = DEFERRED_FRAMES_MAX.saturating_mul(self.group.shards().len());
-        let deferred = frames.clone().filter(|frame| frame.is_deferred).count().min(deferred_max);
         let last = frames.rev().find(|frame| !frame.is_deferred).and_then(|frame| frame.sent);
-        (self.in_flight.len().saturating_sub(deferred), last)
+        (all.saturating_sub(deferred.min(deferred_max)), last)
     }
 
     /// Whether to send another frame: at once if none is in flight, else when enough is queued or
     /// the reply is slow.
-    fn may_send(&self, now: Instant) -> bool {
-        match self.worked_on() {
+    fn may_send(&self, window: Window, now: Instant) -> bool {
+        match self.worked_on(window) {
             (0, _) => true,
             (count, _) if count >= self.in_flight_max => false,
             (_, last) => {
                 let is_late = last.and_then(|last| last.checked_add(GATHER_MAX)) <= Some(now);
-                let frames = self.in_flight.iter().filter(|(_, frame)| !frame.is_deferred);
-                let requests = frames.map(|(_, frame)| frame.len()).sum();
-                is_late || self.queue(|queue| queue.is_worthwhile(requests))
+                let frames = self.in_flight(window).filter(|frame| !frame.is_deferred);
+                let requests = frames.map(Frame::len).sum();
+                is_late || self.queue(|queue| queue.is_worthwhile(window, requests))
             }
         }
     }
@@ -287,6 +331,8 @@ impl Driver {
             records: frame.records.clone(),
             traceparents: frame.traces().filter_map(|(traced, _)| traced.parent()).collect(),
             in_parts: true,
+            priority: frame.lane.priority.number(),
+            tenant: frame.lane.tenant,
         };
         self.meter.sent(if frame.sends > 0 { frame.len() } else { 0 });
         frame.sends = frame.sends.saturating_add(1);
@@ -306,8 +352,14 @@ impl Driver {
         let replies = frame.read(answer)?;
 
         let now = Instant::now();
+        let served = (frame.lane, frame.begun);
         if let Some(sent) = frame.sent.filter(|_| !frame.is_deferred) {
-            self.meter.heard(now.saturating_duration_since(sent));
+            let took = now.saturating_duration_since(sent);
+            let fastest = *self.fastest.insert(self.fastest.map_or(took, |it| it.min(took)));
+            if took > fastest.saturating_add(SLOW_BY) {
+                self.slow_until = now.checked_add(SLOW_FOR);
+            }
+            self.meter.heard(took);
             frame.traces().for_each(|(traced, shard)| traced.heard(sent, frame.sends, shard));
         }
         let heard = frame.hear(&replies, now);
@@ -321,6 +373,7 @@ impl Driver {
             self.failed = 0;
             self.expect_decision(now);
         }
+        self.review_shedding(served, now);
         let is_regrouped = answer.group_id.is_some_and(|bits| bits != self.group.to_bits());
         if is_regrouped {
             self.routes.learn(self.shard, answer.group_id);
@@ -335,6 +388,17 @@ impl Driver {
             self.routes.requeue(rest, Queue::push_again);
         }
         Some(())
+    }
+
+    /// Resends and deferred requests wait for one account or one peer, and say nothing about their lane.
+    fn review_shedding(&self, served: (Lane, Instant), now: Instant) {
+        let is_slow = self.is_slow(now);
+        let unanswered = self.in_flight(Window::All).filter(|it| !it.is_deferred && it.sends == 1);
+        self.queue(|queue| {
+            if is_slow || queue.is_shedding() {
+                queue.review_shedding(served, unanswered, self.opened, now);
+            }
+        });
     }
 
     /// Stops sending to a node that is not the leader, and schedules the stream's closing.
@@ -357,6 +421,7 @@ impl Driver {
     /// Requeues the frames that were in flight on a closed stream.
     fn recall(&mut self) {
         (self.leave_at, self.doubt_at) = (None, None);
+        self.queue(Queue::stop_shedding);
         while let Some((_, mut frame)) = self.in_flight.pop_back() {
             frame.lose();
             if let Some(rest) = frame.rest() {
@@ -375,20 +440,29 @@ impl Driver {
     }
 
     /// The next time at which a timer of the open stream is due.
-    fn due(&self) -> Option<Instant> {
-        let frames = self.in_flight.iter().map(|(_, frame)| frame);
+    fn due(&self, now: Instant) -> Option<Instant> {
+        let frames = self.in_flight(Window::All);
         let deadlines = frames.clone().filter_map(|frame| frame.earliest);
         let overdue = frames.filter_map(|frame| frame.latest.checked_add(OVERDUE));
-        let (pause_end, has_draft, queued) =
-            self.queue(|queue| (queue.pause_end(), queue.has_draft(), queue.deadline()));
-        // At the in-flight limit, the end of a backoff changes nothing. Only a reply makes room.
-        let (worked_on, last) = self.worked_on();
-        let has_room = worked_on < self.in_flight_max && self.leave_at.is_none();
-        let pause_end = pause_end.filter(|_| has_room);
-        let gathered = last.filter(|_| has_room && has_draft);
-        let gathered = gathered.and_then(|last| last.checked_add(GATHER_MAX));
-        let own = self.leave_at.into_iter().chain(self.doubt_at).chain(pause_end).chain(gathered);
-        deadlines.chain(overdue).chain(own).chain(queued).min()
+        let sends = self.windows(now).filter_map(|window| self.next_send(window));
+        let own = self.leave_at.into_iter().chain(self.doubt_at).chain(sends);
+        deadlines.chain(overdue).chain(own).chain(self.queue(|queue| queue.deadline())).min()
+    }
+
+    /// When a window in which requests wait may send, even without a reply.
+    fn next_send(&self, window: Window) -> Option<Instant> {
+        let (worked_on, last) = self.worked_on(window);
+        if self.leave_at.is_some() {
+            return None;
+        }
+        // At the in-flight limit, the end of a backoff changes nothing. But a shared window divides when the leader is slow.
+        if worked_on >= self.in_flight_max {
+            return self.slow_at().filter(|_| window == Window::All);
+        }
+        let (pause_end, unsent) =
+            self.queue(|queue| (queue.pause_end(window), queue.unsent(window)));
+        let gathered = last.filter(|_| unsent > 0).and_then(|last| last.checked_add(GATHER_MAX));
+        pause_end.into_iter().chain(gathered).min()
     }
 
     /// Sleeps until `due`, or until a request is queued.

@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use group_commit::Lane;
 use ledger::batch::{BatchError, get_record, put_record, records};
 use ledger::{Answer, Plant, Rejection, Request};
 use runtime::Instant;
@@ -105,6 +106,7 @@ const fn is_transient(failure: Failure) -> bool {
 /// A frame being written.
 #[derive(Debug, Default)]
 pub(super) struct Draft {
+    lane: Lane,
     records: Vec<u8>,
     entries: Vec<Entry>,
     times: Option<Times>,
@@ -113,13 +115,15 @@ pub(super) struct Draft {
 
 #[derive(Clone, Copy, Debug)]
 struct Times {
+    begun: Instant,
     earliest: Instant,
     latest: Instant,
 }
 
 impl Times {
-    fn with(times: Option<Self>, deadline: Instant) -> Self {
-        times.map_or(Self { earliest: deadline, latest: deadline }, |times| Self {
+    fn with(times: Option<Self>, &Call { begun, deadline, .. }: &Call) -> Self {
+        times.map_or(Self { begun, earliest: deadline, latest: deadline }, |times| Self {
+            begun: times.begun.min(begun),
             earliest: times.earliest.min(deadline),
             latest: times.latest.max(deadline),
         })
@@ -127,6 +131,10 @@ impl Times {
 }
 
 impl Draft {
+    pub(super) fn of(lane: Lane) -> Self {
+        Self { lane, ..Self::default() }
+    }
+
     /// Whether the frame must be sealed before another record is added.
     pub(super) const fn is_full(&self) -> bool {
         let bytes = self.records.len().saturating_add(ledger::batch::RECORD_BYTES_MAX);
@@ -137,8 +145,21 @@ impl Draft {
         self.entries.len()
     }
 
-    pub(super) fn earliest(&self) -> Option<Instant> {
-        self.times.map(|times| times.earliest)
+    pub(super) fn has_room_for(&self, frame: &Frame) -> bool {
+        self.records.len().saturating_add(frame.records.len()) <= FRAME_BYTES_MAX
+            && self.len().saturating_add(frame.len()) <= FRAME_REQUESTS_MAX
+    }
+
+    /// Adds the records of a frame that was never sent.
+    pub(super) fn append(&mut self, frame: Frame) {
+        let start = self.records.len();
+        self.records.extend_from_slice(&frame.records);
+        self.lane = self.lane.joined(frame.lane);
+        self.traced |= frame.traced;
+        for entry in frame.entries {
+            self.times = Some(Times::with(self.times, &entry.call));
+            self.entries.push(Entry { end: entry.end.saturating_add(start), ..entry });
+        }
     }
 
     pub(super) fn push(
@@ -149,7 +170,7 @@ impl Draft {
         place: usize,
     ) -> Result<(), BatchError> {
         put_record(request, &mut self.records)?;
-        self.times = Some(Times::with(self.times, call.deadline));
+        self.times = Some(Times::with(self.times, call));
         self.traced |= call.trace.is_some();
         self.entries.push(Entry {
             call: Arc::clone(call),
@@ -165,7 +186,7 @@ impl Draft {
 
     /// Takes the frame, if it is not empty, and preallocates a similar size for the next.
     pub(super) fn seal(&mut self) -> Option<Frame> {
-        let Times { earliest, latest } = self.times.take()?;
+        let Times { begun, earliest, latest } = self.times.take()?;
         let bytes = self.records.len().min(DRAFT_BYTES_MAX);
         let entries = self.entries.len().min(DRAFT_ENTRIES_MAX);
         let records = std::mem::replace(&mut self.records, Vec::with_capacity(bytes)).into();
@@ -174,6 +195,8 @@ impl Draft {
         let traced = std::mem::take(&mut self.traced);
         let (sends, sent, not_before, is_deferred) = (0, None, None, false);
         Some(Frame {
+            lane: self.lane,
+            begun,
             records,
             entries,
             earliest,
@@ -189,6 +212,9 @@ impl Draft {
 
 #[derive(Clone, Debug)]
 pub(super) struct Frame {
+    pub(super) lane: Lane,
+    /// When the oldest of its calls began.
+    pub(super) begun: Instant,
     /// The records, in the log's format.
     pub(super) records: Bytes,
     entries: Vec<Entry>,
@@ -367,6 +393,7 @@ impl Frame {
         }));
         self.earliest = self.earliest.into_iter().chain(other.earliest).min();
         self.latest = self.latest.max(other.latest);
+        (self.lane, self.begun) = (self.lane.joined(other.lane), self.begun.min(other.begun));
         self.sends = self.sends.max(other.sends);
         self.not_before = self.not_before.max(other.not_before);
         self.traced |= other.traced;
@@ -375,14 +402,14 @@ impl Frame {
 
     /// Splits the frame by group. Records keep their order and their `perhaps_proposed` flag.
     pub(super) fn split(self, mut group_of: impl FnMut(u16) -> u16) -> Vec<(u16, Self)> {
-        let Self { records, entries, sends, not_before, .. } = self;
+        let Self { lane, records, entries, sends, not_before, .. } = self;
         let mut drafts: BTreeMap<u16, Draft> = BTreeMap::new();
         let mut start = 0;
         for entry in entries {
-            let draft = drafts.entry(group_of(entry.shard)).or_default();
+            let draft = drafts.entry(group_of(entry.shard)).or_insert_with(|| Draft::of(lane));
             draft.records.extend_from_slice(records.get(start..entry.end).unwrap_or_default());
             start = entry.end;
-            draft.times = Some(Times::with(draft.times, entry.call.deadline));
+            draft.times = Some(Times::with(draft.times, &entry.call));
             draft.traced |= entry.call.trace.is_some();
             draft.entries.push(Entry { end: draft.records.len(), ..entry });
         }
@@ -411,12 +438,12 @@ impl Frame {
             if !entry.settled {
                 records.extend_from_slice(record);
                 entry.end = records.len();
-                times = Some(Times::with(times, entry.call.deadline));
+                times = Some(Times::with(times, &entry.call));
             }
             !entry.settled
         });
-        let Times { earliest, latest } = times?;
-        Some(Self { records: records.into(), earliest: Some(earliest), latest, ..self })
+        let Times { begun, earliest, latest } = times?;
+        Some(Self { records: records.into(), begun, earliest: Some(earliest), latest, ..self })
     }
 }
 

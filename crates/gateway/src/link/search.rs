@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
+use group_commit::Priority;
 use ledger::directory::{Name, Record};
 use ledger::{Directory, GroupId};
 use runtime::{Instant, random_between, sleep, timeout};
@@ -113,8 +114,12 @@ impl Search {
             found = self.ask_around(other, None, failed).await;
         }
         let (node, group) = found.filter(|(_, group)| group.first() == self.shard)?;
-        let stream =
-            timeout(OPEN_MAX, self.dial.open(node, self.frames_in_flight)).await.ok()??;
+        let stream = timeout(
+            OPEN_MAX,
+            self.dial.open(node, self.frames_in_flight.saturating_mul(Priority::COUNT)),
+        )
+        .await
+        .ok()??;
         Some((stream, group))
     }
 

@@ -1,12 +1,13 @@
 //! Links against scripted nodes, in paused time.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use futures::future::BoxFuture;
+use futures::future::{BoxFuture, OptionFuture};
 use futures::{FutureExt, StreamExt};
+use group_commit::Priority;
 use ledger::batch::{get_record, records};
 use ledger::{
     AccountId, Answer, Command, GroupId, Key, Posted, Request, Shards, TenantId, Time, TransferId,
@@ -21,7 +22,7 @@ use wire::proto::cluster::{
 use wire::proto::v1::outcome;
 use wire::{Failure, Reply, status};
 
-use super::Link;
+use super::{Link, Unqueued};
 use crate::dial::{Dial, Wire};
 use crate::write::{Finished, test_call};
 
@@ -43,6 +44,8 @@ struct State {
     known: BTreeSet<u64>,
     replicas: Vec<(u64, GroupId, Role)>,
     questions: Vec<u64>,
+    /// How long a frame of each priority takes.
+    delays: BTreeMap<Priority, Duration>,
     /// The number of requests in each unanswered frame.
     unanswered: Vec<u32>,
     /// The shard and key of each applied record, frame by frame.
@@ -153,9 +156,16 @@ impl Dial for Nodes {
     fn open(&self, node: u64, frames: usize) -> BoxFuture<'static, Option<Wire>> {
         let (frames, sent) = mpsc::channel::<Frame>(frames);
         let nodes = self.clone();
-        let answers = ReceiverStream::new(sent).filter_map(move |frame| {
-            std::future::ready(nodes.state().answer(node, &frame).transpose())
+        let answers = ReceiverStream::new(sent).map(move |frame| {
+            let nodes = nodes.clone();
+            async move {
+                let delay =
+                    nodes.state().delays.get(&Priority::from_number(frame.priority)).copied();
+                OptionFuture::from(delay.map(sleep)).await;
+                nodes.state().answer(node, &frame).transpose()
+            }
         });
+        let answers = answers.buffer_unordered(64).filter_map(std::future::ready);
         std::future::ready(Some(Wire { node, frames, answers: answers.boxed() })).boxed()
     }
 }
@@ -190,7 +200,7 @@ fn send(links: &[Arc<Link>], key: u128, within_ms: u64) -> oneshot::Receiver<Fin
         let command = Command::Close { account: AccountId::from_u128(1) };
         let request =
             Request { key: Key::from_u128(key), tenant: TenantId(link.shard().into()), command };
-        link.push(&request, &call, place).unwrap();
+        link.push(&request, Priority::Payment, &call, place).unwrap();
     }
     finished
 }
@@ -310,4 +320,46 @@ async fn a_few_questions_find_a_group_on_a_new_node_of_a_large_cluster() {
     nodes.set(&[(128, group(0..=7, 1), Role::Leads)]);
     assert_eq!(codes(send(&links, 1, 20)).await, ALL_POSTED);
     assert!(nodes.state().questions.len() <= 10);
+}
+
+/// Queues `count` requests for shard 0.
+fn push(
+    links: &[Arc<Link>],
+    priority: Priority,
+    count: usize,
+) -> Result<oneshot::Receiver<Finished>, Unqueued> {
+    let (call, finished) = test_call(count, Instant::now().checked_add(ms(60_000)).unwrap());
+    let command = Command::Close { account: AccountId::from_u128(1) };
+    let request = Request { key: Key::from_u128(1), tenant: TenantId(0), command };
+    (0..count).try_for_each(|place| links[0].push(&request, priority, &call, place))?;
+    Ok(finished)
+}
+
+#[tokio::test(start_paused = true)]
+async fn priorities_share_a_frame_while_the_leader_is_quick() {
+    let (nodes, links) = start(3, &[(1, group(0..=7, 1), Role::Leads)]).await;
+    for call in Priority::ALL.map(|priority| push(&links, priority, 20).unwrap()) {
+        assert_eq!(codes(call).await, ["posted"; 20]);
+    }
+    assert_eq!(Vec::from_iter(nodes.state().applied.iter().map(Vec::len)), [100]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_checkout_passes_a_backlog_which_is_shed_only_then_and_until_it_is_served() {
+    let (nodes, links) = start(3, &[(1, group(0..=7, 1), Role::Leads)]).await;
+    nodes.state().delays = [(Priority::Bulk, ms(400)), (Priority::Merchant, ms(5))].into();
+    let batches = [(); 12].map(|()| push(&links, Priority::Bulk, 8_192).unwrap());
+    sleep(ms(700)).await;
+    let last = push(&links, Priority::Bulk, 1).expect("nothing else waits");
+
+    let began = Instant::now();
+    assert_eq!(codes(push(&links, Priority::Merchant, 1).unwrap()).await, ["posted"]);
+    assert_eq!(began.elapsed(), ms(5));
+    assert_eq!(push(&links, Priority::Bulk, 1).err(), Some(Unqueued::Shed));
+    assert_eq!(codes(push(&links, Priority::View, 1).unwrap()).await, ["posted"]);
+
+    for batch in batches.into_iter().chain([last]) {
+        assert!(codes(batch).await.iter().all(|code| code == "posted"));
+    }
+    assert_eq!(codes(push(&links, Priority::Bulk, 1).unwrap()).await, ["posted"]);
 }

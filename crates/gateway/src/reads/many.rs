@@ -1,6 +1,7 @@
 //! The reads of a batch or of a session's frame.
 
 use futures::future::join_all;
+use group_commit::{Lane, Priority};
 use ledger::TenantId;
 use runtime::Instant;
 use wire::Failure;
@@ -10,6 +11,7 @@ use super::{ReadOptions, Reads};
 use crate::api::refused;
 use crate::auth::Grant;
 use crate::budget::Permit;
+use crate::turnstile;
 
 /// The budget charge of a read, in bytes: a usual result.
 const READ_BYTES: usize = 512;
@@ -24,7 +26,10 @@ pub struct ReadResults {
 impl Reads {
     /// Counts reads against the rate limit and the budget, and answers them.
     pub async fn many(&self, grant: &Grant, reads: &[Read], deadline: Instant) -> ReadResults {
-        let (tenant, now) = (grant.tenant, Instant::now());
+        let (tenant, cost) = (grant.tenant, reads.len().saturating_mul(turnstile::READ));
+        let lane = Lane::new(Priority::View, tenant.0);
+        let has_turn = reads.is_empty() || self.router.turnstile.pass(lane, cost).await.is_ok();
+        let now = Instant::now();
         let admitted = grant.charge(reads.len());
         let mut permit = self.router.permit();
         let mut results = Vec::with_capacity(reads.len());
@@ -33,7 +38,10 @@ impl Reads {
             results.push(match read.to_query(grant.context()) {
                 _ if place >= admitted => Some(Failure::RateLimited.into()),
                 Err(refusal) => Some(refused(refusal).into()),
-                Ok(_) if !permit.grow(tenant, READ_BYTES) => Some(Failure::Overloaded.into()),
+                Ok(_) if !has_turn || !permit.grow(tenant, lane.priority, READ_BYTES) => {
+                    self.router.meter().shed(lane.priority, 1);
+                    Some(Failure::Overloaded.into())
+                }
                 Ok(query) => self.cached(tenant, query, now).or_else(|| {
                     missing.push((query, place));
                     None

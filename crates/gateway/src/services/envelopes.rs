@@ -1,19 +1,35 @@
 //! The `Envelopes` service.
 
+use group_commit::{Lane, Priority};
 use ledger::Rejection;
 use rand::TryRng;
 use rand::rngs::SysRng;
 use tonic::{Request, Response, Status};
 use wire::Failure;
-use wire::convert::{EnvelopeShard, NewOrder, new_envelope};
+use wire::convert::{EnvelopeShard, NewOrder, named_account, new_envelope};
 use wire::proto::gateway::envelopes_server::Envelopes;
 use wire::proto::v1;
+use wire::status::GatewayLimit;
 
 use crate::api::Api;
 use crate::auth::Grant;
 use crate::write::{Caller, WriteResult, Written, payer};
 
 impl Api {
+    /// Refuses a send that its sender's link would shed, before its signature and the risk engine cost anything.
+    pub(crate) fn check_room_for_send(
+        &self,
+        grant: &Grant,
+        asked: &v1::CreateEnvelopeRequest,
+    ) -> Result<(), Status> {
+        let lane = Lane::new(Priority::Bulk, grant.tenant.0);
+        let sender = named_account("sender_account", &asked.sender_account, grant.context());
+        if sender.is_ok_and(|sender| self.router.link(sender.slot()).sheds(lane)) {
+            return Err(self.router.shed(lane.priority, GatewayLimit::Priority));
+        }
+        Ok(())
+    }
+
     pub(crate) async fn send_envelope(
         &self,
         grant: &Grant,
@@ -54,6 +70,8 @@ impl Envelopes for Api {
         call: Request<v1::CreateEnvelopeRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, caller) = self.authorize_write(&call)?;
+        self.router.take_turn(grant.tenant, Priority::Bulk).await?;
+        self.check_room_for_send(&grant, call.get_ref())?;
         Ok(Response::new(self.send_envelope(&grant, call.get_ref(), caller).await?))
     }
 
@@ -69,6 +87,7 @@ impl Envelopes for Api {
         call: Request<v1::GetEnvelopeRequest>,
     ) -> Result<Response<wire::EnvelopeView>, Status> {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
+        self.router.take_turn(grant.tenant, Priority::View).await?;
         self.reads.envelope(grant.context(), &call.into_inner(), deadline).await.map(Response::new)
     }
 }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use access::Secrets;
 use argon2::{Algorithm, Argon2, Params, Version};
+use group_commit::Priority;
 use ledger::{AccountId, Command, Rejection, Request, Signature, TenantId, Time};
 use products::customer::wallet::{RequestDigest, WalletAction};
 use products::customer::{Action, Body, Proof};
@@ -25,6 +26,7 @@ use wire::{Failure, status};
 use crate::api::{Api, refused};
 use crate::auth::Grant;
 use crate::pool::{PerUser, TenantPermit, TenantPool};
+use crate::priority;
 use crate::reads::ReadOptions;
 use crate::write::{Caller, WriteError, WriteResult, Written};
 
@@ -68,12 +70,13 @@ impl Passwords {
         &self,
         tenant: TenantId,
         account: AccountId,
+        priority: Priority,
         deadline: Instant,
     ) -> Result<(OwnedSemaphorePermit, TenantPermit), Status> {
         let turn = self.turns.get((tenant, account), || Semaphore::new(1)).acquire_owned();
         let turn = timeout_at(deadline, turn).await.ok().and_then(Result::ok);
         let turn = turn.ok_or_else(|| status::exceeded(GatewayLimit::AccountPasswords, None))?;
-        let room = timeout_at(deadline, self.room.acquire(tenant)).await;
+        let room = timeout_at(deadline, self.room.acquire_at(tenant, priority)).await;
         Ok((turn, room.map_err(|_| status::exceeded(GatewayLimit::GatewayPasswords, None))?))
     }
 
@@ -83,9 +86,10 @@ impl Passwords {
         tenant: TenantId,
         account: AccountId,
         password: Password,
+        priority: Priority,
         deadline: Instant,
     ) -> Result<Vec<Proof>, Status> {
-        let room = self.admit(tenant, account, deadline).await?;
+        let room = self.admit(tenant, account, priority, deadline).await?;
         let secrets = self.secrets.clone();
         let made = tokio::task::spawn_blocking(move || {
             let hash = hash(tenant, account, &password);
@@ -131,7 +135,8 @@ impl Api {
         self.make_customer(grant, &asked.idempotency_key, &asked.account, &caller).await?;
         let olds = match old {
             Some(old) => {
-                let proofs = self.shown_proofs(owner, old, caller.deadline).await?;
+                let proofs =
+                    self.shown_proofs(owner, old, Priority::Payment, caller.deadline).await?;
                 proofs.into_iter().map(Some).collect()
             }
             // Anyone but the operator sends a dummy proof, which fails if a password is set.
@@ -139,7 +144,13 @@ impl Api {
         };
         let news = match new {
             Some(new) => {
-                let proofs = passwords.proofs(owner.tenant, owner.account, new, caller.deadline);
+                let proofs = passwords.proofs(
+                    owner.tenant,
+                    owner.account,
+                    new,
+                    Priority::Payment,
+                    caller.deadline,
+                );
                 proofs.await?.into_iter().map(Some).collect()
             }
             None => vec![None],
@@ -163,12 +174,14 @@ impl Api {
         &self,
         PasswordOwner { tenant, account, .. }: PasswordOwner,
         password: Password,
+        priority: Priority,
         deadline: Instant,
     ) -> Result<Vec<Proof>, Status> {
         if self.findings.lacks_password_secret() {
             return Err(refused(Refusal::NotConfigured("passwords.also_accept")));
         }
-        let mut proofs = self.passwords()?.proofs(tenant, account, password, deadline).await?;
+        let mut proofs =
+            self.passwords()?.proofs(tenant, account, password, priority, deadline).await?;
         if proofs.len() > 1 {
             let read = self.reads.order(
                 tenant.into(),
@@ -268,7 +281,7 @@ impl Api {
             password: password.to_owned(),
         };
         let (owner, password) = shown_password(&check, grant.context()).map_err(refused)?;
-        let proofs = self.shown_proofs(owner, password, deadline).await?;
+        let proofs = self.shown_proofs(owner, password, Priority::Merchant, deadline).await?;
         let now = self.now(deadline).await?;
         let digest = RequestDigest::new(*order, action);
         let consent = |proof| Action::Wallet(WalletAction::Consent(proof, digest));
@@ -291,7 +304,8 @@ impl Api {
         action: impl Fn(Proof) -> Action,
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
-        let proofs = self.shown_proofs(owner, password, caller.deadline).await?;
+        let priority = priority::of_customer(&action(Proof([0; 32])));
+        let proofs = self.shown_proofs(owner, password, priority, caller.deadline).await?;
         let now = self.now(caller.deadline).await?;
         let asked = requests(owner, &proofs, action, now);
         Ok(self.ask_once(asked, caller).await.or_missing(Rejection::PasswordNotSet)?)
@@ -304,7 +318,9 @@ impl Api {
         new: &NewDeviceKey,
         caller: Caller,
     ) -> Result<v1::DeviceKey, Status> {
-        let proofs = self.shown_proofs(new.owner, new.password.clone(), caller.deadline).await?;
+        let proofs = self
+            .shown_proofs(new.owner, new.password.clone(), Priority::Payment, caller.deadline)
+            .await?;
         let now = self.now(caller.deadline).await?;
         let mut forms =
             requests(new.owner, &proofs, |proof| Action::Wallet(new.action(proof)), now);
@@ -356,7 +372,7 @@ mod tests {
         let passwords = Passwords::new(MacKey::random().unwrap());
         let admit = |account| {
             let deadline = Instant::now().checked_add(std::time::Duration::from_secs(10)).unwrap();
-            passwords.admit(TenantId(1), AccountId::from_u128(account), deadline)
+            passwords.admit(TenantId(1), AccountId::from_u128(account), Priority::Payment, deadline)
         };
         let refusal = |limit: GatewayLimit| Said::read(&status::exceeded(limit, None));
         let first = admit(1).await.unwrap();
@@ -370,12 +386,32 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
+    async fn a_checkouts_password_passes_those_of_sends() {
+        let (passwords, began) = (Passwords::new(MacKey::random().unwrap()), Instant::now());
+        let hash = std::time::Duration::from_millis(25);
+        let check = async |account| {
+            let priority = if account == 127 { Priority::Merchant } else { Priority::Bulk };
+            let deadline = began.checked_add(std::time::Duration::from_secs(10)).unwrap();
+            let _room = passwords
+                .admit(TenantId(1), AccountId::from_u128(account), priority, deadline)
+                .await
+                .unwrap();
+            runtime::sleep(hash).await;
+            began.elapsed()
+        };
+        let took = futures::future::join_all((0..=127).map(check)).await;
+        assert_eq!((took[127], took[126]), (hash.saturating_mul(2), hash.saturating_mul(64)));
+    }
+
+    #[tokio::test(start_paused = true)]
     async fn half_as_many_hashes_as_workers_run_at_once() {
         for (workers, at_once) in [(1, 2), (5, 2), (6, 3), (64, 32)] {
             let passwords = Passwords::new(MacKey::random().unwrap())
                 .for_workers(NonZeroUsize::new(workers).unwrap());
             let deadline = Instant::now().checked_add(std::time::Duration::from_secs(1)).unwrap();
-            let admit = |it| passwords.admit(TenantId(1), AccountId::from_u128(it), deadline);
+            let admit = |it| {
+                passwords.admit(TenantId(1), AccountId::from_u128(it), Priority::Payment, deadline)
+            };
             let admitted = futures::future::join_all((0..100).map(admit)).await;
             assert_eq!(admitted.iter().flatten().count(), at_once);
         }
@@ -395,7 +431,10 @@ mod tests {
         let soon = || Instant::now().checked_add(std::time::Duration::from_secs(60)).unwrap();
         let proof = async |cluster: &Passwords, tenant, account, password| {
             let (tenant, account) = (TenantId(tenant), AccountId::from_u128(account));
-            cluster.proofs(tenant, account, read(password).unwrap(), soon()).await.unwrap()
+            cluster
+                .proofs(tenant, account, read(password).unwrap(), Priority::Payment, soon())
+                .await
+                .unwrap()
         };
         let first = proof(&clusters[0], 1, 1, "834159").await;
         assert_eq!(proof(&clusters[0], 1, 1, "834159").await, first);

@@ -2,6 +2,7 @@
 
 use std::sync::{Arc, Mutex, MutexGuard};
 
+use group_commit::Priority;
 use ledger::{
     AccountId, Answer, CredentialKind, Key, OrderId, Request, ScopedKey, Signature, TenantId,
 };
@@ -11,6 +12,7 @@ use tonic::Status;
 use wire::convert::{self, Intent, Made, Refusal};
 use wire::proto::v1;
 use wire::session::Outcomes;
+use wire::status::GatewayLimit;
 use wire::{Failure, Reply, status};
 
 use super::error::{WriteError, Written};
@@ -25,6 +27,9 @@ use crate::trace::Traced;
 /// response over the 4 MiB message limit, and the caller would lose the outcomes of the valid ones.
 const VIOLATION_BYTES_MAX: usize = 512 << 10;
 
+/// How many of a batch's requests name the limit that refused them. The others get a bare `OVERLOADED`, which costs far less.
+const NAMED_LIMITS_MAX: usize = 16;
+
 /// The state of one request of a call.
 #[derive(Debug)]
 enum Place {
@@ -32,6 +37,8 @@ enum Place {
     /// The shard's reply, or a failure.
     Replied(Reply),
     Refused(Refusal),
+    /// The gateway did not send it, because of this limit.
+    Shed(GatewayLimit),
     /// The shard's rejection, with details that the gateway added.
     Explained(Box<v1::Rejected>),
 }
@@ -56,7 +63,7 @@ impl Place {
             }
             Self::Replied(Reply::Failure(failure)) if !failure.is_unknown() => Told::Failed,
             Self::Replied(Reply::Failure(_)) | Self::Waiting => Told::Unknown,
-            Self::Refused(Refusal::DirectoryUnread) => Told::Failed,
+            Self::Refused(Refusal::DirectoryUnread) | Self::Shed(_) => Told::Failed,
             Self::Refused(_) => Told::Refused,
         }
     }
@@ -156,6 +163,7 @@ impl From<Instant> for Caller {
 pub(crate) struct Call {
     /// When the caller stops waiting.
     pub deadline: Instant,
+    pub begun: Instant,
     pub trace: Option<Arc<Traced>>,
     state: Mutex<State>,
 }
@@ -179,6 +187,8 @@ struct End {
     permit: Permit,
     way: Way,
     begun: Instant,
+    /// The lowest priority of the requests that were queued.
+    priority: Option<Priority>,
     meter: Arc<Meter>,
 }
 
@@ -197,6 +207,8 @@ struct Notes {
 pub(super) struct Opening {
     call: Arc<Call>,
     end: End,
+    /// How many requests were shed, by priority.
+    shed: [usize; Priority::COUNT],
 }
 
 impl Opening {
@@ -217,11 +229,12 @@ impl Opening {
             end: None,
         });
         let Caller { deadline, trace, proof, sender, signature, .. } = caller.into();
-        let call = Arc::new(Call { deadline, trace, state });
+        let begun = Instant::now();
+        let call = Arc::new(Call { deadline, begun, trace, state });
         let caller = Caller { proof, sender, signature, ..deadline.into() };
         let notes = Notes { caller, made: Vec::new(), payers: Vec::new(), splits: Vec::new() };
-        let end = End { notes, permit, way, begun: Instant::now(), meter };
-        Self { call, end }
+        let end = End { notes, permit, way, begun, priority: None, meter };
+        Self { call, end, shed: Default::default() }
     }
 
     pub(super) const fn call(&self) -> &Arc<Call> {
@@ -236,8 +249,29 @@ impl Opening {
 
     /// Takes a share of the budget for one more request.
     #[must_use]
-    pub(super) fn grow(&mut self, tenant: TenantId, bytes: usize) -> bool {
-        self.end.permit.grow(tenant, bytes)
+    pub(super) fn grow(&mut self, tenant: TenantId, priority: Priority, bytes: usize) -> bool {
+        self.end.permit.grow(tenant, priority, bytes)
+    }
+
+    pub(super) fn note_queued(&mut self, priority: Priority) {
+        self.end.priority = self.end.priority.max(Some(priority));
+    }
+
+    /// Refuses a request under overload.
+    #[cold]
+    pub(super) fn shed(&mut self, place: usize, priority: Priority, limit: GatewayLimit) {
+        let with = self.next_shed(priority, limit);
+        self.call.lock().put(place, with);
+    }
+
+    fn next_shed(&mut self, priority: Priority, limit: GatewayLimit) -> Place {
+        let count = priority.of_mut(&mut self.shed);
+        *count = count.saturating_add(1);
+        if *count <= NAMED_LIMITS_MAX {
+            Place::Shed(limit)
+        } else {
+            Place::Replied(Reply::Failure(Failure::Overloaded))
+        }
     }
 
     /// Keeps what the record of the request at `place` leaves out. Call it in ascending order of places.
@@ -258,15 +292,24 @@ impl Opening {
         Call::finish(state);
     }
 
-    /// Fails all requests without sending them.
-    pub(super) fn fail(self, failure: Failure) {
-        let places = self.call.lock().places.len();
-        self.call.reply((0..places).map(|place| (place, Reply::Failure(failure))));
+    /// Refuses all requests under overload.
+    pub(super) fn shed_all(mut self, priority: Priority, limit: GatewayLimit) {
+        let call = Arc::clone(&self.call);
+        let mut state = call.lock();
+        for place in 0..state.places.len() {
+            state.put(place, self.next_shed(priority, limit));
+        }
+        drop(state);
         self.close();
     }
 
     /// Marks every request as queued or refused, so that the call can finish.
     pub(super) fn close(self) {
+        for (priority, count) in
+            Priority::ALL.into_iter().zip(self.shed).filter(|(_, count)| *count > 0)
+        {
+            self.end.meter.shed(priority, count);
+        }
         let mut state = self.call.lock();
         state.end = Some(self.end);
         state.missing = state.missing.saturating_sub(1);
@@ -330,13 +373,17 @@ impl Call {
         if state.missing > 0 {
             return;
         }
-        let Some(End { notes, permit, way, begun, meter }) = state.end.take() else {
+        let Some(End { notes, permit, way, begun, priority, meter }) = state.end.take() else {
             return;
         };
         let places = std::mem::take(&mut state.places);
         let reused = std::mem::take(&mut state.reused);
         drop(state);
-        meter.answered(way.kind(), begun.elapsed(), places.iter().map(Place::told));
+        let took = begun.elapsed();
+        meter.answered(way.kind(), took, places.iter().map(Place::told));
+        if let Some(priority) = priority {
+            meter.waited(priority, took);
+        }
         let finished = Finished { places, notes, reused, spare_key: None, _held: permit };
         // A send fails only if the caller has disconnected.
         match way {
@@ -441,6 +488,7 @@ impl Finished {
             }
             Some(Place::Replied(Reply::Failure(failure))) => Err(failure.into()),
             Some(Place::Refused(refusal)) => Err(refusal.into()),
+            Some(Place::Shed(limit)) => Err(status::exceeded(limit, None).into()),
             Some(Place::Explained(rejected)) => Err(status::rejected(*rejected).into()),
             Some(Place::Waiting) | None => Err(Failure::OutcomeUnknown.into()),
         }
@@ -464,8 +512,13 @@ impl Finished {
     /// Each request's reply, in order, as a link delivers it.
     #[cfg(feature = "simulated")]
     pub(crate) fn replies(&self) -> Vec<Reply> {
-        let invalid = Reply::Failure(Failure::InvalidRecord);
-        self.said().map(|(said, _)| said.unwrap_or(invalid)).collect()
+        let reply = |place: &Place| match place {
+            Place::Replied(reply) => *reply,
+            Place::Shed(_) => Reply::Failure(Failure::Overloaded),
+            Place::Waiting => Reply::Failure(Failure::OutcomeUnknown),
+            Place::Refused(_) | Place::Explained(_) => Reply::Failure(Failure::InvalidRecord),
+        };
+        self.places.iter().map(reply).collect()
     }
 
     /// Each request's outcome, in order.
@@ -506,6 +559,9 @@ impl Finished {
             let said = match said {
                 Place::Replied(reply) => Ok(*reply),
                 Place::Refused(refusal) => Err(Box::new(v1::Outcome::from(refusal))),
+                Place::Shed(limit) => {
+                    Err(Box::new(v1::Outcome::from(&status::exceeded(*limit, None))))
+                }
                 Place::Explained(rejected) => {
                     let result = Some(v1::outcome::Result::Rejected(rejected.as_ref().clone()));
                     Err(Box::new(v1::Outcome { result }))

@@ -3,6 +3,7 @@
 use std::iter::once;
 use std::sync::Arc;
 
+use group_commit::Priority;
 use ledger::{Answer, Command, Feature, Operation, Slot};
 use runtime::Instant;
 use tokio::sync::oneshot;
@@ -10,6 +11,7 @@ use tonic::Status;
 use wire::Failure;
 use wire::convert::{Intent, NewOrder, Refusal};
 use wire::proto::v1;
+use wire::status::GatewayLimit;
 
 use super::call::{Caller, Finished, Sender, Way};
 use super::error::{Halt, WriteError, Written};
@@ -17,6 +19,7 @@ use super::retries::is_contested;
 use super::risk::RiskCheck;
 use super::router::Router;
 use super::transactions::Transactions;
+use crate::priority::GATHERED_MAX;
 use crate::reads::Reads;
 
 /// Carries out writes.
@@ -90,8 +93,10 @@ impl Writer {
             return Ok(Vec::new());
         }
         self.prepare(&mut requests, transactions, &caller, Form::Batch).await;
+        let ((to, finished), is_bulk) = (oneshot::channel(), requests.len() > 1);
         let requests = requests.into_iter().map(|it| self.with_tags(it));
-        Ok(self.finish(self.router.send(caller, requests)).await?.outcomes())
+        self.router.submit(caller, requests, Way::Once(to), is_bulk);
+        Ok(self.finish(finished).await?.outcomes())
     }
 
     /// Starts a session's frame. It arrives at `way` once it has its replies, and must then be [completed](Self::complete).
@@ -103,17 +108,25 @@ impl Writer {
         caller: Caller,
         way: Way,
     ) {
+        let is_bulk = requests.len() > GATHERED_MAX;
         if transactions.is_none() && !self.needs_preparing(&caller, Form::Batch) {
-            return self.router.submit(caller, requests.map(|it| self.with_tags(it)), way);
+            return self.router.submit(caller, requests.map(|it| self.with_tags(it)), way, is_bulk);
         }
         let mut requests: Vec<_> = requests.collect();
         self.prepare(&mut requests, transactions, &caller, Form::Batch).await;
-        self.router.submit(caller, requests.into_iter().map(|it| self.with_tags(it)), way);
+        self.router.submit(caller, requests.into_iter().map(|it| self.with_tags(it)), way, is_bulk);
     }
 
-    /// Fails a whole frame. Under overload that must be cheap, so its requests are not even read.
-    pub(crate) fn fail_frame(&self, requests: usize, failure: Failure, caller: Caller, way: Way) {
-        self.router.open(caller, requests, way).fail(failure);
+    /// Refuses a whole frame. Under overload that must be cheap, so its requests are not even read.
+    pub(crate) fn shed_frame(
+        &self,
+        requests: usize,
+        priority: Priority,
+        limit: GatewayLimit,
+        caller: Caller,
+        way: Way,
+    ) {
+        self.router.open(caller, requests, way).shed_all(priority, limit);
     }
 
     /// Submits the simulator's own requests, which need no other stage.

@@ -98,6 +98,15 @@ pub struct Payment {
     pub proof: Option<Arc<str>>,
 }
 
+impl Payment {
+    /// Whether it pays a merchant, or may be a repayment.
+    #[must_use]
+    pub fn is_urgent(&self) -> bool {
+        matches!(self.by, "card" | "credit" | "service")
+            || self.payees.iter().any(|payee| payee.starts_with("charges/"))
+    }
+}
+
 /// One payer's part of a request.
 pub(crate) struct Part {
     by: &'static str,

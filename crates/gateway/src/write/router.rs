@@ -3,23 +3,32 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use group_commit::{Lane, Priority};
 use ledger::{Answer, Command, Request, Shards, Slot, TenantId};
 use tokio::sync::oneshot;
+use tonic::Status;
 use wire::convert::{Intent, Refusal};
-use wire::{Failure, Reply};
+use wire::status::GatewayLimit;
+use wire::{Failure, Reply, status};
 
 use super::call::{Caller, Finished, Opening, Way};
 use super::error::Halt;
 use crate::budget::{Budget, Permit};
-use crate::link::Link;
+use crate::link::{Link, Unqueued};
 use crate::meter::Meter;
+use crate::priority;
+use crate::reads::EnvelopeViews;
 use crate::trace::Sampling;
+use crate::turnstile::{self, Shed, Turnstile};
 
 /// The budget charge of a request without legs, in bytes: its record and its bookkeeping.
 const REQUEST_BYTES: usize = 128;
 
 /// Bytes that each leg adds.
 const LEG_BYTES: usize = 40;
+
+/// With fewer requests in flight, nothing waits for long, and it is not worth looking up which claims are late.
+const BUSY_REQUESTS: usize = 4_096;
 
 /// Checks requests against the gateway's bounds and hands them to their groups' links.
 #[derive(Debug)]
@@ -28,6 +37,8 @@ pub struct Router {
     links: Vec<Arc<Link>>,
     meta: Arc<Link>,
     budget: Arc<Budget>,
+    pub(crate) turnstile: Turnstile,
+    views: Arc<EnvelopeViews>,
     draining: AtomicBool,
     meter: Arc<Meter>,
     sampling: Sampling,
@@ -40,9 +51,10 @@ impl Router {
         links: Vec<Arc<Link>>,
         meta: Arc<Link>,
         budget: Arc<Budget>,
+        views: Arc<EnvelopeViews>,
     ) -> Self {
-        let (draining, meter) = (AtomicBool::new(false), Arc::default());
-        Self { shards, links, meta, budget, draining, meter, sampling: Sampling::default() }
+        let (turnstile, draining, meter, sampling) = Default::default();
+        Self { shards, links, meta, budget, turnstile, views, draining, meter, sampling }
     }
 
     pub(crate) fn watched(self, meter: Arc<Meter>, sampling: Sampling) -> Self {
@@ -64,8 +76,29 @@ impl Router {
 
     /// Whether this many requests would be refused because the gateway or the tenant's share is
     /// full.
-    pub(crate) fn is_too_full_for(&self, tenant: TenantId, requests: usize) -> bool {
-        !self.budget.has_room(tenant, requests)
+    pub(crate) fn is_too_full_for(
+        &self,
+        tenant: TenantId,
+        priority: Priority,
+        requests: usize,
+    ) -> bool {
+        !self.budget.has_room(tenant, priority, requests)
+    }
+
+    /// Counts a request that is refused under overload before it is routed, and returns its error.
+    pub(crate) fn shed(&self, priority: Priority, limit: GatewayLimit) -> Status {
+        self.meter.shed(priority, 1);
+        status::exceeded(limit, None)
+    }
+
+    /// Waits until the thread has time for a single call.
+    pub(crate) async fn take_turn(
+        &self,
+        tenant: TenantId,
+        priority: Priority,
+    ) -> Result<(), Status> {
+        let turn = self.turnstile.pass(Lane::new(priority, tenant.0), turnstile::SINGLE_CALL);
+        turn.await.map_err(|Shed| self.shed(priority, GatewayLimit::Priority))
     }
 
     /// An empty share of the budget.
@@ -84,7 +117,7 @@ impl Router {
         requests: impl ExactSizeIterator<Item = Result<Intent, Halt>>,
     ) -> oneshot::Receiver<Finished> {
         let (to, finished) = oneshot::channel();
-        self.submit(caller.into(), requests, Way::Once(to));
+        self.submit(caller.into(), requests, Way::Once(to), false);
         finished
     }
 
@@ -94,16 +127,43 @@ impl Router {
         caller: Caller,
         requests: impl ExactSizeIterator<Item = Result<Intent, Halt>>,
         way: Way,
+        is_bulk: bool,
     ) {
         let mut opening = self.open(caller, requests.len(), way);
+        let highest = if is_bulk { Priority::Bulk } else { Priority::Finishing };
+        let mut ranking = Ranking { highest, is_busy: None };
         for (place, read) in requests.enumerate() {
-            self.route(&mut opening, place, read);
+            self.route(&mut opening, &mut ranking, place, read);
         }
         opening.close();
     }
 
+    /// A request's priority. It is never above that of an earlier request of its call, which it may depend on. Claims stand apart.
+    #[inline]
+    fn rank(&self, ranking: &mut Ranking, request: &Request) -> Priority {
+        let Some(envelope) = priority::claimed(&request.command) else {
+            if ranking.highest < Priority::Bulk {
+                ranking.highest = ranking.highest.max(priority::of(&request.command));
+            }
+            return ranking.highest;
+        };
+        let is_busy =
+            *ranking.is_busy.get_or_insert_with(|| self.budget.requests_taken() >= BUSY_REQUESTS);
+        if is_busy && self.views.has_ended(request.tenant, envelope) {
+            Priority::View
+        } else {
+            Priority::Payment
+        }
+    }
+
     /// Queues one request of a call, or stores at its place why it is not sent.
-    fn route(&self, call: &mut Opening, place: usize, read: Result<Intent, Halt>) {
+    fn route(
+        &self,
+        call: &mut Opening,
+        ranking: &mut Ranking,
+        place: usize,
+        read: Result<Intent, Halt>,
+    ) {
         let Intent { request, made, payer } = match read {
             Ok(intent) => intent,
             Err(Halt::Refused(refusal)) => return call.refuse(place, refusal),
@@ -115,8 +175,12 @@ impl Router {
                 return call.call().reply([(place, Reply::Failure(failure))]);
             }
         };
-        if let Err(failure) = self.admit(call, &request) {
+        if let Err(failure) = self.admit(call) {
             return call.call().reply([(place, Reply::Failure(failure))]);
+        }
+        let priority = self.rank(ranking, &request);
+        if !call.grow(request.tenant, priority, weight(&request.command)) {
+            return call.shed(place, priority, GatewayLimit::Requests);
         }
         call.note(place, made, payer);
         if let Command::MultiTransfer { legs, .. } = request.command.bare() {
@@ -127,8 +191,15 @@ impl Router {
         } else {
             self.link(Slot::of(request.command.subject()))
         };
-        if link.push(&request, call.call(), place).is_err() {
-            call.refuse(place, Refusal::field("legs", "the request is too large; send fewer legs"));
+        match link.push(&request, priority, call.call(), place) {
+            Ok(()) => call.note_queued(priority),
+            Err(Unqueued::Shed) => call.shed(place, priority, GatewayLimit::Priority),
+            Err(Unqueued::TooLarge) => {
+                call.refuse(
+                    place,
+                    Refusal::field("legs", "the request is too large; send fewer legs"),
+                );
+            }
         }
     }
 
@@ -145,18 +216,22 @@ impl Router {
         &self.meta
     }
 
-    fn admit(&self, call: &mut Opening, request: &Request) -> Result<(), Failure> {
+    fn admit(&self, call: &Opening) -> Result<(), Failure> {
         if self.draining.load(Ordering::Relaxed) {
             return Err(Failure::Draining);
         }
         if call.is_late() {
             return Err(Failure::DeadlinePassed);
         }
-        if !call.grow(request.tenant, weight(&request.command)) {
-            return Err(Failure::Overloaded);
-        }
         Ok(())
     }
+}
+
+/// What the priority of a call's next request depends on.
+struct Ranking {
+    highest: Priority,
+    /// Whether the gateway is busy. It is looked up once, for the first claim.
+    is_busy: Option<bool>,
 }
 
 fn weight(command: &Command) -> usize {
@@ -201,7 +276,7 @@ mod tests {
         let shards = Shards::new(1).expect("one");
         let router_with = |budget| {
             let (links, meta) = crate::link::handles(shards);
-            Router::new(shards, links, meta, budget)
+            Router::new(shards, links, meta, budget, Arc::new(EnvelopeViews::new(shards)))
         };
         let router = router_with(Budget::new(0, 1_000));
         check(&router, Duration::from_secs(1), "OVERLOADED").await;

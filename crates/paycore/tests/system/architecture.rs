@@ -29,7 +29,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("client", "ledger runtime wire"),
     (ALIAS, "client"),
     ("access", "ledger wire"),
-    ("gateway", "access books ledger products runtime transcode wire"),
+    ("gateway", "access books group-commit ledger products runtime transcode wire"),
     ("ingress", "access gateway ledger products runtime transcode wire"),
     ("app", "access client ledger products runtime wire"),
     ("spreadsheet", "app ledger"),

@@ -8,10 +8,10 @@ use super::state::{
     AccountActor, Admission, Complete, Completed, IN_FLIGHT_MAX, QueuedRequest, Submit,
 };
 use crate::frames::Waiter;
-use crate::proposer::{CLIENTS_WAITING_MAX, REQUESTS_IN_FLIGHT_MAX};
+use crate::proposer::{REQUESTS_IN_FLIGHT_MAX, RESERVED_WAITING_MAX};
 
 /// Live actors of a group: one for each request that the group commit can hold.
-const LIVE_MAX: usize = CLIENTS_WAITING_MAX + REQUESTS_IN_FLIGHT_MAX;
+const LIVE_MAX: usize = RESERVED_WAITING_MAX + REQUESTS_IN_FLIGHT_MAX;
 
 /// Passivated actors that are kept: enough that full batches of different accounts create none.
 const POOLED_MAX: usize = 2 * REQUESTS_IN_FLIGHT_MAX;

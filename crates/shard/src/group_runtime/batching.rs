@@ -77,8 +77,8 @@ impl<A: AccountActor> GroupRuntime<A> {
     }
 
     fn seal_batch(&mut self) {
-        let now = self.log_now();
-        if let Some(entry) = self.leader_state.as_mut().and_then(|state| state.seal(now)) {
+        let (size, now) = (self.pace.size(self.now_ms()), self.log_now());
+        if let Some(entry) = self.leader_state.as_mut().and_then(|state| state.seal_at(size, now)) {
             self.propose(entry);
             self.count();
         }

@@ -10,12 +10,13 @@
 //! round waits until the ledger has recorded the previous one, so that no event is sent twice
 //! without need.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 use std::sync::Arc;
 use std::time::Instant;
 
 use futures::future::BoxFuture;
+use group_commit::{FairQueue, Priority};
 use ledger::batch::put_record;
 use ledger::{
     AccountId, AccountKind, Command, EventId, Key, Order, OrderId, Request, Sequence, TenantId,
@@ -37,7 +38,10 @@ use crate::leader_state::{FrameIn, SessionId};
 /// The most concurrent calls in each of a shard's queues.
 const RUNNING_MAX: usize = 64;
 
-/// The most waiting calls in each queue.
+/// Urgent calls have this many more, so that they need not wait for a slow bank to answer others.
+const RUNNING_RESERVE: usize = 16;
+
+/// The most waiting calls in each queue. Urgent ones have as much room again.
 const WAITING_MAX: usize = 65_536;
 
 /// The deadline for proposing a call's result.
@@ -74,7 +78,7 @@ pub(super) struct Queues {
 
 #[derive(Debug, Default)]
 struct Queue {
-    waiting: VecDeque<OrderId>,
+    waiting: FairQueue<(OrderId, Priority)>,
     /// The same orders as a set, so that each is queued only once.
     queued: BTreeSet<OrderId>,
     /// The orders with a call in progress, and whether another call was requested meanwhile.
@@ -101,7 +105,7 @@ impl Queues {
     /// Drops the calls that have not started.
     pub(super) fn clear(&mut self) {
         for queue in [&mut self.banks, &mut self.endpoints, &mut self.retries] {
-            queue.waiting.clear();
+            queue.waiting = FairQueue::default();
             queue.queued.clear();
             queue.proposed.clear();
         }
@@ -109,7 +113,7 @@ impl Queues {
 
     /// Whether background work should leave the remaining room to new events.
     pub(super) fn is_crowded(&self) -> bool {
-        self.endpoints.waiting.len().max(self.retries.waiting.len()) >= WAITING_MAX / 2
+        self.endpoints.waiting.size().max(self.retries.waiting.size()) >= WAITING_MAX / 2
     }
 
     fn of(&mut self, order: OrderId, lane: Lane) -> &mut Queue {
@@ -120,8 +124,8 @@ impl Queues {
         }
     }
 
-    fn push(&mut self, order: OrderId, lane: Lane) {
-        if !self.of(order, lane).push(order) {
+    fn push(&mut self, order: OrderId, lane: Lane, turn: Turn) {
+        if !self.of(order, lane).push(order, turn) {
             tracing::warn!(%order, "too many external calls are waiting; this one will be retried");
         }
     }
@@ -136,16 +140,21 @@ impl Queues {
 
 impl Queue {
     /// Queues an order. Returns `false` if the queue is full.
-    fn push(&mut self, order: OrderId) -> bool {
-        if self.waiting.len() < WAITING_MAX && self.queued.insert(order) {
-            self.waiting.push_back(order);
+    fn push(&mut self, order: OrderId, turn: Turn) -> bool {
+        let max = if turn.priority.is_urgent() { 2 * WAITING_MAX } else { WAITING_MAX };
+        if self.waiting.size() < max && self.queued.insert(order) {
+            self.waiting.push(turn, 1, (order, turn.priority));
         }
         self.queued.contains(&order)
     }
 
     fn next(&mut self) -> Option<OrderId> {
-        while self.running.len() < RUNNING_MAX {
-            let order = self.waiting.pop_front()?;
+        loop {
+            let running = self.running.len();
+            let (order, _) = self.waiting.pop_if(|(_, priority)| {
+                running
+                    < if priority.is_urgent() { RUNNING_MAX + RUNNING_RESERVE } else { RUNNING_MAX }
+            })?;
             self.queued.remove(&order);
             match self.running.get_mut(&order) {
                 Some(again) => *again = true,
@@ -155,8 +164,31 @@ impl Queue {
                 }
             }
         }
-        None
     }
+}
+
+/// Where a call waits in its queue. Webhooks have queues of their own, in which all take the default.
+type Turn = group_commit::Lane;
+
+/// The turn of an order's call to a bank.
+fn turn_at_bank(order: &Order) -> Turn {
+    use repayment::Kind;
+    if order.kind() != AccountKind::Repayment {
+        return Turn::default();
+    }
+    let terms = repayment::Body::of(order).terms;
+    let paid = terms.payee.and_then(OrderId::of_payee).and_then(OrderId::kind);
+    let priority = match (terms.kind, paid) {
+        (Kind::Payment, Some(AccountKind::Envelope)) => Priority::Bulk,
+        (Kind::Payment, None | Some(AccountKind::Offer)) | (Kind::TopUp | Kind::Withdrawal, _) => {
+            Priority::Payment
+        }
+        (Kind::Payment | Kind::Repayment, _) => Priority::Merchant,
+        (Kind::Refund | Kind::Unasked | Kind::Clearing | Kind::Unlisted | Kind::Settlement, _) => {
+            Priority::Finishing
+        }
+    };
+    Turn::new(priority, order.tenant.0)
 }
 
 /// A finished external call.
@@ -190,7 +222,7 @@ impl<A: AccountActor> GroupRuntime<A> {
             endpoints.filter(|endpoint| ledger.order(endpoint).is_some()).collect()
         });
         for endpoint in endpoints {
-            self.shards[shard].external_calls.push(endpoint, Lane::Main);
+            self.shards[shard].external_calls.push(endpoint, Lane::Main, Turn::default());
         }
         self.run_external_calls(shard);
     }
@@ -198,12 +230,19 @@ impl<A: AccountActor> GroupRuntime<A> {
     /// Queues the external calls that an entry requested.
     pub(super) fn take_external_calls(&mut self, shard: u16, orders: &[OrderId]) {
         for &order in orders {
-            self.shards[shard].external_calls.push(order, Lane::Main);
+            let turn = self.turn_of(shard, order);
+            self.shards[shard].external_calls.push(order, Lane::Main, turn);
             if order.kind() == Some(AccountKind::Endpoint) {
-                self.shards[shard].external_calls.push(order, Lane::Retry);
+                self.shards[shard].external_calls.push(order, Lane::Retry, turn);
             }
         }
         self.run_external_calls(shard);
+    }
+
+    fn turn_of(&self, shard: u16, order: OrderId) -> Turn {
+        self.shards
+            .with_ledger(shard, |ledger| ledger.order(&order).map(turn_at_bank))
+            .unwrap_or_default()
     }
 
     pub(super) fn repeat_lost_rounds(&mut self, shard: u16, now_ms: u64) {
@@ -309,7 +348,8 @@ impl<A: AccountActor> GroupRuntime<A> {
             queue.proposed.insert(order, (progress, now_ms));
             self.count_round(shard, order, &result.action);
         } else if again {
-            queue.push(order);
+            let turn = self.turn_of(shard, order);
+            self.shards[shard].external_calls.of(order, lane).push(order, turn);
         }
         if self.is_late(shard, order, &heard) {
             self.meter.answered_late();
@@ -370,6 +410,7 @@ impl<A: AccountActor> GroupRuntime<A> {
             deadline_ms: self.now_ms().saturating_add(PATIENCE_MS),
             arrived: Instant::now(),
             in_parts: false,
+            lane: Turn::INTERNAL,
         };
         self.take_frame(&frame);
     }
@@ -384,15 +425,31 @@ mod tests {
         let order = |number: usize| OrderId::from_u128(number as u128);
         let mut queue = Queue::default();
         for slow in 0..RUNNING_MAX {
-            assert!(queue.push(order(slow)) && queue.next().is_some());
+            assert!(queue.push(order(slow), Turn::default()) && queue.next().is_some());
         }
         let (busy, other) = (order(RUNNING_MAX), order(RUNNING_MAX + 1));
         for _ in 0..WAITING_MAX {
-            queue.push(busy);
+            queue.push(busy, Turn::default());
         }
-        assert!(queue.push(other) && queue.next().is_none());
+        assert!(queue.push(other, Turn::default()) && queue.next().is_none());
         queue.running.clear();
         assert_eq!([queue.next(), queue.next(), queue.next()], [Some(busy), Some(other), None]);
-        assert!(queue.push(busy) && queue.waiting.len() == 1, "it can be queued again");
+        assert!(
+            queue.push(busy, Turn::default()) && queue.waiting.size() == 1,
+            "it can be queued again"
+        );
+    }
+
+    #[test]
+    fn a_repayment_reaches_the_bank_while_envelopes_fill_the_queue() {
+        let mut queue = Queue::default();
+        let mut orders = (0..).map(OrderId::from_u128);
+        while queue.push(orders.next().unwrap(), Turn::new(Priority::Bulk, 1)) {
+            queue.next();
+        }
+        assert_eq!((queue.running.len(), queue.next()), (RUNNING_MAX, None));
+        let repayment = orders.next().unwrap();
+        assert!(queue.push(repayment, Turn::new(Priority::Merchant, 1)));
+        assert_eq!([queue.next(), queue.next()], [Some(repayment), None]);
     }
 }

@@ -216,7 +216,8 @@ impl<A: AccountActor> LeaderState<A> {
         let (waiter, crowd) = (claim.waiter, &mut self.crowd);
         match verdict {
             Verdict::Submit => {
-                let admitted = self.admit(&claim.request, claim.shard, now, books);
+                let priority = self.frames.lane(waiter.frame).priority;
+                let admitted = self.admit(&claim.request, claim.shard, priority, now, books);
                 return self.submit(waiter, claim.request.scoped_key(), claim.record, admitted);
             }
             Verdict::Refuse(why) => {

@@ -83,8 +83,9 @@ impl<A: AccountActor> LeaderState<A> {
         for waiter in waiters {
             match record.clone() {
                 Ok(record) => {
-                    let admitted =
-                        books.with_shard(shard, |it| self.admit(&request, shard, now, it));
+                    let priority = self.frames.lane(waiter.frame).priority;
+                    let admitted = books
+                        .with_shard(shard, |it| self.admit(&request, shard, priority, now, it));
                     let ready = self.submit(waiter, request.scoped_key(), record, admitted);
                     self.queue(ready.into_iter().collect());
                 }

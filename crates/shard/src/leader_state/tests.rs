@@ -20,6 +20,7 @@ mod accounts;
 mod claims;
 mod groups;
 mod parts;
+mod priorities;
 
 const NOW: Time = Time(1_767_225_600_000);
 
@@ -136,7 +137,16 @@ impl Counter {
 /// A frame. Those with an odd id accept partial answers.
 fn frame(id: u64, count: u32, records: Bytes) -> FrameIn {
     let (session, arrived, in_parts) = (SessionId(1), Instant::now(), id % 2 == 1);
-    FrameIn { session, id, count, records, deadline_ms: 1_000, arrived, in_parts }
+    FrameIn {
+        session,
+        id,
+        count,
+        records,
+        deadline_ms: 1_000,
+        arrived,
+        in_parts,
+        lane: Lane::INTERNAL,
+    }
 }
 
 fn account(number: u128) -> AccountId {

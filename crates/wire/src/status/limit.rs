@@ -27,6 +27,10 @@ pub enum GatewayLimit {
     Batches,
     #[error("the wallet, the tenant or the gateway has too many downloads in progress")]
     Downloads,
+    #[error("the tenant or the gateway has too many requests in flight")]
+    Requests,
+    #[error("the cluster is overloaded, and calls of this priority give way to others")]
+    Priority,
 }
 
 impl GatewayLimit {
@@ -40,6 +44,8 @@ impl GatewayLimit {
             Self::Watches => (Failure::Overloaded, "watches"),
             Self::Batches => (Failure::Overloaded, "batches"),
             Self::Downloads => (Failure::Overloaded, "downloads"),
+            Self::Requests => (Failure::Overloaded, "requests"),
+            Self::Priority => (Failure::Overloaded, "priority"),
         }
     }
 }

@@ -1,0 +1,177 @@
+//! Shares a worker's thread under overload.
+//!
+//! A thread runs its tasks in turn, so a checkout would wait, at each of its steps, for every frame that is being read and every
+//! signature that is being verified. That work therefore passes a turnstile first, which lets about two milliseconds of it through in
+//! each round of the scheduler. Urgent calls do not pass here at all.
+//!
+//! Nothing is held after passing, so a slow caller delays no other. Each waiter belongs to a call in progress, which bounds them.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use group_commit::{FairQueue, Lane};
+use runtime::Instant;
+use tokio::sync::oneshot;
+
+use crate::priority::SHED_AFTER;
+
+/// The work of one round. The unit is a plain request in a frame, about half a microsecond.
+const ROUND: usize = 4_096;
+
+/// What other work costs in that unit.
+pub(crate) const READ: usize = 4;
+pub(crate) const SINGLE_CALL: usize = 32;
+pub(crate) const SIGNED_CALL: usize = 192;
+
+/// How often the waiters are searched for those to shed.
+const SWEEP_EVERY: Duration = Duration::from_millis(50);
+
+#[derive(Debug, Default)]
+pub(crate) struct Turnstile(Arc<Mutex<State>>);
+
+#[derive(Debug, Default)]
+struct State {
+    /// The work that has passed in this round.
+    passed: usize,
+    waiting: FairQueue<Waiter>,
+    /// Whether a task begins new rounds.
+    is_turning: bool,
+    last_lane: Lane,
+    /// Counts the times that one lane has passed after another.
+    changes: u64,
+}
+
+#[derive(Debug)]
+struct Waiter {
+    lane: Lane,
+    cost: usize,
+    since: Instant,
+    /// [`State::changes`] when it began to wait.
+    changes: u64,
+    turn: oneshot::Sender<()>,
+}
+
+/// The work has waited too long beside other lanes, and is to be refused.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Shed;
+
+impl Turnstile {
+    /// Takes a place at once, and waits for its turn.
+    pub(crate) fn pass(
+        &self,
+        lane: Lane,
+        cost: usize,
+    ) -> impl Future<Output = Result<(), Shed>> + use<> {
+        let turn = if lane.priority.is_urgent() { None } else { self.queue(lane, cost) };
+        async move {
+            match turn {
+                Some(turn) => turn.await.map_err(|_dropped| Shed),
+                None => Ok(()),
+            }
+        }
+    }
+
+    /// `None` if the work may go on at once.
+    fn queue(&self, lane: Lane, cost: usize) -> Option<oneshot::Receiver<()>> {
+        let mut state = lock(&self.0);
+        if state.passed < ROUND && state.waiting.is_empty() {
+            state.count(lane, cost);
+            return None;
+        }
+        let (turn, waits) = oneshot::channel();
+        let waiter = Waiter { lane, cost, since: Instant::now(), changes: state.changes, turn };
+        state.waiting.push(lane, cost, waiter);
+        if !std::mem::replace(&mut state.is_turning, true) {
+            drop(state);
+            let _goes_on = runtime::spawn(turn_rounds(Arc::clone(&self.0)));
+        }
+        Some(waits)
+    }
+}
+
+/// Begins a new round each time that the thread's other tasks have run, until nothing waits.
+async fn turn_rounds(state: Arc<Mutex<State>>) {
+    let mut swept = Instant::now();
+    loop {
+        tokio::task::yield_now().await;
+        let (mut state, now) = (lock(&state), Instant::now());
+        if now.saturating_duration_since(swept) >= SWEEP_EVERY {
+            swept = now;
+            state.shed(now);
+        }
+        state.begin_round();
+        if state.waiting.is_empty() {
+            state.is_turning = false;
+            return;
+        }
+    }
+}
+
+impl State {
+    fn count(&mut self, lane: Lane, cost: usize) {
+        self.passed = self.passed.saturating_add(cost);
+        if std::mem::replace(&mut self.last_lane, lane) != lane {
+            self.changes = self.changes.wrapping_add(1);
+        }
+    }
+
+    fn begin_round(&mut self) {
+        self.passed = 0;
+        while self.passed < ROUND
+            && let Some(Waiter { lane, cost, turn, .. }) = self.waiting.pop()
+        {
+            if turn.send(()).is_ok() {
+                self.count(lane, cost);
+            }
+        }
+    }
+
+    /// A lane that has the thread to itself is never shed. Its first turn after another lane's is a change too.
+    fn shed(&mut self, now: Instant) {
+        let (changes, last_lane) = (self.changes, self.last_lane);
+        self.waiting.remove_all(|waiter| {
+            now.saturating_duration_since(waiter.since) >= SHED_AFTER
+                && (waiter.lane != last_lane || changes.wrapping_sub(waiter.changes) > 1)
+        });
+    }
+}
+
+fn lock(state: &Mutex<State>) -> MutexGuard<'_, State> {
+    state.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::future::join_all;
+    use futures::{FutureExt, StreamExt};
+    use group_commit::Priority;
+
+    use super::*;
+
+    const SENDS: Lane = Lane::new(Priority::Bulk, 1);
+    const TRANSFERS: Lane = Lane::new(Priority::Payment, 1);
+
+    #[tokio::test(start_paused = true)]
+    async fn a_backlog_is_passed_by_urgent_calls_higher_priorities_and_other_tenants() {
+        let turnstile = Turnstile::default();
+        let lanes = [SENDS, SENDS, SENDS, SENDS, Lane::new(Priority::Bulk, 2), TRANSFERS];
+        let turns = lanes.into_iter().enumerate();
+        let turns = turns.map(|(at, lane)| turnstile.pass(lane, ROUND).map(move |_| at));
+        let turns = futures::stream::FuturesUnordered::from_iter(turns);
+        let checkout = turnstile.pass(Lane::new(Priority::Merchant, 1), ROUND);
+        assert_eq!(checkout.now_or_never(), Some(Ok(())));
+        assert_eq!(turns.collect::<Vec<_>>().await, [0, 5, 1, 4, 2, 3]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_long_wait_is_shed_only_if_another_lane_was_served_meanwhile() {
+        for (others, is_shed) in [(0, false), (50, true)] {
+            let turnstile = Turnstile::default();
+            let sends = join_all([(); 20].map(|()| turnstile.pass(SENDS, ROUND)));
+            let _transfers = Vec::from_iter((0..others).map(|_| turnstile.pass(TRANSFERS, ROUND)));
+            tokio::task::yield_now().await;
+            tokio::time::advance(SHED_AFTER).await;
+            assert_eq!(sends.await.last() == Some(&Err(Shed)), is_shed);
+        }
+    }
+}

@@ -1,0 +1,83 @@
+//! Keeps entries small while merchants' payments share a group with a backlog.
+//!
+//! Priority ends at the log, where a payment waits for every entry in flight, and a checkout takes several entries in turn. Four full
+//! entries are tens of milliseconds of work. So while such payments arrive, entries shrink until they land nearly as fast as on an
+//! idle group. Distance between the replicas delays every entry alike, and shrinks none.
+
+use std::time::Duration;
+
+use ledger::batch::BATCH_REQUESTS_MAX;
+
+/// How much longer than the term's fastest entry one may take.
+const DELAY_MAX: Duration = Duration::from_millis(20);
+
+/// Below this size, an entry's own cost would take over a fifth of the group's rate.
+const SIZE_MIN: usize = 512;
+
+/// A slow entry shrinks the next by an eighth, and a fast one lets it grow by this much.
+const GROWTH: usize = 32;
+
+/// How long a merchant's payment counts as a sign of more.
+const EXPECTED_FOR_MS: u64 = 3_000;
+
+/// The size of a leader term's entries.
+#[derive(Debug)]
+pub(crate) struct Pace {
+    size: usize,
+    fastest: Duration,
+    /// Until when entries are limited, by the replica's clock.
+    until_ms: u64,
+}
+
+impl Default for Pace {
+    fn default() -> Self {
+        Self { size: BATCH_REQUESTS_MAX, fastest: Duration::MAX, until_ms: 0 }
+    }
+}
+
+impl Pace {
+    pub(crate) const fn note_merchant(&mut self, now_ms: u64) {
+        self.until_ms = now_ms.saturating_add(EXPECTED_FOR_MS);
+    }
+
+    /// Takes note of how long an entry of `count` records took from its proposal to its result.
+    pub(crate) fn landed(&mut self, count: usize, took: Duration) {
+        self.fastest = self.fastest.min(took);
+        if took <= self.fastest.saturating_add(DELAY_MAX) {
+            self.size = self.size.saturating_add(GROWTH).min(BATCH_REQUESTS_MAX);
+        } else if count >= SIZE_MIN {
+            self.size = self.size.saturating_sub(self.size / 8).max(SIZE_MIN);
+        }
+    }
+
+    /// The number of records at which the next entry ends.
+    pub(crate) const fn size(&self, now_ms: u64) -> usize {
+        if now_ms < self.until_ms { self.size } else { BATCH_REQUESTS_MAX }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The size after a hundred full entries, each of which takes the distance plus `micros` for every record in flight.
+    fn settled(distance_ms: u64, micros: u32) -> Pace {
+        let (mut pace, distance) = (Pace::default(), Duration::from_millis(distance_ms));
+        pace.note_merchant(0);
+        pace.landed(1, distance);
+        for _ in 0..100 {
+            let in_flight = pace.size(0).saturating_mul(4) as u64;
+            let work = Duration::from_micros(in_flight).saturating_mul(micros);
+            pace.landed(pace.size(0), distance.saturating_add(work));
+        }
+        pace
+    }
+
+    #[test]
+    fn entries_shrink_for_a_backlog_but_not_for_distance_and_only_beside_merchants() {
+        assert_eq!(settled(60, 1).size(0), BATCH_REQUESTS_MAX);
+        assert!((800..1_100).contains(&settled(60, 5).size(0)));
+        assert_eq!(settled(1, 50).size(0), SIZE_MIN);
+        assert_eq!(settled(1, 50).size(EXPECTED_FOR_MS), BATCH_REQUESTS_MAX);
+    }
+}
