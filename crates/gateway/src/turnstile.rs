@@ -169,7 +169,9 @@ mod tests {
             let turnstile = Turnstile::default();
             let sends = join_all([(); 20].map(|()| turnstile.pass(SENDS, ROUND)));
             let _transfers = Vec::from_iter((0..others).map(|_| turnstile.pass(TRANSFERS, ROUND)));
-            tokio::task::yield_now().await;
+            for _ in 0..4 {
+                tokio::task::yield_now().await;
+            }
             tokio::time::advance(SHED_AFTER).await;
             assert_eq!(sends.await.last() == Some(&Err(Shed)), is_shed);
         }

@@ -400,7 +400,8 @@ mod tests {
             began.elapsed()
         };
         let took = futures::future::join_all((0..=127).map(check)).await;
-        assert_eq!((took[127], took[126]), (hash.saturating_mul(2), hash.saturating_mul(64)));
+        assert_eq!(took[127], hash.saturating_mul(2));
+        assert_eq!(took.into_iter().max(), Some(hash.saturating_mul(64)));
     }
 
     #[tokio::test(start_paused = true)]

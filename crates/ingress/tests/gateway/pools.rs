@@ -13,7 +13,8 @@ use wire::proto::v1;
 
 use crate::support::http::Http;
 use crate::support::tenants::{self, authorized};
-use crate::support::{code, said, transfer, wanted};
+use crate::support::{Cluster, code, said, transfer, wanted, within};
+use crate::threads::until;
 
 #[tokio::test]
 async fn stalled_uploads_leave_room_for_another_tenants_payroll() {
@@ -69,8 +70,37 @@ async fn a_tenant_gets_three_quarters_of_the_requests_in_flight() {
     let first = waiting.await.unwrap();
     for answer in [first, cluster.client.submit_batch(authorized(&large, batch)).await] {
         let outcomes = answer.unwrap().into_inner().outcomes;
-        assert_eq!(outcomes.iter().position(|outcome| said(outcome) == "OVERLOADED"), Some(30));
+        let admitted = outcomes.iter().position(|outcome| said(outcome) == "OVERLOADED");
+        assert_eq!(admitted, Some(31), "30, and the reserve of its priority");
     }
+}
+
+#[tokio::test]
+async fn a_batch_that_fills_the_gateway_leaves_room_for_a_single_call_and_its_refused_keys_free() {
+    let mut cluster = Cluster::start_with(|config| config.limits.requests_in_flight = 64).await;
+    let (lin, wang) = (cluster.wallet("lin", 1_000).await, cluster.wallet("wang", 0).await);
+    let batch = |numbers: std::ops::Range<u32>| {
+        let requests = numbers.map(|n| wanted(transfer(&n.to_string(), &lin, &wang, 1))).collect();
+        within(Duration::from_secs(60), v1::SubmitBatchRequest { requests, reads: Vec::new() })
+    };
+    cluster.elect(0);
+    let (mut client, request) = (cluster.client.clone(), batch(0..100));
+    let flood = tokio::spawn(async move { client.submit_batch(request).await });
+    until(|| cluster.vitals.requests_in_flight() == 66).await;
+    let (mut client, request) = (cluster.client.clone(), transfer("single", &lin, &wang, 1));
+    let single = tokio::spawn(async move { client.transfer(request).await });
+    until(|| cluster.vitals.requests_in_flight() == 67).await;
+    cluster.elect(1);
+    single.await.unwrap().unwrap();
+
+    let outcomes = flood.await.unwrap().unwrap().into_inner().outcomes;
+    let codes: Vec<_> = outcomes.iter().map(said).collect();
+    assert_eq!(codes, [vec!["posted"; 66], vec!["OVERLOADED"; 34]].concat());
+    let Some(v1::outcome::Result::Failed(refusal)) = &outcomes[66].result else { unreachable!() };
+    assert!(refusal.retryable && !refusal.outcome_unknown, "{refusal:?}");
+    assert!(refusal.message.contains("too many requests in flight"), "{refusal:?}");
+    cluster.client.submit_batch(batch(66..100)).await.unwrap();
+    assert_eq!(cluster.balance(&wang), 101);
 }
 
 #[tokio::test]

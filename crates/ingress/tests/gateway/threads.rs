@@ -16,7 +16,7 @@ use crate::support::{said, transfer, wanted};
 
 const PATIENCE: Duration = Duration::from_secs(60);
 
-async fn until(holds: impl Fn() -> bool) {
+pub(crate) async fn until(holds: impl Fn() -> bool) {
     let mut checks = interval(Duration::from_millis(5));
     let waiting = async {
         while !holds() {
@@ -53,7 +53,7 @@ async fn workers_share_a_tenants_budget_and_all_answer_before_the_gateway_ends()
     cluster.elect(0);
     let [payer, payee] = [1, 2].map(|id: u32| format!("acc_{id:032x}"));
     let mut calls = Vec::new();
-    for in_flight in [12, 24, 30] {
+    for in_flight in [12, 24, 31] {
         let pay = |n: u32| wanted(transfer(&format!("{in_flight}-{n}"), &payer, &payee, 1));
         let batch =
             v1::SubmitBatchRequest { requests: (0..12).map(pay).collect(), reads: Vec::new() };
@@ -73,6 +73,7 @@ async fn workers_share_a_tenants_budget_and_all_answer_before_the_gateway_ends()
         outcomes.extend(call.await.unwrap().unwrap().into_inner().outcomes);
     }
     let codes: Vec<_> = outcomes.iter().map(said).collect();
-    assert_eq!(codes, [vec!["ACCOUNT_NOT_FOUND"; 30], vec!["OVERLOADED"; 6]].concat());
+    // The tenant's three quarters, and the reserve of its priority.
+    assert_eq!(codes, [vec!["ACCOUNT_NOT_FOUND"; 31], vec!["OVERLOADED"; 5]].concat());
     cluster.stop_gateway().await;
 }
