@@ -25,21 +25,22 @@ fn proto_files(directory: &str) -> io::Result<Vec<PathBuf>> {
 
 /// The code that tonic generates for a unary call, on the client and on the server, paired with its
 /// replacement that uses `src/erased.rs`.
-const ERASED: [(&str, &str); 2] = [
-    (
-        "self.inner.unary(req, path, codec).await",
-        "crate::erased::response(self.inner.unary(crate::erased::request(req), path, codec).await)",
-    ),
-    ("grpc.unary(method, req)", "grpc.unary(crate::erased::Method::of(method), req)"),
-];
+const ERASED_CLIENT: (&str, &str) = (
+    "self.inner.unary(req, path, codec).await",
+    "crate::erased::response(self.inner.unary(crate::erased::request(req), path, codec).await)",
+);
+const ERASED_SERVER: (&str, &str) =
+    ("grpc.unary(method, req)", "grpc.unary(crate::erased::Method::of(method), req)");
 
 /// Rewrites the unary calls in a generated file. If tonic generates different code, the build still
 /// works but compiles more slowly.
-fn erase_unary_calls(generated: &Path) -> io::Result<()> {
+fn erase_unary_calls(generated: &Path, calls: &[(&str, &str)]) -> io::Result<()> {
     let mut code = fs::read_to_string(generated)?;
-    for (typed, erased) in ERASED {
+    for (typed, erased) in calls {
         if !code.contains(typed) {
-            println!("cargo::warning=tonic did not generate `{typed}`; update ERASED in build.rs");
+            println!(
+                "cargo::warning=tonic did not generate `{typed}`; update the ERASED constants in build.rs"
+            );
         }
         code = code.replace(typed, erased);
     }
@@ -59,6 +60,23 @@ fn methods(descriptors: &FileDescriptorSet) -> String {
         }));
     }
     code
+}
+
+/// A second copy of `Feed` for gateways, which pass events on without decoding them.
+fn generate_feed_server(out: &Path) -> Result<(), Box<dyn std::error::Error>> {
+    fs::create_dir_all(out)?;
+    let mut feed = protox::compile(["paycore/v1/feed.proto"], ["proto"])?;
+    for file in feed.file.iter_mut().filter(|file| file.name() != "paycore/v1/feed.proto") {
+        file.service.clear();
+    }
+    tonic_prost_build::configure()
+        .build_client(false)
+        .extern_path(".paycore.v1", "crate::proto::v1")
+        .extern_path(".paycore.v1.FeedItem", "crate::lists::EncodedItem")
+        .extern_path(".paycore.v1.FeedBatch", "crate::lists::EncodedBatch")
+        .out_dir(out)
+        .compile_fds(feed)?;
+    Ok(erase_unary_calls(&out.join("paycore.v1.rs"), &[ERASED_SERVER])?)
 }
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
@@ -93,7 +111,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
             .compile_fds_with_config(compiler.file_descriptor_set(), config)?;
     }
 
-    erase_unary_calls(&out.join("paycore.v1.rs"))?;
+    erase_unary_calls(&out.join("paycore.v1.rs"), &[ERASED_CLIENT, ERASED_SERVER])?;
 
     // A second copy of `Payments` and `Envelopes` for gateways, which use hand-written message types.
     let own = out.join("gateway");
@@ -109,6 +127,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .extern_path(".paycore.v1.Envelope", "crate::EnvelopeView")
         .out_dir(own)
         .compile_fds(payments)?;
+    generate_feed_server(&out.join("feed"))?;
 
     fs::write(
         out.join("catalogue_table.rs"),

@@ -56,6 +56,7 @@ NAMES = {
 # POSTs without an `Idempotency-Key` that are still safe to resend. Any other is not resent once it may have applied.
 SAFETY = {
     "batch_list_postings": "read",
+    "divide_feed": "read",
     "submit_batch": "batch",
     # Each row's key is derived from the batch's name and the row's id.
     "submit_payroll": "batch",

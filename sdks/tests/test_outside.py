@@ -111,6 +111,7 @@ class Shop:
         listed = [event["id"] for event in cluster.get(f"/v1/{seen['merchant']}/events", key)["data"]]
         self.assertGreater(len(seen["streamed"]), 3 * ORDERS)
         self.assertEqual(seen["streamed"], listed[: len(seen["streamed"])])
+        self.assertEqual(seen["fed"][: len(seen["streamed"])], seen["streamed"])
         cluster.output("audit")
 
 

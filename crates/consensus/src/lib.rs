@@ -74,7 +74,7 @@
 //! | `replica` | Queries of one shard |
 //! | `peers`, `transport` | What a node knows of the other nodes, the peer protocol, and its connections |
 //! | `node`, `placement` | Opens, starts, moves, splits and merges the groups of one process; places those of a new cluster |
-//! | `workers`, `offload` | The threads that run groups and blocking work |
+//! | `workers`, `background`, `offload` | The threads that run groups, long reads and blocking work |
 //! | `clock`, `backup` | Cluster time; backups and restores |
 //! | `space`, `stop` | The disk reserve; stopping the node on a fault |
 //! | `meter`, `stall`, `failpoint` | Metrics, the causes of pauses, and fault injection |
@@ -92,6 +92,7 @@
 #[cfg(test)]
 extern crate self as consensus;
 
+mod background;
 pub mod backup;
 mod clock;
 mod config;
@@ -142,6 +143,7 @@ pub use peers::witness::Forgotten;
 pub use raft::DiskId;
 pub use replica::Replica;
 pub use replica::archive::{GiveUpError, HistoryStatus};
+pub use replica::tenant_events::ListedEvent;
 pub use shard::revocations::{Revocations, RevocationsAfter};
 pub use stop::StopReason;
 pub use storage::store::{Fill, Keep, ObjectStore};

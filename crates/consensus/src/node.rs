@@ -390,7 +390,7 @@ impl Site {
     }
 
     fn worker_of(&self, group: GroupId) -> Worker {
-        Worker::new(&self.config, self.reassign(|assignments| assignments.assign(group)))
+        self.reassign(|assignments| assignments.worker(&self.config, group))
     }
 
     /// Changes which groups the node runs, and updates their shares of its memory.

@@ -13,6 +13,7 @@ mod orders;
 mod references;
 mod reports;
 mod statements;
+pub(crate) mod tenant_events;
 mod text;
 mod value_dates;
 

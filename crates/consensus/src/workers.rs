@@ -8,12 +8,14 @@
 //! there are no workers, the groups do too.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use futures::future::BoxFuture;
 use ledger::GroupId;
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 
+use crate::background::Background;
 use crate::config::NodeConfig;
 
 /// The thread of a group.
@@ -22,13 +24,10 @@ pub struct Worker {
     index: usize,
     /// `None` on a node with one thread.
     runtime: Option<Handle>,
+    background: Arc<Background>,
 }
 
 impl Worker {
-    pub(crate) fn new(config: &NodeConfig, index: usize) -> Self {
-        Self { index, runtime: config.workers.get(index).cloned() }
-    }
-
     /// Its index in [`NodeConfig::workers`]; 0 if there are none.
     #[must_use]
     pub const fn index(&self) -> usize {
@@ -53,6 +52,11 @@ impl Worker {
         }
     }
 
+    /// Runs a long read within this worker's share for such reads. Call it on the worker.
+    pub async fn in_background<T>(&self, read: impl Future<Output = T>) -> T {
+        self.background.run(read).await
+    }
+
     /// Calls `start` on the caller's thread. The tasks that it spawns run on this worker.
     pub(crate) fn enter<T>(&self, start: impl FnOnce() -> T) -> T {
         let _entered = self.runtime.as_ref().map(Handle::enter);
@@ -71,6 +75,8 @@ pub(crate) struct Assignments {
     period: usize,
     meta: u16,
     groups: BTreeMap<GroupId, usize>,
+    /// By worker.
+    backgrounds: BTreeMap<usize, Arc<Background>>,
 }
 
 impl Assignments {
@@ -78,7 +84,14 @@ impl Assignments {
         let workers = workers.max(1);
         let mut multiples = (1..=replicas).map(|times| times.saturating_mul(workers));
         let period = multiples.find(|groups| groups.is_multiple_of(replicas)).unwrap_or(workers);
-        Self { workers, period, meta, groups: BTreeMap::new() }
+        Self { workers, period, meta, groups: BTreeMap::new(), backgrounds: BTreeMap::new() }
+    }
+
+    /// The worker that [`Self::assign`] gives a group.
+    pub(crate) fn worker(&mut self, config: &NodeConfig, group: GroupId) -> Worker {
+        let index = self.assign(group);
+        let background = Arc::clone(self.backgrounds.entry(index).or_default());
+        Worker { index, runtime: config.workers.get(index).cloned(), background }
     }
 
     /// Returns the group's worker. A new group is assigned to a worker with the fewest groups, not

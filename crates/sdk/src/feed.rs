@@ -11,15 +11,18 @@
 //! }
 //! # Ok(()) }
 //! ```
+//!
+//! For a busy tenant, [divide the feed](Client::divide_feed) among consumers, and let each read [batches](Client::feed_batches).
 
 use std::time::Duration;
 
 use futures::stream::{self, BoxStream, StreamExt};
 use tonic::Streaming;
+use wire::Streamed;
 use wire::proto::v1;
 pub use wire::proto::v1::{
-    EndpointHeader, FeedItem, ReplayTenantEventsRequest, SetTenantEndpointRequest, TenantEndpoint,
-    WatchFeedRequest,
+    DivideFeedRequest, EndpointHeader, FeedBatch, FeedItem, ReplayTenantEventsRequest,
+    SetTenantEndpointRequest, TenantEndpoint, WatchFeedBatchesRequest, WatchFeedRequest,
 };
 
 use crate::client::Client;
@@ -38,11 +41,39 @@ impl Client {
     /// within the client's timeout.
     #[must_use]
     pub fn feed(&self, request: WatchFeedRequest) -> BoxStream<'static, Result<FeedItem, Error>> {
-        let follower = Follower { client: self.clone(), request, open: None };
-        let items = stream::try_unfold(Box::new(follower), |mut follower| async {
-            Ok(Some((follower.next().await?, follower)))
-        });
-        items.boxed()
+        Follower::follow(self, request)
+    }
+
+    /// Like [`Self::feed`], with up to 1,000 events in a message, which costs far less for each. A new event can take 200 ms
+    /// longer. The first batch is empty, and so is one in which only filtered events have passed.
+    #[must_use]
+    pub fn feed_batches(
+        &self,
+        request: WatchFeedBatchesRequest,
+    ) -> BoxStream<'static, Result<FeedBatch, Error>> {
+        Follower::follow(self, request)
+    }
+
+    /// Divides the feed into parts, and returns a cursor for each. All events of an account are in one part. To change the number
+    /// of parts, stop all consumers and pass their last cursors.
+    ///
+    /// ```no_run
+    /// # use futures::TryStreamExt;
+    /// # use paycore_client::{Client, Error, feed::{DivideFeedRequest, WatchFeedBatchesRequest}};
+    /// # async fn consume(client: Client, number: usize) -> Result<(), Error> {
+    /// let mut cursors = client.divide_feed(DivideFeedRequest { parts: 4, ..Default::default() }).await?;
+    /// let cursor = cursors.remove(number);
+    /// let mut part = client.feed_batches(WatchFeedBatchesRequest { cursor, ..Default::default() });
+    /// while let Some(batch) = part.try_next().await? {
+    ///     // Process `batch.events`, and store `batch.cursor` in the same transaction.
+    /// }
+    /// # Ok(()) }
+    /// ```
+    ///
+    /// # Errors
+    /// `INVALID_FIELD` for more parts than shards, or unless the cursors are those of all parts of one division.
+    pub async fn divide_feed(&self, request: DivideFeedRequest) -> Result<Vec<String>, Error> {
+        Ok(self.read(request).await?.cursors)
     }
 
     /// Creates the tenant's webhook endpoint, or replaces all its settings.
@@ -103,20 +134,45 @@ impl Client {
     }
 }
 
-struct Follower {
-    client: Client,
-    /// Its cursor is that of the last item returned.
-    request: WatchFeedRequest,
-    open: Option<Streaming<FeedItem>>,
+/// The request of a stream whose messages have cursors.
+trait Resumable: Streamed<Response: Send> + Clone + Sync + 'static {
+    fn resume_after(&mut self, message: &Self::Response);
 }
 
-impl Follower {
-    async fn next(&mut self) -> Result<FeedItem, Error> {
+impl Resumable for WatchFeedRequest {
+    fn resume_after(&mut self, item: &FeedItem) {
+        self.cursor.clone_from(&item.cursor);
+    }
+}
+
+impl Resumable for WatchFeedBatchesRequest {
+    fn resume_after(&mut self, batch: &FeedBatch) {
+        self.cursor.clone_from(&batch.cursor);
+    }
+}
+
+struct Follower<R: Resumable> {
+    client: Client,
+    /// Its cursor is that of the last message returned.
+    request: R,
+    open: Option<Streaming<R::Response>>,
+}
+
+impl<R: Resumable> Follower<R> {
+    fn follow(client: &Client, request: R) -> BoxStream<'static, Result<R::Response, Error>> {
+        let follower = Self { client: client.clone(), request, open: None };
+        let messages = stream::try_unfold(Box::new(follower), |mut follower| async {
+            Ok(Some((follower.next().await?, follower)))
+        });
+        messages.boxed()
+    }
+
+    async fn next(&mut self) -> Result<R::Response, Error> {
         loop {
             if let Some(open) = &mut self.open {
-                if let Ok(Some(item)) = open.message().await {
-                    self.request.cursor.clone_from(&item.cursor);
-                    return Ok(item);
+                if let Ok(Some(message)) = open.message().await {
+                    self.request.resume_after(&message);
+                    return Ok(message);
                 }
                 // If the cause is permanent, such as a revoked key, opening the stream again reports it.
                 runtime::sleep(REOPEN_AFTER).await;

@@ -27,6 +27,7 @@ mod envelopes;
 mod events;
 mod export;
 mod fields;
+mod frequent_events;
 mod funding;
 pub mod households;
 pub mod invalid;

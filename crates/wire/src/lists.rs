@@ -5,6 +5,7 @@
 
 mod cursor;
 mod feed;
+mod feed_messages;
 mod filters;
 mod pager;
 mod question;
@@ -12,7 +13,8 @@ mod requests;
 #[cfg(test)]
 mod tests;
 
-pub use feed::FeedCursor;
+pub use feed::{FeedCursor, FeedPart};
+pub use feed_messages::{EncodedBatch, EncodedItem, event_type};
 pub use filters::metadata_pair;
 pub use pager::{Page, Pager};
 pub use question::{EventList, List, MetadataFilter, ObjectList};

@@ -13,10 +13,11 @@ pub mod v1 {
     tonic::include_proto!("paycore.v1");
 }
 
-/// The gateway's `Payments` and `Envelopes` servers, which use the types of
-/// [`session`](crate::session) and [`EnvelopeView`](crate::EnvelopeView).
+/// The gateway's `Payments`, `Envelopes` and `Feed` servers, which use the types of [`session`](crate::session),
+/// [`EnvelopeView`](crate::EnvelopeView) and [`EncodedBatch`](crate::lists::EncodedBatch).
 pub mod gateway {
     include!(concat!(env!("OUT_DIR"), "/gateway/paycore.v1.rs"));
+    include!(concat!(env!("OUT_DIR"), "/feed/paycore.v1.rs"));
 }
 
 /// The cluster's internal package.

@@ -92,8 +92,19 @@ async def sell(customer: str, merchant: str) -> dict[str, object]:
         "listed_refunds": [str(row["amount"]["amount"]) async for row in shop.iter_refunds({"limit": 2})],
         "webhooks": list(received.values()),
         "streamed": [event["id"] for event in streamed],
+        "fed": await read_feed(merchant, len(streamed)),
         "errors": errors,
     }
+
+
+async def read_feed(account: str, count: int) -> list[str]:
+    parts = await shop.divide_feed({"parts": 2})
+    whole = await shop.divide_feed({"parts": 1, "cursors": parts["cursors"]})
+    ids: list[str] = []
+    async with aclosing(shop.watch_feed_batches({"cursor": whole["cursors"][0]})) as feed:
+        while len(ids) < count:
+            ids += [event["id"] for event in (await anext(feed)).data["events"] if event["source"] == account]
+    return ids
 
 
 async def gather_wealth() -> int:

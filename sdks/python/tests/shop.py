@@ -100,6 +100,15 @@ errors = [
     failure(lambda: paycore.Client(urls).get_charge(charges[0])),
 ]
 
+# Two consumers open their parts of the feed and stop. One takes over from both.
+cursors = [
+    next(shop.watch_feed_batches({"cursor": part})).data["cursor"] for part in shop.divide_feed({"parts": 2})["cursors"]
+]
+feed = shop.watch_feed_batches({"cursor": shop.divide_feed({"parts": 1, "cursors": cursors})["cursors"][0]})
+fed: list[str] = []
+while len(fed) < len(streamed):
+    fed += [event["id"] for event in next(feed).data["events"] if event["source"] == merchant]
+
 seen = {
     "customer": customer,
     "merchant": merchant,
@@ -112,6 +121,7 @@ seen = {
     ],
     "webhooks": list(received.values()),
     "streamed": [event["id"] for event in streamed],
+    "fed": fed,
     "wealth": str(shop.get_balance(wealthy)["balance"]["amount"]),
     "errors": errors,
 }

@@ -106,6 +106,20 @@ const errors = [
   await failure(new Client(urls).getCharge(charges[0])),
 ];
 
+// Two consumers open their parts of the feed and stop. One takes over from both.
+const cursors: string[] = [];
+for (const cursor of (await shop.divideFeed({ parts: 2 })).cursors) {
+  for await (const { data } of shop.watchFeedBatches({ cursor })) {
+    cursors.push(data.cursor);
+    break;
+  }
+}
+const fed: string[] = [];
+for await (const { data } of shop.watchFeedBatches({ cursor: (await shop.divideFeed({ parts: 1, cursors })).cursors[0] })) {
+  fed.push(...data.events.filter((event) => event.source === merchant).map((event) => event.id));
+  if (fed.length >= streamed.length) break;
+}
+
 const listedCharges = await collect(shop.iterCharges({ limit: 1, oldest_first: true }));
 const listedRefunds = await collect(shop.iterRefunds({ limit: 2, metadata: { reason: "尺码 & size" } }));
 const seen = {
@@ -118,6 +132,7 @@ const seen = {
   listed_refunds: listedRefunds.map((row) => String(row.amount.amount)),
   webhooks: [...received.values()],
   streamed: streamed.map((event) => event.id),
+  fed,
   wealth: String((await shop.getBalance(wealthy)).balance.amount),
   errors,
 };

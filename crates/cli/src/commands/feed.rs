@@ -1,5 +1,6 @@
 //! `paycore feed`: all events of a tenant.
 
+mod divide;
 mod event_types;
 mod nats;
 mod webhook;
@@ -27,6 +28,7 @@ pub struct Args {
 #[derive(Debug, Subcommand)]
 enum Command {
     Watch(Watch),
+    Divide(divide::Args),
     Nats(nats::Args),
     Webhook(webhook::Args),
 }
@@ -35,7 +37,7 @@ enum Command {
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore feed watch --type 'charge.*' -o jsonl")]
 struct Watch {
-    /// Continue after this cursor, which JSON output has beside each event
+    /// Continue after this cursor, from `feed divide` or from beside an event in JSON output
     #[arg(long, value_name = "CURSOR", conflicts_with = "since")]
     cursor: Option<String>,
     #[command(flatten)]
@@ -69,6 +71,7 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(invocation)?;
     match &args.command {
         Command::Watch(args) => until_interrupted(watch(args, &context)),
+        Command::Divide(args) => app::block_on(divide::run(args, &context)),
         Command::Nats(args) => until_interrupted(nats::run(args, &context)),
         Command::Webhook(args) => webhook::run(args, &context),
     }

@@ -1,12 +1,8 @@
 //! Reads one page of stored events for a list request. All events except postings are stored, whole
 //! or as references.
 
-use std::collections::BTreeMap;
-
 use ledger::lists::{Slice, Window, event_index};
-use ledger::{
-    AccountId, ColdName, ColdValue, Direction, Event, EventKey, EventPlace, Sequence, TenantId,
-};
+use ledger::{AccountId, ColdName, Direction, Event, EventFilter, EventKey, Sequence, TenantId};
 
 use crate::group::reads::ReadError;
 use crate::replica::Replica;
@@ -24,36 +20,8 @@ impl Replica {
         tenant: TenantId,
         window: Window,
     ) -> Result<Reports, ReadError> {
-        let indexed = self.children(&[window.scan(event_index(tenant))]).await?;
-        // The entry of a reference names no account.
-        let keys = window.children(indexed.concat()).filter_map(|position, entry| {
-            let account =
-                entry.value.first_chunk().map(|id| AccountId::from_u128(u128::from_be_bytes(*id)));
-            Some(account.map(|account| EventKey { account, place: position.into() }))
-        });
-        let (mut events, mut missing, mut references) = (BTreeMap::new(), Vec::new(), Vec::new());
-        for &(position, key) in &keys.rows {
-            let Some(key) = key else {
-                references.push(position);
-                continue;
-            };
-            match self.with_ledger(|ledger| ledger.reports(key..=key, window)).rows.pop() {
-                Some((_, event)) => drop(events.insert(key.place, (key.account, event))),
-                None => missing.push(ColdName::Event(key)),
-            }
-        }
-        for found in self.look_up(missing).await? {
-            if let (ColdName::Event(key), ColdValue::Event(event)) = found {
-                events.insert(key.place, (key.account, event));
-            }
-        }
-        let names: Vec<_> = references.iter().map(|it| self.transfer_at(it.journal())).collect();
-        let journals = self.journals_named(&names).await?;
-        for (position, name) in references.into_iter().zip(&names) {
-            let credit = journals.get(name).and_then(|it| it.posting(EventKey::PAYOUT_LINE));
-            events.insert(position.into(), self.payout_event(position.into(), credit)?);
-        }
-        Ok(keys.filter_map(|position, _| events.remove(&EventPlace::from(position))))
+        let events = self.tenant_events(tenant, window, EventFilter::WithoutPostings).await?;
+        Ok(events.filter_map(|_, listed| Some((listed.account, listed.event))))
     }
 
     /// The stored events of one account of a tenant.

@@ -115,6 +115,30 @@ pub(crate) fn look_up(cold: &Cold, names: Vec<ColdName>, reach: Reach) -> Found 
     Ok(found)
 }
 
+/// The value of each event. The keys must ascend, and be those of one page: an account's events lie together, so one scan
+/// from its first key to its last replaces a look-up for each.
+pub(crate) fn events(
+    cold: &Cold,
+    keys: &[ledger::EventKey],
+) -> Result<Vec<Option<Vec<u8>>>, StoreError> {
+    read_ahead(cold, &keys.iter().copied().map(ColdName::Event).collect::<Vec<_>>());
+    let mut values = Vec::with_capacity(keys.len());
+    for own in keys.chunk_by(|one, next| one.account == next.account) {
+        let Some((first, last)) = own.first().zip(own.last()) else { continue };
+        let (lower, mut upper) = (ColdName::Event(*first).key(), ColdName::Event(*last).key());
+        upper.push(0);
+        let steps = first.place.index..=last.place.index;
+        let mut records =
+            cold.scan(&lower..&upper, steps, of_account(first.account), usize::MAX)?;
+        values.extend(own.iter().map(|event| {
+            let wanted = ColdName::Event(*event).key();
+            let place = records.binary_search_by(|(key, _)| key.cmp(&wanted)).ok()?;
+            records.get_mut(place).map(|(_, value)| std::mem::take(value))
+        }));
+    }
+    Ok(values)
+}
+
 /// Asks the archive at once for all records whose names tell their volume.
 fn read_ahead(cold: &Cold, names: &[ColdName]) {
     for (name, step) in names.iter().filter_map(|name| Some((name, step_of(name)?))) {

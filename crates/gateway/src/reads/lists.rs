@@ -1,5 +1,6 @@
 //! A page of a list, from the leaders of all shards that can have rows.
 
+use bytes::Bytes;
 use futures::future::try_join_all;
 use ledger::lists::{Slice, Window};
 use ledger::{AccountId, Time, codec};
@@ -7,6 +8,7 @@ use runtime::Instant;
 use tonic::Status;
 use wire::convert::TenantContext;
 use wire::lists::{List, ListRequest, Page, Pager};
+use wire::proto::cluster::ListRows;
 use wire::proto::cluster::read_reply::Answer;
 use wire::proto::cluster::read_request::Question;
 
@@ -71,11 +73,32 @@ impl Reads {
         window: Window,
         deadline: Instant,
     ) -> Result<Slice<T>, Status> {
+        read(self.list_rows(shard, list, window, deadline).await?.read())
+    }
+
+    /// Like [`Self::list_slice`], with the rows still encoded.
+    pub(crate) async fn encoded_slice(
+        &self,
+        shard: u16,
+        list: &List,
+        window: Window,
+        deadline: Instant,
+    ) -> Result<Slice<Bytes>, Status> {
+        read(self.list_rows(shard, list, window, deadline).await?.encoded())
+    }
+
+    async fn list_rows(
+        &self,
+        shard: u16,
+        list: &List,
+        window: Window,
+        deadline: Instant,
+    ) -> Result<ListRows, Status> {
         let mut bytes = Vec::new();
         codec::put_cold(&(list, window), &mut bytes);
         let (link, question) = (self.group_link(shard), Question::List(bytes.into()));
         let reply = self.ask(Ask { link, stale_ok: false, question, deadline }).await?;
         let Some(Answer::List(rows)) = reply.answer else { return read(None) };
-        read(rows.read())
+        Ok(rows)
     }
 }

@@ -86,7 +86,7 @@ fn handler(route: &'static transcode::Route) -> Route {
 }
 
 /// The routes that do not map onto a unary method.
-fn handwritten() -> [(Verb, &'static str, Route); 17] {
+fn handwritten() -> [(Verb, &'static str, Route); 18] {
     [
         (Verb::Post, "/v1/batches", web::to(batch::submit)),
         (Verb::Post, "/v1/aliases", web::to(aliases::create_alias)),
@@ -99,6 +99,7 @@ fn handwritten() -> [(Verb, &'static str, Route); 17] {
             web::to(personal_data::download_personal_data),
         ),
         (Verb::Get, "/v1/feed", web::to(feed::watch)),
+        (Verb::Get, "/v1/feed/batches", web::to(feed::watch_batches)),
         (Verb::Get, "/openapi.json", web::to(openapi::document)),
         (Verb::Get, "/docs/errors", web::to(pages::errors)),
         (Verb::Get, "/docs/errors/{id}", web::to(pages::error)),

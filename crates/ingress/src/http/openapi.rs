@@ -36,7 +36,7 @@ use super::{aliases, batch, bills, feed, personal_data, problem};
     servers((url = "/", description = "This gateway")),
     paths(
         aliases::create_alias, batch::submit, bills::describe, bills::download, feed::watch,
-        personal_data::download_personal_data,
+        feed::watch_batches, personal_data::download_personal_data,
     ),
     components(schemas(problem::Document, bills::BillKind)),
     modifiers(&Conventions, &Webhook),

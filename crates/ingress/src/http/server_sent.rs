@@ -56,8 +56,8 @@ pub(super) fn retry_later(request: &HttpRequest, error: &Entry) -> Option<HttpRe
 /// deadline instead, and need to see the error so that they can switch gateways.
 fn is_event_source(request: &HttpRequest) -> bool {
     let (path, headers) = (request.path(), request.headers());
-    let is_stream =
-        path == "/v1/feed" || (path.starts_with("/v1/accounts/") && path.ends_with("/events"));
+    let is_stream = matches!(path, "/v1/feed" | "/v1/feed/batches")
+        || (path.starts_with("/v1/accounts/") && path.ends_with("/events"));
     is_stream
         && is_accepted(request)
         && (headers.contains_key(LAST_EVENT_ID) || headers.contains_key(CACHE_CONTROL))

@@ -8,6 +8,7 @@
 )]
 
 mod nats;
+mod parts;
 mod restore;
 pub(crate) mod stream;
 mod webhook;

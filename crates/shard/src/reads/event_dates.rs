@@ -9,8 +9,8 @@ use ledger::{
 };
 use products::EventKind;
 
-/// The value dates of those events that have one. An account's postings among the events must be
-/// consecutive, because one scan covers them all.
+/// The value dates of those events that have one. One scan covers an account's postings among
+/// the events, so no dated posting between them may be left out.
 pub(crate) async fn event_dates(
     replica: &Replica,
     events: &[(AccountId, EventPlace, &Event)],

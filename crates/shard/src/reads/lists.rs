@@ -19,6 +19,7 @@ use wire::proto::cluster::ListRows;
 use wire::proto::v1::Event;
 
 use super::failure;
+use events::Events;
 use objects::Reader;
 
 pub(super) async fn rows(replica: &Replica, question: &[u8]) -> Result<ListRows, Failure> {
@@ -29,7 +30,15 @@ pub(super) async fn rows(replica: &Replica, question: &[u8]) -> Result<ListRows,
     }
     check_ready(replica)?;
     let rows = match &list {
-        List::Events(list) => events::rows(replica, *list, window).await.map(ListRows::new),
+        List::Events(list) => {
+            let read = async { Events::read(replica, *list, window).await.map(Events::into_rows) };
+            // A tenant's whole history can be read this way, as fast as the node allows.
+            if list.account.is_none() {
+                replica.group().worker().in_background(Box::pin(read)).await
+            } else {
+                read.await
+            }
+        }
         List::Portfolio(list, now) => {
             Reader { replica, list, window }.portfolio(*now).await.map(ListRows::new)
         }
@@ -66,7 +75,7 @@ pub(crate) async fn tenant_events(
     window: Window,
 ) -> Result<Slice<Event>, Failure> {
     check_ready(replica)?;
-    events::rows(replica, list, window).await.map_err(failure)
+    Events::read(replica, list, window).await.map(Events::into_messages).map_err(failure)
 }
 
 fn check_ready(replica: &Replica) -> Result<(), Failure> {

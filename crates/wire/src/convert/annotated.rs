@@ -11,8 +11,10 @@ use ledger::{
     TransferId, ValueDate, codec,
 };
 use products::EventKind;
+use prost::Message;
 
 use super::annotation::{Metadata, annotation_fields};
+use super::frequent_events;
 use super::refusal::Refusal;
 use crate::proto::v1;
 
@@ -98,6 +100,23 @@ impl Annotations {
             (shown.memo, shown.metadata) = self.fields(Self::of_event(account, event));
         }
         shown
+    }
+
+    /// Appends the encoding of [`Self::event`].
+    pub fn put_event(
+        &self,
+        (id, event): (EventId, &Event),
+        (account, currency): (AccountId, Currency),
+        value_date: Option<ValueDate>,
+        to: &mut Vec<u8>,
+    ) {
+        let objects = (!self.0.is_empty()).then(|| Self::of_event(account, event));
+        let annotation = objects.into_iter().flatten().find_map(|object| self.0.get(&object));
+        let is_plain = value_date.is_none() && annotation.is_none_or(|it| it.metadata().is_empty());
+        let memo = annotation.map_or("", |it| it.memo());
+        if !(is_plain && frequent_events::put((id, event), (account, currency), memo, to)) {
+            self.event((id, event), (account, currency), value_date).encode_raw(to);
+        }
     }
 }
 

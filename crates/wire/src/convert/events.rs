@@ -215,7 +215,7 @@ pub(super) fn judged(about: Judged, account: AccountId) -> String {
     }
 }
 
-fn word(event_kind: &EventKind) -> String {
+pub(super) fn word(event_kind: &EventKind) -> String {
     let word = match event_kind {
         EventKind::ChargePaid { .. } => "charge.paid",
         EventKind::Score(event) => super::scores::event_word(event),

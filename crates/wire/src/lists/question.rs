@@ -1,6 +1,7 @@
 //! The list queries that a gateway sends to a shard, and the rows that it gets back.
 
 use bincode::{Decode, Encode};
+use bytes::{Buf, Bytes};
 use ledger::lists::{Selection, Slice};
 use ledger::{
     AccountId, ObjectType, OrderId, Parent, Sequence, TenantId, Time, codec, metadata_index,
@@ -12,6 +13,9 @@ use crate::proto::cluster::ListRows;
 
 /// A shard's answer ends with the row that reaches this size.
 const REPLY_BYTES: usize = 1 << 20;
+
+/// Room for a typical row, so that an answer's buffer rarely grows.
+const ROW_BYTES: usize = 288;
 
 /// A list with its filters. Encoded: variants are only added at the end.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -103,29 +107,45 @@ impl ListRows {
     /// Encodes as many rows as one answer may have.
     #[must_use]
     pub fn new(slice: Slice<impl Message>) -> Self {
-        let (mut rows, mut size, mut scanned_to) = (Vec::new(), 0_usize, slice.scanned_to);
+        Self::write(slice, |_, row, bytes| row.encode_raw(bytes))
+    }
+
+    /// Like [`Self::new`], where `put` appends a row's message.
+    pub fn write<T>(slice: Slice<T>, mut put: impl FnMut(Sequence, T, &mut Vec<u8>)) -> Self {
+        let (count, mut scanned_to) = (slice.rows.len(), slice.scanned_to);
+        let mut bytes = Vec::with_capacity(count.saturating_mul(ROW_BYTES));
+        let mut spans = Vec::with_capacity(count);
         for (position, row) in slice.rows {
-            let mut bytes = Vec::new();
+            let start = bytes.len();
             codec::put_cold(&position, &mut bytes);
-            bytes.extend(row.encode_to_vec());
-            size = size.saturating_add(bytes.len());
-            rows.push(bytes.into());
-            if size >= REPLY_BYTES {
+            put(position, row, &mut bytes);
+            spans.push(start..bytes.len());
+            if bytes.len() >= REPLY_BYTES {
                 scanned_to = Some(position);
                 break;
             }
         }
-        let mut end = Vec::new();
+        let (bytes, mut end) = (Bytes::from(bytes), Vec::new());
         codec::put_cold(&scanned_to, &mut end);
+        let rows = spans.into_iter().map(|span| bytes.slice(span)).collect();
         Self { rows, scanned_to: end.into() }
     }
 
     /// Decodes the rows; `None` if one is malformed.
     #[must_use]
-    pub fn read<T: Message + Default>(&self) -> Option<Slice<T>> {
-        let rows = self.rows.iter().map(|bytes| {
-            let (position, len): (Sequence, _) = codec::take_cold(bytes).ok()?;
-            Some((position, T::decode(bytes.get(len..)?).ok()?))
+    pub fn read<T: Message + Default>(self) -> Option<Slice<T>> {
+        let Slice { rows, scanned_to } = self.encoded()?;
+        let rows = rows.into_iter().map(|(position, row)| Some((position, T::decode(&*row).ok()?)));
+        Some(Slice { rows: rows.collect::<Option<_>>()?, scanned_to })
+    }
+
+    /// The rows' positions and their encoded messages; `None` if a position is malformed.
+    #[must_use]
+    pub fn encoded(self) -> Option<Slice<Bytes>> {
+        let rows = self.rows.into_iter().map(|mut bytes| {
+            let (position, len): (Sequence, _) = codec::take_cold(&bytes).ok()?;
+            bytes.advance(len);
+            Some((position, bytes))
         });
         let scanned_to = codec::get_cold(&self.scanned_to).ok()?;
         Some(Slice { rows: rows.collect::<Option<_>>()?, scanned_to })

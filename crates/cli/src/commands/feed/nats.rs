@@ -10,11 +10,14 @@ mod publisher;
 use std::time::Duration;
 
 use app::exit::Failure;
+use serde_json::json;
+use wire::lists::FeedPart;
 
 use self::connection::{Connection, Servers};
 use self::interruption::Interruption;
 use self::publisher::Publisher;
 use super::{Selection, event_types};
+use crate::commands::api_view::View;
 use crate::commands::context::CliContext;
 
 /// The pause after an error doubles from the first value to the second.
@@ -24,8 +27,8 @@ const PAUSE_MAX: Duration = Duration::from_secs(10);
 /// Publish the tenant's events to NATS JetStream until interrupted
 ///
 /// Each event is published as a CloudEvent to PREFIX.SUBJECT.CHANGE, such as paycore.charge.paid, with its id as Nats-Msg-Id.
-/// A restart resumes after the last published event; --since applies only to a new stream. Run one feed for each stream, and let
-/// nothing else publish there.
+/// A restart resumes after the last published event; --since and --cursor set only where a new stream starts. Run one feed for each
+/// stream, and let nothing else publish there. Each part of a divided feed needs a --stream and a --subject of its own.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore feed nats --nats-url nats://127.0.0.1:4222")]
 pub(super) struct Args {
@@ -37,6 +40,12 @@ pub(super) struct Args {
     /// The first token of every subject
     #[arg(long, value_name = "PREFIX", default_value = "paycore", value_parser = name)]
     subject: String,
+    /// Start after this cursor, and publish only its part of the feed
+    #[arg(long, value_name = "CURSOR", conflicts_with = "since", value_parser = cursor)]
+    cursor: Option<String>,
+    /// Print the cursor at which the stream ends, and publish nothing; stop its feed first
+    #[arg(long)]
+    show_cursor: bool,
     #[command(flatten)]
     selection: Selection,
 }
@@ -47,7 +56,14 @@ fn name(text: &str) -> Result<String, &'static str> {
     is_name.then(|| text.to_owned()).ok_or("use 1 to 64 letters, digits, `-` or `_`")
 }
 
+fn cursor(text: &str) -> Result<String, &'static str> {
+    FeedPart::of(text).map(|_| text.to_owned()).ok_or("use a cursor from `paycore feed divide`")
+}
+
 pub(super) async fn run(args: &Args, context: &CliContext<'_>) -> Result<(), Failure> {
+    if args.show_cursor {
+        return Box::pin(show_cursor(args, context)).await;
+    }
     let (stream, subject, screen) = (&args.stream, &args.subject, context.screen());
     event_types::warn_of_unknown(&args.selection.types, screen);
     let client = context.connect().await?;
@@ -76,4 +92,17 @@ pub(super) async fn run(args: &Args, context: &CliContext<'_>) -> Result<(), Fai
         tokio::time::sleep(pause).await;
         pause = pause.saturating_mul(2).min(PAUSE_MAX);
     }
+}
+
+async fn show_cursor(args: &Args, context: &CliContext<'_>) -> Result<(), Failure> {
+    let jetstream = Connection::open(&args.servers).await?.jetstream(&args.servers).await?;
+    let stream = &args.stream;
+    // A publisher would create a stream that is missing.
+    if let Err(why) = jetstream.get_stream(stream).await {
+        return Err(Failure::config(format!("cannot open the NATS stream {stream}: {why}")));
+    }
+    let cursor = Publisher::open(args, jetstream).await?.cursor().await?.ok_or_else(|| {
+        Failure::config(format!("the NATS stream {stream} has neither a message nor a checkpoint"))
+    })?;
+    context.screen().show(&View { json: json!({ "cursor": cursor }), text: cursor })
 }

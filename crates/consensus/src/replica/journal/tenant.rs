@@ -88,6 +88,18 @@ impl Replica {
         self.follow_pointers(&Query { tenant, bounds, direction, limit, is_payments, detail }).await
     }
 
+    /// As [`Self::tenant_postings`], and each with whether its leg has a value date.
+    pub(in crate::replica) async fn tenant_dated_postings(
+        &self,
+        tenant: TenantId,
+        bounds: (Sequence, Sequence),
+        direction: Direction,
+        limit: usize,
+    ) -> Result<Vec<Row<bool>>, ReadError> {
+        let (is_payments, detail) = (false, |leg: &BookedLeg| leg.value_date.is_some());
+        self.follow_pointers(&Query { tenant, bounds, direction, limit, is_payments, detail }).await
+    }
+
     /// As [`Self::tenant_postings`], but only the first debit of each journal.
     ///
     /// # Errors

@@ -2,6 +2,7 @@
 
 mod fixture;
 mod login;
+mod parts;
 mod recovery;
 
 use std::process::{Child, Command, Stdio};
@@ -51,7 +52,8 @@ fn read_stream(bank: &Bank, stream: &Stream, count: usize) -> ByAccount {
             let message = tokio::time::timeout(PATIENCE, messages.next()).await;
             let message = message.unwrap().unwrap().unwrap();
             let event: serde_json::Value = serde_json::from_slice(&message.payload).unwrap();
-            assert_eq!(event["type"], format!("{}.v1", message.subject));
+            let (_prefix, kind) = message.subject.split_once('.').unwrap();
+            assert_eq!(event["type"], format!("paycore.{kind}.v1"));
             add(&mut seen, &event);
         }
     });

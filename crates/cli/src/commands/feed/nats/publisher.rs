@@ -15,6 +15,7 @@ use client::Client;
 use client::feed::FeedItem;
 use futures::{StreamExt, TryStreamExt};
 use tokio::time::{MissedTickBehavior, interval};
+use wire::lists::FeedPart;
 
 use super::Args;
 use super::checkpoint::Checkpoint;
@@ -68,6 +69,7 @@ impl<'a> Publisher<'a> {
                 "the stream has neither its last message nor a checkpoint; starting over, so events may repeat"
             ));
         }
+        let cursor = self.starting_cursor(cursor)?;
         let mut feed = client.feed(self.args.selection.request(cursor));
         // The first item has no event.
         if let Some(start) = feed.try_next().await.map_err(Interruption::of_feed)? {
@@ -86,6 +88,22 @@ impl<'a> Publisher<'a> {
                 _ = checks.tick() => self.check_stream().await?,
             }
         }
+    }
+
+    /// The stream's own cursor comes before `--cursor`. Continuing another part than was asked for would lose or repeat events.
+    fn starting_cursor(&self, stored: Option<String>) -> Result<Option<String>, Failure> {
+        let parts = [&stored, &self.args.cursor].map(|it| it.as_deref().and_then(FeedPart::of));
+        if let [Some(has), Some(asked)] = parts
+            && has != asked
+        {
+            let (stream, has, asked) = (&self.args.stream, has.to_string(), asked.to_string());
+            let asked = if asked == has { "from another division" } else { &asked };
+            let why = format!("the NATS stream {stream} has {has}, but --cursor is {asked}");
+            return Err(
+                Failure::usage(why).with_hint("give each new part a new --stream and --subject")
+            );
+        }
+        Ok(stored.or_else(|| self.args.cursor.clone()))
     }
 
     async fn check_stream(&mut self) -> Result<(), Interruption> {
@@ -161,7 +179,7 @@ impl<'a> Publisher<'a> {
     }
 
     /// The cursor that belongs to the stream's last sequence.
-    async fn cursor(&self) -> Result<Option<String>, Interruption> {
+    pub(super) async fn cursor(&self) -> Result<Option<String>, Interruption> {
         let last = self.last;
         // A checkpoint ahead of the stream is from before the stream lost its tail.
         let saved = self.checkpoint.load().await?.filter(|(sequence, _)| *sequence <= last);
