@@ -82,7 +82,8 @@ pub struct Args {
     /// repayment and wallet; 50 for envelope-rush and spring-festival]. A flood gets as many again
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=4_096))]
     pub(super) connections: Option<u16>,
-    /// Frames or single calls in flight per connection
+    /// Frames or single calls in flight per connection. An open loop of envelopes sends more frames while claims are
+    /// overdue
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=16_384))]
     pub(super) inflight: u16,
     /// Requests per second, sent on schedule regardless of responses (open loop). Without a rate, each response
@@ -91,9 +92,18 @@ pub struct Args {
     #[arg(long, value_name = "R", value_parser = clap::value_parser!(u64).range(1..=RATE_MAX))]
     pub(super) rate: Option<u64>,
     /// Requests per second during the middle three quarters of the run. The summary reports the phases before, during
-    /// and after this surge
+    /// and after this surge, and the recovery. Its requests are dropped if they cannot be sent within 500 ms
     #[arg(long, value_name = "R", requires = "rate", conflicts_with = "count", value_parser = clap::value_parser!(u64).range(1..=RATE_MAX))]
     pub(super) surge: Option<u64>,
+    /// Checkouts a second, and as many repayments, that devices sign beside the load, in its tenant and in one other.
+    /// A cluster that the bench starts gets TLS, API keys and a bank [default: 20 with --preset new-years-eve;
+    /// otherwise 0]
+    #[arg(long, value_name = "R", value_parser = clap::value_parser!(u16).range(0..=1_000))]
+    pub(super) trickle: Option<u16>,
+    /// Leave the requests of this first part of the run out of the latencies [default: 1s with --find-peak, and at most
+    /// half of --duration; otherwise none]
+    #[arg(long, value_name = "TIME", value_parser = duration)]
+    pub(super) warm_up: Option<Duration>,
     /// Do not retry requests that certainly had no effect, such as those refused with OVERLOADED
     #[arg(long)]
     pub(super) no_retries: bool,
@@ -142,7 +152,7 @@ pub struct Args {
     #[arg(default_value_if("preset", ArgPredicate::IsPresent, "random"))]
     pub(super) keys: KeyOrder,
     /// Faults to inject, timed from the start, such as `leader-kill@10s,gateway-kill@20s`. Faults: leader-kill,
-    /// node-kill, gateway-kill, all-kill, and bank-kill (repayment and wallet only). Killed processes restart after 2
+    /// node-kill, gateway-kill, all-kill, and bank-kill (repayment, wallet and --trickle). Killed processes restart after 2
     /// seconds. `leader-kill@4sx50` strikes every 4 seconds, 50 times, and waits for the restarted node to catch up.
     /// `scale-4@10s` runs `paycore cluster scale --groups 4`; if that fails, so does the run
     #[arg(long, value_name = "FAULT@TIME", value_delimiter = ',', conflicts_with = "cluster")]
@@ -236,8 +246,8 @@ impl Workload {
         flag(&self)
     }
 
-    /// Whether the workload needs a cluster that the run starts itself, to kill a leader or to read
-    /// the files of that cluster and its bank.
+    /// Whether the workload does more on a cluster that the run starts itself: it kills a leader,
+    /// sets the fees, or reads the files of that cluster and its bank.
     pub const fn wants_own_cluster(self) -> bool {
         match self {
             Self::TransferUniform
@@ -263,7 +273,8 @@ pub(super) enum Preset {
     /// An assumed New Year's Eve: 2.6 shares an envelope with a long tail, 5% of envelopes unclaimed, and --late 1m
     /// --shards 16 --groups 1 --accounts 1000000 --keys random --view-api session
     Festival,
-    /// The same load with protected wallets, greetings and sends that a device signs. The cluster that the bench starts
+    /// The same load with protected wallets, greetings and sends that a device signs, while the feed is
+    /// read, and with --trickle 20. The cluster that the bench starts
     /// has TLS, API keys, a risk engine that takes 20 ms, and a continuous backup. With --api phone or http:
     /// --accounts 10000 --connections 256
     NewYearsEve,
@@ -356,7 +367,9 @@ mod tests {
                 Plan::of(&args, &Client::default()).ok().map(|plan| plan.chaos.len())
             };
             let is_less = faults(&["--cluster", "127.0.0.1:1"]) != faults(&[]);
-            assert_eq!(workload.wants_own_cluster(), is_less, "{name}");
+            let is_flow =
+                matches!(workload, Workload::Checkout | Workload::Offer | Workload::Repayment);
+            assert_eq!(workload.wants_own_cluster(), is_less || is_flow, "{name}");
         }
     }
 
@@ -399,6 +412,26 @@ mod tests {
             (plan("--preset festival --by-password 1%"), "new-years-eve"),
         ] {
             assert!(refused.clone().is_err_and(|why| why.contains(word)), "{refused:?}");
+        }
+    }
+
+    #[test]
+    fn the_trickle_and_the_warm_up_have_defaults_and_refuse_what_they_cannot_do() {
+        let plan = |flags: &str| {
+            let args = Line::try_parse_from(format!("bench {flags}").split(' ')).unwrap().args;
+            let plan = Plan::of(&args, &Client::default()).map_err(|why| why.to_string())?;
+            Ok::<_, String>((plan.trickle, plan.warm_up.as_millis()))
+        };
+        assert_eq!(plan("envelope-rush --preset festival"), Ok((0, 0)));
+        assert_eq!(plan("envelope-rush --preset new-years-eve --warm-up 2s"), Ok((20, 2_000)));
+        assert_eq!(plan("transfer-uniform --trickle 5 --find-peak --slo p99<1s"), Ok((5, 1_000)));
+        assert_eq!(plan("checkout --duration 1s --find-peak --slo p99<1s"), Ok((0, 500)));
+        for (flags, word) in [
+            ("wallet --trickle 1", "--trickle"),
+            ("transfer-single --api http --trickle 1", "--trickle"),
+            ("transfer-single --duration 2s --warm-up 2s", "--warm-up"),
+        ] {
+            assert!(plan(flags).is_err_and(|why| why.contains(word)), "{flags}");
         }
     }
 

@@ -15,8 +15,8 @@ use tokio::net::TcpStream;
 use super::args::Store;
 use super::flow;
 use super::gate::GatewayAddress;
-use super::production::{self, BACKUP, Production};
-use super::risk::Judged;
+use super::production::{self, BACKUP, Extent, Production};
+use super::risk::{Judged, RiskEngine};
 use super::status;
 use super::threads::Threads;
 use super::usage::Usage;
@@ -53,8 +53,8 @@ pub(super) struct Layout {
     /// Whether merchants are charged a fee, and customers can show payment codes.
     pub(super) is_retail: bool,
     pub(super) clock_start: Option<&'static str>,
-    /// Whether it has [what production has](production).
-    pub(super) is_production: bool,
+    /// How much it has of [what production has](production).
+    pub(super) production: Option<Extent>,
 }
 
 /// The processes of a cluster. They are killed when it is dropped.
@@ -113,7 +113,7 @@ impl Cluster {
             processes: launcher::Cluster::with_folders(dir)?,
             past_usage: RefCell::default(),
         };
-        let (risk, security) = layout.is_production.then(production::sections).transpose()?.unzip();
+        let (risk, security) = layout.production.map(production::sections).transpose()?.unzip();
         let security = security.as_deref().unwrap_or("\n[tls]\nplaintext = true\n");
         let sections = cluster.sections(layout)?;
         std::fs::write(cluster.topology(), format!("{topology}{security}{sections}"))?;
@@ -145,11 +145,15 @@ impl Cluster {
         if let Some((address, errors)) = &self.bank {
             std::fs::write(self.dir.join(BANK_SECRET), format!("{:032x}", rand::random::<u128>()))?;
             let window_s = if *errors == 0 { PATIENT_WINDOW_S } else { BANK_WINDOW_S };
-            let ((name, number), http) = (flow::BANK, &self.http);
+            let (name, number) = flow::BANK;
             text.push_str(&format!(
                 "\n[[banks]]\nname = \"{name}\"\nnumber = {number}\naddress = \"{address}\"\n\
-                 secret = \"{BANK_SECRET}\"\nwindow_s = {window_s}\nnotify = \"http://{http}\"\nplaintext = true\n"
+                 secret = \"{BANK_SECRET}\"\nwindow_s = {window_s}\nplaintext = true\n"
             ));
+            // The bank would not trust the gateway's certificate, and without faults it never calls.
+            if layout.production.is_none() {
+                text.push_str(&format!("notify = \"http://{}\"\n", self.http));
+            }
         }
         if layout.is_retail {
             let [high, low]: [u128; 2] = rand::random();
@@ -202,7 +206,11 @@ impl Cluster {
 
     /// Starts the continuous backup, if there is one. The cluster must be ready.
     pub(super) fn start_backup(&self) -> anyhow::Result<()> {
-        self.production.iter().try_for_each(|it| it.backup.borrow_mut().start().map(drop))
+        self.backup().iter().try_for_each(|it| it.borrow_mut().start().map(drop))
+    }
+
+    fn backup(&self) -> Option<&RefCell<Process>> {
+        self.production.as_ref()?.backup.as_ref()
     }
 
     /// Waits until every shard has a leader, and the gateway finds it.
@@ -283,8 +291,8 @@ impl Cluster {
     pub(super) fn died(&self) -> Vec<(String, ExitStatus)> {
         let deaths = self.processes.deaths().into_iter();
         let mut deaths: Vec<_> = deaths.map(|(role, how)| (role.to_string(), how)).collect();
-        if let Some(production) = &self.production {
-            let mut backup = production.backup.borrow_mut();
+        if let Some(backup) = self.backup() {
+            let mut backup = backup.borrow_mut();
             deaths.extend(backup.deaths().iter().map(|how| (BACKUP.to_owned(), *how)));
         }
         deaths
@@ -292,8 +300,8 @@ impl Cluster {
 
     /// Stops all processes. The gateway goes first, so that no new requests arrive.
     pub(super) async fn stop_all(&self) -> anyhow::Result<()> {
-        if let Some(production) = &self.production {
-            production.backup.borrow_mut().kill()?;
+        if let Some(backup) = self.backup() {
+            backup.borrow_mut().kill()?;
         }
         let bank = self.bank.iter().map(|_| Role::Bank).collect();
         for roles in [vec![Role::GATEWAY], self.nodes().map(Role::Node).collect(), bank] {
@@ -304,7 +312,7 @@ impl Cluster {
 
     pub(super) fn usage(&self) -> BTreeMap<String, Usage> {
         let roles = self.processes.roles().into_iter();
-        let backup = self.production.as_ref().and_then(|it| it.backup.borrow().pid());
+        let backup = self.backup().and_then(|it| it.borrow().pid());
         let backup = backup.map(|pid| (BACKUP.to_owned(), Usage::of(pid)));
         roles.map(|role| (role.to_string(), self.usage_of(role))).chain(backup).collect()
     }
@@ -316,14 +324,14 @@ impl Cluster {
 
     pub(super) fn disk_bytes(&self) -> BTreeMap<String, u64> {
         let bytes = |id| (Role::Node(id).to_string(), bytes_below(&self.processes.data(id)));
-        let backup = self.production.as_ref().map(Production::backup_folder);
+        let backup = self.production.as_ref().and_then(Production::backup_folder);
         let backup = backup.map(|folder| (BACKUP.to_owned(), bytes_below(&folder)));
         self.nodes().map(bytes).chain(backup).collect()
     }
 
     /// What the risk engine was asked, if there is one.
     pub(super) fn judged(&self) -> Option<Judged> {
-        self.production.as_ref().map(|it| it.risk.judged())
+        self.production.as_ref()?.risk.as_ref().map(RiskEngine::judged)
     }
 
     /// Deletes the nodes' data. They must have stopped.
@@ -369,6 +377,10 @@ impl Cluster {
         self.production.as_ref().map(|it| &it.tenant)
     }
 
+    pub(super) fn other_tenant(&self) -> Option<&GatewayAddress> {
+        self.production.as_ref().map(|it| &it.other_tenant)
+    }
+
     /// The gateway's HTTP address.
     pub(super) fn http(&self) -> &str {
         &self.http
@@ -406,7 +418,7 @@ mod tests {
             bank_errors: Some(5),
             is_retail: false,
             clock_start: None,
-            is_production: false,
+            production: None,
         };
         let cluster = Cluster::lay_out(Path::new("paycore"), dir.path(), layout).unwrap();
         let read = app::config::Topology::load(cluster.topology()).unwrap();

@@ -45,17 +45,20 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), exit::Failure> {
 fn run_once(args: &Args, stage: &Stage<'_>) -> Result<(), exit::Failure> {
     let summary = perform(stage)?;
     stage.screen.show(&summary)?;
-    show_report(args, stage.files.dir(), stage.screen);
+    show_report(stage.files.dir(), stage.screen);
+    open_report(args, stage);
     summary.conclude()
 }
 
 fn find_peak(args: &Args, stage: &Stage<'_>) -> Result<(), exit::Failure> {
     let (peak, summary) = peak::find(stage, perform)?;
     stage.screen.show(&peak)?;
+    stage.screen.say(format_args!("search     {}/report.html", stage.files.dir().display()));
+    open_report(args, stage);
     let Some((dir, summary)) = peak.run.zip(summary) else {
         return Err(exit::Failure::slo_missed("no rate that was tried meets the objectives"));
     };
-    show_report(args, &dir, stage.screen);
+    show_report(&dir, stage.screen);
     summary.conclude()
 }
 
@@ -88,10 +91,13 @@ fn perform(stage: &Stage<'_>) -> Result<Summary, exit::Failure> {
     }))
 }
 
-fn show_report(args: &Args, run: &Path, screen: Screen) {
+fn show_report(run: &Path, screen: Screen) {
     let dir = run.display();
     screen.say(format_args!("report     {dir}/report.html\nagain      paycore verify {dir}"));
+}
+
+fn open_report(args: &Args, stage: &Stage<'_>) {
     if args.open {
-        browser::open(&run.join("report.html"), screen);
+        browser::open(&stage.files.dir().join("report.html"), stage.screen);
     }
 }

@@ -8,8 +8,6 @@ use std::sync::Arc;
 
 use anyhow::Context;
 use futures::future::{LocalBoxFuture, join_all, try_join_all};
-use tokio::sync::oneshot;
-use tokio::task::LocalSet;
 
 use super::args::{Api, ViewApi};
 use super::flood::Traffic;
@@ -25,6 +23,7 @@ use super::plan::Plan;
 use super::rush::{self, Phones};
 use super::session::{self, SendMode};
 use super::statements::ENVELOPE_PATH;
+use super::threads;
 use super::unary::{self, Caller, GrpcCaller};
 
 type Worker = LocalBoxFuture<'static, ()>;
@@ -49,17 +48,7 @@ impl Connections {
     }
 
     async fn spawn(self, thread: usize) -> anyhow::Result<()> {
-        let (mut done, result) = oneshot::channel();
-        std::thread::Builder::new().name(format!("load-{thread}")).spawn(move || {
-            let ended = app::block_on(LocalSet::new().run_until(async {
-                tokio::select! {
-                    ended = self.drive(thread) => Ok(ended?),
-                    () = done.closed() => Ok(()),
-                }
-            }));
-            drop(done.send(ended));
-        })?;
-        Ok(result.await.context("a thread of the generator ended early")??)
+        threads::apart(format!("load-{thread}"), move || self.drive(thread))?.join().await
     }
 
     async fn drive(self, thread: usize) -> anyhow::Result<()> {
@@ -98,7 +87,8 @@ impl Connections {
         Ok(match self.plan.api {
             Api::Session => {
                 let Plan { batch, inflight, is_traced, .. } = self.plan;
-                let send_mode = SendMode { gate: self.gate.clone(), batch, inflight, is_traced };
+                let (gate, inflight_max) = (self.gate.clone(), self.plan.inflight_max());
+                let send_mode = SendMode { gate, batch, inflight, inflight_max, is_traced };
                 vec![Box::pin(session::run(self.load.clone(), send_mode))]
             }
             Api::Unary => {

@@ -25,6 +25,7 @@ pub(super) struct GatewayAddress {
     address: String,
     tls: Option<(TlsConnector, ServerName<'static>)>,
     shown: HeaderMap,
+    settings: Arc<Client>,
 }
 
 impl fmt::Debug for GatewayAddress {
@@ -36,7 +37,12 @@ impl fmt::Debug for GatewayAddress {
 impl GatewayAddress {
     /// A plaintext gateway at `host:port` that needs no credentials.
     pub(super) fn plain(address: &str) -> Self {
-        Self { address: address.to_owned(), tls: None, shown: HeaderMap::new() }
+        Self {
+            address: address.to_owned(),
+            tls: None,
+            shown: HeaderMap::new(),
+            settings: Arc::default(),
+        }
     }
 
     /// The gateway, certificates and API key from the settings.
@@ -51,6 +57,7 @@ impl GatewayAddress {
         let is_tls = uri.scheme_str() == Some("https");
         let port = uri.port_u16().unwrap_or(if is_tls { 443 } else { 80 });
         let mut gate = Self::plain(&format!("{host}:{port}"));
+        gate.settings = Arc::new(settings.clone());
         if is_tls {
             let name = host.trim_matches(['[', ']']).to_owned();
             let name = ServerName::try_from(name).context("the endpoint's host")?;
@@ -71,6 +78,25 @@ impl GatewayAddress {
     /// Another port of the same host, with the same certificates and credentials.
     pub(super) fn at(&self, address: &str) -> Self {
         Self { address: address.to_owned(), ..self.clone() }
+    }
+
+    /// The same operator, acting for a tenant.
+    pub(super) fn for_tenant(&self, tenant: u32) -> Self {
+        let mut gate = self.clone();
+        gate.shown.insert(TENANT, HeaderValue::from(tenant));
+        Arc::make_mut(&mut gate.settings).tenant = Some(tenant);
+        gate
+    }
+
+    /// The tenant for which an operator acts.
+    pub(super) fn tenant(&self) -> Option<u32> {
+        self.settings.tenant
+    }
+
+    /// The SDK's client of this gateway.
+    pub(super) fn client(&self) -> anyhow::Result<client::Client> {
+        let endpoint = format!("{}://{}", self.scheme(), self.address);
+        Ok(Client { endpoint, ..Client::clone(&self.settings) }.connect_lazy()?)
     }
 
     /// The address as `host:port`.

@@ -8,10 +8,14 @@
 //!
 //! The measurement ends when no request is open. Requests that are still open [`LIVENESS`] after
 //! the last new one are given up, and stay unknown.
+//!
+//! A request that cannot be sent on time waits here, and that counts in its latency. Those of a
+//! surge are dropped instead, since their backlog would carry the overload past its end.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::num::NonZeroU64;
+use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -26,9 +30,9 @@ use super::pauses::Pauses;
 use super::plan::Until;
 use super::reads::EnvelopeAnswer;
 use super::rhythm::{Part, RateSchedule};
-use super::rush::{self, Envelopes, Rush, View};
+use super::rush::{self, Envelopes, Rush, Slot, View};
 use super::steering::{Press, Steering};
-use super::tally::{Second, Slow, Tally, Took};
+use super::tally::{Second, Slow, Tally, Took, count_in};
 use super::template::{Claim, Template, Transfer};
 use super::trace::TraceId;
 use crate::verify::{Ending, Wanted};
@@ -44,11 +48,18 @@ const RETRY_AFTER_NS: u64 = 100_000_000;
 /// A request that starts at most this late counts as on time.
 const ON_TIME_NS: u64 = 5_000_000;
 
+/// A request of a surge is dropped when it has waited this long to be sent.
+const SURGE_WAIT_NS: u64 = 500_000_000;
+
 /// The polling interval for a claim whose envelope is not ready.
 const CLAIM_AFTER_NS: u64 = 1_000_000;
 
 /// Late claims are numbered from here, so that their keys differ from those of stored requests.
 const FIRST_LATE: u64 = 1_000_000_000_000;
+
+pub(super) fn nanos(time: Duration) -> u64 {
+    u64::try_from(time.as_nanos()).unwrap_or(u64::MAX)
+}
 
 /// Measures the time since the run started.
 #[derive(Clone, Copy, Debug)]
@@ -117,6 +128,8 @@ pub(super) struct Pace {
     pub(super) rhythm: Option<RateSchedule>,
     /// Whether to retry requests that certainly had no effect.
     pub(super) retries: bool,
+    /// Requests that start before this time count in no latency.
+    pub(super) warm_up: u64,
 }
 
 /// The scheduler's state and the outcomes so far.
@@ -134,6 +147,8 @@ pub(super) struct Load {
     pub(super) clock: Clock,
     /// Whether requests go on past the planned duration.
     pub(super) is_prolonged: bool,
+    /// Requests of the surge that were skipped.
+    pub(super) dropped: u64,
     pace: Pace,
     pauses: Pauses,
     queues: Queues,
@@ -191,6 +206,7 @@ impl Load {
             steering: Steering::none(),
             failovers: Failovers::default(),
             is_prolonged: false,
+            dropped: 0,
             pace,
             pauses: Pauses::of(intents.shards),
             queues: Queues::default(),
@@ -210,6 +226,7 @@ impl Load {
         if self.is_given_up(now) {
             return Turn::Over;
         }
+        self.drop_overdue(now);
         self.take_retries(now, max, items);
         while items.len() < max {
             match self.next_start(now) {
@@ -250,6 +267,7 @@ impl Load {
         if self.is_given_up(now) {
             return Err(Turn::Over);
         }
+        self.drop_overdue(now);
         self.take_retries(now, 1, &mut items);
         if let Some(item) = items.pop() {
             return Ok(item);
@@ -258,6 +276,30 @@ impl Load {
             Turn::Wait(start) => Ok(self.begin(start, now)),
             turn @ (Turn::Over | Turn::Send) => Err(self.or_next_retry(turn)),
         }
+    }
+
+    /// `Send` if the next new request is no longer on time, or else when to look again.
+    pub(super) fn overdue(&mut self) -> Turn {
+        let now = self.clock.now();
+        match self.next_start(now) {
+            Turn::Wait(start) if start.saturating_add(ON_TIME_NS) <= now => Turn::Send,
+            Turn::Wait(start) => Turn::Wait(start.max(now).saturating_add(ON_TIME_NS)),
+            turn @ (Turn::Send | Turn::Over) => turn,
+        }
+    }
+
+    fn drop_overdue(&mut self, now: u64) {
+        let Some((rhythm, surge)) = self.pace.rhythm.as_ref().zip(self.surge()) else { return };
+        let next = self.scheduled();
+        if surge.contains(&rhythm.start(next)) {
+            let stale = rhythm.due_by(now.saturating_sub(SURGE_WAIT_NS).min(surge.end));
+            self.dropped = self.dropped.saturating_add(stale.saturating_sub(next));
+        }
+    }
+
+    /// The time of the surge, in nanoseconds after the start.
+    pub(super) fn surge(&self) -> Option<Range<u64>> {
+        self.pace.rhythm.as_ref()?.surge_time()
     }
 
     fn take_retries(&mut self, now: u64, max: usize, items: &mut Vec<Item>) {
@@ -273,26 +315,23 @@ impl Load {
         if self.gives_up.is_some() {
             return Turn::Over;
         }
-        let next = self.requests();
+        let next = self.scheduled();
         let planned = self.pace.rhythm.as_ref();
         let start = planned.map_or(now, |planned| self.steering.start(planned, next, now));
         let over = match self.pace.until {
             Until::Count(count) => next >= count,
             // Requests that are overdue at the end are dropped, so that the run keeps its duration.
-            Until::Time(length) => {
-                let end = u64::try_from(length.as_nanos()).unwrap_or(u64::MAX);
-                now.max(start) >= end && !self.is_prolonged
-            }
+            Until::Time(length) => now.max(start) >= nanos(length) && !self.is_prolonged,
         };
         // A workload that is verified from its history ends when the history is full.
         let needs_history = self.intents.flow.is_some() || self.intents.is_wallet;
         let over = over || needs_history && !self.calls.takes(next);
-        let liveness = u64::try_from(LIVENESS.as_nanos()).unwrap_or(u64::MAX);
+        let liveness = nanos(LIVENESS);
         // Give up on a cluster that has stopped responding. Otherwise a run with `--count` would
         // never end.
         let is_dead = !self.steering.is_paused() && now.saturating_sub(self.last_final) > liveness;
         if !over && !is_dead {
-            let may_begin = self.intents.rush.is_none_or(|rush| self.may_claim(rush));
+            let may_begin = self.intents.rush.is_none_or(|rush| self.may_claim(rush, now));
             return Turn::Wait(if may_begin { start } else { now.saturating_add(CLAIM_AFTER_NS) });
         }
         self.gives_up = Some(if is_dead { now } else { now.saturating_add(liveness) });
@@ -301,12 +340,14 @@ impl Load {
 
     /// Whether the claim's envelope has been sent. In a closed loop, the viewers must also have
     /// caught up.
-    fn may_claim(&self, rush: Rush) -> bool {
-        let envelope = || rush.claim(self.count(), self.intents.accounts).envelope;
-        let is_there =
-            self.envelopes.is_late_claim_due(rush) || self.envelopes.get(envelope()).is_some();
-        let is_on_time = self.pace.rhythm.is_some();
-        is_there && (is_on_time || !self.envelopes.are_looked_at_too_late(rush, self.tally.posted))
+    fn may_claim(&self, rush: Rush, now: u64) -> bool {
+        let slot = self.slot(now);
+        self.envelopes.may_claim(rush, &self.intents, slot)
+            && (slot.is_open_loop || !self.envelopes.are_looked_at_too_late())
+    }
+
+    const fn slot(&self, now: u64) -> Slot {
+        Slot { now, dropped: self.dropped, is_open_loop: self.pace.rhythm.is_some() }
     }
 
     /// Whether nothing is left that could be sent.
@@ -332,7 +373,7 @@ impl Load {
         if self.heals && is_on_time {
             self.end_trouble(now);
         }
-        let late = self.envelopes.take_late_claim(&self.intents);
+        let late = self.envelopes.take_late_claim(&self.intents, self.slot(now));
         let (n, home) = match late.zip(self.intents.rush) {
             Some((envelope, rush)) => (
                 FIRST_LATE.saturating_add(self.envelopes.late_claims),
@@ -371,6 +412,8 @@ impl Load {
                 self.envelopes.told(&self.intents, item.n, *share, now);
                 self.tally.shared = self.tally.shared.saturating_add((*share).into());
                 self.tally.posted = self.tally.posted.saturating_add(1);
+                let part = self.part_at(now);
+                count_in(&mut self.tally.parts_posted, part);
                 self.failovers.posted(item.home, item.start, now);
                 self.end(item, Ending::Posted(*transfer), now);
             }
@@ -406,6 +449,9 @@ impl Load {
         self.open = self.open.saturating_sub(1);
         self.calls.end(item.n, ending, now);
         self.pauses.ended(item.home, now);
+        if now < self.pace.warm_up {
+            self.pauses.forget();
+        }
         if item.late.is_none() {
             let told = usize::try_from(item.n).ok().and_then(|n| self.told.get_mut(n));
             *told.expect("the request has started") = ending.to_u64();
@@ -417,23 +463,38 @@ impl Load {
                 if self.heals && self.pace.rhythm.is_none() {
                     self.end_trouble(now);
                 }
-                let is_beside = self.intents.hot > 0 && !self.intents.is_hot(item.n);
-                let is_flood = self.intents.traffic(item.n) == Traffic::Flood;
-                let rhythm = self.pace.rhythm.as_ref().filter(|_| !is_flood);
-                let part = rhythm.map(|rhythm| rhythm.part_at(item.start));
-                let took_us = now.saturating_sub(item.start) / 1_000;
-                let trace = item.traced_in.map(|frame| TraceId { seed: self.intents.seed, frame });
-                let at_ms = item.start / 1_000_000;
-                self.tally.note(Slow { request: item.n, at_ms, took_us, trace });
-                let is_calm = !self.is_troubled(item.start, now);
-                self.tally.took(took_us, Took { is_beside, is_flood, part, is_calm });
+                self.time(item, now);
             }
             Ending::Unknown => self.tally.unknown = self.tally.unknown.saturating_add(1),
-            Ending::NotDone(_) => self.tally.not_done = self.tally.not_done.saturating_add(1),
+            Ending::NotDone(_) => {
+                self.tally.not_done = self.tally.not_done.saturating_add(1);
+                let part = self.part_at(item.start);
+                count_in(&mut self.tally.parts_shed, part);
+            }
         }
         if self.open == 0 {
             self.tally.ended_at = now;
         }
+    }
+
+    /// Records the latency of a request that got its outcome.
+    fn time(&mut self, item: Item, now: u64) {
+        let took_us = now.saturating_sub(item.start) / 1_000;
+        if item.start < self.pace.warm_up {
+            return self.tally.took_in_warm_up(took_us);
+        }
+        let is_beside = self.intents.hot > 0 && !self.intents.is_hot(item.n);
+        let is_flood = self.intents.traffic(item.n) == Traffic::Flood;
+        let part = self.part_at(item.start).filter(|_| !is_flood);
+        let trace = item.traced_in.map(|frame| TraceId { seed: self.intents.seed, frame });
+        let at_ms = item.start / 1_000_000;
+        self.tally.note(Slow { request: item.n, at_ms, took_us, trace });
+        let is_calm = !self.is_troubled(item.start, now);
+        self.tally.took(took_us, Took { is_beside, is_flood, part, is_calm });
+    }
+
+    fn part_at(&self, ns: u64) -> Option<usize> {
+        self.pace.rhythm.as_ref().map(|rhythm| rhythm.part_at(ns))
     }
 
     /// Starts a phase whose time was not known in advance.
@@ -455,7 +516,7 @@ impl Load {
             // Nothing was sent during the pause, so it must not count as an unresponsive cluster.
             self.last_final = now;
         }
-        let next = self.requests();
+        let next = self.scheduled();
         self.steering.take(press, planned, next, now);
         if press == Press::Stop {
             self.pace.until = Until::Time(Duration::from_nanos(now));
@@ -522,7 +583,17 @@ impl Load {
             Until::Time(length) => due_by(now.min(u64::try_from(length.as_nanos()).unwrap_or(now))),
             Until::Count(count) => due_by(now).min(Some(count)),
         };
-        due.unwrap_or(0).max(self.requests())
+        due.unwrap_or(0).max(self.scheduled())
+    }
+
+    /// The requests that are due by now. `None` for a closed loop.
+    pub(super) fn due(&self) -> Option<u64> {
+        self.pace.rhythm.as_ref().map(|_| self.offered(self.clock.now()))
+    }
+
+    /// The place of the next request in the schedule.
+    pub(super) fn scheduled(&self) -> u64 {
+        self.requests().saturating_add(self.dropped)
     }
 
     /// All requests that have started.
@@ -589,9 +660,12 @@ impl Load {
     /// Fills `views` up to `max` with those that are due. Returns whether any are left to send, now
     /// or later.
     pub(super) fn take_views(&mut self, max: usize, views: &mut Vec<View>) -> bool {
-        if self.is_given_up(self.clock.now()) {
+        let (now, surge) = (self.clock.now(), self.surge().unwrap_or_default());
+        if self.is_given_up(now) {
             return false;
         }
+        let wait = |start| if surge.contains(&start) { SURGE_WAIT_NS } else { nanos(LIVENESS) };
+        self.envelopes.drop_views(|start| now.saturating_sub(start) > wait(start));
         let due = std::iter::from_fn(|| self.envelopes.take_view(&self.intents));
         views.extend(due.take(max.saturating_sub(views.len())));
         !views.is_empty() || !self.is_over()
@@ -606,7 +680,7 @@ impl Load {
         for (View { envelope, start }, seen) in views {
             self.envelopes.saw(envelope, seen);
             self.tally.ended_at = now;
-            if !self.is_troubled(start, now) {
+            if start >= self.pace.warm_up && !self.is_troubled(start, now) {
                 self.tally.latency_views.saturating_record(now.saturating_sub(start) / 1_000);
             }
         }
@@ -615,7 +689,7 @@ impl Load {
     /// Records the latency of an envelope's send that began at `start`.
     pub(super) fn sent(&mut self, start: u64) {
         let now = self.clock.now();
-        if !self.is_troubled(start, now) {
+        if start >= self.pace.warm_up && !self.is_troubled(start, now) {
             self.tally.latency_sends.saturating_record(now.saturating_sub(start) / 1_000);
         }
     }
@@ -646,7 +720,7 @@ mod tests {
             intents,
             Envelopes::none(),
             keys,
-            Pace { until, rhythm: rate.map(RateSchedule::steady), retries: true },
+            Pace { until, rhythm: rate.map(RateSchedule::steady), retries: true, warm_up: 0 },
             Calls::up_to(0),
             Clock::start(),
         )
@@ -719,6 +793,56 @@ mod tests {
             assert_eq!(load.count(), due);
             assert_eq!(load.offered(9 * NS_PER_S), 3_000);
         }
+    }
+
+    #[test]
+    fn only_a_surge_drops_what_has_waited_too_long() {
+        let mut load = load(Until::Time(Duration::from_secs(80)), None);
+        load.pace.rhythm = Some(RateSchedule::surge(1, 1_000, Duration::from_secs(80)));
+        let mut next_ms = |now_s: u64| {
+            load.drop_overdue(now_s * NS_PER_S);
+            let Turn::Wait(start) = load.next_start(0) else { panic!("the run goes on") };
+            load.begin(start, start).start / 1_000_000
+        };
+        assert_eq!((0..10).map(|_| next_ms(30)).last(), Some(9_000));
+        assert_eq!([30, 30, 75, 75].map(next_ms), [29_500, 29_501, 70_000, 71_000]);
+        assert_eq!((load.requests(), load.dropped), (14, 59_998));
+    }
+
+    #[test]
+    fn the_warm_up_counts_only_in_its_second() {
+        let mut load = load(Until::Count(2), Some(1));
+        load.pace.warm_up = NS_PER_S;
+        for (start, end) in [(0, NS_PER_S / 2), (NS_PER_S, NS_PER_S + 7_000)] {
+            let item = load.begin(start, start);
+            load.answered(item, &posted(item.n), end);
+        }
+        load.close();
+        let Tally { posted, latency, slowest, pause_max_us, .. } = &load.tally;
+        assert_eq!((*posted, latency.max(), slowest.len(), *pause_max_us), (2, 7, 1, 7));
+        assert!(load.tick().max_us >= 500_000);
+    }
+
+    #[test]
+    fn an_open_loop_keeps_its_mix_when_no_envelope_can_be_sent() {
+        let festival = Some(rush::Festival::new(Some(1), 20, rush::Lateness::MINUTE, None));
+        let rush = Rush { shares: 1, claims: 20, views: 10, together: 1, festival };
+        let started = |rate| {
+            let mut load = load(Until::Count(1_000), rate);
+            load.intents.rush = Some(rush);
+            load.envelopes = Envelopes::new(vec![format!("env_{:032x}", 1).parse().unwrap()]);
+            let first = load.begin(0, 0);
+            load.answered(first, &posted(0), 0);
+            let mut go_on = || {
+                matches!(load.next_start(0), Turn::Wait(at) if at != CLAIM_AFTER_NS)
+                    .then(|| load.begin(0, 0))
+            };
+            std::iter::from_fn(&mut go_on).for_each(drop);
+            (load.requests(), load.envelopes.views_offered)
+        };
+        assert_eq!(started(None), (1, 10), "a closed loop waits");
+        // One claim in ten should have raced, and each of those brings five views.
+        assert_eq!(started(Some(7)), (1_000, 10 + 99 * 5));
     }
 
     #[test]

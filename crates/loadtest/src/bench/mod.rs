@@ -15,6 +15,8 @@
 //!   [`steering`].
 //! - [`midnight`] and [`mass`] make many deadlines fall due during the transfers. `mass` uses a
 //!   test clock.
+//! - The [`trickle`] of checkouts and repayments, and the consumers of the [`feed`], run beside the
+//!   load. [`recovery`] times the return to normal after a surge.
 //! - [`flood`] overloads one account, and [`failover`] times each leader kill.
 //! - [`cluster`] starts the nodes and the gateway as child processes, which never outlive the run.
 //!   [`production`] gives them TLS, API keys, a [`risk`] engine and a backup.
@@ -35,9 +37,12 @@ mod config;
 mod connections;
 mod counters;
 mod coverage;
+mod demand;
+mod devices;
 mod environment;
 mod events;
 mod failover;
+mod feed;
 mod files;
 mod flood;
 mod flow;
@@ -62,6 +67,7 @@ mod plan;
 mod production;
 mod reads;
 mod record;
+mod recovery;
 mod replays;
 mod replicas;
 mod rhythm;
@@ -84,6 +90,7 @@ mod threads;
 mod timings;
 mod trace;
 mod trial;
+mod trickle;
 mod unary;
 mod usage;
 mod watch;

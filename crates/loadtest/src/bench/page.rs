@@ -1,15 +1,24 @@
-//! `report.html`: the run's report as one self-contained page.
+//! `report.html`: a run's or a peak search's report, as one self-contained page.
 
 use serde::Serialize;
 
 use super::environment::Environment;
+use super::peak::Peak;
+use super::plan::Plan;
 use super::summary::Summary;
 use super::tally::Second;
 use super::timings::Timings;
 use super::watch::Applied;
 
-/// The page's template. Its script draws the embedded data.
-const PAGE: &str = include_str!("page.html");
+/// The pages' templates. Their scripts draw the embedded data.
+const RUN: &str = include_str!("page/run.html");
+const PEAK: &str = include_str!("page/peak.html");
+
+/// What the pages share, by its placeholder.
+const SHARED: [(&str, &str); 2] = [
+    ("/* STYLE */\n", include_str!("page/style.css")),
+    ("/* CHARTS */\n", include_str!("page/charts.js")),
+];
 
 /// The placeholder for the data.
 const DATA: &str = "\"DATA\"";
@@ -37,10 +46,31 @@ pub(super) fn write(
     let points = latency.iter_quantiles(POINTS_PER_HALF);
     let percentiles = points.map(|at| (at.quantile_iterated_to(), at.value_iterated_to()));
     let percentiles = percentiles.collect();
-    let data =
-        serde_json::to_string(&Data { summary, seconds, percentiles, applied, environment })?;
+    fill(RUN, &Data { summary, seconds, percentiles, applied, environment })
+}
+
+pub(super) fn write_peak(
+    peak: &Peak,
+    plan: &Plan,
+    environment: &Environment,
+) -> anyhow::Result<String> {
+    let slo: Vec<String> = plan.slo.iter().map(ToString::to_string).collect();
+    let data = serde_json::json!({
+        "peak": peak,
+        "workload": plan.workload,
+        "slo": slo,
+        "has_envelopes": plan.rush.is_some(),
+        "warm_up_s": plan.warm_up.as_secs_f64(),
+        "environment": environment,
+    });
+    fill(PEAK, &data)
+}
+
+fn fill(template: &str, data: &impl Serialize) -> anyhow::Result<String> {
+    let page =
+        SHARED.iter().fold(template.to_owned(), |page, (at, part)| page.replacen(at, part, 1));
     // Escape `</`, which could close the script element.
-    Ok(PAGE.replacen(DATA, &data.replace("</", "<\\/"), 1))
+    Ok(page.replacen(DATA, &serde_json::to_string(data)?.replace("</", "<\\/"), 1))
 }
 
 #[cfg(test)]

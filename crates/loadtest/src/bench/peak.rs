@@ -8,6 +8,8 @@ use std::path::PathBuf;
 use serde::Serialize;
 
 use super::args::RATE_MAX;
+use super::environment::Environment;
+use super::page;
 use super::plan::Plan;
 use super::run::Stage;
 use super::summary::Summary;
@@ -61,6 +63,7 @@ pub(super) fn find(
         next = Some(run("closed-loop", None)?.0.attempts_per_s.clamp(1, RATE_MAX));
     }
     let (mut peak, mut best) = (Peak::default(), None);
+    let environment = Environment::gather(stage.files.dir());
     while let Some(rate) = next {
         let (summary, files) = run(&format!("rate-{rate}"), Some(rate))?;
         // A lower rate cannot cure a missed least value, so those are judged only at the peak.
@@ -76,6 +79,8 @@ pub(super) fn find(
         }
         next = peak.record(trial);
         stage.files.write_json("peak.json", &peak)?;
+        let page = page::write_peak(&peak, stage.plan, &environment)?;
+        stage.files.write("report.html", page.as_bytes())?;
     }
     Ok((peak, best))
 }

@@ -9,6 +9,7 @@ use super::gate::GatewayAddress;
 use super::history::CALLS_MAX;
 use super::marketplace;
 use super::mass::{MassKind, MassPlan};
+use super::production::Extent;
 use super::rhythm::RateSchedule;
 use super::rush::{self, Eve, Festival, Lateness, Rush};
 use super::slo::Objective;
@@ -28,6 +29,15 @@ const MIDNIGHT_DURATION: Duration = Duration::from_secs(60);
 
 /// The default rate of ordinary transfers in `transfer-flood`.
 const FLOOD_RATE: u64 = 1_000;
+
+/// The default `--trickle` of `new-years-eve`.
+const EVE_TRICKLE: u16 = 20;
+
+/// The default warm-up of `--find-peak`. Connections open and caches fill in a run's first second.
+const PEAK_WARM_UP: Duration = Duration::from_secs(1);
+
+/// The claims that an open loop keeps in flight before it waits: twice what a gateway takes.
+const OPEN_CLAIMS_MAX: usize = 262_144;
 
 /// A generated seed omits this many bits, so that JSON parsers that use doubles read it exactly.
 const SEED_SPARE_BITS: u32 = 16;
@@ -49,6 +59,9 @@ pub(super) struct Plan {
     /// Requests per second. `None` for a closed loop.
     pub(super) rate: Option<u64>,
     pub(super) surge: Option<u64>,
+    /// The trickle's payments per second, of each kind and tenant. 0 for none.
+    pub(super) trickle: u16,
+    pub(super) warm_up: Duration,
     /// Whether to retry requests that certainly had no effect.
     pub(super) retries: bool,
     /// The percentage of transfers that pay the merchant.
@@ -127,7 +140,8 @@ impl Plan {
         let until = args.count.map_or(Until::Time(length), Until::Count);
         let mass = mass(args, length)?;
         let chaos = chaos(args, until, mass)?;
-        check_bank(args)?;
+        let trickle = trickle(args, api)?;
+        check_bank(args, trickle)?;
         check_marketplace(args, api)?;
         check_groups(args)?;
         if !args.discovers_shards() {
@@ -136,7 +150,7 @@ impl Plan {
         let groups = args.groups.or(args.preset.map(|_| 1)).unwrap_or(args.shards);
         Ok(Self {
             workload: args.workload,
-            target: target(args, settings)?,
+            target: target(args, settings, trickle)?,
             shards: args.shards,
             groups: args.cluster.is_none().then_some(groups),
             until,
@@ -146,6 +160,8 @@ impl Plan {
             inflight: usize::from(args.inflight),
             rate,
             surge: surge(args)?,
+            trickle,
+            warm_up: warm_up(args, until)?,
             retries: !args.no_retries,
             hot: if args.workload == Workload::TransferHot { args.hot } else { 0 },
             cross: args.cross,
@@ -174,6 +190,21 @@ impl Plan {
             Target::Spawn { threads, .. } => Some(*threads),
             Target::Cluster { .. } => None,
         }
+    }
+
+    /// What a cluster that the run starts has of production.
+    pub(super) fn production(&self) -> Option<Extent> {
+        let credentials = (self.trickle > 0).then_some(Extent::Credentials);
+        self.is_eve().then_some(Extent::Full).or(credentials)
+    }
+
+    /// The frames in flight per connection while requests are overdue.
+    pub(super) fn inflight_max(&self) -> usize {
+        if self.rush.is_none() || !self.is_open_loop() {
+            return self.inflight;
+        }
+        let round = self.connections.saturating_mul(self.batch);
+        OPEN_CLAIMS_MAX.checked_div(round).unwrap_or(0).max(self.inflight)
     }
 
     /// An upper bound on the number of requests.
@@ -268,6 +299,27 @@ fn surge(args: &Args) -> Result<Option<u64>, exit::Failure> {
     Ok(args.surge)
 }
 
+fn trickle(args: &Args, api: Api) -> Result<u16, exit::Failure> {
+    let is_eve = args.preset == Some(Preset::NewYearsEve);
+    let rate = args.trickle.unwrap_or(if is_eve { EVE_TRICKLE } else { 0 });
+    let fits = is_rush(args) || !args.workload.wants_own_cluster() && !api.is_http();
+    if rate > 0 && !fits {
+        let why =
+            "--trickle needs a transfer or marketplace workload over gRPC, or an envelope workload";
+        return Err(exit::Failure::usage(why));
+    }
+    Ok(rate)
+}
+
+fn warm_up(args: &Args, until: Until) -> Result<Duration, exit::Failure> {
+    let Until::Time(length) = until else { return Ok(args.warm_up.unwrap_or_default()) };
+    let of_peak = args.find_peak.then(|| PEAK_WARM_UP.min(length.checked_div(2).unwrap_or(length)));
+    if args.warm_up.is_some_and(|warm_up| warm_up >= length) {
+        return Err(exit::Failure::usage("--warm-up leaves nothing to measure; raise --duration"));
+    }
+    Ok(args.warm_up.or(of_peak).unwrap_or_default())
+}
+
 fn mass_kind(args: &Args) -> Option<MassKind> {
     let billing = (args.workload == Workload::CreditCycle).then_some(MassKind::Billing);
     billing.or((args.workload == Workload::PayScore).then_some(MassKind::Scoring))
@@ -314,8 +366,7 @@ const fn connections_single(is_flow: bool, single: bool) -> u16 {
     }
 }
 
-/// These workloads need the run's own cluster, because their verification reads its topology and
-/// its bank's data file.
+/// `wallet` needs the run's own cluster, because its verification reads the bank's data file.
 fn flow(args: &Args) -> Result<Option<Flow>, exit::Failure> {
     let flow = match args.workload {
         Workload::Checkout => Some(Flow::Checkout),
@@ -329,10 +380,11 @@ fn flow(args: &Args) -> Result<Option<Flow>, exit::Failure> {
         Workload::Wallet => None,
         _ => return Ok(None),
     };
-    if args.cluster.is_some() || args.door.is_some_and(|api| api != Api::Unary) {
-        return Err(exit::Failure::usage(
-            "checkout, offer, repayment and wallet need --api unary and cannot use --cluster",
-        ));
+    if args.door.is_some_and(|api| api != Api::Unary) {
+        return Err(exit::Failure::usage("checkout, offer, repayment and wallet need --api unary"));
+    }
+    if flow.is_none() && args.cluster.is_some() {
+        return Err(exit::Failure::usage("wallet cannot use --cluster; use --spawn"));
     }
     if args.count.is_some_and(|count| count > CALLS_MAX) {
         let why = format!("--count is too high for this workload; use at most {CALLS_MAX}");
@@ -421,11 +473,11 @@ fn check_api(args: &Args, api: Api, one_each: bool) -> Result<(), exit::Failure>
     Ok(())
 }
 
-fn check_bank(args: &Args) -> Result<(), exit::Failure> {
-    let has_bank = matches!(args.workload, Workload::Repayment | Workload::Wallet);
+fn check_bank(args: &Args, trickle: u16) -> Result<(), exit::Failure> {
+    let has_bank = trickle > 0 || matches!(args.workload, Workload::Repayment | Workload::Wallet);
     if !has_bank && args.chaos.iter().any(|blow| blow.fault == Fault::BankKill) {
         return Err(exit::Failure::usage(
-            "--chaos bank-kill needs the repayment or wallet workload",
+            "--chaos bank-kill needs the repayment or wallet workload, or --trickle",
         ));
     }
     Ok(())
@@ -477,12 +529,12 @@ pub(super) fn check_cross(args: &Args, shards: u16) -> Result<(), exit::Failure>
     Ok(())
 }
 
-fn target(args: &Args, settings: &Client) -> Result<Target, exit::Failure> {
+fn target(args: &Args, settings: &Client, trickle: u16) -> Result<Target, exit::Failure> {
     if args.cluster.is_none() {
         let bank_errors = match args.workload {
             Workload::Repayment | Workload::Wallet => Some(args.bank_errors),
             Workload::Midnight => Some(0),
-            _ => None,
+            _ => (trickle > 0).then_some(0),
         };
         let nodes = args.spawn.unwrap_or(3);
         let threads = Threads::of(args, nodes);

@@ -1,5 +1,5 @@
 //! What a production cluster has beside its nodes and its gateway: certificates, API keys, a
-//! password secret, a [risk engine](super::risk) and a continuous backup.
+//! password secret and, in full, a [risk engine](super::risk) and a continuous backup.
 //!
 //! They are made with the commands that an operator would use. All files are in the run's `data`
 //! folder, so a run that passes leaves no secret behind.
@@ -15,6 +15,7 @@ use serde::Deserialize;
 
 use super::gate::GatewayAddress;
 use super::risk::{self, RiskEngine};
+use super::trickle;
 use app::config::settings::{Client, Secret};
 
 /// The backup's name among the processes, and that of its folder.
@@ -23,16 +24,27 @@ pub(super) const BACKUP: &str = "backup";
 /// Far above the engine's 20 ms, because it shares its cores with the load.
 const RISK_TIMEOUT_MS: u32 = 1_000;
 
+/// How much of it a cluster has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Extent {
+    /// Certificates, API keys and the password secret.
+    Credentials,
+    Full,
+}
+
 /// The risk engine's listener, and the topology's sections that name it and the files.
-pub(super) fn sections() -> anyhow::Result<(TcpListener, String)> {
+pub(super) fn sections(extent: Extent) -> anyhow::Result<(Option<TcpListener>, String)> {
+    let text = "\n[tls]\nca = \"data/certs/ca.pem\"\ncert = \"data/certs/{id}.pem\"\nkey = \"data/certs/{id}.key\"\n\
+                \n[passwords]\nsecret = \"data/passwords.secret\"\n";
+    if extent == Extent::Credentials {
+        return Ok((None, text.to_owned()));
+    }
     let listener = risk::listen()?;
     let address = listener.local_addr()?;
     let text = format!(
-        "\n[tls]\nca = \"data/certs/ca.pem\"\ncert = \"data/certs/{{id}}.pem\"\nkey = \"data/certs/{{id}}.key\"\n\
-         \n[passwords]\nsecret = \"data/passwords.secret\"\n\
-         \n[risk]\nurl = \"https://{address}/judge\"\nca = \"data/certs/ca.pem\"\ntimeout_ms = {RISK_TIMEOUT_MS}\n"
+        "{text}\n[risk]\nurl = \"https://{address}/judge\"\nca = \"data/certs/ca.pem\"\ntimeout_ms = {RISK_TIMEOUT_MS}\n"
     );
-    Ok((listener, text))
+    Ok((Some(listener), text))
 }
 
 #[derive(Debug)]
@@ -42,10 +54,12 @@ pub(super) struct Production {
     pub(super) operator: GatewayAddress,
     /// The gateway with the key of a tenant's server, which sends the load.
     pub(super) tenant: GatewayAddress,
+    /// The same for the trickle's other tenant.
+    pub(super) other_tenant: GatewayAddress,
     /// The gateway's own certificate, without which a node answers no question.
     pub(super) peer: GatewayAddress,
-    pub(super) risk: RiskEngine,
-    pub(super) backup: RefCell<Process>,
+    pub(super) risk: Option<RiskEngine>,
+    pub(super) backup: Option<RefCell<Process>>,
 }
 
 /// The output of `paycore keys new`.
@@ -61,7 +75,7 @@ impl Production {
         paycore: impl Fn() -> Command,
         processes: &launcher::Cluster,
         gateway: &str,
-        risk: TcpListener,
+        risk: Option<TcpListener>,
     ) -> anyhow::Result<Self> {
         let topology = processes.topology();
         let data = topology.with_file_name("data");
@@ -81,31 +95,34 @@ impl Production {
             ca: Some(certs.join("ca.pem")),
             ..Client::default()
         };
-        let with_key = |scope: &str| {
+        let with_key = |scope: &str, tenant: u32| {
             let mut command = paycore();
-            command.args(["keys", "new", "-o", "json", "--tenant", "0"]);
-            command.args(["--scope", scope, "--name", scope, "--file"]).arg(key_file(&data));
+            command.args(["keys", "new", "-o", "json", "--tenant", &tenant.to_string()]);
+            command.args(["--scope", scope, "--name", &format!("{scope}-{tenant}")]);
+            command.arg("--file").arg(key_file(&data));
             let NewKey { key } = serde_json::from_slice(&output(&mut command)?)?;
             GatewayAddress::of(&Client { api_key: Some(Secret::from(&*key)), ..client.clone() })
         };
-        let (operator, tenant) = (with_key("admin")?, with_key("tenant")?);
+        let (operator, tenant) = (with_key("admin", 0)?, with_key("tenant", 0)?);
+        let other_tenant = with_key("tenant", trickle::other_tenant(None))?;
         let (cert, key) = (certs.join("gateway-1.pem"), certs.join("gateway-1.key"));
-        let risk = RiskEngine::start(risk, &cert, &key)?;
+        let risk = risk.map(|listener| RiskEngine::start(listener, &cert, &key)).transpose()?;
         let peer = GatewayAddress::of(&Client { cert: Some(cert), key: Some(key), ..client })?;
 
         let mut backup = paycore();
         backup.args(["cluster", "backup", "--follow", "--topology"]).arg(topology);
         backup.arg(data.join(BACKUP));
-        let backup = RefCell::new(Process::new(backup, processes.log(BACKUP)));
-        Ok(Self { data, operator, tenant, peer, risk, backup })
+        let backup =
+            risk.is_some().then(|| RefCell::new(Process::new(backup, processes.log(BACKUP))));
+        Ok(Self { data, operator, tenant, other_tenant, peer, risk, backup })
     }
 
     pub(super) fn key_file(&self) -> PathBuf {
         key_file(&self.data)
     }
 
-    pub(super) fn backup_folder(&self) -> PathBuf {
-        self.data.join(BACKUP)
+    pub(super) fn backup_folder(&self) -> Option<PathBuf> {
+        self.backup.is_some().then(|| self.data.join(BACKUP))
     }
 }
 

@@ -1,5 +1,6 @@
 //! The schedule of an open loop: a sequence of phases, each with a constant rate.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use super::flood;
@@ -19,6 +20,9 @@ const FESTIVAL: [(&str, u32, u32); 5] = [
 
 /// The index of the midnight phase.
 const MIDNIGHT: usize = 3;
+
+/// The name of the middle phase of `--surge`.
+pub(super) const SURGE: &str = "surge";
 
 /// A phase with a constant rate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -100,7 +104,7 @@ impl RateSchedule {
         let eighth = whole(length.as_nanos() / 8);
         let mut rhythm = Self::beginning_with("before", rate);
         for (name, begins, rate) in
-            [("surge", eighth, surge), ("after", eighth.saturating_mul(7), rate)]
+            [(SURGE, eighth, surge), ("after", eighth.saturating_mul(7), rate)]
         {
             rhythm.split(name, begins);
             if let Some(part) = rhythm.0.last_mut() {
@@ -108,6 +112,12 @@ impl RateSchedule {
             }
         }
         rhythm
+    }
+
+    /// The time of the surge, if there is one.
+    pub(super) fn surge_time(&self) -> Option<Range<u64>> {
+        let [_, surge @ Part { name: SURGE, .. }, after] = self.0.as_slice() else { return None };
+        Some(surge.begins..after.begins)
     }
 
     /// The remaining schedule from time `from`, at which request `first` starts, at `percent` of

@@ -1,5 +1,6 @@
 //! Runs a benchmark, from starting the cluster to writing the report.
 
+mod beside;
 mod judging;
 
 use std::cell::RefCell;
@@ -14,6 +15,7 @@ use hdrhistogram::serialization::V2DeflateSerializer;
 use hdrhistogram::serialization::interval_log::IntervalLogWriterBuilder;
 use tokio::sync::Notify;
 
+use self::beside::{Beside, Running};
 use super::accounts;
 use super::args::{Api, ViewApi, Workload, flag};
 use super::baseline::Baseline;
@@ -27,6 +29,7 @@ use super::environment::Environment;
 use super::events;
 use super::files::Files;
 use super::flow::wallet::Wallets;
+use super::flow::{self, Flow};
 use super::gate::GatewayAddress;
 use super::history::Calls;
 use super::intents::Intents;
@@ -34,13 +37,13 @@ use super::keyboard::{self, Keyboard};
 use super::keys::Keys;
 use super::lane::Lane;
 use super::live::Live;
-use super::load::{Clock, Load, Pace, SharedLoad};
+use super::load::{Clock, Load, Pace, SharedLoad, nanos};
 use super::mass::{CLOCK_START, MassEvent};
 use super::midnight::Midnight;
 use super::page;
 use super::plan::{Plan, Target};
 use super::replicas;
-use super::rush::{Envelopes, Payers, Phones, Sender};
+use super::rush::{Crowd, Envelopes, Payers, Phones, Sender};
 use super::stages;
 use super::statements::Reader;
 use super::status;
@@ -49,6 +52,7 @@ use super::summary::{Cost, LOADER, Summary};
 use super::tally::Tally;
 use super::timings::Timings;
 use super::trial::Before;
+use super::trickle;
 use super::usage::{self, Usage};
 use super::watch::{self, Seen};
 use crate::verify::{Check, Verdict};
@@ -71,27 +75,19 @@ impl Stage<'_> {
         self.files.write("config.toml", config::write(self.plan)?.as_bytes())?;
         let (cluster, gate) = self.target().await?;
         let (midnight, mass) = Box::pin(self.prepare_deadlines(cluster.as_ref())).await?;
-        let scene = self.scene(&gate).await?;
-        let performance =
-            self.perform(cluster.as_ref(), &gate, midnight.as_ref(), mass.as_ref()).await?;
-        let Performance { load, seen, struck, cost, wallets, payers, started_ms } = performance;
-        let mut summary = Summary::of(self.plan, &load, &cost, &seen);
-        summary.started_ms = started_ms;
-        summary.risk_engine = cluster.as_ref().and_then(Cluster::judged);
-        summary.steered = load.steering.steered().to_vec();
-        if self.plan.is_flood() {
-            summary = summary.of_flood(&load.tally.latency_flood);
-        }
-        if let Some(rush) = load.intents.rush {
-            summary = summary.of_rush(rush, &load);
-        }
+        let mut scene = self.scene(&gate).await?;
+        let performance = self.perform(cluster.as_ref(), &gate, midnight.as_ref(), mass.as_ref());
+        let performance = Box::pin(performance).await?;
+        let mut summary = self.summary(&performance, cluster.as_ref());
+        let Performance { load, seen, struck, wallets, payers, beside, .. } = performance;
 
         self.screen.say(format_args!("reading the ledger's record …"));
+        let of_beside = Box::pin(beside.judge(&load, &mut scene)).await?;
         let mut gap = scene.gap;
         let mut verdict = match self.judge_flow(&load, &scene, cluster.as_ref(), wallets).await? {
             Some(judged) => {
                 summary = summary.of_flow(judged.ended);
-                gap = judged.gap;
+                gap = gap.zip(judged.gap).map(|(before, more)| before.saturating_add(more));
                 judged.verdict
             }
             None => {
@@ -107,6 +103,7 @@ impl Stage<'_> {
                 verdict
             }
         };
+        verdict.merge(of_beside);
         if cluster.is_some() {
             events::check_some(&scene.reader, load.intents, load.count(), &mut verdict).await;
         }
@@ -134,6 +131,26 @@ impl Stage<'_> {
 
         self.write_results(&summary, &load.tally, &seen, &environment)?;
         Ok(summary)
+    }
+
+    /// The measurements, without a verdict.
+    fn summary(&self, performance: &Performance, cluster: Option<&Cluster>) -> Summary {
+        let Performance { load, seen, cost, beside, crowd, started_ms, .. } = performance;
+        let mut summary = Summary::of(self.plan, load, cost, seen);
+        summary.started_ms = *started_ms;
+        summary.risk_engine = cluster.and_then(Cluster::judged);
+        summary.steered = load.steering.steered().to_vec();
+        summary.crowd = *crowd;
+        summary.trickle =
+            trickle::lines(&beside.trickle, nanos(self.plan.warm_up), load.surge().as_ref());
+        summary.feed = beside.feed.as_ref().map(|read| read.report);
+        if self.plan.is_flood() {
+            summary = summary.of_flood(&load.tally.latency_flood);
+        }
+        if let Some(rush) = load.intents.rush {
+            summary = summary.of_rush(rush, load);
+        }
+        summary
     }
 
     fn write_results(
@@ -178,7 +195,7 @@ impl Stage<'_> {
                 bank_errors: *bank_errors,
                 is_retail: self.plan.is_wallet(),
                 clock_start: self.plan.mass.map(|_| CLOCK_START),
-                is_production: self.plan.is_eve(),
+                production: self.plan.production(),
             },
         };
         self.screen.say(format_args!("starting {} nodes and a gateway …", layout.nodes));
@@ -241,6 +258,8 @@ impl Stage<'_> {
     ) -> anyhow::Result<Performance> {
         let intents = self.intents()?;
         let wallets = self.open_accounts(gate, cluster, intents).await?;
+        let shops = Box::pin(self.open_shops(gate, cluster, intents)).await?;
+        let auditor = self.plan.is_festival().then(|| Reader::to(gate)).transpose()?;
         let gate = cluster.and_then(Cluster::tenant).unwrap_or(gate);
         let payers = Box::pin(self.enrol(gate, cluster, intents)).await?;
         let (sender, envelopes) =
@@ -249,36 +268,27 @@ impl Stage<'_> {
         if let Some(midnight) = midnight {
             midnight.begins().await?;
         }
+        let feed = Box::pin(self.divide_feed(gate, intents)).await?;
         let lines_before = self.statement_lines(cluster).await;
         let seen = RefCell::new(Seen::default());
         stages::begin(cluster, &seen).await;
         let before = cost(cluster);
         let (clock, started_ms) = (Clock::start(), unix_ms()?);
-        let keys = Keys::new(self.plan.keys, intents);
-        let Plan { until, retries, .. } = *self.plan;
-        let pace = Pace { until, rhythm: self.plan.rhythm(), retries };
-        let calls = Calls::up_to(self.plan.calls_max);
-        let load = SharedLoad::new(Load::new(intents, envelopes, keys, pace, calls, clock));
+        let load = self.load(intents, envelopes, clock);
+        let running = Running::start(self.plan, shops, feed, clock, started_ms)?;
         let (over, asked) = (Notify::new(), Notify::new());
 
-        let connections = Connections {
-            plan: self.plan.clone(),
-            load: load.clone(),
-            gate: gate.clone(),
-            http: cluster.map(|cluster| cluster.http().to_owned()),
-            wallets: wallets.clone(),
-            phones: payers.as_ref().and_then(|payers| payers.phones()),
-        };
+        let connections =
+            self.connections(&load, gate, cluster, wallets.clone(), payers.as_deref());
         let sends = OptionFuture::from(sender.map(|it| Box::pin(it.keep_ahead(load.clone()))));
         let working = async {
-            let (worked, _) = tokio::join!(Box::pin(connections.run()), sends);
+            let (worked, crowd) = tokio::join!(Box::pin(connections.run()), sends);
             over.notify_one();
-            worked
+            worked.map(|()| crowd.flatten())
         };
         let strike = chaos::strike(self.plan, cluster, &load, &seen, &over, &asked);
         let is_live = self.plan.is_festival() && self.screen.progress_is_live();
         let nodes = watch::nodes(cluster, self.plan.shards, clock, &seen, is_live);
-        let auditor = self.plan.is_festival().then(|| Reader::to(gate)).transpose()?;
         let audits = Box::pin(books::watch(auditor, &seen));
         let keyboard = is_live.then(Keyboard::open).flatten();
         let live = is_live.then(|| Live::new(keyboard.is_some(), cluster.is_some()));
@@ -294,19 +304,42 @@ impl Stage<'_> {
             () = seconds => unreachable!("runs until it is dropped"),
             () = presses => unreachable!("runs until it is dropped"),
         };
-        worked.and(event.transpose())?;
+        let (crowd, _) = (worked?, event.transpose()?);
         let struck = struck.context("the faults")?;
         self.warn_of_missed_faults(cluster, &load, struck.len());
 
-        load.lock().close();
-        load.lock().tick();
+        let (load, beside) = Box::pin(running.finish(load)).await?;
         let cost = cost(cluster).since(&before);
         let lines = lines_before.zip(self.statement_lines(cluster).await);
         stages::read(cluster, &seen).await;
         let mut seen = seen.into_inner();
         seen.history_indexed = lines.and_then(|(before, now)| status::lines_since(&before, &now));
-        let load = load.into_inner().context("a worker outlived the run")?;
-        Ok(Performance { load, seen, struck, cost, wallets, payers, started_ms })
+        Ok(Performance { load, seen, struck, cost, wallets, payers, beside, crowd, started_ms })
+    }
+
+    fn connections(
+        &self,
+        load: &SharedLoad,
+        gate: &GatewayAddress,
+        cluster: Option<&Cluster>,
+        wallets: Option<Arc<Wallets>>,
+        payers: Option<&Payers>,
+    ) -> Connections {
+        Connections {
+            plan: self.plan.clone(),
+            load: load.clone(),
+            gate: gate.clone(),
+            http: cluster.map(|cluster| cluster.http().to_owned()),
+            wallets,
+            phones: payers.and_then(Payers::phones),
+        }
+    }
+
+    fn load(&self, intents: Intents, envelopes: Envelopes, clock: Clock) -> SharedLoad {
+        let Plan { until, retries, keys, warm_up, calls_max, .. } = *self.plan;
+        let pace = Pace { until, rhythm: self.plan.rhythm(), retries, warm_up: nanos(warm_up) };
+        let (keys, calls) = (Keys::new(keys, intents), Calls::up_to(calls_max));
+        SharedLoad::new(Load::new(intents, envelopes, keys, pace, calls, clock))
     }
 
     fn warn_of_missed_faults(&self, cluster: Option<&Cluster>, load: &SharedLoad, struck: usize) {
@@ -325,7 +358,20 @@ impl Stage<'_> {
         intents: Intents,
     ) -> anyhow::Result<Option<Arc<Wallets>>> {
         self.screen.say(format_args!("opening {} accounts …", intents.accounts));
-        accounts::open(&Lane::to(gate), intents).await.context("opening the accounts")?;
+        let lane = Lane::to(gate);
+        accounts::open(&lane, intents).await.context("opening the accounts")?;
+        // An existing cluster has its own fees, and may lack the bank.
+        match intents.flow.filter(|_| cluster.is_none()) {
+            Some(Flow::Checkout) => {
+                let merchants = (0..intents.accounts).map(|number| intents.account(number));
+                Box::pin(flow::waive_fees(&lane, merchants)).await.context("waiving their fees")?;
+            }
+            Some(Flow::Repayment) => {
+                let bound = Box::pin(flow::bind_card(&lane, intents.account(0), 0)).await;
+                bound.context("repayment needs a simulated bank named `sim`")?;
+            }
+            Some(Flow::Offer) | None => {}
+        }
         let Some(cluster) = cluster.filter(|_| intents.is_wallet) else { return Ok(None) };
         self.screen.say(format_args!("binding two cards to each account …"));
         let wallets = Wallets::fill(cluster.gateway(), intents).await;
@@ -424,6 +470,8 @@ struct Performance {
     started_ms: u64,
     wallets: Option<Arc<Wallets>>,
     payers: Option<Rc<Payers>>,
+    beside: Beside,
+    crowd: Option<Crowd>,
 }
 
 /// The cluster's state before the run.

@@ -30,6 +30,8 @@ pub(super) struct SendMode {
     pub(super) batch: usize,
     /// Frames in flight.
     pub(super) inflight: usize,
+    /// Frames in flight while requests are overdue.
+    pub(super) inflight_max: usize,
     pub(super) is_traced: bool,
 }
 
@@ -129,9 +131,16 @@ impl<'a> Session<'a> {
     fn fill(&mut self) -> Result<Turn, CallError> {
         let mut bytes = Vec::new();
         let mut turn = Turn::Send;
-        while self.open.len() < self.send_mode.inflight {
+        while self.open.len() < self.send_mode.inflight_max {
             let mut items = Vec::new();
             let mut load = self.load.lock();
+            if self.open.len() >= self.send_mode.inflight {
+                // Until a request is overdue, it is left to a connection that has room.
+                turn = load.overdue();
+                if turn != Turn::Send {
+                    break;
+                }
+            }
             turn = load.take(self.send_mode.batch, &mut items);
             if turn != Turn::Send {
                 break;

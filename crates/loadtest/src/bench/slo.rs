@@ -25,6 +25,10 @@ enum Measure {
     CalmP99,
     ViewP99,
     FailoverP99,
+    TrickleP99,
+    TrickleRefused,
+    FeedLagMax,
+    Recovery,
     MidnightP99Percent,
     DuringP99Percent,
     IdleBytes,
@@ -44,7 +48,7 @@ enum Comparison {
     Above,
 }
 
-const MEASURES: &str = "p50, p90, p99, p999, max, calm_p99, view_p99, failover_p99, midnight_p99_percent, during_p99_percent, idle_bytes, pause_max, posted_per_s, attempts_per_s, unknown, unsent, retries";
+const MEASURES: &str = "p50, p90, p99, p999, max, calm_p99, view_p99, failover_p99, trickle_p99, trickle_refused, feed_lag_max, recovery, midnight_p99_percent, during_p99_percent, idle_bytes, pause_max, posted_per_s, attempts_per_s, unknown, unsent, retries";
 
 impl Objective {
     pub(super) const fn is_upper_bound(&self) -> bool {
@@ -58,7 +62,7 @@ impl Objective {
             return Some(format!("objective {self} cannot be judged: the run was steered by hand"));
         }
         let reached = self.measure.of(summary);
-        if reached == 0 && self.measure.is_latency() && self.measure != Measure::PauseMax {
+        if reached == 0 && self.measure.is_latency() && !self.measure.may_be_zero() {
             return Some(format!(
                 "objective {self} cannot be judged: no such request was answered"
             ));
@@ -135,6 +139,10 @@ impl Measure {
             "calm_p99" => Self::CalmP99,
             "view_p99" => Self::ViewP99,
             "failover_p99" => Self::FailoverP99,
+            "trickle_p99" => Self::TrickleP99,
+            "trickle_refused" => Self::TrickleRefused,
+            "feed_lag_max" => Self::FeedLagMax,
+            "recovery" => Self::Recovery,
             "midnight_p99_percent" => Self::MidnightP99Percent,
             "during_p99_percent" => Self::DuringP99Percent,
             "idle_bytes" => Self::IdleBytes,
@@ -148,6 +156,10 @@ impl Measure {
         })
     }
 
+    const fn may_be_zero(self) -> bool {
+        matches!(self, Self::PauseMax | Self::FeedLagMax | Self::Recovery)
+    }
+
     const fn is_latency(self) -> bool {
         match self {
             Self::P50
@@ -158,8 +170,12 @@ impl Measure {
             | Self::CalmP99
             | Self::ViewP99
             | Self::FailoverP99
+            | Self::TrickleP99
+            | Self::FeedLagMax
+            | Self::Recovery
             | Self::PauseMax => true,
-            Self::MidnightP99Percent
+            Self::TrickleRefused
+            | Self::MidnightP99Percent
             | Self::DuringP99Percent
             | Self::IdleBytes
             | Self::PostedPerS
@@ -180,6 +196,13 @@ impl Measure {
             Self::CalmP99 => summary.latency_us_calm.unwrap_or(summary.latency_us).p99,
             Self::ViewP99 => summary.latency_us_views.unwrap_or_default().p99,
             Self::FailoverP99 => summary.failover_us.map_or(u64::MAX, |failover| failover.p99),
+            Self::TrickleP99 => summary.trickle.iter().map(|it| it.p99()).max().unwrap_or(u64::MAX),
+            Self::TrickleRefused => {
+                let refused = summary.trickle.iter().map(|it| it.refused);
+                refused.reduce(u64::saturating_add).unwrap_or(u64::MAX)
+            }
+            Self::FeedLagMax => summary.feed.map_or(u64::MAX, |feed| feed.lag_max_us),
+            Self::Recovery => summary.recovery_ms.map_or(u64::MAX, |ms| ms.saturating_mul(1_000)),
             // A run without that phase misses the objective.
             Self::MidnightP99Percent => summary.p99_percent("midnight").unwrap_or(u64::MAX),
             Self::DuringP99Percent => summary.p99_percent("during").unwrap_or(u64::MAX),
@@ -215,6 +238,10 @@ mod tests {
         assert!(missed("pause_max<=5s").is_some() && missed("pause_max<=5001ms").is_none());
         assert!(missed("midnight_p99_percent<=500").is_some(), "there was none");
         assert!(missed("failover_p99<=500ms").unwrap().ends_with("could not measure it"));
+        for absent in ["trickle_p99<=1s", "trickle_refused<=0", "feed_lag_max<=5s", "recovery<=3s"]
+        {
+            assert!(missed(absent).unwrap().ends_with("could not measure it"), "{absent}");
+        }
         assert!(missed("view_p99<=1s").unwrap().contains("cannot be judged"));
         for wrong in
             ["p99", "p99=1s", "p98<1s", "p99<100", "posted_per_s>1s", "p99<=", "unknown<=-1"]

@@ -460,6 +460,26 @@ impl Reader {
         self.ask(&self.envelope, &question).await
     }
 
+    /// Reads envelopes in one batch. One that could not be read is `None`.
+    pub(super) async fn envelopes(
+        &self,
+        ids: &[EnvelopeId],
+    ) -> anyhow::Result<Vec<Option<v1::Envelope>>> {
+        let reads = ids.iter().map(|id| {
+            let question = v1::GetEnvelopeRequest { name: envelope_name(*id), stale_ok: false };
+            v1::Read { query: Some(v1::read::Query::GetEnvelope(question)) }
+        });
+        let batch = v1::SubmitBatchRequest { reads: reads.collect(), requests: Vec::new() };
+        let answer: v1::SubmitBatchResponse =
+            self.ask(&self.reads, &batch).await?.unwrap_or_default();
+        ensure!(answer.results.len() == ids.len(), "wrong number of results");
+        let envelope = |read: v1::ReadResult| match read.result? {
+            v1::read_result::Result::Envelope(envelope) => Some(envelope),
+            _ => None,
+        };
+        Ok(answer.results.into_iter().map(envelope).collect())
+    }
+
     pub(super) async fn charge(&self, name: &str) -> anyhow::Result<Option<v1::Charge>> {
         let question = v1::GetChargeRequest { name: name.to_owned(), stale_ok: false };
         self.ask(&self.charge, &question).await

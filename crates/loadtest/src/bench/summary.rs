@@ -14,16 +14,19 @@ use super::baseline::{Baseline, Comparison};
 use super::books::Conserved;
 use super::chaos::{Fault, InjectedFault};
 use super::config::Mix;
+use super::feed::FeedReport;
 use super::load::Load;
 use super::mass::MassReport;
 use super::plan::{Plan, Target, Until};
-use super::rhythm::Part;
+use super::recovery;
+use super::rhythm::{Part, SURGE};
 use super::risk::Judged;
-use super::rush::{Expiry, Rush, Sends};
+use super::rush::{Crowd, Expiry, Rush, Sends};
 use super::slo::Objective;
 use super::stages::StageLatency;
 use super::steering::{self, Steered};
 use super::tally::{Slow, per_second};
+use super::trickle;
 use super::usage::Usage;
 use super::watch::{Leader, Seen, ms};
 use super::work::Work;
@@ -56,6 +59,9 @@ pub(super) struct Summary {
     /// The planned duration. Absent with `--count`.
     #[serde(skip_serializing_if = "Option::is_none")]
     planned_s: Option<f64>,
+    /// The first part of the run, which no latency includes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    warm_up_s: Option<f64>,
     /// How long after its planned end an open loop got its last answer.
     overrun_ms: u64,
     nodes: Option<u8>,
@@ -79,7 +85,7 @@ pub(super) struct Summary {
     sync: Option<&'static str>,
     /// Requests that were due: `requests` and `unsent`.
     offered: u64,
-    /// Requests that still waited in the generator at the end. No latency includes them.
+    /// Requests that were dropped in a surge, or still waited in the generator at the end. No latency includes them.
     pub(super) unsent: u64,
     /// Each request ended as posted, rejected, not done or unknown.
     requests: u64,
@@ -112,6 +118,15 @@ pub(super) struct Summary {
     /// delayed.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     phases: Vec<Phase>,
+    /// How long after `--surge` latency was normal again. Absent if it never was.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) recovery_ms: Option<u64>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) trickle: Vec<trickle::Line>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) feed: Option<FeedReport>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) crowd: Option<Crowd>,
     #[serde(skip_serializing_if = "Option::is_none", skip_deserializing)]
     pub(super) mass_event: Option<MassReport>,
     #[serde(skip_serializing_if = "Option::is_none", skip_deserializing)]
@@ -217,6 +232,12 @@ struct Phase {
     ended: u64,
     /// Requests that were due in it, and never sent.
     unsent: u64,
+    /// Requests that were due in it, and ended without effect.
+    #[serde(default)]
+    shed: u64,
+    /// The rate of the requests that were posted during it.
+    #[serde(default)]
+    posted_per_s: u64,
     latency_us: Latency,
 }
 
@@ -274,6 +295,7 @@ impl Summary {
                 Until::Time(planned) => Some(planned.as_secs_f64()),
                 Until::Count(_) => None,
             },
+            warm_up_s: (!plan.warm_up.is_zero()).then_some(plan.warm_up.as_secs_f64()),
             nodes: spawned,
             shards: plan.shards,
             groups: plan.groups,
@@ -329,6 +351,9 @@ impl Summary {
             pause_max_us: tally.pause_max_us,
             slowest: tally.slowest.clone(),
             phases: phases(plan, load),
+            recovery_ms: load.surge().and_then(|surge| {
+                recovery::after(tally.seconds(), &(surge.start / 1_000_000..surge.end / 1_000_000))
+            }),
             stages: seen.histograms.stages(),
             stalls: seen.histograms.stalls(),
             rss_bytes_max,
@@ -358,8 +383,7 @@ impl Summary {
     }
 
     pub(super) fn of_rush(mut self, rush: Rush, load: &Load) -> Self {
-        let (views, due) =
-            (load.envelopes.views().facts, self.posted.saturating_mul(rush.views.into()));
+        let (views, due) = (load.envelopes.views().facts, load.envelopes.views_offered);
         (self.envelopes, self.envelopes_timed) = Some(load.envelopes.counts()).unzip();
         (self.views, self.views_unanswered) = (Some(views), Some(due.saturating_sub(views)));
         self.latency_us_views = Latency::of_any(&load.tally.latency_views);
@@ -373,9 +397,15 @@ impl Summary {
         self.slo_missed = slo.iter().filter_map(|objective| objective.missed(&self)).collect();
         let unanswered = self.views_unanswered.unwrap_or(0);
         let views = self.views.unwrap_or(0).saturating_add(unanswered);
+        let Crowd { racing_claims, racing_missed, .. } = self.crowd.unwrap_or_default();
         let left_out = [
             (self.unsent, self.offered, "offered requests were never sent"),
             (self.not_done, self.offered, "offered requests failed"),
+            (
+                racing_missed,
+                racing_claims,
+                "racing claims found no envelope, because sends fell behind",
+            ),
             (unanswered, views, "views were not answered"),
         ];
         self.shortfalls = left_out
@@ -455,20 +485,24 @@ fn phases(plan: &Plan, load: &Load) -> Vec<Phase> {
     // Requests are sent in order, so the unsent ones are the last. Steering renumbers them.
     let offered = if load.steering.steered().is_empty() { load.tally.offered } else { 0 };
     let ends = parts.iter().skip(1).map(|next| next.first.min(offered)).chain([offered]);
-    let parts = parts.iter().zip(if plan.mass.is_some() {
-        &load.tally.calm_parts
-    } else {
-        &load.tally.parts
-    });
-    let phase = |((part, latency), end): ((&Part, &Histogram<u64>), u64)| Phase {
-        name: part.name.to_owned(),
-        at_ms: part.begins / 1_000_000,
-        rate: part.rate,
-        unsent: end.saturating_sub(part.first.max(load.requests())),
-        ended: latency.len(),
-        latency_us: Latency::of(latency),
+    let tally = &load.tally;
+    let latencies = if plan.mass.is_some() { &tally.calm_parts } else { &tally.parts };
+    let phase = |(at, ((part, latency), end)): (usize, ((&Part, &Histogram<u64>), u64))| {
+        let until = parts.get(at.saturating_add(1)).map_or(u64::MAX, |next| next.begins);
+        let length_ms = until.min(tally.ended_at).saturating_sub(part.begins) / 1_000_000;
+        let dropped = if part.name == SURGE { load.dropped } else { 0 };
+        Phase {
+            name: part.name.to_owned(),
+            at_ms: part.begins / 1_000_000,
+            rate: part.rate,
+            unsent: end.saturating_sub(part.first.max(load.scheduled())).saturating_add(dropped),
+            shed: tally.parts_shed.get(at).copied().unwrap_or(0),
+            posted_per_s: per_second(tally.parts_posted.get(at).copied().unwrap_or(0), length_ms),
+            ended: latency.len(),
+            latency_us: Latency::of(latency),
+        }
     };
-    parts.zip(ends).map(phase).collect()
+    parts.iter().zip(latencies).zip(ends).enumerate().map(phase).collect()
 }
 
 impl Latency {
@@ -482,7 +516,7 @@ impl Latency {
     }
 
     /// Exact percentiles by nearest rank. `None` if there are no values.
-    fn of_few(values: &[u64]) -> Option<Self> {
+    pub(super) fn of_few(values: &[u64]) -> Option<Self> {
         let mut sorted = values.to_vec();
         sorted.sort_unstable();
         let at = |per_mille: usize| {
@@ -530,21 +564,45 @@ impl Summary {
     fn latency_lines(&self) -> Vec<String> {
         let mut lines = Vec::new();
         if self.rate.is_some() {
-            lines.push(format!("offered    {:>12}  {} never sent", self.offered, self.unsent));
+            let Self { offered, not_done, unsent, .. } = self;
+            let served = self.rejected.values().sum::<u64>().saturating_add(self.posted);
+            lines.push(format!(
+                "offered    {offered:>12}  {served} served, {not_done} shed, {unsent} never sent"
+            ));
         }
+        lines.extend(self.crowd.map(Crowd::line));
+        lines.extend(
+            self.warm_up_s.map(|s| format!("warm-up    the first {s} s count in no latency")),
+        );
         lines.extend(self.latency_us_beside.map(|it| format!("not hot    {}", it.text())));
         if let Some(calm) = self.latency_us_calm {
             lines.push(format!("no faults  {}  ({} requests)", calm.text(), self.calm_requests));
         }
         lines.extend(self.latency_us_views.map(|it| format!("views      {}", it.text())));
         lines.extend(self.latency_us_sends.map(|it| format!("sends      {}", it.text())));
-        for Phase { name, rate, ended, unsent, latency_us, .. } in &self.phases {
-            let unsent = if *unsent > 0 { format!("  {unsent} never sent") } else { String::new() };
+        for Phase { name, rate, ended, unsent, shed, posted_per_s, latency_us, .. } in &self.phases
+        {
+            let left_out =
+                [(unsent, "never sent"), (shed, "shed")].into_iter().filter(|it| *it.0 > 0);
+            let left_out: String =
+                left_out.map(|(count, how)| format!("  {count} {how}")).collect();
             lines.push(format!(
-                "{name:<10} {ended:>12}  {rate:>9}/s  {}{unsent}",
+                "{name:<10} {ended:>12}  {rate:>9}/s  posted {posted_per_s:>7}/s  {}{left_out}",
                 latency_us.text()
             ));
         }
+        if self.phases.iter().any(|phase| phase.name == SURGE) {
+            lines.push(match self.recovery_ms {
+                Some(after) => {
+                    format!("recovery   latency was normal {} s after the surge", ms(after))
+                }
+                None => {
+                    "recovery   the run ended before latency was normal for two seconds".to_owned()
+                }
+            });
+        }
+        lines.extend(self.trickle.iter().map(trickle::Line::text));
+        lines.extend(self.feed.map(FeedReport::line));
         lines
     }
 

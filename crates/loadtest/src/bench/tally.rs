@@ -52,6 +52,10 @@ pub(super) struct Tally {
     pub(super) parts: Vec<Histogram<u64>>,
     /// The latency in each phase, of requests that no fault delayed.
     pub(super) calm_parts: Vec<Histogram<u64>>,
+    /// The requests that were posted during each phase.
+    pub(super) parts_posted: Vec<u64>,
+    /// The requests of each phase that ended without effect.
+    pub(super) parts_shed: Vec<u64>,
     /// The slowest requests, slowest first.
     pub(super) slowest: Vec<Slow>,
     /// The total of the claimed envelope shares, in minor units.
@@ -90,6 +94,12 @@ pub(super) struct Second {
     pub(super) p50_us: u64,
     pub(super) p99_us: u64,
     pub(super) max_us: u64,
+    /// The slowest payment of the trickle that was due in it.
+    #[serde(default)]
+    pub(super) trickle_max_us: u64,
+    /// The longest that one of its events took to reach the feed's consumer.
+    #[serde(default)]
+    pub(super) feed_lag_us: u64,
 }
 
 /// Selects the histograms in which a latency is recorded.
@@ -124,6 +134,8 @@ impl Tally {
             latency_sends: histogram(3),
             parts: vec![histogram(3); parts],
             calm_parts: vec![histogram(3); parts],
+            parts_posted: vec![0; parts],
+            parts_shed: vec![0; parts],
             slowest: Vec::with_capacity(SLOWEST.saturating_add(1)),
             shared: 0,
             rejected: BTreeMap::new(),
@@ -137,6 +149,8 @@ impl Tally {
     pub(super) fn add_part(&mut self) {
         self.parts.push(Histogram::new_from(&self.latency));
         self.calm_parts.push(Histogram::new_from(&self.latency));
+        self.parts_posted.push(0);
+        self.parts_shed.push(0);
     }
 
     pub(super) fn count_rejected(&mut self, code: &str) {
@@ -171,6 +185,11 @@ impl Tally {
         self.now_latency.saturating_record(micros);
     }
 
+    /// Records the latency of a request of the warm-up, which only its second shows.
+    pub(super) fn took_in_warm_up(&mut self, micros: u64) {
+        self.now_latency.saturating_record(micros);
+    }
+
     /// Records a request if it is among the slowest.
     pub(super) fn note(&mut self, slow: Slow) {
         let last = self.slowest.last().map_or(0, |last| last.took_us);
@@ -194,6 +213,12 @@ impl Tally {
 
     pub(super) fn seconds(&self) -> &[Second] {
         &self.seconds
+    }
+
+    /// The closed second that contains a time.
+    pub(super) fn second_at(&mut self, ms: u64) -> Option<&mut Second> {
+        let place = self.seconds.partition_point(|second| second.at_ms <= ms);
+        self.seconds.get_mut(place)
     }
 
     /// Closes the current second, and returns it.
@@ -220,6 +245,12 @@ impl Tally {
 
 pub(super) fn histogram(digits: u8) -> Histogram<u64> {
     Histogram::new_with_bounds(1, LATENCY_MAX_US, digits).expect("bounds and digits are allowed")
+}
+
+pub(super) fn count_in(parts: &mut [u64], part: Option<usize>) {
+    if let Some(count) = part.and_then(|part| parts.get_mut(part)) {
+        *count = count.saturating_add(1);
+    }
 }
 
 fn count(codes: &mut BTreeMap<String, u64>, code: &str) {

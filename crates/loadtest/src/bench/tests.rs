@@ -25,6 +25,8 @@ fn screen() -> Screen {
 fn plan(address: &str) -> Plan {
     Plan {
         surge: None,
+        trickle: 0,
+        warm_up: Duration::ZERO,
         due: None,
         mass: None,
         workload: Workload::TransferUniform,

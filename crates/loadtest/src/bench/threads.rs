@@ -2,6 +2,10 @@
 
 use std::num::NonZeroUsize;
 
+use anyhow::Context;
+use tokio::sync::oneshot;
+use tokio::task::LocalSet;
+
 use super::args::Args;
 
 /// The maximum per process: one thread for each group of the largest cluster.
@@ -27,6 +31,35 @@ impl Threads {
 /// The generator's threads share one scheduler, so the default stays small.
 pub(super) fn of_generator(args: &Args) -> usize {
     args.generator_threads.map_or((cores() / 4).clamp(1, 4), usize::from)
+}
+
+/// Work on a thread of its own. It is cancelled when this is dropped.
+pub(super) struct Apart<T>(oneshot::Receiver<Result<T, app::exit::Failure>>);
+
+/// Starts `work` on a new thread, with its own runtime and sockets.
+pub(super) fn apart<T: Send + 'static, F: Future<Output = anyhow::Result<T>>>(
+    name: String,
+    work: impl FnOnce() -> F + Send + 'static,
+) -> anyhow::Result<Apart<T>> {
+    let (mut done, result) = oneshot::channel();
+    std::thread::Builder::new().name(name).spawn(move || {
+        let ended = app::block_on(LocalSet::new().run_until(async {
+            tokio::select! {
+                ended = Box::pin(work()) => Ok(Some(ended?)),
+                () = done.closed() => Ok(None),
+            }
+        }));
+        if let Some(ended) = ended.transpose() {
+            drop(done.send(ended));
+        }
+    })?;
+    Ok(Apart(result))
+}
+
+impl<T> Apart<T> {
+    pub(super) async fn join(self) -> anyhow::Result<T> {
+        Ok(self.0.await.context("a thread of the generator ended early")??)
+    }
 }
 
 fn cores() -> usize {

@@ -80,6 +80,8 @@ impl Timings {
                 p50_us: sum.p50_us.max(second.p50_us),
                 p99_us: sum.p99_us.max(second.p99_us),
                 max_us: sum.max_us.max(second.max_us),
+                trickle_max_us: sum.trickle_max_us.max(second.trickle_max_us),
+                feed_lag_us: sum.feed_lag_us.max(second.feed_lag_us),
                 ..empty
             };
         }

@@ -20,12 +20,19 @@ use crate::verify::{Check, Verdict};
 pub(super) struct Before {
     shards: Shards,
     had: BTreeMap<AccountId, i64>,
+    /// Money that the run has put on each shard outside the load's accounts.
+    beside: BTreeMap<u16, i128>,
 }
 
 impl Before {
     /// All balances zero, as in a new cluster.
     pub(super) fn nothing(shards: u16) -> anyhow::Result<Self> {
-        Ok(Self { shards: Shards::new(shards).context("1 to 64 shards")?, had: BTreeMap::new() })
+        let shards = Shards::new(shards).context("1 to 64 shards")?;
+        Ok(Self { shards, had: BTreeMap::new(), beside: BTreeMap::new() })
+    }
+
+    pub(super) fn beside(self, beside: BTreeMap<u16, i128>) -> Self {
+        Self { beside, ..self }
     }
 
     pub(super) async fn read(reader: &Reader, shards: u16) -> anyhow::Result<Self> {
@@ -67,7 +74,7 @@ pub(super) async fn balance(
     let mut trial = Check::of("the trial balance of every shard is zero");
     let mut channels = Check::of("no money is left in a channel between two shards");
     for shard in 0..shards.count() {
-        let has = totals.get(&shard).copied().unwrap_or(0);
+        let has: i128 = [totals, &before.beside].iter().filter_map(|it| it.get(&shard)).sum();
         let suspense = books.has(AccountKind::Suspense, shard).await;
         let opening = books.has(AccountKind::Opening, shard).await;
         let mut owes = has.saturating_add(suspense);

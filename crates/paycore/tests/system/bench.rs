@@ -5,7 +5,8 @@ use std::process::{Command, Output, Stdio};
 
 use serde_json::Value;
 
-use crate::support::{sample, until};
+use crate::support::sim::BankSim;
+use crate::support::{Cluster, free, sample, until};
 
 fn paycore(home: &Path, args: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_paycore"));
@@ -232,11 +233,12 @@ fn new_years_eve_pays_only_what_was_signed_in_batches_and_from_phones() {
     // So few wallets need few password hashes, and their calls fit a session's burst.
     let load = "bench envelope-rush --preset new-years-eve --spawn 1 --shards 2 --accounts 16 --shares 2 \
                 --claims 4 --views 2 --count 400 --connections 4 --by-password 2% -o json";
-    for api in ["session", "phone"] {
+    for (api, trickle) in [("session", "20"), ("phone", "0")] {
         let home = tempfile::tempdir().unwrap();
         let out = home.path().join("run");
         let dir = out.to_str().unwrap();
-        let words: Vec<_> = load.split(' ').chain(["--api", api, "--out", dir]).collect();
+        let words: Vec<_> =
+            load.split(' ').chain(["--api", api, "--trickle", trickle, "--out", dir]).collect();
         let output = run(home.path(), &words);
         let summary = String::from_utf8_lossy(&output.stdout);
         assert_eq!(output.status.code(), Some(0), "{api}: {}{summary}", errors(&output));
@@ -251,8 +253,56 @@ fn new_years_eve_pays_only_what_was_signed_in_batches_and_from_phones() {
         assert_eq!(facts(&summary, "no send with a missing or spoiled signature"), 3);
         assert!(number("/risk_engine/payments") >= number("/envelopes"), "{summary}");
         assert!(number("/disk_bytes/backup") > 0 && summary["cpu_s"]["backup"].is_f64());
+        assert_eq!(facts(&summary, "the feed delivered"), number("/posted"));
+        assert!(number("/feed/events") > 2 * number("/posted") && number("/feed/lag_max_us") > 0);
+        assert_eq!(summary.get("trickle").is_some(), trickle != "0");
         assert!(!out.join("data").exists(), "no secret is left");
         assert_eq!(run(home.path(), &["verify", dir]).status.code(), Some(0));
+    }
+}
+
+#[test]
+#[ignore = "slow; run by `make full`"]
+fn a_surge_beyond_the_capacity_ends_with_a_verdict_and_accounts_for_all_it_offered() {
+    let home = tempfile::tempdir().unwrap();
+    let out = home.path().join("run");
+    let line = "bench envelope-rush --preset new-years-eve --spawn 1 --shards 2 --accounts 128 --rate 200 \
+                --surge 2000000 --duration 4s --no-retries --connections 4 --trickle 2 -o json --out";
+    let words: Vec<&str> = line.split(' ').chain(out.to_str()).collect();
+    let output = run(home.path(), &words);
+    assert_eq!(output.status.code(), Some(0), "{}", errors(&output));
+
+    let summary: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let number = |path: &str| summary.pointer(path).and_then(Value::as_u64).expect(path);
+    let surge = ["ended", "shed", "unsent"].map(|name| number(&format!("/phases/1/{name}")));
+    assert_eq!(surge.iter().sum::<u64>(), 6_000_000, "{summary}");
+    assert!(number("/crowd/sends_offered") > 2 * number("/crowd/sends_served"), "{summary}");
+    let payments = (0..4).map(|line| number(&format!("/trickle/{line}/offered")));
+    assert_eq!(payments.collect::<Vec<_>>(), [8; 4]);
+    assert_eq!(facts(&summary, "every checkout and repayment"), 32);
+}
+
+#[test]
+#[ignore = "slow; run by `make full`"]
+fn shops_are_loaded_on_an_existing_cluster_with_its_own_fees_and_bank() {
+    let address = free();
+    let cluster = Cluster::builder().nodes(1).shards(2).start_with_bank(&address, 20);
+    let _sim = BankSim::start(&cluster, &address, "--decline 0");
+    cluster.introduced();
+    let home = tempfile::tempdir().unwrap();
+    for (name, load, claim) in [
+        ("checkout", "--count 40", "each charge's refunds match"),
+        ("repayment", "--count 40", "every request reached a final state"),
+        ("transfer-single", "--rate 10 --duration 1s --trickle 10", "every checkout and repayment"),
+    ] {
+        let out = home.path().join(name);
+        let line =
+            format!("bench {name} {load} --accounts 10 --connections 4 --alone -o json --cluster");
+        let rest = [cluster.endpoint.as_str(), "--out", out.to_str().unwrap()];
+        let output = run(home.path(), &line.split(' ').chain(rest).collect::<Vec<_>>());
+        let summary = String::from_utf8_lossy(&output.stdout);
+        assert_eq!(output.status.code(), Some(0), "{name}: {}{summary}", errors(&output));
+        assert_eq!(facts(&serde_json::from_str(&summary).unwrap(), claim), 40, "{summary}");
     }
 }
 

@@ -183,7 +183,7 @@ pub(super) fn key(transfer: &Transfer) -> String {
     String::from_utf8_lossy(&transfer.key).into_owned()
 }
 
-pub(super) fn money(minor: u64) -> v1::Money {
+pub(in crate::bench) fn money(minor: u64) -> v1::Money {
     let units_minor = i64::try_from(minor).expect("a run's amounts are small");
     v1::Money { currency_code: CURRENCY.to_owned(), units_minor }
 }

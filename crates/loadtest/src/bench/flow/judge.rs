@@ -26,6 +26,7 @@ use crate::bench::cluster::BANK_DATA;
 use crate::bench::codes::Codes;
 use crate::bench::events::Expected;
 use crate::bench::files::Files;
+use crate::bench::gate::GatewayAddress;
 use crate::bench::history::{self, Books, Told};
 use crate::bench::intents::OPENING;
 use crate::bench::load::Load;
@@ -37,10 +38,10 @@ use bank::{Reconciled, Reconciler};
 
 /// The timeout for final results from the bank. It covers the period in which the bank is polled
 /// every few minutes or faster.
-pub(super) const BANKS_TAKE: Duration = Duration::from_secs(600);
+pub(in crate::bench) const BANKS_TAKE: Duration = Duration::from_secs(600);
 
 /// The polling interval for open orders.
-pub(super) const LOOK_AGAIN: Duration = Duration::from_secs(1);
+pub(in crate::bench) const LOOK_AGAIN: Duration = Duration::from_secs(1);
 
 /// How long a bank may take to make a payment that it has declined.
 const CONTRADICTED_AFTER: Duration = Duration::from_secs(4);
@@ -51,8 +52,9 @@ pub(in crate::bench) struct Judge<'a, M> {
     /// Repeats requests.
     pub(in crate::bench) maker: M,
     pub(in crate::bench) files: &'a Files,
-    /// The run's cluster: its topology, and its gateway's gRPC address.
-    pub(in crate::bench) cluster: (&'a Path, &'a str),
+    pub(in crate::bench) gate: &'a GatewayAddress,
+    /// The topology of the run's own cluster. Without it, the bank's records are out of reach.
+    pub(in crate::bench) topology: Option<&'a Path>,
 }
 
 pub(in crate::bench) struct Judged {
@@ -107,10 +109,15 @@ pub(in crate::bench) async fn judge(
     let is_decided = answered.violations == 0 && tale.ended.violations == 0;
     let balances =
         if is_decided { judge.read_accounts(flow, &tale.journal).await? } else { Vec::new() };
+    let cards = cards(&tale.journal)?;
     let books = Books { balances, journal: tale.journal };
     let told = |endings| Told { intents: load.intents, endings, codes: &tale.codes, shares: &[] };
     let mut last = history::last(&told(&tale.known), books)?;
     let reconciled = match flow {
+        Flow::Repayment if is_decided && judge.topology.is_none() => {
+            add_balances(&mut last, cards)?;
+            None
+        }
         Flow::Repayment if is_decided => Some(judge.compare_bank(&again, &ends, &mut last).await?),
         Flow::Repayment | Flow::Checkout | Flow::Offer => None,
     };
@@ -124,7 +131,7 @@ pub(in crate::bench) async fn judge(
     if flow == Flow::Checkout {
         let paid = again.iter().filter_map(|one| Checkout::of(&load.transfer(one.n), &one.made));
         let paid: Vec<Checkout> = paid.collect();
-        refunds::check(judge.cluster.1, &paid, &mut verdict).await;
+        refunds::check(judge.gate, &paid, &mut verdict).await;
     }
     let (mut ended, mut gap) = (tale.counts, (flow != Flow::Repayment).then_some(0));
     if let Some((agree, late)) = reconciled {
@@ -134,6 +141,25 @@ pub(in crate::bench) async fn judge(
     }
     reported(load, &again, &ends, flow).check(judge.reader, &mut verdict).await;
     Ok(Judged { verdict, ended, gap })
+}
+
+/// What the cards have received according to the ledger.
+fn cards(journal: &[(TransferNumber, Wanted)]) -> anyhow::Result<BTreeMap<String, i64>> {
+    let mut cards: BTreeMap<String, i64> =
+        Flow::Repayment.others().into_iter().map(|card| (card, 0)).collect();
+    for (_, Wanted { credit, amount, .. }) in journal {
+        let has = cards.entry(Flow::Repayment.payee(*credit)).or_default();
+        *has = has.saturating_add(i64::try_from(*amount)?);
+    }
+    Ok(cards)
+}
+
+fn add_balances(last: &mut Event, more: BTreeMap<String, i64>) -> anyhow::Result<()> {
+    let Event::Final { balances, .. } = last else {
+        return Err(anyhow!("the history must end with the final books"));
+    };
+    balances.extend(more);
+    Ok(())
 }
 
 /// The events that the requests' final states imply.
@@ -360,8 +386,7 @@ impl Judge<'_, Customer> {
         last: &mut Event,
     ) -> anyhow::Result<(Check, Late)> {
         let (mut agree, paid) = self.reconcile().await?;
-        let mut cards: BTreeMap<String, i64> =
-            Flow::Repayment.others().into_iter().map(|card| (card, 0)).collect();
+        let mut cards = cards(&[])?;
         let made_there = bank::sim::paid(&self.files.dir().join(BANK_DATA))?;
         let (mut late, mut total) = (Late::default(), 0_i64);
         for Again { n, made } in again {
@@ -382,10 +407,7 @@ impl Judge<'_, Customer> {
             let has = cards.entry(card).or_default();
             *has = has.saturating_add(amount);
         }
-        let Event::Final { balances, .. } = last else {
-            return Err(anyhow!("the history must end with the final books"));
-        };
-        balances.extend(cards);
+        add_balances(last, cards)?;
 
         let audit = self.reader.audit().await?;
         let sum = |of: fn(&v1::AuditSum) -> i64| audit.sums.iter().map(of).sum::<i64>();
@@ -417,10 +439,10 @@ impl<M> Judge<'_, M> {
 
     /// Reconciles every business day of the run.
     async fn all_days(&self) -> anyhow::Result<Reconciled> {
-        let (topology, gateway) = self.cluster;
+        let topology = self.topology.context("the run has no cluster of its own")?;
         let topology = Topology::load(topology).map_err(|wrong| Failure::of_problems(&wrong))?;
         let bank = topology.banks.first().context("the run has no bank")?;
-        let client = client::Client::connect_lazy(format!("http://{gateway}"))?;
+        let client = self.gate.client()?;
         let reconciler = Reconciler::new(bank, topology.directory(), topology.shards(), client)?;
         let today = BusinessDate::at(Time(u64::try_from(jiff::Timestamp::now().as_millisecond())?));
         let first = BusinessDate::at(Time(self.load.intents.began_ms));

@@ -13,13 +13,15 @@ mod again;
 mod customer;
 mod judge;
 mod refunds;
+mod setup;
 pub(super) mod wallet;
 
 use serde::{Deserialize, Serialize};
 use wire::convert::CardNumber;
 
-pub(super) use customer::Customer;
-pub(super) use judge::{Judge, Judged, judge};
+pub(super) use customer::{Customer, money};
+pub(super) use judge::{BANKS_TAKE, Judge, Judged, LOOK_AGAIN, judge};
+pub(super) use setup::{bind_card, waive_fees};
 
 const CARDS: u32 = 100;
 

@@ -14,6 +14,7 @@ use wire::limits::PAGE_SIZE_MAX;
 use super::REFUNDED;
 use super::again::Made;
 use crate::bench::answers::AttemptResult;
+use crate::bench::gate::GatewayAddress;
 use crate::bench::load::LIVENESS;
 use crate::bench::statements::CONCURRENT;
 use crate::bench::template::Transfer;
@@ -64,11 +65,11 @@ impl Checkout {
 }
 
 /// Reads the refunds through a gateway, and adds the findings to the verdict.
-pub(super) async fn check(gateway: &str, checkouts: &[Checkout], verdict: &mut Verdict) {
+pub(super) async fn check(gate: &GatewayAddress, checkouts: &[Checkout], verdict: &mut Verdict) {
     let mut checks = Checks::new();
     let mut read = Check::of("the refunds of all charges could be read");
     read.looked_at(1);
-    if let Err(why) = checks.read(gateway, checkouts).await {
+    if let Err(why) = checks.read(gate, checkouts).await {
         read.broken(|| format!("{why:#}"));
     }
     verdict.add(checks.bounded, |verdict| &mut verdict.broken_books);
@@ -84,8 +85,8 @@ impl Checks {
         }
     }
 
-    async fn read(&mut self, gateway: &str, checkouts: &[Checkout]) -> anyhow::Result<()> {
-        let client = &Client::connect_lazy(format!("http://{gateway}"))?.with_timeout(LIVENESS);
+    async fn read(&mut self, gate: &GatewayAddress, checkouts: &[Checkout]) -> anyhow::Result<()> {
+        let client = &gate.client()?.with_timeout(LIVENESS);
         let merchants: BTreeSet<AccountId> = checkouts.iter().map(|one| one.merchant).collect();
         let listing = stream::iter(merchants).map(|merchant| reported_to(client, merchant));
         let mut listing = listing.buffer_unordered(CONCURRENT);

@@ -37,26 +37,27 @@ impl Stage<'_> {
         wallets: Option<Arc<Wallets>>,
     ) -> anyhow::Result<Option<flow::Judged>> {
         let Intents { flow, is_wallet, .. } = load.intents;
-        let Some(cluster) = cluster.filter(|_| flow.is_some() || is_wallet) else {
+        if flow.is_none() && !is_wallet {
             return Ok(None);
-        };
+        }
         let record =
             RunRecord::new(load.intents, load.keys.clone(), load.codes.clone(), load.count());
         self.files.write_json("run.json", &record)?;
-        if flow == Some(Flow::Repayment) || is_wallet {
+        if let Some(cluster) = cluster.filter(|_| flow == Some(Flow::Repayment) || is_wallet) {
             // Turn off the bank's faults, so that the open orders can finish.
             cluster.calm_bank()?;
         }
-        let (topology, lane) = (cluster.topology(), Lane::to(scene.gate));
-        let cluster = (topology, cluster.gateway());
-        let (reader, files) = (&scene.reader, self.files);
+        let (topology, lane) = (cluster.map(Cluster::topology), Lane::to(scene.gate));
+        let (gate, reader, files) = (scene.gate, &scene.reader, self.files);
         let mut judged = if let Some(flow) = flow {
             let maker = Customer::at(&lane, (flow, load.intents))?;
-            Box::pin(flow::judge(flow::Judge { load, reader, maker, files, cluster }, flow)).await?
+            Box::pin(flow::judge(flow::Judge { load, reader, maker, files, gate, topology }, flow))
+                .await?
         } else {
             let maker =
                 Holder::at(&lane, (&wallets.context("no cards were bound")?, load.intents))?;
-            Box::pin(wallet::judge(flow::Judge { load, reader, maker, files, cluster })).await?
+            Box::pin(wallet::judge(flow::Judge { load, reader, maker, files, gate, topology }))
+                .await?
         };
         judged.verdict.add(self.all_ended(load), |verdict| &mut verdict.undecided);
         Ok(Some(judged))

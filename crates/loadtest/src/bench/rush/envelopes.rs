@@ -28,6 +28,15 @@ const PROMPT_VIEW_EVERY: u64 = 10;
 /// How far views may fall behind before claims wait for them.
 const VIEWS_BEHIND_MAX: u64 = 1_000;
 
+/// The state of the schedule when a claim starts.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::bench) struct Slot {
+    pub(in crate::bench) now: u64,
+    /// The claims that were skipped so far. They count as late ones, which pay no share.
+    pub(in crate::bench) dropped: u64,
+    pub(in crate::bench) is_open_loop: bool,
+}
+
 /// The envelopes of a run. Empty for other workloads.
 #[derive(Debug)]
 pub(in crate::bench) struct Envelopes {
@@ -35,7 +44,8 @@ pub(in crate::bench) struct Envelopes {
     pub(super) sent: Vec<EnvelopeId>,
     /// The share that each claim returned, in minor units, or 0.
     shares: Vec<u16>,
-    /// The number of views started.
+    /// The number of views that have fallen due, and of those started or dropped.
+    pub(in crate::bench) views_offered: u64,
     viewed: u64,
     whole: Check,
     /// When shares were paid, and how many of their views have not started.
@@ -47,22 +57,26 @@ pub(in crate::bench) struct Envelopes {
     ended: Ended,
     /// The number of late claims started.
     pub(in crate::bench) late_claims: u64,
+    /// Those of them that replaced a racing claim whose envelope had not been sent.
+    pub(super) missed: u64,
     pub(super) refused: Check,
 }
 
 impl Envelopes {
-    pub(super) fn new(sent: Vec<EnvelopeId>) -> Self {
+    pub(in crate::bench) fn new(sent: Vec<EnvelopeId>) -> Self {
         let whole = Check::of("in every envelope view, shares and remainder add up to the amount");
         Self {
             sent_early: sent.len(),
             paid: vec![0; sent.len()],
             sent,
             shares: Vec::new(),
+            views_offered: 0,
             viewed: 0,
             whole,
             views_waiting: VecDeque::new(),
             ended: Ended::default(),
             late_claims: 0,
+            missed: 0,
             refused: Check::of("every claim on an emptied envelope was rejected as empty"),
         }
     }
@@ -96,11 +110,7 @@ impl Envelopes {
         let told = usize::try_from(n).ok().and_then(|n| self.shares.get_mut(n));
         let Some((told, rush)) = told.zip(intents.rush) else { return };
         *told = share;
-        match self.views_waiting.back_mut() {
-            Some((at, count)) if *at == now => *count = count.saturating_add(rush.views.into()),
-            _ if rush.views == 0 => {}
-            _ => self.views_waiting.push_back((now, rush.views.into())),
-        }
+        self.offer_views(rush.views, now);
         let Some(festival) = rush.festival else { return };
         let (envelope, _) = festival.turn(n);
         if let Some(paid) = usize::try_from(envelope).ok().and_then(|at| self.paid.get_mut(at)) {
@@ -111,15 +121,50 @@ impl Envelopes {
         }
     }
 
-    /// Whether the next claim is a late one.
-    pub(in crate::bench) fn is_late_claim_due(&self, rush: Rush) -> bool {
-        !self.ended.is_empty() && self.late_claims < rush.late_claims(self.shares.len() as u64)
+    fn offer_views(&mut self, views: u16, now: u64) {
+        self.views_offered = self.views_offered.saturating_add(views.into());
+        match self.views_waiting.back_mut() {
+            Some((at, count)) if *at == now => *count = count.saturating_add(views.into()),
+            _ if views == 0 => {}
+            _ => self.views_waiting.push_back((now, views.into())),
+        }
+    }
+
+    /// The numbered claims so far, with those that found no envelope.
+    pub(super) fn racing(&self) -> u64 {
+        self.missed.saturating_add(self.shares.len() as u64)
+    }
+
+    fn is_late_claim_due(&self, rush: Rush, slot: Slot) -> bool {
+        let late = self.late_claims.saturating_sub(self.missed).saturating_add(slot.dropped);
+        !self.ended.is_empty() && late < rush.late_claims(self.racing())
+    }
+
+    fn has_next(&self, rush: Rush, intents: &Intents) -> bool {
+        self.get(rush.claim(self.shares.len() as u64, intents.accounts).envelope).is_some()
+    }
+
+    /// Whether there is an envelope for the next claim.
+    pub(in crate::bench) fn may_claim(&self, rush: Rush, intents: &Intents, slot: Slot) -> bool {
+        slot.is_open_loop && !self.ended.is_empty()
+            || self.is_late_claim_due(rush, slot)
+            || self.has_next(rush, intents)
     }
 
     /// The envelope of the next claim, if that is a late one.
-    pub(in crate::bench) fn take_late_claim(&mut self, intents: &Intents) -> Option<u32> {
-        if !self.is_late_claim_due(intents.rush?) {
-            return None;
+    pub(in crate::bench) fn take_late_claim(
+        &mut self,
+        intents: &Intents,
+        slot: Slot,
+    ) -> Option<u32> {
+        let rush = intents.rush.filter(|_| !self.ended.is_empty())?;
+        if !self.is_late_claim_due(rush, slot) {
+            if self.has_next(rush, intents) {
+                return None;
+            }
+            // Its views stay in the mix, although no share is paid.
+            self.missed = self.missed.saturating_add(1);
+            self.offer_views(rush.views.checked_div(rush.festival?.racing)?, slot.now);
         }
         self.late_claims = self.late_claims.saturating_add(1);
         self.ended.pick(intents.mark(self.late_claims))
@@ -143,14 +188,16 @@ impl Envelopes {
         &self.shares
     }
 
-    /// The views that are outstanding after `paid` shares.
-    fn views_due(&self, rush: Rush, paid: u64) -> u64 {
-        paid.saturating_mul(u64::from(rush.views)).saturating_sub(self.viewed)
+    /// Whether claims must wait for the viewers to catch up.
+    pub(in crate::bench) const fn are_looked_at_too_late(&self) -> bool {
+        self.views_offered.saturating_sub(self.viewed) > VIEWS_BEHIND_MAX
     }
 
-    /// Whether claims must wait for the viewers to catch up.
-    pub(in crate::bench) fn are_looked_at_too_late(&self, rush: Rush, paid: u64) -> bool {
-        self.views_due(rush, paid) > VIEWS_BEHIND_MAX
+    /// Drops the oldest views, for as long as their start is stale.
+    pub(in crate::bench) fn drop_views(&mut self, is_stale: impl Fn(u64) -> bool) {
+        while let Some((_, count)) = self.views_waiting.pop_front_if(|(at, _)| is_stale(*at)) {
+            self.viewed = self.viewed.saturating_add(count);
+        }
     }
 
     /// Takes the next view that is due.

@@ -5,12 +5,9 @@ use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 /// The wallets that have a password and a device key. Each costs two password hashes to set up, and
-/// may pay [`LIMIT`], so fewer would run out in a long run. The number is prime, so that each sends
+/// has a daily limit, so fewer would run out in a long run. The number is prime, so that each sends
 /// envelopes of every size.
 pub(super) const SENDERS: u32 = 701;
-
-/// A sender's own daily limit in minor units, which is also the yearly limit of its class.
-pub(super) const LIMIT: i64 = 20_000_000;
 
 /// One of this many sends is accompanied by a forged one.
 const FORGED_EVERY: u32 = 100;
@@ -63,6 +60,7 @@ fn is_among(percent: u8, envelope: u32, salt: u64) -> bool {
 mod tests {
     use super::super::{Festival, LARGEST, Lateness, Rush};
     use super::*;
+    use crate::bench::devices::LIMIT;
 
     #[test]
     fn no_limit_runs_out_in_twenty_minutes_of_ten_thousand_shares_a_second() {

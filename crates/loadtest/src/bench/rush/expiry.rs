@@ -17,7 +17,8 @@ use wire::proto::v1;
 use wire::status::Said;
 
 use super::Payers;
-use super::send::{self, ask, made};
+use super::send::{self, made};
+use crate::bench::demand::ask;
 use crate::bench::events::Expected;
 use crate::bench::gate::GatewayAddress;
 use crate::bench::grpc::MethodHead;

@@ -11,9 +11,13 @@ use wire::proto::v1;
 use super::{Envelopes, Rush};
 use crate::bench::events::Expected;
 use crate::bench::intents::{Intents, OPENING};
+use crate::bench::reads::BATCH_READS_MAX;
 use crate::bench::statements::{self, CONCURRENT, LedgerAccess, Reader};
 use crate::bench::trial;
 use crate::verify::{Balances, Check, Envelope, Kept, RushRecord, Shares, Verdict};
+
+/// Batches of envelopes that are read at once.
+const BATCHES: usize = 8;
 
 pub(in crate::bench) struct Judge<'a> {
     pub(in crate::bench) whose: LedgerAccess<'a>,
@@ -34,9 +38,11 @@ pub(in crate::bench) async fn check(
     let mut shares = Shares::new(kept, envelopes.shares());
 
     let mut readable = Check::of("every envelope could be read");
-    let reading = (0..).zip(&envelopes.sent).map(|(n, id)| read(whose.reader, intents, n, *id));
-    let mut reading = stream::iter(reading).buffered(CONCURRENT);
-    while let Some(envelope) = reading.next().await {
+    let batches = stream::iter(envelopes.sent.chunks(BATCH_READS_MAX));
+    let found = batches.map(|ids| read_batch(whose.reader, ids)).buffered(BATCHES);
+    let mut reading = found.flat_map(stream::iter).zip(stream::iter(0..));
+    while let Some((found, number)) = reading.next().await {
+        let envelope = found.and_then(|found| recorded(intents, number, found));
         readable.looked_at(1);
         // An unreadable envelope is treated as unclaimed, which its receivers' balances then
         // contradict.
@@ -89,15 +95,22 @@ pub(in crate::bench) fn reported(
     expected
 }
 
-async fn read(
-    reader: &Reader,
-    intents: Intents,
-    number: u32,
-    id: EnvelopeId,
-) -> anyhow::Result<Envelope> {
-    let found = reader.envelope(id).await?.context("a sent envelope is missing")?;
+/// What the batch does not answer is read again alone. A gateway before 0.4.0 answers nothing.
+async fn read_batch(reader: &Reader, ids: &[EnvelopeId]) -> Vec<anyhow::Result<v1::Envelope>> {
+    let mut found = reader.envelopes(ids).await.unwrap_or_default();
+    found.resize(ids.len(), None);
+    let reading = ids.iter().zip(found).map(|(id, found)| async move {
+        match found {
+            Some(envelope) => Ok(envelope),
+            None => Box::pin(reader.envelope(*id)).await?.context("a sent envelope is missing"),
+        }
+    });
+    stream::iter(reading).buffered(CONCURRENT / BATCHES).collect().await
+}
+
+fn recorded(intents: Intents, number: u32, found: v1::Envelope) -> anyhow::Result<Envelope> {
     let greeting = intents.rush.map_or("", |rush| rush.greeting(number));
-    ensure!(found.greeting == greeting, "{id} has the greeting {:?}", found.greeting);
+    ensure!(found.greeting == greeting, "{} has the greeting {:?}", found.name, found.greeting);
     let minor = |money: Option<v1::Money>| -> anyhow::Result<u64> {
         Ok(u64::try_from(money.map_or(0, |money| money.units_minor))?)
     };

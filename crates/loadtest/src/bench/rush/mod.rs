@@ -8,9 +8,12 @@
 //!
 //! The [festival] preset has envelopes of many sizes, and claims and views that come [late].
 //! [New Year's Eve](eve) is the same mix from protected wallets, whose [payers] sign each send on
-//! their [devices]. Its calls can also come from [phones].
+//! their devices. Its calls can also come from [phones].
+//!
+//! In an open loop, a preset's [crowd] does not wait for a slow cluster. Sends follow the schedule
+//! and retry in [turns], and a claim whose envelope has not been sent goes to an empty one.
 
-mod devices;
+mod crowd;
 mod envelopes;
 mod eve;
 mod expiry;
@@ -23,11 +26,13 @@ mod phones;
 mod send;
 mod sends;
 mod sizes;
+mod turns;
 mod view;
 
 use serde::{Deserialize, Serialize};
 
-pub(super) use envelopes::Envelopes;
+pub(super) use crowd::Crowd;
+pub(super) use envelopes::{Envelopes, Slot};
 pub(super) use eve::Eve;
 pub(super) use expiry::{Expiry, expire};
 pub(super) use festival::{Festival, LARGEST};
@@ -132,6 +137,12 @@ impl Rush {
     fn late_claims(self, claims: u64) -> u64 {
         let Some(Festival { racing, .. }) = self.festival else { return 0 };
         divided(claims, racing.into()).0.saturating_mul(self.claims.saturating_sub(racing).into())
+    }
+
+    /// The numbered claims among `claims` of all kinds.
+    fn numbered(self, claims: u64) -> u64 {
+        let Some(Festival { racing, .. }) = self.festival else { return claims };
+        divided(claims.saturating_mul(racing.into()), self.claims.into()).0
     }
 
     fn claim_at(self, envelope: u32, turn: u64, accounts: u32) -> Claim {

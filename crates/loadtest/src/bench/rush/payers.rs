@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, anyhow, ensure};
-use futures::future::OptionFuture;
+use futures::future::{OptionFuture, join_all};
 use futures::{StreamExt, stream};
 use prost::Message;
 use tokio::sync::oneshot;
@@ -18,24 +18,29 @@ use wire::convert::EnvelopeId;
 use wire::proto::v1;
 
 use super::Rush;
-use super::devices::{self, Device};
 use super::eve::{self, Forgery};
 use super::phones::{self, Phones};
-use super::send::{self, PATH, ask, demand, made};
+use super::send::{self, PATH, made};
 use super::sends::{Answer, SendLog, Sends};
+use super::turns::Turns;
 use crate::bench::accounts::BATCH_PATH;
 use crate::bench::answers::AttemptResult;
+use crate::bench::demand::{ask, demand};
+use crate::bench::devices::{self, Device};
 use crate::bench::gate::GatewayAddress;
 use crate::bench::grpc::{MethodHead, encoded};
 use crate::bench::https::Pool;
 use crate::bench::intents::Intents;
-use crate::bench::lane::{Lane, RECONNECT_AFTER};
+use crate::bench::lane::Lane;
 use crate::bench::load::LIVENESS;
 use crate::bench::statements::CONCURRENT;
 use crate::verify::Verdict;
 
 /// How long a batch waits for more sends.
 const GATHER: Duration = Duration::from_millis(5);
+
+/// The most sends in a batch. Far more gather when the generator has stalled.
+const BATCH_MAX: usize = 1_024;
 
 /// The name of what an attempt created, or else its result.
 pub(super) type Attempt = Result<String, AttemptResult>;
@@ -53,6 +58,7 @@ pub(in crate::bench) struct Payers {
     gathered: RefCell<Vec<(v1::Request, oneshot::Sender<Attempt>)>>,
     phones: Option<(Arc<Phones>, Pool)>,
     log: RefCell<SendLog>,
+    pub(super) turns: Rc<Turns>,
 }
 
 impl Payers {
@@ -74,6 +80,7 @@ impl Payers {
             gathered: RefCell::default(),
             phones: None,
             log: RefCell::new(SendLog::new()),
+            turns: Rc::default(),
         })
     }
 
@@ -128,7 +135,11 @@ impl Payers {
         let key = format!("allow {}", send.idempotency_key);
         if let Some((phones, pool)) = &self.phones {
             let attempt = || phones.authorize(pool, sender, &key, &self.password, send);
-            return settle(attempt).await?.map(drop).map_err(|code| anyhow!("authorizing: {code}"));
+            return self
+                .settle(attempt)
+                .await?
+                .map(drop)
+                .map_err(|code| anyhow!("authorizing: {code}"));
         }
         let request = v1::CreateAuthorizationRequest {
             idempotency_key: key,
@@ -156,7 +167,7 @@ impl Payers {
         if let Some((phones, pool)) = &self.phones {
             let (key, json) = (&send.idempotency_key, phones::send_json(send));
             let signature = self.sign(sender, forgery, phones::SEND, key, json.as_bytes())?;
-            return settle(|| phones.send(pool, sender, key, signature.as_ref(), &json)).await;
+            return self.settle(|| phones.send(pool, sender, key, signature.as_ref(), &json)).await;
         }
         let body = send.encode_to_vec();
         let command = match self.sign(sender, forgery, PATH, "", &body)? {
@@ -168,7 +179,7 @@ impl Payers {
                 )
             }
         };
-        settle(|| self.in_batch(v1::Request { command: Some(command.clone()) })).await
+        self.settle(|| self.in_batch(v1::Request { command: Some(command.clone()) })).await
     }
 
     fn sign(
@@ -201,23 +212,51 @@ impl Payers {
         self.gathered.borrow_mut().push((request, reply));
         if self.gathered.borrow().len() == 1 {
             tokio::time::sleep(GATHER).await;
-            let (requests, replies): (_, Vec<_>) = self.gathered.take().into_iter().unzip();
-            let batch = encoded(&v1::SubmitBatchRequest { requests, reads: Vec::new() });
-            match Box::pin(self.lane.call(&self.batch, batch)).await {
-                Ok(answer) => {
-                    let answer = v1::SubmitBatchResponse::decode(answer).unwrap_or_default();
-                    for (reply, outcome) in replies.into_iter().zip(answer.outcomes) {
-                        drop(reply.send(attempted(outcome)));
-                    }
+            let mut sends = self.gathered.take().into_iter().peekable();
+            let batches = std::iter::from_fn(|| {
+                sends.peek()?;
+                Some(self.call_batch(sends.by_ref().take(BATCH_MAX).collect()))
+            });
+            join_all(batches).await;
+        }
+        result.await.unwrap_or_else(|_| Err(AttemptResult::nonsense()))
+    }
+
+    async fn call_batch(&self, sends: Vec<(v1::Request, oneshot::Sender<Attempt>)>) {
+        let (requests, replies): (_, Vec<_>) = sends.into_iter().unzip();
+        let batch = encoded(&v1::SubmitBatchRequest { requests, reads: Vec::new() });
+        match self.lane.call(&self.batch, batch).await {
+            Ok(answer) => {
+                let answer = v1::SubmitBatchResponse::decode(answer).unwrap_or_default();
+                for (reply, outcome) in replies.into_iter().zip(answer.outcomes) {
+                    drop(reply.send(attempted(outcome)));
                 }
-                Err(why) => {
-                    for reply in replies {
-                        drop(reply.send(Err(AttemptResult::no_answer(&why))));
-                    }
+            }
+            Err(why) => {
+                for reply in replies {
+                    drop(reply.send(Err(AttemptResult::no_answer(&why))));
                 }
             }
         }
-        result.await.unwrap_or_else(|_| Err(AttemptResult::nonsense()))
+    }
+
+    /// Repeats an attempt until its answer is final, for at most [`LIVENESS`].
+    async fn settle<F: Future<Output = Attempt>>(
+        &self,
+        attempt: impl Fn() -> F,
+    ) -> anyhow::Result<Answer> {
+        let began = Instant::now();
+        loop {
+            match attempt().await {
+                Ok(name) => return Ok(Ok(name)),
+                Err(
+                    AttemptResult::Rejected { code, .. }
+                    | AttemptResult::Failed { code, unknown: false, retryable: false },
+                ) => return Ok(Err(code)),
+                Err(result) => ensure!(began.elapsed() < LIVENESS, "no final answer: {result:?}"),
+            }
+            self.turns.wait().await;
+        }
     }
 
     /// Looks up every forged send in the ledger, and adds all findings to the verdict.
@@ -272,21 +311,5 @@ fn attempted(outcome: v1::Outcome) -> Attempt {
     match outcome.result {
         Some(v1::outcome::Result::Posted(posted)) => Ok(posted.resource),
         _ => Err(AttemptResult::outcome(&outcome.encode_to_vec())),
-    }
-}
-
-/// Repeats an attempt until its answer is final, for at most [`LIVENESS`].
-async fn settle<F: Future<Output = Attempt>>(attempt: impl Fn() -> F) -> anyhow::Result<Answer> {
-    let began = Instant::now();
-    loop {
-        match attempt().await {
-            Ok(name) => return Ok(Ok(name)),
-            Err(
-                AttemptResult::Rejected { code, .. }
-                | AttemptResult::Failed { code, unknown: false, retryable: false },
-            ) => return Ok(Err(code)),
-            Err(result) => ensure!(began.elapsed() < LIVENESS, "no final answer: {result:?}"),
-        }
-        tokio::time::sleep(RECONNECT_AFTER).await;
     }
 }

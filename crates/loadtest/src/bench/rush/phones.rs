@@ -14,9 +14,9 @@ use serde_json::json;
 use wire::proto::v1;
 
 use super::payers::Attempt;
-use super::send::demand;
 use super::view::{View, view_with};
 use crate::bench::answers::AttemptResult;
+use crate::bench::demand::demand;
 use crate::bench::gate::GatewayAddress;
 use crate::bench::http::Response;
 use crate::bench::https::{Call, Pool, Post};

@@ -125,6 +125,8 @@ impl Summary {
             add(&mut sum.rate, phase.rate);
             add(&mut sum.ended, phase.ended);
             add(&mut sum.unsent, phase.unsent);
+            add(&mut sum.shed, phase.shed);
+            add(&mut sum.posted_per_s, phase.posted_per_s);
         }
         let sizes = self.share_sizes.iter_mut().zip(other.share_sizes);
         let expected = self.share_sizes_expected.iter_mut().zip(other.share_sizes_expected);
@@ -137,6 +139,15 @@ impl Summary {
         if let Some((sum, more)) = self.sends.as_mut().zip(other.sends) {
             sum.add(more);
         }
+        if let Some((sum, more)) = self.crowd.as_mut().zip(other.crowd) {
+            sum.add(more);
+        }
+        if let Some((sum, more)) = self.feed.as_mut().zip(other.feed) {
+            sum.add(more);
+        }
+        self.trickle.extend(other.trickle);
+        self.recovery_ms =
+            self.recovery_ms.zip(other.recovery_ms).map(|(one, other)| one.max(other));
         for mut slow in other.slowest {
             add(&mut slow.at_ms, offset_ms);
             self.slowest.push(slow);

@@ -110,7 +110,7 @@ pub(in crate::bench) async fn judge(judge: Judge<'_, Holder>) -> anyhow::Result<
         let fees = cases.iter().filter(|case| case.is_done()).map(|case| case.operation.fee());
         gap = Some(late_minor.saturating_sub(i64::try_from(fees.sum::<u64>())?));
         checks.push(agree);
-        checks.extend(limits::check(judge.cluster.1, load.intents, &cases).await?);
+        checks.extend(limits::check(judge.gate.address(), load.intents, &cases).await?);
     }
     write_history(&judge, &cases, has)?;
 

@@ -1,20 +1,21 @@
-//! The senders' devices: a P-256 key for each wallet, enrolled with its payment password.
+//! Customers' devices: a P-256 key for each wallet, enrolled with its payment password.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use anyhow::{Context, anyhow};
+use anyhow::anyhow;
 use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use futures::{StreamExt, TryStreamExt, stream};
 use ledger::AccountId;
-use prost::Message;
 use ring::rand::SystemRandom;
 use ring::signature::{ECDSA_P256_SHA256_ASN1_SIGNING as P256, EcdsaKeyPair, KeyPair};
 use wire::proto::v1;
 
-use super::eve::LIMIT;
-use super::send::demand;
-use crate::bench::lane::Lane;
+use super::demand::call;
+use super::lane::Lane;
+
+/// A wallet's own daily limit in minor units, which is also the yearly limit of its class.
+pub(super) const LIMIT: i64 = 20_000_000;
 
 /// Wallets that are set up at once: enough to keep a gateway's password hashing busy.
 const CONCURRENT: usize = 16;
@@ -36,15 +37,6 @@ pub(super) async fn enrol(
 ) -> anyhow::Result<Vec<Device>> {
     let enrolling = stream::iter(wallets).map(|wallet| Device::enrol(lane, wallet, password));
     enrolling.buffered(CONCURRENT).try_collect().await
-}
-
-async fn call<A: Message + Default>(
-    lane: &Lane,
-    method: &str,
-    request: &impl Message,
-) -> anyhow::Result<A> {
-    let head = lane.method(&format!("/paycore.v1.{method}"))?;
-    demand(lane, &head, request).await.with_context(|| method.to_owned())
 }
 
 impl Device {
