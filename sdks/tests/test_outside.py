@@ -9,7 +9,7 @@ from contextlib import closing
 from pathlib import Path
 from typing import Any
 
-from harness.cluster import PATIENCE, Cluster, Processes, RaisedCluster, until
+from harness.cluster import BINARY, PATIENCE, Cluster, Processes, RaisedCluster, until
 from harness.relay import Relay
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -121,6 +121,12 @@ class Outside(Shop):
     page: str
     language: str
     signed: tuple[str, ...]
+    exam: tuple[str, ...]
+
+    def test_a_program_passes_the_exam(self) -> None:
+        only, count = ([], 14) if os.environ.get("PAYCORE_FULL") == "1" else (["--only", "3,9,13"], 3)
+        report = self.run_program([BINARY, "sandbox", "exam", "-o", "json", *only, "--", *self.exam])
+        self.assertEqual(json.loads(report)["summary"]["passed"], count)
 
     def test_a_shop_runs_on_the_raised_cluster_of_each_release(self) -> None:
         for level in (2, 3):
@@ -147,6 +153,7 @@ class Outside(Shop):
 class Python(Outside, unittest.TestCase):
     page, language, shop = "docs/python-sdk.md", "python", ("venv/bin/python", "shop.py")
     signed = ("venv/bin/python", "signed.py")
+    exam = ("venv/bin/python", "exam.py")
 
     def build(self, programs):
         """Checks the types of all the page's code against the installed wheel. The first block is the quick start."""
@@ -167,6 +174,7 @@ class AsyncPython(Shop, unittest.TestCase):
 class TypeScript(Outside, unittest.TestCase):
     page, language, shop = "docs/typescript-sdk.md", "ts", ("node", "shop.js")
     signed = ("node", "signed.mjs")
+    exam = ("node", "exam.js")
 
     def build(self, programs):
         """Compiles all the page's code against the installed tarball. The first block is the quick start."""

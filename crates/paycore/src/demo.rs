@@ -17,7 +17,7 @@ mod tariff;
 mod wallet;
 mod wechat;
 
-use std::net::TcpListener;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener};
 use std::os::unix::fs::{FileExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -51,6 +51,8 @@ use self::customers::Customers;
 use self::faults::Faults;
 
 const NODES: u16 = 3;
+
+const LOOPBACK: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 
 /// The shards of a new demo: enough for most payments to cross shards.
 const SHARDS: u16 = 4;
@@ -92,6 +94,10 @@ pub(crate) struct Args {
     /// plus 300
     #[arg(long, value_name = "PORT", default_value_t = 7_100, conflicts_with = "random_ports")]
     base_port: u16,
+    /// Serve gRPC and HTTP on this IP address, such as 0.0.0.0 in a container. Anyone who reaches it is the operator
+    /// [default: 127.0.0.1]
+    #[arg(long, value_name = "IP", conflicts_with = "bench")]
+    listen: Option<IpAddr>,
     /// Hosts that a request's Host and Origin may name beside loopback, separated by commas
     #[arg(long, value_name = "HOSTS", value_delimiter = ',')]
     allowed_hosts: Vec<String>,
@@ -145,14 +151,20 @@ pub(crate) fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let data = args.data.clone().unwrap_or_else(|| temporary.path().to_owned());
     std::fs::create_dir_all(&data).map_err(|why| Failure::io(data.display(), &why))?;
     let (ports, sockets) = open_ports(args)?;
-    let wechat_socket = args.wechatpay.then(|| bind(args, wechat::PORT_ABOVE)).transpose()?;
+    let wechat_socket =
+        args.wechatpay.then(|| bind(args, LOOPBACK, wechat::PORT_ABOVE)).transpose()?;
     let topology = topology(&data, &ports, args)?;
+    if let Some(ip) = args.listen {
+        invocation.screen.warn(format_args!(
+            "the demo listens on {ip} without TLS or API keys: anyone who reaches it is the operator, and can \
+             make it call any address. List the names by which clients call it in --allowed-hosts"
+        ));
+    }
 
     let (stop, stopping) = watch::channel(false);
     let faults =
         Arc::new(Faults::new(topology.nodes.iter().map(|node| node.id), data.join(TOPOLOGY)));
-    let threads =
-        start(&topology, &data, &sockets, args.allowed_hosts.clone(), &faults, &stopping)?;
+    let threads = start(&topology, &data, &sockets, args, &faults, &stopping)?;
     let shown = app::block_on(async {
         let statuses = ready(&topology, &threads, 0).await?;
         let groups = ready_groups(&topology, &threads).await?;
@@ -201,29 +213,37 @@ pub(crate) fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
 
 /// Binds all ports and keeps them open. The order is gRPC and admin for the gateway and for each
 /// node, then HTTP, then the bank.
-fn open_ports(args: &Args) -> Result<(Vec<u16>, Sockets), Failure> {
-    let (mut ports, mut open) = (Vec::new(), Vec::new());
+fn open_ports(args: &Args) -> Result<(Vec<SocketAddr>, Sockets), Failure> {
+    let (mut addresses, mut open) = (Vec::new(), Vec::new());
     let both = |number: u16| [number, number.saturating_add(ADMIN_ABOVE)];
     for above in (0..=NODES).flat_map(both).chain([HTTP_ABOVE, BANK_ABOVE]) {
-        let listener = bind(args, above)?;
-        let address = listener.local_addr().map_err(|why| Failure::io("a port", &why))?;
-        ports.push(address.port());
+        let is_api = matches!(above, 0 | HTTP_ABOVE);
+        let listener = bind(args, args.listen.filter(|_| is_api).unwrap_or(LOOPBACK), above)?;
+        let mut address = listener.local_addr().map_err(|why| Failure::io("a port", &why))?;
+        // The demo's own calls, and the addresses that it prints, need one that can be connected to.
+        if address.ip().is_unspecified() {
+            address.set_ip(if address.is_ipv4() { LOOPBACK } else { Ipv6Addr::LOCALHOST.into() });
+        }
+        addresses.push(address);
         open.push((address.to_string(), listener));
     }
-    Ok((ports, Sockets::opened(open)))
+    Ok((addresses, Sockets::opened(open)))
 }
 
 /// Binds the port at an offset from the base port, or any free port.
-fn bind(args: &Args, above: u16) -> Result<TcpListener, Failure> {
+fn bind(args: &Args, ip: IpAddr, above: u16) -> Result<TcpListener, Failure> {
     let wanted = if args.random_ports { 0 } else { args.base_port.saturating_add(above) };
-    TcpListener::bind(("127.0.0.1", wanted)).map_err(|why| {
+    TcpListener::bind((ip, wanted)).map_err(|why| {
+        if why.kind() == std::io::ErrorKind::AddrNotAvailable {
+            return Failure::usage(format!("--listen: {ip} is not an address of this machine"));
+        }
         Failure::io(format!("port {wanted}"), &why)
             .with_hint("choose others with --base-port PORT, or --random-ports")
     })
 }
 
 /// Writes the demo's topology into its data directory, and loads it.
-fn topology(data: &Path, ports: &[u16], args: &Args) -> Result<Topology, Failure> {
+fn topology(data: &Path, ports: &[SocketAddr], args: &Args) -> Result<Topology, Failure> {
     use std::fmt::Write as _;
     let (shards, test_clock) = (shard_count(data), args.test_clock);
     let groups = args.groups.unwrap_or(GROUPS).min(shards);
@@ -234,17 +254,15 @@ fn topology(data: &Path, ports: &[u16], args: &Args) -> Result<Topology, Failure
     };
     for (number, [grpc, admin]) in listeners.as_chunks::<2>().0.iter().enumerate() {
         let head = match number {
-            0 => format!("[[gateways]]\nhttp = \"127.0.0.1:{http}\""),
+            0 => format!("[[gateways]]\nhttp = \"{http}\""),
             id => format!("[[nodes]]\nid = {id}"),
         };
-        let written =
-            writeln!(text, "\n{head}\ngrpc = \"127.0.0.1:{grpc}\"\nadmin = \"127.0.0.1:{admin}\"");
+        let written = writeln!(text, "\n{head}\ngrpc = \"{grpc}\"\nadmin = \"{admin}\"");
         written.expect("writing to a string does not fail");
     }
     text.push_str("\n[tls]\nplaintext = true\n");
-    let bank = format!(
-        "address = \"127.0.0.1:{bank}\"\nsecret = \"bank.secret\"\nnotify = \"http://127.0.0.1:{http}\""
-    );
+    let bank =
+        format!("address = \"{bank}\"\nsecret = \"bank.secret\"\nnotify = \"http://{http}\"");
     text.push_str(&format!("\n[[banks]]\nname = \"sim\"\nnumber = 1\nplaintext = true\n{bank}\n"));
     text.push_str("\n[callbacks]\nsecret = \"callbacks.secret\"\nprivate = true\n");
     text.push_str("\n[passwords]\nsecret = \"passwords.secret\"\n");
@@ -281,7 +299,7 @@ fn start(
     topology: &Topology,
     data: &Path,
     sockets: &Sockets,
-    allowed_hosts: Vec<String>,
+    args: &Args,
     faults: &Arc<Faults>,
     stopping: &watch::Receiver<bool>,
 ) -> Result<Vec<Part>, Failure> {
@@ -289,10 +307,9 @@ fn start(
     let name = |what: &str| std::thread::Builder::new().name(what.to_owned());
     for spec in &topology.nodes {
         let data = data.join(format!("n{}", spec.id));
-        let topology = topology.clone();
+        let (id, topology) = (spec.id, topology.clone());
         let ports =
             Ports { admin: spec.admin.clone(), sockets: sockets.clone(), ..Ports::default() };
-        let id = spec.id;
         let (is_stopped, partition) = faults.of(id);
         let (partition, stopping) = (Some(partition), stopping.clone());
         let plan = node_process::Plan {
@@ -335,6 +352,7 @@ fn start(
     let (topology, sockets) = (topology.clone(), sockets.clone());
     let asked = asked(stopping.clone());
     let faults: Option<Arc<dyn gateway::FaultInjector>> = Some(Arc::<Faults>::clone(faults));
+    let (authentication, allowed_hosts) = admission(args);
     let thread = name("gateway").spawn(move || {
         let Some(listeners) = topology.gateways.first().cloned() else { return Ok(()) };
         let public_url = listeners.http.as_ref().map(|address| format!("http://{address}"));
@@ -343,7 +361,7 @@ fn start(
             listeners,
             trace: Trace::default(),
             sockets,
-            authentication: Authentication::ThisMachine,
+            authentication,
             allowed_hosts: Some(allowed_hosts),
             web: gateway_process::Web::default(),
             public_url: public_url.unwrap_or_default(),
@@ -355,6 +373,18 @@ fn start(
     });
     threads.push(thread.map_err(|why| Failure::io("a thread", &why))?);
     Ok(threads)
+}
+
+/// Who may call the gateway, and by which host names beside loopback.
+fn admission(args: &Args) -> (Authentication, Vec<String>) {
+    let mut hosts = args.allowed_hosts.clone();
+    match args.listen {
+        None => return (Authentication::ThisMachine, hosts),
+        Some(ip) if ip.is_unspecified() => {}
+        Some(IpAddr::V4(ip)) => hosts.push(ip.to_string()),
+        Some(IpAddr::V6(ip)) => hosts.push(format!("[{ip}]")),
+    }
+    (Authentication::Everybody, hosts)
 }
 
 async fn asked(mut stopping: watch::Receiver<bool>) -> Result<(), Failure> {

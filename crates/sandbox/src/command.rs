@@ -1,5 +1,6 @@
 //! `paycore sandbox`.
 
+use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
@@ -7,16 +8,18 @@ use app::Invocation;
 use app::exit::{Failure, Verdict};
 use app::outbound::TlsFiles;
 use app::output::{Format, Screen};
+use futures::future::LocalBoxFuture;
 use reqwest::Url;
 use serde_json::{Value, json};
 
+use crate::exam::{self, SCENARIO_COUNT};
 use crate::keys::Keys;
 use crate::receiver::{Receiver, ReceiverFault};
 use crate::report::{Report, Row};
 use crate::scenarios::SCENARIOS;
 use crate::session::Session;
 
-/// Test a webhook receiver with 30 abnormal payment scenarios
+/// Test your webhook receiver or your client with abnormal payment scenarios
 #[derive(Debug, clap::Args)]
 pub struct Args {
     #[command(subcommand)]
@@ -34,6 +37,23 @@ enum Command {
     /// the header `Paycore-Duplicate: true`. Exits with 1 if the receiver fails a scenario.
     #[command(after_help = "Example:\n  paycore sandbox run http://127.0.0.1:8080/")]
     Run(Box<Run>),
+    /// Test that a program pays each order exactly once, while calls are lost and processes are killed
+    ///
+    /// The program reads lines of `ID PAYER PAYEE AMOUNT CURRENCY`, pays each with a transfer, and prints `ID paid` or
+    /// `ID rejected`. It gets a temporary local cluster in PAYCORE_EXAM_GRPC, PAYCORE_EXAM_HTTP and PAYCORE_API_KEY, and a folder
+    /// that survives its restarts in PAYCORE_EXAM_STATE. Exits with 1 if the program fails a scenario.
+    #[command(after_help = "Example:\n  paycore sandbox exam -- python3 pay.py")]
+    Exam(Exam),
+}
+
+#[derive(Debug, clap::Args)]
+struct Exam {
+    /// Play only these scenarios, such as 3,13
+    #[arg(long, value_name = "NUMBERS", value_delimiter = ',', value_parser = clap::value_parser!(u8).range(1..=i64::from(SCENARIO_COUNT)))]
+    only: Vec<u8>,
+    /// The program and its arguments
+    #[arg(last = true, required = true, value_name = "PROGRAM")]
+    program: Vec<OsString>,
 }
 
 #[derive(Debug, clap::Args)]
@@ -72,15 +92,22 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let screen = &invocation.screen;
     match &args.command {
         Command::Keys(file) => screen.show(&Keys::read_or_create(&file.secret)?),
-        Command::Run(run) => app::block_on(async {
-            tokio::select! {
-                played = Box::pin(play(run, screen)) => played,
-                asked = app::signals::asked_to_stop() => {
-                    asked.and(Err(Failure::verdict(Verdict::Crashed, "interrupted")))
-                }
-            }
-        }),
+        Command::Run(run) => until_interrupted(Box::pin(play(run, screen))),
+        Command::Exam(Exam { only, program }) => {
+            until_interrupted(Box::pin(exam::play(program, only, screen)))
+        }
     }
+}
+
+fn until_interrupted(playing: LocalBoxFuture<'_, Result<(), Failure>>) -> Result<(), Failure> {
+    app::block_on(async {
+        tokio::select! {
+            played = playing => played,
+            asked = app::signals::asked_to_stop() => {
+                asked.and(Err(Failure::verdict(Verdict::Crashed, "interrupted")))
+            }
+        }
+    })
 }
 
 async fn play(run: &Run, screen: &Screen) -> Result<(), Failure> {

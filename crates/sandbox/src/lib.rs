@@ -1,4 +1,5 @@
-//! Plays abnormal payment scenarios against a merchant's webhook receiver.
+//! Plays abnormal payment scenarios against a merchant's code: its client in the `exam` module, and its webhook receiver
+//! in the others.
 //!
 //! ```text
 //! scenario ──HTTP API──▶ disposable cluster ──▶ tap ──▶ simulated bank
@@ -13,7 +14,9 @@
 mod api;
 mod cluster;
 mod command;
+mod exam;
 mod keys;
+mod process_group;
 mod receiver;
 mod report;
 mod scenarios;

@@ -27,6 +27,8 @@ struct Event {
 pub(crate) struct Session {
     pub(crate) cluster: Cluster,
     pub(crate) api: Api,
+    /// The proxy between the cluster and its bank.
+    pub(crate) bank: Arc<Tap>,
     pub(crate) receiver: Receiver,
     /// Where the cluster sends the merchant's webhooks.
     pub(crate) webhooks: Arc<Tap>,
@@ -48,10 +50,11 @@ impl Session {
     ) -> Result<Self> {
         let client =
             reqwest::Client::builder().no_proxy().tls_built_in_root_certs(false).build()?;
-        let (cluster, api) = Cluster::start(keys, &client).await?;
+        let (cluster, api, bank) = Cluster::start(keys, &client).await?;
         let mut session = Self {
             cluster,
             api,
+            bank,
             receiver,
             webhooks: Tap::start(None, client).await?,
             signer: Webhook::new(&keys.signing_secret)?,
@@ -90,7 +93,7 @@ impl Session {
     pub(crate) async fn reset(&mut self) -> Result<()> {
         self.cluster.check_alive()?;
         self.cluster.start_nodes()?;
-        self.cluster.bank.heal();
+        self.bank.heal();
         self.webhooks.heal();
         self.take_unhandled().await.map(drop)
     }

@@ -9,6 +9,7 @@ use app::exit::Failure;
 use app::{Invocation, block_on};
 use client::{BreakerSettings, NewService, Service, ServiceChange, ServiceId, ServiceSettings};
 use serde::Deserialize;
+use serde::de::DeserializeOwned;
 
 pub use self::args::Args;
 use self::args::{Apply, Command, Configure, Target};
@@ -40,7 +41,9 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
             let testers = tester.iter().map(|it| context.account(it)).collect::<Result<_, _>>()?;
             (target, ServiceChange::Sign { contract: contract.clone(), testers })
         }
-        Command::RecordSandbox { target, report } => (target, sandbox_run(report)?),
+        Command::RecordSandbox { target, report, exam } => {
+            (target, sandbox_run(report, exam.as_deref())?)
+        }
         Command::Configure(args) => (&args.target, settings(args, context)?),
         Command::Promote(target) => (target, ServiceChange::Promote),
         Command::Waive { target, to } => (target, ServiceChange::Waive(*to)),
@@ -115,21 +118,40 @@ fn settings(args: &Configure, context: &CliContext<'_>) -> Result<ServiceChange,
     }))
 }
 
-fn sandbox_run(path: &Path) -> Result<ServiceChange, Failure> {
+/// The gate has one set of counts, so each scenario of the exam that has not passed is taken from the receiver's.
+fn sandbox_run(run: &Path, exam: Option<&Path>) -> Result<ServiceChange, Failure> {
     #[derive(Deserialize)]
-    struct Report {
-        summary: Summary,
-    }
-    #[derive(Deserialize)]
-    struct Summary {
+    struct Run {
         passed: u32,
         calls: u32,
         failures: u32,
     }
+    #[derive(Default, Deserialize)]
+    struct Exam {
+        scenarios: u32,
+        passed: u32,
+        calls: u32,
+        failures: u32,
+    }
+    let run: Run = read_summary(run, "run")?;
+    let exam: Exam = exam.map(|path| read_summary(path, "exam")).transpose()?.unwrap_or_default();
+    Ok(ServiceChange::RecordSandboxRun {
+        passed: run.passed.saturating_sub(exam.scenarios.saturating_sub(exam.passed)),
+        // An order can go wrong without a call, and the gate takes no more failures than calls.
+        calls: run.calls.saturating_add(exam.calls.max(exam.failures)),
+        failures: run.failures.saturating_add(exam.failures),
+    })
+}
+
+fn read_summary<T: DeserializeOwned>(path: &Path, command: &str) -> Result<T, Failure> {
+    #[derive(Deserialize)]
+    struct Report<T> {
+        summary: T,
+    }
     let text = app::input::read_text(path).map_err(|why| Failure::io(path.display(), &why))?;
-    let report: Report = app::input::parse_json(path, &text).map_err(|why| {
-        Failure::usage(why).with_hint("use the output of `paycore sandbox run -o json`")
+    let report: Report<T> = app::input::parse_json(path, &text).map_err(|why| {
+        Failure::usage(why)
+            .with_hint(format!("use the output of `paycore sandbox {command} -o json`"))
     })?;
-    let Summary { passed, calls, failures } = report.summary;
-    Ok(ServiceChange::RecordSandboxRun { passed, calls, failures })
+    Ok(report.summary)
 }

@@ -40,6 +40,19 @@ fn the_demo_refuses_a_foreign_host_or_origin() {
 }
 
 #[test]
+fn the_demo_serves_only_its_apis_on_another_address_and_warns() {
+    let demo = Cluster::builder().start_demo("--listen 127.0.0.2 --allowed-hosts paycore");
+    assert!(demo.endpoint.starts_with("127.0.0.2:") && demo.http.starts_with("127.0.0.2:"));
+    assert!(demo.log_of("demo").contains("listens on 127.0.0.2 without TLS or API keys"));
+    for label in ["Metrics:", "Card codes"] {
+        assert!(demo.demo_address(label).starts_with("127.0.0.1:"), "{label}");
+    }
+    demo.json("transfer acc_lin acc_wang 1.00 --currency CNY");
+    assert_eq!(status(&demo, "host", "paycore:7200"), 200);
+    assert_eq!(status(&demo, "host", "page.example:7200"), 403);
+}
+
+#[test]
 fn a_gateway_without_keys_has_a_list_or_warns() {
     for (flags, foreign) in [(&[][..], 200), (&["--allowed-hosts", "pay.example,10.0.0.5"], 403)] {
         let cluster = Cluster::builder().gateway_flags(flags).start();

@@ -1,6 +1,9 @@
 //! Tests the binary from outside, with real processes, real disks, the command line and the public
 //! APIs.
 
+// The SDK's example names it so.
+extern crate client as paycore_client;
+
 mod allowed_hosts;
 mod amounts;
 mod annotations;
@@ -29,6 +32,7 @@ mod directory;
 mod disks;
 mod envelopes;
 mod erasure;
+mod exam;
 mod export;
 mod failpoints;
 mod features;

@@ -37,15 +37,15 @@ async fn pay_by_card(session: &mut Session, loss: Loss) -> Result<()> {
 
 /// Sends a write that debits a card, and waits until the call to the bank is lost.
 pub(super) async fn await_bank_call(session: &Session, loss: Loss, debit: &Write) -> Result<()> {
-    session.cluster.bank.clear();
-    session.cluster.bank.lose(loss);
+    session.bank.clear();
+    session.bank.lose(loss);
     session.api.perform(debit).await?;
     until("a call to the bank", async || Ok(bank_references(session).pop_first().map(drop))).await
 }
 
 /// Lets the cluster ask the bank again until an event occurs, and checks that the card was debited once.
 pub(super) async fn recover_bank(session: &mut Session, subject: &str, kind: &str) -> Result<()> {
-    session.cluster.bank.heal();
+    session.bank.heal();
     session.api.advance(RETRY_WAIT).await?;
     session.event(subject, kind).await?;
     let references = bank_references(session);
@@ -55,7 +55,7 @@ pub(super) async fn recover_bank(session: &mut Session, subject: &str, kind: &st
 
 /// The references of the payments requested from the bank. The bank pays once per reference.
 fn bank_references(session: &Session) -> BTreeSet<String> {
-    let calls = session.cluster.bank.calls(|_| true);
+    let calls = session.bank.calls(|_| true);
     let payments = calls.iter().filter_map(|call| serde_json::from_slice::<Value>(&call.body).ok());
     payments.map(|payment| payment.text("/reference").to_owned()).collect()
 }

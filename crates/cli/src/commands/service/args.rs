@@ -54,6 +54,9 @@ pub(super) enum Command {
         /// The output of `paycore sandbox run -o json`
         #[arg(long, value_name = "FILE")]
         report: PathBuf,
+        /// Output of `paycore sandbox exam -o json`; the gate is then met only if the whole exam has passed too
+        #[arg(long, value_name = "FILE")]
+        exam: Option<PathBuf>,
         #[command(flatten)]
         target: Target,
     },

@@ -96,13 +96,15 @@ fn package(out: &Path) -> PathBuf {
 
 /// Shell lines that install a Debian package under the home folder, and leave no other `paycore` on the path.
 fn install(package: &Path) -> String {
-    let package = package.display();
+    let protos = root().join("crates/wire/proto/paycore/v1");
+    let (package, protos) = (package.display(), protos.display());
     // The new root has no other packages, so the dependencies cannot be checked there.
     format!(
         r#"mkdir -p ~/root/etc ~/root/var/lib/dpkg
         dpkg --root="$HOME/root" --force-depends,script-chrootless,not-root --install "{package}"
         PATH=$HOME/root/usr/bin:${{PATH#*:}}
-        test "$(command -v paycore)" = "$HOME/root/usr/bin/paycore""#
+        test "$(command -v paycore)" = "$HOME/root/usr/bin/paycore"
+        diff -r ~/root/usr/include/paycore/v1 "{protos}""#
     )
 }
 
