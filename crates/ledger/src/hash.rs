@@ -96,11 +96,13 @@ pub(crate) fn name(bytes: &[u8]) -> u128 {
 
 /// One record's contribution to the digest. The digest of a set is the wrapping sum of these, so it
 /// does not depend on where records are stored or in which order they arrived.
+#[inline(always)]
 pub(crate) fn part<T: Hash>(record: &T) -> u128 {
     word(record).into()
 }
 
 /// [`part`] in its actual 64 bits, for storing beside the record.
+#[inline(always)]
 pub(crate) fn word<T: Hash>(record: &T) -> u64 {
     let mut hasher = DigestHasher(0x9e37_79b9_7f4a_7c15);
     record.hash(&mut hasher);

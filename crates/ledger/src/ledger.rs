@@ -130,6 +130,8 @@ pub struct Ledger {
     /// The image of the last state cut, until it is taken. Not replicated state.
     pub(crate) state_image: Option<(u64, Image)>,
     pub(crate) output: EntryOutput,
+    /// See [`Self::without_plain_legs`]. Not part of the state.
+    pub(crate) is_general_only: bool,
     /// A metric, and not part of the state.
     pub(crate) failed_steps: u64,
 }
@@ -179,6 +181,7 @@ impl Ledger {
             cut_places: BTreeMap::new(),
             state_image: None,
             output: EntryOutput::default(),
+            is_general_only: false,
             failed_steps: 0,
         }
     }
@@ -307,12 +310,7 @@ impl Ledger {
 
     /// Writes a journal: every account it names, its rows of history, and the totals.
     pub(crate) fn write(&mut self, position: u16, journal: &Journal<'_>) {
-        debug_assert!(
-            self.recent
-                .last_row()
-                .is_none_or(|(it, _)| (it.index, it.position) < (self.index, position)),
-            "a transfer id names one journal"
-        );
+        debug_assert!(self.is_unused(position), "a transfer id names one journal");
         let has_references = self.writes_references(Feature::DerivedPostings);
         for (leg, posted) in journal.legs.iter().enumerate() {
             let number = self.recent.next_row();
@@ -336,8 +334,8 @@ impl Ledger {
             let links = Links { reverses: journal.reverses, remote: posted.remote };
             self.recent.keep_row(row, links, has_references);
             self.count_totals(posted);
-            self.note_posting(&posted.debit);
-            self.note_posting(&posted.credit);
+            self.note_posting(posted.debit.id, posted.debit.tenant);
+            self.note_posting(posted.credit.id, posted.credit.tenant);
         }
         if journal.legs.iter().any(|leg| leg.debit.payments.or(leg.credit.payments).is_some()) {
             self.meter_journal(journal);
@@ -345,6 +343,13 @@ impl Ledger {
         self.output.numbering.pass(position);
         self.keep_legs(position, journal);
         self.append_to_block(position, journal);
+    }
+
+    /// Whether the step has no journal at this position or a later one.
+    pub(crate) fn is_unused(&self, position: u16) -> bool {
+        self.recent
+            .last_row()
+            .is_none_or(|(it, _)| (it.index, it.position) < (self.index, position))
     }
 
     /// Writes an account, and returns the location of its previous newest line. `line`, if given,

@@ -112,9 +112,11 @@ impl Freezes {
     }
 
     #[must_use]
+    #[inline]
     pub fn stops_credit(&self) -> bool {
-        [self.user, self.risk, self.judicial, self.imposed_scope()]
-            .contains(&Some(FreezeScope::All))
+        self.stops_debit()
+            && [self.user, self.risk, self.judicial, self.imposed_scope()]
+                .contains(&Some(FreezeScope::All))
     }
 }
 
@@ -199,7 +201,7 @@ impl Account {
 
     /// The account after a credit. Rejects an account that is closed, is frozen for credits, or
     /// would exceed [`BALANCE_MAX`].
-    #[inline]
+    #[inline(always)]
     pub fn after_credit(&self, amount: Amount) -> Result<Self, Rejection> {
         self.check_open()?;
         if self.freezes.stops_credit() {
@@ -275,7 +277,7 @@ impl Account {
     }
 
     /// The account after a debit or credit that ignores freezes, as needed for system accounts.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn moved(&self, side: Side, amount: Amount) -> Result<Self, Rejection> {
         let minor = i128::from(amount.minor());
         let signed = if side == self.kind.side() { minor } else { minor.wrapping_neg() };

@@ -6,11 +6,16 @@ use crate::model::id::{AccountId, HoldId};
 use crate::plant::Plant;
 
 impl Ledger {
+    #[inline]
     pub(crate) fn touch_account(&mut self, id: AccountId) {
         // Usually no hold is overdue, which saves the lookup by account.
-        if self.holds.first_due(self.now).is_none() || Plant::DeadlineByTimer.is_on() {
-            return;
+        if self.holds.first_due(self.now).is_some() && !Plant::DeadlineByTimer.is_on() {
+            self.expire_holds_of(id);
         }
+    }
+
+    #[cold]
+    fn expire_holds_of(&mut self, id: AccountId) {
         loop {
             let first = self.holds.due_of(id, self.now).next().map(|hold| hold.id);
             let Some(due) = first else { return };

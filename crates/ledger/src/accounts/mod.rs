@@ -2,7 +2,7 @@
 //!
 //! An `account` is a small value that is copied. A command computes each account as it would be afterwards, and any of those
 //! steps may reject. Only then does it write them all, as one balanced journal, so nothing is ever rolled back. `transfer` is
-//! the shortest example.
+//! the shortest example. `plain_transfer` is a short path to the same result.
 //!
 //! A `hold` reserves part of a balance until it is posted, voided or expires. `isolation` decides which tenants may pay each
 //! other, and `protection` which debits need an authorization.
@@ -21,6 +21,7 @@ pub(crate) mod isolation;
 mod lifecycle;
 pub(crate) mod owner;
 pub(crate) mod payment_meter;
+pub(crate) mod plain_transfer;
 pub(crate) mod protection;
 mod reverse;
 mod signatures;

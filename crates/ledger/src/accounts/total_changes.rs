@@ -8,6 +8,11 @@ use crate::model::amount::Currency;
 
 type Total = (Currency, AccountKind);
 
+/// Searching for one total costs about as much as visiting this many in order.
+const VISITS_PER_SEARCH: usize = 4;
+
+const FITS: &str = "a total of 10^18 accounts fits";
+
 /// Empty between steps.
 #[derive(Debug, Default)]
 pub(crate) struct TotalChanges {
@@ -18,19 +23,24 @@ pub(crate) struct TotalChanges {
 }
 
 impl TotalChanges {
-    #[inline]
+    #[inline(always)]
     pub(crate) fn add(&mut self, total @ (_, kind): Total, change: i128, totals: &mut Totals) {
         let number = number_of(kind);
         self.has_others |= number == number_of(AccountKind::Envelope);
+        match self.slots.get_mut(number) {
+            Some(Some((known, sum))) if *known == total => *sum = sum.saturating_add(change),
+            _ => self.take_slot(number, total, change, totals),
+        }
+    }
+
+    #[inline(never)]
+    fn take_slot(&mut self, number: usize, total: Total, change: i128, totals: &mut Totals) {
         if self.slots.len() <= number {
             self.slots.resize(number.saturating_add(1), None);
         }
-        match self.slots.get_mut(number).expect("room was made for it") {
-            Some((known, sum)) if *known == total => *sum = sum.saturating_add(change),
-            slot => match slot.replace((total, change)) {
-                Some((other, sum)) => book(other, sum, totals),
-                None => self.used.push(number),
-            },
+        match self.slots.get_mut(number).expect("room was made for it").replace((total, change)) {
+            Some((other, sum)) => book(other, sum, totals),
+            None => self.used.push(number),
         }
     }
 
@@ -39,8 +49,16 @@ impl TotalChanges {
         prefetch(self.slots.as_ptr().wrapping_add(number_of(kind)));
     }
 
-    /// Brings the totals up to date: at the end of a step, and before a cut within one.
+    /// Brings the totals up to date.
     pub(crate) fn flush(&mut self, totals: &mut Totals) {
+        if self.used.len().saturating_mul(VISITS_PER_SEARCH) >= totals.len() {
+            for (total @ (_, kind), sum) in &mut *totals {
+                let slot = self.slots.get_mut(number_of(*kind));
+                if let Some((_, change)) = slot.and_then(|it| it.take_if(|it| it.0 == *total)) {
+                    *sum = sum.checked_add(change).expect(FITS);
+                }
+            }
+        }
         let changes = self.used.drain(..).filter_map(|number| self.slots.get_mut(number)?.take());
         changes.for_each(|(total, change)| book(total, change, totals));
     }
@@ -53,5 +71,5 @@ impl TotalChanges {
 
 fn book(total: Total, change: i128, totals: &mut Totals) {
     let total = totals.entry(total).or_default();
-    *total = total.checked_add(change).expect("a total of 10^18 accounts fits");
+    *total = total.checked_add(change).expect(FITS);
 }

@@ -84,18 +84,8 @@ impl Ledger {
             JournalKind::Transfer
         };
         self.write(position, &Journal::new(kind, &legs));
-        let away = [RemoteLeg { leg: 0, debit: payer.id, credit, amount }].into();
-        Ok(Dispatch {
-            currency,
-            kind,
-            legs: 1,
-            away,
-            reverses: None,
-            spent_by: None,
-            financing: None,
-            value_date: None,
-            origin,
-        })
+        let away = RemoteLeg { leg: 0, debit: payer.id, credit, amount };
+        Ok(Dispatch::of_transfer(currency, kind, away, origin))
     }
 
     /// Applies several legs in order, all or none. A later leg may spend what an earlier one

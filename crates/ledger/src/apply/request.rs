@@ -10,6 +10,8 @@
 //! A rejection is stored under the key like a success. It changes nothing else, except counters of failed attempts such as wrong
 //! passwords.
 
+use crate::accounts::plain_transfer::Progress;
+use crate::cross_shard::dispatch::Dispatch;
 use crate::feature::Feature;
 use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
@@ -159,17 +161,11 @@ impl Ledger {
             return Some(Ok(()));
         }
 
-        let is_plain = is_plain(&request.command);
-        if !is_plain {
-            self.mark_key(request);
-            self.begin_signed(request);
-            attempt.fingerprint = self.begin_text(&request.command, attempt.fingerprint, fetched);
-        }
-        let executed = self.run_annotated(position, request, fetched);
-        if !is_plain && self.publish(attempt, executed.is_ok()) {
-            return None;
-        }
-
+        let executed = match self.pay_transfer(position, request, neighbour.as_deref_mut()) {
+            Some(Progress::Posted) => return Some(Ok(())),
+            Some(Progress::Debited(away)) => Ok(Some(away)),
+            None => self.run_generally(attempt)?,
+        };
         let is_paid = neighbour.is_some_and(|to| self.pay_directly(position, &executed, to));
         match executed {
             Ok(Some(away)) if !is_paid => {
@@ -179,6 +175,23 @@ impl Ledger {
             Ok(_) => Some(Ok(())),
             Err(why) => self.reject(attempt, why).map(Err),
         }
+    }
+
+    /// Runs a request that no short path has taken. `None` if it must wait for a merchant's buckets.
+    #[inline(never)]
+    fn run_generally(
+        &mut self,
+        attempt: &mut Attempt<'_>,
+    ) -> Option<Result<Option<Dispatch>, Rejection>> {
+        let Attempt { position, request, fetched, .. } = *attempt;
+        let is_plain = is_plain(&request.command);
+        if !is_plain {
+            self.mark_key(request);
+            self.begin_signed(request);
+            attempt.fingerprint = self.begin_text(&request.command, attempt.fingerprint, fetched);
+        }
+        let executed = self.run_annotated(position, request, fetched);
+        (is_plain || !self.publish(attempt, executed.is_ok())).then_some(executed)
     }
 
     /// Audits and reports a request that has run. Returns whether it must wait for a merchant's buckets.

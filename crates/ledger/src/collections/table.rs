@@ -186,6 +186,12 @@ impl<V: Record> Table<V> {
         self.pages.get(page)?.cell(inside)?.as_ref()
     }
 
+    /// The caller must not change the record's id.
+    #[inline]
+    pub(crate) fn in_row_mut(&mut self, row: u32) -> Option<&mut V> {
+        self.cell(row).as_mut()
+    }
+
     #[inline]
     pub(crate) fn find(&self, id: &V::Id) -> Option<(u32, &V)> {
         if self.len == 0 {
@@ -218,6 +224,7 @@ impl<V: Record> Table<V> {
         self.pages.len().saturating_sub(1)
     }
 
+    #[inline]
     fn cell(&mut self, row: u32) -> &mut Option<V> {
         let (page, row) = place(row);
         let page = self.pages.get_mut(page).expect("a row lies in a page");

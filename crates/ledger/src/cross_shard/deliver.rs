@@ -8,7 +8,7 @@ use crate::accounts::protection::DebitId;
 use crate::accounts::transfer::Draft;
 use crate::cross_shard::channels::{MessageOrdering, Pending, REFUSED_MAX};
 use crate::history::cold::Incoming;
-use crate::history::journal::{BlockMode, Journal, PostedLeg, Remote};
+use crate::history::journal::{BlockMode, Journal, PlainLeg, PostedLeg, Remote};
 use crate::ledger::Ledger;
 use crate::model::account_kind::{AccountKind, Side};
 use crate::model::amount::Amount;
@@ -23,6 +23,7 @@ use crate::protocol::outcome::{Answer, Outcome, Posted};
 use crate::protocol::rejection::Rejection;
 use crate::protocol::rejection::cause::Refusal;
 use crate::snapshot::cuts::Extent;
+use crate::value_dates::booking::LegDates;
 
 impl Ledger {
     /// Applies the next message of a channel. A duplicate is answered as `replayed`, and a message
@@ -129,6 +130,9 @@ impl Ledger {
         from: u16,
         payment: &Payment,
     ) -> Result<(), Refusal> {
+        if self.take_plain(position, from, payment).is_some() {
+            return Ok(());
+        }
         let Payment { transfer, debit, credit, amount, currency, kind, reverses, .. } = *payment;
         if let Some(order) = OrderId::of_payee(credit).filter(|_| kind == JournalKind::Order) {
             return self.take_paid(position, from, order, payment).map_err(refusal);
@@ -163,6 +167,38 @@ impl Ledger {
         journal.reverses = reverses;
         let dates = self.dates_of(payment);
         self.write_dated(position, &journal, dates);
+        self.record_arrival(payment);
+        Ok(())
+    }
+
+    /// The short path of [`Self::take_payment`], for a transfer or a payout to a customer. `None` if nothing has changed.
+    #[inline(always)]
+    pub(crate) fn take_plain(&mut self, position: u16, from: u16, payment: &Payment) -> Option<()> {
+        let Payment { transfer, debit, credit, amount, currency, kind, origin, .. } = *payment;
+        let is_plain = self.books_plain_legs()
+            && matches!(kind, JournalKind::Transfer | JournalKind::Order)
+            && payment.reverses.is_none()
+            && payment.financing.is_none()
+            && payment.value_date.is_none()
+            && self.leg_dates(None, payment.sent_on) == LegDates::NONE
+            && OrderId::of_payee(credit).is_none();
+        if !is_plain {
+            return None;
+        }
+        let payee = self.plain_payee(credit, origin, amount, currency)?;
+        let due = self.plain_system(AccountKind::DueFrom(from), currency)?;
+
+        let remote = Some(Remote { account: debit, transfer: Some(transfer) });
+        let leg = PlainLeg { debit: due, credit: payee, amount, currency, remote };
+        self.write_plain(position, kind, leg);
+        self.record_arrival(payment);
+        Some(())
+    }
+
+    /// Keeps what the reversal of a credited payment needs, or reports an order's payout.
+    #[inline(always)]
+    fn record_arrival(&mut self, payment: &Payment) {
+        let Payment { transfer, debit, credit, amount, currency, kind, .. } = *payment;
         if payment.is_whole && kind.is_reversible() {
             let at = self.now;
             self.recent.keep_incoming(transfer, Incoming { debit, credit, amount, kind, at });
@@ -173,7 +209,6 @@ impl Ledger {
         } else if let Some(order) = OrderId::of_payee(debit) {
             self.report_received(order, Payout { receiver: credit, amount });
         }
-        Ok(())
     }
 
     /// Keeps a refund that a closed wallet cannot take, for its closure. Any other payment stays refused.

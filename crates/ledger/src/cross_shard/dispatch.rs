@@ -36,8 +36,19 @@ pub(crate) struct Dispatch {
 }
 
 impl Dispatch {
+    /// The only leg of a transfer.
     #[inline]
-    pub(super) const fn payment(
+    pub(crate) fn of_transfer(
+        currency: Currency,
+        kind: JournalKind,
+        away: RemoteLeg,
+        origin: Option<Origin>,
+    ) -> Self {
+        Self { kind, legs: 1, away: [away].into(), origin, ..Self::until_answered(currency) }
+    }
+
+    #[inline]
+    pub(crate) const fn payment(
         &self,
         transfer: TransferId,
         sent_on: Option<ValueDate>,

@@ -310,6 +310,7 @@ pub fn cold_digest(key: &[u8], value: &[u8]) -> Result<u128, Corrupt> {
 
 /// A posting's contribution to the digest. It contains its key, so the key is not hashed
 /// separately.
+#[inline(always)]
 pub(crate) fn posting_part(posting: &Posting) -> u128 {
     hash::part(&(b'p', posting))
 }

@@ -7,6 +7,7 @@
 mod backfilled;
 mod blocks;
 mod booked;
+mod plain;
 mod settlement;
 
 use std::hash::{Hash, Hasher};
@@ -15,6 +16,7 @@ use std::num::NonZeroU32;
 pub use self::blocks::JournalBlock;
 pub(crate) use self::blocks::{BlockMode, BlockWriter};
 pub use self::booked::{BookedJournal, BookedLeg, BookedSide};
+pub(crate) use self::plain::PlainLeg;
 pub use self::settlement::{RefusedLeg, ReturnedLeg};
 use crate::accounts::account::Account;
 use crate::model::account_kind::AccountKind;
@@ -196,6 +198,7 @@ pub struct Posting {
 
 impl Hash for Posting {
     /// `part_of` is hashed only if present, which keeps stored digests valid.
+    #[inline(always)]
     fn hash<H: Hasher>(&self, state: &mut H) {
         let Self { key, counter, amount, balance, at, kind, reverses, part_of } = self;
         (key, counter, amount, balance, at, kind, reverses).hash(state);

@@ -638,7 +638,7 @@ impl Recent {
         self.open.incoming.insert(transfer, incoming);
     }
 
-    #[inline]
+    #[inline(always)]
     pub(crate) fn keep_row(&mut self, mut row: Row, links: Links, has_references: bool) {
         if !has_references {
             self.open.whole_rows = self.open.rows.len().saturating_add(1);

@@ -26,10 +26,12 @@ use crate::query::lists::event_index;
 
 /// Whether an account's postings are stored as references, once the feature is on. Nearly every
 /// payment passes through these accounts, and hardly anyone reads their statements.
-#[inline]
+#[inline(always)]
 pub(crate) fn is_pass_through(account: AccountId) -> bool {
-    let kinds = [AccountKind::DueTo(0), AccountKind::DueFrom(0), AccountKind::Envelope];
-    AccountKind::reserves(account) && kinds.into_iter().any(|kind| kind.has_system_id(account))
+    AccountKind::reserves(account)
+        && (AccountKind::DueTo(0).has_system_id(account)
+            || AccountKind::DueFrom(0).has_system_id(account)
+            || AccountKind::Envelope.has_system_id(account))
 }
 
 impl EventKey {

@@ -282,6 +282,7 @@ impl AccountKind {
     /// The id of the shard's system account of this kind. System accounts exist once per shard and
     /// currency, so posting to one never crosses shards.
     #[must_use]
+    #[inline(always)]
     pub fn system_id(self, currency: Currency, slot: Slot) -> AccountId {
         let (kind, peer) = match self {
             Self::Wallet | Self::Overdraft | Self::External => (0_u128, 0),
@@ -326,6 +327,7 @@ impl AccountKind {
 
     /// Whether an id is that of a system account of this kind, for any currency, shard, peer or bank.
     #[must_use]
+    #[inline(always)]
     pub fn has_system_id(self, id: AccountId) -> bool {
         self.system_id(Currency::CNY, id.slot()).to_u128() >> 44 == id.to_u128() >> 44
     }

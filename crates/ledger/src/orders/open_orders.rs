@@ -240,7 +240,11 @@ impl Orders {
 
     #[inline]
     pub(crate) fn is_followed(&self, account: &AccountId) -> bool {
-        !self.linked.followed.is_empty() && self.linked.followed.contains(account)
+        self.linked.followed.contains(account)
+    }
+
+    pub(crate) fn is_any_followed(&self) -> bool {
+        !self.linked.followed.is_empty()
     }
 
     pub(crate) fn group(&self, name: u128) -> impl Iterator<Item = &Order> {

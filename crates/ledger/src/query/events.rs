@@ -7,11 +7,10 @@
 use std::collections::VecDeque;
 use std::ops::RangeInclusive;
 
-use crate::accounts::account::Account;
 use crate::history::journal::Posting;
 use crate::ledger::Ledger;
 use crate::model::event::{Event, EventFilter, EventKey, EventPlace};
-use crate::model::id::{AccountId, OrderId};
+use crate::model::id::{AccountId, OrderId, TenantId};
 use crate::model::posting::PostingKey;
 use crate::orders::order::Order;
 use crate::query::lists::{Slice, Window};
@@ -93,11 +92,19 @@ impl Ledger {
 
     /// Notifies the leader of a new posting, if the account or its tenant has a webhook endpoint
     /// for postings.
-    pub(crate) fn note_posting(&mut self, account: &Account) {
-        if self.orders.is_followed(&account.id) {
-            self.output.reported.push((account.tenant, account.id));
+    #[inline(always)]
+    pub(crate) fn note_posting(&mut self, account: AccountId, tenant: TenantId) {
+        if self.orders.is_any_followed() {
+            self.note_followed(account, tenant);
         }
-        let all = (account.tenant, AccountId::all_of(account.tenant));
+    }
+
+    #[inline(never)]
+    fn note_followed(&mut self, account: AccountId, tenant: TenantId) {
+        if self.orders.is_followed(&account) {
+            self.output.reported.push((tenant, account));
+        }
+        let all = (tenant, AccountId::all_of(tenant));
         if self.orders.is_followed(&all.1) && self.output.reported.last() != Some(&all) {
             self.output.reported.push(all);
         }

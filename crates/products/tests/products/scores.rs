@@ -107,11 +107,15 @@ fn verify(
     ]
 }
 
+/// The commands that verify a customer and open a score.
+pub(crate) fn opening_verified(account: AccountId) -> impl Iterator<Item = Command> {
+    let open = make(record_id(TENANT, account), adult(account).encode());
+    verify(account, [true; 3]).into_iter().chain([open])
+}
+
 /// Opens the score of a scene's payer.
 pub(crate) fn open_verified(scene: &mut Scene) {
-    let payer = scene.payer.account;
-    let open = make(record_id(TENANT, payer), adult(payer).encode());
-    for command in verify(payer, [true; 3]).into_iter().chain([open]) {
+    for command in opening_verified(scene.payer.account) {
         scene.ask(TENANT, command).unwrap();
     }
 }

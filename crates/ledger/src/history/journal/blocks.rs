@@ -184,23 +184,34 @@ impl Ledger {
     }
 
     pub(crate) fn append_to_block(&mut self, position: u16, journal: &Journal<'_>) {
-        let writer = &mut self.blocks;
-        if !matches!(writer.mode, BlockMode::Plain) {
-            if !matches!(writer.mode, BlockMode::Off) {
-                self.append_dated(position, journal);
-            }
-            return;
+        let Journal { kind, legs, reverses } = *journal;
+        if matches!(self.blocks.mode, BlockMode::Plain) {
+            self.append_legs(position, kind, reverses, legs.iter().map(BookedLeg::of));
+        } else if !matches!(self.blocks.mode, BlockMode::Off) {
+            self.append_dated(position, journal);
         }
+    }
+
+    /// Appends a journal without value dates.
+    #[inline(always)]
+    pub(super) fn append_legs(
+        &mut self,
+        position: u16,
+        kind: JournalKind,
+        reverses: Option<TransferId>,
+        legs: impl ExactSizeIterator<Item = BookedLeg>,
+    ) {
+        let writer = &mut self.blocks;
         writer.open_block(position, self.now);
         let mut bytes = Short::new();
         bytes.put_cold(position);
-        bytes.put([journal.kind as u8]);
-        put_transfer(journal.reverses, &mut bytes);
-        bytes.put_cold(journal.legs.len() as u64);
-        if journal.legs.is_empty() {
+        bytes.put([kind as u8]);
+        put_transfer(reverses, &mut bytes);
+        bytes.put_cold(legs.len() as u64);
+        if legs.len() == 0 {
             bytes.move_to(&mut writer.block);
         }
-        for leg in journal.legs.iter().map(BookedLeg::of) {
+        for leg in legs {
             leg.put(&mut bytes);
             bytes.move_to(&mut writer.block);
             writer.mention(leg.debit.owner(), true);

@@ -25,7 +25,7 @@ pub struct BookedSide {
 }
 
 impl BookedSide {
-    const fn of(account: &Account) -> Self {
+    pub(super) const fn of(account: &Account) -> Self {
         Self { account: account.id, tenant: account.tenant, balance: account.posted }
     }
 
@@ -68,7 +68,7 @@ impl BookedLeg {
     }
 
     /// Appends its encoding, at most 124 bytes. It must have no value date.
-    #[inline]
+    #[inline(always)]
     pub(super) fn put(&self, to: &mut Short) {
         for side in [&self.debit, &self.credit] {
             to.put_cold(side.account.to_u128());
@@ -91,7 +91,7 @@ impl BookedLeg {
     }
 }
 
-#[inline]
+#[inline(always)]
 pub(super) fn put_transfer(transfer: Option<TransferId>, to: &mut Short) {
     to.put([transfer.is_some().into()]);
     if let Some(TransferId { shard, index, position }) = transfer {

@@ -6,9 +6,10 @@
 use crate::cross_shard::deliver::credited;
 use crate::feature::Feature;
 use crate::history::fetched::Fetched;
-use crate::history::journal::{Journal, PostedLeg, Remote};
+use crate::history::journal::{Journal, PlainLeg, PostedLeg, Remote};
 use crate::ledger::Ledger;
 use crate::model::account_kind::{AccountKind, Side};
+use crate::model::amount::Currency;
 use crate::model::id::{OrderId, TenantId};
 use crate::model::posting::JournalKind;
 use crate::orders::movement::Payout;
@@ -64,11 +65,15 @@ impl Ledger {
             return None;
         }
         let origin = self.origin(tenant, Some(agreed_at));
-        let legs = [self.share_leg(order, payout, origin)?];
         let emptied = last.is_some().then(|| Order { balance, ..order.clone() });
         let currency = order.currency;
 
-        self.write(position, &Journal::new(KIND, &legs));
+        if let Some(leg) = self.plain_share_leg(id, currency, payout, origin) {
+            self.write_plain(position, KIND, leg);
+        } else {
+            let legs = [self.share_leg(id, currency, payout, origin)?];
+            self.write(position, &Journal::new(KIND, &legs));
+        }
         if self.is_here(&payout.receiver) {
             self.report_received(id, payout);
         } else {
@@ -89,23 +94,45 @@ impl Ledger {
         Some(())
     }
 
-    #[inline]
+    #[inline(always)]
+    fn plain_share_leg(
+        &self,
+        envelope: OrderId,
+        currency: Currency,
+        Payout { receiver, amount }: Payout,
+        origin: Option<Origin>,
+    ) -> Option<PlainLeg> {
+        if !self.books_plain_legs() {
+            return None;
+        }
+        let debit = self.plain_system(AccountKind::Envelope, currency)?;
+        let (credit, account) = if self.is_here(&receiver) {
+            (self.plain_payee(receiver, origin, amount, currency)?, envelope.payee())
+        } else {
+            (self.plain_due_to(receiver, currency)?, receiver)
+        };
+        let remote = Some(Remote { account, transfer: None });
+        Some(PlainLeg { debit, credit, amount, currency, remote })
+    }
+
+    #[inline(never)]
     fn share_leg(
         &self,
-        order: &Order,
+        envelope: OrderId,
+        currency: Currency,
         Payout { receiver, amount }: Payout,
         origin: Option<Origin>,
     ) -> Option<PostedLeg> {
-        let control = self.system_account(AccountKind::Envelope, order.currency);
+        let control = self.system_account(AccountKind::Envelope, currency);
         let debit = control.moved(Side::Debit, amount).ok()?;
         if !self.is_here(&receiver) {
-            let due = self.due_to(&receiver, order.currency);
+            let due = self.due_to(&receiver, currency);
             return self.remote_leg(debit, &due, amount, receiver).ok();
         }
-        let account = self.payee(&receiver).ok().filter(|it| it.currency == order.currency)?;
+        let account = self.payee(&receiver).ok().filter(|it| it.currency == currency)?;
         self.check_visible(origin, &account).ok()?;
         let credit = credited(&account, KIND, amount).ok()?;
-        let remote = Some(Remote { account: order.id.payee(), transfer: None });
+        let remote = Some(Remote { account: envelope.payee(), transfer: None });
         Some(PostedLeg { debit, credit, amount, remote })
     }
 }
