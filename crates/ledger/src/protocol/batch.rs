@@ -17,6 +17,7 @@ mod allowed;
 mod attachments;
 mod creation;
 mod deferred;
+mod delivery;
 mod signature;
 mod transfer;
 
@@ -569,8 +570,13 @@ fn split_record(bytes: &[u8]) -> Result<(&[u8], &[u8]), BatchError> {
 /// Decodes one record. `position` is used only in the error.
 #[inline]
 pub fn get_record(record: &[u8], position: usize) -> Result<Request, BatchError> {
-    let read = transfer::get(record).map_or_else(|| codec::get_hot(record), Ok);
-    read.map_err(|error| BatchError::Record { position, why: error.to_string() })
+    if let Some(request) = transfer::get(record) {
+        return Ok(request);
+    }
+    if let Some(request) = delivery::get(record) {
+        return Ok(request);
+    }
+    codec::get_hot(record).map_err(|error| BatchError::Record { position, why: error.to_string() })
 }
 
 /// The fields at fixed offsets in every record.
