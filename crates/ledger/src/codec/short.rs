@@ -1,6 +1,8 @@
 //! Encodes a short record on the stack. A transfer has dozens of fields, and a vector would check
 //! its capacity for each one.
 
+use crate::model::id::TransferId;
+
 /// A record of at most 255 bytes. Its length is one byte, so the compiler can see that every field fits.
 pub(crate) struct Short {
     bytes: [u8; 256 + FIELD_BYTES_MAX],
@@ -54,6 +56,14 @@ impl Short {
         };
         self.put([mark]);
         self.put_first(number.to_le_bytes(), len);
+    }
+
+    /// Appends a transfer's id, as [`super::put_cold`] does.
+    #[inline(always)]
+    pub(crate) fn put_transfer(&mut self, TransferId { shard, index, position }: TransferId) {
+        self.put_cold(shard);
+        self.put_cold(index);
+        self.put_cold(position);
     }
 
     /// Appends a signed integer, as [`super::put_cold`] does.

@@ -23,6 +23,7 @@ use std::sync::Arc;
 use bincode::{Decode, Encode};
 
 use crate::accounts::hold::Hold;
+use crate::codec::Short;
 use crate::history::children::Child;
 use crate::history::journal::Posting;
 use crate::model::amount::Amount;
@@ -270,25 +271,61 @@ impl ColdRecord {
     /// volume has one.
     #[inline]
     pub(crate) fn set(&mut self, name: &ColdName, content: &impl Encode) {
-        self.key.clear();
-        self.value.clear();
-        name.put_key(&mut self.key);
+        self.set_key(name);
         codec::put_cold(content, &mut self.value);
     }
 
     #[inline]
     pub(crate) fn set_child(&mut self, parent: Parent, sequence: Sequence, value: &[u8]) {
-        self.set(&ColdName::Child(parent, sequence), &());
+        self.set_key(&ColdName::Child(parent, sequence));
         self.value.extend_from_slice(value);
     }
 
     /// Encodes a posting. `part_of` is appended only if it is present.
     #[inline]
     pub(crate) fn set_posting(&mut self, posting: &Posting) {
-        self.set(&ColdName::Posting(posting.key), &PostingBody::of(posting));
-        if let Some(part_of) = posting.part_of {
-            codec::put_cold(&part_of, &mut self.value);
+        let Posting { key, counter, amount, balance, at, kind, reverses, part_of } = *posting;
+        let mut value = Short::new();
+        value.put_cold(counter.to_u128());
+        value.put_cold(amount);
+        value.put_cold_signed(balance);
+        value.put_cold(at.0);
+        value.put([kind as u8, reverses.is_some().into()]);
+        if let Some(reverses) = reverses {
+            value.put_transfer(reverses);
         }
+        if let Some(part_of) = part_of {
+            value.put_transfer(part_of);
+        }
+        self.set_short(&ColdName::Posting(key), &mut value);
+    }
+
+    /// [`Self::set`] for an outcome, without the codec if it was posted.
+    #[inline]
+    pub(crate) fn set_outcome(&mut self, scoped: ScopedKey, kept: &KeptOutcome) {
+        let name = ColdName::Outcome(scoped);
+        let Ok(posted) = kept.outcome else { return self.set(&name, kept) };
+        let mut value = Short::new();
+        value.put_cold(kept.fingerprint);
+        value.put([0]);
+        value.put_transfer(posted.transfer);
+        value.put_cold(posted.at.0);
+        value.put_cold(kept.at.0);
+        self.set_short(&name, &mut value);
+    }
+
+    #[inline(always)]
+    fn set_short(&mut self, name: &ColdName, value: &mut Short) {
+        self.set_key(name);
+        value.move_to(&mut self.value);
+    }
+
+    /// Overwrites this record with one that has no value.
+    #[inline(always)]
+    pub(crate) fn set_key(&mut self, name: &ColdName) {
+        self.key.clear();
+        self.value.clear();
+        name.put_key(&mut self.key);
     }
 }
 
@@ -370,28 +407,15 @@ pub struct Incoming {
     pub at: Time,
 }
 
-/// A posting without its key.
-#[derive(Clone, Copy, Debug, Encode, Decode)]
-pub(crate) struct PostingBody {
+/// A posting without its key, as [`ColdRecord::set_posting`] writes it.
+#[derive(Clone, Copy, Debug, Decode)]
+struct PostingBody {
     counter: AccountId,
     amount: u64,
     balance: i128,
     at: Time,
     kind: JournalKind,
     reverses: Option<TransferId>,
-}
-
-impl PostingBody {
-    pub(crate) const fn of(posting: &Posting) -> Self {
-        Self {
-            counter: posting.counter,
-            amount: posting.amount,
-            balance: posting.balance,
-            at: posting.at,
-            kind: posting.kind,
-            reverses: posting.reverses,
-        }
-    }
 }
 
 impl Posting {

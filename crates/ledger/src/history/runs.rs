@@ -165,8 +165,8 @@ impl<E, F: FnMut(Stored<'_>) -> Result<(), E>> Packer<F> {
     }
 
     fn run<T: Packed>(&mut self, run: &[T], first: &T, last: &T) -> Result<(), E> {
-        self.record.set(&first.name(), &());
-        self.last.set(&last.name(), &());
+        self.record.set_key(&first.name());
+        self.last.set_key(&last.name());
         let (origin, mut bytes) =
             (T::origin(first.name()).expect("a name of its own kind"), Short::new());
         self.record.value.extend_from_slice(T::MARK);
@@ -265,7 +265,7 @@ fn unpack_from(
         if with_values {
             current.write(&mut record);
         } else {
-            record.set(&current.name(), &());
+            record.set_key(&current.name());
         }
         each(&record.key, &record.value);
     }

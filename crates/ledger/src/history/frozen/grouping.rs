@@ -3,7 +3,7 @@
 //!
 //! Few groups use a counting sort in two passes. Many groups use a comparison sort.
 
-use std::hash::Hash;
+use std::hash::{Hash, Hasher};
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -20,7 +20,7 @@ pub(super) const PAGE_RECORDS: usize = 256;
 
 /// A 128-bit id as two words. A `u128` is aligned to 16 bytes, which would make the containing
 /// struct a third larger.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Halves([u64; 2]);
 
 impl Halves {
@@ -32,6 +32,13 @@ impl Halves {
     fn whole(self) -> u128 {
         let Self([low, high]) = self;
         u128::from(high) << 64 | u128::from(low)
+    }
+}
+
+impl Hash for Halves {
+    /// An array would be hashed as bytes, after its length.
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        state.write_u128(self.whole());
     }
 }
 

@@ -94,10 +94,8 @@ impl BookedLeg {
 #[inline(always)]
 pub(super) fn put_transfer(transfer: Option<TransferId>, to: &mut Short) {
     to.put([transfer.is_some().into()]);
-    if let Some(TransferId { shard, index, position }) = transfer {
-        to.put_cold(shard);
-        to.put_cold(index);
-        to.put_cold(position);
+    if let Some(transfer) = transfer {
+        to.put_transfer(transfer);
     }
 }
 

@@ -59,7 +59,7 @@ impl Packed for PostingKey {
     }
 
     fn write(&self, to: &mut ColdRecord) {
-        to.set(&self.name(), &());
+        to.set_key(&self.name());
     }
 
     fn origin(first: ColdName) -> Option<Self> {
@@ -90,7 +90,7 @@ impl Packed for EventKey {
     }
 
     fn write(&self, to: &mut ColdRecord) {
-        to.set(&self.name(), &());
+        to.set_key(&self.name());
     }
 
     fn origin(first: ColdName) -> Option<Self> {

@@ -140,7 +140,7 @@ impl Packed for KeyedOutcome {
     }
 
     fn write(&self, to: &mut ColdRecord) {
-        to.set(&self.name(), &self.1);
+        to.set_outcome(self.0, &self.1);
     }
 
     fn origin(first: ColdName) -> Option<Self> {
