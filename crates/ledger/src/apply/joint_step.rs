@@ -3,7 +3,7 @@
 //! Each shard begins a step of its own. The requests then run in the order of the entry, each on its shard and at its position in the
 //! entry. No other request has that position, so the payee's shard can use it for a [direct payment](super::direct).
 
-use crate::apply::lookahead::{Lookahead, Need};
+use crate::apply::lookahead::{Lookahead, Need, Needs};
 use crate::apply::transaction::{self, Neighbours};
 use crate::collections::index::Place;
 use crate::collections::prefetch::prefetch;
@@ -84,9 +84,8 @@ impl GroupEntry {
     /// record, goes to the first.
     pub fn read(&mut self, bytes: &[u8], any: &Ledger) -> Result<(), BatchError> {
         let Self { group, parts, routes, lookahead } = self;
-        let shard_of = |id: u128| any.books.shards.shard(Slot::of(id));
         let place_of = |id: u128| {
-            let shard = shard_of(id);
+            let shard = any.books.shards.shard(Slot::of(id));
             group.has(shard).then(|| usize::from(shard.wrapping_sub(group.first())))
         };
         let (at, count, records) = Batch::decode_head(bytes)?;
@@ -97,10 +96,9 @@ impl GroupEntry {
             part.payees = 0;
         }
         Batch::decode_records(records, count, |request, fingerprint| {
-            let subject = request.command.subject();
-            let own = place_of(subject).unwrap_or(0);
+            let own = place_of(request.command.subject()).unwrap_or(0);
             let mut route = Route { own, payee: None, is_transaction: false };
-            Need::each_of(&request, |need| lookahead.add(own, need));
+            let mut needs = Needs::of(&request, own);
             let mut count_payee = |place: usize| {
                 let part = parts.get_mut(place).filter(|_| place != own)?;
                 part.payees = part.payees.saturating_add(1);
@@ -110,23 +108,20 @@ impl GroupEntry {
                 if let Some(place) = place_of(payee.to_u128()) {
                     let is_share = matches!(request.command, Command::Act { .. });
                     let need = if is_share { Need::Receiver } else { Need::Account };
-                    lookahead.add(place, need(Place::of(&payee)));
+                    needs.payee = Some((place, need(Place::of(&payee))));
                     route.payee = count_payee(place);
-                }
-                if let Some(place) = route.payee {
-                    lookahead.add(own, Need::DueTo(any.shard_of(&payee)));
-                    lookahead.add(place, Need::DueFrom(shard_of(subject)));
                 }
             } else if let Command::Transaction { action, .. } = request.command.bare()
                 && action.accounts().all(|it| place_of(it.to_u128()).is_some())
             {
+                let home = |account: AccountId| place_of(account.to_u128()).unwrap_or(own);
                 for account in action.accounts() {
-                    let place = place_of(account.to_u128()).unwrap_or(own);
-                    lookahead.add(place, Need::Account(Place::of(&account)));
-                    route.is_transaction |= count_payee(place).is_some();
+                    route.is_transaction |= count_payee(home(account)).is_some();
                 }
+                let accounts = action.accounts().map(|it| (home(it), Place::of(&it)));
+                needs.accounts = lookahead.add_accounts(accounts);
             }
-            lookahead.end_request();
+            lookahead.add(needs);
             parts
                 .get_mut(route.own)
                 .expect("a place in the group")
