@@ -1,0 +1,25 @@
+package paycore.sdk;
+
+import java.util.List;
+import paycore.v1.PaymentsOuterClass.FieldViolation;
+
+/**
+ * The request is invalid, not permitted, or too new for the gateways. This call applied nothing.
+ *
+ * <p>{@code OUTCOME_NOT_FOUND} does not permit a payment under a new key: a request in flight may still post.
+ */
+public final class RefusedException extends PaycoreException {
+  private static final long serialVersionUID = 1L;
+
+  private final List<FieldViolation> violations;
+
+  RefusedException(Fault fault, String idempotencyKey) {
+    super(fault, idempotencyKey);
+    violations = List.copyOf(fault.violations());
+  }
+
+  /** The invalid fields, if any. */
+  public List<FieldViolation> violations() {
+    return violations;
+  }
+}

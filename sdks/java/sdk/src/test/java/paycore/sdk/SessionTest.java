@@ -1,0 +1,133 @@
+package paycore.sdk;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static paycore.sdk.FakeGateway.coded;
+
+import io.grpc.Context;
+import io.grpc.Status.Code;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import paycore.v1.PaymentsOuterClass.Outcome;
+import paycore.v1.PaymentsOuterClass.Request;
+import paycore.v1.PaymentsOuterClass.TransferRequest;
+import paycore.v1.Resources.Posted;
+
+class SessionTest extends FakeCluster {
+  private static Outcome echo(Request request) {
+    return Outcome.newBuilder().setPosted(Posted.newBuilder().setTransfer(request.getTransfer().getIdempotencyKey())).build();
+  }
+
+  /** Reads frames, without answering, until they have so many requests. */
+  private List<FakeGateway.Received> frames(int requests) throws InterruptedException {
+    List<FakeGateway.Received> frames = new ArrayList<>();
+    for (int seen = 0; seen < requests; seen += frames.get(frames.size() - 1).frame().getRequestsCount()) {
+      frames.add(first.nextFrame());
+    }
+    return frames;
+  }
+
+  @Test
+  void concurrentCallsShareFramesAndEachGetsItsOwnOutcome() throws Exception {
+    PaycoreClient client = client(first);
+    var calls = IntStream.range(0, 3_000).mapToObj(index -> client.callAsync(TRANSFER, transfer("k" + index))).toList();
+    List<FakeGateway.Received> frames = frames(calls.size());
+    assertTrue(frames.size() < calls.size() / 4, frames.size() + " frames");
+    for (int index = frames.size() - 1; index >= 0; index--) {
+      List<Request> requests = frames.get(index).frame().getRequestsList();
+      assertTrue(requests.size() <= Session.FRAME_ITEMS_MAX);
+      frames.get(index).answer(requests.stream().map(SessionTest::echo).toList());
+    }
+    for (int index = 0; index < calls.size(); index++) {
+      assertEquals("k" + index, calls.get(index).get().getTransfer());
+    }
+  }
+
+  @Test
+  void aFrameWithTheWrongNumberOfOutcomesIsResent() throws Exception {
+    var call = client(first).callAsync(TRANSFER, transfer("k"));
+    first.nextFrame().answer(List.of(POSTED, POSTED));
+    first.nextFrame().answerAll(failed("INVALID_FIELD", false));
+    failure(OutcomeUnknownException.class, call);
+  }
+
+  @Test
+  void aRefusalThatEndsTheStreamLeavesItsFramesInDoubt() throws Exception {
+    var call = client(first).callAsync(TRANSFER, transfer("k"));
+    var frame = first.nextFrame();
+    first.sessionRefusal = coded(Code.UNAUTHENTICATED, "UNAUTHENTICATED");
+    frame.fail(coded(Code.UNAUTHENTICATED, "UNAUTHENTICATED"));
+    first.next(TRANSFER).fail(coded(Code.UNAUTHENTICATED, "UNAUTHENTICATED"));
+    failure(OutcomeUnknownException.class, call);
+  }
+
+  @Test
+  void aKeyThatMayOpenNoSessionCallsSingly() throws Exception {
+    first.sessionRefusal = coded(Code.PERMISSION_DENIED, "PERMISSION_DENIED");
+    var call = client(first).callAsync(TRANSFER, transfer("k"));
+    first.next(TRANSFER).respond(POSTED.getPosted());
+    assertEquals(POSTED.getPosted(), call.get());
+  }
+
+  @Test
+  void aSessionOutlivesTheContextOfItsFirstCaller() throws Exception {
+    PaycoreClient client = client(first);
+    Context.CancellableContext context = Context.current().withCancellation();
+    var call = context.call(() -> client.callAsync(TRANSFER, transfer("k")));
+    var frame = first.nextFrame();
+    context.close();
+    frame.answerAll(failed("INVALID_FIELD", false));
+    failure(RefusedException.class, call);
+  }
+
+  @Test
+  void aCallbackMayWaitForAnotherCall() throws Exception {
+    PaycoreClient client = client(first);
+    var both = client.callAsync(TRANSFER, transfer("one")).thenApply(posted -> client.call(TRANSFER, transfer("two")));
+    first.nextFrame().answerAll(POSTED);
+    first.nextFrame().answerAll(POSTED);
+    assertEquals(POSTED.getPosted(), both.get());
+  }
+
+  @Test
+  void aFullClientTurnsACallAwayUnsent() throws Exception {
+    PaycoreClient client = client(first);
+    TransferRequest large = transfer("k").toBuilder().setDebitAccount("a".repeat(3_900_000)).build();
+    var calls = IntStream.range(0, 17).mapToObj(index -> client.callAsync(TRANSFER, large)).toList();
+    var turnedAway = client.withTimeout(Duration.ofMillis(50)).callAsync(TRANSFER, large);
+    assertEquals("CLIENT_BUSY", failure(UnavailableException.class, turnedAway).code());
+    for (int index = 0; index < calls.size(); index++) {
+      first.next(TRANSFER).respond(POSTED.getPosted());
+    }
+    TransferRequest tooLarge = large.toBuilder().setCreditAccount(large.getDebitAccount()).build();
+    assertEquals("BODY_TOO_LARGE", assertThrows(RefusedException.class, () -> client.call(TRANSFER, tooLarge)).code());
+  }
+
+  @Test
+  void closingWaitsForCallsInFlightAndRefusesNewOnes() throws Exception {
+    PaycoreClient client = client(first);
+    var call = client.callAsync(TRANSFER, transfer("k"));
+    var frame = first.nextFrame();
+    var wasDoneAtClose = CompletableFuture.supplyAsync(() -> {
+      client.close();
+      return call.isDone();
+    });
+    // Until closing has begun, a probe is sent, and is refused here.
+    for (var probe = singly(client).callAsync(TRANSFER, transfer("p")); !probe.isDone();
+        probe = singly(client).callAsync(TRANSFER, transfer("p"))) {
+      first.next(TRANSFER).fail(coded(Code.INVALID_ARGUMENT, "INVALID_FIELD"));
+    }
+    assertEquals("CLIENT_CLOSED", assertThrows(UnavailableException.class, () -> client.call(TRANSFER, transfer("late"))).code());
+    assertFalse(wasDoneAtClose.isDone());
+    frame.cut();
+    first.nextFrame().answerAll(POSTED);
+    assertTrue(wasDoneAtClose.get());
+    assertEquals(POSTED.getPosted(), call.get());
+  }
+}
