@@ -1,0 +1,140 @@
+package paycore
+
+import (
+	"errors"
+	"strconv"
+	"strings"
+	"time"
+
+	v1 "paycore/v1"
+)
+
+// Details are what every error of a call has.
+type Details struct {
+	// Code is an error code, such as [CodeInsufficient]. It is empty if no gateway has answered.
+	Code    string
+	Message string
+	// Metadata has the code's operands. A payment that was sent in a frame has them only if it is rejected.
+	Metadata map[string]string
+	// IdempotencyKey is the key that the call was sent with, if it takes one.
+	IdempotencyKey string
+
+	cause error
+}
+
+// Unwrap returns what ended the call on this side, if anything: the context's error, [ErrClosed], or an error of TLS or of
+// a device.
+func (d *Details) Unwrap() error { return d.cause }
+
+func (d *Details) errorCode() string { return d.Code }
+
+func (d *Details) describe() string {
+	if d.Code == "" {
+		return d.Message
+	}
+	return d.Code + ": " + d.Message
+}
+
+// RejectedError is the ledger's final answer to a key: no money moved. Fix the cause, and use a new key. The exception is
+// [CodeKeyReused]: another request has the key, and may have moved money. A read of a missing object is also rejected.
+type RejectedError struct {
+	Details
+	// Replayed says that this is the stored outcome of an earlier attempt.
+	Replayed bool
+}
+
+func (e *RejectedError) Error() string { return "paycore: " + e.describe() }
+
+// PartlyPaidError is the final answer to a multi-leg transfer of which some legs came back and the others stay paid. Send
+// only the returned legs again, with a new key. It is not a [RejectedError], so that nobody pays the whole again.
+type PartlyPaidError struct {
+	Details
+	// ReturnedLegs has the error code of each returned leg, by its index in the request. Below feature level 3, the codes
+	// and Transfer can be empty.
+	ReturnedLegs map[int]string
+	PaidLegs     []int
+	Transfer     string
+}
+
+func (e *PartlyPaidError) Error() string { return "paycore: " + e.describe() }
+
+// RefusedError says that the request is invalid, is not allowed, is too new for the gateways, or names an unknown alias,
+// table or outcome. This call applied nothing, and its key is still free.
+type RefusedError struct {
+	Details
+	Violations []*v1.FieldViolation
+}
+
+func (e *RefusedError) Error() string { return "paycore: " + e.describe() }
+
+// UnavailableError says that this call applied nothing. Send it again later, with the same key.
+type UnavailableError struct {
+	Details
+	// RetryAfter is the wait that the gateway asked for, if any.
+	RetryAfter time.Duration
+}
+
+func (e *UnavailableError) Error() string { return "paycore: " + e.describe() + "; nothing was done" }
+
+// OutcomeUnknownError says that the request may have been applied. Send it again with IdempotencyKey until it succeeds or
+// is rejected. Its code is always [CodeOutcomeUnknown].
+type OutcomeUnknownError struct {
+	Details
+}
+
+func (e *OutcomeUnknownError) Error() string { return "paycore: " + e.describe() }
+
+// ErrorCode returns the error code in the chain of err, or "" if it has none.
+func ErrorCode(err error) string {
+	var coded interface{ errorCode() string }
+	if errors.As(err, &coded) {
+		return coded.errorCode()
+	}
+	return ""
+}
+
+// Result reads one outcome of a batch, a payroll or a lookup as the result of a single call.
+func Result(outcome *v1.Outcome) (*v1.Posted, error) {
+	if failure := failureOfOutcome(outcome); failure != nil {
+		return nil, failure.verdict("", failure.kind == unknown)
+	}
+	return outcome.GetPosted(), nil
+}
+
+// verdict is the error of a call whose last attempt had this failure.
+func (f *failure) verdict(key string, mayBeApplied bool) error {
+	details := f.Details
+	details.IdempotencyKey = key
+	switch {
+	case f.kind == rejected && f.Code == CodeReturned && f.Metadata["paid_legs"] != "":
+		return partlyPaid(details)
+	case f.kind == rejected:
+		return &RejectedError{Details: details, Replayed: f.replayed}
+	case mayBeApplied:
+		if details.Code != CodeOutcomeUnknown {
+			details.Message = "the request may have been applied; the last attempt ended with: " + details.describe()
+			details.Code, details.Metadata = CodeOutcomeUnknown, nil
+		}
+		return &OutcomeUnknownError{details}
+	case f.kind == refused || f.Code == CodeGatewayTooOld:
+		return &RefusedError{Details: details, Violations: f.violations}
+	default:
+		return &UnavailableError{Details: details, RetryAfter: f.retryAfter}
+	}
+}
+
+func partlyPaid(details Details) error {
+	legs := func(name string) (indexes []int) {
+		for text := range strings.SplitSeq(details.Metadata[name], ",") {
+			if index, err := strconv.Atoi(text); err == nil {
+				indexes = append(indexes, index)
+			}
+		}
+		return indexes
+	}
+	returned, reasons := map[int]string{}, details.Metadata["returned_reasons"]
+	for _, index := range legs("returned_legs") {
+		returned[index], reasons, _ = strings.Cut(reasons, ",")
+	}
+	return &PartlyPaidError{Details: details, ReturnedLegs: returned, PaidLegs: legs("paid_legs"), Transfer: details.Metadata["transfer"]}
+}
