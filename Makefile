@@ -118,7 +118,7 @@ chaos: planted
 console: planted
 	PAYCORE=$(CURDIR)/target/planted/paycore console/check $(if $(FULL),,tests/short.js)
 
-# The Python and TypeScript SDKs against real processes.
+# The Python, TypeScript, Go and Java SDKs against real processes. PAYCORE_FULL=1 adds the slow checks of the last two.
 sdks: planted
 	PAYCORE=$(CURDIR)/target/planted/paycore sdks/check
 
@@ -144,6 +144,7 @@ full:
 	PAYCORE_FULL=1 $(MAKE) seeds
 	PAYCORE_FULL=1 $(MAKE) jepsen-short
 	PAYCORE_FULL=1 $(MAKE) console
+	PAYCORE_FULL=1 $(MAKE) sdks
 	$(MAKE) chart
 	$(MAKE) loom
 	$(MAKE) doc

@@ -1,10 +1,15 @@
-# Sourced by `generate` and `check`. Finds the binary, enters sdks/, and installs the tools when their lock files change.
+# Sourced by `generate` and the checks. Finds the binary, enters sdks/, and installs the tools when their lock files change.
 root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)"
 PAYCORE="$(realpath -m "${PAYCORE:-$root/target/debug/paycore}")"
 [ -x "$PAYCORE" ] || { echo "$PAYCORE is missing; run cargo build, or set PAYCORE" >&2; exit 1; }
 export PAYCORE
 tools="$root/target/sdk-tools"
 cd "$root/sdks"
+
+step() {
+    printf '== %s (at %d s)\n' "${*//$root\//}" "$SECONDS"
+    "$@"
+}
 
 install_python_tools() {
     cmp -s requirements.txt "$tools/requirements.txt" && return

@@ -35,8 +35,11 @@ func (d *Details) describe() string {
 	return d.Code + ": " + d.Message
 }
 
-// RejectedError is the ledger's final answer to a key: no money moved. Fix the cause, and use a new key. The exception is
-// [CodeKeyReused]: another request has the key, and may have moved money. A read of a missing object is also rejected.
+// RejectedError is the ledger's final answer to a key: no money moved. Fix the cause, and use a new key. A read of a missing
+// object is also rejected.
+//
+// There are two exceptions. [CodeKeyReused] means that another request has the key, and may have moved money. After
+// [CodeSignatureInvalid], [CodeSignatureExpired] or [CodeDeviceKeyNotFound], sign again and keep the key.
 type RejectedError struct {
 	Details
 	// Replayed says that this is the stored outcome of an earlier attempt.

@@ -33,7 +33,7 @@ func (c *Client) ReadAll(ctx context.Context, request *v1.ReadAllRequest) iter.S
 
 // ListUnclaimed lists unclaimed funds: payouts that could not be credited to their receivers. Covers all tenants, ordered by shard.
 func (c *Client) ListUnclaimed(ctx context.Context, request *v1.ListUnclaimedRequest) (*v1.ListUnclaimedResponse, error) {
-	return unary[*v1.ListUnclaimedResponse](ctx, c, "/paycore.v1.Admin/ListUnclaimed", once, request)
+	return unary[*v1.ListUnclaimedResponse](ctx, c, "/paycore.v1.Admin/ListUnclaimed", read, request)
 }
 
 // IterUnclaimed yields the rows of all pages of [Client.ListUnclaimed].
@@ -56,7 +56,7 @@ func (c *Client) SetAccountMetadata(ctx context.Context, request *v1.SetAccountM
 // ListAuditRecords lists privileged actions from all shards and the meta group. To give a reason for an action, send the
 // `paycore-reason` header with it. Operators only.
 func (c *Client) ListAuditRecords(ctx context.Context, request *v1.ListAuditRecordsRequest) (*v1.ListAuditRecordsResponse, error) {
-	return unary[*v1.ListAuditRecordsResponse](ctx, c, "/paycore.v1.AuditLog/ListAuditRecords", once, request)
+	return unary[*v1.ListAuditRecordsResponse](ctx, c, "/paycore.v1.AuditLog/ListAuditRecords", read, request)
 }
 
 // IterAuditRecords yields the rows of all pages of [Client.ListAuditRecords].
@@ -66,7 +66,7 @@ func (c *Client) IterAuditRecords(ctx context.Context, request *v1.ListAuditReco
 
 // ListSeals lists the hash of each shard's finished days. Operators only.
 func (c *Client) ListSeals(ctx context.Context, request *v1.ListSealsRequest) (*v1.ListSealsResponse, error) {
-	return unary[*v1.ListSealsResponse](ctx, c, "/paycore.v1.AuditLog/ListSeals", once, request)
+	return unary[*v1.ListSealsResponse](ctx, c, "/paycore.v1.AuditLog/ListSeals", read, request)
 }
 
 // IterSeals yields the rows of all pages of [Client.ListSeals].
@@ -77,7 +77,7 @@ func (c *Client) IterSeals(ctx context.Context, request *v1.ListSealsRequest) it
 // ExportBooks exports the journals, audit records and balances of a range of days. The lines of all pages together are the file
 // that `paycore audit verify` checks. Operators only.
 func (c *Client) ExportBooks(ctx context.Context, request *v1.ExportBooksRequest) (*v1.ExportBooksResponse, error) {
-	return unary[*v1.ExportBooksResponse](ctx, c, "/paycore.v1.AuditLog/ExportBooks", once, request)
+	return unary[*v1.ExportBooksResponse](ctx, c, "/paycore.v1.AuditLog/ExportBooks", read, request)
 }
 
 // IterExportBooks yields the rows of all pages of [Client.ExportBooks].
@@ -87,12 +87,12 @@ func (c *Client) IterExportBooks(ctx context.Context, request *v1.ExportBooksReq
 
 // GetBalance returns an account's balance at a given time.
 func (c *Client) GetBalance(ctx context.Context, request *v1.GetBalanceRequest) (*v1.Balance, error) {
-	return unary[*v1.Balance](ctx, c, "/paycore.v1.Bills/GetBalance", once, request)
+	return unary[*v1.Balance](ctx, c, "/paycore.v1.Bills/GetBalance", read, request)
 }
 
 // GetSummary totals an account's postings over a period, such as a month.
 func (c *Client) GetSummary(ctx context.Context, request *v1.GetSummaryRequest) (*v1.Summary, error) {
-	return unary[*v1.Summary](ctx, c, "/paycore.v1.Bills/GetSummary", once, request)
+	return unary[*v1.Summary](ctx, c, "/paycore.v1.Bills/GetSummary", read, request)
 }
 
 // DownloadBill streams an account's bill for a completed business day, as CSV. Every download returns the same bytes. The last
@@ -158,7 +158,7 @@ func (c *Client) ClaimEnvelope(ctx context.Context, request *v1.ClaimEnvelopeReq
 
 // GetEnvelope reads an envelope. This reserves nothing: a share shown as available may be gone when it is claimed.
 func (c *Client) GetEnvelope(ctx context.Context, request *v1.GetEnvelopeRequest) (*v1.Envelope, error) {
-	return unary[*v1.Envelope](ctx, c, "/paycore.v1.Envelopes/GetEnvelope", once, request)
+	return unary[*v1.Envelope](ctx, c, "/paycore.v1.Envelopes/GetEnvelope", read, request)
 }
 
 // CreateOffer creates an offer and funds it from the sender's account.
@@ -178,7 +178,7 @@ func (c *Client) ReturnOffer(ctx context.Context, request *v1.ReturnOfferRequest
 
 // GetOffer reads an offer.
 func (c *Client) GetOffer(ctx context.Context, request *v1.GetOfferRequest) (*v1.Offer, error) {
-	return unary[*v1.Offer](ctx, c, "/paycore.v1.Offers/GetOffer", once, request)
+	return unary[*v1.Offer](ctx, c, "/paycore.v1.Offers/GetOffer", read, request)
 }
 
 // SendSigned makes a call that takes an idempotency key, with the rights of the caller and the consent of the wallet's owner.
@@ -230,14 +230,14 @@ func (c *Client) CreateTransferReversal(ctx context.Context, request *v1.CreateT
 
 // GetTransaction get a transaction
 func (c *Client) GetTransaction(ctx context.Context, request *v1.GetTransactionRequest) (*v1.Transaction, error) {
-	return unary[*v1.Transaction](ctx, c, "/paycore.v1.Transactions/GetTransaction", once, request)
+	return unary[*v1.Transaction](ctx, c, "/paycore.v1.Transactions/GetTransaction", read, request)
 }
 
 // ListTransactions list transactions
 //
 // Lists the tenant's transactions across all shards, including reversals. Rejected ones are not kept.
 func (c *Client) ListTransactions(ctx context.Context, request *v1.ListTransactionsRequest) (*v1.ListTransactionsResponse, error) {
-	return unary[*v1.ListTransactionsResponse](ctx, c, "/paycore.v1.Transactions/ListTransactions", once, request)
+	return unary[*v1.ListTransactionsResponse](ctx, c, "/paycore.v1.Transactions/ListTransactions", read, request)
 }
 
 // IterTransactions yields the rows of all pages of [Client.ListTransactions].
@@ -252,7 +252,7 @@ func (c *Client) OpenAccount(ctx context.Context, request *v1.OpenAccountRequest
 
 // GetAccount reads an account.
 func (c *Client) GetAccount(ctx context.Context, request *v1.GetAccountRequest) (*v1.Account, error) {
-	return unary[*v1.Account](ctx, c, "/paycore.v1.Payments/GetAccount", once, request)
+	return unary[*v1.Account](ctx, c, "/paycore.v1.Payments/GetAccount", read, request)
 }
 
 // FreezeAccount freezes an account for an authority. Freezing again replaces that authority's freeze.
@@ -295,7 +295,7 @@ func (c *Client) PlaceHold(ctx context.Context, request *v1.PlaceHoldRequest, op
 
 // GetHold reads a hold.
 func (c *Client) GetHold(ctx context.Context, request *v1.GetHoldRequest) (*v1.Hold, error) {
-	return unary[*v1.Hold](ctx, c, "/paycore.v1.Payments/GetHold", once, request)
+	return unary[*v1.Hold](ctx, c, "/paycore.v1.Payments/GetHold", read, request)
 }
 
 // PostHold posts (captures) held funds. A hold can be posted in several parts.
@@ -317,7 +317,7 @@ func (c *Client) SubmitBatch(ctx context.Context, request *v1.SubmitBatchRequest
 
 // ListPostings lists an account's postings, newest first.
 func (c *Client) ListPostings(ctx context.Context, request *v1.ListPostingsRequest) (*v1.ListPostingsResponse, error) {
-	return unary[*v1.ListPostingsResponse](ctx, c, "/paycore.v1.Payments/ListPostings", once, request)
+	return unary[*v1.ListPostingsResponse](ctx, c, "/paycore.v1.Payments/ListPostings", read, request)
 }
 
 // IterPostings yields the rows of all pages of [Client.ListPostings].
@@ -332,8 +332,8 @@ func (c *Client) BatchListPostings(ctx context.Context, request *v1.BatchListPos
 }
 
 // LookupOutcome looks up a request's outcome by idempotency key, without resending the request.
-func (c *Client) LookupOutcome(ctx context.Context, request *v1.LookupOutcomeRequest, options ...CallOption) (*v1.Outcome, error) {
-	return unary[*v1.Outcome](ctx, c, "/paycore.v1.Payments/LookupOutcome", keyed, request, options...)
+func (c *Client) LookupOutcome(ctx context.Context, request *v1.LookupOutcomeRequest) (*v1.Outcome, error) {
+	return unary[*v1.Outcome](ctx, c, "/paycore.v1.Payments/LookupOutcome", read, request)
 }
 
 // CreateCharge creates a charge. It expires if it is not paid within its `ttl`, 7 days by default.
@@ -389,27 +389,27 @@ func (c *Client) SettleCharge(ctx context.Context, request *v1.SettleChargeReque
 
 // GetCharge reads a charge.
 func (c *Client) GetCharge(ctx context.Context, request *v1.GetChargeRequest) (*v1.Charge, error) {
-	return unary[*v1.Charge](ctx, c, "/paycore.v1.Charges/GetCharge", once, request)
+	return unary[*v1.Charge](ctx, c, "/paycore.v1.Charges/GetCharge", read, request)
 }
 
 // FindCharge finds a charge by the merchant's order number.
 func (c *Client) FindCharge(ctx context.Context, request *v1.FindChargeRequest) (*v1.Charge, error) {
-	return unary[*v1.Charge](ctx, c, "/paycore.v1.Charges/FindCharge", once, request)
+	return unary[*v1.Charge](ctx, c, "/paycore.v1.Charges/FindCharge", read, request)
 }
 
 // GetRefund reads a refund.
 func (c *Client) GetRefund(ctx context.Context, request *v1.GetRefundRequest) (*v1.Refund, error) {
-	return unary[*v1.Refund](ctx, c, "/paycore.v1.Charges/GetRefund", once, request)
+	return unary[*v1.Refund](ctx, c, "/paycore.v1.Charges/GetRefund", read, request)
 }
 
 // FindRefund finds a refund by the merchant's refund number.
 func (c *Client) FindRefund(ctx context.Context, request *v1.FindRefundRequest) (*v1.Refund, error) {
-	return unary[*v1.Refund](ctx, c, "/paycore.v1.Charges/FindRefund", once, request)
+	return unary[*v1.Refund](ctx, c, "/paycore.v1.Charges/FindRefund", read, request)
 }
 
 // GetPendingBalance reads the total of a merchant's paid but unsettled charges.
 func (c *Client) GetPendingBalance(ctx context.Context, request *v1.GetPendingBalanceRequest) (*v1.PendingBalance, error) {
-	return unary[*v1.PendingBalance](ctx, c, "/paycore.v1.Charges/GetPendingBalance", once, request)
+	return unary[*v1.PendingBalance](ctx, c, "/paycore.v1.Charges/GetPendingBalance", read, request)
 }
 
 // SubmitPayroll pays many wallets from one account, as a named batch.
@@ -433,7 +433,7 @@ func (c *Client) SetPayee(ctx context.Context, request *v1.SetPayeeRequest, opti
 
 // GetPayee reads what payers see of an account. A customer session can read any account of its tenant.
 func (c *Client) GetPayee(ctx context.Context, request *v1.GetPayeeRequest) (*v1.Payee, error) {
-	return unary[*v1.Payee](ctx, c, "/paycore.v1.Checkouts/GetPayee", once, request)
+	return unary[*v1.Payee](ctx, c, "/paycore.v1.Checkouts/GetPayee", read, request)
 }
 
 // SetHandle sets or removes the phone number or handle by which payers find a wallet. It is unique in the tenant. Needs feature level 4.
@@ -449,12 +449,12 @@ func (c *Client) FindPayee(ctx context.Context, request *v1.FindPayeeRequest) (*
 
 // GetCheckout reads what payers see of a charge.
 func (c *Client) GetCheckout(ctx context.Context, request *v1.GetCheckoutRequest) (*v1.Checkout, error) {
-	return unary[*v1.Checkout](ctx, c, "/paycore.v1.Checkouts/GetCheckout", once, request)
+	return unary[*v1.Checkout](ctx, c, "/paycore.v1.Checkouts/GetCheckout", read, request)
 }
 
 // GetClock reads the clock. Any API key is allowed.
 func (c *Client) GetClock(ctx context.Context, request *v1.GetClockRequest) (*v1.ClockReading, error) {
-	return unary[*v1.ClockReading](ctx, c, "/paycore.v1.Clock/GetClock", once, request)
+	return unary[*v1.ClockReading](ctx, c, "/paycore.v1.Clock/GetClock", read, request)
 }
 
 // AdvanceClock advances a test clock. On return, every shard has reached the new time and processed everything that came due. Bank
@@ -507,13 +507,13 @@ func (c *Client) EraseWallet(ctx context.Context, request *v1.EraseWalletRequest
 
 // GetClosure reads how far the closing of a wallet has come.
 func (c *Client) GetClosure(ctx context.Context, request *v1.GetClosureRequest) (*v1.Closure, error) {
-	return unary[*v1.Closure](ctx, c, "/paycore.v1.Closures/GetClosure", once, request)
+	return unary[*v1.Closure](ctx, c, "/paycore.v1.Closures/GetClosure", read, request)
 }
 
 // GetCluster reads the status of every node and shard, and this gateway's traffic. A node that does not answer within a second
 // is shown as down. Operators only.
 func (c *Client) GetCluster(ctx context.Context, request *v1.GetClusterRequest) (*v1.ClusterStatus, error) {
-	return unary[*v1.ClusterStatus](ctx, c, "/paycore.v1.Cluster/GetCluster", once, request)
+	return unary[*v1.ClusterStatus](ctx, c, "/paycore.v1.Cluster/GetCluster", read, request)
 }
 
 // MoveLeader moves the leadership of a shard's group to another of its voters. Safe to repeat. Operators only.
@@ -550,7 +550,7 @@ func (c *Client) RevokeCredential(ctx context.Context, request *v1.RevokeCredent
 
 // ListCredentials lists an account's valid sessions and merchant keys, without their secrets. A session sees only sessions.
 func (c *Client) ListCredentials(ctx context.Context, request *v1.ListCredentialsRequest) (*v1.ListCredentialsResponse, error) {
-	return unary[*v1.ListCredentialsResponse](ctx, c, "/paycore.v1.Credentials/ListCredentials", once, request)
+	return unary[*v1.ListCredentialsResponse](ctx, c, "/paycore.v1.Credentials/ListCredentials", read, request)
 }
 
 // PayOffCredit repays everything that a line owes, plans included. `GetCreditQuote` gives the price.
@@ -595,12 +595,12 @@ func (c *Client) RefundCreditPurchase(ctx context.Context, request *v1.RefundCre
 
 // GetCreditBill reads a bill with its items.
 func (c *Client) GetCreditBill(ctx context.Context, request *v1.GetCreditBillRequest) (*v1.ItemizedCreditBill, error) {
-	return unary[*v1.ItemizedCreditBill](ctx, c, "/paycore.v1.CreditServicing/GetCreditBill", once, request)
+	return unary[*v1.ItemizedCreditBill](ctx, c, "/paycore.v1.CreditServicing/GetCreditBill", read, request)
 }
 
 // ListCreditCases lists a line's disputes, requests and corrections, with their reasons.
 func (c *Client) ListCreditCases(ctx context.Context, request *v1.ListCreditCasesRequest) (*v1.ListCreditCasesResponse, error) {
-	return unary[*v1.ListCreditCasesResponse](ctx, c, "/paycore.v1.CreditServicing/ListCreditCases", once, request)
+	return unary[*v1.ListCreditCasesResponse](ctx, c, "/paycore.v1.CreditServicing/ListCreditCases", read, request)
 }
 
 // IterCreditCases yields the rows of all pages of [Client.ListCreditCases].
@@ -695,37 +695,37 @@ func (c *Client) SubmitCreditBatch(ctx context.Context, request *v1.SubmitCredit
 
 // GetCreditLine reads a line as of today.
 func (c *Client) GetCreditLine(ctx context.Context, request *v1.GetCreditLineRequest) (*v1.CreditLine, error) {
-	return unary[*v1.CreditLine](ctx, c, "/paycore.v1.Credit/GetCreditLine", once, request)
+	return unary[*v1.CreditLine](ctx, c, "/paycore.v1.Credit/GetCreditLine", read, request)
 }
 
 // GetCreditQuote quotes or previews an operation without performing it.
 func (c *Client) GetCreditQuote(ctx context.Context, request *v1.GetCreditQuoteRequest) (*v1.CreditQuote, error) {
-	return unary[*v1.CreditQuote](ctx, c, "/paycore.v1.Credit/GetCreditQuote", once, request)
+	return unary[*v1.CreditQuote](ctx, c, "/paycore.v1.Credit/GetCreditQuote", read, request)
 }
 
 // GetCreditDebts quotes everything that a wallet owes, dearest first.
 func (c *Client) GetCreditDebts(ctx context.Context, request *v1.GetCreditDebtsRequest) (*v1.CreditDebts, error) {
-	return unary[*v1.CreditDebts](ctx, c, "/paycore.v1.Credit/GetCreditDebts", once, request)
+	return unary[*v1.CreditDebts](ctx, c, "/paycore.v1.Credit/GetCreditDebts", read, request)
 }
 
 // GetCreditPlan reads a plan and its schedule.
 func (c *Client) GetCreditPlan(ctx context.Context, request *v1.GetCreditPlanRequest) (*v1.CreditPlan, error) {
-	return unary[*v1.CreditPlan](ctx, c, "/paycore.v1.Credit/GetCreditPlan", once, request)
+	return unary[*v1.CreditPlan](ctx, c, "/paycore.v1.Credit/GetCreditPlan", read, request)
 }
 
 // GetCreditActivity reads a purchase, draw, refund or repayment.
 func (c *Client) GetCreditActivity(ctx context.Context, request *v1.GetCreditActivityRequest) (*v1.CreditActivity, error) {
-	return unary[*v1.CreditActivity](ctx, c, "/paycore.v1.Credit/GetCreditActivity", once, request)
+	return unary[*v1.CreditActivity](ctx, c, "/paycore.v1.Credit/GetCreditActivity", read, request)
 }
 
 // GetInstalmentQuote calculates a schedule from its terms. Needs no line.
 func (c *Client) GetInstalmentQuote(ctx context.Context, request *v1.GetInstalmentQuoteRequest) (*v1.InstalmentSchedule, error) {
-	return unary[*v1.InstalmentSchedule](ctx, c, "/paycore.v1.Credit/GetInstalmentQuote", once, request)
+	return unary[*v1.InstalmentSchedule](ctx, c, "/paycore.v1.Credit/GetInstalmentQuote", read, request)
 }
 
 // ListCreditLines lists the tenant's lines.
 func (c *Client) ListCreditLines(ctx context.Context, request *v1.ListCreditLinesRequest) (*v1.ListCreditLinesResponse, error) {
-	return unary[*v1.ListCreditLinesResponse](ctx, c, "/paycore.v1.Credit/ListCreditLines", once, request)
+	return unary[*v1.ListCreditLinesResponse](ctx, c, "/paycore.v1.Credit/ListCreditLines", read, request)
 }
 
 // IterCreditLines yields the rows of all pages of [Client.ListCreditLines].
@@ -735,7 +735,7 @@ func (c *Client) IterCreditLines(ctx context.Context, request *v1.ListCreditLine
 
 // ListCreditBills lists a line's bills.
 func (c *Client) ListCreditBills(ctx context.Context, request *v1.ListCreditBillsRequest) (*v1.ListCreditBillsResponse, error) {
-	return unary[*v1.ListCreditBillsResponse](ctx, c, "/paycore.v1.Credit/ListCreditBills", once, request)
+	return unary[*v1.ListCreditBillsResponse](ctx, c, "/paycore.v1.Credit/ListCreditBills", read, request)
 }
 
 // IterCreditBills yields the rows of all pages of [Client.ListCreditBills].
@@ -745,7 +745,7 @@ func (c *Client) IterCreditBills(ctx context.Context, request *v1.ListCreditBill
 
 // ListCreditActivities lists a line's statement. Pending activities are in the line itself.
 func (c *Client) ListCreditActivities(ctx context.Context, request *v1.ListCreditActivitiesRequest) (*v1.ListCreditActivitiesResponse, error) {
-	return unary[*v1.ListCreditActivitiesResponse](ctx, c, "/paycore.v1.Credit/ListCreditActivities", once, request)
+	return unary[*v1.ListCreditActivitiesResponse](ctx, c, "/paycore.v1.Credit/ListCreditActivities", read, request)
 }
 
 // IterCreditActivities yields the rows of all pages of [Client.ListCreditActivities].
@@ -755,7 +755,7 @@ func (c *Client) IterCreditActivities(ctx context.Context, request *v1.ListCredi
 
 // ListCreditMarks lists a line's credit record, which survives closing.
 func (c *Client) ListCreditMarks(ctx context.Context, request *v1.ListCreditMarksRequest) (*v1.ListCreditMarksResponse, error) {
-	return unary[*v1.ListCreditMarksResponse](ctx, c, "/paycore.v1.Credit/ListCreditMarks", once, request)
+	return unary[*v1.ListCreditMarksResponse](ctx, c, "/paycore.v1.Credit/ListCreditMarks", read, request)
 }
 
 // IterCreditMarks yields the rows of all pages of [Client.ListCreditMarks].
@@ -770,7 +770,7 @@ func (c *Client) AmendCreditMark(ctx context.Context, request *v1.AmendCreditMar
 
 // ExportCreditReports exports the tenant's lines with their credit records, for a bureau. A page has at most 100.
 func (c *Client) ExportCreditReports(ctx context.Context, request *v1.ExportCreditReportsRequest) (*v1.ExportCreditReportsResponse, error) {
-	return unary[*v1.ExportCreditReportsResponse](ctx, c, "/paycore.v1.Credit/ExportCreditReports", once, request)
+	return unary[*v1.ExportCreditReportsResponse](ctx, c, "/paycore.v1.Credit/ExportCreditReports", read, request)
 }
 
 // IterExportCreditReports yields the rows of all pages of [Client.ExportCreditReports].
@@ -790,12 +790,12 @@ func (c *Client) DecideCreditApplication(ctx context.Context, request *v1.Decide
 
 // GetCreditApplication reads an application.
 func (c *Client) GetCreditApplication(ctx context.Context, request *v1.GetCreditApplicationRequest) (*v1.CreditApplication, error) {
-	return unary[*v1.CreditApplication](ctx, c, "/paycore.v1.CreditApplications/GetCreditApplication", once, request)
+	return unary[*v1.CreditApplication](ctx, c, "/paycore.v1.CreditApplications/GetCreditApplication", read, request)
 }
 
 // ListCreditApplications lists the tenant's applications.
 func (c *Client) ListCreditApplications(ctx context.Context, request *v1.ListCreditApplicationsRequest) (*v1.ListCreditApplicationsResponse, error) {
-	return unary[*v1.ListCreditApplicationsResponse](ctx, c, "/paycore.v1.CreditApplications/ListCreditApplications", once, request)
+	return unary[*v1.ListCreditApplicationsResponse](ctx, c, "/paycore.v1.CreditApplications/ListCreditApplications", read, request)
 }
 
 // IterCreditApplications yields the rows of all pages of [Client.ListCreditApplications].
@@ -886,27 +886,27 @@ func (c *Client) CheckPassword(ctx context.Context, request *v1.CheckPasswordReq
 
 // GetCustomer reads a customer.
 func (c *Client) GetCustomer(ctx context.Context, request *v1.GetCustomerRequest) (*v1.Customer, error) {
-	return unary[*v1.Customer](ctx, c, "/paycore.v1.Customers/GetCustomer", once, request)
+	return unary[*v1.Customer](ctx, c, "/paycore.v1.Customers/GetCustomer", read, request)
 }
 
 // GetCard reads a card.
 func (c *Client) GetCard(ctx context.Context, request *v1.GetCardRequest) (*v1.Card, error) {
-	return unary[*v1.Card](ctx, c, "/paycore.v1.Customers/GetCard", once, request)
+	return unary[*v1.Card](ctx, c, "/paycore.v1.Customers/GetCard", read, request)
 }
 
 // GetCardBill fetches a card's current bill from its bank.
 func (c *Client) GetCardBill(ctx context.Context, request *v1.GetCardBillRequest) (*v1.CardBill, error) {
-	return unary[*v1.CardBill](ctx, c, "/paycore.v1.Customers/GetCardBill", once, request)
+	return unary[*v1.CardBill](ctx, c, "/paycore.v1.Customers/GetCardBill", read, request)
 }
 
 // GetDirectory reads the directory, excluding aliases.
 func (c *Client) GetDirectory(ctx context.Context, request *v1.GetDirectoryRequest) (*v1.GetDirectoryResponse, error) {
-	return unary[*v1.GetDirectoryResponse](ctx, c, "/paycore.v1.Directory/GetDirectory", once, request)
+	return unary[*v1.GetDirectoryResponse](ctx, c, "/paycore.v1.Directory/GetDirectory", read, request)
 }
 
 // GetCaller tells the caller its tenant and its scope. Any API key is allowed.
 func (c *Client) GetCaller(ctx context.Context, request *v1.GetCallerRequest) (*v1.CallerInfo, error) {
-	return unary[*v1.CallerInfo](ctx, c, "/paycore.v1.Directory/GetCaller", once, request)
+	return unary[*v1.CallerInfo](ctx, c, "/paycore.v1.Directory/GetCaller", read, request)
 }
 
 // PutTenant creates or updates a tenant's label and rate limit, or switches one of its settings.
@@ -950,12 +950,12 @@ func (c *Client) DeleteAlias(ctx context.Context, request *v1.DeleteAliasRequest
 
 // GetAlias resolves an alias to its account.
 func (c *Client) GetAlias(ctx context.Context, request *v1.GetAliasRequest) (*v1.Alias, error) {
-	return unary[*v1.Alias](ctx, c, "/paycore.v1.Directory/GetAlias", once, request)
+	return unary[*v1.Alias](ctx, c, "/paycore.v1.Directory/GetAlias", read, request)
 }
 
 // ListAliases lists the tenant's aliases, oldest first. One that was created through another gateway can take a second to appear.
 func (c *Client) ListAliases(ctx context.Context, request *v1.ListAliasesRequest) (*v1.ListAliasesResponse, error) {
-	return unary[*v1.ListAliasesResponse](ctx, c, "/paycore.v1.Directory/ListAliases", once, request)
+	return unary[*v1.ListAliasesResponse](ctx, c, "/paycore.v1.Directory/ListAliases", read, request)
 }
 
 // IterAliases yields the rows of all pages of [Client.ListAliases].
@@ -977,7 +977,7 @@ func (c *Client) WithdrawTable(ctx context.Context, request *v1.WithdrawTableReq
 // GetTable returns the table in effect at a past, present or future time, given what has been published. `cards`, `payments`,
 // `bank_days` and `charges` fall back to built-in values. Every tenant can read those; other tables need an operator.
 func (c *Client) GetTable(ctx context.Context, request *v1.GetTableRequest) (*v1.Table, error) {
-	return unary[*v1.Table](ctx, c, "/paycore.v1.Directory/GetTable", once, request)
+	return unary[*v1.Table](ctx, c, "/paycore.v1.Directory/GetTable", read, request)
 }
 
 // RaiseLevel raises the feature level by one, or from 2 to 4. Every node must support the new level (`LEVEL_NOT_READY`). This
@@ -1038,17 +1038,17 @@ func (c *Client) OffboardService(ctx context.Context, request *v1.OffboardServic
 
 // GetService reads a service.
 func (c *Client) GetService(ctx context.Context, request *v1.GetServiceRequest) (*v1.Service, error) {
-	return unary[*v1.Service](ctx, c, "/paycore.v1.Onboarding/GetService", once, request)
+	return unary[*v1.Service](ctx, c, "/paycore.v1.Onboarding/GetService", read, request)
 }
 
 // FindService finds a merchant's service by its code.
 func (c *Client) FindService(ctx context.Context, request *v1.FindServiceRequest) (*v1.Service, error) {
-	return unary[*v1.Service](ctx, c, "/paycore.v1.Onboarding/FindService", once, request)
+	return unary[*v1.Service](ctx, c, "/paycore.v1.Onboarding/FindService", read, request)
 }
 
 // ListServices lists the tenant's services.
 func (c *Client) ListServices(ctx context.Context, request *v1.ListServicesRequest) (*v1.ListServicesResponse, error) {
-	return unary[*v1.ListServicesResponse](ctx, c, "/paycore.v1.Onboarding/ListServices", once, request)
+	return unary[*v1.ListServicesResponse](ctx, c, "/paycore.v1.Onboarding/ListServices", read, request)
 }
 
 // IterServices yields the rows of all pages of [Client.ListServices].
@@ -1058,7 +1058,7 @@ func (c *Client) IterServices(ctx context.Context, request *v1.ListServicesReque
 
 // ListAbnormalOrders lists the orders that a service's monitor has flagged.
 func (c *Client) ListAbnormalOrders(ctx context.Context, request *v1.ListAbnormalOrdersRequest) (*v1.ListAbnormalOrdersResponse, error) {
-	return unary[*v1.ListAbnormalOrdersResponse](ctx, c, "/paycore.v1.Onboarding/ListAbnormalOrders", once, request)
+	return unary[*v1.ListAbnormalOrdersResponse](ctx, c, "/paycore.v1.Onboarding/ListAbnormalOrders", read, request)
 }
 
 // IterAbnormalOrders yields the rows of all pages of [Client.ListAbnormalOrders].
@@ -1117,17 +1117,17 @@ func (c *Client) PayServiceOrder(ctx context.Context, request *v1.PayServiceOrde
 
 // GetServiceOrder reads a service order.
 func (c *Client) GetServiceOrder(ctx context.Context, request *v1.GetServiceOrderRequest) (*v1.ServiceOrder, error) {
-	return unary[*v1.ServiceOrder](ctx, c, "/paycore.v1.ServiceOrders/GetServiceOrder", once, request)
+	return unary[*v1.ServiceOrder](ctx, c, "/paycore.v1.ServiceOrders/GetServiceOrder", read, request)
 }
 
 // FindServiceOrder finds a service order by the merchant's order number.
 func (c *Client) FindServiceOrder(ctx context.Context, request *v1.FindServiceOrderRequest) (*v1.ServiceOrder, error) {
-	return unary[*v1.ServiceOrder](ctx, c, "/paycore.v1.ServiceOrders/FindServiceOrder", once, request)
+	return unary[*v1.ServiceOrder](ctx, c, "/paycore.v1.ServiceOrders/FindServiceOrder", read, request)
 }
 
 // ListServiceOrders lists the tenant's service orders.
 func (c *Client) ListServiceOrders(ctx context.Context, request *v1.ListServiceOrdersRequest) (*v1.ListServiceOrdersResponse, error) {
-	return unary[*v1.ListServiceOrdersResponse](ctx, c, "/paycore.v1.ServiceOrders/ListServiceOrders", once, request)
+	return unary[*v1.ListServiceOrdersResponse](ctx, c, "/paycore.v1.ServiceOrders/ListServiceOrders", read, request)
 }
 
 // IterServiceOrders yields the rows of all pages of [Client.ListServiceOrders].
@@ -1147,12 +1147,12 @@ func (c *Client) WithdrawServiceAuthorization(ctx context.Context, request *v1.W
 
 // GetServiceAuthorization reads a customer's authorization of a service.
 func (c *Client) GetServiceAuthorization(ctx context.Context, request *v1.GetServiceAuthorizationRequest) (*v1.ServiceAuthorization, error) {
-	return unary[*v1.ServiceAuthorization](ctx, c, "/paycore.v1.ServiceOrders/GetServiceAuthorization", once, request)
+	return unary[*v1.ServiceAuthorization](ctx, c, "/paycore.v1.ServiceOrders/GetServiceAuthorization", read, request)
 }
 
 // ListServiceAuthorizations lists the authorizations of the services that customers have authorized or used.
 func (c *Client) ListServiceAuthorizations(ctx context.Context, request *v1.ListServiceAuthorizationsRequest) (*v1.ListServiceAuthorizationsResponse, error) {
-	return unary[*v1.ListServiceAuthorizationsResponse](ctx, c, "/paycore.v1.ServiceOrders/ListServiceAuthorizations", once, request)
+	return unary[*v1.ListServiceAuthorizationsResponse](ctx, c, "/paycore.v1.ServiceOrders/ListServiceAuthorizations", read, request)
 }
 
 // IterServiceAuthorizations yields the rows of all pages of [Client.ListServiceAuthorizations].
@@ -1167,7 +1167,7 @@ func (c *Client) SetFundingOrder(ctx context.Context, request *v1.SetFundingOrde
 
 // GetFundingOrder reads the sources from which a customer's service orders are collected.
 func (c *Client) GetFundingOrder(ctx context.Context, request *v1.GetFundingOrderRequest) (*v1.FundingOrder, error) {
-	return unary[*v1.FundingOrder](ctx, c, "/paycore.v1.ServiceOrders/GetFundingOrder", once, request)
+	return unary[*v1.FundingOrder](ctx, c, "/paycore.v1.ServiceOrders/GetFundingOrder", read, request)
 }
 
 // OpenScore opens the score of a CNY wallet. Needs a real name, a face check and a bound card.
@@ -1182,12 +1182,12 @@ func (c *Client) BatchOpenScores(ctx context.Context, request *v1.BatchOpenScore
 
 // GetScore reads the customer's report: the score, what it was computed from, sanctions, incidents and appeals.
 func (c *Client) GetScore(ctx context.Context, request *v1.GetScoreRequest) (*v1.Score, error) {
-	return unary[*v1.Score](ctx, c, "/paycore.v1.Scores/GetScore", once, request)
+	return unary[*v1.Score](ctx, c, "/paycore.v1.Scores/GetScore", read, request)
 }
 
 // ListScoreChanges lists the score's history, newest first.
 func (c *Client) ListScoreChanges(ctx context.Context, request *v1.ListScoreChangesRequest) (*v1.ListScoreChangesResponse, error) {
-	return unary[*v1.ListScoreChangesResponse](ctx, c, "/paycore.v1.Scores/ListScoreChanges", once, request)
+	return unary[*v1.ListScoreChangesResponse](ctx, c, "/paycore.v1.Scores/ListScoreChanges", read, request)
 }
 
 // IterScoreChanges yields the rows of all pages of [Client.ListScoreChanges].
@@ -1262,7 +1262,7 @@ func (c *Client) RevokeDeviceKey(ctx context.Context, request *v1.RevokeDeviceKe
 
 // GetProtection lists an account's authorizations, device keys and limits.
 func (c *Client) GetProtection(ctx context.Context, request *v1.GetProtectionRequest) (*v1.Protection, error) {
-	return unary[*v1.Protection](ctx, c, "/paycore.v1.Wallets/GetProtection", once, request)
+	return unary[*v1.Protection](ctx, c, "/paycore.v1.Wallets/GetProtection", read, request)
 }
 
 // SetWalletDefaults sets whether the tenant's new accounts are protected, or its support address. Returns once every shard applies the setting.
@@ -1272,12 +1272,12 @@ func (c *Client) SetWalletDefaults(ctx context.Context, request *v1.SetWalletDef
 
 // GetWalletDefaults reads the tenant's defaults.
 func (c *Client) GetWalletDefaults(ctx context.Context, request *v1.GetWalletDefaultsRequest) (*v1.WalletDefaults, error) {
-	return unary[*v1.WalletDefaults](ctx, c, "/paycore.v1.Wallets/GetWalletDefaults", once, request)
+	return unary[*v1.WalletDefaults](ctx, c, "/paycore.v1.Wallets/GetWalletDefaults", read, request)
 }
 
 // ListEvents lists an account's events, oldest first.
 func (c *Client) ListEvents(ctx context.Context, request *v1.ListEventsRequest) (*v1.ListEventsResponse, error) {
-	return unary[*v1.ListEventsResponse](ctx, c, "/paycore.v1.Events/ListEvents", once, request)
+	return unary[*v1.ListEventsResponse](ctx, c, "/paycore.v1.Events/ListEvents", read, request)
 }
 
 // IterEvents yields the rows of all pages of [Client.ListEvents].
@@ -1313,17 +1313,17 @@ func (c *Client) ReplayEvents(ctx context.Context, request *v1.ReplayEventsReque
 
 // GetEndpoint returns an account's webhook endpoint and its latest deliveries.
 func (c *Client) GetEndpoint(ctx context.Context, request *v1.GetEndpointRequest) (*v1.Endpoint, error) {
-	return unary[*v1.Endpoint](ctx, c, "/paycore.v1.Events/GetEndpoint", once, request)
+	return unary[*v1.Endpoint](ctx, c, "/paycore.v1.Events/GetEndpoint", read, request)
 }
 
 // GetEndpointSecret returns an endpoint's signing secrets and encryption keys.
 func (c *Client) GetEndpointSecret(ctx context.Context, request *v1.GetEndpointSecretRequest) (*v1.EndpointSecret, error) {
-	return unary[*v1.EndpointSecret](ctx, c, "/paycore.v1.Events/GetEndpointSecret", once, request)
+	return unary[*v1.EndpointSecret](ctx, c, "/paycore.v1.Events/GetEndpointSecret", read, request)
 }
 
 // GetFaults reads the nodes' conditions and the progress of the latest rush. Demo only.
 func (c *Client) GetFaults(ctx context.Context, request *v1.GetFaultsRequest) (*v1.FaultStatus, error) {
-	return unary[*v1.FaultStatus](ctx, c, "/paycore.v1.Faults/GetFaults", once, request)
+	return unary[*v1.FaultStatus](ctx, c, "/paycore.v1.Faults/GetFaults", read, request)
 }
 
 // SetNodeCondition stops a node, cuts it off from the network, or lets it run again. The node follows within moments. Safe to repeat.
@@ -1377,12 +1377,12 @@ func (c *Client) ReplayTenantEvents(ctx context.Context, request *v1.ReplayTenan
 
 // GetTenantEndpoint returns the tenant's webhook endpoint and its latest deliveries.
 func (c *Client) GetTenantEndpoint(ctx context.Context, request *v1.GetTenantEndpointRequest) (*v1.TenantEndpoint, error) {
-	return unary[*v1.TenantEndpoint](ctx, c, "/paycore.v1.Feed/GetTenantEndpoint", once, request)
+	return unary[*v1.TenantEndpoint](ctx, c, "/paycore.v1.Feed/GetTenantEndpoint", read, request)
 }
 
 // GetTenantEndpointSecret returns the signing secrets and encryption keys of the tenant's endpoint.
 func (c *Client) GetTenantEndpointSecret(ctx context.Context, request *v1.GetTenantEndpointSecretRequest) (*v1.EndpointSecret, error) {
-	return unary[*v1.EndpointSecret](ctx, c, "/paycore.v1.Feed/GetTenantEndpointSecret", once, request)
+	return unary[*v1.EndpointSecret](ctx, c, "/paycore.v1.Feed/GetTenantEndpointSecret", read, request)
 }
 
 // SetBiller registers an account as a biller, or removes it. Returns once every shard applies the change.
@@ -1403,12 +1403,12 @@ func (c *Client) RemoveBillLink(ctx context.Context, request *v1.RemoveBillLinkR
 // GetHousehold reads a wallet's links with their unpaid bills, and the tenant's billers. A merchant key can name any wallet, and
 // sees only the links to its own account.
 func (c *Client) GetHousehold(ctx context.Context, request *v1.GetHouseholdRequest) (*v1.Household, error) {
-	return unary[*v1.Household](ctx, c, "/paycore.v1.Households/GetHousehold", once, request)
+	return unary[*v1.Household](ctx, c, "/paycore.v1.Households/GetHousehold", read, request)
 }
 
 // GetPortfolio sums a page of the tenant's credit lines by product. The pages add up to the portfolio report.
 func (c *Client) GetPortfolio(ctx context.Context, request *v1.GetPortfolioRequest) (*v1.GetPortfolioResponse, error) {
-	return unary[*v1.GetPortfolioResponse](ctx, c, "/paycore.v1.Lending/GetPortfolio", once, request)
+	return unary[*v1.GetPortfolioResponse](ctx, c, "/paycore.v1.Lending/GetPortfolio", read, request)
 }
 
 // IterPortfolio yields the rows of all pages of [Client.GetPortfolio].
@@ -1418,7 +1418,7 @@ func (c *Client) IterPortfolio(ctx context.Context, request *v1.GetPortfolioRequ
 
 // ListLendingWork lists one kind of work that waits for the lender.
 func (c *Client) ListLendingWork(ctx context.Context, request *v1.ListLendingWorkRequest) (*v1.ListLendingWorkResponse, error) {
-	return unary[*v1.ListLendingWorkResponse](ctx, c, "/paycore.v1.Lending/ListLendingWork", once, request)
+	return unary[*v1.ListLendingWorkResponse](ctx, c, "/paycore.v1.Lending/ListLendingWork", read, request)
 }
 
 // IterLendingWork yields the rows of all pages of [Client.ListLendingWork].
@@ -1433,7 +1433,7 @@ func (c *Client) ImportLoan(ctx context.Context, request *v1.ImportLoanRequest) 
 
 // ListAccounts lists the tenant's accounts.
 func (c *Client) ListAccounts(ctx context.Context, request *v1.ListAccountsRequest) (*v1.ListAccountsResponse, error) {
-	return unary[*v1.ListAccountsResponse](ctx, c, "/paycore.v1.Lists/ListAccounts", once, request)
+	return unary[*v1.ListAccountsResponse](ctx, c, "/paycore.v1.Lists/ListAccounts", read, request)
 }
 
 // IterAccounts yields the rows of all pages of [Client.ListAccounts].
@@ -1443,7 +1443,7 @@ func (c *Client) IterAccounts(ctx context.Context, request *v1.ListAccountsReque
 
 // ListHolds lists the tenant's holds.
 func (c *Client) ListHolds(ctx context.Context, request *v1.ListHoldsRequest) (*v1.ListHoldsResponse, error) {
-	return unary[*v1.ListHoldsResponse](ctx, c, "/paycore.v1.Lists/ListHolds", once, request)
+	return unary[*v1.ListHoldsResponse](ctx, c, "/paycore.v1.Lists/ListHolds", read, request)
 }
 
 // IterHolds yields the rows of all pages of [Client.ListHolds].
@@ -1453,7 +1453,7 @@ func (c *Client) IterHolds(ctx context.Context, request *v1.ListHoldsRequest) it
 
 // ListCharges lists the tenant's charges.
 func (c *Client) ListCharges(ctx context.Context, request *v1.ListChargesRequest) (*v1.ListChargesResponse, error) {
-	return unary[*v1.ListChargesResponse](ctx, c, "/paycore.v1.Lists/ListCharges", once, request)
+	return unary[*v1.ListChargesResponse](ctx, c, "/paycore.v1.Lists/ListCharges", read, request)
 }
 
 // IterCharges yields the rows of all pages of [Client.ListCharges].
@@ -1463,7 +1463,7 @@ func (c *Client) IterCharges(ctx context.Context, request *v1.ListChargesRequest
 
 // ListRefunds lists the tenant's refunds.
 func (c *Client) ListRefunds(ctx context.Context, request *v1.ListRefundsRequest) (*v1.ListRefundsResponse, error) {
-	return unary[*v1.ListRefundsResponse](ctx, c, "/paycore.v1.Lists/ListRefunds", once, request)
+	return unary[*v1.ListRefundsResponse](ctx, c, "/paycore.v1.Lists/ListRefunds", read, request)
 }
 
 // IterRefunds yields the rows of all pages of [Client.ListRefunds].
@@ -1473,7 +1473,7 @@ func (c *Client) IterRefunds(ctx context.Context, request *v1.ListRefundsRequest
 
 // ListEnvelopes lists the tenant's envelopes.
 func (c *Client) ListEnvelopes(ctx context.Context, request *v1.ListEnvelopesRequest) (*v1.ListEnvelopesResponse, error) {
-	return unary[*v1.ListEnvelopesResponse](ctx, c, "/paycore.v1.Lists/ListEnvelopes", once, request)
+	return unary[*v1.ListEnvelopesResponse](ctx, c, "/paycore.v1.Lists/ListEnvelopes", read, request)
 }
 
 // IterEnvelopes yields the rows of all pages of [Client.ListEnvelopes].
@@ -1483,7 +1483,7 @@ func (c *Client) IterEnvelopes(ctx context.Context, request *v1.ListEnvelopesReq
 
 // ListTenantEvents lists the tenant's events.
 func (c *Client) ListTenantEvents(ctx context.Context, request *v1.ListTenantEventsRequest) (*v1.ListTenantEventsResponse, error) {
-	return unary[*v1.ListTenantEventsResponse](ctx, c, "/paycore.v1.Lists/ListTenantEvents", once, request)
+	return unary[*v1.ListTenantEventsResponse](ctx, c, "/paycore.v1.Lists/ListTenantEvents", read, request)
 }
 
 // IterTenantEvents yields the rows of all pages of [Client.ListTenantEvents].
@@ -1516,18 +1516,18 @@ func (c *Client) CreateWithdrawal(ctx context.Context, request *v1.CreateWithdra
 // GetCardFee quotes the fee of a withdrawal, or of a repayment that another card funds, with the month's free quota. A repayment
 // from the balance is free. Needs feature level 3.
 func (c *Client) GetCardFee(ctx context.Context, request *v1.GetCardFeeRequest) (*v1.CardFee, error) {
-	return unary[*v1.CardFee](ctx, c, "/paycore.v1.Repayments/GetCardFee", once, request)
+	return unary[*v1.CardFee](ctx, c, "/paycore.v1.Repayments/GetCardFee", read, request)
 }
 
 // GetRepayment reads a repayment, a withdrawal or a top-up.
 func (c *Client) GetRepayment(ctx context.Context, request *v1.GetRepaymentRequest) (*v1.Repayment, error) {
-	return unary[*v1.Repayment](ctx, c, "/paycore.v1.Repayments/GetRepayment", once, request)
+	return unary[*v1.Repayment](ctx, c, "/paycore.v1.Repayments/GetRepayment", read, request)
 }
 
 // ListRepayments lists the repayments, top-ups, withdrawals, card payments and card refunds of an account or of one of its cards,
 // oldest first, in their current state. Returns `CARD_NOT_FOUND` if the account has no such card.
 func (c *Client) ListRepayments(ctx context.Context, request *v1.ListRepaymentsRequest) (*v1.ListRepaymentsResponse, error) {
-	return unary[*v1.ListRepaymentsResponse](ctx, c, "/paycore.v1.Repayments/ListRepayments", once, request)
+	return unary[*v1.ListRepaymentsResponse](ctx, c, "/paycore.v1.Repayments/ListRepayments", read, request)
 }
 
 // IterRepayments yields the rows of all pages of [Client.ListRepayments].
@@ -1578,7 +1578,7 @@ func (c *Client) ClearSuspense(ctx context.Context, request *v1.ClearSuspenseReq
 //
 // Operators only.
 func (c *Client) ListSuspense(ctx context.Context, request *v1.ListSuspenseRequest) (*v1.ListSuspenseResponse, error) {
-	return unary[*v1.ListSuspenseResponse](ctx, c, "/paycore.v1.Repayments/ListSuspense", once, request)
+	return unary[*v1.ListSuspenseResponse](ctx, c, "/paycore.v1.Repayments/ListSuspense", read, request)
 }
 
 // IterSuspense yields the rows of all pages of [Client.ListSuspense].
@@ -1597,13 +1597,13 @@ func (c *Client) SettleBankDay(ctx context.Context, request *v1.SettleBankDayReq
 // GetTrialBalance reads the tenant's trial balance with its turnover, now or at the end of a day. It shows one consistent cut of all
 // shards, by value date. Allow a large tenant a timeout of 60 s.
 func (c *Client) GetTrialBalance(ctx context.Context, request *v1.GetTrialBalanceRequest) (*v1.TrialBalance, error) {
-	return unary[*v1.TrialBalance](ctx, c, "/paycore.v1.Reports/GetTrialBalance", once, request)
+	return unary[*v1.TrialBalance](ctx, c, "/paycore.v1.Reports/GetTrialBalance", read, request)
 }
 
 // GetSecurityStatus reads an account's freezes, password state, limits, cards, authorizations and recent risk decisions. Every part
 // reflects all writes that were acknowledged before the request. It needs feature level 2.
 func (c *Client) GetSecurityStatus(ctx context.Context, request *v1.GetSecurityStatusRequest) (*v1.SecurityStatus, error) {
-	return unary[*v1.SecurityStatus](ctx, c, "/paycore.v1.Security/GetSecurityStatus", once, request)
+	return unary[*v1.SecurityStatus](ctx, c, "/paycore.v1.Security/GetSecurityStatus", read, request)
 }
 
 // GetTransfer get a transfer
@@ -1611,14 +1611,14 @@ func (c *Client) GetSecurityStatus(ctx context.Context, request *v1.GetSecurityS
 // Takes any transfer name from a statement, or from the answer to a request that moved money. A tenant sees the legs that
 // debit or credit its own accounts, or if there are none, those of its orders.
 func (c *Client) GetTransfer(ctx context.Context, request *v1.GetTransferRequest) (*v1.TransferDetails, error) {
-	return unary[*v1.TransferDetails](ctx, c, "/paycore.v1.Transfers/GetTransfer", once, request)
+	return unary[*v1.TransferDetails](ctx, c, "/paycore.v1.Transfers/GetTransfer", read, request)
 }
 
 // ListTransfers list transfers
 //
 // Lists the transfers that the tenant's accounts paid, across all shards, each once.
 func (c *Client) ListTransfers(ctx context.Context, request *v1.ListTransfersRequest) (*v1.ListTransfersResponse, error) {
-	return unary[*v1.ListTransfersResponse](ctx, c, "/paycore.v1.Transfers/ListTransfers", once, request)
+	return unary[*v1.ListTransfersResponse](ctx, c, "/paycore.v1.Transfers/ListTransfers", read, request)
 }
 
 // IterTransfers yields the rows of all pages of [Client.ListTransfers].
@@ -1645,7 +1645,7 @@ func (c *Client) SetOverdraftCap(ctx context.Context, request *v1.SetOverdraftCa
 
 // ListOverdraftCaps lists the tenant's overdraft caps and lending caps, one for each currency.
 func (c *Client) ListOverdraftCaps(ctx context.Context, request *v1.ListOverdraftCapsRequest) (*v1.ListOverdraftCapsResponse, error) {
-	return unary[*v1.ListOverdraftCapsResponse](ctx, c, "/paycore.v1.Treasury/ListOverdraftCaps", once, request)
+	return unary[*v1.ListOverdraftCapsResponse](ctx, c, "/paycore.v1.Treasury/ListOverdraftCaps", read, request)
 }
 
 // CreateAsset creates an asset of the tenant's own, such as points. Returns once every shard knows it.
@@ -1655,7 +1655,7 @@ func (c *Client) CreateAsset(ctx context.Context, request *v1.CreateAssetRequest
 
 // ListAssets lists the tenant's assets, of which there are at most 16.
 func (c *Client) ListAssets(ctx context.Context, request *v1.ListAssetsRequest) (*v1.ListAssetsResponse, error) {
-	return unary[*v1.ListAssetsResponse](ctx, c, "/paycore.v1.Treasury/ListAssets", once, request)
+	return unary[*v1.ListAssetsResponse](ctx, c, "/paycore.v1.Treasury/ListAssets", read, request)
 }
 
 // PayOutIncome pays income from fees and interest into an account. All payouts together never exceed what all shards have
@@ -1671,18 +1671,18 @@ func (c *Client) SetMerchantFee(ctx context.Context, request *v1.SetMerchantFeeR
 
 // GetMerchantFee reads a merchant's own fee rate.
 func (c *Client) GetMerchantFee(ctx context.Context, request *v1.GetMerchantFeeRequest) (*v1.MerchantFee, error) {
-	return unary[*v1.MerchantFee](ctx, c, "/paycore.v1.Treasury/GetMerchantFee", once, request)
+	return unary[*v1.MerchantFee](ctx, c, "/paycore.v1.Treasury/GetMerchantFee", read, request)
 }
 
 // GetDayBalances reads an account's balances at the end of a day, by value date and as booked.
 func (c *Client) GetDayBalances(ctx context.Context, request *v1.GetDayBalancesRequest) (*v1.DayBalances, error) {
-	return unary[*v1.DayBalances](ctx, c, "/paycore.v1.ValueDates/GetDayBalances", once, request)
+	return unary[*v1.DayBalances](ctx, c, "/paycore.v1.ValueDates/GetDayBalances", read, request)
 }
 
 // ListValuePostings lists an account's postings by value date, newest first. A page can be short even if more pages follow. Postings
 // that are booked after the first page was read are left out.
 func (c *Client) ListValuePostings(ctx context.Context, request *v1.ListValuePostingsRequest) (*v1.ListPostingsResponse, error) {
-	return unary[*v1.ListPostingsResponse](ctx, c, "/paycore.v1.ValueDates/ListValuePostings", once, request)
+	return unary[*v1.ListPostingsResponse](ctx, c, "/paycore.v1.ValueDates/ListValuePostings", read, request)
 }
 
 // IterValuePostings yields the rows of all pages of [Client.ListValuePostings].
@@ -1698,7 +1698,7 @@ func (c *Client) ClosePeriod(ctx context.Context, request *v1.ClosePeriodRequest
 
 // GetClosedPeriod reads through which day the tenant's books are closed.
 func (c *Client) GetClosedPeriod(ctx context.Context, request *v1.GetClosedPeriodRequest) (*v1.ClosedPeriod, error) {
-	return unary[*v1.ClosedPeriod](ctx, c, "/paycore.v1.ValueDates/GetClosedPeriod", once, request)
+	return unary[*v1.ClosedPeriod](ctx, c, "/paycore.v1.ValueDates/GetClosedPeriod", read, request)
 }
 
 var slots = map[string]slot{

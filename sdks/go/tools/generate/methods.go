@@ -2,13 +2,18 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"log"
 	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/compiler/protogen"
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/reflect/protoregistry"
+	"google.golang.org/protobuf/types/descriptorpb"
+	"google.golang.org/protobuf/types/dynamicpb"
 )
 
 // The methods whose retry rule does not follow from an HTTP GET or an idempotency key. Any other such method is not resent
@@ -51,7 +56,7 @@ func methods(api *protogen.Plugin, additions map[string]bool) []byte {
 					continue
 				}
 				path := fmt.Sprintf("/%s/%s", service.Desc.FullName(), method.Desc.Name())
-				writeMethod(out, path, method)
+				writeMethod(out, path, rule(api, method), method)
 				writeIterator(out, method)
 				for index := range commands.Len() {
 					if command := commands.Get(index); command.Message().FullName() == method.Input.Desc.FullName() {
@@ -65,7 +70,7 @@ func methods(api *protogen.Plugin, additions map[string]bool) []byte {
 	return out.Bytes()
 }
 
-func writeMethod(out *bytes.Buffer, path string, method *protogen.Method) {
+func writeMethod(out *bytes.Buffer, path, rule string, method *protogen.Method) {
 	name, response := method.GoName, "*v1."+method.Output.GoIdent.GoName
 	// Go's comments start with the name: "// Moves money" becomes "// Transfer moves money".
 	comment := strings.TrimPrefix(method.Comments.Leading.String(), "// ")
@@ -74,7 +79,7 @@ func writeMethod(out *bytes.Buffer, path string, method *protogen.Method) {
 	}
 	fmt.Fprintf(out, "\n// %s %s%s", name, strings.ToLower(comment[:1]), comment[1:])
 	fmt.Fprintf(out, "func (c *Client) %s(ctx context.Context, request *v1.%s", name, method.Input.GoIdent.GoName)
-	switch rule := rule(method); {
+	switch {
 	case method.Desc.IsStreamingServer() && resumptions[name] != "":
 		fmt.Fprintf(out, ") iter.Seq2[%s, error] {\nreturn follow[%[1]s](ctx, c, %q, request, %s)\n}\n", response, path, resumptions[name])
 	case method.Desc.IsStreamingServer():
@@ -86,24 +91,32 @@ func writeMethod(out *bytes.Buffer, path string, method *protogen.Method) {
 	}
 }
 
-func rule(method *protogen.Method) string {
-	isGet := false
-	method.Desc.Options().ProtoReflect().Range(func(option protoreflect.FieldDescriptor, value protoreflect.Value) bool {
-		if option.FullName() == "paycore.v1.http" {
-			isGet = value.Message().Has(option.Message().Fields().ByName("get"))
-		}
-		return true
-	})
+func rule(api *protogen.Plugin, method *protogen.Method) string {
+	route := httpRule(api, method)
 	switch {
 	case rules[method.GoName] != "":
 		return rules[method.GoName]
-	case isGet:
+	case route.Has(route.Descriptor().Fields().ByName("get")):
 		return "read"
 	case has(method.Input, "idempotency_key"):
 		return "keyed"
 	default:
 		return "once"
 	}
+}
+
+// httpRule reads the option that every public method has. This program is not linked with its type.
+func httpRule(api *protogen.Plugin, method *protogen.Method) protoreflect.Message {
+	http := dynamicpb.NewExtensionType(api.FilesByPath["paycore/v1/options.proto"].Desc.Extensions().ByName("http"))
+	types, options := new(protoregistry.Types), new(descriptorpb.MethodOptions)
+	err := errors.Join(
+		types.RegisterExtension(http),
+		proto.UnmarshalOptions{Resolver: types}.Unmarshal(must(proto.Marshal(method.Desc.Options())), options),
+	)
+	if err != nil || !options.ProtoReflect().Has(http.TypeDescriptor()) {
+		log.Fatalf("%s has no readable option (http): %v", method.GoName, err)
+	}
+	return options.ProtoReflect().Get(http.TypeDescriptor()).Message()
 }
 
 func writeIterator(out *bytes.Buffer, method *protogen.Method) {

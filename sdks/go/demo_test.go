@@ -1,0 +1,228 @@
+//go:build linux
+
+package paycore
+
+// These tests run against the binary in $PAYCORE.
+
+import (
+	"context"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+
+	v1 "paycore/v1"
+)
+
+func TestOnTheDemo(t *testing.T) {
+	if os.Getenv("PAYCORE") == "" {
+		t.Fatal("set PAYCORE to the binary, or run sdks/go/check")
+	}
+	home := t.TempDir()
+	log := must(os.Create(filepath.Join(home, "demo.log")))
+	defer log.Close()
+	demo := exec.Command(os.Getenv("PAYCORE"), "demo", "--random-ports")
+	demo.Dir, demo.Env, demo.Stdout, demo.Stderr = home, []string{"HOME=" + home, "TMPDIR=" + home}, log, log
+	// A test that panics or times out must not leave it running.
+	demo.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	if err := demo.Start(); err != nil {
+		t.Fatal(err)
+	}
+	defer demo.Wait()
+	defer demo.Process.Kill()
+	var screen string
+	until(t, "the demo starts", func() bool {
+		screen = string(must(os.ReadFile(log.Name())))
+		return strings.Contains(screen, "Ctrl-C")
+	})
+	url := regexp.MustCompile(`--endpoint (\S+)`).FindStringSubmatch(screen)[1]
+	client := must(New(Config{Gateways: []string{url}, Timeout: patience}))
+	defer client.Close()
+
+	t.Run("a project outside the checkout runs the page", func(t *testing.T) { runPage(t, url) })
+	t.Run("concurrent transfers are paid, listed and fed once", func(t *testing.T) { payConcurrently(t, client) })
+	t.Run("errors", func(t *testing.T) {
+		bothWays(t, func(t *testing.T, ctx context.Context) { provokeErrors(t, ctx, client) })
+	})
+	t.Run("a device signs", func(t *testing.T) { paySigned(t, client) })
+	t.Run("a customer session", func(t *testing.T) { useCustomerSession(t, client, url) })
+	t.Run("a webhook", func(t *testing.T) { receiveWebhook(t, client) })
+}
+
+func yuan(fen int64) *v1.Money { return &v1.Money{CurrencyCode: "CNY", UnitsMinor: fen} }
+
+func openAccount(t *testing.T, client *Client) string {
+	return must(client.OpenAccount(t.Context(), &v1.OpenAccountRequest{CurrencyCode: "CNY"})).Resource
+}
+
+func account(t *testing.T, client *Client, name string) *v1.Account {
+	return must(client.GetAccount(t.Context(), &v1.GetAccountRequest{Name: name}))
+}
+
+// runPage types the page's commands into an empty folder, and runs its program twice.
+func runPage(t *testing.T, url string) {
+	page, project := string(must(os.ReadFile("../../docs/go-sdk.md"))), t.TempDir()
+	block := func(language string) string {
+		return regexp.MustCompile("(?ms)^```" + language + "[^\n]*\n(.*?)^```").FindStringSubmatch(page)[1]
+	}
+	program := strings.ReplaceAll(block("go"), "http://127.0.0.1:7100", url)
+	if err := os.WriteFile(filepath.Join(project, "main.go"), []byte(program), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	shell := exec.CommandContext(t.Context(), "bash", "-ec", block("sh")+"go run .")
+	shell.Dir, shell.Env = project, append(os.Environ(), "CHECKOUT="+must(filepath.Abs("../..")))
+	var problems strings.Builder
+	shell.Stderr = &problems
+	shown, err := shell.Output()
+	if err != nil {
+		t.Fatalf("%v: %s", err, &problems)
+	}
+	equal(t, "the output of both runs", string(shown), strings.Repeat(block("text"), 2))
+}
+
+func payConcurrently(t *testing.T, client *Client) {
+	const count = 250
+	payee, transfers := openAccount(t, client), make([]string, 2*count)
+	var callers sync.WaitGroup
+	for caller := range transfers {
+		callers.Go(func() {
+			// Two callers send each payment.
+			key := fmt.Sprint("concurrent-", caller%count)
+			request := &v1.TransferRequest{IdempotencyKey: key, DebitAccount: "acc_lin", CreditAccount: payee, Amount: yuan(1), Memo: key}
+			transfers[caller] = must(client.Transfer(t.Context(), request)).Transfer
+		})
+	}
+	callers.Wait()
+	equal(t, "the second callers' transfers", fmt.Sprint(transfers[count:]), fmt.Sprint(transfers[:count]))
+	equal(t, "the balance", account(t, client, payee).Posted.UnitsMinor, count)
+
+	postings := 0
+	for posting, err := range client.IterPostings(t.Context(), &v1.ListPostingsRequest{Parent: payee}) {
+		must(posting, err)
+		postings++
+	}
+	equal(t, "postings", postings, count)
+	var listed []string
+	for event, err := range client.IterEvents(t.Context(), &v1.ListEventsRequest{Parent: payee}) {
+		listed = append(listed, must(event, err).Id)
+	}
+	equal(t, "events", len(listed), count+1)
+
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	var watched, fed []string
+	for event, err := range client.WatchEvents(ctx, &v1.WatchEventsRequest{Parent: payee}) {
+		if watched = append(watched, must(event, err).Id); len(watched) == len(listed) {
+			break
+		}
+	}
+	for item, err := range client.WatchFeed(ctx, nil) {
+		if event := must(item, err).Event; event.GetAccount() == payee {
+			if fed = append(fed, event.Id); len(fed) == len(listed) {
+				break
+			}
+		}
+	}
+	equal(t, "the account's stream", fmt.Sprint(watched), fmt.Sprint(listed))
+	equal(t, "the feed", fmt.Sprint(fed), fmt.Sprint(listed))
+}
+
+func provokeErrors(t *testing.T, ctx context.Context, client *Client) {
+	request := &v1.TransferRequest{IdempotencyKey: NewIdempotencyKey(), DebitAccount: openAccount(t, client), CreditAccount: "acc_lin", Amount: yuan(5)}
+	for _, isReplay := range []bool{false, true} {
+		_, err := client.Transfer(ctx, request)
+		rejected := errorAs[*RejectedError](t, err)
+		equal(t, "the rejection", fmt.Sprint(rejected.Code, rejected.Metadata["requested"], rejected.Replayed), fmt.Sprint("INSUFFICIENT5", isReplay))
+	}
+	request.Amount = yuan(-1)
+	_, err := client.Transfer(ctx, request)
+	equal(t, "the field", errorAs[*RefusedError](t, err).Violations[0].Field, "amount.units_minor")
+}
+
+func paySigned(t *testing.T, client *Client) {
+	secret := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
+	before, payee := account(t, client, "acc_mei"), openAccount(t, client)
+	key := must(client.CreateDeviceKey(t.Context(), &v1.CreateDeviceKeyRequest{
+		Account: before.Name, Password: "246810", PublicKey: base64.RawURLEncoding.EncodeToString(must(secret.PublicKey.Bytes())),
+	}))
+	signed := SignedBy(Device{Name: key.Name, PublicKey: key.PublicKey, Sign: func(_ context.Context, message []byte) (Assertion, error) {
+		digest := sha256.Sum256(message)
+		signature, err := ecdsa.SignASN1(rand.Reader, secret, digest[:])
+		return Assertion{Signature: signature}, err
+	}})
+	transfer := &v1.TransferRequest{DebitAccount: before.Name, CreditAccount: payee, Amount: yuan(100)}
+	_, err := client.Transfer(t.Context(), transfer)
+	equal(t, "the protected wallet pays unsigned", err == nil, false)
+	// The first travels in a frame, and the second alone.
+	must(client.Transfer(t.Context(), transfer, signed))
+	posted := must(client.Pay(t.Context(), &v1.PayRequest{PayerAccount: before.Name, Payee: payee, Amount: yuan(20)}, signed))
+	equal(t, "the answer names a transfer", strings.HasPrefix(posted.Transfer, "transfers/"), true)
+	equal(t, "paid", before.Posted.UnitsMinor-account(t, client, before.Name).Posted.UnitsMinor, 120)
+}
+
+// A customer session may not open a gRPC session, but it may send some calls that a frame could carry.
+func useCustomerSession(t *testing.T, client *Client, url string) {
+	wallet := account(t, client, "acc_jun").Name
+	token := must(client.CreateCustomerSession(t.Context(), &v1.CreateCustomerSessionRequest{Account: wallet})).Secret
+	customer := connect(t, Config{Gateways: []string{url}, APIKey: token})
+	freeze := &v1.FreezeAccountRequest{Name: wallet, Scope: 1, Authority: v1.Authority_AUTHORITY_USER}
+	must(customer.FreezeAccount(t.Context(), freeze))
+	_, err := customer.Transfer(t.Context(), &v1.TransferRequest{DebitAccount: "acc_lin", CreditAccount: wallet, Amount: yuan(1), Memo: "needs reflection"})
+	equal(t, "the code", errorAs[*RefusedError](t, err).Code, CodePermissionDenied)
+}
+
+func receiveWebhook(t *testing.T, client *Client) {
+	type delivery struct {
+		body   []byte
+		header http.Header
+	}
+	deliveries := make(chan delivery, 100)
+	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, request *http.Request) {
+		deliveries <- delivery{must(io.ReadAll(request.Body)), request.Header}
+	}))
+	defer receiver.Close()
+	shop := openAccount(t, client)
+	keys := func() *v1.EndpointSecret {
+		return must(client.GetEndpointSecret(t.Context(), &v1.GetEndpointSecretRequest{Account: shop}))
+	}
+	must(client.SetEndpoint(t.Context(), &v1.SetEndpointRequest{Account: shop, Url: receiver.URL}))
+	must(client.RotateEndpointSecret(t.Context(), &v1.RotateEndpointSecretRequest{Account: shop}))
+	webhook := must(NewWebhook(keys()))
+	posted := must(client.Transfer(t.Context(), &v1.TransferRequest{DebitAccount: "acc_lin", CreditAccount: shop, Amount: yuan(888)}))
+
+	var got delivery
+	var event *WebhookEvent
+	until(t, "the payment's webhook arrives", func() bool {
+		if len(deliveries) > 0 {
+			got = <-deliveries
+			event, _ = webhook.Verify(got.body, got.header)
+		}
+		return event != nil && event.Subject == posted.Transfer
+	})
+	var data struct{ Amount struct{ Amount int64 } }
+	equal(t, "decoding", json.Unmarshal(event.Data, &data), nil)
+	equal(t, "the event", fmt.Sprint(event.Type, data.Amount.Amount), "paycore.account.credited.v1888")
+
+	_, err := webhook.Verify(append(got.body, ' '), got.header)
+	equal(t, "a changed body is refused", errors.Is(err, ErrWebhook), true)
+	// After a rotation, the older key encrypts.
+	newest := keys()
+	newest.SealingKeys = newest.SealingKeys[:1]
+	_, err = must(NewWebhook(newest)).Verify(got.body, got.header)
+	equal(t, "a wrong key is refused", errors.Is(err, ErrWebhook), true)
+}
