@@ -1354,6 +1354,18 @@ func (c *Client) WatchFeed(ctx context.Context, request *v1.WatchFeedRequest) it
 	return follow[*v1.FeedItem](ctx, c, "/paycore.v1.Feed/WatchFeed", request, "cursor", "cursor")
 }
 
+// WatchFeedBatches streams the tenant's events in batches, which costs far less for each event. Each account's events are in order. To resume
+// without a gap, pass the last cursor received.
+func (c *Client) WatchFeedBatches(ctx context.Context, request *v1.WatchFeedBatchesRequest) iter.Seq2[*v1.FeedBatch, error] {
+	return follow[*v1.FeedBatch](ctx, c, "/paycore.v1.Feed/WatchFeedBatches", request, "cursor", "cursor")
+}
+
+// DivideFeed divides the feed into parts, and returns a cursor for each. Every event is in exactly one part, and all events of an account
+// are in the same one. The call changes nothing, and the same request always returns the same cursors.
+func (c *Client) DivideFeed(ctx context.Context, request *v1.DivideFeedRequest) (*v1.DivideFeedResponse, error) {
+	return unary[*v1.DivideFeedResponse](ctx, c, "/paycore.v1.Feed/DivideFeed", read, request)
+}
+
 // SetTenantEndpoint creates or replaces the tenant's webhook endpoint. A new endpoint receives events from now on. A stopped one also
 // receives those that it missed.
 func (c *Client) SetTenantEndpoint(ctx context.Context, request *v1.SetTenantEndpointRequest, options ...CallOption) (*v1.Posted, error) {

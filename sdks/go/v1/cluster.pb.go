@@ -410,7 +410,9 @@ type GatewayTraffic struct {
 	// Requests that were not proposed, or whose outcome is unknown.
 	Failed uint64 `protobuf:"varint,4,opt,name=failed,proto3" json:"failed,omitempty"`
 	// How long calls took, in ascending order. A batch is one call.
-	Latency       []*LatencyBucket `protobuf:"bytes,5,rep,name=latency,proto3" json:"latency,omitempty"`
+	Latency []*LatencyBucket `protobuf:"bytes,5,rep,name=latency,proto3" json:"latency,omitempty"`
+	// The same calls by priority, most urgent first.
+	Priorities    []*PriorityTraffic `protobuf:"bytes,6,rep,name=priorities,proto3" json:"priorities,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -480,6 +482,86 @@ func (x *GatewayTraffic) GetLatency() []*LatencyBucket {
 	return nil
 }
 
+func (x *GatewayTraffic) GetPriorities() []*PriorityTraffic {
+	if x != nil {
+		return x.Priorities
+	}
+	return nil
+}
+
+// How long the calls of one priority took, and how much of it was shed under overload.
+type PriorityTraffic struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// `finishing`, `merchant`, `payment`, `bulk` or `view`.
+	Priority string `protobuf:"bytes,1,opt,name=priority,proto3" json:"priority,omitempty"`
+	// The calls that reached a leader or waited for one. A batch is one call, of its lowest priority.
+	Calls uint64 `protobuf:"varint,2,opt,name=calls,proto3" json:"calls,omitempty"`
+	// The sum of their durations, in microseconds.
+	TotalMicros uint64 `protobuf:"varint,3,opt,name=total_micros,json=totalMicros,proto3" json:"total_micros,omitempty"`
+	// Requests and reads that were refused with `OVERLOADED` before they were sent.
+	Shed          uint64 `protobuf:"varint,4,opt,name=shed,proto3" json:"shed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PriorityTraffic) Reset() {
+	*x = PriorityTraffic{}
+	mi := &file_paycore_v1_cluster_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PriorityTraffic) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PriorityTraffic) ProtoMessage() {}
+
+func (x *PriorityTraffic) ProtoReflect() protoreflect.Message {
+	mi := &file_paycore_v1_cluster_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PriorityTraffic.ProtoReflect.Descriptor instead.
+func (*PriorityTraffic) Descriptor() ([]byte, []int) {
+	return file_paycore_v1_cluster_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *PriorityTraffic) GetPriority() string {
+	if x != nil {
+		return x.Priority
+	}
+	return ""
+}
+
+func (x *PriorityTraffic) GetCalls() uint64 {
+	if x != nil {
+		return x.Calls
+	}
+	return 0
+}
+
+func (x *PriorityTraffic) GetTotalMicros() uint64 {
+	if x != nil {
+		return x.TotalMicros
+	}
+	return 0
+}
+
+func (x *PriorityTraffic) GetShed() uint64 {
+	if x != nil {
+		return x.Shed
+	}
+	return 0
+}
+
 // The calls that took longer than the previous bucket's bound, and at most this one's.
 type LatencyBucket struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -493,7 +575,7 @@ type LatencyBucket struct {
 
 func (x *LatencyBucket) Reset() {
 	*x = LatencyBucket{}
-	mi := &file_paycore_v1_cluster_proto_msgTypes[6]
+	mi := &file_paycore_v1_cluster_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -505,7 +587,7 @@ func (x *LatencyBucket) String() string {
 func (*LatencyBucket) ProtoMessage() {}
 
 func (x *LatencyBucket) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_cluster_proto_msgTypes[6]
+	mi := &file_paycore_v1_cluster_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -518,7 +600,7 @@ func (x *LatencyBucket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LatencyBucket.ProtoReflect.Descriptor instead.
 func (*LatencyBucket) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_cluster_proto_rawDescGZIP(), []int{6}
+	return file_paycore_v1_cluster_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *LatencyBucket) GetMaxMicros() uint64 {
@@ -548,7 +630,7 @@ type MoveLeaderRequest struct {
 
 func (x *MoveLeaderRequest) Reset() {
 	*x = MoveLeaderRequest{}
-	mi := &file_paycore_v1_cluster_proto_msgTypes[7]
+	mi := &file_paycore_v1_cluster_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -560,7 +642,7 @@ func (x *MoveLeaderRequest) String() string {
 func (*MoveLeaderRequest) ProtoMessage() {}
 
 func (x *MoveLeaderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_cluster_proto_msgTypes[7]
+	mi := &file_paycore_v1_cluster_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -573,7 +655,7 @@ func (x *MoveLeaderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveLeaderRequest.ProtoReflect.Descriptor instead.
 func (*MoveLeaderRequest) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_cluster_proto_rawDescGZIP(), []int{7}
+	return file_paycore_v1_cluster_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *MoveLeaderRequest) GetShard() uint32 {
@@ -601,7 +683,7 @@ type DrainNodeRequest struct {
 
 func (x *DrainNodeRequest) Reset() {
 	*x = DrainNodeRequest{}
-	mi := &file_paycore_v1_cluster_proto_msgTypes[8]
+	mi := &file_paycore_v1_cluster_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -613,7 +695,7 @@ func (x *DrainNodeRequest) String() string {
 func (*DrainNodeRequest) ProtoMessage() {}
 
 func (x *DrainNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_cluster_proto_msgTypes[8]
+	mi := &file_paycore_v1_cluster_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -626,7 +708,7 @@ func (x *DrainNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainNodeRequest.ProtoReflect.Descriptor instead.
 func (*DrainNodeRequest) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_cluster_proto_rawDescGZIP(), []int{8}
+	return file_paycore_v1_cluster_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *DrainNodeRequest) GetNodeId() uint64 {
@@ -647,7 +729,7 @@ type UndrainNodeRequest struct {
 
 func (x *UndrainNodeRequest) Reset() {
 	*x = UndrainNodeRequest{}
-	mi := &file_paycore_v1_cluster_proto_msgTypes[9]
+	mi := &file_paycore_v1_cluster_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -659,7 +741,7 @@ func (x *UndrainNodeRequest) String() string {
 func (*UndrainNodeRequest) ProtoMessage() {}
 
 func (x *UndrainNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_cluster_proto_msgTypes[9]
+	mi := &file_paycore_v1_cluster_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -672,7 +754,7 @@ func (x *UndrainNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndrainNodeRequest.ProtoReflect.Descriptor instead.
 func (*UndrainNodeRequest) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_cluster_proto_rawDescGZIP(), []int{9}
+	return file_paycore_v1_cluster_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *UndrainNodeRequest) GetNodeId() uint64 {
@@ -693,7 +775,7 @@ type ClusterChange struct {
 
 func (x *ClusterChange) Reset() {
 	*x = ClusterChange{}
-	mi := &file_paycore_v1_cluster_proto_msgTypes[10]
+	mi := &file_paycore_v1_cluster_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -705,7 +787,7 @@ func (x *ClusterChange) String() string {
 func (*ClusterChange) ProtoMessage() {}
 
 func (x *ClusterChange) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_cluster_proto_msgTypes[10]
+	mi := &file_paycore_v1_cluster_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -718,7 +800,7 @@ func (x *ClusterChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterChange.ProtoReflect.Descriptor instead.
 func (*ClusterChange) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_cluster_proto_rawDescGZIP(), []int{10}
+	return file_paycore_v1_cluster_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ClusterChange) GetIsNew() bool {
@@ -765,13 +847,21 @@ const file_paycore_v1_cluster_proto_rawDesc = "" +
 	"\anode_id\x18\x01 \x01(\x04R\x06nodeId\x12\x19\n" +
 	"\bis_voter\x18\x02 \x01(\bR\aisVoter\x12\x15\n" +
 	"\x03lag\x18\x03 \x01(\x04H\x00R\x03lag\x88\x01\x01B\x06\n" +
-	"\x04_lag\"\xcc\x01\n" +
+	"\x04_lag\"\x89\x02\n" +
 	"\x0eGatewayTraffic\x129\n" +
 	"\x06uptime\x18\x01 \x01(\v2\x19.google.protobuf.DurationB\x06\x8a\xb5\x18\x02\b\x01R\x06uptime\x12\x16\n" +
 	"\x06posted\x18\x02 \x01(\x04R\x06posted\x12\x1a\n" +
 	"\brejected\x18\x03 \x01(\x04R\brejected\x12\x16\n" +
 	"\x06failed\x18\x04 \x01(\x04R\x06failed\x123\n" +
-	"\alatency\x18\x05 \x03(\v2\x19.paycore.v1.LatencyBucketR\alatency\"D\n" +
+	"\alatency\x18\x05 \x03(\v2\x19.paycore.v1.LatencyBucketR\alatency\x12;\n" +
+	"\n" +
+	"priorities\x18\x06 \x03(\v2\x1b.paycore.v1.PriorityTrafficR\n" +
+	"priorities\"z\n" +
+	"\x0fPriorityTraffic\x12\x1a\n" +
+	"\bpriority\x18\x01 \x01(\tR\bpriority\x12\x14\n" +
+	"\x05calls\x18\x02 \x01(\x04R\x05calls\x12!\n" +
+	"\ftotal_micros\x18\x03 \x01(\x04R\vtotalMicros\x12\x12\n" +
+	"\x04shed\x18\x04 \x01(\x04R\x04shed\"D\n" +
 	"\rLatencyBucket\x12\x1d\n" +
 	"\n" +
 	"max_micros\x18\x01 \x01(\x04R\tmaxMicros\x12\x14\n" +
@@ -808,7 +898,7 @@ func file_paycore_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_paycore_v1_cluster_proto_rawDescData
 }
 
-var file_paycore_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
+var file_paycore_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
 var file_paycore_v1_cluster_proto_goTypes = []any{
 	(*GetClusterRequest)(nil),   // 0: paycore.v1.GetClusterRequest
 	(*ClusterStatus)(nil),       // 1: paycore.v1.ClusterStatus
@@ -816,34 +906,36 @@ var file_paycore_v1_cluster_proto_goTypes = []any{
 	(*ClusterShard)(nil),        // 3: paycore.v1.ClusterShard
 	(*ClusterReplica)(nil),      // 4: paycore.v1.ClusterReplica
 	(*GatewayTraffic)(nil),      // 5: paycore.v1.GatewayTraffic
-	(*LatencyBucket)(nil),       // 6: paycore.v1.LatencyBucket
-	(*MoveLeaderRequest)(nil),   // 7: paycore.v1.MoveLeaderRequest
-	(*DrainNodeRequest)(nil),    // 8: paycore.v1.DrainNodeRequest
-	(*UndrainNodeRequest)(nil),  // 9: paycore.v1.UndrainNodeRequest
-	(*ClusterChange)(nil),       // 10: paycore.v1.ClusterChange
-	(*durationpb.Duration)(nil), // 11: google.protobuf.Duration
+	(*PriorityTraffic)(nil),     // 6: paycore.v1.PriorityTraffic
+	(*LatencyBucket)(nil),       // 7: paycore.v1.LatencyBucket
+	(*MoveLeaderRequest)(nil),   // 8: paycore.v1.MoveLeaderRequest
+	(*DrainNodeRequest)(nil),    // 9: paycore.v1.DrainNodeRequest
+	(*UndrainNodeRequest)(nil),  // 10: paycore.v1.UndrainNodeRequest
+	(*ClusterChange)(nil),       // 11: paycore.v1.ClusterChange
+	(*durationpb.Duration)(nil), // 12: google.protobuf.Duration
 }
 var file_paycore_v1_cluster_proto_depIdxs = []int32{
 	2,  // 0: paycore.v1.ClusterStatus.nodes:type_name -> paycore.v1.ClusterNode
 	3,  // 1: paycore.v1.ClusterStatus.shards:type_name -> paycore.v1.ClusterShard
 	5,  // 2: paycore.v1.ClusterStatus.traffic:type_name -> paycore.v1.GatewayTraffic
-	11, // 3: paycore.v1.ClusterNode.uptime:type_name -> google.protobuf.Duration
+	12, // 3: paycore.v1.ClusterNode.uptime:type_name -> google.protobuf.Duration
 	4,  // 4: paycore.v1.ClusterShard.replicas:type_name -> paycore.v1.ClusterReplica
-	11, // 5: paycore.v1.GatewayTraffic.uptime:type_name -> google.protobuf.Duration
-	6,  // 6: paycore.v1.GatewayTraffic.latency:type_name -> paycore.v1.LatencyBucket
-	0,  // 7: paycore.v1.Cluster.GetCluster:input_type -> paycore.v1.GetClusterRequest
-	7,  // 8: paycore.v1.Cluster.MoveLeader:input_type -> paycore.v1.MoveLeaderRequest
-	8,  // 9: paycore.v1.Cluster.DrainNode:input_type -> paycore.v1.DrainNodeRequest
-	9,  // 10: paycore.v1.Cluster.UndrainNode:input_type -> paycore.v1.UndrainNodeRequest
-	1,  // 11: paycore.v1.Cluster.GetCluster:output_type -> paycore.v1.ClusterStatus
-	10, // 12: paycore.v1.Cluster.MoveLeader:output_type -> paycore.v1.ClusterChange
-	10, // 13: paycore.v1.Cluster.DrainNode:output_type -> paycore.v1.ClusterChange
-	10, // 14: paycore.v1.Cluster.UndrainNode:output_type -> paycore.v1.ClusterChange
-	11, // [11:15] is the sub-list for method output_type
-	7,  // [7:11] is the sub-list for method input_type
-	7,  // [7:7] is the sub-list for extension type_name
-	7,  // [7:7] is the sub-list for extension extendee
-	0,  // [0:7] is the sub-list for field type_name
+	12, // 5: paycore.v1.GatewayTraffic.uptime:type_name -> google.protobuf.Duration
+	7,  // 6: paycore.v1.GatewayTraffic.latency:type_name -> paycore.v1.LatencyBucket
+	6,  // 7: paycore.v1.GatewayTraffic.priorities:type_name -> paycore.v1.PriorityTraffic
+	0,  // 8: paycore.v1.Cluster.GetCluster:input_type -> paycore.v1.GetClusterRequest
+	8,  // 9: paycore.v1.Cluster.MoveLeader:input_type -> paycore.v1.MoveLeaderRequest
+	9,  // 10: paycore.v1.Cluster.DrainNode:input_type -> paycore.v1.DrainNodeRequest
+	10, // 11: paycore.v1.Cluster.UndrainNode:input_type -> paycore.v1.UndrainNodeRequest
+	1,  // 12: paycore.v1.Cluster.GetCluster:output_type -> paycore.v1.ClusterStatus
+	11, // 13: paycore.v1.Cluster.MoveLeader:output_type -> paycore.v1.ClusterChange
+	11, // 14: paycore.v1.Cluster.DrainNode:output_type -> paycore.v1.ClusterChange
+	11, // 15: paycore.v1.Cluster.UndrainNode:output_type -> paycore.v1.ClusterChange
+	12, // [12:16] is the sub-list for method output_type
+	8,  // [8:12] is the sub-list for method input_type
+	8,  // [8:8] is the sub-list for extension type_name
+	8,  // [8:8] is the sub-list for extension extendee
+	0,  // [0:8] is the sub-list for field type_name
 }
 
 func init() { file_paycore_v1_cluster_proto_init() }
@@ -860,7 +952,7 @@ func file_paycore_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_paycore_v1_cluster_proto_rawDesc), len(file_paycore_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   11,
+			NumMessages:   12,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
