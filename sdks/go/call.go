@@ -11,8 +11,11 @@ import (
 	v1 "paycore/v1"
 )
 
-// The largest message that a gateway takes.
-const messageBytesMax = 4 << 20
+const (
+	// The largest message that a gateway takes.
+	messageBytesMax   = 4 << 20
+	multiTransferPath = "/paycore.v1.Payments/MultiTransfer"
+)
 
 // NewIdempotencyKey returns a UUIDv7. Store it with the intent to pay before the first call, so that it survives a restart.
 func NewIdempotencyKey() string {
@@ -64,8 +67,7 @@ func (c *Client) invoke(ctx context.Context, path string, rule rule, request, re
 		if outcome, f := link.share(ctx, c.headers, call); f != nil {
 			return f
 		} else if outcome != nil {
-			proto.Merge(response, outcome.GetPosted())
-			return failureOfOutcome(outcome)
+			return readOutcome(outcome, response)
 		}
 		return call.sendAlone(c.outgoing(ctx, call), link, response)
 	})
@@ -80,8 +82,27 @@ func (c *Client) invoke(ctx context.Context, path string, rule rule, request, re
 	return err
 }
 
+// readOutcome turns a frame's outcome into the answer of a single call.
+func readOutcome(outcome *v1.Outcome, response proto.Message) *failure {
+	if f := failureOfOutcome(outcome); f != nil {
+		return f
+	}
+	// An earlier attempt may have left part of an answer.
+	proto.Reset(response)
+	if signed, isSigned := response.(*v1.SignedResponse); isSigned {
+		// What was just decoded can be encoded.
+		signed.Response, _ = proto.Marshal(outcome.GetPosted())
+	} else {
+		proto.Merge(response, outcome.GetPosted())
+	}
+	return nil
+}
+
 func (c *Client) prepare(ctx context.Context, path string, rule rule, request proto.Message) (*call, *failure) {
-	call := &call{retries: retries{rule: rule}, path: path, slot: slots[path]}
+	call := &call{retries: retries{rule: rule, hasLegs: path == multiTransferPath}, path: path, slot: slots[path]}
+	if signed, isSigned := request.(*v1.SignedRequest); isSigned {
+		call.slot, call.hasLegs = signedSlot(signed.GetMethod()), signed.GetMethod() == multiTransferPath
+	}
 	if rule == keyed {
 		field := request.ProtoReflect().Descriptor().Fields().ByName("idempotency_key")
 		if call.key = request.ProtoReflect().Get(field).String(); call.key == "" {

@@ -107,6 +107,30 @@ func TestAPartlyPaidTransferIsNoRejection(t *testing.T) {
 	})
 }
 
+func TestReturnedLegsAreARejectionOnlyIfNoneCanHaveBeenPaid(t *testing.T) {
+	returned := func(metadata map[string]string) *v1.Outcome {
+		return &v1.Outcome{Result: &v1.Outcome_Rejected{Rejected: &v1.Rejected{Code: CodeReturned, Metadata: metadata}}}
+	}
+	// A single transfer, and a multi-leg transfer of which every leg came back.
+	for _, metadata := range []map[string]string{{"legs": "1"}, {"legs": "3", "returned_legs": "0,1", "paid_legs": ""}} {
+		_, err := Result(returned(metadata))
+		errorAs[*RejectedError](t, err)
+	}
+	// A lookup may lack the paid legs, and an older gateway sends only the mask.
+	for want, metadata := range map[string]map[string]string{"map[0:]": {"legs": "1", "returned_legs": "0"}, "map[1: 3:]": {"legs": "10"}} {
+		_, err := Result(returned(metadata))
+		equal(t, "the returned legs", fmt.Sprint(errorAs[*PartlyPaidError](t, err).ReturnedLegs), want)
+	}
+	old := (&fake{
+		pay:   func(*v1.TransferRequest) (*v1.Outcome, error) { return returned(map[string]string{"legs": "1"}), nil },
+		other: func(string, grpc.ServerStream) error { return coded(CodeReturned, map[string]string{"legs": "1"}) },
+	}).start(t)
+	bothWays(t, func(t *testing.T, ctx context.Context) {
+		_, err := connect(t, Config{}, old).MultiTransfer(ctx, nil)
+		equal(t, "the returned legs", fmt.Sprint(errorAs[*PartlyPaidError](t, err).ReturnedLegs), "map[0:]")
+	})
+}
+
 // cutOnce loses its first answer.
 func cutOnce(t *testing.T, response proto.Message) *fake {
 	var wasCut atomic.Bool

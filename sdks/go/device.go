@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/base64"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -19,9 +18,14 @@ const (
 	signedPath    = "/paycore.v1.SignedCalls/SendSigned"
 )
 
-// A frame takes no other signed call.
-var signedInFrames = []string{
-	"/paycore.v1.Payments/Transfer", "/paycore.v1.Payments/MultiTransfer", "/paycore.v1.Payments/PlaceHold", "/paycore.v1.Envelopes/CreateEnvelope",
+// signedSlot returns the slot for a signed call of a method. A frame takes only four such methods.
+func signedSlot(path string) slot {
+	switch path {
+	case "/paycore.v1.Payments/Transfer", multiTransferPath, "/paycore.v1.Payments/PlaceHold", "/paycore.v1.Envelopes/CreateEnvelope":
+		return slots[signedPath]
+	default:
+		return slot{}
+	}
 }
 
 // Device is an enrolled key of a wallet.
@@ -83,10 +87,7 @@ func (call *call) sign(ctx context.Context, device *Device) *failure {
 	if err != nil {
 		return fail(refused, CodeInvalidField, "the signature cannot be encoded: %v", err)
 	}
-	call.slot = slot{}
-	if slices.Contains(signedInFrames, call.path) {
-		call.slot = slots[signedPath]
-	}
+	call.slot = signedSlot(call.path)
 	call.path, call.body, call.isSigned = signedPath, body, true
 	return nil
 }

@@ -2,6 +2,7 @@ package paycore
 
 import (
 	"errors"
+	"math/bits"
 	"strconv"
 	"strings"
 	"time"
@@ -38,7 +39,7 @@ func (d *Details) describe() string {
 // RejectedError is the ledger's final answer to a key: no money moved. Fix the cause, and use a new key. A read of a missing
 // object is also rejected.
 //
-// There are two exceptions. [CodeKeyReused] means that another request has the key, and may have moved money. After
+// There are exceptions. After [CodeKeyReused] or [CodeKeyTooOld], an earlier request with the key may have moved money. After
 // [CodeSignatureInvalid], [CodeSignatureExpired] or [CodeDeviceKeyNotFound], sign again and keep the key.
 type RejectedError struct {
 	Details
@@ -55,14 +56,15 @@ type PartlyPaidError struct {
 	// ReturnedLegs has the error code of each returned leg, by its index in the request. Below feature level 3, the codes
 	// and Transfer can be empty.
 	ReturnedLegs map[int]string
-	PaidLegs     []int
-	Transfer     string
+	// PaidLegs is empty if the gateway did not name them. All legs that are not in ReturnedLegs are paid.
+	PaidLegs []int
+	Transfer string
 }
 
 func (e *PartlyPaidError) Error() string { return "paycore: " + e.describe() }
 
 // RefusedError says that the request is invalid, is not allowed, is too new for the gateways, or names an unknown alias,
-// table or outcome. This call applied nothing, and its key is still free.
+// table or outcome. This call applied nothing. It does not settle an earlier call with the same key.
 type RefusedError struct {
 	Details
 	Violations []*v1.FieldViolation
@@ -70,14 +72,17 @@ type RefusedError struct {
 
 func (e *RefusedError) Error() string { return "paycore: " + e.describe() }
 
-// UnavailableError says that this call applied nothing. Send it again later, with the same key.
+// UnavailableError says that this call applied nothing. Send it again later, with the same key. It does not settle an earlier
+// call with that key.
 type UnavailableError struct {
 	Details
 	// RetryAfter is the wait that the gateway asked for, if any.
 	RetryAfter time.Duration
 }
 
-func (e *UnavailableError) Error() string { return "paycore: " + e.describe() + "; nothing was done" }
+func (e *UnavailableError) Error() string {
+	return "paycore: " + e.describe() + "; this call applied nothing"
+}
 
 // OutcomeUnknownError says that the request may have been applied. Send it again with IdempotencyKey until it succeeds or
 // is rejected. Its code is always [CodeOutcomeUnknown].
@@ -109,7 +114,7 @@ func (f *failure) verdict(key string, mayBeApplied bool) error {
 	details := f.Details
 	details.IdempotencyKey = key
 	switch {
-	case f.kind == rejected && f.Code == CodeReturned && f.Metadata["paid_legs"] != "":
+	case f.kind == rejected && f.Code == CodeReturned && f.mayHavePaidLegs():
 		return partlyPaid(details)
 	case f.kind == rejected:
 		return &RejectedError{Details: details, Replayed: f.replayed}
@@ -126,6 +131,19 @@ func (f *failure) verdict(key string, mayBeApplied bool) error {
 	}
 }
 
+// mayHavePaidLegs reads the metadata of RETURNED. A lookup can lack paid_legs, and an older gateway sends only the mask.
+func (f *failure) mayHavePaidLegs() bool {
+	if paid, isKnown := f.Metadata["paid_legs"]; isKnown {
+		return paid != ""
+	}
+	return f.hasLegs || f.Metadata["returned_legs"] != "" || returnedMask(f.Details) > 1
+}
+
+func returnedMask(details Details) uint64 {
+	mask, _ := strconv.ParseUint(details.Metadata["legs"], 10, 64)
+	return mask
+}
+
 func partlyPaid(details Details) error {
 	legs := func(name string) (indexes []int) {
 		for text := range strings.SplitSeq(details.Metadata[name], ",") {
@@ -136,6 +154,9 @@ func partlyPaid(details Details) error {
 		return indexes
 	}
 	returned, reasons := map[int]string{}, details.Metadata["returned_reasons"]
+	for mask := returnedMask(details); mask != 0; mask &= mask - 1 {
+		returned[bits.TrailingZeros64(mask)] = ""
+	}
 	for _, index := range legs("returned_legs") {
 		returned[index], reasons, _ = strings.Cut(reasons, ",")
 	}

@@ -40,6 +40,8 @@ type failure struct {
 	replayed   bool
 	retryAfter time.Duration
 	violations []*v1.FieldViolation
+	// hasLegs says that the request is known to be a multi-leg transfer.
+	hasLegs bool
 }
 
 func fail(kind kind, code, format string, arguments ...any) *failure {

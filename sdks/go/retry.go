@@ -35,6 +35,8 @@ const (
 type retries struct {
 	rule rule
 	key  string
+	// hasLegs is set for a multi-leg transfer.
+	hasLegs bool
 	// mayBeApplied is never cleared: a retry that was not applied proves nothing about an earlier attempt. Neither does a
 	// refusal, because an API key may be revoked between the two.
 	mayBeApplied bool
@@ -69,6 +71,7 @@ func (r *retries) run(ctx context.Context, c *Client, attempt attempt) error {
 			return nil
 		}
 		r.count++
+		f.hasLegs = r.hasLegs
 		r.mayBeApplied = r.mayBeApplied || f.kind == unknown && r.rule != read && r.rule != longRead
 		// A rate limit is the tenant's, and a cancellation the caller's: neither says anything against this gateway.
 		if !f.isFinal() && f.Code != CodeRateLimited && !errors.Is(ctx.Err(), context.Canceled) {

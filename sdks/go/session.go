@@ -24,7 +24,7 @@ const (
 	sessionPath = "/paycore.v1.Payments/Session"
 	// The calls that a session has queued or in flight. Further callers wait, within their deadlines.
 	sessionCallsMax = 8192
-	// A frame ends at either limit. Its response then fits a message, even if every request is rejected.
+	// A frame ends at either limit. The gateway ranks a frame of more calls as bulk work, behind every single payment.
 	frameCallsMax = 1024
 	frameBytesMax = 1 << 20
 	// A larger request gains nothing from sharing.

@@ -8,6 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
+
 	v1 "paycore/v1"
 )
 
@@ -45,6 +48,32 @@ func TestConcurrentCallsShareFramesUpToABound(t *testing.T) {
 	equal(t, "streams and calls", len(gateway.paths), 1)
 	if len(gateway.frames) > sessionCallsMax/10 {
 		t.Errorf("%d calls took %d frames", sessionCallsMax, len(gateway.frames))
+	}
+}
+
+// The gateway ranks a frame of more than 1,024 requests as bulk work.
+func TestAFrameStaysAtThePriorityOfSingleCalls(t *testing.T) {
+	s := &session{queue: make(chan *sharedCall, 2_000)}
+	for range cap(s.queue) {
+		s.queue <- &sharedCall{call: new(call)}
+	}
+	equal(t, "the first frame", len(s.gather(<-s.queue)), 1_024)
+	equal(t, "the second frame", len(s.gather(<-s.queue)), 976)
+}
+
+func TestAForwardedSignedCallSharesAFrameOnlyIfItsMethodMay(t *testing.T) {
+	gateway := (&fake{
+		pay: func(*v1.TransferRequest) (*v1.Outcome, error) { return outcome("posted", "shared"), nil },
+		other: func(_ string, stream grpc.ServerStream) error {
+			return stream.SendMsg(&v1.SignedResponse{Response: must(proto.Marshal(&v1.Posted{Transfer: "alone"}))})
+		},
+	}).start(t)
+	client := connect(t, Config{}, gateway)
+	for method, want := range map[string]string{"/paycore.v1.Payments/Transfer": "shared", "/paycore.v1.Customers/Pay": "alone"} {
+		var posted v1.Posted
+		answer := must(client.SendSigned(t.Context(), &v1.SignedRequest{Method: method}))
+		equal(t, "decoding", proto.Unmarshal(answer.Response, &posted), nil)
+		equal(t, method, posted.Transfer, want)
 	}
 }
 

@@ -85,7 +85,10 @@ func (w *Webhook) Verify(body []byte, header http.Header) (*WebhookEvent, error)
 		Algorithm         string
 		Nonce, Ciphertext []byte
 	}
-	if err := errors.Join(json.Unmarshal(body, &event), json.Unmarshal(event.Data, &data)); err != nil {
+	if err = json.Unmarshal(body, &event); err == nil {
+		err = json.Unmarshal(event.Data, &data)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("%w: the body is not an encrypted event: %w", ErrWebhook, err)
 	}
 	if data.Algorithm != webhookAlgorithm {

@@ -60,6 +60,9 @@ func methods(api *protogen.Plugin, additions map[string]bool) []byte {
 				writeIterator(out, method)
 				for index := range commands.Len() {
 					if command := commands.Get(index); command.Message().FullName() == method.Input.Desc.FullName() {
+						if name := method.Output.Desc.Name(); name != "Posted" && name != "SignedResponse" {
+							log.Fatalf("%s can share a frame, but returns %s; extend the SDK's readOutcome", method.GoName, name)
+						}
 						writeSlot(&slots, path, command, additions)
 					}
 				}
