@@ -641,6 +641,8 @@ class EventType(StrEnum):
     CUSTOMER_CHANGED = "paycore.customer.changed.v1"
     CUSTOMER_PASSWORD_CHANGED = "paycore.customer.password_changed.v1"
     CUSTOMER_PASSWORD_LOCKED = "paycore.customer.password_locked.v1"
+    DEVICE_KEY_CREATED = "paycore.device_key.created.v1"
+    DEVICE_KEY_REVOKED = "paycore.device_key.revoked.v1"
     ENVELOPE_CLOSED = "paycore.envelope.closed.v1"
     ENVELOPE_CREATED = "paycore.envelope.created.v1"
     ENVELOPE_EMPTIED = "paycore.envelope.emptied.v1"

@@ -260,6 +260,10 @@ class Operations:
         """Disputes a purchase."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}/credit-lines/{credit_line}/activities/{activity}:dispute", "keyed", [id, credit_line, activity], body=body), options)
 
+    def divide_feed(self, body: m.DivideFeed, **options: Unpack[Options]) -> m.DivideFeedResponse:
+        """Divides the feed into parts, and returns a cursor for each."""
+        return self._transport.json(Request("POST", "/v1/feed:divide", "read", body=body), options)
+
     def download_bill(self, id: str, date: str, query: m.DownloadBillQuery, **options: Unpack[Options]) -> bytes:
         """Download a daily bill."""
         return self._transport.download(Request("GET", "/v1/accounts/{id}/bills/{date}/csv", "read", [id, date], query=query), options)
@@ -1208,6 +1212,10 @@ class Operations:
     def watch_feed(self, query: m.WatchFeedQuery | None = None, **options: Unpack[StreamOptions]) -> Generator[Message[Any], None, None]:
         """Stream the tenant's events."""
         return self._transport.stream(Request("GET", "/v1/feed", "read", query=query), options, resumes=True)
+
+    def watch_feed_batches(self, query: m.WatchFeedBatchesQuery | None = None, **options: Unpack[StreamOptions]) -> Generator[Message[m.FeedBatch], None, None]:
+        """Stream the tenant's events in batches."""
+        return self._transport.stream(Request("GET", "/v1/feed/batches", "read", query=query), options, resumes=True)
 
     def withdraw(self, id: str, card: str, body: m.Withdraw, **options: Unpack[WriteOptions]) -> m.Posted:
         """Withdraws from an account to a bound card, for a fee of 0.1% by default."""

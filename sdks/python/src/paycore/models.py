@@ -1393,6 +1393,27 @@ class DismissObjection(TypedDict):
     """Dismisses an objection."""
 
 
+class DivideFeed(TypedDict):
+    """Divides the feed, or changes its number of parts."""
+
+    cursors: NotRequired[list[str]]
+    """
+    Where the parts continue: one cursor of the whole feed, or the last cursor of every present part, in any order. Stop their
+    consumers first. Without cursors, the parts start at `since`, or with the first event.
+    """
+    parts: int
+    """The number of parts, at most the cluster's number of shards."""
+    since_time: NotRequired[str]
+    """Start with the events at or after this log time. Ignored if there are cursors."""
+
+
+class DivideFeedResponse(TypedDict):
+    """The parts of the feed."""
+
+    cursors: list[str]
+    """One cursor for each part."""
+
+
 class DownloadBillQuery(TypedDict):
     kind: BillKind
     """The kind of bill"""
@@ -2747,6 +2768,19 @@ class PrepayCreditPlan(TypedDict):
     """A bound card to pay from. Defaults to the wallet."""
     lower_payment: NotRequired[bool]
     """Keep the plan's end and lower its payment, instead of shortening it."""
+
+
+class PriorityTraffic(TypedDict):
+    """How long the calls of one priority took, and how much of it was shed under overload."""
+
+    calls: int
+    """The calls that reached a leader or waited for one. A batch is one call, of its lowest priority."""
+    priority: str
+    """`finishing`, `merchant`, `payment`, `bulk` or `view`."""
+    shed: int
+    """Requests and reads that were refused with `OVERLOADED` before they were sent."""
+    total_micros: int
+    """The sum of their durations, in microseconds."""
 
 
 class PromoteService(TypedDict):
@@ -4240,9 +4274,18 @@ class WalletLimit(TypedDict):
     """What this account has used, including payments under way."""
 
 
+class WatchFeedBatchesQuery(TypedDict):
+    cursor: NotRequired[str]
+    """Continue after this cursor, in its part of the feed"""
+    since: NotRequired[str]
+    """Without a cursor, start at this log time instead of the first event"""
+    types: NotRequired[list[str]]
+    """Only events of these types, such as `charge.paid` or `charge.*`"""
+
+
 class WatchFeedQuery(TypedDict):
     cursor: NotRequired[str]
-    """Continue after this cursor"""
+    """Continue after this cursor, in its part of the feed"""
     since: NotRequired[str]
     """Without a cursor, start at this log time instead of the first event"""
     types: NotRequired[list[str]]
@@ -5467,6 +5510,8 @@ class GatewayTraffic(TypedDict):
     """How long calls took, in ascending order. A batch is one call."""
     posted: int
     """Requests that the ledger posted."""
+    priorities: list[PriorityTraffic]
+    """The same calls by priority, most urgent first."""
     rejected: int
     """Requests that the ledger rejected, or that were invalid."""
     uptime_ms: int
@@ -7317,6 +7362,15 @@ class EventList(TypedDict):
     """The cursor for later events, including those that have not occurred yet. Empty if there has been no event."""
     position: Position
     """The log position of this read."""
+
+
+class FeedBatch(TypedDict):
+    """Consecutive events of the feed."""
+
+    cursor: str
+    """Resumes the feed after this batch, on any gateway."""
+    events: list[CloudEvent]
+    """At most 1,000 events. Empty in the first batch, and when only filtered events have passed."""
 
 
 class ListTenantEventsResponse(TypedDict):

@@ -297,6 +297,11 @@ export class Operations {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/credit-lines/{credit_line}/activities/{activity}:dispute", safety: "keyed", ids: [id, creditLine, activity], body }, options);
   }
 
+  /** Divides the feed into parts, and returns a cursor for each. */
+  divideFeed(body: Input<Schemas["DivideFeed"]>, options?: Options): Promise<Schemas["DivideFeedResponse"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/feed:divide", safety: "read", body }, options);
+  }
+
   /** Download a daily bill. */
   downloadBill(id: string, date: string, query: Input<Schemas["DownloadBillQuery"]>, options?: Options): Promise<Uint8Array> {
     return this.#transport.download({ method: "GET", route: "/v1/accounts/{id}/bills/{date}/csv", safety: "read", ids: [id, date], query }, options);
@@ -1475,6 +1480,11 @@ export class Operations {
   /** Stream the tenant's events. */
   watchFeed(query: Input<Schemas["WatchFeedQuery"]> = {}, options?: StreamOptions): AsyncGenerator<Message<unknown>, void> {
     return this.#transport.stream({ method: "GET", route: "/v1/feed", safety: "read", query }, options, true);
+  }
+
+  /** Stream the tenant's events in batches. */
+  watchFeedBatches(query: Input<Schemas["WatchFeedBatchesQuery"]> = {}, options?: StreamOptions): AsyncGenerator<Message<Schemas["FeedBatch"]>, void> {
+    return this.#transport.stream({ method: "GET", route: "/v1/feed/batches", safety: "read", query }, options, true);
   }
 
   /** Withdraws from an account to a bound card, for a fee of 0.1% by default. */

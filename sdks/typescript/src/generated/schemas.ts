@@ -2212,6 +2212,23 @@ export interface Schemas {
     /** Why, for the lender: 1 to 200 bytes. */
     reason: string;
   };
+  /** Divides the feed, or changes its number of parts. */
+  DivideFeed: {
+    /**
+     * Where the parts continue: one cursor of the whole feed, or the last cursor of every present part, in any order. Stop their
+     *   consumers first. Without cursors, the parts start at `since`, or with the first event.
+     */
+    cursors?: string[];
+    /** The number of parts, at most the cluster's number of shards. */
+    parts: bigint;
+    /** Start with the events at or after this log time. Ignored if there are cursors. */
+    since_time?: string;
+  };
+  /** The parts of the feed. */
+  DivideFeedResponse: {
+    /** One cursor for each part. */
+    cursors: string[];
+  };
   DownloadBillQuery: {
     /** The kind of bill */
     kind: Schemas["BillKind"];
@@ -2497,6 +2514,13 @@ export interface Schemas {
     /** The latest scaling. Absent before the first. */
     scaling?: Schemas["Scaling"];
   };
+  /** Consecutive events of the feed. */
+  FeedBatch: {
+    /** Resumes the feed after this batch, on any gateway. */
+    cursor: string;
+    /** At most 1,000 events. Empty in the first batch, and when only filtered events have passed. */
+    events: Schemas["CloudEvent"][];
+  };
   FindChargeQuery: {
     /** Allow a stale read. By default the response reflects every write acknowledged before the request. */
     stale_ok?: boolean;
@@ -2545,6 +2569,8 @@ export interface Schemas {
     latency: Schemas["LatencyBucket"][];
     /** Requests that the ledger posted. */
     posted: bigint;
+    /** The same calls by priority, most urgent first. */
+    priorities: Schemas["PriorityTraffic"][];
     /** Requests that the ledger rejected, or that were invalid. */
     rejected: bigint;
     /** The time since the gateway started. */
@@ -4360,6 +4386,17 @@ export interface Schemas {
     /** Keep the plan's end and lower its payment, instead of shortening it. */
     lower_payment?: boolean;
   };
+  /** How long the calls of one priority took, and how much of it was shed under overload. */
+  PriorityTraffic: {
+    /** The calls that reached a leader or waited for one. A batch is one call, of its lowest priority. */
+    calls: bigint;
+    /** `finishing`, `merchant`, `payment`, `bulk` or `view`. */
+    priority: string;
+    /** Requests and reads that were refused with `OVERLOADED` before they were sent. */
+    shed: bigint;
+    /** The sum of their durations, in microseconds. */
+    total_micros: bigint;
+  };
   /** An error response (RFC 9457 problem details). */
   Problem: {
     /** The error code. It is stable, and equals the gRPC `ErrorInfo` reason. */
@@ -6145,8 +6182,16 @@ export interface Schemas {
     /** What this account has used, including payments under way. */
     used?: Schemas["Balance"];
   };
+  WatchFeedBatchesQuery: {
+    /** Continue after this cursor, in its part of the feed */
+    cursor?: string;
+    /** Without a cursor, start at this log time instead of the first event */
+    since?: string;
+    /** Only events of these types, such as `charge.paid` or `charge.*` */
+    types?: string[];
+  };
   WatchFeedQuery: {
-    /** Continue after this cursor */
+    /** Continue after this cursor, in its part of the feed */
     cursor?: string;
     /** Without a cursor, start at this log time instead of the first event */
     since?: string;
