@@ -17,6 +17,7 @@ use crate::workloads::{BATCHES, OPERATIONS};
 const ENVELOPES: u64 = 200;
 const SHARES: u64 = 3 * ENVELOPES;
 
+#[allow(clippy::default_trait_access, reason = "naming the lane would add a dependency")]
 pub(crate) fn answer_crowd() {
     let mut cluster = Cluster::new(1);
     send(&mut cluster, ENVELOPES, 3);
@@ -60,6 +61,7 @@ fn late_claims(leader: &mut LeaderState, ledger: &Ledger) {
         deadline_ms: 1,
         arrived: Instant::now(),
         in_parts: true,
+        lane: Default::default(),
     };
     let empty = Reply::Answer(Answer { outcome: Err(Rejection::EnvelopeEmpty), replayed: false });
     let replies = wire::reply::encode((0..frame.count).map(|_| &empty));

@@ -49,6 +49,7 @@ enum Turn {
 }
 
 #[derive(Clone, Debug)]
+#[allow(clippy::large_enum_variant, reason = "nearly all are new")]
 enum Call {
     New(TenantId, Command),
     /// Sends the request before it again.
