@@ -5,6 +5,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -35,14 +36,14 @@ import (
 
 const (
 	accountCount = 1000
-	rounds       = 3
+	pairs        = 3
 	// The unit of processor time in /proc.
 	tick = 10 * time.Millisecond
 )
 
 var (
 	callers  = flag.Int("callers", 1000, "concurrent callers")
-	turn     = flag.Duration("turn", 4*time.Second, "the length of each turn")
+	turn     = flag.Duration("turn", 5*time.Second, "the length of each turn")
 	basePort = flag.Int("base-port", 27100, "the cluster's first port")
 )
 
@@ -118,49 +119,57 @@ func openAccounts(ctx context.Context, operator *paycore.Client) []string {
 
 // compareLatency alternates call by call, so that both ways meet the same conditions.
 func compareLatency(ways []way, pay func(way) error) {
-	waits := make([][]time.Duration, len(ways))
-	for end := time.Now().Add(2 * *turn); time.Now().Before(end); {
-		for _, index := range rand.Perm(len(ways)) {
-			began := time.Now()
-			must(0, pay(ways[index]))
-			waits[index] = append(waits[index], time.Since(began))
+	var ratios []float64
+	for range pairs {
+		waits := make([][]time.Duration, len(ways))
+		for end := time.Now().Add(*turn); time.Now().Before(end); {
+			for _, index := range rand.Perm(len(ways)) {
+				began := time.Now()
+				must(0, pay(ways[index]))
+				waits[index] = append(waits[index], time.Since(began))
+			}
 		}
+		sdk, stub := median(waits[0]), median(waits[1])
+		ratios = append(ratios, sdk.Seconds()/stub.Seconds())
+		fmt.Printf("One caller, median of %d calls each: SDK %v, stub %v\n", len(waits[0]), sdk, stub)
 	}
-	sdk, stub := median(waits[0]), median(waits[1])
-	fmt.Printf("One caller, median of %d calls each: SDK %v, stub %v, ratio %.2f\n", len(waits[0]), sdk, stub, sdk.Seconds()/stub.Seconds())
+	fmt.Printf("One caller's latency, SDK over stub: median %.2f of %.2f\n\n", median(ratios), ratios)
 }
 
 func compareCost(ways []way, pay func(way) error, servers []string) {
-	costs := make([][]time.Duration, len(ways))
-	for range rounds {
-		for index, way := range ways {
-			var paid, failed atomic.Int64
-			var running sync.WaitGroup
-			began, before := time.Now(), processorTime(servers)
-			for range *callers {
-				running.Go(func() {
-					for time.Since(began) < *turn {
-						if pay(way) == nil {
-							paid.Add(1)
-						} else {
-							failed.Add(1)
-						}
-					}
-				})
-			}
-			running.Wait()
-			if paid.Load() == 0 {
-				panic("every transfer failed")
-			}
-			cost := (processorTime(servers) - before) / time.Duration(paid.Load())
-			costs[index] = append(costs[index], cost)
-			rate := float64(paid.Load()) / time.Since(began).Seconds()
-			fmt.Printf("%-4s %7.0f transfers/s, %v of the servers' CPU each, %d failed\n", way.name, rate, cost, failed.Load())
-		}
+	var ratios []float64
+	for range pairs {
+		ratios = append(ratios, cost(ways[0], pay, servers).Seconds()/cost(ways[1], pay, servers).Seconds())
 	}
-	sdk, stub := median(costs[0]), median(costs[1])
-	fmt.Printf("%d callers, servers' CPU for a transfer, median of %d turns: SDK %v, stub %v, ratio %.2f\n",
-		*callers, rounds, sdk, stub, sdk.Seconds()/stub.Seconds())
+	fmt.Printf("The servers' CPU for a transfer with %d callers, SDK over stub: median %.2f of %.2f\n", *callers, median(ratios), ratios)
+}
+
+// cost loads the cluster for a turn, and returns the servers' processor time for each transfer.
+func cost(way way, pay func(way) error, servers []string) time.Duration {
+	var paid, failed atomic.Int64
+	var running sync.WaitGroup
+	began, before := time.Now(), processorTime(servers)
+	for range *callers {
+		running.Go(func() {
+			for time.Since(began) < *turn {
+				if pay(way) == nil {
+					paid.Add(1)
+				} else {
+					failed.Add(1)
+				}
+			}
+		})
+	}
+	running.Wait()
+	if paid.Load() == 0 {
+		panic("every transfer failed")
+	}
+	rate := float64(paid.Load()) / time.Since(began).Seconds()
+	// Work that the servers do after their answers must not count for the next turn.
+	time.Sleep(*turn / 10)
+	each := (processorTime(servers) - before) / time.Duration(paid.Load())
+	fmt.Printf("%-4s %7.0f transfers/s, %v of the servers' CPU each, %d failed\n", way.name, rate, each, failed.Load())
+	return each
 }
 
 // servers returns the ids of the processes that `paycore local start` has started.
@@ -185,9 +194,8 @@ func processorTime(ids []string) (sum time.Duration) {
 	return sum
 }
 
-func median(values []time.Duration) time.Duration {
-	slices.Sort(values)
-	return values[len(values)/2]
+func median[T cmp.Ordered](values []T) T {
+	return slices.Sorted(slices.Values(values))[len(values)/2]
 }
 
 // must panics, so that the deferred calls stop the cluster.
