@@ -26,6 +26,8 @@ import (
 	"syscall"
 	"testing"
 
+	"google.golang.org/protobuf/proto"
+
 	v1 "paycore/v1"
 )
 
@@ -56,6 +58,8 @@ func TestOnTheDemo(t *testing.T) {
 
 	t.Run("a project outside the checkout runs the page", func(t *testing.T) { runPage(t, url) })
 	t.Run("concurrent transfers are paid, listed and fed once", func(t *testing.T) { payConcurrently(t, client) })
+	t.Run("the parts of the feed have each event once", func(t *testing.T) { readDividedFeed(t, client) })
+	t.Run("a multi-leg transfer is partly paid", func(t *testing.T) { payPartly(t, client) })
 	t.Run("errors", func(t *testing.T) {
 		bothWays(t, func(t *testing.T, ctx context.Context) { provokeErrors(t, ctx, client) })
 	})
@@ -142,6 +146,78 @@ func payConcurrently(t *testing.T, client *Client) {
 	equal(t, "the feed", fmt.Sprint(fed), fmt.Sprint(listed))
 }
 
+// readDividedFeed reads two parts, and then goes on from their cursors in four.
+func readDividedFeed(t *testing.T, client *Client) {
+	payees := map[string]bool{}
+	for range 24 {
+		payees[openAccount(t, client)] = true
+	}
+	var cursors []string
+	for _, parts := range []uint32{2, 4} {
+		var transfers []string
+		for payee := range payees {
+			request := &v1.TransferRequest{DebitAccount: "acc_lin", CreditAccount: payee, Amount: yuan(1)}
+			transfers = append(transfers, must(client.Transfer(t.Context(), request)).Transfer)
+		}
+		cursors = must(client.DivideFeed(t.Context(), &v1.DivideFeedRequest{Parts: parts, Cursors: cursors})).Cursors
+		equal(t, "cursors", len(cursors), int(parts))
+
+		ctx, stop := context.WithTimeout(t.Context(), patience)
+		var mu sync.Mutex
+		var consumers sync.WaitGroup
+		credited, busyParts := map[string]int{}, map[int]bool{}
+		for part, cursor := range cursors {
+			consumers.Go(func() {
+				for batch, err := range client.WatchFeedBatches(ctx, &v1.WatchFeedBatchesRequest{Cursor: cursor, Types: []string{"account.credited"}}) {
+					if err != nil {
+						equal(t, err.Error()+" is the cancellation", errors.Is(err, context.Canceled), true)
+						return
+					}
+					mu.Lock()
+					for _, event := range batch.Events {
+						if payees[event.Account] {
+							credited[event.Subject]++
+							busyParts[part] = true
+						}
+					}
+					if cursors[part] = batch.Cursor; len(credited) >= len(transfers) {
+						stop()
+					}
+					mu.Unlock()
+				}
+			})
+		}
+		consumers.Wait()
+		stop()
+		equal(t, "credits", len(credited), len(transfers))
+		for _, transfer := range transfers {
+			equal(t, "credits of "+transfer, credited[transfer], 1)
+		}
+		equal(t, "several parts have events", len(busyParts) > 1, true)
+	}
+}
+
+func payPartly(t *testing.T, client *Client) {
+	payer, payee := account(t, client, "acc_lin").Name, openAccount(t, client)
+	// A closed account on the payer's own shard fails the whole transfer.
+	for range 30 {
+		closed := openAccount(t, client)
+		must(client.CloseAccount(t.Context(), &v1.CloseAccountRequest{Name: closed}))
+		_, err := client.MultiTransfer(t.Context(), &v1.MultiTransferRequest{InitiatorAccount: payer, CurrencyCode: "CNY", Legs: []*v1.TransferLeg{
+			{DebitAccount: payer, CreditAccount: payee, UnitsMinor: 7},
+			{DebitAccount: payer, CreditAccount: closed, UnitsMinor: 5},
+		}})
+		if ErrorCode(err) == CodeAccountClosed {
+			continue
+		}
+		partly := errorAs[*PartlyPaidError](t, err)
+		equal(t, "the legs", fmt.Sprint(partly.PaidLegs, partly.ReturnedLegs, returnedMask(partly.Details)), "[0] map[1:ACCOUNT_CLOSED] 2")
+		equal(t, "the paid leg", account(t, client, payee).Posted.UnitsMinor, 7)
+		return
+	}
+	t.Fatal("no account was on another shard")
+}
+
 func provokeErrors(t *testing.T, ctx context.Context, client *Client) {
 	request := &v1.TransferRequest{IdempotencyKey: NewIdempotencyKey(), DebitAccount: openAccount(t, client), CreditAccount: "acc_lin", Amount: yuan(5)}
 	for _, isReplay := range []bool{false, true} {
@@ -172,7 +248,15 @@ func paySigned(t *testing.T, client *Client) {
 	must(client.Transfer(t.Context(), transfer, signed))
 	posted := must(client.Pay(t.Context(), &v1.PayRequest{PayerAccount: before.Name, Payee: payee, Amount: yuan(20)}, signed))
 	equal(t, "the answer names a transfer", strings.HasPrefix(posted.Transfer, "transfers/"), true)
-	equal(t, "paid", before.Posted.UnitsMinor-account(t, client, before.Name).Posted.UnitsMinor, 120)
+
+	// A server forwards what a phone has signed.
+	prepared, _ := client.prepare(t.Context(), "/paycore.v1.Payments/Transfer", keyed, transfer)
+	equal(t, "signing", prepared.sign(t.Context(), signed.device), nil)
+	var forwarded v1.SignedRequest
+	equal(t, "decoding the request", proto.Unmarshal(prepared.body, &forwarded), nil)
+	equal(t, "decoding the answer", proto.Unmarshal(must(client.SendSigned(t.Context(), &forwarded)).Response, posted), nil)
+	equal(t, "the forwarded call's answer names a transfer", strings.HasPrefix(posted.Transfer, "transfers/"), true)
+	equal(t, "paid", before.Posted.UnitsMinor-account(t, client, before.Name).Posted.UnitsMinor, 220)
 }
 
 // A customer session may not open a gRPC session, but it may send some calls that a frame could carry.
