@@ -27,6 +27,9 @@ public final class ServerStream<R extends Message> implements Iterable<R>, AutoC
       "WatchFeedBatches", new Cursor("cursor", "cursor"),
       "WatchEvents", new Cursor("id", "after"));
 
+  /** A quiet stream that was open this long has worked. A proxy can open one for a moment without any gateway behind it. */
+  private static final Duration WORKING_AFTER = Duration.ofSeconds(1);
+
   private final Reader<?> reader;
   private volatile boolean isClosed;
 
@@ -54,21 +57,26 @@ public final class ServerStream<R extends Message> implements Iterable<R>, AutoC
   private final class Attempt implements Exchange.Receiver<R> {
     /** Holds one response at most, and then the end, which is empty. */
     private final BlockingQueue<Optional<R>> responses = new LinkedBlockingQueue<>();
+    private volatile long openedAt;
     private volatile boolean isOpen;
+    private volatile boolean hasWorked;
     private volatile Optional<Fault> fault;
 
     @Override
     public void opened() {
+      openedAt = System.nanoTime();
       isOpen = true;
     }
 
     @Override
     public void received(R response) {
+      hasWorked = true;
       responses.add(Optional.of(response));
     }
 
     @Override
     public void ended(Optional<Fault> why) {
+      hasWorked |= isOpen && System.nanoTime() - openedAt >= WORKING_AFTER.toNanos();
       fault = why;
       responses.add(Optional.empty());
     }
@@ -175,7 +183,7 @@ public final class ServerStream<R extends Message> implements Iterable<R>, AutoC
         return;
       }
       // The timeout bounds an outage, and not the life of a stream that can be resumed.
-      if (ended.isOpen && cursor != null) {
+      if (ended.hasWorked && cursor != null) {
         retries.restart();
       }
       Fault fault = ended.fault.orElseGet(() -> Fault.unsent("the gateway ended the stream", null)).withoutDoubt();

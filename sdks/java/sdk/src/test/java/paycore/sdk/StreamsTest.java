@@ -2,9 +2,11 @@ package paycore.sdk;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 import static paycore.sdk.FakeGateway.coded;
 
 import io.grpc.Status.Code;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -58,6 +60,38 @@ class StreamsTest extends FakeCluster {
     assertEquals("evt_1", first.next(method).request(method).getAfter());
     client.close();
     assertEquals("CLIENT_CLOSED", failure(UnavailableException.class, reader).code());
+  }
+
+  @Test
+  void aFeedThatOpensAndBreaksAtOnceIsAnOutage() throws Exception {
+    var method = FeedGrpc.getWatchFeedBatchesMethod();
+    var feed = client(first).withTimeout(Duration.ofSeconds(1)).stream(method, WatchFeedBatchesRequest.getDefaultInstance());
+    var reader = inThread(() -> feed.forEach(batch -> { }));
+    int attempts = 0;
+    while (!reader.isDone()) {
+      if (first.unread() > 0) {
+        first.next(method).cut();
+        assertTrue(++attempts < 50, "the stream neither backs off nor gives up");
+      }
+      Thread.sleep(5);
+    }
+    failure(UnavailableException.class, reader);
+  }
+
+  @Test
+  void aQuietStreamResumesAfterMoreThanItsTimeout() throws Exception {
+    var method = EventsGrpc.getWatchEventsMethod();
+    PaycoreClient client = client(first);
+    // Connecting must not count against the short timeout.
+    client.callAsync(TRANSFER, transfer("k"));
+    first.nextFrame().answerAll(POSTED);
+    var events = client.withTimeout(Duration.ofSeconds(2)).stream(method, WatchEventsRequest.getDefaultInstance());
+    var reader = inThread(() -> assertEquals("evt_1", events.iterator().next().getId()));
+    var quiet = first.next(method);
+    Thread.sleep(2_100);
+    quiet.cut();
+    first.next(method).send(Event.newBuilder().setId("evt_1").build());
+    reader.get();
   }
 
   @Test
