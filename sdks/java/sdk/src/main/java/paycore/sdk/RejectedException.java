@@ -1,6 +1,10 @@
 package paycore.sdk;
 
-/** The ledger's final answer for this key, or a missing object in a read. */
+/**
+ * The ledger's final answer for this key, or a missing object in a read.
+ *
+ * <p>After {@code KEY_REUSED} or {@code KEY_TOO_OLD}, an earlier request with this key may have moved money.
+ */
 public sealed class RejectedException extends PaycoreException permits PartlyPaidException {
   private static final long serialVersionUID = 1L;
 

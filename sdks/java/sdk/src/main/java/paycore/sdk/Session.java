@@ -32,8 +32,10 @@ final class Session extends ClientCall.Listener<SessionResponse> {
   /** About one commit, which gathered items would have waited for anyway. */
   private static final Duration GATHER_MAX = Duration.ofMillis(2);
 
-  /** The cost of a request barely falls beyond these, and the outcomes stay far below gRPC's 4 MiB. */
-  static final int FRAME_ITEMS_MAX = 1_024;
+  /** A gateway ranks a frame with more requests as bulk, which waits behind single calls under overload. */
+  private static final int FRAME_ITEMS_MAX = 1_024;
+
+  /** Far below the gateway's 4 MiB, which would end the stream. */
   private static final int FRAME_BYTES_MAX = 1 << 20;
 
   private static final Duration OPEN_MAX = Duration.ofSeconds(3);

@@ -7,7 +7,10 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import static paycore.sdk.FakeGateway.coded;
 
 import io.grpc.Context;
+import io.grpc.InsecureChannelCredentials;
+import io.grpc.Metadata;
 import io.grpc.Status.Code;
+import java.net.URI;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -41,12 +44,29 @@ class SessionTest extends FakeCluster {
     assertTrue(frames.size() < calls.size() / 4, frames.size() + " frames");
     for (int index = frames.size() - 1; index >= 0; index--) {
       List<Request> requests = frames.get(index).frame().getRequestsList();
-      assertTrue(requests.size() <= Session.FRAME_ITEMS_MAX);
       frames.get(index).answer(requests.stream().map(SessionTest::echo).toList());
     }
     for (int index = 0; index < calls.size(); index++) {
       assertEquals("k" + index, calls.get(index).get().getTransfer());
     }
+  }
+
+  @Test
+  void aGatheredFrameStaysBelowTheSizeOfBulk() throws Exception {
+    Gateways gateways = new Gateways(List.of(URI.create(first.url())), url -> InsecureChannelCredentials.create(), new Metadata());
+    Settings settings = new Settings(Duration.ofSeconds(45), new Metadata(), null);
+    // While the timer is held up, only its size ends a frame.
+    CompletableFuture<Void> timerMayGoOn = new CompletableFuture<>();
+    gateways.timer().after(Duration.ZERO, timerMayGoOn::join);
+    for (int index = 0; index < 2_100; index++) {
+      Call.start(gateways, Operation.of(TRANSFER, transfer("k" + index), settings), settings.timeout(), Runnable::run);
+    }
+    List<FakeGateway.Received> frames = frames(2_050);
+    timerMayGoOn.complete(null);
+    frames.add(first.nextFrame());
+    assertEquals(List.of(1, 1, 1_024, 1_024, 50), frames.stream().map(frame -> frame.frame().getRequestsCount()).toList());
+    frames.forEach(frame -> frame.answerAll(POSTED));
+    gateways.close();
   }
 
   @Test
