@@ -3,22 +3,29 @@ package paycore.outside;
 import io.grpc.Grpc;
 import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
+import io.grpc.StatusRuntimeException;
 import io.grpc.TlsChannelCredentials;
 import io.grpc.stub.MetadataUtils;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import paycore.sdk.IdempotencyKeys;
 import paycore.sdk.PaycoreClient;
+import paycore.sdk.PaycoreException;
 import paycore.v1.PaymentsGrpc;
 import paycore.v1.PaymentsOuterClass.TransferRequest;
 
@@ -27,15 +34,12 @@ public final class Benchmark {
   private static final int CALLERS = 1_000;
   private static final int ACCOUNTS = 1_000;
   private static final long OPENING = 1_000_000_000;
-  private static final int ROUNDS = 3;
-  private static final Duration TURN = Duration.ofSeconds(5);
-  private static final Duration LONE_TIME = Duration.ofSeconds(10);
+  private static final int PAIRS = 3;
 
-  private record Way(String name, Consumer<TransferRequest> pay, List<Double> cpuMicros, List<Double> latencyMicros) {
-    Way(String name, Consumer<TransferRequest> pay) {
-      this(name, pay, new ArrayList<>(), new ArrayList<>());
-    }
-  }
+  /** Of one way under load. A pair of latencies takes as long. */
+  private static final Duration TURN = Duration.ofMillis(Long.getLong("turn.ms", 8_000));
+
+  private record Way(String name, Consumer<TransferRequest> pay) {}
 
   private final Processes servers;
   private final List<String> accounts;
@@ -45,7 +49,7 @@ public final class Benchmark {
     this.accounts = accounts;
   }
 
-  /** Prints each turn, and then the medians. */
+  /** Prints each pair of turns, and then the median ratios. */
   public static void main(String[] arguments) throws Exception {
     try (Processes servers = new Processes()) {
       TlsCluster cluster = TlsCluster.start(servers, 3);
@@ -66,50 +70,79 @@ public final class Benchmark {
   }
 
   private void compare(Way sdk, Way stub) throws Exception {
+    List<Double> cpu = new ArrayList<>();
     ExecutorService threads = Executors.newFixedThreadPool(CALLERS);
     try {
-      // Round 0 warms the JVM up.
-      for (int round = 0; round <= ROUNDS; round++) {
-        for (Way way : round % 2 == 0 ? List.of(sdk, stub) : List.of(stub, sdk)) {
-          load(threads, way, round);
+      cpuMicros(threads, sdk, "warm-up");
+      cpuMicros(threads, stub, "warm-up");
+      for (int pair = 1; pair <= PAIRS; pair++) {
+        Map<Way, Double> micros = new HashMap<>();
+        for (Way way : pair % 2 == 0 ? List.of(sdk, stub) : List.of(stub, sdk)) {
+          micros.put(way, cpuMicros(threads, way, "pair " + pair));
         }
+        cpu.add(micros.get(sdk) / micros.get(stub));
       }
     } finally {
       threads.shutdownNow();
     }
-    for (long end = System.nanoTime() + LONE_TIME.toNanos(); System.nanoTime() - end < 0;) {
+    latencyRatio(sdk, stub, "warm-up");
+    List<Double> latency = IntStream.rangeClosed(1, PAIRS).mapToObj(pair -> latencyRatio(sdk, stub, "pair " + pair)).toList();
+    report("Servers' CPU for a transfer, " + CALLERS + " callers", cpu);
+    report("Latency of one caller", latency);
+  }
+
+  /** The servers' CPU for each posted transfer, while all callers pay for one turn. */
+  private double cpuMicros(ExecutorService threads, Way way, String label) throws Exception {
+    CountDownLatch ready = new CountDownLatch(CALLERS);
+    CompletableFuture<Long> started = new CompletableFuture<>();
+    LongAdder failed = new LongAdder();
+    Callable<Long> caller = () -> {
+      ready.countDown();
+      long start = started.get();
+      long posted = 0;
+      while (System.nanoTime() - start < TURN.toNanos()) {
+        try {
+          way.pay().accept(transfer());
+          posted++;
+        } catch (StatusRuntimeException | PaycoreException e) {
+          failed.increment();
+        }
+      }
+      return posted;
+    };
+    List<Future<Long>> results = Collections.nCopies(CALLERS, caller).stream().map(threads::submit).toList();
+    ready.await();
+    Duration cpuBefore = servers.cpu();
+    long start = System.nanoTime();
+    started.complete(start);
+    long posted = 0;
+    for (Future<Long> result : results) {
+      posted += result.get();
+    }
+    if (posted == 0) {
+      throw new IllegalStateException(way.name() + " posted nothing, and " + failed + " calls failed");
+    }
+    double micros = servers.cpu().minus(cpuBefore).toNanos() / 1e3 / posted;
+    double rate = posted * 1e9 / (System.nanoTime() - start);
+    System.out.printf("%-8s %-4s %8.0f transfers/s %8.1f us of CPU each, %d failed%n", label, way.name(), rate, micros, failed.sum());
+    return micros;
+  }
+
+  /** The two ways alternate call by call, so that a drift of the disk's speed hits both. */
+  private double latencyRatio(Way sdk, Way stub, String label) {
+    Map<Way, List<Double>> micros = Map.of(sdk, new ArrayList<>(), stub, new ArrayList<>());
+    for (long end = System.nanoTime() + TURN.toNanos(); System.nanoTime() - end < 0;) {
       for (Way way : List.of(sdk, stub, stub, sdk)) {
         TransferRequest request = transfer();
         long start = System.nanoTime();
         way.pay().accept(request);
-        way.latencyMicros().add((System.nanoTime() - start) / 1e3);
+        micros.get(way).add((System.nanoTime() - start) / 1e3);
       }
     }
-    report("Servers' CPU for a transfer, " + CALLERS + " callers", sdk.cpuMicros(), stub.cpuMicros());
-    report("Latency of one caller", sdk.latencyMicros(), stub.latencyMicros());
-  }
-
-  private void load(ExecutorService threads, Way way, int round) throws Exception {
-    Duration cpuBefore = servers.cpu();
-    long start = System.nanoTime();
-    Callable<Long> caller = () -> {
-      long posted = 0;
-      for (; System.nanoTime() - start < TURN.toNanos(); posted++) {
-        way.pay().accept(transfer());
-      }
-      return posted;
-    };
-    long posted = 0;
-    for (Future<Long> result : threads.invokeAll(Collections.nCopies(CALLERS, caller))) {
-      posted += result.get();
-    }
-    double micros = servers.cpu().minus(cpuBefore).toNanos() / 1e3 / posted;
-    double rate = posted * 1e9 / (System.nanoTime() - start);
-    String turn = round == 0 ? "warm-up" : "round " + round;
-    System.out.printf("%-8s %-4s %8.0f transfers/s %8.1f us of CPU each%n", turn, way.name(), rate, micros);
-    if (round > 0) {
-      way.cpuMicros().add(micros);
-    }
+    double ours = median(micros.get(sdk));
+    double bare = median(micros.get(stub));
+    System.out.printf("%-8s one caller, median of %d calls: SDK %.0f us, stub %.0f us%n", label, micros.get(sdk).size(), ours, bare);
+    return ours / bare;
   }
 
   private TransferRequest transfer() {
@@ -118,9 +151,8 @@ public final class Benchmark {
     return Accounts.transfer(accounts.get(payer), accounts.get(payee), 1).setIdempotencyKey(IdempotencyKeys.create()).build();
   }
 
-  private static void report(String what, List<Double> sdk, List<Double> stub) {
-    System.out.printf("%s (median of %d): SDK %.1f us, stub %.1f us, ratio %.2f%n",
-        what, sdk.size(), median(sdk), median(stub), median(sdk) / median(stub));
+  private static void report(String what, List<Double> ratios) {
+    System.out.printf("%s, SDK / stub: %.2f, the median of %s%n", what, median(ratios), ratios.stream().map("%.2f"::formatted).toList());
   }
 
   private static double median(List<Double> values) {

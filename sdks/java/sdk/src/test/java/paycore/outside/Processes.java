@@ -27,6 +27,8 @@ final class Processes implements AutoCloseable {
 
   Processes() throws IOException {
     home = Files.createTempDirectory("paycore-java");
+    // An interrupted run must not leave its servers behind.
+    Runtime.getRuntime().addShutdownHook(new Thread(() -> List.copyOf(running.values()).forEach(Process::destroyForcibly)));
   }
 
   /** Runs a command to its end, and returns its output. */
