@@ -15,7 +15,10 @@ import java.security.Signature;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
+import java.util.Set;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -25,6 +28,7 @@ import paycore.sdk.Device;
 import paycore.sdk.PaycoreClient;
 import paycore.sdk.RefusedException;
 import paycore.sdk.RejectedException;
+import paycore.sdk.ServerStream;
 import paycore.sdk.Webhook;
 import paycore.v1.CustomersGrpc;
 import paycore.v1.CustomersOuterClass.PayRequest;
@@ -98,26 +102,31 @@ class DemoTest {
   }
 
   @Test
-  void thePartsOfTheFeedTogetherHaveAnEvent() throws Exception {
-    String paid = client.call(getTransferMethod(), transfer(payer, payee, 5).build()).getTransfer();
-    List<String> cursors = client.call(FeedGrpc.getDivideFeedMethod(), DivideFeedRequest.newBuilder().setParts(2).build()).getCursorsList();
-    assertEquals(2, cursors.size());
-    CompletableFuture<Event> credited = new CompletableFuture<>();
-    List<AutoCloseable> parts = new ArrayList<>();
-    for (String cursor : cursors) {
+  void thePartsOfTheFeedHaveEachEventOnceAndInBatches() throws Exception {
+    List<String> payees = IntStream.range(0, 32).mapToObj(index -> open(client, 1)).toList();
+    Set<String> paid = payees.stream().map(each -> client.callAsync(getTransferMethod(), transfer(payer, each, 5).build())).toList()
+        .stream().map(call -> call.join().getTransfer()).collect(Collectors.toSet());
+
+    record Seen(String part, List<String> transfers) {}
+
+    BlockingQueue<Seen> batches = new LinkedBlockingQueue<>();
+    List<ServerStream<FeedBatch>> parts = new ArrayList<>();
+    for (String cursor : client.call(FeedGrpc.getDivideFeedMethod(), DivideFeedRequest.newBuilder().setParts(2).build()).getCursorsList()) {
       var request = WatchFeedBatchesRequest.newBuilder().setCursor(cursor).addTypes("account.credited").build();
       var part = client.stream(FeedGrpc.getWatchFeedBatchesMethod(), request);
       parts.add(part);
-      new Thread(() -> {
-        for (FeedBatch batch : part) {
-          batch.getEventsList().stream().filter(event -> event.getSubject().equals(paid)).forEach(credited::complete);
-        }
-      }).start();
+      new Thread(() -> part.forEach(batch -> batches.add(
+          new Seen(cursor, batch.getEventsList().stream().map(Event::getSubject).filter(paid::contains).toList())))).start();
     }
-    assertEquals(payee, credited.get().getAccount());
-    for (AutoCloseable part : parts) {
-      part.close();
+    List<Seen> seen = new ArrayList<>();
+    while (!seen.stream().flatMap(batch -> batch.transfers().stream()).toList().containsAll(paid)) {
+      seen.add(batches.take());
     }
+    parts.forEach(ServerStream::close);
+    seen.removeIf(batch -> batch.transfers().isEmpty());
+    assertEquals(paid.size(), seen.stream().mapToInt(batch -> batch.transfers().size()).sum());
+    assertEquals(2, seen.stream().map(Seen::part).distinct().count());
+    assertTrue(seen.size() < paid.size(), seen.size() + " batches");
   }
 
   @Test
