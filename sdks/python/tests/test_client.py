@@ -181,6 +181,7 @@ class ClientTest(unittest.TestCase):
         self.assertIsInstance(partly, paycore.PartlyPaidError)
         self.assertEqual(partly.returned_legs, {1: "ACCOUNT_CLOSED", 2: None})
         self.assertEqual((partly.paid_legs, partly.transfer), ([0], name))
+        self.assertIsInstance(error(returned_legs="1"), paycore.PartlyPaidError)
         for unpaid in [error(returned_legs="0,1", paid_legs=""), error(legs="1")]:
             self.assertIs(type(unpaid), paycore.RejectedError)
 

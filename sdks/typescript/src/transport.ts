@@ -281,7 +281,9 @@ async function failure(response: Response, host: string): Promise<Failure> {
 
 function verdict({ message, problem, cause }: Failure, isUnknown: boolean, idempotencyKey?: string): CallError {
   const details = { problem, idempotencyKey, cause };
-  if (problem?.code === "RETURNED" && problem.metadata?.["paid_legs"]) return new PartlyPaidError(message, details);
+  // A lookup can name the returned legs without knowing whether there were others.
+  const mayBePaid = problem?.metadata?.["paid_legs"] ?? problem?.metadata?.["returned_legs"];
+  if (problem?.code === "RETURNED" && mayBePaid) return new PartlyPaidError(message, details);
   if (problem && REJECTIONS.has(problem.code)) return new RejectedError(message, details);
   if (isUnknown) return new OutcomeUnknownError(`the request may have been applied; the last attempt got ${message}`, details);
   return problem && !problem.retryable ? new RefusedError(message, details) : new UnavailableError(message, details);

@@ -125,6 +125,7 @@ test("a split that is paid in part has its own error", async () => {
     { index: 2, reason: undefined },
   ]);
   assert.deepEqual([partly.paidLegs, partly.transfer, partly.name], [[0], transfer, "RejectedError"]);
+  assert.ok((await error({ returned_legs: "1" })) instanceof PartlyPaidError);
   for (const unpaid of [await error({ returned_legs: "0,1", paid_legs: "" }), await error({ legs: "1" })]) {
     assert.ok(unpaid instanceof RejectedError && !(unpaid instanceof PartlyPaidError));
   }

@@ -430,6 +430,8 @@ mod tests {
             ("wallet --trickle 1", "--trickle"),
             ("transfer-single --api http --trickle 1", "--trickle"),
             ("transfer-single --duration 2s --warm-up 2s", "--warm-up"),
+            ("transfer-single --slo trickle_p99<1s", "needs --trickle"),
+            ("transfer-single --rate 5 --surge 9 --duration 4s --slo recovery<3s", "24s"),
         ] {
             assert!(plan(flags).is_err_and(|why| why.contains(word)), "{flags}");
         }

@@ -449,9 +449,6 @@ impl Load {
         self.open = self.open.saturating_sub(1);
         self.calls.end(item.n, ending, now);
         self.pauses.ended(item.home, now);
-        if now < self.pace.warm_up {
-            self.pauses.forget();
-        }
         if item.late.is_none() {
             let told = usize::try_from(item.n).ok().and_then(|n| self.told.get_mut(n));
             *told.expect("the request has started") = ending.to_u64();
@@ -810,7 +807,7 @@ mod tests {
     }
 
     #[test]
-    fn the_warm_up_counts_only_in_its_second() {
+    fn the_warm_up_is_left_out_of_the_latencies_but_not_of_the_pauses() {
         let mut load = load(Until::Count(2), Some(1));
         load.pace.warm_up = NS_PER_S;
         for (start, end) in [(0, NS_PER_S / 2), (NS_PER_S, NS_PER_S + 7_000)] {
@@ -819,7 +816,7 @@ mod tests {
         }
         load.close();
         let Tally { posted, latency, slowest, pause_max_us, .. } = &load.tally;
-        assert_eq!((*posted, latency.max(), slowest.len(), *pause_max_us), (2, 7, 1, 7));
+        assert_eq!((*posted, latency.max(), slowest.len(), *pause_max_us), (2, 7, 1, 500_000));
         assert!(load.tick().max_us >= 500_000);
     }
 
@@ -830,7 +827,9 @@ mod tests {
         let started = |rate| {
             let mut load = load(Until::Count(1_000), rate);
             load.intents.rush = Some(rush);
-            load.envelopes = Envelopes::new(vec![format!("env_{:032x}", 1).parse().unwrap()]);
+            let sent =
+                ledger::OrderId::new(ledger::AccountKind::Envelope, 1 << 80, ledger::Slot::of(0));
+            load.envelopes = Envelopes::new(vec![sent.into()]);
             let first = load.begin(0, 0);
             load.answered(first, &posted(0), 0);
             let mut go_on = || {

@@ -44,11 +44,6 @@ impl Pauses {
         waiting.open = waiting.open.saturating_sub(1);
     }
 
-    /// Forgets the pauses that have ended.
-    pub(super) const fn forget(&mut self) {
-        self.longest = 0;
-    }
-
     pub(super) const fn longest(&self) -> u64 {
         self.longest
     }

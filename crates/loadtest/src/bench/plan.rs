@@ -148,7 +148,7 @@ impl Plan {
             check_cross(args, args.shards)?;
         }
         let groups = args.groups.or(args.preset.map(|_| 1)).unwrap_or(args.shards);
-        Ok(Self {
+        let plan = Self {
             workload: args.workload,
             target: target(args, settings, trickle)?,
             shards: args.shards,
@@ -181,6 +181,14 @@ impl Plan {
             seed: args.seed.unwrap_or_else(|| rand::random::<u64>() >> SEED_SPARE_BITS),
             // A history would lack the late claims, which are not stored.
             calls_max: if args.preset.is_some() { 0 } else { CALLS_MAX },
+        };
+        plan.check_objectives().map(|()| plan)
+    }
+
+    fn check_objectives(&self) -> Result<(), exit::Failure> {
+        let lacking = self.slo.iter().find_map(|it| Some((it, it.lacks(self)?)));
+        lacking.map_or(Ok(()), |(objective, needed)| {
+            Err(exit::Failure::usage(format!("--slo: {objective} needs {needed}")))
         })
     }
 

@@ -2,9 +2,14 @@
 
 use std::fmt;
 use std::str::FromStr;
+use std::time::Duration;
 
+use super::plan::{Plan, Until};
 use super::summary::Summary;
 use app::output::duration;
+
+/// The eighth of the run that follows a surge must hold two whole seconds.
+const SURGE_RUN_MIN: Duration = Duration::from_secs(24);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Objective {
@@ -53,6 +58,20 @@ const MEASURES: &str = "p50, p90, p99, p999, max, calm_p99, view_p99, failover_p
 impl Objective {
     pub(super) const fn is_upper_bound(&self) -> bool {
         matches!(self.comparison, Comparison::AtMost | Comparison::Below)
+    }
+
+    /// What the run lacks to measure it, where the flags alone tell.
+    pub(super) fn lacks(&self, plan: &Plan) -> Option<&'static str> {
+        let has_calm_end = !matches!(plan.until, Until::Time(length) if length < SURGE_RUN_MIN);
+        let (is_possible, needed) = match self.measure {
+            Measure::TrickleP99 | Measure::TrickleRefused => (plan.trickle > 0, "--trickle"),
+            Measure::FeedLagMax => (plan.is_eve(), "--preset new-years-eve"),
+            Measure::Recovery => {
+                (plan.surge.is_some() && has_calm_end, "--surge and a --duration of at least 24s")
+            }
+            _ => return None,
+        };
+        (!is_possible).then_some(needed)
     }
 
     /// A message with the measured value, if the objective was missed. A steered run misses every

@@ -322,7 +322,12 @@ impl Summary {
         let (requests, tally) = (load.requests(), &load.tally);
         let planned = Self::planned(plan);
         let length = Duration::from_nanos(tally.ended_at);
-        let length_ms = u64::try_from(length.as_millis()).unwrap_or(u64::MAX);
+        // The last answer of a slow open loop can come long before its end.
+        let scheduled = match (plan.rate, plan.until) {
+            (Some(_), Until::Time(planned)) if load.steering.steered().is_empty() => planned,
+            _ => Duration::ZERO,
+        };
+        let length_ms = u64::try_from(length.max(scheduled).as_millis()).unwrap_or(u64::MAX);
         let mut rss_bytes_max = cost.by_process(|usage| usage.rss_max);
         rss_bytes_max.remove(LOADER);
         let cpu_s = cost.by_process(|usage| usage.cpu_ms).into_iter();

@@ -33,7 +33,8 @@ pub struct FeedPart {
 }
 
 impl FeedPart {
-    const WHOLE: Self = Self { division: [0; 8], number: 0, count: 1 };
+    /// The undivided feed.
+    pub const WHOLE: Self = Self { division: [0; 8], number: 0, count: 1 };
 
     /// The part that a cursor names. It does not check the cursor's tenant or its checksum.
     #[must_use]

@@ -187,7 +187,9 @@ def failure_of(response: httpx.Response, body: bytes) -> FailedAttempt:
 
 def _verdict(last: FailedAttempt, is_unknown: bool, key: str | None) -> CallError:
     problem = last.problem
-    if problem and problem["code"] == "RETURNED" and problem.get("metadata", {}).get("paid_legs"):
+    metadata = problem.get("metadata", {}) if problem else {}
+    # A lookup can name the returned legs without knowing whether there were others.
+    if problem and problem["code"] == "RETURNED" and metadata.get("paid_legs", metadata.get("returned_legs")):
         return PartlyPaidError(str(last), problem, key)
     if problem and problem["code"] in REJECTIONS:
         return RejectedError(str(last), problem, key)

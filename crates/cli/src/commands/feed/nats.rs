@@ -40,7 +40,7 @@ pub(super) struct Args {
     /// The first token of every subject
     #[arg(long, value_name = "PREFIX", default_value = "paycore", value_parser = name)]
     subject: String,
-    /// Start after this cursor, and publish only its part of the feed
+    /// Start after this cursor, and publish only its part of the feed; a part needs it at every start
     #[arg(long, value_name = "CURSOR", conflicts_with = "since", value_parser = cursor)]
     cursor: Option<String>,
     /// Print the cursor at which the stream ends, and publish nothing; stop its feed first
@@ -48,6 +48,12 @@ pub(super) struct Args {
     show_cursor: bool,
     #[command(flatten)]
     selection: Selection,
+}
+
+impl Args {
+    fn part(&self) -> FeedPart {
+        self.cursor.as_deref().and_then(FeedPart::of).unwrap_or(FeedPart::WHOLE)
+    }
 }
 
 fn name(text: &str) -> Result<String, &'static str> {

@@ -16,7 +16,7 @@ pub(in crate::bench) async fn waive_fees(
 ) -> anyhow::Result<()> {
     let waiving = stream::iter(merchants).map(|merchant| async move {
         let request = v1::SetMerchantFeeRequest {
-            idempotency_key: "no fee".to_owned(),
+            idempotency_key: format!("no fee for {merchant}"),
             account: merchant.to_string(),
             fee_ppm: Some(0),
             remove: false,

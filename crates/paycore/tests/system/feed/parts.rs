@@ -195,7 +195,7 @@ fn batches_carry_many_events_and_wrong_cursors_are_refused() {
     for (body, said) in [
         (json!({ "parts": 3 }), "use 1 to 2"),
         (json!({ "parts": 1, "cursors": [parts[0]] }), "lacks part 2 of 2"),
-        (json!({ "parts": 1, "cursors": [parts[0], parts[1], parts[0]] }), "cursors[2]"),
+        (json!({ "parts": 1, "cursors": [parts[0], parts[1], parts[0]] }), "/cursors/2"),
         (json!({ "parts": 1, "cursors": [whole[0], parts[1]] }), "another division"),
         (json!({ "parts": 1, "cursors": [parts[0], "abc"] }), "not from this tenant's feed"),
     ] {

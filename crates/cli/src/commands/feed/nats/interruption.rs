@@ -9,6 +9,7 @@ use async_nats::jetstream::context::{
 };
 use async_nats::jetstream::stream::{Config, RetentionPolicy};
 use async_nats::jetstream::{self, ErrorCode};
+use wire::lists::FeedPart;
 
 pub(super) enum Interruption {
     /// Starting again from the stream's last message may help.
@@ -21,9 +22,13 @@ impl Interruption {
         Self::Temporary(format!("NATS: {error}"))
     }
 
-    pub(super) fn of_feed(error: client::Error) -> Self {
+    pub(super) fn of_feed(error: client::Error, part: FeedPart) -> Self {
         let hint = match error.code() {
             _ if error.is_retryable() => return Self::Temporary(format!("paycore: {error}")),
+            Some("CURSOR_LOST") if part != FeedPart::WHOLE => {
+                "that time holds for this part alone; regroup all parts into one with `paycore feed divide` and open it to get the \
+                 time for all, then divide from that time into new streams"
+            }
             Some("CURSOR_LOST") => {
                 "tell the consumers to discard those events, then delete the stream and start again with --since"
             }

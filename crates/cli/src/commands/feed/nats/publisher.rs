@@ -71,8 +71,10 @@ impl<'a> Publisher<'a> {
         }
         let cursor = self.starting_cursor(cursor)?;
         let mut feed = client.feed(self.args.selection.request(cursor));
+        let part = self.args.part();
+        let of_feed = |error| Interruption::of_feed(error, part);
         // The first item has no event.
-        if let Some(start) = feed.try_next().await.map_err(Interruption::of_feed)? {
+        if let Some(start) = feed.try_next().await.map_err(of_feed)? {
             self.checkpoint.save(self.last, &start.cursor).await?;
         }
         let (mut batches, mut checks) = (feed.ready_chunks(IN_FLIGHT_MAX), interval(CHECK_EVERY));
@@ -83,7 +85,7 @@ impl<'a> Publisher<'a> {
                 batch = batches.next() => {
                     let Some(batch) = batch else { return Ok(()) };
                     let batch = batch.into_iter().collect::<Result<Vec<_>, _>>();
-                    self.publish(&batch.map_err(Interruption::of_feed)?).await?;
+                    self.publish(&batch.map_err(of_feed)?).await?;
                 }
                 _ = checks.tick() => self.check_stream().await?,
             }
@@ -91,19 +93,21 @@ impl<'a> Publisher<'a> {
     }
 
     /// The stream's own cursor comes before `--cursor`. Continuing another part than was asked for would lose or repeat events.
+    /// A part always needs the flag: without it, a stream that is deleted or purged would start over with the whole feed.
     fn starting_cursor(&self, stored: Option<String>) -> Result<Option<String>, Failure> {
-        let parts = [&stored, &self.args.cursor].map(|it| it.as_deref().and_then(FeedPart::of));
-        if let [Some(has), Some(asked)] = parts
-            && has != asked
-        {
-            let (stream, has, asked) = (&self.args.stream, has.to_string(), asked.to_string());
-            let asked = if asked == has { "from another division" } else { &asked };
-            let why = format!("the NATS stream {stream} has {has}, but --cursor is {asked}");
-            return Err(
-                Failure::usage(why).with_hint("give each new part a new --stream and --subject")
-            );
-        }
-        Ok(stored.or_else(|| self.args.cursor.clone()))
+        let asked = self.args.part();
+        let Some(has) = stored.as_deref().and_then(FeedPart::of).filter(|has| *has != asked) else {
+            return Ok(stored.or_else(|| self.args.cursor.clone()));
+        };
+        let (found, hint) = if self.args.cursor.is_none() {
+            ("there is no --cursor".to_owned(), "always pass the cursor that the part began with")
+        } else {
+            let is_alike = asked.to_string() == has.to_string();
+            let asked = if is_alike { "from another division".into() } else { asked.to_string() };
+            (format!("--cursor is {asked}"), "give each new part a new --stream and --subject")
+        };
+        let why = format!("the NATS stream {} has {has}, but {found}", self.args.stream);
+        Err(Failure::usage(why).with_hint(hint))
     }
 
     async fn check_stream(&mut self) -> Result<(), Interruption> {

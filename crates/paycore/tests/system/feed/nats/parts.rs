@@ -45,6 +45,8 @@ fn two_streams_and_then_one_have_each_event_once() {
     let whole = divide(&format!("--parts 1 --cursor {a} --cursor {b}")).remove(0);
     let (code, _, err) = cluster.run(&feed("a", &format!("--cursor {whole}")));
     assert!(code != 0 && err.contains("has part 1 of 2, but --cursor is the whole feed"), "{err}");
+    let (code, _, err) = cluster.run(feed("a", "").trim_end());
+    assert!(code != 0 && err.contains("has part 1 of 2, but there is no --cursor"), "{err}");
     let (code, _, err) = cluster.run(&feed("typo", "--show-cursor"));
     assert!(code != 0 && stream("typo").is_none(), "{err}");
 

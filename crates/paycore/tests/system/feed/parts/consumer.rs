@@ -129,10 +129,11 @@ impl Consumers<'_> {
                 (Reader::Task(task), received)
             }
             Api::HttpBatches => {
-                let mut socket = TcpStream::connect(&self.cluster.http).unwrap();
+                let host = &self.cluster.http;
+                let mut socket = TcpStream::connect(host).unwrap();
                 write!(
                     socket,
-                    "GET /v1/feed/batches?cursor={cursor} HTTP/1.0\r\nHost: test\r\n\r\n"
+                    "GET /v1/feed/batches?cursor={cursor} HTTP/1.0\r\nHost: {host}\r\n\r\n"
                 )
                 .unwrap();
                 let received = read_lines(socket.try_clone().unwrap(), |line| {
