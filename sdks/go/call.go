@@ -2,6 +2,7 @@ package paycore
 
 import (
 	"context"
+	"slices"
 
 	"github.com/google/uuid"
 	"google.golang.org/grpc/metadata"
@@ -121,6 +122,10 @@ func (c *Client) prepare(ctx context.Context, path string, rule rule, request pr
 	if own, _ := metadata.FromOutgoingContext(ctx); len(own) > 0 {
 		call.headers = c.headers.Copy()
 		for name, values := range own {
+			// A service that forwards its incoming metadata would otherwise pay as its caller chooses.
+			if set := c.headers[name]; set != nil && (name == "authorization" || name == "paycore-tenant") && !slices.Equal(set, values) {
+				return call, fail(refused, CodeInvalidField, "the context's metadata %s conflicts with Config; remove it, or use another client", name)
+			}
 			call.headers[name] = values
 		}
 		if own["paycore-reason"] != nil {

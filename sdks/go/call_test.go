@@ -242,3 +242,17 @@ func TestBadInputIsRefusedBeforeItIsSent(t *testing.T) {
 	errorAs[*RefusedError](t, err)
 	equal(t, "requests", len(gateway.seen()), 0)
 }
+
+func TestMetadataCannotReplaceTheCredentials(t *testing.T) {
+	gateway := (&fake{pay: script("posted", "posted", "posted", "posted")}).start(t)
+	client := connect(t, Config{APIKey: "pk_test", Tenant: 7}, gateway)
+	pay := func(pairs ...string) error {
+		_, err := client.Transfer(metadata.AppendToOutgoingContext(t.Context(), pairs...), &v1.TransferRequest{})
+		return err
+	}
+	errorAs[*RefusedError](t, pay("Paycore-Tenant", "8"))
+	errorAs[*RefusedError](t, pay("paycore-tenant", "7", "paycore-tenant", "8"))
+	errorAs[*RefusedError](t, pay("authorization", "Bearer other"))
+	equal(t, "attempts", len(gateway.seen()), 0)
+	equal(t, "the same values are sent", pay("paycore-tenant", "7", "authorization", "Bearer pk_test") == nil, true)
+}
