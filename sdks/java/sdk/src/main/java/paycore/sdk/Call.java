@@ -5,8 +5,9 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BiConsumer;
 import paycore.v1.PaymentsOuterClass.Failed;
 import paycore.v1.PaymentsOuterClass.Outcome;
 
@@ -17,14 +18,14 @@ final class Call<R extends Message> implements Gateway.Reply<R> {
 
   private final Gateways gateways;
   private final Operation<R> operation;
-  private final Executor completer;
+  private final BiConsumer<Future<?>, Runnable> completer;
   private final Retries retries;
   private final int bytes;
   private final CompletableFuture<R> result = new CompletableFuture<>();
   private final AtomicBoolean isFinished = new AtomicBoolean();
   private volatile boolean mayBeApplied;
 
-  private Call(Gateways gateways, Operation<R> operation, Duration timeout, Executor completer) {
+  private Call(Gateways gateways, Operation<R> operation, Duration timeout, BiConsumer<Future<?>, Runnable> completer) {
     this.gateways = gateways;
     this.operation = operation;
     this.completer = completer;
@@ -33,10 +34,13 @@ final class Call<R extends Message> implements Gateway.Reply<R> {
   }
 
   /** Waits for room among the calls in flight, and starts one. {@code completer} completes the future. */
-  static <R extends Message> CompletableFuture<R> start(Gateways gateways, Operation<R> operation, Duration timeout, Executor completer) {
+  static <R extends Message> CompletableFuture<R> start(
+      Gateways gateways, Operation<R> operation, Duration timeout, BiConsumer<Future<?>, Runnable> completer) {
     Call<R> call = new Call<>(gateways, operation, timeout, completer);
     Optional<Fault> refusal = call.bytes > MESSAGE_BYTES_MAX
         ? Optional.of(Fault.of(Fault.Kind.REFUSED, "BODY_TOO_LARGE", "the request has " + call.bytes + " bytes; send at most 4 MiB", null))
+        : operation.hasBrokenKey()
+        ? Optional.of(Fault.of(Fault.Kind.REFUSED, "INVALID_FIELD", "idempotency_key has a lone surrogate; use whole characters", null))
         : gateways.admission().enter(call.bytes, call.retries.deadline());
     refusal.ifPresentOrElse(fault -> call.result.completeExceptionally(fault.toException(operation.key())), call::attempt);
     return call.result;
@@ -77,13 +81,15 @@ final class Call<R extends Message> implements Gateway.Reply<R> {
     // The rejection of a whole batch is not the outcome of its items.
     boolean isOutcome = last.kind() == Fault.Kind.REJECTED && operation.repetition() != Repetition.BATCH;
     Fault fault = operation.repetition() == Repetition.READ ? last.withoutDoubt() : mayBeApplied && !isOutcome ? last.afterUnknown() : last;
-    finish(() -> result.completeExceptionally(fault.toException(operation.key())));
+    boolean isPartlyPaid = fault.kind() == Fault.Kind.REJECTED && fault.code().equals("RETURNED") && operation.hasLegs();
+    finish(() -> result.completeExceptionally(
+        isPartlyPaid ? new PartlyPaidException(fault, operation.key()) : fault.toException(operation.key())));
   }
 
   private void finish(Runnable completion) {
     if (isFinished.compareAndSet(false, true)) {
       // In this order, because closing stops the completer once every call has left.
-      completer.execute(completion);
+      completer.accept(result, completion);
       gateways.admission().leave(bytes);
     }
   }

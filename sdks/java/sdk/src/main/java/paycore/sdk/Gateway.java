@@ -7,6 +7,7 @@ import io.grpc.ClientCall;
 import io.grpc.Context;
 import io.grpc.Grpc;
 import io.grpc.ManagedChannel;
+import io.grpc.ManagedChannelBuilder;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
@@ -43,13 +44,18 @@ final class Gateway {
   private volatile long sessionsFrom = System.nanoTime();
   private Session session;
 
+  @SuppressWarnings("deprecation") // The other way to set a resolver changes the whole JVM.
   Gateway(URI url, ChannelCredentials security, Metadata credentials, Timer timer) {
     this.credentials = credentials;
     this.timer = timer;
     name = "the gateway at " + url;
     int port = url.getPort() >= 0 ? url.getPort() : url.getScheme().equals("https") ? 443 : 80;
+    String authority = url.getAuthority().contains(":") ? url.getAuthority() : url.getAuthority() + ":" + port;
+    ManagedChannelBuilder<?> builder = url.getHost() == null
+        ? Grpc.newChannelBuilder("paycore:///" + authority, security).nameResolverFactory(new Resolver())
+        : Grpc.newChannelBuilderForAddress(url.getHost(), port, security);
     // gRPC's own retries could move a request to a connection that has not confirmed its fields.
-    channel = Grpc.newChannelBuilderForAddress(url.getHost(), port, security)
+    channel = builder
         .disableRetry()
         .directExecutor()
         .addTransportFilter(Connection.FILTER)

@@ -5,11 +5,13 @@ import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Function;
 import java.util.stream.Collectors;
+import paycore.v1.PaymentsOuterClass.MultiTransferRequest;
 import paycore.v1.PaymentsOuterClass.Request;
 import paycore.v1.SignedCallsGrpc;
 import paycore.v1.SignedCallsOuterClass.SignedRequest;
@@ -69,6 +71,25 @@ record Operation<R>(Repetition repetition, String key, Single<?, ?, R> single, F
     Single<?, ?, R> single = new Single<>(
         SignedCallsGrpc.getSendSignedMethod(), signed, headers, additions, answer -> method.parseResponse(answer.getResponse().newInput()));
     return new Operation<>(repetition, key, single, framed);
+  }
+
+  /** An older gateway names only a mask of returned legs, which can look like that of a single transfer. */
+  boolean hasLegs() {
+    return single.request() instanceof MultiTransferRequest
+        || single.request() instanceof SignedRequest signed && signed.getMethod().endsWith("/MultiTransfer");
+  }
+
+  /** Protobuf writes every lone surrogate as "?", which would merge different keys. */
+  boolean hasBrokenKey() {
+    return key != null ? hasBrokenKey(Repetition.KEY_FIELD, key) : hasBrokenKey("", single.request());
+  }
+
+  private static boolean hasBrokenKey(String name, Object value) {
+    if (value instanceof Message message) {
+      return message.getAllFields().entrySet().stream().anyMatch(field -> hasBrokenKey(field.getKey().getName(), field.getValue()));
+    }
+    return value instanceof List<?> items ? items.stream().anyMatch(item -> hasBrokenKey(name, item))
+        : name.contains(Repetition.KEY_FIELD) && value.toString().codePoints().anyMatch(c -> Character.getType(c) == Character.SURROGATE);
   }
 
   private static Framed frame(FieldDescriptor command, Message request, Set<String> additions) {

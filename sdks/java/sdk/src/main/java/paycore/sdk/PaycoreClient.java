@@ -19,9 +19,6 @@ import java.util.Spliterator;
 import java.util.Spliterators;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.ForkJoinPool;
-import java.util.concurrent.ForkJoinTask;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
@@ -39,17 +36,18 @@ import java.util.stream.StreamSupport;
  * payment.</b> To survive a restart, store your own key first, and set it in the request.
  */
 public final class PaycoreClient implements AutoCloseable {
-  /** How long closing waits for the application's callbacks. */
-  private static final Duration CALLBACKS_MAX = Duration.ofSeconds(10);
-
   private final Gateways gateways;
-  private final ForkJoinPool callbacks;
+  private final Completer completer;
+  private final Metadata credentials;
   private final Settings settings;
+  private final boolean isView;
 
-  private PaycoreClient(Gateways gateways, ForkJoinPool callbacks, Settings settings) {
+  private PaycoreClient(Gateways gateways, Completer completer, Metadata credentials, Settings settings, boolean isView) {
     this.gateways = gateways;
-    this.callbacks = callbacks;
+    this.completer = completer;
+    this.credentials = credentials;
     this.settings = settings;
+    this.isView = isView;
   }
 
   /** Begins a client of one or several gateways, such as {@code https://pay.internal:7100}. Commas may separate URLs too. */
@@ -65,7 +63,7 @@ public final class PaycoreClient implements AutoCloseable {
   public <Q extends Message, R extends Message> R call(MethodDescriptor<Q, R> method, Q request) {
     Operation<R> operation = Operation.of(method, request, settings);
     // No code of the application can hang on this future, so the network thread may complete it.
-    CompletableFuture<R> result = Call.start(gateways, operation, settings.timeout(), Runnable::run);
+    CompletableFuture<R> result = Call.start(gateways, operation, settings.timeout(), (future, completion) -> completion.run());
     try {
       return result.get();
     } catch (ExecutionException e) {
@@ -86,7 +84,7 @@ public final class PaycoreClient implements AutoCloseable {
    * request may still be applied.
    */
   public <Q extends Message, R extends Message> CompletableFuture<R> callAsync(MethodDescriptor<Q, R> method, Q request) {
-    return Call.start(gateways, Operation.of(method, request, settings), settings.timeout(), callbacks);
+    return Call.start(gateways, Operation.of(method, request, settings), settings.timeout(), completer::complete);
   }
 
   /**
@@ -107,13 +105,18 @@ public final class PaycoreClient implements AutoCloseable {
     return new ServerStream<>(gateways, method, request, settings);
   }
 
-  /** A view of this client with another timeout. Views share their connections, and closing one closes all. */
+  /** A view of this client with another timeout. Views share their connections, and closing a view does nothing. */
   public PaycoreClient withTimeout(Duration timeout) {
     return view(new Settings(timeout, settings.headers(), settings.device()));
   }
 
   /** A view that sends a header, such as {@code paycore-proof} or {@code traceparent}. Its calls do not share frames. */
   public PaycoreClient withHeader(String name, String value) {
+    var key = Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER);
+    if (List.of("authorization", "paycore-tenant").contains(key.name()) && credentials.containsKey(key)
+        && !credentials.get(key).equals(value)) {
+      throw new IllegalArgumentException(name + " conflicts with the client's apiKey or tenant; leave it out, or build another client");
+    }
     return view(new Settings(settings.timeout(), Settings.with(settings.headers(), name, value), settings.device()));
   }
 
@@ -123,29 +126,20 @@ public final class PaycoreClient implements AutoCloseable {
   }
 
   private PaycoreClient view(Settings changed) {
-    return new PaycoreClient(gateways, callbacks, changed);
+    return new PaycoreClient(gateways, completer, credentials, changed, true);
   }
 
-  /** Waits until each call in flight has ended, and disconnects. New calls and open streams get {@code CLIENT_CLOSED}. */
+  /** Waits until every future is complete, and up to 10 s more for callbacks. New calls and open streams get {@code CLIENT_CLOSED}. */
   @Override
   public void close() {
-    gateways.close();
-    callbacks.shutdown();
-    // A callback that closes the client would wait for itself.
-    if (ForkJoinTask.getPool() != callbacks) {
-      try {
-        callbacks.awaitTermination(CALLBACKS_MAX.toMillis(), TimeUnit.MILLISECONDS);
-      } catch (InterruptedException e) {
-        Thread.currentThread().interrupt();
-      }
+    if (!isView) {
+      gateways.close();
+      completer.close();
     }
   }
 
   /** The settings of a new client. */
   public static final class Builder {
-    /** A few callbacks that block should not delay all others, even on a small machine. */
-    private static final int CALLBACK_THREADS_MIN = 8;
-
     private final List<URI> urls;
     // Without this header, lists leave out the rows in a tenant's own assets.
     private Metadata credentials = Settings.with(new Metadata(), "paycore-assets", "1");
@@ -200,15 +194,16 @@ public final class PaycoreClient implements AutoCloseable {
       ChannelCredentials secure = tls == null ? TlsChannelCredentials.create() : tls;
       ChannelCredentials plain = InsecureChannelCredentials.create();
       Gateways gateways = new Gateways(urls, url -> url.getScheme().equals("https") ? secure : plain, credentials);
-      int threads = Math.max(CALLBACK_THREADS_MIN, Runtime.getRuntime().availableProcessors());
-      return new PaycoreClient(gateways, new ForkJoinPool(threads, ForkJoinPool.defaultForkJoinWorkerThreadFactory, null, true), settings);
+      return new PaycoreClient(gateways, new Completer(), credentials, settings, false);
     }
 
     private static URI parse(String url) {
-      String advice = "\"" + url + "\" is not a gateway's URL; write https://HOST:PORT or http://HOST:PORT";
+      String advice = "\"" + url + "\" is not a gateway's URL; write https://HOST:PORT or http://HOST:PORT"
+          + (url.contains("_") ? ", with no underscore under TLS" : "");
       try {
         URI parsed = new URI(url);
-        if (parsed.getHost() == null || !url.matches("https?://[^/?#@]+/?")) {
+        // URI finds no host in a name with an underscore, and Java's TLS cannot verify one.
+        if (parsed.getHost() == null && !url.matches("http://[\\w.-]*_[\\w.-]*(:\\d{1,5})?/?") || !url.matches("https?://[^/?#@]+/?")) {
           throw new IllegalArgumentException(advice);
         }
         return parsed;

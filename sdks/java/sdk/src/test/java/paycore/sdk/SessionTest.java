@@ -59,7 +59,7 @@ class SessionTest extends FakeCluster {
     CompletableFuture<Void> timerMayGoOn = new CompletableFuture<>();
     gateways.timer().after(Duration.ZERO, timerMayGoOn::join);
     for (int index = 0; index < 2_100; index++) {
-      Call.start(gateways, Operation.of(TRANSFER, transfer("k" + index), settings), settings.timeout(), Runnable::run);
+      Call.start(gateways, Operation.of(TRANSFER, transfer("k" + index), settings), settings.timeout(), (future, task) -> task.run());
     }
     List<FakeGateway.Received> frames = frames(2_050);
     timerMayGoOn.complete(null);
