@@ -95,21 +95,21 @@ fn count(events: &Events) -> usize {
 
 /// Waits until the stored events are exactly the listed ones.
 fn await_all(cluster: &Cluster, accounts: &[AccountId], stored: &Mutex<Events>) {
-    let (wanted, mut seen) = (count(&listed(cluster, accounts)), 0);
-    while seen < wanted {
-        let more = || Some(count(&stored.lock().unwrap())).filter(|now| *now > seen);
-        seen = until(&format!("more than {seen} of {wanted} events arrive"), more);
-    }
-    until("the last events arrive", || {
-        let stored = stored.lock().unwrap().clone();
+    let mut seen = 0;
+    loop {
+        let more = || Some(stored.lock().unwrap().clone()).filter(|now| count(now) > seen);
+        let stored = until(&format!("more than {seen} events arrive"), more);
         let listed = listed(cluster, accounts);
         for (account, events) in &stored {
             for (number, event) in events.iter().enumerate() {
                 assert_eq!(Some(event), listed[account].get(number), "event {number} of {account}");
             }
         }
-        (count(&stored) == count(&listed)).then_some(())
-    });
+        seen = count(&stored);
+        if seen == count(&listed) {
+            return;
+        }
+    }
 }
 
 fn divide(cluster: &Cluster, parts: usize, cursors: &[String]) -> Vec<String> {

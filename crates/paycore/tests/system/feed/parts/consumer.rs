@@ -77,6 +77,14 @@ impl Consumers<'_> {
         let kills: Vec<_> = parts.iter().map(|_| AtomicUsize::new(0)).collect();
         std::thread::scope(|scope| {
             let stop = Stop(is_stopped);
+            // The runtime has no thread of its own, and the gRPC readers are its tasks.
+            scope.spawn(|| {
+                self.bank.runtime.block_on(async {
+                    while !is_stopped.load(Ordering::Relaxed) {
+                        tokio::time::sleep(Duration::from_millis(50)).await;
+                    }
+                });
+            });
             let start =
                 |(number, ((api, mut cursor), kills)): (u64, ((_, String), &'_ AtomicUsize))| {
                     let mut rng = StdRng::seed_from_u64(sample::seed() * 64 + number);
