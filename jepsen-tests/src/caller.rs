@@ -4,6 +4,8 @@ mod book;
 mod charges;
 mod credit;
 mod customers;
+mod feed;
+mod frames;
 mod limits;
 mod offers;
 mod payroll;
@@ -26,10 +28,13 @@ use crate::history::{
     AccountSeen, Answer, Call, Done, End, EnvelopeSeen, HoldSeen, HoldStage, LARGE_MERCHANT,
     LineKind, ReadAllResult, Refusal, Share, StatementLine,
 };
+use crate::workload::SIGNER;
 
 pub(crate) use book::Book;
 pub(crate) use credit::open_line;
-pub(crate) use customers::{bind_cards, set_password};
+pub(crate) use customers::{bind_cards, enrol_device, set_password};
+pub(crate) use feed::divide_feed;
+pub(crate) use frames::Carrier;
 pub(crate) use limits::set_limit;
 pub(crate) use payroll::pay_batch;
 pub(crate) use transactions::open_traders;
@@ -162,6 +167,12 @@ async fn read(
             let told = client.envelope(id, Freshness::Linearizable).await;
             told.map(|seen| Answer::ReadEnvelope(envelope_seen(&book.borrow(), env, &seen)))
         }
+        Call::ViewEnvelope { env } => {
+            let id = book.borrow().envelope(env)?;
+            let told = client.envelope(id, Freshness::StaleOk).await;
+            told.map(|seen| Answer::ViewEnvelope(envelope_seen(&book.borrow(), env, &seen)))
+        }
+        Call::ReadFeed { part, .. } => feed::read(client, book, *part).await?,
         Call::ReadCharge { charge } => charges::read(client, book, charge).await?,
         Call::ReadRepayment { repayment } => repayments::read(client, book, repayment).await?,
         Call::ReadOffer { offer } => offers::read(client, book, offer).await?,
@@ -236,6 +247,7 @@ fn changed(call: &Call, told: Result<Posted, Error>) -> Ended {
         Call::VoidTransaction { .. } => Answer::VoidTransaction(posted),
         Call::ReverseTransaction { .. } => Answer::ReverseTransaction(posted),
         Call::CloseAccount { .. } => Answer::CloseAccount(posted),
+        Call::RevokeDevice { .. } => Answer::RevokeDevice(posted),
         _ => Answer::Transfer(posted),
     };
     (End::Ok(answer), String::new())
@@ -301,41 +313,35 @@ async fn read_all(client: &Client, book: &RefCell<Book>) -> Result<ReadAllResult
     let pieces: Vec<Piece> = client.read_all(None).await?.try_collect().await?;
     let mut picture = ReadAllResult::default();
     let mut book = book.borrow_mut();
+    // Money in transit and system accounts belong to no tenant. So the sums cover the whole cluster,
+    // and the opening balances of other tenants are taken out again.
+    let tenant = book.tenant;
+    let is_ours = |owner| tenant.is_none_or(|tenant| tenant == owner);
+    let mut elsewhere =
+        BTreeMap::from([(Currency::CNY.code().to_owned(), tenant.map_or(0, |_| book.opened))]);
     for piece in pieces {
         match piece {
             Piece::Accounts(found) => {
                 for found in found {
                     let account = found.record;
-                    match account.kind {
-                        AccountKind::Wallet if account.currency != Currency::CNY => {
-                            picture.traders.push(account_seen(&book, &account));
-                        }
-                        AccountKind::Wallet => {
-                            let seen = account_seen(&book, &account);
+                    if account.kind == AccountKind::Wallet && is_ours(found.tenant) {
+                        let seen = account_seen(&book, &account);
+                        if account.currency == Currency::CNY {
                             book.shards.insert(seen.account.clone(), found.shard);
                             picture.accounts.push(seen);
+                        } else {
+                            picture.traders.push(seen);
                         }
-                        AccountKind::Suspense
-                        | AccountKind::Envelope
-                        | AccountKind::Unclaimed
-                        | AccountKind::Offer
-                        | AccountKind::Repayment
-                        | AccountKind::BankOut(_)
-                        | AccountKind::Charge
-                        | AccountKind::Fees
-                        | AccountKind::Customer
-                        | AccountKind::Endpoint => {
-                            picture.suspense = picture.suspense.saturating_add(account.posted);
-                        }
-                        AccountKind::Late | AccountKind::BankIn(_) | AccountKind::Reserve(_) => {
-                            picture.suspense = picture.suspense.saturating_sub(account.posted);
-                        }
-                        AccountKind::Opening | AccountKind::DueTo(_) | AccountKind::DueFrom(_) => {}
+                    } else if account.kind != AccountKind::Opening || tenant.is_some() {
+                        let currency = tenant.map_or(Currency::CNY, |_| account.currency);
+                        let sum = elsewhere.entry(currency.code().to_owned()).or_default();
+                        *sum = sum.saturating_add(money_in(&account));
                     }
                 }
             }
             Piece::Holds(found) => {
-                picture.holds.extend(found.iter().map(|found| hold_seen(&book, &found.record)));
+                let ours = found.iter().filter(|found| is_ours(found.tenant));
+                picture.holds.extend(ours.map(|found| hold_seen(&book, &found.record)));
             }
             Piece::Channels(channels) => {
                 for channel in channels {
@@ -353,7 +359,34 @@ async fn read_all(client: &Client, book: &RefCell<Book>) -> Result<ReadAllResult
             Piece::Summary(summary) => picture.discrepancies = summary.audit.discrepancies,
         }
     }
+    picture.suspense = elsewhere.remove(Currency::CNY.code()).unwrap_or(0);
+    for (currency, more) in elsewhere {
+        let sum = picture.traded_under_way.entry(currency).or_default();
+        *sum = sum.saturating_add(more);
+    }
     Ok(picture)
+}
+
+/// The money that an account has, or the negative of what it has put into the ledger.
+const fn money_in(account: &Account) -> i64 {
+    match account.kind {
+        AccountKind::Wallet
+        | AccountKind::Suspense
+        | AccountKind::Envelope
+        | AccountKind::Unclaimed
+        | AccountKind::Offer
+        | AccountKind::Repayment
+        | AccountKind::BankOut(_)
+        | AccountKind::Charge
+        | AccountKind::Fees
+        | AccountKind::Customer
+        | AccountKind::Endpoint => account.posted,
+        AccountKind::Opening
+        | AccountKind::Late
+        | AccountKind::BankIn(_)
+        | AccountKind::Reserve(_) => account.posted.saturating_neg(),
+        AccountKind::DueTo(_) | AccountKind::DueFrom(_) => 0,
+    }
 }
 
 fn account_seen(book: &Book, account: &Account) -> AccountSeen {
@@ -437,10 +470,13 @@ pub(crate) async fn open(
     let request = Request::open_account(Currency::CNY).with_opening(money(opening)?.amount);
     let request = request.with_owner(format!("owner of {name}"));
     let request = if name == LARGE_MERCHANT { request.with_buckets(8) } else { request };
+    let request = if name.starts_with(SIGNER) { request.with_protection(true) } else { request };
     let client = client.clone().with_timeout(Duration::from_secs(30));
     let opened = client.send(&request).await.with_context(|| format!("opening {name}"))?;
     let id = opened.account.context("the opened account has no id")?;
-    book.borrow_mut().name_account(name, id);
+    let mut book = book.borrow_mut();
+    book.name_account(name, id);
+    book.opened = book.opened.saturating_add(opening);
     Ok(())
 }
 

@@ -8,12 +8,14 @@ use anyhow::Context;
 use clap::{Args, Parser, Subcommand};
 
 use crate::checkers::self_test;
-use crate::history::Event;
+use crate::history::{Event, History};
 use crate::hosts::net::{self, Net};
+use crate::hosts::remote::Access;
 use crate::hosts::shell::works;
 use crate::kills;
+use crate::nemesis::outside::Hook;
 use crate::nemesis::{Family, families};
-use crate::report::{self, Ending, Results};
+use crate::report::{self, Ending, Format, Results};
 use crate::run::{SHARDS, Wanted, run};
 use crate::workload::{WORKLOADS, Workload};
 
@@ -40,6 +42,10 @@ struct Cli {
 enum Command {
     /// Run chosen workloads under chosen faults
     Run(Run),
+    /// Test a cluster that is already running, in a new tenant
+    ///
+    /// The tenant's accounts and their opening balances stay in the ledger. It needs the operator's API key.
+    Attach(Attach),
     /// Run workloads w1 and w2 under four fault families and scaling, 30 seconds each
     Short(Around),
     /// Run every workload under every fault family; takes hours
@@ -69,6 +75,13 @@ enum Command {
         /// Run directory
         dir: PathBuf,
     },
+    /// Print a saved run's history for another checker
+    Export {
+        #[arg(long)]
+        format: Format,
+        /// Run directory
+        dir: PathBuf,
+    },
     /// Test the checkers on histories with planted violations
     SelfTest,
 }
@@ -77,7 +90,8 @@ enum Command {
 struct Run {
     /// Workloads: w1 bank, w2 retry storm, w3 envelopes, w4 holds, w5 reads, w6 statements, w8 hot account, w9
     /// administration, w10 charges, w11 card repayments, w12 offers, w13 limits, w14 debit cards, w15 payment codes,
-    /// w16 passwords, w17 payrolls, w18 credit, w19 or `transactions`
+    /// w16 passwords, w17 payrolls, w18 credit, w19 transactions, w20 batches, w21 views, w22 devices, w23 feed, w24
+    /// archive, w25 midnight. From w19 on, the word works as a name too
     #[arg(long, value_delimiter = ',', default_value = "w1,w5")]
     workload: Vec<Workload>,
     /// Faults to inject: families n1 to n19, or single faults such as kill-leader
@@ -90,8 +104,29 @@ struct Run {
     around: Around,
 }
 
+#[derive(Debug, Args)]
+struct Attach {
+    #[command(flatten)]
+    access: Access,
+    /// Workloads, as for `run`. Those that need a simulated bank or a test clock are refused
+    #[arg(long, value_delimiter = ',', default_value = "w1,w2,w5,w6")]
+    workload: Vec<Workload>,
+    /// Shell command that injects and heals a fault. It gets {action} (inject or heal), {fault}, {node}, {host} and
+    /// {address}. Without it, the run watches for faults from outside
+    #[arg(long, value_name = "COMMAND")]
+    hook: Option<String>,
+    /// Names of the faults that the hook knows
+    #[arg(long, value_delimiter = ',', default_value = "kill,pause", requires = "hook", value_parser = fault_name)]
+    fault: Vec<String>,
+    /// Duration of the run
+    #[arg(long, value_parser = duration, default_value = "60s")]
+    duration: Duration,
+    #[command(flatten)]
+    load: Load,
+}
+
 #[derive(Clone, Debug, Args)]
-struct Around {
+struct Load {
     /// Random seed
     #[arg(long, default_value_t = 1)]
     seed: u64,
@@ -101,6 +136,15 @@ struct Around {
     /// Number of concurrent callers
     #[arg(long, default_value_t = 40, value_parser = clap::value_parser!(u64).range(1..=256))]
     callers: u64,
+    /// Directory for saved runs
+    #[arg(long, value_name = "DIR", default_value = "runs/jepsen")]
+    out: PathBuf,
+}
+
+#[derive(Clone, Debug, Args)]
+struct Around {
+    #[command(flatten)]
+    load: Load,
     /// Number of nodes
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(3..=9))]
     nodes: u64,
@@ -110,9 +154,6 @@ struct Around {
     /// Worker threads of each node and gateway; ignored by releases without --threads
     #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u16).range(1..=64))]
     threads: u16,
-    /// Directory for saved runs
-    #[arg(long, value_name = "DIR", default_value = "runs/jepsen")]
-    out: PathBuf,
     /// paycore binary to test
     #[arg(long, value_name = "FILE", default_value = "target/release/paycore")]
     binary: PathBuf,
@@ -153,6 +194,12 @@ fn dispatch(command: &Command) -> anyhow::Result<u8> {
         }
         Command::Check { dir } => check(dir),
         Command::Run(run) => in_hub(&run.around, |around, net| one(run, around, net)),
+        Command::Attach(attach) => attached(attach),
+        Command::Export { format, dir } => {
+            let text = report::export(&History::of(&report::events(dir)?)?, *format);
+            std::io::stdout().write_all(text.as_bytes())?;
+            Ok(0)
+        }
         Command::Short(around) => in_hub(around, short),
         Command::Matrix { rounds, duration, fault, around } => {
             let all = || families().map(|name| name.parse().map_err(anyhow::Error::msg));
@@ -226,7 +273,7 @@ fn short(around: &Around, net: Option<&Net>) -> anyhow::Result<u8> {
             wanted.families.push(name.parse::<Family>().map_err(anyhow::Error::msg)?);
         }
         wanted.groups = around.groups.or(Some(groups));
-        wanted.seed = around.seed.saturating_add(number);
+        wanted.seed = around.load.seed.saturating_add(number);
         exits.push(one_of(&wanted, around));
         if let Some(net) = net {
             net.empty();
@@ -258,8 +305,11 @@ fn matrix(
         vec![Workload::Credit, Workload::Bank],
         vec![Workload::Cards, Workload::Codes, Workload::Bank],
         vec![Workload::Passwords, Workload::Payroll, Workload::Bank],
-        WORKLOADS.iter().map(|(_, workload)| *workload).collect(),
+        WORKLOADS.iter().map(|(_, workload)| *workload).filter(|it| !it.has_test_clock()).collect(),
         vec![Workload::Transactions, Workload::Bank],
+        vec![Workload::Batches, Workload::Feed, Workload::Devices],
+        vec![Workload::Views, Workload::Bank],
+        vec![Workload::Archive, Workload::Midnight, Workload::Bank],
     ];
     let mut exits = Vec::new();
     for round in 0..rounds {
@@ -272,12 +322,12 @@ fn matrix(
                     if wanted.is_about_clocks() {
                         wanted.workloads.retain(|workload| workload.needs_true_time().is_none());
                     }
-                    wanted.seed = around.seed.saturating_add(round);
+                    wanted.seed = around.load.seed.saturating_add(round);
                     wanted.duration = duration;
                     // A mix of many kinds of calls needs a higher rate, so that each kind gets
                     // enough calls.
                     let kinds = u64::try_from(set.len())?.div_ceil(2);
-                    wanted.rate = around.rate.saturating_mul(kinds.min(RATES_MAX));
+                    wanted.rate = around.load.rate.saturating_mul(kinds.min(RATES_MAX));
                     let ending = one_of(&wanted, around);
                     if let Some(net) = net {
                         net.empty();
@@ -315,28 +365,37 @@ fn worst(exits: Vec<anyhow::Result<Ending>>) -> anyhow::Result<u8> {
     Ok(worst.exit())
 }
 
-/// A run with the shared settings and its own output directory.
+impl Load {
+    /// A run with this load and its own output directory.
+    fn wanted(&self, name: &str) -> anyhow::Result<Wanted> {
+        let now = SystemTime::now().duration_since(UNIX_EPOCH)?.as_secs();
+        let out = self.out.join(format!("{now}-{name}-{}", self.seed));
+        std::fs::create_dir_all(&out).with_context(|| format!("creating {}", out.display()))?;
+        Ok(Wanted {
+            workloads: vec![Workload::Bank],
+            duration: Duration::from_secs(30),
+            seed: self.seed,
+            rate: self.rate,
+            callers: self.callers,
+            out: std::fs::canonicalize(&out)?,
+            ..Wanted::default()
+        })
+    }
+}
+
+/// A run on a cluster of its own, with the shared settings.
 fn wanted(around: &Around, net: Option<&Net>, name: &str) -> anyhow::Result<Wanted> {
-    let now = SystemTime::now().duration_since(UNIX_EPOCH)?.as_secs();
-    let out = around.out.join(format!("{now}-{name}-{}", around.seed));
-    std::fs::create_dir_all(&out).with_context(|| format!("creating {}", out.display()))?;
     let there = |file: &PathBuf| {
         std::fs::canonicalize(file).with_context(|| format!("cannot find {}", file.display()))
     };
     Ok(Wanted {
-        workloads: vec![Workload::Bank],
-        families: Vec::new(),
-        duration: Duration::from_secs(30),
-        seed: around.seed,
-        rate: around.rate,
-        callers: around.callers,
         nodes: around.nodes,
         groups: around.groups,
         threads: around.threads,
-        out: std::fs::canonicalize(&out)?,
         binary: there(&around.binary)?,
         planted: around.planted.as_ref().map(there).transpose()?,
         net: net.cloned(),
+        ..around.load.wanted(name)?
     })
 }
 
@@ -357,21 +416,52 @@ fn is_interrupted(exits: &[anyhow::Result<Ending>]) -> bool {
     exits.last().is_some_and(|exit| exit.as_ref().is_err_and(|why| why.is::<Interrupted>()))
 }
 
-/// Performs one run, checks it, and writes its report.
+/// Performs one run on a cluster of its own.
 fn one_of(wanted: &Wanted, around: &Around) -> anyhow::Result<Ending> {
+    let ending = judged(wanted, &around.load, async {
+        let (events, binary) = (Box::pin(run(wanted)).await?, wanted.binary());
+        let version = std::process::Command::new(binary).arg("--version").output()?;
+        let version = String::from_utf8_lossy(&version.stdout);
+        Ok((events, format!("{}, {}", version.trim(), binary.display())))
+    })?;
+    if ending != Ending::Finding && !around.keep_data {
+        std::fs::remove_dir_all(wanted.out.join("data")).context("removing the nodes' data")?;
+    }
+    Ok(ending)
+}
+
+/// Performs one run on a running cluster.
+fn attached(attach: &Attach) -> anyhow::Result<u8> {
+    let refused = attach.workload.iter().filter_map(|workload| {
+        let bank = workload.has_bank().then_some("a simulated bank");
+        let need = bank.or(workload.has_test_clock().then_some("a test clock"))?;
+        Some(format!("{} needs {need}", workload.name()))
+    });
+    let refused = refused.collect::<Vec<_>>().join(", ");
+    anyhow::ensure!(refused.is_empty(), "{refused}; only `jepsen run` provides that");
+    let (workloads, duration) = (attach.workload.clone(), attach.duration);
+    let wanted = Wanted { workloads, duration, ..attach.load.wanted("attach")? };
+    let log = wanted.out.join("hook.log");
+    let hook = attach.hook.as_deref().map(|words| Hook { words, faults: &attach.fault, log: &log });
+    let run = Box::pin(crate::run::attach(&wanted, &attach.access, hook.as_ref()));
+    Ok(judged(&wanted, &attach.load, run)?.exit())
+}
+
+/// Awaits a run's history and the version under test, checks the history, and writes the report.
+fn judged(
+    wanted: &Wanted,
+    load: &Load,
+    run: impl Future<Output = anyhow::Result<(Vec<Event>, String)>>,
+) -> anyhow::Result<Ending> {
     let shown = self_test()?;
-    let interrupted = async {
-        net::interrupted().await;
-        Err(Interrupted.into())
-    };
     let ran = async {
         tokio::select! {
-            events = run(wanted) => events,
-            events = interrupted => events,
+            ran = run => ran,
+            () = net::interrupted() => Err(Interrupted.into()),
         }
     };
-    let mut events = match block_on(ran) {
-        Ok(events) => events,
+    let (mut events, version) = match block_on(ran) {
+        Ok(ran) => ran,
         Err(why) => {
             let why = why.context(format!("the run in {}", wanted.out.display()));
             say(&format!("could not run: {why:#}"));
@@ -382,17 +472,10 @@ fn one_of(wanted: &Wanted, around: &Around) -> anyhow::Result<Ending> {
     append(&wanted.out, &last)?;
     events.push(last);
     let command = std::env::args().collect::<Vec<_>>().join(" ");
-    let binary = wanted.binary();
-    let version = std::process::Command::new(binary).arg("--version").output()?;
-    let version = String::from_utf8_lossy(&version.stdout);
-    let version = format!("{}, {}", version.trim(), binary.display());
     let results = report::results(&events, shown, (command, version))?;
     report::write(&wanted.out, &events, &results)?;
-    report::write_index(&around.out)?;
+    report::write_index(&load.out)?;
     say(&format!("{}  {}", report::verdict(&results), wanted.out.display()));
-    if results.ending != Ending::Finding && !around.keep_data {
-        std::fs::remove_dir_all(wanted.out.join("data")).context("removing the nodes' data")?;
-    }
     Ok(results.ending)
 }
 
@@ -426,6 +509,12 @@ fn block_on<T>(future: impl Future<Output = anyhow::Result<T>>) -> anyhow::Resul
 fn say(words: &str) {
     // A write error is ignored: stderr may be closed.
     let _ = writeln!(std::io::stderr(), "{words}");
+}
+
+/// A fault's name goes into a shell command and into reports.
+fn fault_name(text: &str) -> Result<String, String> {
+    let is_plain = !text.is_empty() && text.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-');
+    is_plain.then(|| text.to_owned()).ok_or_else(|| "use letters, digits and hyphens".to_owned())
 }
 
 /// Parses `30s`, `2m`, `500ms` or `1h`.

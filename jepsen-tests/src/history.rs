@@ -32,8 +32,8 @@ pub(crate) use event::{
     Answer, Event, FaultWindow, JournalLine, Limits, Meta, Refusal, Trader, TraderKind,
 };
 pub(crate) use seen::{
-    AccountSeen, BankLine, ChargeSeen, ChargeStage, CustomerSeen, Done, EnvelopeSeen, HoldSeen,
-    HoldStage, LineKind, LineSeen, OfferSeen, OfferStage, ReadAllResult, RepaymentSeen,
+    AccountSeen, BankLine, ChargeSeen, ChargeStage, CustomerSeen, Done, EnvelopeSeen, FeedLine,
+    HoldSeen, HoldStage, LineKind, LineSeen, OfferSeen, OfferStage, ReadAllResult, RepaymentSeen,
     RepaymentStage, Share, StatementLine,
 };
 
@@ -50,6 +50,17 @@ pub(crate) const PASSWORD_LOCKED: &str = "password_locked";
 
 /// The prefix of the keys of payroll rows. These keys are also their short names.
 pub(crate) const PAYROLL: &str = "payroll ";
+
+/// The prefixes of the short names of transfers that are sent in a batch, and in a session's frame.
+pub(crate) const BATCHED: &str = "batch";
+pub(crate) const FRAMED: &str = "frame";
+
+pub(crate) const DEVICE_KEY_NOT_FOUND: &str = "device_key_not_found";
+
+/// The phase after which old history is only in the archive.
+pub(crate) const ARCHIVED: &str = "archived";
+
+pub(crate) const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
 /// The result of a call.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -108,6 +119,7 @@ impl Op {
                 | Answer::VoidTransaction(done)
                 | Answer::ReverseTransaction(done)
                 | Answer::CloseAccount(done)
+                | Answer::RevokeDevice(done)
                 | Answer::Lookup(done),
             ) => Some(done),
             End::Ok(
@@ -115,6 +127,8 @@ impl Op {
                 | Answer::ReadStale(_)
                 | Answer::ReadHold(_)
                 | Answer::ReadEnvelope(_)
+                | Answer::ViewEnvelope(_)
+                | Answer::ReadFeed(_)
                 | Answer::ReadCharge(_)
                 | Answer::ReadRepayment(_)
                 | Answer::ReadOffer(_)
@@ -298,9 +312,9 @@ impl History {
         Some(between("liveness", "end")?.saturating_sub(waited))
     }
 
-    /// The start time of a phase.
+    /// The start time of a phase. The final reads can start again, and then the last start counts.
     pub(crate) fn phase(&self, name: &str) -> Option<u64> {
-        self.phases.iter().find(|(known, _)| known == name).map(|(_, time)| *time)
+        self.phases.iter().rfind(|(known, _)| known == name).map(|(_, time)| *time)
     }
 
     /// Every account's final statement, oldest line first.

@@ -1,7 +1,7 @@
 //! `jepsen`: tests a cluster of real processes under load and injected faults.
 //!
-//! It is a black-box test. It starts `paycore` processes, and uses only the gateways' API and the
-//! CLI. A run records a [`history`], which the [`checkers`] verify, then or later from the run
+//! It is a black-box test. It starts `paycore` processes or attaches to a running cluster, and uses
+//! only the gateways' API and the CLI. A run records a [`history`], which the [`checkers`] verify, then or later from the run
 //! directory.
 //!
 //! Two safeguards keep a pass meaningful. Each fault must leave evidence that it took effect, and

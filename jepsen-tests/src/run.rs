@@ -1,7 +1,9 @@
 //! One run. Callers and the nemesis run concurrently against a cluster. Then the faults stop, all
 //! calls must finish, and the final state is read.
 
+mod clock;
 mod end;
+mod paths;
 mod races;
 
 use std::cell::{Cell, RefCell};
@@ -11,7 +13,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use anyhow::Context;
-use client::Client;
+use client::{Client, Currency, TenantId, new_key};
 use futures::future::try_join_all;
 use tokio::task::{JoinHandle, LocalSet};
 use tokio::time::Instant;
@@ -22,12 +24,14 @@ use crate::history::{Call, End, Event, Meta, Refusal};
 use crate::hosts::cluster::{Cluster, Plan};
 use crate::hosts::disks;
 use crate::hosts::net::Net;
+use crate::hosts::remote::Access;
 use crate::hosts::shell::{text, works};
 use crate::nemesis::members::spare;
+use crate::nemesis::outside::{Hook, OUTSIDE, Watch};
 use crate::nemesis::{Family, Fault, Needs, Nemesis};
 use crate::recorder::Recorder;
 use crate::workload::{
-    Generator, OPENING, WORKLOADS, Workload, card_holders, credit, guarded, has_pictures, limits,
+    Generator, OPENING, Workload, card_holders, credit, guarded, has_pictures, limits, signers,
     transactions, wallets,
 };
 
@@ -44,7 +48,7 @@ const REST: Duration = Duration::from_millis(50);
 /// would rarely race.
 const BEAT_NS: u64 = 200_000_000;
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Wanted {
     pub(crate) workloads: Vec<Workload>,
     pub(crate) families: Vec<Family>,
@@ -138,7 +142,13 @@ impl Wanted {
             net: self.net.clone(),
             has_disks: false,
             bank: self.has_bank().then_some(self.seed),
+            has_test_clock: self.has_test_clock(),
+            has_archive: self.workloads.contains(&Workload::Archive),
         }
+    }
+
+    fn has_test_clock(&self) -> bool {
+        self.workloads.iter().any(|workload| workload.has_test_clock())
     }
 
     fn has_bank(&self) -> bool {
@@ -146,21 +156,18 @@ impl Wanted {
     }
 
     fn meta(&self, faults: &[Fault], refused: Vec<String>) -> Meta {
-        let named = |workload: &Workload| {
-            let found = WORKLOADS.iter().find(|(_, known)| known == workload);
-            found.map_or_else(String::new, |(name, _)| (*name).to_owned())
-        };
         let calls = self.rate.saturating_mul(self.duration.as_secs());
         let payers = limits::payers(&self.workloads, calls);
         let guarded = guarded(&self.workloads, self.duration.as_secs());
         let credit_limits = credit::limits(&self.workloads, calls);
-        let theirs = guarded.iter().cloned().chain(credit::wallets(&credit_limits));
+        let signers = signers(&self.workloads, self.duration.as_secs());
+        let theirs = guarded.iter().chain(&signers).cloned().chain(credit::wallets(&credit_limits));
         let theirs = theirs.map(|name| (name, OPENING));
         Meta {
             accounts: wallets().into_iter().chain(limits::wallets(&payers)).chain(theirs).collect(),
             overdraft: false,
             seed: self.seed,
-            workloads: self.workloads.iter().map(named).collect(),
+            workloads: self.workloads.iter().map(|workload| workload.name().to_owned()).collect(),
             faults: faults.iter().map(|fault| fault.name().to_owned()).collect(),
             refused,
             hosts: [
@@ -173,6 +180,8 @@ impl Wanted {
             credit_limits,
             guarded,
             traders: transactions::traders(&self.workloads, self.duration.as_secs()),
+            signers,
+            ..Meta::default()
         }
     }
 }
@@ -212,6 +221,8 @@ struct Shared {
     undone: RefCell<Vec<String>>,
     /// Whether callers should stop making new calls.
     over: Cell<bool>,
+    /// The end of the business day, while it is kept for the final reads.
+    midnight: Cell<Option<u64>>,
     /// The next unused process number.
     processes: Cell<u64>,
     callers: u64,
@@ -223,43 +234,69 @@ struct Shared {
 /// # Errors
 /// When the run could not be carried out, which proves nothing about the cluster.
 pub(crate) async fn run(wanted: &Wanted) -> anyhow::Result<Vec<Event>> {
+    anyhow::ensure!(
+        !(wanted.has_bank() && wanted.has_test_clock()),
+        "w11 and w14 cannot run with w24 or w25: the simulated bank does not follow the test clock"
+    );
     let (faults, refused) = wanted.faults()?;
     let joins = faults.iter().any(|fault| fault.adds_nodes());
     let spare = if joins { spare(wanted.duration) } else { 0 };
     let plan = Plan { has_disks: has_disks(&faults), ..wanted.plan() };
     let cluster = Cluster::lay_out(plan, spare)?;
     cluster.start().await?;
-    let clients: Vec<Client> =
+    let clients =
         (1..=GATEWAYS).map(|number| cluster.client(number)).collect::<anyhow::Result<_>>()?;
-    let book = RefCell::new(Book::default());
-    let first = clients.first().context("the cluster has no gateway")?;
-    let meta = wanted.meta(&faults, refused);
-    prepare(first, &book, &meta, &wanted.workloads).await?;
-    let generator = Generator::new(&wanted.workloads, wanted.seed).with_payers(&meta);
-    let recorder = Recorder::create(&wanted.out.join("history.jsonl"))?;
-    recorder.put(Event::Meta(meta.clone()))?;
-    let shared = Rc::new(Shared {
-        meta,
-        clients,
-        book,
-        generator: RefCell::new(generator),
-        recorder,
-        sent: RefCell::default(),
-        undone: RefCell::default(),
-        over: Cell::new(false),
-        processes: Cell::new(wanted.callers.saturating_add(1)),
-        callers: wanted.callers,
-        rate: wanted.rate.max(1),
-    });
-    LocalSet::new().run_until(shared.clone().go(wanted, &faults, &cluster)).await?;
+    let shared = Shared::prepare(wanted, wanted.meta(&faults, refused), clients).await?;
+    anyhow::ensure!(shared.book.borrow().shards() >= 3, "the accounts are on too few shards");
+    let mut nemesis = Nemesis::new(&cluster, &shared.recorder, wanted.seed);
+    let inject = async |until| nemesis.run_faults(&faults, until).await;
+    LocalSet::new().run_until(Box::pin(shared.clone().go(wanted, inject, Some(&cluster)))).await?;
     for how in cluster.stop().await? {
         shared.recorder.phase(&format!("{DIED}{how}"))?;
     }
     shared.recorder.events()
 }
 
-/// Opens all accounts, and sets up limits, credit lines, cards and passwords.
-async fn prepare(
+/// Performs a run in a new tenant of a running cluster. Returns its history, and the nodes' release.
+pub(crate) async fn attach(
+    wanted: &Wanted,
+    access: &Access,
+    hook: Option<&Hook<'_>>,
+) -> anyhow::Result<(Vec<Event>, String)> {
+    let remote = access.connect().await?;
+    let mut watch = Watch::start(&remote).await?;
+    let releases = watch.releases();
+    let (tenant, clients) = remote.new_tenant().await?;
+    let first = clients.first().context("the cluster has no gateway")?;
+    let meta = Meta {
+        faults: hook.map_or_else(|| vec![OUTSIDE.to_owned()], |hook| hook.faults.to_vec()),
+        hosts: format!("tenant {} at {}", tenant.0, remote.urls()),
+        tenant: Some(tenant.0),
+        day_offset: minutes(&first.day_offset().await?.to_string()),
+        ..wanted.meta(&[], Vec::new())
+    };
+    if !meta.credit_limits.is_empty() {
+        let cap = meta.credit_limits.values().sum();
+        first.set_lending_cap(tenant, Currency::CNY, cap, &new_key()).await?;
+    }
+    let shared = Shared::prepare(wanted, meta, clients).await?;
+    let inject = async |until| match hook {
+        Some(hook) => watch.inject(hook, wanted.seed, &shared.recorder, until).await,
+        None => watch.record(&shared.recorder, until).await,
+    };
+    LocalSet::new().run_until(Box::pin(shared.clone().go(wanted, inject, None))).await?;
+    Ok((shared.recorder.events()?, releases))
+}
+
+/// The minutes of an offset such as `-05:30`.
+fn minutes(offset: &str) -> Option<i64> {
+    let (hours, minutes) = offset.get(1..)?.split_once(':')?;
+    let all = hours.parse::<i64>().ok()?.checked_mul(60)?.checked_add(minutes.parse().ok()?)?;
+    if offset.starts_with('-') { all.checked_neg() } else { Some(all) }
+}
+
+/// Opens all accounts, and sets up limits, credit lines, cards, passwords and device keys.
+async fn open_accounts(
     first: &Client,
     book: &RefCell<Book>,
     meta: &Meta,
@@ -278,22 +315,47 @@ async fn prepare(
     for name in &meta.guarded {
         caller::set_password(first, book, name).await?;
     }
+    for name in &meta.signers {
+        caller::enrol_device(first, book, name).await?;
+    }
     Box::pin(caller::open_traders(first, book, &meta.traders)).await
 }
 
 impl Shared {
-    async fn go(
-        self: Rc<Self>,
+    /// Opens the accounts, and starts the history.
+    async fn prepare(
         wanted: &Wanted,
-        faults: &[Fault],
-        cluster: &Cluster,
-    ) -> anyhow::Result<()> {
-        // The first `read-all` reveals each account's shard.
-        self.call(0, 0, &Call::ReadAll).await?;
-        anyhow::ensure!(self.book.borrow().shards() >= 3, "the accounts are on too few shards");
-        if !self.meta.traders.is_empty() {
-            Box::pin(self.insist(0, &transactions::funding())).await?;
-        }
+        mut meta: Meta,
+        clients: Vec<Client>,
+    ) -> anyhow::Result<Rc<Self>> {
+        let book = RefCell::new(Book::default());
+        book.borrow_mut().tenant = meta.tenant.map(TenantId);
+        let first = clients.first().context("the cluster has no gateway")?;
+        Box::pin(open_accounts(first, &book, &meta, &wanted.workloads)).await?;
+        // A `read-all` reveals each account's shard.
+        let (end, _) = caller::carry_out(first, &book, &Call::ReadAll, &BTreeMap::new()).await?;
+        anyhow::ensure!(matches!(end, End::Ok(_)), "the first read-all failed: {end:?}");
+        meta.shards.clone_from(&book.borrow().shards);
+        let generator = Generator::new(&wanted.workloads, wanted.seed).with_payers(&meta);
+        let recorder = Recorder::create(&wanted.out.join("history.jsonl"))?;
+        recorder.put(Event::Meta(meta.clone()))?;
+        Ok(Rc::new(Self {
+            meta,
+            clients,
+            book,
+            generator: RefCell::new(generator),
+            recorder,
+            sent: RefCell::default(),
+            undone: RefCell::default(),
+            over: Cell::new(false),
+            midnight: Cell::new(None),
+            processes: Cell::new(wanted.callers.saturating_add(1)),
+            callers: wanted.callers,
+            rate: wanted.rate.max(1),
+        }))
+    }
+
+    fn start_callers(self: &Rc<Self>, wanted: &Wanted) -> Vec<JoinHandle<anyhow::Result<()>>> {
         let mut callers: Vec<JoinHandle<anyhow::Result<()>>> = Vec::new();
         for number in 1..=self.callers {
             callers.push(tokio::task::spawn_local(self.clone().caller(number)));
@@ -311,12 +373,40 @@ impl Shared {
             callers.push(tokio::task::spawn_local(self.clone().freezer()));
             callers.push(tokio::task::spawn_local(self.clone().closer()));
         }
-        let began = Instant::now();
-        let mut nemesis = Nemesis::new(cluster, &self.recorder, wanted.seed);
+        if wanted.workloads.contains(&Workload::Batches) {
+            callers.push(tokio::task::spawn_local(self.clone().framer()));
+        }
+        if wanted.workloads.contains(&Workload::Devices) {
+            callers.push(tokio::task::spawn_local(self.clone().signer()));
+        }
+        if wanted.workloads.contains(&Workload::Feed) {
+            callers.push(tokio::task::spawn_local(self.clone().consumer()));
+        }
+        callers
+    }
+
+    /// `inject` makes the faults until the time that it is given. `cluster` is absent if the run did
+    /// not start it.
+    async fn go(
+        self: Rc<Self>,
+        wanted: &Wanted,
+        inject: impl AsyncFnOnce(u64) -> anyhow::Result<()>,
+        cluster: Option<&Cluster>,
+    ) -> anyhow::Result<()> {
+        if wanted.has_test_clock() {
+            self.skip_days(wanted).await?;
+        }
+        if !self.meta.traders.is_empty() {
+            Box::pin(self.insist(0, &transactions::funding())).await?;
+        }
+        let (callers, began) = (self.start_callers(wanted), Instant::now());
         let until = u64::try_from(wanted.duration.as_nanos())?.saturating_add(self.recorder.now());
-        nemesis.run_faults(faults, until).await?;
+        inject(until).await?;
         tokio::time::sleep(wanted.duration.saturating_sub(began.elapsed())).await;
         self.over.set(true);
+        if let Some(cluster) = cluster.filter(|it| it.plan().has_archive) {
+            self.until_archived(cluster).await?;
+        }
         self.recorder.phase("liveness")?;
         let stop: Vec<_> = callers.iter().map(JoinHandle::abort_handle).collect();
         let quiet = tokio::time::timeout(HEALED_MAX, self.finish(callers)).await;
@@ -327,7 +417,7 @@ impl Shared {
         };
         finished?;
         let has_bank = wanted.has_bank();
-        if has_bank {
+        if let Some(cluster) = cluster.filter(|_| has_bank) {
             cluster.heal_bank()?;
             self.until_repaid().await?;
         }
@@ -335,6 +425,9 @@ impl Shared {
             return Ok(());
         };
         read?;
+        if wanted.workloads.contains(&Workload::Feed) {
+            self.drain_feed().await?;
+        }
         let looked_back = tokio::time::timeout(LOOK_BACK_MAX, self.look_back()).await;
         looked_back.context("the final reads timed out")??;
         if has_bank { self.look_at_bank(&wanted.out) } else { Ok(()) }
@@ -407,8 +500,7 @@ impl Shared {
 
     /// Makes a call, and records it in the history.
     async fn call(&self, process: u64, gateway: usize, call: &Call) -> anyhow::Result<End> {
-        let place = gateway.checked_rem(self.clients.len()).unwrap_or(0);
-        let client = self.clients.get(place).context("the cluster has no gateway")?;
+        let client = self.client(gateway)?;
         let mut of = BTreeMap::new();
         if let Call::Lookup { id } = call {
             of.extend(self.sent.borrow().get(id).map(|call| (id.clone(), call.clone())));
@@ -417,6 +509,12 @@ impl Shared {
         let (end, words) = caller::carry_out(client, &self.book, call, &of).await?;
         self.recorder.end(process, call, &end, words)?;
         Ok(end)
+    }
+
+    /// The gateways are counted round and round.
+    fn client(&self, gateway: usize) -> anyhow::Result<&Client> {
+        let place = gateway.checked_rem(self.clients.len()).unwrap_or(0);
+        self.clients.get(place).context("the cluster has no gateway")
     }
 
     fn fresh_process(&self) -> u64 {
@@ -458,6 +556,15 @@ mod tests {
             (&["n1"], "ordinary"),
         ] {
             assert_eq!(wanted(families).binary(), Path::new(binary), "{families:?}");
+        }
+    }
+
+    #[test]
+    fn days_end_at_the_offset_of_the_cluster() {
+        for (offset, midnight) in [("+08:00", 16 * 60), ("-05:30", 5 * 60 + 30), ("-00:30", 30)] {
+            let (meta, at) =
+                (Meta { day_offset: minutes(offset), ..Meta::default() }, midnight * 60_000);
+            assert_eq!(meta.day(at), meta.day(at - 1) + 1, "{offset}");
         }
     }
 

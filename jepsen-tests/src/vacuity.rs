@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::history::{
-    CODE_EXPIRED, CREDIT_LIMIT_EXCEEDED, Call, End, History, LIMIT_EXCEEDED, Op, PASSWORD_LOCKED,
-    PAYROLL,
+    ARCHIVED, Answer, BATCHED, CODE_EXPIRED, CREDIT_LIMIT_EXCEEDED, Call, DEVICE_KEY_NOT_FOUND,
+    End, FRAMED, History, LIMIT_EXCEEDED, Op, PASSWORD_LOCKED, PAYROLL,
 };
-use crate::workload::{Workload, kinds};
+use crate::workload::{SIGNER, Workload, kinds};
 
 /// The minimum percentage of acknowledged writes.
 const ACKNOWLEDGED_PERCENT: u64 = 30;
@@ -51,7 +51,34 @@ const RACES: &[(Workload, HasMet, &str)] = &[
         |op| op.rejection() == Some("reversal_exceeded"),
         "no reversal was too large",
     ),
+    (Workload::Batches, |op| is_done(op, BATCHED), "no batch was acknowledged"),
+    (Workload::Batches, |op| is_done(op, FRAMED), "no frame of a session was acknowledged"),
+    (Workload::Views, |op| op.rejection() == Some("envelope_empty"), "no claim was late"),
+    (
+        Workload::Views,
+        |op| matches!(&op.end, End::Ok(Answer::ViewEnvelope(seen)) if seen.remaining == 0),
+        "no ended envelope was viewed",
+    ),
+    (Workload::Devices, is_signed, "no signed payment was acknowledged"),
+    (
+        Workload::Devices,
+        |op| op.rejection() == Some(DEVICE_KEY_NOT_FOUND),
+        "no revoked key was refused",
+    ),
+    (
+        Workload::Feed,
+        |op| matches!((&op.call, &op.end), (Call::ReadFeed { part: 1.., .. }, End::Ok(Answer::ReadFeed(lines))) if !lines.is_empty()),
+        "no second part of the feed delivered a posting",
+    ),
 ];
+
+fn is_done(op: &Op, prefix: &str) -> bool {
+    op.call.id().is_some_and(|id| id.starts_with(prefix)) && op.done().is_some()
+}
+
+fn is_signed(op: &Op) -> bool {
+    matches!(&op.call, Call::Spend { from, .. } if from.starts_with(SIGNER)) && op.done().is_some()
+}
 
 fn is_paid_by_password(op: &Op) -> bool {
     matches!(&op.call, Call::Spend { from, .. } if from.starts_with('g')) && op.done().is_some()
@@ -124,6 +151,13 @@ pub(crate) fn reasons(history: &History) -> Vec<String> {
         {
             reasons.push((*why).to_owned());
         }
+    }
+    if workloads.contains(&Workload::Archive) && history.phase(ARCHIVED).is_none() {
+        reasons.push("no history was archived".to_owned());
+    }
+    let finals = history.phases.iter().filter(|(name, _)| name == "final").count();
+    if workloads.contains(&Workload::Midnight) && finals < 2 {
+        reasons.push("no merchant was settled during the final reads".to_owned());
     }
     reasons.extend(never_bit(history));
     if history.faults.is_empty() && !history.meta.faults.is_empty() {

@@ -17,6 +17,7 @@
 //! | `c` | Customers with bound cards |
 //! | `q`, `t` | Customers with payment codes, and their merchants |
 //! | `g` | Customers with passwords |
+//! | `k` | Customers with device keys |
 //! | `d`, `v`, `w`, `x`, `z` | The traders of [`transactions`] |
 //!
 //! Money circulates: the hot account pays back, and accounts with holds also receive. Otherwise a
@@ -33,6 +34,7 @@ pub(crate) mod transactions;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::str::FromStr;
+use std::time::Duration;
 
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
@@ -78,6 +80,10 @@ pub(crate) const BRIEF_MS: (u64, u64) = (50, 2_000);
 /// Maximum customers with a password, limited because every `read-all` includes them.
 const GUARDED_MAX: u64 = 512;
 
+/// The prefix of the customers with a device key, and the pause after each one's turn.
+pub(crate) const SIGNER: char = 'k';
+pub(crate) const SIGNER_EVERY: Duration = Duration::from_secs(2);
+
 /// A mix of calls.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Workload {
@@ -117,6 +123,18 @@ pub(crate) enum Workload {
     Credit,
     /// W19: transactions in two currencies, which race with each other, with freezes and with closes.
     Transactions,
+    /// W20: transfers and reads in batches, and in the frames of a session.
+    Batches,
+    /// W21: envelopes with cached views, and claims after their end.
+    Views,
+    /// W22: signed payments that race with the revocation of their device key.
+    Devices,
+    /// W23: consumers of the divided feed, which resume and regroup.
+    Feed,
+    /// W24: statements and retries that reach into history while it is archived.
+    Archive,
+    /// W25: payments to merchants, who are settled during the final reads.
+    Midnight,
 }
 
 /// All workloads by their name on the command line.
@@ -139,13 +157,30 @@ pub(crate) const WORKLOADS: &[(&str, Workload)] = &[
     ("w17", Workload::Payroll),
     ("w18", Workload::Credit),
     ("w19", Workload::Transactions),
+    ("w20", Workload::Batches),
+    ("w21", Workload::Views),
+    ("w22", Workload::Devices),
+    ("w23", Workload::Feed),
+    ("w24", Workload::Archive),
+    ("w25", Workload::Midnight),
+];
+
+/// Other names of workloads.
+const ALIASES: &[(&str, &str)] = &[
+    ("transactions", "w19"),
+    ("batches", "w20"),
+    ("views", "w21"),
+    ("devices", "w22"),
+    ("feed", "w23"),
+    ("archive", "w24"),
+    ("midnight", "w25"),
 ];
 
 impl FromStr for Workload {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let text = if text == "transactions" { "w19" } else { text };
+        let text = ALIASES.iter().find(|(alias, _)| *alias == text).map_or(text, |(_, name)| name);
         let found = WORKLOADS.iter().find(|(name, _)| *name == text);
         let known = || WORKLOADS.iter().map(|(name, _)| *name).collect::<Vec<_>>().join(", ");
         found
@@ -168,6 +203,8 @@ enum Kind {
     Envelope,
     Grab,
     ReadEnvelope,
+    View,
+    LateGrab,
     Read,
     ReadHot,
     ReadStale,
@@ -184,6 +221,14 @@ enum Kind {
 }
 
 impl Workload {
+    pub(crate) fn name(self) -> &'static str {
+        WORKLOADS.iter().find(|(_, known)| *known == self).map_or("?", |(name, _)| name)
+    }
+
+    pub(crate) const fn has_test_clock(self) -> bool {
+        matches!(self, Self::Archive | Self::Midnight)
+    }
+
     pub(crate) const fn has_bank(self) -> bool {
         matches!(self, Self::Repayments | Self::Cards)
     }
@@ -196,6 +241,10 @@ impl Workload {
             Some("while log time is ahead of all clocks, every payment code is expired")
         } else if matches!(self, Self::Transactions) {
             Some("while log time is ahead of all clocks, no held transaction expires")
+        } else if matches!(self, Self::Devices) {
+            Some("while log time is ahead of all clocks, every signature is expired")
+        } else if self.has_test_clock() {
+            Some("the workload moves the clock itself")
         } else {
             None
         }
@@ -237,7 +286,11 @@ impl Workload {
             Self::Cards => {
                 &[(Kind::Repayment(OfRepayment::Move), 8), (Kind::Repayment(OfRepayment::Read), 6)]
             }
-            Self::Codes => &[(Kind::Collect, 16)],
+            Self::Codes | Self::Midnight => &[(Kind::Collect, 16)],
+            Self::Views => {
+                &[(Kind::Envelope, 4), (Kind::Grab, 16), (Kind::View, 12), (Kind::LateGrab, 8)]
+            }
+            Self::Archive => &[(Kind::Statement, 4), (Kind::Copy, 6)],
             Self::Credit => &[(Kind::Buy, 16), (Kind::ReadLine, 8)],
             Self::Transactions => &[
                 (Kind::Transaction(OfTransaction::Create), 16),
@@ -246,7 +299,9 @@ impl Workload {
                 (Kind::Transaction(OfTransaction::Reverse), 8),
             ],
             // Their races are staged separately from the mix.
-            Self::Passwords | Self::Payroll => &[(Kind::Transfer, 4)],
+            Self::Passwords | Self::Payroll | Self::Batches | Self::Devices | Self::Feed => {
+                &[(Kind::Transfer, 4)]
+            }
         }
     }
 }
@@ -264,6 +319,8 @@ pub(crate) struct Generator {
     placed: VecDeque<Placed>,
     /// Envelopes that may have shares left, oldest first.
     envelopes: VecDeque<String>,
+    /// The envelopes that ended last.
+    ended: VecDeque<String>,
     charges: Charges,
     repayments: Repayments,
     offers: Offers,
@@ -293,6 +350,7 @@ impl Generator {
             codes,
             borrowers: Payers::default(),
             transactions: Transactions::default(),
+            ended: VecDeque::new(),
             drawn: 0,
         }
     }
@@ -336,6 +394,16 @@ impl Generator {
             Kind::ReadEnvelope => match self.any_envelope() {
                 Some(env) => Call::ReadEnvelope { env },
                 None => self.envelope(),
+            },
+            Kind::View | Kind::LateGrab if self.ended.is_empty() => self.grab(),
+            Kind::View => {
+                let open = self.any_envelope().filter(|_| self.rng.random());
+                Call::ViewEnvelope { env: open.unwrap_or_else(|| self.ended_envelope()) }
+            }
+            Kind::LateGrab => Call::Grab {
+                id: self.id("g"),
+                env: self.ended_envelope(),
+                user: self.one_of("e", SHARING),
             },
             Kind::Read => Call::Read { account: self.wallet() },
             Kind::ReadHot => Call::Read { account: "hot".to_owned() },
@@ -397,6 +465,10 @@ impl Generator {
             self.envelopes.push_back(id.clone());
         }
         if let (Call::Grab { env, .. }, End::Fail(..)) = (call, end) {
+            if self.envelopes.contains(env) {
+                self.ended.push_front(env.clone());
+                self.ended.truncate(ENVELOPES_OPEN);
+            }
             self.envelopes.retain(|known| known != env);
         }
         self.charges.learn(call, end);
@@ -408,6 +480,11 @@ impl Generator {
     }
 
     fn transfer(&mut self) -> Call {
+        self.transfer_named("t")
+    }
+
+    /// A transfer whose key's short name has this prefix.
+    pub(crate) fn transfer_named(&mut self, prefix: &str) -> Call {
         let mut from = self.wallet();
         let mut to = self.wallet();
         while to == from {
@@ -419,11 +496,11 @@ impl Generator {
             *side = format!("h{}", self.rng.random_range(0..HOLDING));
         }
         let amount = self.rng.random_range(1..=AMOUNT_MAX);
-        Call::Transfer { id: self.id("t"), from, to, amount }
+        Call::Transfer { id: self.id(prefix), from, to, amount }
     }
 
     /// Repeats a recent key, sometimes with a changed body, or starts a new one.
-    fn copy(&mut self) -> Call {
+    pub(crate) fn copy(&mut self) -> Call {
         let is_full = self.storm.len() >= STORM_KEYS;
         if !is_full || self.rng.random_ratio(1, 8) {
             let call = self.transfer();
@@ -521,6 +598,11 @@ impl Generator {
         self.envelopes.get(place).cloned()
     }
 
+    fn ended_envelope(&mut self) -> String {
+        let place = self.rng.random_range(0..self.ended.len().max(1));
+        self.ended.get(place).cloned().unwrap_or_default()
+    }
+
     fn any_hold(&mut self) -> Option<Placed> {
         let last = self.placed.len().saturating_sub(1);
         let place = self.rng.random_range(0..=last);
@@ -572,6 +654,14 @@ pub(crate) fn guarded(workloads: &[Workload], seconds: u64) -> BTreeSet<String> 
     (0..count).map(|n| format!("g{n:03}")).collect()
 }
 
+/// The customers `k…` of a run: one for each turn, because a key is revoked only once. Empty
+/// without the device workload.
+pub(crate) fn signers(workloads: &[Workload], seconds: u64) -> BTreeSet<String> {
+    let turns = seconds.div_ceil(SIGNER_EVERY.as_secs()).min(GUARDED_MAX);
+    let count = if workloads.contains(&Workload::Devices) { turns } else { 0 };
+    (0..count).map(|n| format!("{SIGNER}{n:03}")).collect()
+}
+
 /// Whether `read-all` runs alongside the mix.
 pub(crate) fn has_pictures(workloads: &[Workload]) -> bool {
     workloads.contains(&Workload::Bank) || workloads.contains(&Workload::Transactions)
@@ -590,7 +680,8 @@ pub(crate) fn kinds(workloads: &[Workload]) -> Vec<&'static str> {
             Kind::Freeze => "freeze",
             Kind::Unfreeze => "unfreeze",
             Kind::Envelope => "envelope",
-            Kind::Grab => "grab",
+            Kind::Grab | Kind::LateGrab => "grab",
+            Kind::View => "view-envelope",
             Kind::ReadEnvelope => "read-envelope",
             Kind::Read | Kind::ReadHot => "read",
             Kind::ReadStale => "read-stale",
@@ -633,7 +724,7 @@ pub(crate) fn kinds(workloads: &[Workload]) -> Vec<&'static str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::history::{Answer, Done};
+    use crate::history::{Answer, Done, Refusal};
 
     #[test]
     fn the_same_seed_gives_the_same_calls() {
@@ -644,7 +735,9 @@ mod tests {
             for _ in 0..2_000 {
                 let call = generator.next();
                 let done = Done { transfer: "tr_0-0-0".into(), replayed: false };
-                generator.learn(&call, &End::Ok(Answer::Hold(done)));
+                let is_late = matches!(call, Call::Grab { .. }) && calls.len() % 8 == 0;
+                let late = End::Fail(Refusal::default(), "envelope_empty".into());
+                generator.learn(&call, &if is_late { late } else { End::Ok(Answer::Hold(done)) });
                 calls.push(call);
             }
             calls

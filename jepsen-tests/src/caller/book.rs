@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use anyhow::Context;
 use client::{
-    AccountId, Authority, CardId, ChargeId, Currency, EnvelopeId, FreezeScope, HoldId, OfferId,
-    RepaymentId, Request, TransferId,
+    AccountId, Authority, CardId, ChargeId, Currency, Device, EnvelopeId, FreezeScope, HoldId,
+    OfferId, RepaymentId, Request, TenantId, TransferId,
 };
 
 use super::money;
@@ -31,7 +31,17 @@ pub(crate) struct Book {
     pub(super) codes: BTreeMap<String, String>,
     pub(super) code_texts: BTreeSet<String>,
     pub(super) keys: BTreeMap<String, String>,
-    pub(super) shards: BTreeMap<String, u16>,
+    pub(crate) shards: BTreeMap<String, u16>,
+    /// Each signer's device key: its name, and the device that has it.
+    pub(super) devices: BTreeMap<String, (String, Device)>,
+    /// The stored cursor of each part of the feed.
+    pub(super) cursors: Vec<String>,
+    /// The run's own tenant, in a cluster that others use too.
+    pub(crate) tenant: Option<TenantId>,
+    /// The sum of the run's opening balances.
+    pub(super) opened: i64,
+    /// How far a test clock was advanced.
+    pub(crate) ahead_ms: u64,
 }
 
 impl Book {

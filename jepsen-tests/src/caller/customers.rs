@@ -1,12 +1,15 @@
-//! Sets up and uses customers' cards, payment codes and passwords.
+//! Sets up and uses customers' cards, payment codes, passwords and device keys.
 
 use std::cell::RefCell;
-use std::time::Duration;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use anyhow::Context;
 use client::{
-    ChargeRequest, Client, CustomerRequest, Error, NewCard, NewRepayment, PasswordRequest, Posted,
+    ChargeRequest, Client, CustomerRequest, Device, Error, NewCard, NewDeviceKey, NewRepayment,
+    PasswordRequest, Posted, Time,
 };
+use ring::rand::SystemRandom;
+use ring::signature::{ECDSA_P256_SHA256_ASN1_SIGNING, EcdsaKeyPair, KeyPair as _};
 
 use super::{Book, REQUEST_MAX, money};
 use crate::history::{Call, Route};
@@ -19,6 +22,12 @@ const CREDIT_CARD: &str = "5555555555554444";
 /// Every customer's password, and a wrong one.
 const RIGHT: &str = "834159";
 const WRONG: &str = "123456";
+
+/// The password that replaces [`RIGHT`], to end a device key.
+const NEW: &str = "592047";
+
+/// How long a signature lasts.
+const SIGNED_FOR_MS: u64 = 120_000;
 
 /// The timeout of a customer's setup.
 const PREPARED_MAX: Duration = Duration::from_secs(30);
@@ -50,7 +59,39 @@ pub(crate) async fn set_password(
     set.map(drop).with_context(|| format!("giving {name} a password"))
 }
 
-/// Executes a card, code or password call. `None` for any other call.
+/// Gives a protected wallet a password and a device key.
+pub(crate) async fn enrol_device(
+    client: &Client,
+    book: &RefCell<Book>,
+    name: &str,
+) -> anyhow::Result<()> {
+    set_password(client, book, name).await?;
+    let (algorithm, random) = (&ECDSA_P256_SHA256_ASN1_SIGNING, SystemRandom::new());
+    let stored = EcdsaKeyPair::generate_pkcs8(algorithm, &random).ok();
+    let pair = stored.and_then(|it| EcdsaKeyPair::from_pkcs8(algorithm, it.as_ref(), &random).ok());
+    let pair = pair.context("generating a device key")?;
+    let public = pair.public_key().as_ref().to_vec();
+    let new = NewDeviceKey::new(book.borrow().account(name)?, RIGHT, &public);
+    let key = client.clone().with_timeout(PREPARED_MAX).create_device_key(&new).await;
+    let key = key.with_context(|| format!("enrolling the device of {name}"))?.name;
+    let sign = move |message: &[u8]| {
+        pair.sign(&random, message).map(|it| it.as_ref().to_vec()).unwrap_or_default()
+    };
+    book.borrow_mut()
+        .devices
+        .insert(name.to_owned(), (key.clone(), Device::new(key, public, sign)));
+    Ok(())
+}
+
+/// A client that signs with the payer's device key, if there is one.
+pub(super) fn signing(client: &Client, book: &Book, payer: &str) -> anyhow::Result<Client> {
+    let Some((_, device)) = book.devices.get(payer) else { return Ok(client.clone()) };
+    let now_ms = u64::try_from(SystemTime::now().duration_since(UNIX_EPOCH)?.as_millis())?;
+    let expires = now_ms.saturating_add(book.ahead_ms).saturating_add(SIGNED_FOR_MS);
+    Ok(client.with_device(&device.clone().expiring_at(Time(expires))))
+}
+
+/// Executes a card, code, password or device call. `None` for any other call.
 pub(super) async fn change(
     client: &Client,
     book: &RefCell<Book>,
@@ -64,6 +105,16 @@ pub(super) async fn change(
         let password = if *is_right { RIGHT } else { WRONG };
         let request = PasswordRequest::check(book.borrow().account(account)?, password);
         return Ok(Some(client.ask_password(&request).await));
+    }
+    if let Call::RevokeDevice { id, account, by_password } = call {
+        let key = book.borrow_mut().key(id);
+        if *by_password {
+            let request =
+                PasswordRequest::set(book.borrow().account(account)?, Some(RIGHT), Some(NEW));
+            return Ok(Some(client.ask_password(&request.with_key(key)).await));
+        }
+        let (name, _) = book.borrow().devices.get(account).cloned().context("no device key")?;
+        return Ok(Some(client.revoke_device_key(&name, &key).await));
     }
     let Call::Collect { id, code, payer, merchant, amount } = call else { return Ok(None) };
     let text = match shown(&client, book, code, payer).await? {

@@ -39,7 +39,8 @@ pub(super) async fn spend(
         let payee = if is_scanned { format!("paycore:accounts/{to}") } else { to.to_string() };
         NewPayment::new(from, payee, money(amount)?).with_key(book.key(id))
     };
-    Ok(client.clone().with_timeout(REQUEST_MAX).pay(&new).await)
+    let client = super::customers::signing(client, &book.borrow(), from)?;
+    Ok(client.with_timeout(REQUEST_MAX).pay(&new).await)
 }
 
 pub(super) async fn read(

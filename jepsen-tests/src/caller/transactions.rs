@@ -44,7 +44,8 @@ pub(crate) async fn open_traders(
     let (letters, scale) = POINTS.split_once('/').context("an asset has a scale")?;
     client.create_asset(letters, scale.parse()?, &new_key()).await.context("creating the asset")?;
     let cap = traders.values().filter(|it| it.currency == DOLLARS).map(|it| it.limit).sum();
-    client.set_overdraft_cap(TenantId(0), currency(DOLLARS)?, cap, &new_key()).await?;
+    let tenant = book.borrow().tenant.unwrap_or(TenantId(0));
+    client.set_overdraft_cap(tenant, currency(DOLLARS)?, cap, &new_key()).await?;
     try_join_all(traders.iter().map(|(name, it)| open(&client, book, name, it))).await.map(drop)
 }
 

@@ -4,6 +4,8 @@
 //! - The shares and the remainder add up to the total.
 //! - No claim is rejected as empty while money is left.
 //! - Only an envelope with a short lifetime expires, and it pays no shares afterwards.
+//! - A user who has a share is shown it again, however late the claim.
+//! - A view may be old, but shows nothing that the envelope did not come to.
 //! - The statements show all of this, including the refunded remainder.
 
 use std::collections::BTreeMap;
@@ -27,6 +29,7 @@ struct Story<'a> {
     /// When each user's first claim started.
     claimed: BTreeMap<&'a str, u64>,
     seen: Vec<(&'a Op, &'a EnvelopeSeen)>,
+    views: Vec<(&'a Op, &'a EnvelopeSeen)>,
 }
 
 pub(super) fn check(history: &History) -> Verdict {
@@ -43,6 +46,13 @@ pub(super) fn check(history: &History) -> Verdict {
             (Call::Grab { env, user, .. }, end) => {
                 let story = stories.entry(env).or_default();
                 story.claimed.entry(user).or_insert(op.began);
+                if let Some(code @ ("envelope_empty" | "envelope_expired")) = op.rejection() {
+                    let has_share =
+                        story.told.get(user.as_str()).is_some_and(|told| told.1 < op.began);
+                    verdict.expect(!has_share, || {
+                        format!("{env}: {user} has a share, but got {code}")
+                    });
+                }
                 if let End::Ok(Answer::Grab(share)) = end {
                     let told = story.told.entry(user).or_insert((share.amount, op.ended));
                     told.1 = told.1.min(op.ended);
@@ -58,6 +68,9 @@ pub(super) fn check(history: &History) -> Verdict {
             (_, End::Ok(Answer::ReadEnvelope(seen))) => {
                 stories.entry(&seen.envelope).or_default().seen.push((op, seen));
             }
+            (_, End::Ok(Answer::ViewEnvelope(seen))) => {
+                stories.entry(&seen.envelope).or_default().views.push((op, seen));
+            }
             (_, End::Ok(_) | End::Fail(..) | End::Info) => {}
         }
     }
@@ -66,6 +79,7 @@ pub(super) fn check(history: &History) -> Verdict {
     let over = history.phase("final").filter(|_| has_true_time);
     for (envelope, story) in &stories {
         one(envelope, story, &mut verdict);
+        views(story, &mut verdict);
         expiry(envelope, story, over.unwrap_or(u64::MAX), &mut verdict);
     }
     if history.phase("final").is_some() {
@@ -114,6 +128,20 @@ fn one(envelope: &str, story: &Story<'_>, verdict: &mut Verdict) {
         let [fewer, more] = pair else { continue };
         verdict.expect(more.shares.starts_with(&fewer.shares), || {
             format!("{envelope}: {fewer:?} and {more:?} are inconsistent")
+        });
+    }
+}
+
+/// Compares each view with the last linearizable read, if that started later.
+fn views(story: &Story<'_>, verdict: &mut Verdict) {
+    let Some((read, last)) = story.seen.last() else { return };
+    for (op, view) in story.views.iter().filter(|(op, _)| op.ended < read.began) {
+        let sum =
+            view.shares.iter().map(|(_, amount)| *amount).fold(view.remaining, i64::saturating_add);
+        let is_earlier =
+            last.shares.starts_with(&view.shares) && (!view.is_expired || view == last);
+        verdict.expect(is_earlier && sum == last.total, || {
+            format!("line {}: the view {view:?} is no earlier state of {last:?}", op.index)
         });
     }
 }

@@ -5,7 +5,7 @@
 //! time some payments certainly count and others may, and a counter must lie between the two sums.
 //! At the end they are equal.
 //!
-//! Days are business days in UTC+8, by log time. A payment's day comes from its payer's statement.
+//! Days are the cluster's business days, by log time. A payment's day comes from its payer's statement.
 //! A rejection has no day, so it must be justified on some day of the run.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,10 +16,6 @@ use crate::history::{
     Answer, Call, CustomerSeen, End, History, LIMIT_EXCEEDED, Limits, Op, StatementLine,
     gone_for_good,
 };
-
-/// The business day's offset from UTC, and its length.
-const OFFSET_MS: u64 = 8 * 60 * 60 * 1_000;
-const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
 /// The outcome of a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,6 +66,7 @@ pub(super) fn check(history: &History) -> Verdict {
             stories.entry(&seen.account).or_default().seen.push((op, seen));
         }
     }
+    let day = |at_ms| history.meta.day(at_ms);
     let statements = history.last_statements();
     let quiet = history.phase("liveness").unwrap_or(u64::MAX);
     for (payer, limits) in &history.meta.limits {
@@ -82,7 +79,7 @@ pub(super) fn check(history: &History) -> Verdict {
             verdict.undecided.push(format!("{payer} was not read at the end"));
             continue;
         };
-        date(payer, &mut payments, lines, &mut verdict);
+        date(payer, &mut payments, lines, day, &mut verdict);
         let days = day(lines.first().map_or(0, |line| line.at_ms))..=day(last.at_ms);
         within(payer, *limits, &payments, &mut verdict);
         refusals(payer, *limits, &days, &payments, &mut verdict);
@@ -142,7 +139,13 @@ fn read(payments: &[Payment<'_>], (op, seen): (&Op, &CustomerSeen), verdict: &mu
 }
 
 /// Finds each payment's day in the statement, which must have no other unreturned debits.
-fn date(payer: &str, payments: &mut [Payment<'_>], lines: &[StatementLine], verdict: &mut Verdict) {
+fn date(
+    payer: &str,
+    payments: &mut [Payment<'_>],
+    lines: &[StatementLine],
+    day: impl Fn(u64) -> u64,
+    verdict: &mut Verdict,
+) {
     let mut gone = gone_for_good(lines);
     for payment in payments {
         let Fate::Posted(transfer) = payment.fate else { continue };
@@ -212,8 +215,4 @@ fn left(
 fn sum(payments: &[Payment<'_>], counts: impl Fn(&Payment<'_>) -> bool) -> i64 {
     let amounts = payments.iter().map(|payment| if counts(payment) { payment.amount } else { 0 });
     amounts.fold(0, i64::saturating_add)
-}
-
-const fn day(at_ms: u64) -> u64 {
-    at_ms.saturating_add(OFFSET_MS) / DAY_MS
 }

@@ -10,7 +10,9 @@ mod charges;
 mod codes;
 mod conservation;
 mod credit;
+mod devices;
 mod envelopes;
+mod feed;
 mod holds;
 mod limits;
 mod linear;
@@ -28,6 +30,8 @@ use serde::{Deserialize, Serialize};
 use crate::history::History;
 
 pub(crate) use alive::DIED;
+#[cfg(test)]
+pub(crate) use planted::Story;
 pub(crate) use planted::self_test;
 
 /// Maximum findings kept per checker. A broken cluster tends to repeat the same violation.
@@ -91,6 +95,8 @@ const ALL: &[Checker] = &[
     codes::check,
     passwords::check,
     transactions::check,
+    devices::check,
+    feed::check,
     statements::check,
     snapshots::check,
     alive::check,

@@ -6,12 +6,13 @@
 mod credit;
 mod customers;
 mod limits;
+mod paths;
 mod story;
 mod transactions;
 
 use super::judge;
 use crate::history::{OfferStage, RepaymentStage};
-use story::Story;
+pub(crate) use story::Story;
 
 /// Builds a history.
 type Tell = fn(&mut Story);
@@ -495,6 +496,7 @@ fn sound() -> impl Iterator<Item = &'static (&'static str, Tell)> {
         .chain(customers::SOUND)
         .chain(credit::SOUND)
         .chain(transactions::SOUND)
+        .chain(paths::SOUND)
 }
 
 fn mistakes() -> impl Iterator<Item = &'static (&'static str, &'static str, Tell)> {
@@ -504,6 +506,7 @@ fn mistakes() -> impl Iterator<Item = &'static (&'static str, &'static str, Tell
         .chain(customers::MISTAKES)
         .chain(credit::MISTAKES)
         .chain(transactions::MISTAKES)
+        .chain(paths::MISTAKES)
 }
 
 #[cfg(test)]

@@ -195,6 +195,13 @@ pub(crate) enum Call {
         id: String,
         account: String,
     },
+    /// End an account's device key.
+    RevokeDevice {
+        id: String,
+        account: String,
+        /// Whether it ends by a change of the password.
+        by_password: bool,
+    },
     /// Look up the outcome of a key whose calls all failed without effect.
     Lookup {
         id: String,
@@ -214,6 +221,15 @@ pub(crate) enum Call {
     /// A linearizable read of an envelope.
     ReadEnvelope {
         env: String,
+    },
+    /// A read of an envelope that may be stale, or cached by the gateway.
+    ViewEnvelope {
+        env: String,
+    },
+    /// Read one part of the divided feed for a while, from its stored cursor.
+    ReadFeed {
+        part: usize,
+        parts: usize,
     },
     /// A linearizable read of a charge.
     ReadCharge {
@@ -299,6 +315,9 @@ impl Call {
             Self::VoidTransaction { .. } => "void-transaction",
             Self::ReverseTransaction { .. } => "reverse-transaction",
             Self::CloseAccount { .. } => "close-account",
+            Self::RevokeDevice { .. } => "revoke-device",
+            Self::ViewEnvelope { .. } => "view-envelope",
+            Self::ReadFeed { .. } => "read-feed",
             Self::Lookup { .. } => "lookup",
             Self::Read { .. } => "read",
             Self::ReadStale { .. } => "read-stale",
@@ -352,6 +371,7 @@ impl Call {
             | Self::VoidTransaction { id, .. }
             | Self::ReverseTransaction { id, .. }
             | Self::CloseAccount { id, .. }
+            | Self::RevokeDevice { id, .. }
             | Self::Spend { id, .. } => Some(id),
             _ => None,
         }

@@ -4,10 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use super::DAY_MS;
 use super::call::Call;
 use super::seen::{
-    AccountSeen, BankLine, ChargeSeen, CustomerSeen, Done, EnvelopeSeen, HoldSeen, LineSeen,
-    OfferSeen, ReadAllResult, RepaymentSeen, Share, StatementLine,
+    AccountSeen, BankLine, ChargeSeen, CustomerSeen, Done, EnvelopeSeen, FeedLine, HoldSeen,
+    LineSeen, OfferSeen, ReadAllResult, RepaymentSeen, Share, StatementLine,
 };
 
 /// The result of a successful call. Each variant matches the [`Call`] of the same name.
@@ -46,12 +47,15 @@ pub(crate) enum Answer {
     VoidTransaction(Done),
     ReverseTransaction(Done),
     CloseAccount(Done),
+    RevokeDevice(Done),
     /// The key turned out to be posted.
     Lookup(Done),
     Read(AccountSeen),
     ReadStale(AccountSeen),
     ReadHold(HoldSeen),
     ReadEnvelope(EnvelopeSeen),
+    ViewEnvelope(EnvelopeSeen),
+    ReadFeed(Vec<FeedLine>),
     ReadCharge(ChargeSeen),
     ReadRepayment(RepaymentSeen),
     ReadOffer(OfferSeen),
@@ -97,6 +101,31 @@ pub(crate) struct Meta {
     /// The accounts of transactions. They are not among `accounts`, which are in yuan.
     #[serde(default)]
     pub(crate) traders: BTreeMap<String, Trader>,
+    /// The accounts that pay with a device key.
+    #[serde(default)]
+    pub(crate) signers: BTreeSet<String>,
+    /// The run's own tenant, in a cluster that it did not start.
+    #[serde(default)]
+    pub(crate) tenant: Option<u32>,
+    /// Each account's shard.
+    #[serde(default)]
+    pub(crate) shards: BTreeMap<String, u16>,
+    /// The offset from UTC at which business days end, in minutes. China's if absent.
+    #[serde(default)]
+    pub(crate) day_offset: Option<i64>,
+}
+
+impl Meta {
+    /// The business day's offset from UTC. A negative one is a day larger, which only renumbers the days.
+    pub(crate) fn day_offset_ms(&self) -> u64 {
+        let minutes = self.day_offset.unwrap_or(8 * 60).rem_euclid(24 * 60);
+        minutes.unsigned_abs().saturating_mul(60_000)
+    }
+
+    /// The number of the business day of a log time.
+    pub(crate) fn day(&self, at_ms: u64) -> u64 {
+        at_ms.saturating_add(self.day_offset_ms()) / DAY_MS
+    }
 }
 
 /// An account that transactions use. It opens with a zero balance.

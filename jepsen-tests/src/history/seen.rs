@@ -105,6 +105,15 @@ pub(crate) struct StatementLine {
     pub(crate) at_ms: u64,
 }
 
+/// A posting that the feed delivered.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct FeedLine {
+    pub(crate) account: String,
+    pub(crate) transfer: String,
+    /// The balance after it.
+    pub(crate) balance: i64,
+}
+
 /// The result of a `read-all`: one consistent cut of all shards.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct ReadAllResult {
@@ -114,6 +123,7 @@ pub(crate) struct ReadAllResult {
     /// Money in transit between shards, in either direction.
     pub(crate) under_way: i64,
     /// Money outside customer accounts and not in transit, such as in suspense or in orders.
+    /// In a cluster with other tenants, it includes their money, less their opening balances.
     pub(crate) suspense: i64,
     /// The discrepancies that the cluster itself reports.
     pub(crate) discrepancies: Vec<String>,

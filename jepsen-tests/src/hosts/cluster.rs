@@ -58,6 +58,8 @@ pub(crate) struct Plan {
     pub(crate) has_disks: bool,
     /// The seed of the bank's faults. `None` for no bank.
     pub(crate) bank: Option<u64>,
+    pub(crate) has_test_clock: bool,
+    pub(crate) has_archive: bool,
 }
 
 /// The output of `paycore cluster status`.
@@ -75,6 +77,13 @@ pub(crate) struct NodeStatus {
     pub(crate) up: bool,
     pub(crate) clock_alarm: Option<String>,
     pub(crate) free_bytes: Option<u64>,
+    history: Option<HistoryStatus>,
+}
+
+#[derive(Debug, Deserialize)]
+struct HistoryStatus {
+    #[serde(default)]
+    archived_bytes: Option<u64>,
 }
 
 #[derive(Debug, Deserialize)]
@@ -107,6 +116,14 @@ pub(crate) struct Cluster {
 }
 
 impl Status {
+    /// Whether every running node with replicas has moved history to the archive.
+    pub(crate) fn has_archived(&self) -> bool {
+        let mut nodes =
+            self.nodes.iter().filter(|node| node.up && self.kept_by(node.node) > 0).peekable();
+        nodes.peek().is_some()
+            && nodes.all(|node| node.history.as_ref().is_some_and(|it| it.archived_bytes > Some(0)))
+    }
+
     pub(crate) fn led_by(&self, node: u64) -> usize {
         self.shards.iter().filter(|shard| shard.leader == Some(node)).count()
     }
@@ -229,6 +246,13 @@ impl Cluster {
         if self.disks.is_some() {
             let _ = writeln!(text, "log_segment_bytes = {SEGMENT_BYTES}");
             let _ = write!(text, "free_bytes_min = {FREE_BYTES_MIN}\nfree_percent_min = 0\n");
+        }
+        if self.plan.has_test_clock {
+            text.push_str("\n[test_clock]\n");
+        }
+        if self.plan.has_archive {
+            std::fs::create_dir_all(self.plan.dir.join("data/archive"))?;
+            text.push_str("\n[archive]\nlocation = \"data/archive\"\nafter_days = 1\n");
         }
         let tls = match self.plan.net {
             Some(_) => {

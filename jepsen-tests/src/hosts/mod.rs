@@ -1,11 +1,12 @@
 //! Hosts the processes under test: each in its own network namespace if permitted, or else all on
-//! loopback, optionally with their own disks.
+//! loopback, optionally with their own disks. A [`remote`] cluster is hosted by its owner.
 
 pub(crate) mod bank;
 pub(crate) mod cluster;
 pub(crate) mod disks;
 pub(crate) mod net;
 pub(crate) mod proxy;
+pub(crate) mod remote;
 pub(crate) mod shell;
 pub(crate) mod wires;
 

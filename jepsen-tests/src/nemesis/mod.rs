@@ -8,6 +8,7 @@ mod disk;
 mod full;
 mod kill;
 pub(crate) mod members;
+pub(crate) mod outside;
 mod pause;
 mod power;
 mod scale;

@@ -6,6 +6,7 @@
 //! ```
 
 mod edn;
+mod export;
 mod index;
 mod plot;
 mod timeline;
@@ -23,6 +24,7 @@ use crate::checkers::{Verdict, judge};
 use crate::history::{Event, FaultWindow, History, JournalLine, LineKind, Meta, read};
 use crate::vacuity::{self, Count};
 
+pub(crate) use export::{Format, export};
 pub(crate) use index::write as write_index;
 pub(crate) use verdict::verdict;
 

@@ -1,5 +1,6 @@
 //! The end of a run, after the last fault: waits for all outcomes, and reads the final state.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -8,7 +9,7 @@ use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 use super::{REST, Shared};
-use crate::history::{Answer, Call, End, RepaymentStage};
+use crate::history::{Answer, Call, End, ReadAllResult, RepaymentStage};
 use crate::hosts::bank;
 use crate::workload::{BRIEF_MS, limits};
 
@@ -24,6 +25,9 @@ const DEPOSIT: Duration = Duration::from_secs(5);
 
 /// How long after its deadline an envelope or a deposit may take to expire, including elections.
 const EXPIRED_MAX: Duration = Duration::from_secs(5);
+
+/// How long to wait for money in transit where other tenants may keep sending some.
+const ARRIVED_MAX: Duration = Duration::from_secs(10);
 
 /// Concurrent final reads.
 const READERS: usize = 8;
@@ -50,11 +54,50 @@ impl Shared {
         if let Some(wait) = longest {
             tokio::time::sleep(wait.saturating_add(EXPIRED_MAX)).await;
         }
-        self.until_arrived().await
+        self.until_arrived().await.map(drop)
     }
 
-    /// Reads the final state through every gateway.
+    /// Reads the final state. Merchants are settled at midnight without any call, so the reads start
+    /// again if a merchant's account has changed meanwhile.
     pub(super) async fn read_end(&self) -> anyhow::Result<()> {
+        let mut before = self.merchants_in(&self.picture().await?);
+        loop {
+            self.read_final().await?;
+            let after = self.merchants_in(&self.picture().await?);
+            if after == before {
+                return self.recorder.phase("end");
+            }
+            before = self.merchants_in(&self.until_arrived().await?);
+        }
+    }
+
+    /// The versions of the accounts whose charges are settled at midnight.
+    fn merchants_in(&self, picture: &ReadAllResult) -> BTreeSet<(String, u64)> {
+        let sent = self.sent.borrow();
+        let merchants = sent.values().filter_map(|call| match call {
+            Call::Spend { to: merchant, is_scanned: true, .. }
+            | Call::Buy { shop: merchant, .. }
+            | Call::Collect { merchant, .. } => Some(merchant),
+            _ => None,
+        });
+        let merchants: BTreeSet<&String> = merchants.collect();
+        let theirs = picture.accounts.iter().filter(|seen| merchants.contains(&seen.account));
+        theirs.map(|seen| (seen.account.clone(), seen.version)).collect()
+    }
+
+    /// Retries a `read-all` until it succeeds. The caller sets the timeout.
+    async fn picture(&self) -> anyhow::Result<ReadAllResult> {
+        let reader = self.fresh_process();
+        loop {
+            if let End::Ok(Answer::ReadAll(picture)) = self.call(reader, 0, &Call::ReadAll).await? {
+                return Ok(picture);
+            }
+            tokio::time::sleep(REST).await;
+        }
+    }
+
+    /// Reads every account through every gateway.
+    async fn read_final(&self) -> anyhow::Result<()> {
         self.recorder.phase("final")?;
         for gateway in 0..self.clients.len() {
             let reads = |account: String| {
@@ -64,11 +107,11 @@ impl Shared {
             let traders = self.meta.traders.keys().cloned();
             let calls = calls.chain(traders.map(|account| Call::Statement { account })).collect();
             self.all_told(gateway, calls).await?;
+            self.end_the_day().await?;
             self.all_told(gateway, vec![Call::ReadAll]).await?;
         }
         let borrowers = self.meta.credit_limits.keys().cloned();
-        self.all_told(0, borrowers.map(|borrower| Call::ReadLine { borrower }).collect()).await?;
-        self.recorder.phase("end")
+        self.all_told(0, borrowers.map(|borrower| Call::ReadLine { borrower }).collect()).await
     }
 
     /// Reads each customer's limit counters.
@@ -85,14 +128,15 @@ impl Shared {
     }
 
     /// Waits until no money is in transit, since a share arrives after its claim is answered. Held transactions expire meanwhile.
-    async fn until_arrived(&self) -> anyhow::Result<()> {
-        let reader = self.fresh_process();
+    async fn until_arrived(&self) -> anyhow::Result<ReadAllResult> {
+        let began = Instant::now();
         loop {
-            let end = self.call(reader, 0, &Call::ReadAll).await?;
-            if matches!(&end, End::Ok(Answer::ReadAll(picture)) if picture.under_way == 0
-                && picture.traders.iter().all(|trader| trader.held == 0))
+            let picture = self.picture().await?;
+            let may_be_theirs = self.meta.tenant.is_some() && began.elapsed() > ARRIVED_MAX;
+            if (picture.under_way == 0 || may_be_theirs)
+                && picture.traders.iter().all(|trader| trader.held == 0)
             {
-                return Ok(());
+                return Ok(picture);
             }
             tokio::time::sleep(REST).await;
         }

@@ -4,12 +4,11 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use anyhow::Context;
 use futures::future::{try_join, try_join_all};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::{REST, Shared};
-use crate::caller;
+use crate::caller::{self, Ended};
 use crate::history::{Call, End, Leg, Refusal};
 use crate::workload::payroll::Batch;
 
@@ -34,14 +33,23 @@ impl Shared {
         Ok(())
     }
 
-    /// Records each row as a call of its own process. A row with an unknown outcome is retried as a
-    /// plain transfer under the same key.
     async fn pay_batch(&self, gateway: usize, batch: &Batch) -> anyhow::Result<()> {
-        let client = self.clients.get(gateway).context("no such gateway")?;
-        let rows: Vec<(u64, Call)> =
-            batch.transfers().into_iter().map(|call| (self.fresh_process(), call)).collect();
+        let sent = caller::pay_batch(self.client(gateway)?, &self.book, batch);
+        self.together(gateway, &batch.transfers(), sent).await
+    }
+
+    /// Records each call that `sent` carries as that of a process of its own. One with an unknown
+    /// outcome is retried alone, under the same key.
+    pub(super) async fn together(
+        &self,
+        gateway: usize,
+        calls: &[Call],
+        sent: impl Future<Output = anyhow::Result<Vec<Ended>>>,
+    ) -> anyhow::Result<()> {
+        let rows: Vec<(u64, &Call)> =
+            calls.iter().map(|call| (self.fresh_process(), call)).collect();
         rows.iter().try_for_each(|(process, call)| self.recorder.begin(*process, call))?;
-        let ends = caller::pay_batch(client, &self.book, batch).await?;
+        let ends = sent.await?;
         let mut unanswered = Vec::new();
         for ((process, call), (end, words)) in rows.iter().zip(ends) {
             self.recorder.end(*process, call, &end, words)?;

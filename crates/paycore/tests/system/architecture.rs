@@ -54,7 +54,7 @@ const ALLOWED: &[(&str, &str)] = &[
         "access app bank cli client consensus gateway launcher ledger loadtest runtime sandbox server wechatpay wire",
     ),
     ("sim", "access client consensus gateway ledger products runtime shard storage wire"),
-    ("jepsen-tests", "client launcher"),
+    ("jepsen-tests", "client launcher wire"),
     ("micro", "ledger products storage wire shard"),
 ];
 

@@ -7,6 +7,7 @@ mod customers;
 mod envelopes;
 mod limits;
 mod offers;
+mod paths;
 mod repayments;
 mod transactions;
 
@@ -20,9 +21,9 @@ use crate::history::{
 const OPENING: i64 = 100;
 
 /// A transfer: key, payer, payee and amount.
-pub(super) type Pay<'a> = (&'a str, &'a str, &'a str, i64);
+pub(crate) type Pay<'a> = (&'a str, &'a str, &'a str, i64);
 
-pub(super) struct Story {
+pub(crate) struct Story {
     events: Vec<Event>,
     time: u64,
     process: u64,
@@ -46,7 +47,7 @@ pub(super) struct Story {
 }
 
 impl Story {
-    pub(super) fn new() -> Self {
+    pub(crate) fn new() -> Self {
         let accounts = ["a", "b"].map(|account| (account.to_owned(), OPENING));
         let opening = |(account, amount): &(String, i64)| {
             let line = StatementLine {
@@ -84,7 +85,7 @@ impl Story {
     }
 
     /// Finishes the history with the final reads.
-    pub(super) fn history(mut self) -> anyhow::Result<History> {
+    pub(crate) fn history(mut self) -> anyhow::Result<History> {
         self.phase("liveness");
         self.read_customer();
         self.time = self.time.saturating_add(self.late);
@@ -153,13 +154,13 @@ impl Story {
     }
 
     /// Acknowledges a transfer without changing the books.
-    pub(super) fn told(&mut self, (id, from, to, amount): Pay<'_>, name: &str, replayed: bool) {
+    pub(crate) fn told(&mut self, (id, from, to, amount): Pay<'_>, name: &str, replayed: bool) {
         let process = self.begin(transfer(id, from, to, amount));
         self.ok(process, Answer::Transfer(Done { transfer: name.to_owned(), replayed }));
     }
 
     /// A transfer that the ledger rejects.
-    pub(super) fn refused(&mut self, (id, from, to, amount): Pay<'_>, code: &str) {
+    pub(crate) fn refused(&mut self, (id, from, to, amount): Pay<'_>, code: &str) {
         let process = self.begin(transfer(id, from, to, amount));
         self.fail(process, true, code);
     }
@@ -171,7 +172,7 @@ impl Story {
     }
 
     /// A transfer with an unknown outcome.
-    pub(super) fn unanswered(&mut self, id: &str, from: &str, to: &str, amount: i64) {
+    pub(crate) fn unanswered(&mut self, id: &str, from: &str, to: &str, amount: i64) {
         let process = self.begin(transfer(id, from, to, amount));
         let (time, index) = (self.tick(), self.index());
         let f = "transfer".to_owned();
@@ -203,7 +204,7 @@ impl Story {
     }
 
     /// Posts a transfer without a call.
-    pub(super) fn move_money(&mut self, from: &str, to: &str, amount: i64) -> String {
+    pub(crate) fn move_money(&mut self, from: &str, to: &str, amount: i64) -> String {
         let name = self.name();
         self.line((from, to), &name, amount.saturating_neg(), LineKind::Transfer);
         self.line((to, from), &name, amount, LineKind::Transfer);
@@ -273,7 +274,7 @@ impl Story {
         }
     }
 
-    pub(super) fn picture(&mut self) {
+    pub(crate) fn picture(&mut self) {
         self.picture_as(self.everything());
     }
 
