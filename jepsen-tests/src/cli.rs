@@ -17,6 +17,7 @@ use crate::nemesis::outside::Hook;
 use crate::nemesis::{Family, families};
 use crate::report::{self, Ending, Format, Results};
 use crate::run::{SHARDS, Wanted, run};
+use crate::vacuity;
 use crate::workload::{WORKLOADS, Workload};
 
 /// The maximum factor by which the call rate is raised for a mix of many workloads.
@@ -195,11 +196,7 @@ fn dispatch(command: &Command) -> anyhow::Result<u8> {
         Command::Check { dir } => check(dir),
         Command::Run(run) => in_hub(&run.around, |around, net| one(run, around, net)),
         Command::Attach(attach) => attached(attach),
-        Command::Export { format, dir } => {
-            let text = report::export(&History::of(&report::events(dir)?)?, *format);
-            std::io::stdout().write_all(text.as_bytes())?;
-            Ok(0)
-        }
+        Command::Export { format, dir } => export(dir, *format),
         Command::Short(around) => in_hub(around, short),
         Command::Matrix { rounds, duration, fault, around } => {
             let all = || families().map(|name| name.parse().map_err(anyhow::Error::msg));
@@ -483,6 +480,19 @@ fn append(dir: &Path, event: &Event) -> anyhow::Result<()> {
     let mut file = std::fs::File::options().append(true).open(dir.join("history.jsonl"))?;
     let line = serde_json::to_string(event)?;
     writeln!(file, "{line}").context("writing the books")
+}
+
+/// Other checkers accept a history in which nothing happened, so the exit code tells of that.
+fn export(dir: &Path, format: Format) -> anyhow::Result<u8> {
+    let history = History::of(&report::events(dir)?)?;
+    std::io::stdout().write_all(report::export(&history, format).as_bytes())?;
+    let mut reasons = vacuity::reasons(&history);
+    reasons
+        .extend(history.phase("end").is_none().then(|| "the final reads are missing".to_owned()));
+    for why in &reasons {
+        say(&format!("the run is inconclusive: {why}"));
+    }
+    Ok(if reasons.is_empty() { 0 } else { NOTHING })
 }
 
 /// Checks a saved history.
