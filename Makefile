@@ -1,5 +1,5 @@
 # `cargo test --workspace` is the everyday test. These targets are what it leaves out; docs/testing.md describes them.
-.PHONY: fix lint format clippy shipped shipped-short lint-scripts ignored failpoints simulator seeds sim loom planted jepsen-short chaos console sdks chart compose \
+.PHONY: fix lint format clippy shipped shipped-short lint-scripts ignored failpoints simulator seeds sim loom planted jepsen-short porcupine chaos console sdks chart compose \
 	full credit-search doc book release dist packages matrix-short next-level released upgrade membership instructions deny jepsen bench
 
 # Builds pass `--workspace`, so they share their dependencies with `cargo test --workspace`.
@@ -106,6 +106,10 @@ else
 	target/planted/jepsen short $(JEPSEN_SHORT)
 endif
 
+# `jepsen attach` with a hook, judged by Porcupine too. PAYCORE_FULL=1 adds a checker of Elle's format, and planted bugs that both must find.
+porcupine: planted
+	PATH="$(CURDIR)/target/planted:$$PATH" jepsen-tests/check
+
 # Load over three nodes while groups split and merge, the leader is killed, then all nodes at once, and again while they start.
 chaos: planted
 	rm -rf runs/chaos
@@ -143,6 +147,7 @@ full:
 	PAYCORE_FULL=1 $(MAKE) ignored
 	PAYCORE_FULL=1 $(MAKE) seeds
 	PAYCORE_FULL=1 $(MAKE) jepsen-short
+	PAYCORE_FULL=1 $(MAKE) porcupine
 	PAYCORE_FULL=1 $(MAKE) console
 	PAYCORE_FULL=1 $(MAKE) sdks
 	$(MAKE) chart
@@ -172,13 +177,13 @@ book:
 release:
 	cargo build --release --workspace --bin paycore --bin jepsen
 
-# A stripped binary as an archive and as a Debian package, in target/packages.
+# The stripped binaries as an archive and as a Debian package, in target/packages.
 # It is built from a copy of exactly the files that the Docker image's build gets, which tests that list without Docker.
 dist:
 	rm -rf target/image
 	mkdir -p target
 	deploy/build-context target/image
-	cd target/image && cargo build --profile dist --locked --package paycore --target-dir ..
+	cd target/image && cargo build --profile dist --locked --package paycore --package jepsen-tests --target-dir ..
 	deploy/package target/dist/paycore target/packages
 
 # Every crate that can be published, as a .crate file. VERIFY=1 also builds each from its file.

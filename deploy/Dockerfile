@@ -1,5 +1,5 @@
 # syntax=docker/dockerfile:1
-# One image for nodes, gateways and the command line. Build it from the root of the repository:
+# One image for nodes, gateways, the command line and jepsen. Build it from the root of the repository:
 #   docker build --file deploy/Dockerfile --tag paycore .
 FROM rust:1.95-slim-bookworm AS build
 # mimalloc is compiled from C.
@@ -7,11 +7,12 @@ RUN apt-get update && apt-get install --yes --no-install-recommends gcc libc6-de
 WORKDIR /source
 COPY . .
 RUN --mount=type=cache,target=/usr/local/cargo/registry --mount=type=cache,target=/source/target \
-    cargo build --profile dist --locked --package paycore && cp target/dist/paycore /usr/local/bin/paycore
+    cargo build --profile dist --locked --package paycore --package jepsen-tests && cp target/dist/paycore target/dist/jepsen /usr/local/bin/
 
 FROM debian:bookworm-slim
 # Root certificates for webhook receivers and banks.
 RUN apt-get update && apt-get install --yes --no-install-recommends ca-certificates && rm -rf /var/lib/apt/lists/*
+COPY --from=build /usr/local/bin/jepsen /usr/local/bin/jepsen
 COPY --from=build /usr/local/bin/paycore /usr/local/bin/paycore
 # The only directories that are written. A new Docker volume inherits their owner.
 RUN groupadd --gid 10001 paycore && useradd --uid 10001 --gid 10001 --no-create-home --shell /usr/sbin/nologin paycore \
