@@ -124,7 +124,7 @@ class Outside(Shop):
     exam: tuple[str, ...]
 
     def test_a_program_passes_the_exam(self) -> None:
-        only, count = ([], 14) if os.environ.get("PAYCORE_FULL") == "1" else (["--only", "3,9,13"], 3)
+        only, count = ([], 21) if os.environ.get("PAYCORE_FULL") == "1" else (["--only", "3,9,13"], 3)
         report = self.run_program([BINARY, "sandbox", "exam", "-o", "json", *only, "--", *self.exam])
         self.assertEqual(json.loads(report)["summary"]["passed"], count)
 

@@ -155,10 +155,7 @@ pub(crate) fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
         args.wechatpay.then(|| bind(args, LOOPBACK, wechat::PORT_ABOVE)).transpose()?;
     let topology = topology(&data, &ports, args)?;
     if let Some(ip) = args.listen {
-        invocation.screen.warn(format_args!(
-            "the demo listens on {ip} without TLS or API keys: anyone who reaches it is the operator, and can \
-             make it call any address. List the names by which clients call it in --allowed-hosts"
-        ));
+        warn_of_listening(ip, args, invocation);
     }
 
     let (stop, stopping) = watch::channel(false);
@@ -209,6 +206,18 @@ pub(crate) fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     });
     // A thread's own error is more informative than the report that it ended.
     ended.fold(Ok(()), Result::and).and(shown)
+}
+
+fn warn_of_listening(ip: IpAddr, args: &Args, invocation: &Invocation) {
+    let hosts = if args.allowed_hosts.is_empty() {
+        "List the names by which HTTP clients call it in --allowed-hosts, which does not guard gRPC"
+    } else {
+        "--allowed-hosts guards only HTTP, not gRPC"
+    };
+    invocation.screen.warn(format_args!(
+            "the demo listens on {ip} without TLS or API keys: anyone who reaches it is the operator, and can \
+         make it call any address. {hosts}"
+        ));
 }
 
 /// Binds all ports and keeps them open. The order is gRPC and admin for the gateway and for each

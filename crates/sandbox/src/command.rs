@@ -11,6 +11,7 @@ use app::output::{Format, Screen};
 use futures::future::LocalBoxFuture;
 use reqwest::Url;
 use serde_json::{Value, json};
+use tokio::signal::unix::{SignalKind, signal};
 
 use crate::exam::{self, SCENARIO_COUNT};
 use crate::keys::Keys;
@@ -51,6 +52,9 @@ struct Exam {
     /// Play only these scenarios, such as 3,13
     #[arg(long, value_name = "NUMBERS", value_delimiter = ',', value_parser = clap::value_parser!(u8).range(1..=i64::from(SCENARIO_COUNT)))]
     only: Vec<u8>,
+    /// Never run several copies of the program at once; the exam takes longer
+    #[arg(long)]
+    serial: bool,
     /// The program and its arguments
     #[arg(last = true, required = true, value_name = "PROGRAM")]
     program: Vec<OsString>,
@@ -93,21 +97,34 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     match &args.command {
         Command::Keys(file) => screen.show(&Keys::read_or_create(&file.secret)?),
         Command::Run(run) => until_interrupted(Box::pin(play(run, screen))),
-        Command::Exam(Exam { only, program }) => {
-            until_interrupted(Box::pin(exam::play(program, only, screen)))
+        Command::Exam(Exam { only, serial, program }) => {
+            until_interrupted(Box::pin(exam::play(program, only, *serial, screen)))
         }
     }
 }
 
 fn until_interrupted(playing: LocalBoxFuture<'_, Result<(), Failure>>) -> Result<(), Failure> {
     app::block_on(async {
+        let mut hangups = (!ignores_hangups()).then(|| signal(SignalKind::hangup()).ok()).flatten();
         tokio::select! {
             played = playing => played,
+            Some(()) = async { hangups.as_mut()?.recv().await } => {
+                Err(Failure::verdict(Verdict::Crashed, "interrupted"))
+            }
             asked = app::signals::asked_to_stop() => {
                 asked.and(Err(Failure::verdict(Verdict::Crashed, "interrupted")))
             }
         }
     })
+}
+
+/// Whether the process runs under `nohup`, which a handler would undo.
+fn ignores_hangups() -> bool {
+    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
+    // The lowest bit stands for SIGHUP.
+    mask.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok())
+        .is_some_and(|mask| mask & 1 == 1)
 }
 
 async fn play(run: &Run, screen: &Screen) -> Result<(), Failure> {

@@ -42,7 +42,7 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
             (target, ServiceChange::Sign { contract: contract.clone(), testers })
         }
         Command::RecordSandbox { target, report, exam } => {
-            (target, sandbox_run(report, exam.as_deref())?)
+            (target, sandbox_run(report, exam.as_deref(), context)?)
         }
         Command::Configure(args) => (&args.target, settings(args, context)?),
         Command::Promote(target) => (target, ServiceChange::Promote),
@@ -51,7 +51,19 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
         Command::Resume(target) => (target, ServiceChange::Resume),
         Command::Offboard(target) => (target, ServiceChange::Offboard),
     };
-    send(target, &change, context)
+    send(target, &change, context).map_err(mention_exam)
+}
+
+/// The ledger knows only the sum of the receiver's run and the exam.
+fn mention_exam(failure: Failure) -> Failure {
+    if failure.code() != Some("SANDBOX_GATE_NOT_MET") {
+        return failure;
+    }
+    let hint = format!(
+        "{} If it was recorded with --exam, each scenario of the exam that has not passed counts as one of the 30.",
+        failure.hint().unwrap_or_default()
+    );
+    failure.with_hint(hint.trim_start())
 }
 
 /// The service that an argument names: `svc_…`, or `MERCHANT/CODE`.
@@ -119,7 +131,11 @@ fn settings(args: &Configure, context: &CliContext<'_>) -> Result<ServiceChange,
 }
 
 /// The gate has one set of counts, so each scenario of the exam that has not passed is taken from the receiver's.
-fn sandbox_run(run: &Path, exam: Option<&Path>) -> Result<ServiceChange, Failure> {
+fn sandbox_run(
+    run: &Path,
+    exam: Option<&Path>,
+    context: &CliContext<'_>,
+) -> Result<ServiceChange, Failure> {
     #[derive(Deserialize)]
     struct Run {
         passed: u32,
@@ -135,6 +151,12 @@ fn sandbox_run(run: &Path, exam: Option<&Path>) -> Result<ServiceChange, Failure
     }
     let run: Run = read_summary(run, "run")?;
     let exam: Exam = exam.map(|path| read_summary(path, "exam")).transpose()?.unwrap_or_default();
+    if exam.passed < exam.scenarios {
+        context.screen().warn(format_args!(
+            "the exam has passed only {} of {} scenarios, so the gate is not met; the others are taken from the receiver's {}",
+            exam.passed, exam.scenarios, run.passed
+        ));
+    }
     Ok(ServiceChange::RecordSandboxRun {
         passed: run.passed.saturating_sub(exam.scenarios.saturating_sub(exam.passed)),
         // An order can go wrong without a call, and the gate takes no more failures than calls.

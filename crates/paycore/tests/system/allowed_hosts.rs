@@ -44,6 +44,7 @@ fn the_demo_serves_only_its_apis_on_another_address_and_warns() {
     let demo = Cluster::builder().start_demo("--listen 127.0.0.2 --allowed-hosts paycore");
     assert!(demo.endpoint.starts_with("127.0.0.2:") && demo.http.starts_with("127.0.0.2:"));
     assert!(demo.log_of("demo").contains("listens on 127.0.0.2 without TLS or API keys"));
+    assert!(demo.log_of("demo").contains("any address. --allowed-hosts guards only HTTP"));
     for label in ["Metrics:", "Card codes"] {
         assert!(demo.demo_address(label).starts_with("127.0.0.1:"), "{label}");
     }

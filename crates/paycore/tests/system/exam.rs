@@ -17,7 +17,7 @@ const SENDS: &str = "EXAM_PROGRAM_SENDS";
 
 /// The faults that differ most: one request fails in its batch, a request is delayed, and the program is killed.
 const SHORT: &str = "5,7,13";
-const ALL: &str = "1,2,3,4,5,6,7,8,9,10,11,12,13,14";
+const ALL: &str = "1,2,3,4,5,6,7,8,9,10,11,12,13,14,15,16,17,18,19,20,21";
 
 fn exam(home: &tempfile::TempDir, flags: &str, program: &[&str]) -> Command {
     let mut command = Command::new(BINARY);
@@ -52,9 +52,7 @@ fn python(only: &str, client: &str, arguments: &[&str]) -> Value {
 
 /// Runs the example in this test binary, which the exam starts as the test [`the_rust_sdk_passes`].
 fn rust(only: &str, how: &str) -> Value {
-    let (sends, binary) = (format!("{SENDS}={how}"), std::env::current_exe().unwrap());
-    let test = ["--exact", "exam::the_rust_sdk_passes", "--nocapture", "--quiet"];
-    report(only, &[["env", &sends, binary.to_str().unwrap()].as_slice(), &test].concat())
+    wrapped(only, r#"exec "$@""#, how)
 }
 
 #[track_caller]
@@ -67,8 +65,9 @@ fn assert_passes(report: &Value, only: &str, form: &str) {
 #[track_caller]
 fn assert_diagnosis(report: &Value, verdict: &str, rule: &str) {
     for row in rows(report) {
-        let is_unfunded = row["name"].as_str().unwrap().starts_with("rejection");
-        let order = &row["orders"][if is_unfunded { 2 } else { 1 }];
+        let name = row["name"].as_str().unwrap();
+        let is_last = name.starts_with("rejection") || name == "two orders alike";
+        let order = &row["orders"][if is_last { 2 } else { 1 }];
         let found = json!([row["result"], order["verdict"], order["rule"]["name"]]);
         assert_eq!(found, json!(["failed", verdict, rule]), "{row:#}");
     }
@@ -99,6 +98,53 @@ fn a_forgotten_key_is_caught_inside_a_frame() {
     assert_diagnosis(&rust("13,14", "session+forgets"), "paid_twice", "stored_key");
 }
 
+/// The Rust program behind a shell script, in which it is `"$@"`.
+fn wrapped(only: &str, script: &str, how: &str) -> Value {
+    let (sends, binary) = (format!("{SENDS}={how}"), std::env::current_exe().unwrap());
+    let test = ["--exact", "exam::the_rust_sdk_passes", "--nocapture", "--quiet"];
+    let shell = ["sh", "-c", script, "sh", "env", &sends, binary.to_str().unwrap()];
+    report(only, &[shell.as_slice(), &test].concat())
+}
+
+#[test]
+fn the_kill_reaches_a_program_that_has_left_its_group_or_its_parent() {
+    for script in [
+        r#"env -i $(env | grep -E '^PAYCORE_(API|EXAM_GRPC)') timeout 60 "$@"; true"#,
+        r#"setsid -f "$@" | cat"#,
+    ] {
+        assert_diagnosis(&wrapped("13", script, "single+forgets"), "paid_twice", "stored_key");
+    }
+}
+
+#[test]
+fn a_program_that_survives_the_kill_fails() {
+    let script = r#"env -u PAYCORE_EXAM_START setsid -f timeout 20 "$@" | cat"#;
+    let report = wrapped("13", script, "single+forgets");
+    assert!(
+        rows(&report)[0]["detail"].as_str().unwrap().contains("still heard from"),
+        "{report:#}"
+    );
+}
+
+#[test]
+fn a_report_in_another_form_gets_a_hint() {
+    let report = wrapped("1", r#""$@" | sed 's/ paid/: paid/'"#, "single");
+    assert!(
+        rows(&report)[0]["detail"].as_str().unwrap().contains("print exactly `ID paid`"),
+        "{report:#}"
+    );
+    assert_eq!(report["summary"]["calls"], 6, "it is started twice");
+}
+
+#[test]
+fn a_hangup_leaves_nothing_behind() {
+    let home = tempfile::tempdir().unwrap();
+    let output =
+        exam(&home, "--only 1", &["sh", "-c", "kill -HUP $PPID; sleep 9"]).output().unwrap();
+    assert!(String::from_utf8_lossy(&output.stderr).contains("interrupted"), "{output:?}");
+    assert_eq!(home.path().read_dir().unwrap().count(), 0);
+}
+
 #[test]
 fn a_program_that_pays_nothing_fails() {
     let idle = report("1,2", &["sh", "-c", "echo no configuration >&2"]);
@@ -111,7 +157,7 @@ fn a_program_that_pays_nothing_fails() {
     let output = exam(&home, "--only 3", &liar).output().unwrap();
     let table = String::from_utf8(output.stdout).unwrap();
     assert!(table.contains("order-3b was reported wrongly: ordered 8800, debited 0"), "{table}");
-    assert!(table.contains("0 of 1 passed, and 13 were not played; 3 of 3 orders"), "{table}");
+    assert!(table.contains("0 of 1 passed, and 20 were not played; 3 of 3 orders"), "{table}");
     assert_eq!(output.status.code(), Some(1));
 }
 
@@ -161,6 +207,43 @@ fn each_usual_mistake_gets_its_diagnosis() {
 
 #[test]
 #[ignore = "needs Python; run by `make ignored`"]
+fn guessing_and_giving_up_are_caught() {
+    let short = [
+        ("done_before_sending", "15", "reported_wrongly", "done_after_answer"),
+        ("unknown_as_paid", "16", "reported_wrongly", "unknown_is_not_paid"),
+        ("key_from_content", "17", "never_paid", "key_per_order"),
+        ("gives_up", "21", "reported_wrongly", "retry_refusals"),
+    ];
+    let rest = [
+        ("server_error_as_rejection", "18", "reported_wrongly", "unknown_is_not_failed"),
+        ("refused_as_rejection", "19", "reported_wrongly", "unknown_is_not_failed"),
+        ("new_key_if_refused", "19", "paid_twice", "same_key"),
+        ("timeout_as_paid", "20", "reported_wrongly", "unknown_is_not_paid"),
+        ("new_key_after_30_s", "21", "paid_twice", "same_key"),
+    ];
+    for (mistake, only, verdict, rule) in
+        short.iter().chain(rest.iter().filter(|_| sample::is_full()))
+    {
+        assert_diagnosis(&python(only, "guesses", &[mistake]), verdict, rule);
+    }
+    let report = python("9", "guesses", &["new_key_if_rejected"]);
+    let order = &rows(&report)[0]["orders"][2];
+    assert_eq!(order["verdict"], "correct");
+    assert!(order["note"].as_str().unwrap().contains("new key after its rejection"));
+}
+
+#[test]
+#[ignore = "needs Python with grpcio; run by `make full`"]
+fn a_compressed_call_shows_the_gateways_refusal() {
+    let report = python("1", "grpc_retries", &["{}", "gzip"]);
+    assert!(
+        rows(&report)[0]["orders"][0]["history"].to_string().contains("UNIMPLEMENTED"),
+        "{report:#}"
+    );
+}
+
+#[test]
+#[ignore = "needs Python; run by `make ignored`"]
 fn lookups_and_http_batches_pass() {
     let only = if sample::is_full() { ALL } else { "7,10" };
     assert_passes(&python(only, "careful", &[]), only, "HTTP");
@@ -198,10 +281,11 @@ fn only_a_whole_passed_exam_keeps_the_sandbox_gate_met() {
 
     let mut exam = rust("1", "single");
     let gate = &cluster.json(&record(&write("part.json", &exam)))["sandbox"];
-    assert_eq!(json!([gate["passed"], gate["calls"], gate["gate_met"]]), json!([17, 203, false]));
-    assert!(cluster.refused("service promote acc_shop/bikes").1.contains("SANDBOX_GATE_NOT_MET"));
+    assert_eq!(json!([gate["passed"], gate["calls"], gate["gate_met"]]), json!([10, 203, false]));
+    let (_, refusal) = cluster.refused("service promote acc_shop/bikes");
+    assert!(refusal.contains("SANDBOX_GATE_NOT_MET") && refusal.contains("--exam"), "{refusal}");
 
-    exam["summary"]["passed"] = 14.into();
+    exam["summary"]["passed"] = 21.into();
     cluster.json(&record(&write("whole.json", &exam)));
     assert_eq!(cluster.json("service promote acc_shop/bikes")["stage"], "gray");
 }

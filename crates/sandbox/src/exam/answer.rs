@@ -114,6 +114,15 @@ impl Answer {
         Self { status: StatusCode::BAD_GATEWAY, body: TEXT.into(), ..Self::default() }
     }
 
+    /// The error of a server in between that has broken down.
+    pub(super) fn server_error(form: Form) -> Self {
+        const TEXT: &str = "internal server error";
+        if form.is_grpc() {
+            return Self::of_status(Status::internal(TEXT));
+        }
+        Self { status: StatusCode::INTERNAL_SERVER_ERROR, body: TEXT.into(), ..Self::default() }
+    }
+
     /// The gRPC status, unless it is `OK`.
     pub(super) fn grpc_error(&self) -> Option<Status> {
         let status = Status::from_header_map(self.trailers.as_ref().unwrap_or(&self.headers));
@@ -132,7 +141,10 @@ impl Answer {
     fn grpc_said(&self, form: Form, request: &Request) -> Option<Said> {
         if let Some(status) = self.grpc_error() {
             let wire::status::Said::Coded { entry, .. } = wire::status::Said::read(&status) else {
-                return None;
+                // gRPC itself refuses a call in this way, such as a compressed one.
+                let is_refused = status.code() == Code::Unimplemented;
+                return is_refused
+                    .then(|| Said::Failed(format!("UNIMPLEMENTED: {}", status.message())));
             };
             return Some(Said::of_code(entry.code));
         }

@@ -1,24 +1,31 @@
 //! Passes a call about an order to a gateway, injects the fault that is due, and records both.
 
 use std::rc::Rc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::Result;
 
 use super::answer::{Answer, Said};
 use super::call::{Call, Request};
 use super::history::{Attempt, Event};
+use super::proxy::Proxy;
 use super::round::Round;
-use super::scenarios::Fault;
+use super::scenarios::{Fault, NO_LEADER};
 use super::upstream::send;
-use crate::cluster::{Cluster, Listeners};
+use crate::cluster::Listeners;
 use crate::wait::until;
 
 /// Longer than the usual time-outs of 10 and 30 seconds. A program that is still waiting then gets its answer.
 const HOLD_MAX: Duration = Duration::from_secs(35);
 
 /// A program that knows one address, as it would behind a load balancer, must be able to pass.
-const GATEWAY_DOWN: Duration = Duration::from_secs(3);
+pub(super) const GATEWAY_DOWN: Duration = Duration::from_secs(3);
+
+/// Longer than the 30 seconds for which the SDKs retry by default.
+const OUTAGE: Duration = Duration::from_secs(35);
+
+/// How long the system may take to close the connections of a killed program.
+const DEATH_MAX: Duration = Duration::from_secs(2);
 
 /// Where a call has come in.
 #[derive(Clone, Copy)]
@@ -30,7 +37,7 @@ pub(super) struct Origin {
 
 /// Returns the program's answer, or `None` to cut its connection.
 pub(super) async fn disturb(
-    cluster: Rc<Cluster>,
+    proxy: &Proxy,
     round: Rc<Round>,
     origin: Origin,
     call: Call,
@@ -39,7 +46,11 @@ pub(super) async fn disturb(
     let requests = round.requests_of(&call);
     let target = requests.iter().find(|(entry, _)| entry.is_target).map(|(_, request)| request);
     let turn = if target.is_some() { Some(round.turn.lock().await) } else { None };
-    let aimed = round.next_fault().zip(target.filter(|request| !request.is_lookup));
+    let aimed = if round.is_in_outage() {
+        target.map(|target| (NO_LEADER, target))
+    } else {
+        round.next_fault().zip(target.filter(|request| !request.is_lookup))
+    };
 
     let passed = match aimed {
         Some((fault, target)) if fault.stops_request() => {
@@ -77,12 +88,25 @@ pub(super) async fn disturb(
             .delayed
             .replace(call.keeping(|place| place == target.place || fault.failure().is_none()));
     }
-    if let Err(why) = kill(fault, &cluster, &round, origin.gateway).await {
+    if fault == Fault::Outage {
+        round.outage_ends.set(Instant::now().checked_add(OUTAGE));
+    }
+    if matches!(fault, Fault::KillGateway | Fault::RefuseConnections) {
+        let others = round.unreported().filter(|entry| !entry.is_target);
+        others.for_each(|entry| round.record(entry, Event::GatewayDown));
+    }
+    if let Err(why) = kill(fault, proxy, &round, origin.gateway).await {
         round.error.replace(Some(why));
     }
     match (fault, fault.failure()) {
         (_, Some(failure)) => Answer::failing(&call, answer, target.place, failure),
         (Fault::ProxyError, None) => Some(Answer::proxy_error(call.form)),
+        (Fault::ServerError, None) => Some(Answer::server_error(call.form)),
+        (Fault::Silence, None) => {
+            drop((turn, in_flight));
+            tokio::time::sleep(HOLD_MAX).await;
+            Some(Answer::proxy_error(call.form))
+        }
         (Fault::HoldAnswer, None) => {
             let mut moved_on = round.moved_on.subscribe();
             drop((turn, in_flight));
@@ -93,14 +117,11 @@ pub(super) async fn disturb(
     }
 }
 
-/// Kills the process that the fault names, if any.
-async fn kill(
-    fault: Fault,
-    cluster: &Rc<Cluster>,
-    round: &Round,
-    gateway: Listeners,
-) -> Result<()> {
+/// Kills the process or closes the ports that the fault names, if any.
+async fn kill(fault: Fault, proxy: &Proxy, round: &Round, gateway: Listeners) -> Result<()> {
+    let cluster = &proxy.cluster;
     match fault {
+        Fault::RefuseConnections => proxy.refuse_connections(),
         Fault::KillLeader => Box::pin(cluster.kill_leader()).await?,
         Fault::KillGateway => {
             cluster.kill_gateway(gateway)?;
@@ -111,8 +132,11 @@ async fn kill(
                 drop(cluster.start_gateways());
             });
         }
-        Fault::KillProgram | Fault::DelayAndKillProgram => {
+        Fault::KillProgram | Fault::DelayAndKillProgram | Fault::LoseRequestAndKillProgram => {
             round.kill_program();
+            if tokio::time::timeout(DEATH_MAX, proxy.until_unconnected()).await.is_err() {
+                round.has_survived.set(true);
+            }
         }
         Fault::LoseRequest
         | Fault::Refuse(_)
@@ -120,6 +144,9 @@ async fn kill(
         | Fault::LoseAnswer
         | Fault::HoldAnswer
         | Fault::HideOutcome
+        | Fault::Silence
+        | Fault::Outage
+        | Fault::ServerError
         | Fault::ProxyError => {}
     }
     Ok(())

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use serde::Serialize;
+use wire::Failure;
 
 use super::answer::Said;
 use super::call::Form;
@@ -20,6 +21,8 @@ pub(super) struct Order {
     pub(super) amount: i64,
     /// The payer's balance before the scenario.
     pub(super) funds: i64,
+    /// Whether it differs from the order before only in its id.
+    pub(super) is_twin: bool,
 }
 
 /// What a program says of an order.
@@ -62,6 +65,8 @@ pub(super) enum Event {
         key: String,
         said: Said,
     },
+    /// From now on, a call can fail before the proxy has read it.
+    GatewayDown,
     Restarted,
     Reported(Reported),
 }
@@ -73,6 +78,9 @@ impl fmt::Display for Event {
             Self::Arrived { key, said } => {
                 return write!(f, "the delayed transfer arrives, key {key:?}: {said}");
             }
+            Self::GatewayDown => {
+                return f.write_str("a gateway goes down, and takes no connections");
+            }
             Self::Restarted => return f.write_str("the program starts again"),
             Self::Reported(Reported::Paid) => return f.write_str("reported as paid"),
             Self::Reported(Reported::Rejected) => return f.write_str("reported as rejected"),
@@ -82,13 +90,24 @@ impl fmt::Display for Event {
         let Some(fault) = fault else { return write!(f, "{said}") };
         match fault {
             Fault::LoseRequest => f.write_str("lost, and the connection is cut"),
+            Fault::LoseRequestAndKillProgram => f.write_str("lost, and the program is killed"),
+            Fault::Silence => f.write_str("lost, and no answer comes"),
+            Fault::Refuse(Failure::OutcomeUnknown) => {
+                f.write_str("lost, and the program gets OUTCOME_UNKNOWN")
+            }
             Fault::Refuse(failure) => write!(f, "refused with {}", failure.code()),
             Fault::Delay => f.write_str("delayed, and the program gets OUTCOME_UNKNOWN"),
             Fault::DelayAndKillProgram => f.write_str("delayed, and the program is killed"),
             Fault::LoseAnswer => write!(f, "{said}, but the connection is cut"),
             Fault::HoldAnswer => write!(f, "{said}, but the answer is held back"),
-            Fault::HideOutcome => write!(f, "{said}, but the program gets OUTCOME_UNKNOWN"),
+            Fault::HideOutcome | Fault::Outage => {
+                write!(f, "{said}, but the program gets OUTCOME_UNKNOWN")
+            }
             Fault::ProxyError => write!(f, "{said}, but the program gets a proxy's error"),
+            Fault::ServerError => write!(f, "{said}, but the program gets 500 or INTERNAL"),
+            Fault::RefuseConnections => {
+                write!(f, "{said}, but connections are cut, and then refused")
+            }
             Fault::KillLeader => {
                 write!(f, "{said}, but the leader is killed and the program gets OUTCOME_UNKNOWN")
             }
@@ -131,7 +150,7 @@ impl History {
                 }
             }
             Event::Reported(report) if !self.reports.contains(report) => self.reports.push(*report),
-            Event::Reported(_) | Event::Arrived { .. } | Event::Restarted => {}
+            Event::Reported(_) | Event::Arrived { .. } | Event::GatewayDown | Event::Restarted => {}
         }
         if let Some(last) = self.steps.last_mut().filter(|last| last.event == event) {
             last.times = last.times.saturating_add(1);
@@ -140,10 +159,19 @@ impl History {
         }
     }
 
+    /// Whether the program has sent a transfer under another key after it was told of a rejection.
+    pub(super) fn has_rekeyed_rejection(&self) -> bool {
+        let mut attempts = self.attempts();
+        let rejected = attempts.find(|attempt| matches!(attempt.told(), Said::Rejected(_)));
+        rejected.is_some_and(|first| attempts.any(|it| !it.is_lookup && it.key != first.key))
+    }
+
     pub(super) fn attempts(&self) -> impl Iterator<Item = &Attempt> {
         self.steps.iter().filter_map(|step| match &step.event {
             Event::Sent(attempt) => Some(attempt),
-            Event::Arrived { .. } | Event::Restarted | Event::Reported(_) => None,
+            Event::Arrived { .. } | Event::GatewayDown | Event::Restarted | Event::Reported(_) => {
+                None
+            }
         })
     }
 }

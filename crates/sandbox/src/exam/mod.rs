@@ -6,7 +6,8 @@
 //! ```
 //!
 //! Nothing is left to chance. Each order has a payer of its own, so the proxy knows the order of every transfer, also inside a
-//! batch or a session's frame. Each scenario aims its faults at one order, and passes only if they took effect.
+//! batch or a session's frame. Each scenario aims its faults at one order, and passes only if they took effect. Only twins
+//! share a payer, and with it their calls.
 //!
 //! The verdict comes from the balances and the program's reports. The recorded calls explain it.
 

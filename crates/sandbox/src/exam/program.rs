@@ -26,6 +26,8 @@ const SCENARIO_MAX: Duration = Duration::from_secs(120);
 const STARTS_MAX: u32 = 30;
 const RESTART_PAUSE: Duration = Duration::from_millis(500);
 
+const SURVIVED: &str = "was still heard from after it was killed, so its restart was not tested. Run it as a child of the exam, not in a container or a service";
+
 /// How long a program may run on after its last report, and how long its output may stay open after its end.
 const EXIT_MAX: Duration = Duration::from_secs(3);
 
@@ -63,9 +65,14 @@ impl Program<'_> {
         let output = RefCell::new(VecDeque::new());
         let mut starts = 0_u32;
         let why = loop {
-            starts = starts.saturating_add(1);
+            starts = starts.saturating_add((!round.is_in_outage()).into());
             proxy.starts.set(proxy.starts.get().saturating_add(1));
             let (ended, was_killed) = self.run_once(round, &output).await?;
+            // The fault keeps its turn until it knows whether the kill has worked.
+            drop(round.turn.lock().await);
+            if round.has_survived.get() {
+                break SURVIVED.to_owned();
+            }
             if round.unreported().next().is_none() || retries_rejection(round) {
                 return Ok(None);
             }
@@ -76,14 +83,21 @@ impl Program<'_> {
                 Ended::Exited(status) if !round.has_connected.get() => {
                     break format!("ended without calling a gateway ({status})");
                 }
-                Ended::Exited(status) if starts >= STARTS_MAX => {
+                Ended::Exited(status)
+                    if starts >= STARTS_MAX
+                        || (starts > 1 && only_misreports(round, &output.borrow())) =>
+                {
                     break format!("ended {starts} times with orders unreported ({status})");
                 }
                 Ended::Exited(_) => sleep(RESTART_PAUSE).await,
             }
             round.unreported().for_each(|entry| round.record(entry, Event::Restarted));
         };
-        Ok(Some(Unfinished { why: format!("the program {why}"), output: output.take().into() }))
+        let hint = misreport(round, &output.borrow()).map(|line| {
+            format!(". {line:?} is no report: print exactly `ID paid` or `ID rejected`, on standard output")
+        });
+        let why = format!("the program {why}{}", hint.unwrap_or_default());
+        Ok(Some(Unfinished { why, output: output.take().into() }))
     }
 
     /// Also returns whether a fault has killed the program.
@@ -119,7 +133,9 @@ impl Program<'_> {
             () = &mut reading => watching.await,
         };
         let was_killed = !round.kill_program();
-        drop(timeout(EXIT_MAX, reading).await);
+        if timeout(EXIT_MAX, reading).await.is_err() && was_killed {
+            round.has_survived.set(true);
+        }
         Ok((ended?, was_killed))
     }
 
@@ -127,7 +143,8 @@ impl Program<'_> {
         let (program, arguments) = self.command.split_first().context("no program is named")?;
         let group = ProcessGroup::new()?;
         let mut command = Command::new(program);
-        command.args(arguments).envs(self.environment.clone()).process_group(group.id());
+        command.args(arguments).envs(self.environment.clone());
+        group.admit(&mut command);
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let child = command.kill_on_drop(true).spawn();
         let child = child.map_err(|why| NotStarted(program.clone(), why))?;
@@ -161,6 +178,22 @@ async fn watch(child: &mut Child, round: &Round) -> Result<Ended> {
 
 fn retries_rejection(round: &Round) -> bool {
     round.entries.iter().any(|entry| entry.history.borrow().rejections >= REJECTIONS_MAX)
+}
+
+/// A line that seems meant as the report of an unreported order.
+fn misreport<'a>(round: &Round, output: &'a VecDeque<String>) -> Option<&'a String> {
+    output.iter().find(|line| {
+        let line = line.to_lowercase();
+        (line.contains("paid") || line.contains("rejected"))
+            && round.unreported().any(|entry| line.contains(&entry.order.id))
+    })
+}
+
+/// Whether the program knows every outcome and has reported none properly, so that another start would change nothing.
+fn only_misreports(round: &Round, output: &VecDeque<String>) -> bool {
+    let is_known = |entry: &Entry| entry.history.borrow().attempts().any(|it| it.told().is_final());
+    round.entries.iter().all(|entry| !entry.is_reported() && is_known(entry))
+        && misreport(round, output).is_some()
 }
 
 fn line_of(Order { id, payer, payee, amount, .. }: &Order) -> String {

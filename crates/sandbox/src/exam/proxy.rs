@@ -3,6 +3,7 @@
 //! Calls about an order go through [`disturb`], and so does each frame of a session. All others pass untouched.
 
 use std::cell::{Cell, RefCell};
+use std::net::{Ipv4Addr, SocketAddr};
 use std::rc::Rc;
 
 use anyhow::{Context, Result};
@@ -16,45 +17,102 @@ use hyper::server::conn::{http1, http2};
 use hyper::service::service_fn;
 use hyper::{HeaderMap, Request, Response};
 use hyper_util::rt::TokioIo;
-use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::{Notify, Semaphore};
+use tokio::net::{TcpListener, TcpSocket, TcpStream};
+use tokio::sync::{Notify, Semaphore, watch};
 use tokio::task::spawn_local;
 use tonic::Status;
 
 use super::answer::Answer;
 use super::call::{Call, PREFIX_BYTES, SESSION_PATH};
-use super::disturb::{Origin, disturb};
+use super::disturb::{GATEWAY_DOWN, Origin, disturb};
 use super::round::Round;
 use super::upstream::{self, BODY_BYTES_MAX, Body, streamed, whole};
 use crate::cluster::{Cluster, Listeners};
-use crate::wait::POLL;
+use crate::wait::{POLL, until};
 
 /// Three orders need far fewer connections to one address, frames of one session, or calls. More of them wait.
 const AT_ONCE_MAX: usize = 64;
 
 pub(super) struct Proxy {
-    cluster: Rc<Cluster>,
+    pub(super) cluster: Rc<Cluster>,
     pub(super) round: RefCell<Option<Rc<Round>>>,
     /// How often the program has been started.
     pub(super) starts: Cell<u32>,
     calls: Semaphore,
+    /// Each open connection holds a receiver.
+    connections: watch::Sender<()>,
+    /// Each port that listens holds a receiver, and closes at a change.
+    listening: watch::Sender<()>,
 }
 
 impl Proxy {
     pub(super) fn new(cluster: Rc<Cluster>) -> Rc<Self> {
         let calls = Semaphore::new(AT_ONCE_MAX);
-        Rc::new(Self { cluster, round: RefCell::default(), starts: Cell::default(), calls })
+        Rc::new(Self {
+            cluster,
+            round: RefCell::default(),
+            starts: Cell::default(),
+            calls,
+            connections: watch::Sender::new(()),
+            listening: watch::Sender::new(()),
+        })
     }
 
     /// Serves one API of every gateway until the exam ends, and returns the URLs, separated by commas.
     pub(super) async fn listen(self: &Rc<Self>, is_grpc: bool) -> Result<String> {
         let mut urls = Vec::new();
         for gateway in &self.cluster.gateways {
-            let listener = TcpListener::bind("127.0.0.1:0").await?;
-            urls.push(format!("http://{}", listener.local_addr()?));
-            spawn_local(Rc::clone(self).accept(listener, *gateway, is_grpc));
+            // While nothing listens, this socket keeps the port from other processes.
+            let claim = TcpSocket::new_v4()?;
+            claim.bind((Ipv4Addr::LOCALHOST, 0).into())?;
+            claim.set_reuseaddr(true)?;
+            let address = claim.local_addr()?;
+            urls.push(format!("http://{address}"));
+            let listener = TcpListener::bind(address).await?;
+            let serving = Rc::clone(self).serve_port(listener, address, *gateway, is_grpc);
+            spawn_local(async move {
+                Box::pin(serving).await;
+                drop(claim);
+            });
         }
         Ok(urls.join(","))
+    }
+
+    /// Cuts every connection, and closes every port for [`GATEWAY_DOWN`].
+    pub(super) fn refuse_connections(&self) {
+        self.listening.send_replace(());
+    }
+
+    pub(super) async fn until_listening(&self) -> Result<()> {
+        let ports = self.cluster.gateways.len().saturating_mul(2);
+        let listens = async || Ok((self.listening.receiver_count() == ports).then_some(()));
+        until("the exam's ports", listens).await
+    }
+
+    pub(super) async fn until_unconnected(&self) {
+        self.connections.closed().await;
+    }
+
+    async fn serve_port(
+        self: Rc<Self>,
+        mut listener: TcpListener,
+        address: SocketAddr,
+        gateway: Listeners,
+        is_grpc: bool,
+    ) {
+        loop {
+            let mut listening = self.listening.subscribe();
+            tokio::select! {
+                biased;
+                _ = listening.changed() => {}
+                () = Rc::clone(&self).accept(listener, gateway, is_grpc) => {}
+            }
+            drop(listening);
+            tokio::time::sleep(GATEWAY_DOWN).await;
+            // The end of the scenario reports a port that stays closed.
+            let Ok(again) = TcpListener::bind(address).await else { return };
+            listener = again;
+        }
     }
 
     async fn accept(self: Rc<Self>, listener: TcpListener, gateway: Listeners, is_grpc: bool) {
@@ -67,6 +125,7 @@ impl Proxy {
                     round.has_connected.set(true);
                 }
                 if proxy.cluster.is_running(gateway) {
+                    let _open = proxy.connections.subscribe();
                     let origin = Origin { gateway, start: proxy.starts.get() };
                     let connection = Connection { proxy, origin, is_grpc, cut: Notify::new() };
                     Box::pin(Rc::new(connection).serve(socket)).await;
@@ -155,7 +214,7 @@ impl Connection {
         // A task of its own records the outcome even if the program hangs up.
         proxy.calls.acquire().await.ok()?.forget();
         let recorded = spawn_local(async move {
-            let answer = Box::pin(disturb(Rc::clone(&proxy.cluster), round, origin, call)).await;
+            let answer = Box::pin(disturb(&proxy, round, origin, call)).await;
             proxy.calls.add_permits(1);
             answer
         });

@@ -1,5 +1,7 @@
 //! The result of an exam.
 
+use std::time::Duration;
+
 use app::exit::Failure;
 use app::output::{Paint, Show, one_line};
 use serde::Serialize;
@@ -12,6 +14,9 @@ use super::verdict::{Books, Rule, Verdict, judge};
 
 /// The table shows this many lines from each end of a long history. JSON has them all.
 const ENDS_SHOWN: usize = 6;
+
+const REKEYED: &str =
+    "was sent under a new key after its rejection. That is a new payment, and can succeed.";
 
 #[derive(Debug, Serialize)]
 struct Line {
@@ -31,6 +36,9 @@ pub(super) struct Judged {
     id: String,
     verdict: Verdict,
     rule: Option<Broken>,
+    /// A risk that has moved no money.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    note: Option<String>,
     amount: i64,
     #[serde(flatten)]
     books: Books,
@@ -51,18 +59,22 @@ impl Judged {
             id: order.id.clone(),
             verdict,
             rule: rule.map(|name| Broken { name, text: name.text() }),
+            note: history.has_rekeyed_rejection().then(|| format!("{} {REKEYED}", order.id)),
             amount: order.amount,
             books,
             reported: history.reports.clone(),
-            transfers: history.transfers,
+            // The first twin has counted the calls of both.
+            transfers: if order.is_twin { 0 } else { history.transfers },
             history: history.steps.iter().map(line).collect(),
         }
     }
 
-    /// Nothing for a correct order.
+    /// At most a note for a correct order.
     fn lines(&self) -> Vec<String> {
         let Self { id, verdict, amount, books: Books { debited, credited }, history, .. } = self;
-        let Some(rule) = &self.rule else { return Vec::new() };
+        let Some(rule) = &self.rule else {
+            return self.note.iter().map(|note| format!("Note: {note}")).collect();
+        };
         let mut steps: Vec<_> =
             history.iter().map(|Line { ms, event }| format!("{ms:>7} ms  {event}")).collect();
         let hidden = ENDS_SHOWN..steps.len().saturating_sub(ENDS_SHOWN);
@@ -104,7 +116,12 @@ pub(super) struct Row {
 impl Row {
     pub(super) const HEADER: &str = crate::report::Row::HEADER;
 
-    pub(super) fn new(round: &Round, orders: Vec<Judged>, unfinished: Option<Unfinished>) -> Self {
+    pub(super) fn new(
+        round: &Round,
+        orders: Vec<Judged>,
+        unfinished: Option<Unfinished>,
+        took: Duration,
+    ) -> Self {
         let are_correct = orders.iter().all(|order| order.verdict == Verdict::Correct);
         let (detail, output) = match unfinished {
             Some(Unfinished { why, output }) => (Some(why), output),
@@ -121,7 +138,7 @@ impl Row {
             detail,
             output,
             calls: orders.iter().map(|order| order.transfers).fold(0, u32::saturating_add),
-            ms: round.began.elapsed().as_millis(),
+            ms: took.as_millis(),
             orders,
         }
     }

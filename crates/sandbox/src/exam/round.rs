@@ -34,6 +34,9 @@ pub(super) struct Round {
     pub(super) has_connected: Cell<bool>,
     /// The program's processes. Taking them out kills them.
     pub(super) processes: RefCell<Option<ProcessGroup>>,
+    /// Whether the program has shown a sign of life after a fault killed it.
+    pub(super) has_survived: Cell<bool>,
+    pub(super) outage_ends: Cell<Option<Instant>>,
     pub(super) delayed: RefCell<Option<Call>>,
     /// Why a fault could not be injected.
     pub(super) error: RefCell<Option<anyhow::Error>>,
@@ -54,6 +57,8 @@ impl Round {
             faults_done: Cell::default(),
             has_connected: Cell::default(),
             processes: RefCell::default(),
+            has_survived: Cell::default(),
+            outage_ends: Cell::default(),
             delayed: RefCell::default(),
             error: RefCell::default(),
             turn: Mutex::default(),
@@ -64,10 +69,15 @@ impl Round {
 
     /// The call's requests that are about an order of this round.
     pub(super) fn requests_of(&self, call: &Call) -> Vec<(&Entry, Request)> {
-        let with_entry = |request: Request| {
-            Some((self.entries.iter().find(|entry| entry.order.payer == request.payer)?, request))
+        let with_entries = |request: Request| {
+            let entries = self.entries.iter().filter(|entry| entry.order.payer == request.payer);
+            entries.map(|entry| (entry, request.clone())).collect::<Vec<_>>()
         };
-        call.requests().into_iter().filter_map(with_entry).collect()
+        call.requests().into_iter().flat_map(with_entries).collect()
+    }
+
+    pub(super) fn is_in_outage(&self) -> bool {
+        self.outage_ends.get().is_some_and(|end| Instant::now() < end)
     }
 
     pub(super) fn unreported(&self) -> impl Iterator<Item = &Entry> {

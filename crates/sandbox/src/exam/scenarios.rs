@@ -13,6 +13,10 @@ pub(super) enum Fault {
     Delay,
     /// The program is killed, and the ledger gets the request as late as with [`Self::Delay`].
     DelayAndKillProgram,
+    /// The program is killed, and the ledger never gets the request.
+    LoseRequestAndKillProgram,
+    /// The ledger never gets the request, and the program gets no answer in time.
+    Silence,
     /// The connection is cut before the answer. This fault and the following ones wait for a transfer that the ledger decides.
     LoseAnswer,
     /// The answer is held back until the program has given up on it.
@@ -21,6 +25,12 @@ pub(super) enum Fault {
     HideOutcome,
     /// The answer is replaced with an error that has no paycore code.
     ProxyError,
+    /// The answer is replaced with HTTP's 500 or gRPC's `INTERNAL`.
+    ServerError,
+    /// All connections are cut, and new ones are refused for a while.
+    RefuseConnections,
+    /// As [`Self::HideOutcome`], and then the order's transfers and lookups fail for longer than an SDK retries.
+    Outage,
     KillLeader,
     KillGateway,
     KillProgram,
@@ -30,7 +40,12 @@ impl Fault {
     pub(super) const fn stops_request(self) -> bool {
         matches!(
             self,
-            Self::LoseRequest | Self::Refuse(_) | Self::Delay | Self::DelayAndKillProgram
+            Self::LoseRequest
+                | Self::Refuse(_)
+                | Self::Delay
+                | Self::DelayAndKillProgram
+                | Self::LoseRequestAndKillProgram
+                | Self::Silence
         )
     }
 
@@ -38,12 +53,18 @@ impl Fault {
     pub(super) const fn failure(self) -> Option<Failure> {
         match self {
             Self::Refuse(failure) => Some(failure),
-            Self::Delay | Self::HideOutcome | Self::KillLeader => Some(Failure::OutcomeUnknown),
+            Self::Delay | Self::HideOutcome | Self::Outage | Self::KillLeader => {
+                Some(Failure::OutcomeUnknown)
+            }
             Self::LoseRequest
             | Self::DelayAndKillProgram
             | Self::LoseAnswer
             | Self::HoldAnswer
+            | Self::LoseRequestAndKillProgram
+            | Self::Silence
             | Self::ProxyError
+            | Self::ServerError
+            | Self::RefuseConnections
             | Self::KillGateway
             | Self::KillProgram => None,
         }
@@ -57,21 +78,30 @@ pub(super) struct Scenario {
     pub(super) faults: &'static [Fault],
     /// Whether the order's payer has the money.
     pub(super) is_funded: bool,
+    /// Whether the last order differs from the one before only in its id.
+    pub(super) has_twins: bool,
+}
+
+impl Scenario {
+    /// Whether it is mostly waiting, and so is played beside the others.
+    pub(super) fn is_long(&self) -> bool {
+        matches!(self.faults, [Fault::Silence | Fault::Outage])
+    }
 }
 
 const fn funded(number: u8, name: &'static str, faults: &'static [Fault]) -> Scenario {
-    Scenario { number, name, faults, is_funded: true }
+    Scenario { number, name, faults, is_funded: true, has_twins: false }
 }
 
 const fn unfunded(number: u8, name: &'static str, faults: &'static [Fault]) -> Scenario {
-    Scenario { number, name, faults, is_funded: false }
+    Scenario { is_funded: false, ..funded(number, name, faults) }
 }
 
-const NO_LEADER: Fault = Fault::Refuse(Failure::NoLeader);
+pub(super) const NO_LEADER: Fault = Fault::Refuse(Failure::NoLeader);
 const OVERLOADED: Fault = Fault::Refuse(Failure::Overloaded);
 const RATE_LIMITED: Fault = Fault::Refuse(Failure::RateLimited);
 
-pub(crate) const SCENARIO_COUNT: u8 = 14;
+pub(crate) const SCENARIO_COUNT: u8 = 21;
 
 pub(super) static SCENARIOS: [Scenario; SCENARIO_COUNT as usize] = [
     funded(1, "no fault", &[]),
@@ -88,4 +118,11 @@ pub(super) static SCENARIOS: [Scenario; SCENARIO_COUNT as usize] = [
     funded(12, "gateway killed", &[Fault::KillGateway]),
     funded(13, "program killed after paying", &[Fault::KillProgram]),
     funded(14, "program killed while paying", &[Fault::DelayAndKillProgram]),
+    funded(15, "program killed before paying", &[Fault::LoseRequestAndKillProgram]),
+    funded(16, "outcome unknown, not paid", &[Fault::Refuse(Failure::OutcomeUnknown)]),
+    Scenario { has_twins: true, ..funded(17, "two orders alike", &[]) },
+    funded(18, "server error", &[Fault::ServerError]),
+    funded(19, "connections refused", &[Fault::RefuseConnections]),
+    funded(20, "no answer in time, not paid", &[Fault::Silence]),
+    funded(21, "long outage", &[Fault::Outage]),
 ];

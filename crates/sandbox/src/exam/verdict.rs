@@ -3,7 +3,8 @@
 use serde::Serialize;
 
 use super::answer::Said;
-use super::history::{Attempt, History, Order, Reported};
+use super::history::{Attempt, Event, History, Order, Reported};
+use super::scenarios::Fault;
 
 /// A program that has been told of a rejection this often is stopped. A correct one may miss a few answers on a slow machine.
 pub(super) const REJECTIONS_MAX: u32 = 10;
@@ -13,6 +14,17 @@ pub(super) const REJECTIONS_MAX: u32 = 10;
 pub(super) struct Books {
     pub(super) debited: i64,
     pub(super) credited: i64,
+}
+
+impl Books {
+    /// Twins share their accounts. The first gets up to its amount, and the second the rest.
+    pub(super) fn share_of(self, order: &Order) -> Self {
+        let share = |moved: i64| {
+            let first = moved.min(order.amount);
+            if order.is_twin { moved.saturating_sub(first) } else { first }
+        };
+        Self { debited: share(self.debited), credited: share(self.credited) }
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -48,7 +60,10 @@ pub(super) enum Rule {
     SameKey,
     SameFields,
     StoredKey,
+    KeyPerOrder,
+    DoneAfterAnswer,
     UnknownIsNotFailed,
+    UnknownIsNotPaid,
     NotFoundIsNotFinal,
     RejectionIsFinal,
     RetryRefusals,
@@ -69,8 +84,17 @@ impl Rule {
             Self::StoredKey => {
                 "Store the key before the first send, or derive it from the order. A key in memory is lost with the process."
             }
+            Self::KeyPerOrder => {
+                "Give each order a key of its own. Two orders can have the same payer, payee and amount."
+            }
+            Self::DoneAfterAnswer => {
+                "Mark an order as done only after the ledger has answered. After a restart, send it again with the same key."
+            }
+            Self::UnknownIsNotPaid => {
+                "A time-out, a lost connection or OUTCOME_UNKNOWN is not a payment. Retry with the same key until the ledger answers."
+            }
             Self::UnknownIsNotFailed => {
-                "A time-out, a lost connection or OUTCOME_UNKNOWN is not a refusal. Retry with the same key until the ledger answers."
+                "A time-out, a lost or refused connection, a server's error or OUTCOME_UNKNOWN is not a rejection. Retry with the same key until the ledger answers."
             }
             Self::NotFoundIsNotFinal => {
                 "OUTCOME_NOT_FOUND is not final: the request may still arrive. Send it again with the same key."
@@ -79,7 +103,7 @@ impl Rule {
                 "A rejection is final for its key. Report it, and do not retry."
             }
             Self::RetryRefusals => {
-                "NO_LEADER, OVERLOADED and RATE_LIMITED say only that one attempt failed. Wait, and retry with the same key."
+                "NO_LEADER, OVERLOADED and RATE_LIMITED say only that one attempt failed. Wait, and retry with the same key, however long it takes."
             }
             Self::ReportTheOutcome => {
                 "Report `paid` only for a posted transfer, and `rejected` only for the ledger's rejection."
@@ -111,8 +135,10 @@ pub(super) fn judge(order: &Order, books: Books, history: &History) -> (Verdict,
         } else {
             return (Verdict::Correct, None);
         }
+    } else if order.is_twin && !is_unreported && has_one_key(history) {
+        (Verdict::NeverPaid, Rule::KeyPerOrder)
     } else if has_said(Reported::Paid) {
-        (Verdict::ReportedWrongly, Rule::ReportTheOutcome)
+        (Verdict::ReportedWrongly, why_taken_for_paid(history))
     } else if is_payable {
         let rule = why_given_up(history);
         let is_unfinished = is_unreported && rule != Rule::PayAsOrdered;
@@ -132,6 +158,19 @@ pub(super) fn judge(order: &Order, books: Books, history: &History) -> (Verdict,
 
 fn is_not_found(attempt: &Attempt) -> bool {
     attempt.is_lookup && matches!(&attempt.said, Said::Failed(code) if code == "OUTCOME_NOT_FOUND")
+}
+
+fn has_one_key(history: &History) -> bool {
+    let mut keys = history.attempts().map(|attempt| &attempt.key);
+    keys.next().is_some_and(|first| keys.all(|key| key == first))
+}
+
+fn why_taken_for_paid(history: &History) -> Rule {
+    match history.attempts().last() {
+        Some(last) if last.fault == Some(Fault::LoseRequestAndKillProgram) => Rule::DoneAfterAnswer,
+        Some(last) if last.told().is_unknown() => Rule::UnknownIsNotPaid,
+        _ => Rule::ReportTheOutcome,
+    }
 }
 
 /// Looks at what came before the first change of the key.
@@ -159,8 +198,9 @@ fn why_paid_again(history: &History) -> Rule {
 
 /// Looks at the last thing that the program was told.
 fn why_given_up(history: &History) -> Rule {
-    let Some(last) = history.attempts().last().filter(|_| history.transfers > 0) else {
-        return Rule::PayAsOrdered;
+    let was_down = history.steps.iter().any(|step| step.event == Event::GatewayDown);
+    let Some(last) = history.attempts().last().filter(|_| history.transfers > 0 || was_down) else {
+        return if was_down { Rule::UnknownIsNotFailed } else { Rule::PayAsOrdered };
     };
     match last.told() {
         _ if is_not_found(last) => Rule::NotFoundIsNotFinal,
@@ -177,8 +217,6 @@ mod tests {
     use wire::Failure;
 
     use super::super::call::Form;
-    use super::super::history::Event;
-    use super::super::scenarios::Fault;
     use super::*;
 
     const PAID: Event = Event::Reported(Reported::Paid);
@@ -204,7 +242,7 @@ mod tests {
         let mut history = History::default();
         events.iter().for_each(|event| history.record(0, event.clone()));
         let books = Books { debited: moved.0, credited: moved.1 };
-        judge(&Order { id, payer, payee, amount: 10, funds }, books, &history)
+        judge(&Order { id, payer, payee, amount: 10, funds, is_twin: false }, books, &history)
     }
 
     #[test]
@@ -232,6 +270,7 @@ mod tests {
         let posted = || sent("a", 1, Said::Posted, None);
         let refused = sent("a", 1, Said::Nothing, Some(Fault::Refuse(Failure::NoLeader)));
         let late = sent("a", 1, Said::Posted, Some(Fault::HoldAnswer));
+        let missing = looked_up("a", 1, Said::Failed("OUTCOME_NOT_FOUND".to_owned()));
         let changed = sent("a", 1, Said::Rejected("KEY_REUSED".to_owned()), None);
         assert_eq!(judged(99, (10, 10), &[posted(), PAID]), (Verdict::Correct, None));
         for (moved, events, verdict, rule) in [
@@ -248,6 +287,18 @@ mod tests {
             ((10, 10), vec![changed, REJECTED], Verdict::ReportedWrongly, Rule::SameFields),
             ((0, 0), vec![PAID], Verdict::ReportedWrongly, Rule::ReportTheOutcome),
             ((0, 0), vec![refused, REJECTED], Verdict::NeverPaid, Rule::RetryRefusals),
+            (
+                (0, 0),
+                vec![Event::GatewayDown, REJECTED],
+                Verdict::NeverPaid,
+                Rule::UnknownIsNotFailed,
+            ),
+            (
+                (0, 0),
+                vec![Event::GatewayDown, missing, REJECTED],
+                Verdict::NeverPaid,
+                Rule::NotFoundIsNotFinal,
+            ),
             ((0, 0), vec![], Verdict::NeverPaid, Rule::PayAsOrdered),
         ] {
             assert_eq!(judged(99, moved, &events), (verdict, Some(rule)), "{events:?}");

@@ -13,12 +13,14 @@ channel = grpc.insecure_channel(target, [("grpc.service_config", sys.argv[1]), (
 pool = descriptor_pool.DescriptorPool(ProtoReflectionDescriptorDatabase(channel))
 Request = message_factory.GetMessageClass(pool.FindMessageTypeByName("paycore.v1.TransferRequest"))
 transfer = channel.unary_unary("/paycore.v1.Payments/Transfer", Request.SerializeToString)
+metadata = [("authorization", f"Bearer {os.environ['PAYCORE_API_KEY']}")]
+compression = grpc.Compression.Gzip if "gzip" in sys.argv else None
 
 for order in read_orders():
     amount = {"currency_code": order.currency, "units_minor": int(order.amount)}
     request = Request(idempotency_key=order.id, debit_account=order.payer, credit_account=order.payee, amount=amount)
     try:
-        transfer(request, metadata=[("authorization", f"Bearer {os.environ['PAYCORE_API_KEY']}")])
+        transfer(request, metadata=metadata, compression=compression)
         print(order.id, "paid", flush=True)
     except grpc.RpcError as error:
         if error.code() != grpc.StatusCode.FAILED_PRECONDITION:

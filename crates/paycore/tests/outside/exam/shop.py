@@ -47,7 +47,7 @@ def stored_key(order: Order) -> str:
 
 
 def call(path: str, body: object = None, key: str = "", timeout: float = 10) -> tuple[str, Any]:
-    """Returns `ok` or an error code, with the JSON. Without an answer, the code is `TIMEOUT` or `BROKEN`."""
+    """Returns `ok` or an error code, with the JSON. Other codes are `500`, `TIMEOUT`, `REFUSED` or `BROKEN`."""
     headers = {"Authorization": f"Bearer {os.environ['PAYCORE_API_KEY']}", "Content-Type": "application/json"}
     if key:
         headers["Idempotency-Key"] = key
@@ -55,12 +55,14 @@ def call(path: str, body: object = None, key: str = "", timeout: float = 10) -> 
     try:
         connection.request("POST" if body else "GET", path, json.dumps(body) if body else None, headers)
         response = connection.getresponse()
+        if response.status == 500:
+            return "500", None
         answer = json.load(response)
     except TimeoutError:
         return "TIMEOUT", None
-    except (OSError, HTTPException, ValueError):
+    except (OSError, HTTPException, ValueError) as error:
         time.sleep(0.1)
-        return "BROKEN", None
+        return "REFUSED" if isinstance(error, ConnectionRefusedError) else "BROKEN", None
     finally:
         connection.close()
     time.sleep(int(response.headers.get("Retry-After", 0)))
