@@ -15,6 +15,7 @@ use wire::proto::v1::read_result::Result as Answer;
 use wire::session::{Query, Read, ReadResult};
 use wire::{Failure, Reply};
 
+use crate::draw::Draw;
 use crate::gateways::Gateways;
 use crate::oracle::Oracle;
 use crate::rng::Rng;
@@ -29,42 +30,53 @@ const BATCH: usize = 64;
 const PROBE_EVERY: Duration = Duration::from_millis(20);
 const PATIENCE: Duration = Duration::from_secs(1);
 
-/// Of the probes that the faults let through, at most one in this many may be refused.
-const REFUSED_ONE_IN: u64 = 2;
+/// While a fault stalls a shard, a priority's own calls fill its reserve. So a probe may have this many streaks of refusals, and one more for
+/// every two calls served. Without reserves, nearly every call that is served would be followed by a streak.
+const STREAKS_FREE: u64 = 2;
 
-#[derive(Clone)]
-pub(crate) struct Overload {
-    pub(crate) seed: u64,
-    pub(crate) gateways: Gateways,
-    pub(crate) oracle: Oracle,
+/// Runs the flood and the probes, if the draw has them.
+pub(crate) async fn run(
+    seed: u64,
+    draw: &Draw,
+    gateways: &Gateways,
+    oracle: &Oracle,
+    accounts: &[AccountId],
+    until: Duration,
+) {
+    if let Some(&account) = accounts.first().filter(|_| draw.is_overloaded) {
+        let (gateways, oracle) = (gateways.clone(), oracle.clone());
+        Overload { seed, gateways, oracle, account, until }.run().await;
+    }
+}
+
+struct Overload {
+    seed: u64,
+    gateways: Gateways,
+    oracle: Oracle,
     /// An account that exists.
-    pub(crate) account: AccountId,
-    pub(crate) until: Duration,
+    account: AccountId,
+    until: Duration,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Tally {
     served: u64,
     refused: u64,
+    streaks: u64,
+    is_in_streak: bool,
 }
 
 impl Tally {
-    fn count(&mut self, reply: &Reply) {
-        self.served = self.served.saturating_add(reply.answer().is_some().into());
-        let is_refused = *reply == Reply::Failure(Failure::Overloaded);
+    fn count(&mut self, is_served: bool, is_refused: bool) {
+        self.served = self.served.saturating_add(is_served.into());
         self.refused = self.refused.saturating_add(is_refused.into());
-    }
-
-    const fn plus(self, other: Self) -> Self {
-        Self {
-            served: self.served.saturating_add(other.served),
-            refused: self.refused.saturating_add(other.refused),
-        }
+        self.streaks = self.streaks.saturating_add((is_refused && !self.is_in_streak).into());
+        self.is_in_streak = is_refused || self.is_in_streak && !is_served;
     }
 }
 
 impl Overload {
-    pub(crate) async fn run(self) {
+    async fn run(self) {
         let callers = self.gateways.ids().into_iter().flat_map(|id| [id; CALLERS]);
         let flood = join_all(callers.enumerate().map(|(caller, id)| self.flood(caller, id)));
         let order =
@@ -76,8 +88,11 @@ impl Overload {
             self.probe_views(),
         );
         let (flood, (finishing, merchant, payment, view)) = join(flood, probes).await;
-        let bulk = flood.into_iter().fold(Tally::default(), Tally::plus);
-        if bulk.refused > bulk.served {
+        let (served, refused) = (
+            flood.iter().map(|it| it.served).sum(),
+            flood.iter().map(|it| it.refused).sum::<u64>(),
+        );
+        if refused > served {
             self.oracle.ended("overload", "shed");
         }
         let probes = [
@@ -85,16 +100,23 @@ impl Overload {
             ("merchant", merchant),
             ("payment", payment),
             ("view", view),
+            ("bulk", Tally { served, ..Tally::default() }),
         ];
-        for (name, Tally { served, refused }) in
-            probes.into_iter().chain([("bulk", Tally { refused: 0, ..bulk })])
-        {
-            if served == 0 || refused > served.saturating_add(refused) / REFUSED_ONE_IN {
+        for (name, Tally { served, streaks, .. }) in probes {
+            if served == 0 || streaks > STREAKS_FREE.saturating_add(served / 2) {
                 let what = format!(
-                    "overload: priority {name} had {served} requests served and {refused} refused"
+                    "overload: priority {name} had {served} requests served, and {streaks} streaks of refusals"
                 );
                 self.oracle.report_violation(what);
             }
+        }
+    }
+
+    /// A gateway that is killed never answers.
+    async fn send(&self, gateway: u64, requests: Vec<Request>, tally: &mut Tally) {
+        let replies = simulated::timeout(PATIENCE, self.gateways.send(gateway, requests, PATIENCE));
+        for reply in replies.await.flatten().iter().flatten() {
+            tally.count(reply.answer().is_some(), *reply == Reply::Failure(Failure::Overloaded));
         }
     }
 
@@ -104,8 +126,7 @@ impl Overload {
         let envelope = OrderId::new(AccountKind::Envelope, 1 << 64, self.account.slot()).payee();
         while simulated::elapsed() < self.until {
             let batch = [(); BATCH].map(|()| request(&mut rng, |bits| transfer(bits, envelope)));
-            let replies = self.gateways.send(gateway, batch.into(), PATIENCE).await;
-            replies.iter().flatten().for_each(|reply| tally.count(reply));
+            self.send(gateway, batch.into(), &mut tally).await;
             simulated::sleep(Duration::from_millis(1)).await;
         }
         tally
@@ -115,9 +136,7 @@ impl Overload {
         let (mut rng, mut tally) = (Rng::of(self.seed, name), Tally::default());
         while simulated::elapsed() < self.until {
             let gateway = rng.pick(&self.gateways.ids()).expect("an overload has gateways");
-            let replies =
-                self.gateways.send(gateway, vec![request(&mut rng, &command)], PATIENCE).await;
-            replies.iter().flatten().for_each(|reply| tally.count(reply));
+            self.send(gateway, vec![request(&mut rng, &command)], &mut tally).await;
             simulated::sleep(PROBE_EVERY).await;
         }
         tally
@@ -142,8 +161,7 @@ impl Overload {
             };
             let is_refused =
                 matches!(&*answer, Answer::Failed(it) if it.code == Failure::Overloaded.code());
-            let served = matches!(*answer, Answer::Account(_)).into();
-            tally = tally.plus(Tally { served, refused: is_refused.into() });
+            tally.count(matches!(*answer, Answer::Account(_)), is_refused);
         }
         tally
     }

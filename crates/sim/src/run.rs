@@ -23,7 +23,7 @@ use crate::invariants::{self, View};
 use crate::nemesis::Nemesis;
 use crate::operator::Operator;
 use crate::oracle::Oracle;
-use crate::overload::Overload;
+use crate::overload;
 use crate::owners::Owners;
 use crate::report::Report;
 use crate::session::Session;
@@ -64,13 +64,12 @@ async fn live(seed: u64, draw: Draw, prints: bool) -> Report {
     let (bites, streams) = (FaultCounts::default(), Arc::new(AtomicU64::new(1)));
     let operator = Operator::new(cluster.clone(), bites.clone());
     let gateways = Gateways::new(seed, &draw, cluster.clone(), oracle.clone());
+    let around = || (cluster.clone(), gateways.clone(), oracle.clone());
     let client = |number, via: &[u64]| {
-        let around = (cluster.clone(), gateways.clone(), oracle.clone());
-        let session = Session::new((seed, number), around, streams.clone(), (via, draw.sessions));
+        let session = Session::new((seed, number), around(), streams.clone(), (via, draw.sessions));
         Client::new(session, draw.clone(), Arc::clone(&accounts))
     };
-    let around = (cluster.clone(), gateways.clone(), oracle.clone());
-    let nemesis = Nemesis::new(seed, around, operator.clone(), bites.clone());
+    let nemesis = Nemesis::new(seed, around(), operator.clone(), bites.clone());
     observe(cluster.owners.clone(), nemesis.clone());
 
     let mut first = client(draw.clients, &[]);
@@ -83,11 +82,9 @@ async fn live(seed: u64, draw: Draw, prints: bool) -> Report {
     let mut clients: Vec<Client> =
         (0..draw.clients).map(|number| client(number, &gateways.ids())).collect();
     let working = join_all(clients.iter_mut().map(|client| client.work(until)));
-    if let Some(&account) = accounts.first().filter(|_| draw.is_overloaded) {
-        simulated::spawn(Overload { seed, gateways, oracle: oracle.clone(), account, until }.run());
-    }
+    let working = join(working, overload::run(seed, &draw, &gateways, &oracle, &accounts, until));
     let reads = try_archive(seed, &cluster, &oracle, &accounts, until);
-    if finish(harm(nemesis, &draw, until), working).await {
+    if Box::pin(finish(harm(nemesis, &draw, until), working)).await {
         come_to_rest(&cluster, &oracle, &operator, &mut first, reads).await;
     } else {
         oracle.report_violation("liveness: clients still wait for outcomes".to_owned());
@@ -225,7 +222,7 @@ async fn first_directory_message(cluster: &Cluster) {
 /// finished.
 async fn finish(
     harm: impl Future<Output = ()> + Send,
-    working: impl Future<Output = Vec<()>> + Send,
+    working: impl Future<Output: Send> + Send,
 ) -> bool {
     let (healed, told) = tokio::sync::oneshot::channel();
     let harm = async {
