@@ -9,7 +9,7 @@ use std::time::Duration;
 use ledger::batch::BATCH_REQUESTS_MAX;
 
 /// How much longer than the term's fastest entry one may take.
-const DELAY_MAX: Duration = Duration::from_millis(20);
+const DELAY_MAX: Duration = Duration::from_millis(12);
 
 /// Below this size, an entry's own cost would take over a fifth of the group's rate.
 const SIZE_MIN: usize = 512;
@@ -75,8 +75,8 @@ mod tests {
 
     #[test]
     fn entries_shrink_for_a_backlog_but_not_for_distance_and_only_beside_merchants() {
-        assert_eq!(settled(60, 1).size(0), BATCH_REQUESTS_MAX);
-        assert!((800..1_100).contains(&settled(60, 5).size(0)));
+        assert_eq!(settled(60, 0).size(0), BATCH_REQUESTS_MAX);
+        assert!((512..700).contains(&settled(60, 5).size(0)));
         assert_eq!(settled(1, 50).size(0), SIZE_MIN);
         assert_eq!(settled(1, 50).size(EXPECTED_FOR_MS), BATCH_REQUESTS_MAX);
     }

@@ -66,6 +66,9 @@ const SLOW_BY: Duration = Duration::from_millis(25);
 /// How long it then counts as slow.
 const SLOW_FOR: Duration = Duration::from_secs(1);
 
+/// How long an urgent call counts as a sign of more.
+const URGENT_FOR: Duration = Duration::from_secs(3);
+
 /// Drives the link of the group whose first shard is `shard`. It sleeps while there is no such
 /// group.
 #[derive(Debug)]
@@ -90,6 +93,7 @@ pub(super) struct Driver {
     /// The stream's shortest round trip, which tells distance from a backlog.
     fastest: Option<Duration>,
     slow_until: Option<Instant>,
+    urgent_until: Option<Instant>,
     meter: Arc<Meter>,
 }
 
@@ -118,6 +122,7 @@ impl Driver {
             opened: Instant::now(),
             fastest: None,
             slow_until: None,
+            urgent_until: None,
             meter,
         }
     }
@@ -320,6 +325,10 @@ impl Driver {
     /// Sends a frame. `Some` if the stream does not accept it.
     fn send(&mut self, stream: &Wire, mut frame: Frame, now: Instant) -> Option<Leave> {
         self.next_id = self.next_id.wrapping_add(1);
+        if frame.lane.priority.is_urgent() {
+            self.urgent_until = now.checked_add(URGENT_FOR);
+        }
+        self.queue(|queue| queue.keep_frames_small(self.urgent_until > Some(now)));
         let left = frame.latest.saturating_duration_since(now);
         let margin = left.checked_div(10).unwrap_or(left).min(MARGIN_MAX);
         let left = left.saturating_sub(margin).as_millis();

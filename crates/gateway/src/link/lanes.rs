@@ -11,6 +11,9 @@ use wire::Failure;
 use super::frame::{Draft, Frame};
 use crate::write::Call;
 
+/// A leader admits a frame in one piece, and a gateway answers it so. Beside urgent calls, this keeps that to a few milliseconds.
+const SMALL_FRAME: usize = 2_048;
+
 #[derive(Debug, Default)]
 pub(super) struct Lanes {
     again: VecDeque<Frame>,
@@ -21,6 +24,8 @@ pub(super) struct Lanes {
     drafted: usize,
     /// No draft has an earlier deadline.
     draft_deadline: Option<Instant>,
+    /// Whether urgent calls use the link too.
+    pub(super) keeps_frames_small: bool,
 }
 
 impl Lanes {
@@ -33,7 +38,7 @@ impl Lanes {
         place: usize,
     ) -> Result<(), BatchError> {
         let draft = self.drafts.entry(lane).or_insert_with(|| Draft::of(lane));
-        if draft.is_full()
+        if (draft.is_full() || self.keeps_frames_small && draft.len() >= SMALL_FRAME)
             && let Some(frame) = draft.seal()
         {
             self.drafted = self.drafted.saturating_sub(frame.len());

@@ -74,6 +74,12 @@ impl Queue {
             && (self.shed.contains(&lane) || self.shed.contains(&Lane { tenant: None, ..lane }))
     }
 
+    pub(super) fn keep_frames_small(&mut self, is_kept: bool) {
+        for lanes in &mut self.priorities {
+            lanes.keeps_frames_small = is_kept;
+        }
+    }
+
     pub(super) fn push_again(&mut self, frame: Frame) {
         frame.lane.priority.of_mut(&mut self.priorities).push_again(frame);
     }
