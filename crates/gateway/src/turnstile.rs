@@ -80,6 +80,14 @@ impl Turnstile {
         }
     }
 
+    /// The lane of a frame that begins with a claim. Most claims in a crowd are late, so such frames then only share the thread with sends.
+    pub(crate) fn lane_of_claims(&self, tenant: u32) -> Lane {
+        if lock(&self.0).is_crowded {
+            return Lane { priority: Priority::Bulk, tenant: None };
+        }
+        Lane::new(Priority::Payment, tenant)
+    }
+
     /// Whether to refuse a call's late claims. They pass in frames with claims that may pay, so they would take the turns of sends.
     pub(crate) fn sheds_late_claims(&self) -> bool {
         let mut state = lock(&self.0);
@@ -194,6 +202,7 @@ mod tests {
                 tokio::task::yield_now().await;
             }
             assert_eq!((0..32).filter(|_| turnstile.sheds_late_claims()).count(), shed);
+            assert_eq!(turnstile.lane_of_claims(1) == TRANSFERS, shed == 0);
             backlog.await;
             assert!(!turnstile.sheds_late_claims());
         }

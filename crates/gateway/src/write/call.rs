@@ -27,8 +27,8 @@ use crate::trace::Traced;
 /// response over the 4 MiB message limit, and the caller would lose the outcomes of the valid ones.
 const VIOLATION_BYTES_MAX: usize = 512 << 10;
 
-/// How many of a batch's requests name the limit that refused them. The others get a bare `OVERLOADED`, which costs far less.
-const NAMED_LIMITS_MAX: usize = 16;
+/// How many of a call's refusals at one priority name their limit. Each costs more than serving a claim.
+const NAMED_LIMITS_MAX: usize = 1;
 
 /// The state of one request of a call.
 #[derive(Debug)]
