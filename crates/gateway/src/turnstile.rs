@@ -6,6 +6,7 @@
 //!
 //! Nothing is held after passing, so a slow caller delays no other. Each waiter belongs to a call in progress, which bounds them.
 
+use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -26,6 +27,9 @@ pub(crate) const SIGNED_CALL: usize = 192;
 /// How often the waiters are searched for those to shed.
 const SWEEP_EVERY: Duration = Duration::from_millis(50);
 
+/// A lane that is shed takes no new work, which makes refusals quick. What it has taken is refused too after this long.
+const WAIT_MAX: Duration = Duration::from_secs(3);
+
 /// The thread is crowded once work above the lowest priority has waited this long.
 const CROWDED_AFTER: Duration = Duration::from_millis(100);
 
@@ -45,6 +49,8 @@ struct State {
     last_lane: Lane,
     /// Counts the times that one lane has passed after another.
     changes: u64,
+    /// The lanes that take no new work.
+    shed: BTreeSet<Lane>,
     is_crowded: bool,
     /// Counts the calls that have found it so.
     crowded_calls: u64,
@@ -103,6 +109,10 @@ impl Turnstile {
             return None;
         }
         let (turn, waits) = oneshot::channel();
+        if state.shed.contains(&lane) {
+            // Dropping the turn refuses the work.
+            return Some(waits);
+        }
         let waiter = Waiter { lane, cost, since: Instant::now(), changes: state.changes, turn };
         state.waiting.push(lane, cost, waiter);
         if !std::mem::replace(&mut state.is_turning, true) {
@@ -126,6 +136,7 @@ async fn turn_rounds(state: Arc<Mutex<State>>) {
         state.begin_round();
         if state.waiting.is_empty() {
             (state.is_turning, state.is_crowded) = (false, false);
+            state.shed.clear();
             return;
         }
     }
@@ -157,10 +168,15 @@ impl State {
             waiter.lane.priority < Priority::View
                 && now.saturating_duration_since(waiter.since) >= CROWDED_AFTER
         });
-        self.waiting.remove_all(|waiter| {
-            now.saturating_duration_since(waiter.since) >= SHED_AFTER
+        let is_passed_for = |waiter: &Waiter, time| {
+            now.saturating_duration_since(waiter.since) >= time
                 && (waiter.lane != last_lane || changes.wrapping_sub(waiter.changes) > 1)
-        });
+        };
+        let late = self.waiting.iter().filter(|waiter| is_passed_for(waiter, SHED_AFTER));
+        self.shed = late.map(|waiter| waiter.lane).collect();
+        if !self.shed.is_empty() {
+            self.waiting.remove_all(|waiter| is_passed_for(waiter, WAIT_MAX));
+        }
     }
 }
 
@@ -212,12 +228,17 @@ mod tests {
     async fn a_long_wait_is_shed_only_if_another_lane_was_served_meanwhile() {
         for (others, is_shed) in [(0, false), (50, true)] {
             let turnstile = Turnstile::default();
-            let sends = join_all([(); 20].map(|()| turnstile.pass(SENDS, ROUND)));
+            let sends = join_all([(); 40].map(|()| turnstile.pass(SENDS, ROUND)));
             let _transfers = Vec::from_iter((0..others).map(|_| turnstile.pass(TRANSFERS, ROUND)));
             for _ in 0..4 {
                 tokio::task::yield_now().await;
             }
             tokio::time::advance(SHED_AFTER).await;
+            for _ in 0..4 {
+                tokio::task::yield_now().await;
+            }
+            assert_eq!(turnstile.pass(SENDS, 1).now_or_never(), is_shed.then_some(Err(Shed)));
+            tokio::time::advance(WAIT_MAX).await;
             assert_eq!(sends.await.last() == Some(&Err(Shed)), is_shed);
         }
     }
