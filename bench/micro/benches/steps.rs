@@ -106,6 +106,7 @@ fn leader_state(criterion: &mut Criterion) {
         deadline_ms: 1_000,
         arrived: Instant::now(),
         in_parts: true,
+        lane: group_commit::Lane::default(),
     };
     let mut leader_state: LeaderState =
         LeaderState::open(1, Shards::new(1).expect("one shard"), GroupId::single(0));
