@@ -8,7 +8,7 @@ use anyhow::Context;
 use clap::{Args, Parser, Subcommand};
 
 use crate::checkers::self_test;
-use crate::history::{Event, History};
+use crate::history::{Event, History, STOPPED};
 use crate::hosts::net::{self, Net};
 use crate::hosts::remote::Access;
 use crate::hosts::shell::works;
@@ -132,7 +132,7 @@ struct Load {
     #[arg(long, default_value_t = 1)]
     seed: u64,
     /// Total calls per second
-    #[arg(long, default_value_t = 160)]
+    #[arg(long, default_value_t = 160, value_parser = clap::value_parser!(u64).range(1..))]
     rate: u64,
     /// Number of concurrent callers
     #[arg(long, default_value_t = 40, value_parser = clap::value_parser!(u64).range(1..=256))]
@@ -180,6 +180,7 @@ pub(crate) fn main() -> u8 {
     };
     match dispatch(&cli.command) {
         Ok(exit) => exit,
+        Err(why) if why.is::<Reported>() => NOTHING,
         Err(why) => {
             say(&format!("jepsen: {why:#}"));
             NOTHING
@@ -396,7 +397,17 @@ fn wanted(around: &Around, net: Option<&Net>, name: &str) -> anyhow::Result<Want
     })
 }
 
-/// The tester received SIGINT or SIGTERM.
+/// Marks an error that has been printed.
+#[derive(Debug)]
+struct Reported;
+
+impl std::fmt::Display for Reported {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("reported")
+    }
+}
+
+/// The tester received a signal to stop.
 #[derive(Debug)]
 struct Interrupted;
 
@@ -457,41 +468,63 @@ fn judged(
             () = net::interrupted() => Err(Interrupted.into()),
         }
     };
-    let (mut events, version) = match block_on(ran) {
-        Ok(ran) => ran,
+    let conclude = |events: &[Event], version| {
+        let command = std::env::args().collect::<Vec<_>>().join(" ");
+        let results = report::results(events, shown, (command, version))?;
+        report::write(&wanted.out, events, &results)?;
+        report::write_index(&load.out)?;
+        anyhow::Ok(results)
+    };
+    let dir = wanted.out.display();
+    let results = match block_on(ran) {
+        Ok((mut events, version)) => {
+            let last = report::books(&events)?;
+            append(&wanted.out, &last)?;
+            events.push(last);
+            conclude(&events, version)?
+        }
         Err(why) => {
-            let why = why.context(format!("the run in {}", wanted.out.display()));
-            say(&format!("could not run: {why:#}"));
-            return Err(why);
+            say(&format!("jepsen: the run in {dir} stopped: {why:#}"));
+            // There is no history if the run stopped before its first call.
+            let stopped = Event::Phase { name: format!("{STOPPED}{why:#}"), time: 0 };
+            if append(&wanted.out, &stopped).is_err() {
+                return Err(why.context(Reported));
+            }
+            if why.is::<Interrupted>() {
+                say(&format!("`jepsen check {dir}` checks the calls made so far"));
+                return Err(why.context(Reported));
+            }
+            let results = conclude(&report::events(&wanted.out)?, "stopped early".to_owned())?;
+            if results.ending != Ending::Finding {
+                return Err(why.context(Reported));
+            }
+            results
         }
     };
-    let last = report::books(&events)?;
-    append(&wanted.out, &last)?;
-    events.push(last);
-    let command = std::env::args().collect::<Vec<_>>().join(" ");
-    let results = report::results(&events, shown, (command, version))?;
-    report::write(&wanted.out, &events, &results)?;
-    report::write_index(&load.out)?;
-    say(&format!("{}  {}", report::verdict(&results), wanted.out.display()));
+    say(&format!("{}  {dir}", report::verdict(&results)));
     Ok(results.ending)
 }
 
 fn append(dir: &Path, event: &Event) -> anyhow::Result<()> {
     let mut file = std::fs::File::options().append(true).open(dir.join("history.jsonl"))?;
     let line = serde_json::to_string(event)?;
-    writeln!(file, "{line}").context("writing the books")
+    writeln!(file, "{line}").context("writing the history")
 }
 
 /// Other checkers accept a history in which nothing happened, so the exit code tells of that.
 fn export(dir: &Path, format: Format) -> anyhow::Result<u8> {
     let history = History::of(&report::events(dir)?)?;
-    std::io::stdout().write_all(report::export(&history, format).as_bytes())?;
+    let needs = format.needs();
+    if !history.meta.workloads.iter().any(|name| name == needs) {
+        say(&format!("the run lacks {needs}, so this export may have only the final reads"));
+    }
     let mut reasons = vacuity::reasons(&history);
     reasons
         .extend(history.phase("end").is_none().then(|| "the final reads are missing".to_owned()));
     for why in &reasons {
         say(&format!("the run is inconclusive: {why}"));
     }
+    std::io::stdout().write_all(report::export(&history, format).as_bytes())?;
     Ok(if reasons.is_empty() { 0 } else { NOTHING })
 }
 
@@ -516,7 +549,7 @@ fn block_on<T>(future: impl Future<Output = anyhow::Result<T>>) -> anyhow::Resul
 }
 
 /// Prints a message to stderr.
-fn say(words: &str) {
+pub(crate) fn say(words: &str) {
     // A write error is ignored: stderr may be closed.
     let _ = writeln!(std::io::stderr(), "{words}");
 }
@@ -556,6 +589,7 @@ mod tests {
             ["jepsen", "run", "--workload", "w1,w2", "--fault", "n2,n4", "--duration", "30s"];
         let Command::Run(run) = Cli::try_parse_from(line).unwrap().command else { panic!() };
         assert_eq!((run.workload.len(), run.fault.len()), (2, 2));
+        assert!(Cli::try_parse_from(["jepsen", "run", "--rate", "0"]).is_err());
         assert_eq!(duration("1500ms"), Ok(Duration::from_millis(1_500)));
         for wrong in ["", "s", "1", "1y"] {
             assert!(duration(wrong).is_err(), "{wrong}");

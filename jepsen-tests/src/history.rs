@@ -60,6 +60,9 @@ pub(crate) const DEVICE_KEY_NOT_FOUND: &str = "device_key_not_found";
 /// The phase after which old history is only in the archive.
 pub(crate) const ARCHIVED: &str = "archived";
 
+/// The prefix of the last phase of a run that ended early. The reason follows.
+pub(crate) const STOPPED: &str = "the run stopped: ";
+
 pub(crate) const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
 /// The result of a call.
@@ -236,6 +239,12 @@ impl History {
                 Event::Phase { name, time } => history.phases.push((name.clone(), *time)),
             }
         }
+        // The final state of a stopped run was read in part at most, so only its calls are judged.
+        if history.stopped().is_some() {
+            history
+                .phases
+                .retain(|(name, _)| !["liveness", "final", "end"].contains(&name.as_str()));
+        }
         Ok(history)
     }
 
@@ -310,6 +319,11 @@ impl History {
         let between = |from, to| Some(self.phase(to)?.saturating_sub(self.phase(from)?));
         let waited = between("banks", "final").unwrap_or(0);
         Some(between("liveness", "end")?.saturating_sub(waited))
+    }
+
+    /// Why the run ended early, if it did.
+    pub(crate) fn stopped(&self) -> Option<&String> {
+        self.phases.iter().map(|(name, _)| name).find(|name| name.starts_with(STOPPED))
     }
 
     /// The start time of a phase. The final reads can start again, and then the last start counts.

@@ -265,6 +265,9 @@ pub(crate) async fn attach(
 ) -> anyhow::Result<(Vec<Event>, String)> {
     let remote = access.connect().await?;
     let mut watch = Watch::start(&remote).await?;
+    if hook.is_some() {
+        watch.require_health().await?;
+    }
     let releases = watch.releases();
     let (tenant, clients) = remote.new_tenant().await?;
     let first = clients.first().context("the cluster has no gateway")?;
@@ -351,7 +354,7 @@ impl Shared {
             midnight: Cell::new(None),
             processes: Cell::new(wanted.callers.saturating_add(1)),
             callers: wanted.callers,
-            rate: wanted.rate.max(1),
+            rate: wanted.rate,
         }))
     }
 
@@ -444,13 +447,20 @@ impl Shared {
             let is_copy = unanswered.is_some();
             let call = match unanswered.take() {
                 Some(call) => call,
-                None if self.over.get() => return Ok(()),
                 None => {
                     let pause = self.generator.borrow_mut().pause_ms(self.callers, self.rate);
                     // The last call's duration counts towards the pause, so that slow responses do
                     // not lower the rate.
                     let pause = Duration::from_millis(pause).saturating_sub(began.elapsed());
-                    tokio::time::sleep(pause).await;
+                    // At a low rate, a pause can outlast the time allowed for finishing.
+                    let over = async {
+                        while !self.over.get() {
+                            tokio::time::sleep(REST).await;
+                        }
+                    };
+                    if tokio::time::timeout(pause, over).await.is_ok() {
+                        return Ok(());
+                    }
                     began = Instant::now();
                     self.generator.borrow_mut().next()
                 }

@@ -14,7 +14,7 @@ use crate::workload::{SIGNER, Workload, kinds};
 const ACKNOWLEDGED_PERCENT: u64 = 30;
 
 /// The minimum successes for each kind of call. A run shorter than half a minute needs
-/// proportionally fewer.
+/// proportionally fewer, down to [`SHORT_MS`].
 const EACH_MIN: u64 = 100;
 
 /// The minimum for `read-all`. It is lower because each is a cut of all shards, needs a leader on
@@ -23,6 +23,9 @@ const PICTURES_MIN: u64 = 3;
 
 /// Half a minute, in milliseconds.
 const FULL_MS: u64 = 30_000;
+
+/// A shorter run needs as many successes as one of this length.
+const SHORT_MS: u64 = 10_000;
 
 /// Whether a call hit the case that its workload races for.
 type HasMet = fn(&Op) -> bool;
@@ -102,9 +105,13 @@ pub(crate) struct Count {
 
 /// Counts the calls of each kind that started before the liveness phase.
 pub(crate) fn counts(history: &History) -> BTreeMap<String, Count> {
+    counts_since(history, 0)
+}
+
+fn counts_since(history: &History, since: u64) -> BTreeMap<String, Count> {
     let mut counts: BTreeMap<String, Count> = BTreeMap::new();
     let quiet = history.phase("liveness").unwrap_or(u64::MAX);
-    for op in history.ops.iter().filter(|op| op.began < quiet) {
+    for op in history.ops.iter().filter(|op| (since..quiet).contains(&op.began)) {
         let count = counts.entry(op.call.f().to_owned()).or_default();
         let of = match &op.end {
             End::Ok(_) => &mut count.ok,
@@ -119,8 +126,12 @@ pub(crate) fn counts(history: &History) -> BTreeMap<String, Count> {
 
 /// Why a run is inconclusive. Empty if it is conclusive.
 pub(crate) fn reasons(history: &History) -> Vec<String> {
-    let mut reasons = Vec::new();
-    let counts = counts(history);
+    let mut reasons = Vec::from_iter(history.stopped().cloned());
+    // In a cluster that the run did not start, one fault can last for all the rest of the run.
+    let bites = history.faults.iter().filter(|fault| fault.bit && history.meta.tenant.is_some());
+    let since = bites.map(|fault| fault.began).min();
+    let counts = counts_since(history, since.unwrap_or(0));
+    let when = since.map_or("", |_| " after the first fault began");
     let quiet = history.phase("liveness").unwrap_or(u64::MAX);
     let writes = history.ops.iter().filter(|op| op.call.id().is_some() && op.began < quiet);
     let (mut all, mut done) = (0_u64, 0_u64);
@@ -131,7 +142,7 @@ pub(crate) fn reasons(history: &History) -> Vec<String> {
     if done.saturating_mul(100) < all.saturating_mul(ACKNOWLEDGED_PERCENT) || all == 0 {
         reasons.push(format!("of {all} writes only {done} were acknowledged"));
     }
-    let part = history.meta.duration_ms.min(FULL_MS);
+    let part = history.meta.duration_ms.clamp(SHORT_MS, FULL_MS);
     let workloads: Vec<Workload> =
         history.meta.workloads.iter().filter_map(|name| name.parse().ok()).collect();
     // The workloads of a large mix share its rate.
@@ -142,7 +153,7 @@ pub(crate) fn reasons(history: &History) -> Vec<String> {
         let full = if kind == "read-all" { PICTURES_MIN } else { each_min };
         let least = full.saturating_mul(part).checked_div(FULL_MS).unwrap_or(full).max(1);
         if ok < least {
-            reasons.push(format!("{ok} of {kind} were acknowledged; a run needs {least}"));
+            reasons.push(format!("{ok} of {kind} were acknowledged{when}; a run needs {least}"));
         }
     }
     for (workload, has_met, why) in RACES {
@@ -183,7 +194,8 @@ fn never_bit(history: &History) -> impl Iterator<Item = String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::history::{FaultWindow, Meta, Refusal};
+    use crate::history::{Done, Event, FaultWindow, Meta, Refusal, STOPPED};
+    use crate::report::{Ending, results};
 
     #[test]
     fn a_large_mix_needs_fewer_calls_of_each_kind() {
@@ -194,6 +206,36 @@ mod tests {
             let expected = format!("0 of transfer were acknowledged; a run needs {needed}");
             assert!(reasons.contains(&expected), "{reasons:?}");
         }
+    }
+
+    #[test]
+    fn an_attached_run_of_any_length_needs_successes_after_its_first_fault() {
+        let meta = Meta { workloads: vec!["w2".into()], tenant: Some(7), ..Meta::default() };
+        let call = Call::Transfer { id: "t".into(), from: "a".into(), to: "b".into(), amount: 1 };
+        let end = End::Ok(Answer::Transfer(Done { transfer: "tr".into(), replayed: false }));
+        let op = Op { process: 0, call, began: 5, ended: 6, end, index: 0 };
+        let judged = |calls, began| {
+            let (name, targets, evidence) = ("pause".into(), Vec::new(), Vec::new());
+            let faults = vec![FaultWindow { name, began, ended: 9, targets, bit: true, evidence }];
+            let (meta, ops) = (meta.clone(), vec![op.clone(); calls]);
+            reasons(&History { meta, ops, faults, phases: Vec::new() }).concat()
+        };
+        let rest = "of transfer were acknowledged after the first fault began; a run needs 33";
+        assert_eq!(judged(33, 4), "");
+        assert_eq!(judged(9, 4), format!("9 {rest}"));
+        assert_eq!(judged(33, 7), format!("0 {rest}"));
+    }
+
+    #[test]
+    fn a_run_that_stopped_in_its_final_reads_is_inconclusive_and_no_violation() {
+        let meta = Meta { accounts: [("a".into(), 5)].into(), ..Meta::default() };
+        let phase = |name: &str| Event::Phase { name: name.to_owned(), time: 0 };
+        let mut events = vec![Event::Meta(meta), phase("liveness"), phase("final")];
+        let judged = |events: &[Event]| results(events, 0, Default::default()).unwrap();
+        assert_eq!(judged(&events).ending, Ending::Finding);
+        events.push(phase(&format!("{STOPPED}interrupted")));
+        assert_eq!(judged(&events).ending, Ending::Vacuous);
+        assert_eq!(judged(&events).vacuous[0], "the run stopped: interrupted");
     }
 
     #[test]

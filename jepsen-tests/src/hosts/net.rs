@@ -240,18 +240,23 @@ pub(crate) async fn again_in(net: Option<&Net>) -> anyhow::Result<u8> {
     Ok(status.code().and_then(|code| u8::try_from(code).ok()).unwrap_or(2))
 }
 
-/// Waits for SIGINT or SIGTERM.
+/// Waits for SIGINT, SIGTERM, SIGQUIT or SIGHUP. Under `nohup`, SIGHUP stays ignored.
 pub(crate) async fn interrupted() {
-    let asked = |kind| tokio::signal::unix::signal(kind).ok();
-    let (interrupt, terminate) = (asked(SignalKind::interrupt()), asked(SignalKind::terminate()));
-    let (Some(mut interrupt), Some(mut terminate)) = (interrupt, terminate) else {
-        // Without handlers, the signals terminate the process directly.
-        return std::future::pending().await;
-    };
-    tokio::select! {
-        _ = interrupt.recv() => {}
-        _ = terminate.recv() => {}
-    }
+    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let ignored = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
+    let ignored = ignored.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok());
+    let hangup = ignored.is_none_or(|mask| mask & 1 == 0).then(SignalKind::hangup);
+    let kinds = [SignalKind::interrupt(), SignalKind::terminate(), SignalKind::quit()];
+    let waits = kinds.into_iter().chain(hangup).map(|kind| {
+        Box::pin(async move {
+            match tokio::signal::unix::signal(kind) {
+                Ok(mut signal) => signal.recv().await,
+                // Without a handler, the signal terminates the process directly.
+                Err(_) => std::future::pending().await,
+            }
+        })
+    });
+    futures::future::select_all(waits).await;
 }
 
 #[cfg(test)]

@@ -3,8 +3,9 @@
 //! A hook's exit code proves nothing. Evidence: the gateways report a trouble twice in a row that
 //! was not there before, or a node has restarted.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
+use std::os::unix::process::CommandExt as _;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
@@ -13,10 +14,12 @@ use anyhow::Context;
 use rand::rngs::StdRng;
 use rand::seq::SliceRandom as _;
 use rand::{RngExt, SeedableRng};
+use rustix::process::{Pid, Signal, kill_process_group};
 use tokio::time::sleep;
 use wire::proto::v1::ClusterNode;
 
 use super::{LOOK, QUIET_MS};
+use crate::cli::say;
 use crate::history::{Event, FaultWindow};
 use crate::hosts::remote::{Health, Remote, Trouble};
 use crate::recorder::Recorder;
@@ -34,18 +37,30 @@ const HOOK_MAX: Duration = Duration::from_secs(60);
 /// How long a cluster may take to recover. A supervisor may wait before it restarts a node.
 const RECOVERED_MAX: Duration = Duration::from_secs(120);
 
+/// How long a cluster may take to be healthy at the start. It may be in an election.
+const HEALTHY_MAX: Duration = Duration::from_secs(5);
+
 /// Watches the gateways' reports for troubles that were not there at the start.
 pub(crate) struct Watch<'a> {
     remote: &'a Remote,
     usual: BTreeSet<Trouble>,
     last: Health,
+    /// The seconds that each node had run when it was last seen up.
+    uptimes: BTreeMap<u64, i64>,
 }
 
 impl<'a> Watch<'a> {
     pub(crate) async fn start(remote: &'a Remote) -> anyhow::Result<Self> {
         let last = remote.health().await;
         anyhow::ensure!(last.nodes.iter().any(|node| node.is_up), "no gateway reports a node");
-        Ok(Self { remote, usual: last.troubles.clone(), last })
+        Ok(Self { remote, usual: last.troubles.clone(), last, uptimes: BTreeMap::new() })
+    }
+
+    /// One more fault could take the majority from a cluster that is already degraded.
+    pub(crate) async fn require_health(&mut self) -> anyhow::Result<()> {
+        self.usual.clear();
+        let healthy = self.until_well(HEALTHY_MAX, &mut BTreeSet::new()).await;
+        healthy.context("a hook needs a healthy cluster")
     }
 
     pub(crate) fn releases(&self) -> String {
@@ -61,44 +76,46 @@ impl<'a> Watch<'a> {
         let lasting = now.troubles.intersection(&self.last.troubles);
         let mut evidence: BTreeSet<Trouble> =
             lasting.filter(|it| !self.usual.contains(it)).cloned().collect();
-        let uptime = |node: &ClusterNode| node.uptime.filter(|_| node.is_up).map(|it| it.seconds);
-        for (old, new) in self.last.nodes.iter().zip(&now.nodes) {
+        for node in now.nodes.iter().filter(|node| node.is_up) {
+            let Some(new) = node.uptime.map(|it| it.seconds) else { continue };
             // Two gateways' reports can be a few seconds apart.
-            let is_younger = |(old, new): (i64, i64)| new.saturating_add(5) < old;
-            if old.node_id == new.node_id && uptime(old).zip(uptime(new)).is_some_and(is_younger) {
-                let what = format!("n{} has restarted", new.node_id);
-                evidence.insert(Trouble { node: Some(new.node_id), what });
+            if self.uptimes.insert(node.node_id, new).is_some_and(|old| new.saturating_add(5) < old)
+            {
+                let what = format!("n{} has restarted", node.node_id);
+                evidence.insert(Trouble { node: Some(node.node_id), what });
             }
         }
         self.last = now;
         evidence
     }
 
-    /// Waits until no new trouble is left, and returns the evidence that it saw meanwhile.
-    async fn until_recovered(&mut self) -> anyhow::Result<BTreeSet<Trouble>> {
-        let (began, mut evidence) = (Instant::now(), BTreeSet::new());
+    /// Waits until no new trouble is left, and adds the evidence that it sees meanwhile.
+    async fn until_well(
+        &mut self,
+        within: Duration,
+        evidence: &mut BTreeSet<Trouble>,
+    ) -> anyhow::Result<()> {
+        let began = Instant::now();
         loop {
             evidence.extend(self.look().await);
             let Some(left) = self.last.troubles.difference(&self.usual).next() else {
-                return Ok(evidence);
+                return Ok(());
             };
-            let is_in_time = began.elapsed() < RECOVERED_MAX;
-            anyhow::ensure!(is_in_time, "no recovery within {RECOVERED_MAX:?}: {}", left.what);
+            anyhow::ensure!(
+                began.elapsed() < within,
+                "no recovery within {within:?}: {}",
+                left.what
+            );
         }
     }
 
-    /// Records the faults that others inject until the time `until`.
+    /// Records the faults that others inject until the time `until`, and until the cluster is well.
     pub(crate) async fn record(&mut self, recorder: &Recorder, until: u64) -> anyhow::Result<()> {
-        let mut began = recorder.now();
         while recorder.now() < until {
-            let was_well = self.last.troubles.is_subset(&self.usual);
-            began = if was_well { recorder.now() } else { began };
-            let mut evidence = self.look().await;
-            if !evidence.is_empty() {
-                evidence.extend(self.until_recovered().await?);
-                let fault = window(OUTSIDE, began, recorder.now(), &evidence);
-                recorder.put(Event::Fault { fault })?;
-            }
+            let (began, mut evidence) = (recorder.now(), BTreeSet::new());
+            let recovered = self.until_well(RECOVERED_MAX, &mut evidence).await;
+            record_outside(recorder, began, &evidence)?;
+            recovered?;
         }
         Ok(())
     }
@@ -121,20 +138,25 @@ impl<'a> Watch<'a> {
         for (turn, (fault, node)) in
             hook.faults.iter().cycle().zip(nodes.iter().cycle()).enumerate()
         {
-            sleep(Duration::from_millis(rng.random_range(QUIET_MS).max(took_ms / 3))).await;
+            let quiet = rng.random_range(QUIET_MS).max(took_ms / 3).saturating_mul(1_000_000);
+            self.record(recorder, recorder.now().saturating_add(quiet)).await?;
             let began = recorder.now();
             if turn >= hook.faults.len() && until.saturating_sub(began) / 1_000_000 < STAYS_MS.start
             {
                 break;
             }
             let stays = Duration::from_millis(rng.random_range(STAYS_MS));
-            let evidence = self.strike(hook, fault, node, stays).await?;
-            let mut fault = window(fault, began, recorder.now(), &evidence);
+            let mut evidence = BTreeSet::new();
+            let struck = self.strike(hook, fault, node, stays, &mut evidence).await;
+            let (own, others) = attribute(evidence, node.node_id);
+            let mut fault = window(fault, began, recorder.now(), &own);
             fault.targets = vec![format!("n{}", node.node_id)];
             recorder.put(Event::Fault { fault })?;
+            record_outside(recorder, began, &others)?;
+            struck?;
             took_ms = recorder.now().saturating_sub(began) / 1_000_000;
         }
-        Ok(())
+        self.record(recorder, until).await
     }
 
     async fn strike(
@@ -143,21 +165,41 @@ impl<'a> Watch<'a> {
         fault: &str,
         node: &ClusterNode,
         stays: Duration,
-    ) -> anyhow::Result<BTreeSet<Trouble>> {
-        self.until_recovered().await?;
-        let mut injected = Injected(Some(hook.command(fault, "heal", node)?));
-        let failed = |action| format!("the hook failed to {action} {fault}; see hook.log");
-        finish(hook.command(fault, "inject", node)?).await.with_context(|| failed("inject"))?;
-        let (began, mut evidence) = (Instant::now(), BTreeSet::new());
+        evidence: &mut BTreeSet<Trouble>,
+    ) -> anyhow::Result<()> {
+        let what = format!("{fault} on node {}", node.node_id);
+        let mut injected = Injected(Some(hook.command(fault, "heal", node)?), &what);
+        let failed = |action| format!("the hook failed to {action} {what}; see hook.log");
+        let inject = Running::start(&mut hook.command(fault, "inject", node)?, true)?;
+        inject.finish().await.with_context(|| failed("inject"))?;
+        let began = Instant::now();
         while began.elapsed() < stays {
             evidence.extend(self.look().await);
         }
-        finish(hook.command(fault, "heal", node)?).await.with_context(|| failed("heal"))?;
+        let heal = Running::start(&mut hook.command(fault, "heal", node)?, false)?;
+        heal.finish().await.with_context(|| failed("heal"))?;
         injected.0 = None;
-        evidence.extend(self.until_recovered().await?);
-        evidence.retain(|trouble| trouble.node.is_none_or(|id| id == node.node_id));
-        Ok(evidence)
+        self.until_well(RECOVERED_MAX, evidence).await.with_context(|| format!("after {what}"))
     }
+}
+
+/// Divides evidence between the hook's fault on `node` and faults from outside. A trouble without
+/// a node is the hook's, unless only other nodes had trouble.
+fn attribute(evidence: BTreeSet<Trouble>, node: u64) -> (BTreeSet<Trouble>, BTreeSet<Trouble>) {
+    let nodes: Vec<u64> = evidence.iter().filter_map(|trouble| trouble.node).collect();
+    let is_cause = nodes.is_empty() || nodes.contains(&node);
+    evidence.into_iter().partition(|trouble| trouble.node.map_or(is_cause, |id| id == node))
+}
+
+fn record_outside(
+    recorder: &Recorder,
+    began: u64,
+    evidence: &BTreeSet<Trouble>,
+) -> anyhow::Result<()> {
+    if evidence.is_empty() {
+        return Ok(());
+    }
+    recorder.put(Event::Fault { fault: window(OUTSIDE, began, recorder.now(), evidence) })
 }
 
 fn window(name: &str, began: u64, ended: u64, troubles: &BTreeSet<Trouble>) -> FaultWindow {
@@ -165,7 +207,7 @@ fn window(name: &str, began: u64, ended: u64, troubles: &BTreeSet<Trouble>) -> F
     let targets = nodes.iter().map(|node| format!("n{node}")).collect();
     let mut evidence: Vec<String> = troubles.iter().map(|trouble| trouble.what.clone()).collect();
     let bit = !evidence.is_empty();
-    evidence.extend((!bit).then(|| "the gateways reported nothing wrong".to_owned()));
+    evidence.extend((!bit).then(|| "the gateways reported nothing wrong with its node".to_owned()));
     FaultWindow { name: name.to_owned(), began, ended, targets, bit, evidence }
 }
 
@@ -183,6 +225,8 @@ impl Hook<'_> {
         let log = File::options().create(true).append(true).open(self.log)?;
         let mut command = Command::new("sh");
         command.args(["-xc", &words]).stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log);
+        // Ctrl-C goes to a whole process group, and must reach neither a heal nor a node that it started.
+        command.process_group(0).env_remove("PAYCORE_API_KEY");
         Ok(command)
     }
 }
@@ -198,48 +242,61 @@ fn fill_in(words: &str, fault: &str, action: &str, node: &ClusterNode) -> anyhow
     Ok(words.replace("{host}", host.trim_matches(['[', ']'])))
 }
 
-/// A running hook, which is killed on drop.
-struct Running(Child, Instant);
+/// A running hook. It is awaited on drop, because a heal must not overtake its inject.
+struct Running {
+    child: Child,
+    began: Instant,
+    is_inject: bool,
+}
 
 impl Running {
-    fn start(command: &mut Command) -> anyhow::Result<Self> {
-        Ok(Self(command.spawn()?, Instant::now()))
+    fn start(command: &mut Command, is_inject: bool) -> anyhow::Result<Self> {
+        Ok(Self { child: command.spawn()?, began: Instant::now(), is_inject })
     }
 
     fn has_succeeded(&mut self) -> anyhow::Result<bool> {
-        let Some(status) = self.0.try_wait()? else {
-            anyhow::ensure!(self.1.elapsed() < HOOK_MAX, "it ran for over {HOOK_MAX:?}");
+        let Some(status) = self.child.try_wait()? else {
+            anyhow::ensure!(self.began.elapsed() < HOOK_MAX, "it ran for over {HOOK_MAX:?}");
             return Ok(false);
         };
         anyhow::ensure!(status.success(), "{status}");
         Ok(true)
     }
+
+    async fn finish(mut self) -> anyhow::Result<()> {
+        while !self.has_succeeded()? {
+            sleep(LOOK).await;
+        }
+        Ok(())
+    }
+
+    fn block(&mut self) -> anyhow::Result<()> {
+        while !self.has_succeeded()? {
+            std::thread::sleep(LOOK);
+        }
+        Ok(())
+    }
 }
 
 impl Drop for Running {
     fn drop(&mut self) {
-        // This fails harmlessly if the process has exited.
-        drop(self.0.kill());
-        drop(self.0.wait());
+        // The signals fail harmlessly if nothing is left. A heal's group may hold a restarted node.
+        if self.block().is_err() && self.is_inject {
+            let _ = kill_process_group(Pid::from_child(&self.child), Signal::KILL);
+        }
+        drop(self.child.kill());
+        drop(self.child.wait());
     }
 }
 
-async fn finish(mut command: Command) -> anyhow::Result<()> {
-    let mut running = Running::start(&mut command)?;
-    while !running.has_succeeded()? {
-        sleep(LOOK).await;
-    }
-    Ok(())
-}
+/// Heals the named fault on drop, so that an interrupted or failed run leaves no node down.
+struct Injected<'a>(Option<Command>, &'a str);
 
-/// Heals a fault on drop, so that an interrupted or failed run leaves no node down.
-struct Injected(Option<Command>);
-
-impl Drop for Injected {
+impl Drop for Injected<'_> {
     fn drop(&mut self) {
-        let Some(Ok(mut running)) = self.0.as_mut().map(Running::start) else { return };
-        while matches!(running.has_succeeded(), Ok(false)) {
-            std::thread::sleep(LOOK);
+        let Some(heal) = &mut self.0 else { return };
+        if Running::start(heal, false).and_then(|mut running| running.block()).is_err() {
+            say(&format!("jepsen: {} is not healed; heal it yourself", self.1));
         }
     }
 }
@@ -256,5 +313,32 @@ mod tests {
         };
         assert_eq!(fill("[::1]:7100").unwrap(), "h heal kill 2 ::1 [::1]:7100");
         assert!(fill("a;b:7100").is_err());
+    }
+
+    #[test]
+    fn a_hook_gets_no_credit_for_another_node() {
+        let shares = |nodes: &[Option<u64>]| {
+            let all = nodes.iter().map(|node| Trouble { node: *node, what: String::new() });
+            let (own, others) = attribute(all.collect(), 1);
+            (own.len(), others.len())
+        };
+        assert_eq!(shares(&[None, Some(3)]), (0, 2));
+        assert_eq!(shares(&[None, Some(1), Some(3)]), (2, 1));
+        assert_eq!(shares(&[None]), (1, 0));
+    }
+
+    #[test]
+    fn an_interrupted_inject_ends_before_the_heal_and_leads_its_own_group() {
+        let dir = tempfile::tempdir().unwrap();
+        let log = dir.path().join("log");
+        let words = "[ {action} = heal ] || sleep 0.3; kill -s 0 -- -$$ && echo did {action}";
+        let hook = Hook { words, faults: &[], log: &log };
+        let command = |action| hook.command("pause", action, &ClusterNode::default()).unwrap();
+        let injected = Injected(Some(command("heal")), "pause");
+        drop(Running::start(&mut command("inject"), true).unwrap());
+        drop(injected);
+        let log = std::fs::read_to_string(&log).unwrap();
+        let done: Vec<&str> = log.lines().filter(|line| line.starts_with("did")).collect();
+        assert_eq!(done, ["did inject", "did heal"], "{log}");
     }
 }

@@ -22,6 +22,17 @@ pub(crate) enum Format {
     Porcupine,
 }
 
+impl Format {
+    /// The workload whose reads this format exports.
+    pub(crate) const fn needs(self) -> &'static str {
+        match self {
+            Self::Elle | Self::ElleAtomic => "w6",
+            Self::Bank => "w1",
+            Self::Porcupine => "w5",
+        }
+    }
+}
+
 pub(crate) fn export(history: &History, format: Format) -> String {
     let payments = payments(history);
     match format {
