@@ -84,9 +84,8 @@ pub(super) async fn disturb(
     round.faults_done.set(round.faults_done.get().saturating_add(1));
 
     if matches!(fault, Fault::Delay | Fault::DelayAndKillProgram) {
-        round
-            .delayed
-            .replace(call.keeping(|place| place == target.place || fault.failure().is_none()));
+        let is_delayed = |place| place == target.place || fault.failure().is_none();
+        round.delayed.replace(call.keeping(is_delayed));
     }
     if fault == Fault::Outage {
         round.outage_ends.set(Instant::now().checked_add(OUTAGE));
