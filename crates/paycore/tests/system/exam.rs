@@ -20,7 +20,9 @@ const SHORT: &str = "5,7,13";
 const ALL: &str = "1,2,3,4,5,6,7,8,9,10,11,12,13,14,15,16,17,18,19,20,21";
 
 fn exam(home: &tempfile::TempDir, flags: &str, program: &[&str]) -> Command {
-    let mut command = Command::new(BINARY);
+    // The tests may run under `nohup`.
+    let mut command = Command::new("env");
+    command.args(["--default-signal=HUP", BINARY]);
     command.env_clear().env("HOME", home.path()).env("TMPDIR", home.path());
     command.env("PATH", std::env::var("PATH").unwrap()).env("PYTHONDONTWRITEBYTECODE", "1");
     command.args(["sandbox", "exam"]).args(flags.split(' ')).arg("--").args(program);

@@ -136,22 +136,36 @@ fn a_lost_object_is_uploaded_again_by_the_replica_that_has_its_records() {
 
 #[test]
 fn a_replica_that_catches_up_by_a_snapshot_uploads_the_last_copy() {
+    assert!((0..5).any(|_| restores_from_a_replaced_volume()));
+}
+
+/// `false` if node 3 has no object's last copy. A checkpoint at a period's end can make its volume longer than the object.
+fn restores_from_a_replaced_volume() -> bool {
     let folder = tempfile::tempdir().unwrap();
     let (mut cluster, mut history) = start(folder.path(), 3);
     cluster.settled();
     cluster.json("clock advance 1d");
-    let has_volume = |shard| {
-        let files = cluster.home.path().join(format!("n3/shard-0{shard}")).read_dir().unwrap();
-        files.flatten().any(|it| it.file_name().to_string_lossy().starts_with("vol-"))
+    let data = cluster.home.path().join("n3");
+    let has_volume = |shard: &str, steps: &str| {
+        let (files, name) = (data.join(shard).read_dir().unwrap(), format!("vol-{steps}"));
+        files.flatten().any(|it| it.file_name().to_string_lossy().starts_with(&name))
     };
-    until("the period has ended", || (0..2).all(has_volume).then_some(()));
+    let has_both = || has_volume("shard-00", "") && has_volume("shard-01", "");
+    until("the period has ended", || has_both().then_some(()));
     checkpoint_eagerly(&mut cluster, 3);
     cluster.stop_node(3);
     until("the clock advances", || (cluster.run("clock advance 2d").0 == 0).then_some(()));
     until("two nodes have archived", || {
         [1, 2].map(|id| cluster.has_archived(id)).eq(&[true; 2]).then_some(())
     });
-    let lost = objects_in(folder.path());
+    let mut lost = objects_in(folder.path());
+    lost.retain(|object| {
+        let (shard, name) = object.split_once('/').unwrap();
+        has_volume(shard, name.rsplit_once('-').unwrap().0)
+    });
+    if lost.is_empty() {
+        return false;
+    }
     // Further checkpoints take from the log what node 3 lacks.
     archive_more(&cluster, &mut history, folder.path());
     archive_more(&cluster, &mut history, folder.path());
@@ -160,6 +174,7 @@ fn a_replica_that_catches_up_by_a_snapshot_uploads_the_last_copy() {
     }
     cluster.start_node(3);
     until("the archive is whole", || (cluster.run(CHECK).0 == 0).then_some(()));
+    true
 }
 
 #[test]
