@@ -139,16 +139,17 @@ fn a_replica_that_catches_up_by_a_snapshot_uploads_the_last_copy() {
     assert!((0..5).any(|_| restores_from_a_replaced_volume()));
 }
 
-/// `false` if node 3 has no object's last copy. A checkpoint at a period's end can make its volume longer than the object.
+/// `false` if node 3 has no object's last copy. A day's seal can land after its last checkpoint, and still be in the object.
 fn restores_from_a_replaced_volume() -> bool {
     let folder = tempfile::tempdir().unwrap();
     let (mut cluster, mut history) = start(folder.path(), 3);
     cluster.settled();
     cluster.json("clock advance 1d");
     let data = cluster.home.path().join("n3");
-    let has_volume = |shard: &str, steps: &str| {
-        let (files, name) = (data.join(shard).read_dir().unwrap(), format!("vol-{steps}"));
-        files.flatten().any(|it| it.file_name().to_string_lossy().starts_with(&name))
+    let has_volume = |shard: &str, end: &str| {
+        let files = data.join(shard).read_dir().unwrap().flatten();
+        let mut names = files.map(|it| it.file_name().into_string().unwrap());
+        names.any(|it| it.starts_with("vol-") && it.split('-').nth(2).unwrap().ends_with(end))
     };
     let has_both = || has_volume("shard-00", "") && has_volume("shard-01", "");
     until("the period has ended", || has_both().then_some(()));
@@ -161,7 +162,7 @@ fn restores_from_a_replaced_volume() -> bool {
     let mut lost = objects_in(folder.path());
     lost.retain(|object| {
         let (shard, name) = object.split_once('/').unwrap();
-        has_volume(shard, name.rsplit_once('-').unwrap().0)
+        has_volume(shard, name.split('-').nth(1).unwrap())
     });
     if lost.is_empty() {
         return false;
