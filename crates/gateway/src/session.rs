@@ -194,16 +194,9 @@ impl Reader {
         }
         // The frame's requests are ranked one by one later. This is a guess that needs none of them read.
         let (count, router) = (wanted.len(), &self.api.router);
-        let (tenant, has_claims) =
-            (grant.tenant.0, matches!(wanted.first(), Some(Request::Claim(_))));
-        let is_bulk = count > GATHERED_MAX && !has_claims;
+        let is_bulk = count > GATHERED_MAX && !matches!(wanted.first(), Some(Request::Claim(_)));
         let priority = if is_bulk { Priority::Bulk } else { Priority::Payment };
-        let lane = if has_claims {
-            router.turnstile.lane_of_claims(tenant)
-        } else {
-            Lane::new(priority, tenant)
-        };
-        if router.turnstile.pass(lane, count).await.is_err() {
+        if router.turnstile.pass(Lane::new(priority, grant.tenant.0), count).await.is_err() {
             return self.api.writer.shed_frame(
                 count,
                 priority,

@@ -1,7 +1,7 @@
 //! Shares a worker's thread under overload.
 //!
 //! A thread runs its tasks in turn, so a checkout would wait, at each of its steps, for every frame that is being read and every
-//! signature that is being verified. That work therefore passes a turnstile first, which lets about half a millisecond of it through in
+//! signature that is being verified. That work therefore passes a turnstile first, which lets about two milliseconds of it through in
 //! each round of the scheduler. Urgent calls do not pass here at all.
 //!
 //! Nothing is held after passing, so a slow caller delays no other. Each waiter belongs to a call in progress, which bounds them.
@@ -10,14 +10,14 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use group_commit::{FairQueue, Lane, Priority};
+use group_commit::{FairQueue, Lane};
 use runtime::Instant;
 use tokio::sync::oneshot;
 
 use crate::priority::SHED_AFTER;
 
 /// The work of one round. The unit is a plain request in a frame, about half a microsecond.
-const ROUND: usize = 1_024;
+const ROUND: usize = 4_096;
 
 /// What other work costs in that unit.
 pub(crate) const READ: usize = 4;
@@ -29,12 +29,6 @@ const SWEEP_EVERY: Duration = Duration::from_millis(50);
 
 /// A lane that is shed takes no new work, which makes refusals quick. What it has taken is refused too after this long.
 const WAIT_MAX: Duration = Duration::from_secs(3);
-
-/// The thread is crowded once work above the lowest priority has waited this long.
-const CROWDED_AFTER: Duration = Duration::from_millis(100);
-
-/// On a crowded thread, one call in this many keeps its late claims, so that they do not stop altogether.
-const SPARED_ONE_IN: u64 = 16;
 
 #[derive(Debug, Default)]
 pub(crate) struct Turnstile(Arc<Mutex<State>>);
@@ -51,9 +45,6 @@ struct State {
     changes: u64,
     /// The lanes that take no new work.
     shed: BTreeSet<Lane>,
-    is_crowded: bool,
-    /// Counts the calls that have found it so.
-    crowded_calls: u64,
 }
 
 #[derive(Debug)]
@@ -84,21 +75,6 @@ impl Turnstile {
                 None => Ok(()),
             }
         }
-    }
-
-    /// The lane of a frame that begins with a claim. Most claims in a crowd are late, so such frames then only share the thread with sends.
-    pub(crate) fn lane_of_claims(&self, tenant: u32) -> Lane {
-        if lock(&self.0).is_crowded {
-            return Lane { priority: Priority::Bulk, tenant: None };
-        }
-        Lane::new(Priority::Payment, tenant)
-    }
-
-    /// Whether to refuse a call's late claims. They pass in frames with claims that may pay, so they would take the turns of sends.
-    pub(crate) fn sheds_late_claims(&self) -> bool {
-        let mut state = lock(&self.0);
-        state.crowded_calls = state.crowded_calls.wrapping_add(state.is_crowded.into());
-        state.is_crowded && !state.crowded_calls.is_multiple_of(SPARED_ONE_IN)
     }
 
     /// `None` if the work may go on at once.
@@ -135,7 +111,7 @@ async fn turn_rounds(state: Arc<Mutex<State>>) {
         }
         state.begin_round();
         if state.waiting.is_empty() {
-            (state.is_turning, state.is_crowded) = (false, false);
+            state.is_turning = false;
             state.shed.clear();
             return;
         }
@@ -164,10 +140,6 @@ impl State {
     /// A lane that has the thread to itself is never shed. Its first turn after another lane's is a change too.
     fn shed(&mut self, now: Instant) {
         let (changes, last_lane) = (self.changes, self.last_lane);
-        self.is_crowded = self.waiting.iter().any(|waiter| {
-            waiter.lane.priority < Priority::View
-                && now.saturating_duration_since(waiter.since) >= CROWDED_AFTER
-        });
         let is_passed_for = |waiter: &Waiter, time| {
             now.saturating_duration_since(waiter.since) >= time
                 && (waiter.lane != last_lane || changes.wrapping_sub(waiter.changes) > 1)
@@ -188,6 +160,7 @@ fn lock(state: &Mutex<State>) -> MutexGuard<'_, State> {
 mod tests {
     use futures::future::join_all;
     use futures::{FutureExt, StreamExt};
+    use group_commit::Priority;
 
     use super::*;
 
@@ -204,24 +177,6 @@ mod tests {
         let checkout = turnstile.pass(Lane::new(Priority::Merchant, 1), ROUND);
         assert_eq!(checkout.now_or_never(), Some(Ok(())));
         assert_eq!(turns.collect::<Vec<_>>().await, [0, 5, 1, 4, 2, 3]);
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn most_late_claims_are_shed_while_sends_wait_but_not_while_views_do() {
-        for (lane, shed) in [(SENDS, 30), (Lane::new(Priority::View, 1), 0)] {
-            let turnstile = Turnstile::default();
-            let backlog = join_all([(); 200].map(|()| turnstile.pass(lane, ROUND)));
-            tokio::task::yield_now().await;
-            assert!(!turnstile.sheds_late_claims());
-            tokio::time::advance(CROWDED_AFTER).await;
-            for _ in 0..4 {
-                tokio::task::yield_now().await;
-            }
-            assert_eq!((0..32).filter(|_| turnstile.sheds_late_claims()).count(), shed);
-            assert_eq!(turnstile.lane_of_claims(1) == TRANSFERS, shed == 0);
-            backlog.await;
-            assert!(!turnstile.sheds_late_claims());
-        }
     }
 
     #[tokio::test(start_paused = true)]

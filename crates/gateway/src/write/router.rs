@@ -131,7 +131,7 @@ impl Router {
     ) {
         let mut opening = self.open(caller, requests.len(), way);
         let highest = if is_bulk { Priority::Bulk } else { Priority::Finishing };
-        let mut ranking = Ranking { highest, is_busy: None, sheds_late_claims: false };
+        let mut ranking = Ranking { highest, is_busy: None };
         for (place, read) in requests.enumerate() {
             self.route(&mut opening, &mut ranking, place, read);
         }
@@ -147,10 +147,8 @@ impl Router {
             }
             return ranking.highest;
         };
-        let is_busy = *ranking.is_busy.get_or_insert_with(|| {
-            ranking.sheds_late_claims = self.turnstile.sheds_late_claims();
-            ranking.sheds_late_claims || self.budget.requests_taken() >= BUSY_REQUESTS
-        });
+        let is_busy =
+            *ranking.is_busy.get_or_insert_with(|| self.budget.requests_taken() >= BUSY_REQUESTS);
         if is_busy && self.views.has_ended(request.tenant, envelope) {
             Priority::View
         } else {
@@ -181,9 +179,6 @@ impl Router {
             return call.call().reply([(place, Reply::Failure(failure))]);
         }
         let priority = self.rank(ranking, &request);
-        if priority == Priority::View && ranking.sheds_late_claims {
-            return call.shed(place, priority, GatewayLimit::Priority);
-        }
         if !call.grow(request.tenant, priority, weight(&request.command)) {
             return call.shed(place, priority, GatewayLimit::Requests);
         }
@@ -237,7 +232,6 @@ struct Ranking {
     highest: Priority,
     /// Whether the gateway is busy. It is looked up once, for the first claim.
     is_busy: Option<bool>,
-    sheds_late_claims: bool,
 }
 
 fn weight(command: &Command) -> usize {
