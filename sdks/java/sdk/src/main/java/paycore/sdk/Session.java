@@ -19,19 +19,15 @@ import paycore.v1.PaymentsOuterClass.SessionResponse;
 /**
  * One stream to a gateway, whose frames are shared by concurrent calls.
  *
- * <p>An item leaves at once while few frames are in flight, so a lone caller waits for nothing. Otherwise items gather until a frame
+ * <p>An item leaves at once while no frame is in flight, so a lone caller waits for nothing. Otherwise items gather until a frame
  * is answered, or for {@link #GATHER_MAX}, so that a slow shard's frames do not hold up new ones.
  *
  * <p>A session resends nothing: each {@link Call} retries by itself. A <i>retired</i> session takes no more items, and ends after its
  * last frame.
  */
 final class Session extends ClientCall.Listener<SessionResponse> {
-  /** With two, the next frame is on its way while one is committed. */
-  private static final int PROMPT_FRAMES = 2;
-
-  /** About one commit, which gathered items would have waited for anyway. */
-  private static final Duration GATHER_MAX = Duration.ofMillis(2);
-
+  /** A few commits under load. Each frame can cost a log entry, which is as dear as dozens of transfers. */
+  private static final Duration GATHER_MAX = Duration.ofMillis(10);
   /** A gateway ranks a frame with more requests as bulk, which waits behind single calls under overload. */
   private static final int FRAME_ITEMS_MAX = 1_024;
 
@@ -107,7 +103,7 @@ final class Session extends ClientCall.Listener<SessionResponse> {
     }
     gathered.add(item);
     gatheredBytes += item.framed().request().getSerializedSize();
-    if (inFlight.size() < PROMPT_FRAMES || gathered.size() >= FRAME_ITEMS_MAX || gatheredBytes >= FRAME_BYTES_MAX) {
+    if (inFlight.isEmpty() || gathered.size() >= FRAME_ITEMS_MAX || gatheredBytes >= FRAME_BYTES_MAX) {
       flush();
     } else if (gatherTimer == null) {
       gatherTimer = gateway.timer().after(GATHER_MAX, this::flush);
@@ -182,7 +178,7 @@ final class Session extends ClientCall.Listener<SessionResponse> {
       frame = inFlight.remove(response.getId());
       if (isRetired) {
         retire();
-      } else if (inFlight.size() < PROMPT_FRAMES) {
+      } else if (inFlight.isEmpty()) {
         flush();
       }
     }

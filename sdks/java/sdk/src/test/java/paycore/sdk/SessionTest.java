@@ -61,10 +61,10 @@ class SessionTest extends FakeCluster {
     for (int index = 0; index < 2_100; index++) {
       Call.start(gateways, Operation.of(TRANSFER, transfer("k" + index), settings), settings.timeout(), (future, task) -> task.run());
     }
-    List<FakeGateway.Received> frames = frames(2_050);
+    List<FakeGateway.Received> frames = frames(2_049);
     timerMayGoOn.complete(null);
     frames.add(first.nextFrame());
-    assertEquals(List.of(1, 1, 1_024, 1_024, 50), frames.stream().map(frame -> frame.frame().getRequestsCount()).toList());
+    assertEquals(List.of(1, 1_024, 1_024, 51), frames.stream().map(frame -> frame.frame().getRequestsCount()).toList());
     frames.forEach(frame -> frame.answerAll(POSTED));
     gateways.close();
   }
