@@ -60,7 +60,7 @@ class GeneratedCodeTest {
     }
   }
 
-  /** A new method that has no key fails this until somebody has decided whether it may be resent. */
+  /** A new method that has no key fails this until it is listed as safe or unsafe to resend. */
   @Test
   void onlyTheKnownMethodsAreNeverResent() throws Exception {
     Set<String> once = unaryMethods().stream()
