@@ -254,6 +254,7 @@ impl<A: AccountActor> GroupRuntime<A> {
             arrived: Instant::now(),
             in_parts: frame.in_parts,
             lane: Lane { priority: Priority::from_number(frame.priority), tenant: frame.tenant },
+            is_of_earlier_gateway: frame.priority == 0,
         };
         if frame.lane.priority == Priority::Merchant {
             self.pace.note_merchant(now_ms);

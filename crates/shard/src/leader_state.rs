@@ -44,6 +44,7 @@ use crate::run::{CrossShardBatchNo, Gathering, Load, Requests, Run};
 use crate::tally::Tally;
 
 mod claims;
+mod earlier_gateways;
 mod reversals;
 #[cfg(test)]
 mod tests;
@@ -76,6 +77,8 @@ pub struct FrameIn {
     /// Whether the gateway accepts partial answers.
     pub in_parts: bool,
     pub lane: Lane,
+    /// Whether its sender names no priority, as no gateway did before [`Feature::OtherScopes`].
+    pub is_of_earlier_gateway: bool,
 }
 
 /// An action for the caller to perform.
@@ -98,6 +101,7 @@ pub struct LeaderState<A = AccountState> {
     /// clock is set back, so that a key is never more than ten minutes ahead of its entry.
     judged_at: Time,
     refuses_future_keys: bool,
+    has_warned_of_gateway: bool,
     group: GroupCommit<Run>,
     frames: Frames,
     accounts: Accounts<A>,
@@ -121,6 +125,7 @@ impl<A: AccountActor> LeaderState<A> {
             group_id,
             judged_at: Time(0),
             refuses_future_keys: true,
+            has_warned_of_gateway: false,
             group: GroupCommit::new(LIMITS),
             frames: Frames::default(),
             accounts: Accounts::default(),
@@ -403,6 +408,11 @@ impl<A: AccountActor> LeaderState<A> {
                     continue;
                 }
             };
+            if frame.is_of_earlier_gateway && self.refuses_earlier_gateway(&request, shard, books) {
+                // Every release passes this failure on at once, and its clients retry it under the same key.
+                self.reply(waiter, Some(key.operation), Failure::PeerBehind);
+                continue;
+            }
             let target = Target::of(&request).filter(|_| !self.is_from_future(key.key, now));
             go.extend(if let Some(target) = target {
                 let claim = Claim { waiter, request, record, shard, target };
@@ -444,6 +454,24 @@ impl<A: AccountActor> LeaderState<A> {
             Admission::Refuse => self.reply(waiter, Some(key.operation), Failure::Overloaded),
         }
         None
+    }
+
+    #[cold]
+    fn refuses_earlier_gateway(
+        &mut self,
+        request: &Request,
+        shard: u16,
+        books: &impl GroupBooks,
+    ) -> bool {
+        let is_refused = Feature::OtherScopes.is_on_at(books.with_shard(shard, |it| it.level()))
+            && earlier_gateways::could_pay_again(&request.command);
+        if is_refused && !std::mem::replace(&mut self.has_warned_of_gateway, true) {
+            tracing::warn!(
+                shard,
+                "refusing payments from a gateway of an earlier release; upgrade it"
+            );
+        }
+        is_refused
     }
 
     fn is_from_future(&self, key: Key, now: Time) -> bool {

@@ -411,6 +411,7 @@ impl<A: AccountActor> GroupRuntime<A> {
             arrived: Instant::now(),
             in_parts: false,
             lane: Turn::INTERNAL,
+            is_of_earlier_gateway: false,
         };
         self.take_frame(&frame);
     }

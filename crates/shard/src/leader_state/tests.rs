@@ -146,6 +146,7 @@ fn frame(id: u64, count: u32, records: Bytes) -> FrameIn {
         arrived,
         in_parts,
         lane: Lane::INTERNAL,
+        is_of_earlier_gateway: false,
     }
 }
 
@@ -729,10 +730,10 @@ fn a_full_channel_takes_no_more_payments_and_settling_goes_on() {
     assert!(effects.is_empty() && counter.leader_state.sealable() == Some(1), "room again");
 }
 
-/// A fake ledger whose feature level is below the first.
-struct Young;
+/// A fake ledger of this feature level.
+struct AtLevel(u32);
 
-impl Standing for Young {
+impl Standing for AtLevel {
     fn order_messages(&self) -> u64 {
         0
     }
@@ -754,7 +755,7 @@ impl Standing for Young {
     }
 
     fn level(&self) -> u32 {
-        ledger::directory::LEVEL_FIRST - 1
+        self.0
     }
 }
 
@@ -763,10 +764,38 @@ fn what_the_level_does_not_have_yet_is_not_proposed() {
     let mut counter = Counter::of(Books { shard: 0, shards: Shards::new(2).unwrap() });
     let mut records = Vec::new();
     put_record(&request(1, open(1)), &mut records).unwrap();
-    let effects = counter.leader_state.take(&frame(1, 1, records.into()), NOW, &Young);
+    let young = AtLevel(ledger::directory::LEVEL_FIRST - 1);
+    let effects = counter.leader_state.take(&frame(1, 1, records.into()), NOW, &young);
     counter.perform(effects);
     assert!(counter.under_way.is_empty());
     assert_eq!(counter.answers[&1], [Reply::Failure(Failure::LevelTooLow)]);
+}
+
+#[test]
+fn an_earlier_gateway_is_refused_only_what_it_could_pay_twice_and_only_after_the_raise() {
+    let is_refused = |command: &Command, level, is_of_earlier_gateway| {
+        let (mut counter, mut records) = (Counter::new(), Vec::new());
+        put_record(&request(1, command.clone()), &mut records).unwrap();
+        let frame = FrameIn { is_of_earlier_gateway, ..frame(1, 1, records.into()) };
+        let effects = counter.leader_state.take(&frame, NOW, &AtLevel(level));
+        counter.perform(effects);
+        let answer = counter.answers.remove(&1);
+        assert_eq!(answer.is_none(), counter.under_way.len() == 1);
+        answer.inspect(|it| assert_eq!(it, &[Reply::Failure(Failure::PeerBehind)])).is_some()
+    };
+    let (debit, amount, currency) = (account(0), Amount::from_minor(6).unwrap(), Currency::CNY);
+    let pay = |kind| {
+        let credit = OrderId::new(kind, 7 << 20, debit.slot()).payee();
+        Command::Transfer { debit, credit, amount, currency }
+    };
+    let raised = Feature::OtherScopes.level();
+    for command in [AccountKind::Envelope, AccountKind::Offer, AccountKind::Repayment].map(pay) {
+        assert!(is_refused(&command, raised, true));
+        assert!(!is_refused(&command, raised - 1, true) && !is_refused(&command, raised, false));
+    }
+    for command in [open(1), transfer(0, 1, 1), pay(AccountKind::Charge)] {
+        assert!(!is_refused(&command, raised, true));
+    }
 }
 
 #[test]
