@@ -10,7 +10,7 @@ use std::fmt::Debug;
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use ledger::{GroupId, Image, Ledger};
 use openraft::storage::RaftSnapshotBuilder;
@@ -18,6 +18,7 @@ use serde::{Deserialize, Serialize};
 use storage::store::{Checkpoint, LogIndex};
 use tokio::sync::OwnedMutexGuard;
 
+use crate::cores;
 use crate::failpoint::Operation;
 use crate::group::snapshot::Source;
 use crate::group::state::GroupState;
@@ -27,6 +28,9 @@ use crate::raft::{
 use crate::shard::state::Writing;
 use crate::shard::{Shard, image, spill};
 use crate::stall::Cause;
+
+/// The most that a checkpoint pauses in all, between the images of its shards.
+const RESTS_MAX: Duration = Duration::from_secs(3);
 
 /// The label of a checkpoint. It is equal in all shards of the group.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -170,7 +174,13 @@ fn write(shards: &[Shard], frozen: Vec<(Image, Writing)>, meta: &Meta) -> io::Re
         shard.state.is_written(writing);
         images.push(image);
     }
+    let waited = || cores::times().unwrap_or_default().waited;
+    let (mut rests_left, mut waited_before) = (RESTS_MAX, waited());
     for (shard, image) in shards.iter().zip(images) {
+        // Where cores are short, the payments that an image has delayed catch up before the next.
+        let rest = waited().saturating_sub(waited_before).saturating_mul(2).min(rests_left);
+        shard.offload.rest(rest);
+        (rests_left, waited_before) = (rests_left.saturating_sub(rest), waited());
         let step = meta.step(&image);
         let published = image::write(&shard.checkpoints, image, step, meta.encode());
         let published = published.map_err(|error| shard.store_failed(error))?;
