@@ -255,7 +255,7 @@ impl Payers {
                 ) => return Ok(Err(code)),
                 Err(result) => ensure!(began.elapsed() < LIVENESS, "no final answer: {result:?}"),
             }
-            self.turns.wait().await;
+            self.turns.wait(began).await;
         }
     }
 

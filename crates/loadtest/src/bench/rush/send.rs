@@ -1,7 +1,7 @@
 //! Sends the envelopes of an envelope workload.
 
 use std::rc::Rc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, anyhow};
 use futures::stream::{self, FuturesOrdered};
@@ -153,7 +153,8 @@ impl Sender {
         let lanes = (ahead / LANE_CALLS).saturating_add(1);
         let lane = usize::try_from(envelope)?.checked_rem(lanes).and_then(|at| self.lanes.get(at));
         let lane = lane.context("a connection")?;
-        let answer = ask_with(lane, &self.method, request, || self.turns.wait()).await?;
+        let began = Instant::now();
+        let answer = ask_with(lane, &self.method, request, || self.turns.wait(began)).await?;
         let sent: v1::Posted = answer.map_err(|status| anyhow!("{}", status.message()))?;
         made(&sent.resource)
     }
