@@ -11,8 +11,14 @@ use ledger::batch::BATCH_REQUESTS_MAX;
 /// How much longer than the term's fastest entry one may take.
 const DELAY_MAX: Duration = Duration::from_millis(12);
 
-/// Below this size, an entry's own cost would take over a fifth of the group's rate.
-const SIZE_MIN: usize = 512;
+/// In a smaller entry, its own cost would take over a fifth of the group's rate. It is about 500 transfers, or 100 signed sends.
+const BYTES_MIN: usize = 28 << 10;
+
+const SIZE_MIN: usize = 64;
+
+/// Entries of at most this many records have shrunk because work queues behind work, which more of them in flight would only lengthen.
+const SHRUNK: usize = 1_024;
+const SHRUNK_IN_FLIGHT_MAX: usize = 2;
 
 /// A slow entry shrinks the next by an eighth, and a fast one lets it grow by this much.
 const GROWTH: usize = 32;
@@ -40,14 +46,19 @@ impl Pace {
         self.until_ms = now_ms.saturating_add(EXPECTED_FOR_MS);
     }
 
-    /// Takes note of how long an entry of `count` records took from its proposal to its result.
-    pub(crate) fn landed(&mut self, count: usize, took: Duration) {
+    /// Takes note of how long an entry of this many `bytes` took from its proposal to its result.
+    pub(crate) fn landed(&mut self, bytes: usize, took: Duration) {
         self.fastest = self.fastest.min(took);
         if took <= self.fastest.saturating_add(DELAY_MAX) {
             self.size = self.size.saturating_add(GROWTH).min(BATCH_REQUESTS_MAX);
-        } else if count >= SIZE_MIN {
+        } else if bytes >= BYTES_MIN {
             self.size = self.size.saturating_sub(self.size / 8).max(SIZE_MIN);
         }
+    }
+
+    /// Whether another entry may join those `in_flight`.
+    pub(crate) const fn has_room(&self, in_flight: usize, now_ms: u64) -> bool {
+        in_flight < SHRUNK_IN_FLIGHT_MAX || self.size(now_ms) > SHRUNK
     }
 
     /// The number of records at which the next entry ends.
@@ -61,23 +72,27 @@ mod tests {
     use super::*;
 
     /// The size after a hundred full entries, each of which takes the distance plus `micros` for every record in flight.
-    fn settled(distance_ms: u64, micros: u32) -> Pace {
+    fn settled(distance_ms: u64, micros: u32, record_bytes: usize) -> Pace {
         let (mut pace, distance) = (Pace::default(), Duration::from_millis(distance_ms));
         pace.note_merchant(0);
         pace.landed(1, distance);
         for _ in 0..100 {
             let in_flight = pace.size(0).saturating_mul(4) as u64;
             let work = Duration::from_micros(in_flight).saturating_mul(micros);
-            pace.landed(pace.size(0), distance.saturating_add(work));
+            pace.landed(pace.size(0).saturating_mul(record_bytes), distance.saturating_add(work));
         }
         pace
     }
 
     #[test]
     fn entries_shrink_for_a_backlog_but_not_for_distance_and_only_beside_merchants() {
-        assert_eq!(settled(60, 0).size(0), BATCH_REQUESTS_MAX);
-        assert!((512..700).contains(&settled(60, 5).size(0)));
-        assert_eq!(settled(1, 50).size(0), SIZE_MIN);
-        assert_eq!(settled(1, 50).size(EXPECTED_FOR_MS), BATCH_REQUESTS_MAX);
+        let (distant, busy) = (settled(60, 0, 56), settled(1, 50, 56));
+        assert!(distant.size(0) == BATCH_REQUESTS_MAX && distant.has_room(3, 0));
+        assert!((512..700).contains(&settled(60, 5, 56).size(0)));
+        assert!((448..512).contains(&busy.size(0)) && busy.has_room(1, 0) && !busy.has_room(2, 0));
+        assert!((84..96).contains(&settled(1, 50, 300).size(0)));
+        assert!(
+            busy.size(EXPECTED_FOR_MS) == BATCH_REQUESTS_MAX && busy.has_room(3, EXPECTED_FOR_MS)
+        );
     }
 }

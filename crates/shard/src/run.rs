@@ -12,7 +12,7 @@ use crate::frames::Waiter;
 use crate::proposer::ENTRY_BYTES_MAX;
 
 /// The most requests in a run. Entries and turns end between runs, so a large frame is cut into many.
-const RUN_REQUESTS_MAX: usize = 256;
+const RUN_REQUESTS_MAX: usize = 64;
 
 /// A cross-shard batch's number within a leader term.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

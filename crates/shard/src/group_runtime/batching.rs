@@ -46,6 +46,9 @@ impl<A: AccountActor> GroupRuntime<A> {
     /// Proposes the queued records, or waits for the next round.
     pub(super) fn propose_waiting(&mut self) {
         while let Some(records) = self.leader_state.as_ref().and_then(LeaderState::sealable) {
+            if !self.pace.has_room(self.entries_in_flight(), self.now_ms()) {
+                return;
+            }
             if records < LARGE_BATCH {
                 if self.awaits_round || records < self.records_min() {
                     return;
@@ -67,8 +70,12 @@ impl<A: AccountActor> GroupRuntime<A> {
         if self.is_gathering {
             return GATHERED_ENOUGH;
         }
-        let state = self.leader_state.as_ref().filter(|_| self.shards.single().is_none());
-        state.map_or(0, LeaderState::entries_in_flight).saturating_mul(RECORDS_PER_ENTRY_IN_FLIGHT)
+        let each = if self.shards.single().is_some() { 0 } else { RECORDS_PER_ENTRY_IN_FLIGHT };
+        self.entries_in_flight().saturating_mul(each)
+    }
+
+    fn entries_in_flight(&self) -> usize {
+        self.leader_state.as_ref().map_or(0, LeaderState::entries_in_flight)
     }
 
     pub(super) fn round_began(&mut self) {
