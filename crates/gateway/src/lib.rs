@@ -40,6 +40,7 @@ mod config;
 pub mod deadline;
 mod dial;
 mod directory;
+mod ended_envelopes;
 mod keys;
 mod leases;
 mod link;

@@ -16,6 +16,9 @@ use products::repayment::Kind;
 /// of three times the capacity leaves a backlog of three times as long.
 pub(crate) const SHED_AFTER: Duration = Duration::from_millis(600);
 
+/// How long an urgent call counts as a sign of more.
+pub(crate) const URGENT_FOR: Duration = Duration::from_secs(3);
+
 /// A session's frame with more requests is a batch. An SDK that gathers single calls stays below it.
 pub(crate) const GATHERED_MAX: usize = 1_024;
 

@@ -23,6 +23,7 @@ use crate::calls::{Calls, OwnCall};
 use crate::deadline;
 use crate::priority::GATHERED_MAX;
 use crate::trace::{About, TRACEPARENT};
+use crate::turnstile;
 use crate::write::{Caller, Finished, FrameDone, Halt, Transactions, Way, Writer};
 
 /// The most requests that one session may have in flight or unread: four full frames. Beyond that,
@@ -31,6 +32,9 @@ const REQUESTS_IN_FLIGHT_MAX: u32 = 32_768;
 
 /// A read counts as this many requests there, because its result is larger.
 const READ_WEIGHT: usize = 8;
+
+/// Refusing this many late claims takes as long as sending one request on.
+const LATE_CLAIMS_PER_REQUEST: usize = 4;
 
 pub(crate) type Answers = Pin<Box<dyn Stream<Item = Result<Outcomes, Status>> + Send>>;
 
@@ -82,10 +86,22 @@ pub(crate) fn read_all(
     grant: &Grant,
     requests: Vec<impl ToIntent>,
 ) -> impl ExactSizeIterator<Item = Result<Intent, Halt>> {
+    read_except(grant, requests, Vec::new())
+}
+
+/// Like [`read_all`], but the requests that are `late` are not read.
+fn read_except(
+    grant: &Grant,
+    requests: Vec<impl ToIntent>,
+    late: Vec<bool>,
+) -> impl ExactSizeIterator<Item = Result<Intent, Halt>> {
     let admitted = grant.charge(requests.len());
     requests.into_iter().enumerate().map(move |(place, wanted)| {
         if place >= admitted {
             return Err(Halt::Failed(Failure::RateLimited));
+        }
+        if late.get(place) == Some(&true) {
+            return Err(Halt::Late);
         }
         grant.read(&wanted).map_err(Halt::Refused)
     })
@@ -190,34 +206,33 @@ impl Reader {
     async fn route(&self, wanted: Vec<Request>, grant: &Grant, caller: Caller, way: Way) {
         if let Err(refusal) = grant.check_moves() {
             let refused = wanted.iter().map(|_| Err(refusal.clone().into()));
-            return self.api.writer.start_frame(refused, None, caller, way).await;
+            return self.api.writer.start_frame(refused, None, false, caller, way).await;
         }
         // The frame's requests are ranked one by one later. This is a guess that needs none of them read.
         let (count, router) = (wanted.len(), &self.api.router);
         let is_bulk = count > GATHERED_MAX && !matches!(wanted.first(), Some(Request::Claim(_)));
         let priority = if is_bulk { Priority::Bulk } else { Priority::Payment };
-        if router.turnstile.pass(Lane::new(priority, grant.tenant.0), count).await.is_err() {
-            return self.api.writer.shed_frame(
-                count,
-                priority,
-                GatewayLimit::Priority,
-                caller,
-                way,
-            );
-        }
-        if router.is_too_full_for(grant.tenant, priority, count) {
-            return self.api.writer.shed_frame(
-                count,
-                priority,
-                GatewayLimit::Requests,
-                caller,
-                way,
-            );
+        let late = router.late_claims(grant.tenant, wanted.iter().map(Request::claimed));
+        let kept = count.saturating_sub(late.iter().filter(|is_late| **is_late).count());
+        let cost = kept.max(count / LATE_CLAIMS_PER_REQUEST).saturating_add(turnstile::FRAME);
+        let lane = Lane::new(priority, grant.tenant.0);
+        let has_only_claims = wanted.iter().all(|it| it.claimed().is_some());
+        // Plain transfers would all get the frame's priority, and then be refused one by one.
+        let is_unwanted = router.is_shed_everywhere(lane)
+            && wanted.iter().all(|it| matches!(it, Request::Transfer(_)));
+        let limit = if is_unwanted || router.turnstile.pass(lane, cost).await.is_err() {
+            Some(GatewayLimit::Priority)
+        } else {
+            router.is_too_full_for(grant.tenant, priority, kept).then_some(GatewayLimit::Requests)
+        };
+        if let Some(limit) = limit {
+            return self.api.writer.shed_frame(count, priority, limit, caller, way);
         }
         let needs_reads = wanted.iter().any(Request::needs_reads);
         let transactions = needs_reads
             .then(|| Transactions::among(wanted.iter().map(Request::transaction), grant));
-        self.api.writer.start_frame(read_all(grant, wanted), transactions, caller, way).await;
+        let requests = read_except(grant, wanted, late);
+        self.api.writer.start_frame(requests, transactions, has_only_claims, caller, way).await;
     }
 
     /// Ends the session with an error, after everything in flight is answered.

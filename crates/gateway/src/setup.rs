@@ -23,6 +23,7 @@ use crate::cluster_check::Findings;
 use crate::config::GatewayConfig;
 use crate::dial::Dial;
 use crate::directory::{Follower, SharedDirectory};
+use crate::ended_envelopes::EndedEnvelopes;
 use crate::keys::Keys;
 use crate::leases::Leases;
 use crate::link::{self, Link};
@@ -83,6 +84,7 @@ pub struct Setup {
 #[derive(Clone, Debug)]
 struct Shared {
     views: Arc<EnvelopeViews>,
+    ended: Arc<EndedEnvelopes>,
     directory: Arc<SharedDirectory>,
     watchers: Arc<Watchers>,
     turns: Turns,
@@ -114,6 +116,7 @@ impl Setup {
         }
         let shared = Shared {
             views: Arc::new(EnvelopeViews::new(config.topology.shards())),
+            ended: Arc::default(),
             directory: Arc::default(),
             watchers: Arc::default(),
             turns: Turns::default(),
@@ -175,7 +178,7 @@ impl Setup {
         let directory = shared.directory.subscribe();
         let (links, meta) =
             link::begin(shards, dial, &directory, limits.frames_in_flight, &meter, spawn);
-        let router = Router::new(shards, links.clone(), meta, budget, Arc::clone(&shared.views));
+        let router = Router::new(shards, links.clone(), meta, budget, shared.ended);
         let router = Arc::new(router.watched(Arc::clone(&meter), options.sampling));
 
         let replicas = topology.replicas().iter();

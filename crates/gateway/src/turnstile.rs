@@ -2,7 +2,7 @@
 //!
 //! A thread runs its tasks in turn, so a checkout would wait, at each of its steps, for every frame that is being read and every
 //! signature that is being verified. That work therefore passes a turnstile first, which lets about two milliseconds of it through in
-//! each round of the scheduler. Urgent calls do not pass here at all.
+//! each round of the scheduler. Urgent calls never wait here, and rounds are shorter while they arrive.
 //!
 //! Nothing is held after passing, so a slow caller delays no other. Each waiter belongs to a call in progress, which bounds them.
 
@@ -10,18 +10,23 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use group_commit::{FairQueue, Lane};
+use group_commit::{FairQueue, Lane, Priority};
 use runtime::Instant;
 use tokio::sync::oneshot;
 
-use crate::priority::SHED_AFTER;
+use crate::priority::{SHED_AFTER, URGENT_FOR};
 
 /// The work of one round. The unit is a plain request in a frame, about half a microsecond.
 const ROUND: usize = 4_096;
 
+/// The work of a round while urgent calls arrive. Each of their steps waits for one.
+const SHORT_ROUND: usize = 512;
+
 /// What other work costs in that unit.
 pub(crate) const READ: usize = 4;
 pub(crate) const SINGLE_CALL: usize = 32;
+/// A session's frame, apart from its requests.
+pub(crate) const FRAME: usize = 64;
 pub(crate) const SIGNED_CALL: usize = 192;
 
 /// How often the waiters are searched for those to shed.
@@ -29,6 +34,12 @@ const SWEEP_EVERY: Duration = Duration::from_millis(50);
 
 /// A lane that is shed takes no new work, which makes refusals quick. What it has taken is refused too after this long.
 const WAIT_MAX: Duration = Duration::from_secs(3);
+
+/// The thread is crowded once payments or sends have waited this long for it.
+const CROWDED_AFTER: Duration = Duration::from_millis(300);
+
+/// How long it then counts as crowded. That bridges the gap after a shed lane's backlog has been served.
+const CROWDED_FOR: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Default)]
 pub(crate) struct Turnstile(Arc<Mutex<State>>);
@@ -45,6 +56,8 @@ struct State {
     changes: u64,
     /// The lanes that take no new work.
     shed: BTreeSet<Lane>,
+    urgent_until: Option<Instant>,
+    crowded_until: Option<Instant>,
 }
 
 #[derive(Debug)]
@@ -68,7 +81,7 @@ impl Turnstile {
         lane: Lane,
         cost: usize,
     ) -> impl Future<Output = Result<(), Shed>> + use<> {
-        let turn = if lane.priority.is_urgent() { None } else { self.queue(lane, cost) };
+        let turn = self.queue(lane, cost);
         async move {
             match turn {
                 Some(turn) => turn.await.map_err(|_dropped| Shed),
@@ -77,10 +90,19 @@ impl Turnstile {
         }
     }
 
+    /// Whether payments or sends have lately waited long for the thread.
+    pub(crate) fn is_crowded(&self) -> bool {
+        lock(&self.0).crowded_until.is_some_and(|until| Instant::now() < until)
+    }
+
     /// `None` if the work may go on at once.
     fn queue(&self, lane: Lane, cost: usize) -> Option<oneshot::Receiver<()>> {
         let mut state = lock(&self.0);
-        if state.passed < ROUND && state.waiting.is_empty() {
+        if lane.priority.is_urgent() {
+            state.urgent_until = Instant::now().checked_add(URGENT_FOR);
+            return None;
+        }
+        if state.passed < state.round() && state.waiting.is_empty() {
             state.count(lane, cost);
             return None;
         }
@@ -105,9 +127,11 @@ async fn turn_rounds(state: Arc<Mutex<State>>) {
     loop {
         tokio::task::yield_now().await;
         let (mut state, now) = (lock(&state), Instant::now());
+        state.urgent_until.take_if(|until| *until <= now);
         if now.saturating_duration_since(swept) >= SWEEP_EVERY {
             swept = now;
             state.shed(now);
+            state.note_crowd(now);
         }
         state.begin_round();
         if state.waiting.is_empty() {
@@ -119,6 +143,20 @@ async fn turn_rounds(state: Arc<Mutex<State>>) {
 }
 
 impl State {
+    fn round(&self) -> usize {
+        if self.urgent_until.is_some() { SHORT_ROUND } else { ROUND }
+    }
+
+    fn note_crowd(&mut self, now: Instant) {
+        let is_held_up = |waiter: &Waiter| {
+            waiter.lane.priority < Priority::View
+                && now.saturating_duration_since(waiter.since) >= CROWDED_AFTER
+        };
+        if self.waiting.iter().any(is_held_up) {
+            self.crowded_until = now.checked_add(CROWDED_FOR);
+        }
+    }
+
     fn count(&mut self, lane: Lane, cost: usize) {
         self.passed = self.passed.saturating_add(cost);
         if std::mem::replace(&mut self.last_lane, lane) != lane {
@@ -128,7 +166,7 @@ impl State {
 
     fn begin_round(&mut self) {
         self.passed = 0;
-        while self.passed < ROUND
+        while self.passed < self.round()
             && let Some(Waiter { lane, cost, turn, .. }) = self.waiting.pop()
         {
             if turn.send(()).is_ok() {
@@ -160,7 +198,6 @@ fn lock(state: &Mutex<State>) -> MutexGuard<'_, State> {
 mod tests {
     use futures::future::join_all;
     use futures::{FutureExt, StreamExt};
-    use group_commit::Priority;
 
     use super::*;
 
@@ -177,6 +214,21 @@ mod tests {
         let checkout = turnstile.pass(Lane::new(Priority::Merchant, 1), ROUND);
         assert_eq!(checkout.now_or_never(), Some(Ok(())));
         assert_eq!(turns.collect::<Vec<_>>().await, [0, 5, 1, 4, 2, 3]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_thread_is_crowded_for_a_while_after_sends_but_not_views_have_waited_long() {
+        for (lane, is_crowded) in [(SENDS, true), (Lane::new(Priority::View, 1), false)] {
+            let turnstile = Turnstile::default();
+            let waiting = join_all([(); 40].map(|()| turnstile.pass(lane, ROUND)));
+            tokio::task::yield_now().await;
+            assert!(!turnstile.is_crowded());
+            tokio::time::advance(CROWDED_AFTER).await;
+            waiting.await;
+            assert_eq!(turnstile.is_crowded(), is_crowded);
+            tokio::time::advance(CROWDED_FOR).await;
+            assert!(!turnstile.is_crowded());
+        }
     }
 
     #[tokio::test(start_paused = true)]

@@ -28,6 +28,7 @@ use super::routes::Routes;
 use super::search::{Search, pause};
 use crate::dial::Wire;
 use crate::meter::Meter;
+use crate::priority::URGENT_FOR;
 
 /// How long to wait for replies to frames in flight after a node reports that it is not the leader.
 /// A reply saves a resend, but queued requests wait meanwhile.
@@ -65,9 +66,6 @@ const SLOW_BY: Duration = Duration::from_millis(25);
 
 /// How long it then counts as slow.
 const SLOW_FOR: Duration = Duration::from_secs(1);
-
-/// How long an urgent call counts as a sign of more.
-const URGENT_FOR: Duration = Duration::from_secs(3);
 
 /// Drives the link of the group whose first shard is `shard`. It sleeps while there is no such
 /// group.

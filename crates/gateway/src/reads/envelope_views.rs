@@ -85,11 +85,6 @@ impl EnvelopeViews {
         ended.or_else(|| part.reads.get(&key).filter(|_| part.is_current(now))?.get().cloned())
     }
 
-    /// Whether an envelope is known to have ended. It only ranks a claim, which the ledger still answers.
-    pub(crate) fn has_ended(&self, tenant: TenantId, id: OrderId) -> bool {
-        self.part(id).ended.as_ref().is_some_and(|ended| ended.views.contains_key(&(tenant, id)))
-    }
-
     /// The period's view of an envelope, from `read` if there is none yet. An error is not shared.
     pub(super) async fn share(
         &self,

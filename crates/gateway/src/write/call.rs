@@ -4,7 +4,8 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 use group_commit::Priority;
 use ledger::{
-    AccountId, Answer, CredentialKind, Key, OrderId, Request, ScopedKey, Signature, TenantId,
+    AccountId, Answer, CredentialKind, Key, OrderId, Rejection, Request, ScopedKey, Signature,
+    TenantId,
 };
 use runtime::Instant;
 use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
@@ -200,6 +201,8 @@ struct Notes {
     made: Vec<(usize, Made)>,
     payers: Vec<(usize, AccountId)>,
     splits: Vec<Split>,
+    /// The claims that a busy gateway did not know to be late.
+    claims: Vec<(usize, TenantId, OrderId)>,
 }
 
 /// A call whose requests are being routed: it cannot finish before [`Opening::close`].
@@ -232,7 +235,8 @@ impl Opening {
         let begun = Instant::now();
         let call = Arc::new(Call { deadline, begun, trace, state });
         let caller = Caller { proof, sender, signature, ..deadline.into() };
-        let notes = Notes { caller, made: Vec::new(), payers: Vec::new(), splits: Vec::new() };
+        let (made, payers, splits, claims) = Default::default();
+        let notes = Notes { caller, made, payers, splits, claims };
         let end = End { notes, permit, way, begun, priority: None, meter };
         Self { call, end, shed: Default::default() }
     }
@@ -278,6 +282,10 @@ impl Opening {
     pub(super) fn note(&mut self, place: usize, made: Option<Made>, payer: Option<AccountId>) {
         self.end.notes.made.extend(made.map(|made| (place, made)));
         self.end.notes.payers.extend(payer.map(|payer| (place, payer)));
+    }
+
+    pub(super) fn note_claim(&mut self, place: usize, tenant: TenantId, envelope: OrderId) {
+        self.end.notes.claims.push((place, tenant, envelope));
     }
 
     #[cold]
@@ -429,6 +437,16 @@ impl Finished {
         self.notes.splits.iter().filter_map(|split| {
             let Place::Replied(reply) = self.places.get(split.place)? else { return None };
             Some((*split, *reply))
+        })
+    }
+
+    /// The envelopes that its noted claims have found ended.
+    pub(super) fn ended_envelopes(&self) -> impl Iterator<Item = (TenantId, OrderId)> {
+        self.notes.claims.iter().filter_map(|&(place, tenant, envelope)| {
+            let Place::Replied(reply) = self.places.get(place)? else { return None };
+            let why = reply.answer()?.outcome.err()?;
+            matches!(why, Rejection::EnvelopeEmpty | Rejection::EnvelopeExpired)
+                .then_some((tenant, envelope))
         })
     }
 

@@ -16,6 +16,8 @@ pub enum Halt {
     Failed(Failure),
     /// A read showed that the ledger would reject it. Nothing is recorded under its key.
     Rejected(Rejection),
+    /// It claims an envelope that has ended, and more urgent work waits.
+    Late,
 }
 
 /// The error of a single write, on which a service can branch.
@@ -98,6 +100,7 @@ impl From<Halt> for WriteError {
             Halt::Refused(refusal) => refusal.into(),
             Halt::Failed(failure) => failure.into(),
             Halt::Rejected(why) => why.into(),
+            Halt::Late => Failure::Overloaded.into(),
         }
     }
 }

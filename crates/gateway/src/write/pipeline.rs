@@ -100,20 +100,23 @@ impl Writer {
     }
 
     /// Starts a session's frame. It arrives at `way` once it has its replies, and must then be [completed](Self::complete).
-    /// `transactions` is `None` if no request of the frame needs a read.
+    /// `transactions` is `None` if no request of the frame needs a read. The risk engine has no say in a frame that `has_only_claims`.
     pub(crate) async fn start_frame(
         &self,
         requests: impl ExactSizeIterator<Item = Result<Intent, Halt>>,
         transactions: Option<Transactions<'_>>,
+        has_only_claims: bool,
         caller: Caller,
         way: Way,
     ) {
         let is_bulk = requests.len() > GATHERED_MAX;
-        if transactions.is_none() && !self.needs_preparing(&caller, Form::Batch) {
+        let form = if has_only_claims { Form::Judged } else { Form::Batch };
+        if transactions.is_none() && !self.needs_preparing(&caller, form) {
             return self.router.submit(caller, requests.map(|it| self.with_tags(it)), way, is_bulk);
         }
         let mut requests: Vec<_> = requests.collect();
-        self.prepare(&mut requests, transactions, &caller, Form::Batch).await;
+        // Boxed, so that plain frames do not carry its state.
+        Box::pin(self.prepare(&mut requests, transactions, &caller, Form::Batch)).await;
         self.router.submit(caller, requests.into_iter().map(|it| self.with_tags(it)), way, is_bulk);
     }
 
@@ -248,6 +251,9 @@ impl Writer {
 
     /// The stages after the log.
     pub(crate) async fn complete(&self, finished: &mut Finished) {
+        for (tenant, envelope) in finished.ended_envelopes() {
+            self.router.ended.note(tenant, envelope);
+        }
         if finished.has_splits() {
             Box::pin(self.reads.explain_splits(finished)).await;
         }

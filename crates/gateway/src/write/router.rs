@@ -1,10 +1,10 @@
 //! The router, through which every write passes from the API to its shard's link.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use group_commit::{Lane, Priority};
-use ledger::{Answer, Command, Request, Shards, Slot, TenantId};
+use ledger::{Answer, Command, OrderId, Request, Shards, Slot, TenantId};
 use tokio::sync::oneshot;
 use tonic::Status;
 use wire::convert::{Intent, Refusal};
@@ -14,10 +14,10 @@ use wire::{Failure, Reply, status};
 use super::call::{Caller, Finished, Opening, Way};
 use super::error::Halt;
 use crate::budget::{Budget, Permit};
+use crate::ended_envelopes::EndedEnvelopes;
 use crate::link::{Link, Unqueued};
 use crate::meter::Meter;
 use crate::priority;
-use crate::reads::EnvelopeViews;
 use crate::trace::Sampling;
 use crate::turnstile::{self, Shed, Turnstile};
 
@@ -30,6 +30,9 @@ const LEG_BYTES: usize = 40;
 /// With fewer requests in flight, nothing waits for long, and it is not worth looking up which claims are late.
 const BUSY_REQUESTS: usize = 4_096;
 
+/// One of this many frames keeps its late claims even in a crowd, so that they are never all refused.
+const SPARED_EVERY: usize = 16;
+
 /// Checks requests against the gateway's bounds and hands them to their groups' links.
 #[derive(Debug)]
 pub struct Router {
@@ -38,7 +41,8 @@ pub struct Router {
     meta: Arc<Link>,
     budget: Arc<Budget>,
     pub(crate) turnstile: Turnstile,
-    views: Arc<EnvelopeViews>,
+    pub(crate) ended: Arc<EndedEnvelopes>,
+    crowded_frames: AtomicUsize,
     draining: AtomicBool,
     meter: Arc<Meter>,
     sampling: Sampling,
@@ -51,10 +55,21 @@ impl Router {
         links: Vec<Arc<Link>>,
         meta: Arc<Link>,
         budget: Arc<Budget>,
-        views: Arc<EnvelopeViews>,
+        ended: Arc<EndedEnvelopes>,
     ) -> Self {
-        let (turnstile, draining, meter, sampling) = Default::default();
-        Self { shards, links, meta, budget, turnstile, views, draining, meter, sampling }
+        let (turnstile, crowded_frames, draining, meter, sampling) = Default::default();
+        Self {
+            shards,
+            links,
+            meta,
+            budget,
+            turnstile,
+            ended,
+            crowded_frames,
+            draining,
+            meter,
+            sampling,
+        }
     }
 
     pub(crate) fn watched(self, meter: Arc<Meter>, sampling: Sampling) -> Self {
@@ -85,6 +100,11 @@ impl Router {
         !self.budget.has_room(tenant, priority, requests)
     }
 
+    /// Whether the links of all shards refuse a lane's new requests.
+    pub(crate) fn is_shed_everywhere(&self, lane: Lane) -> bool {
+        self.links.iter().all(|link| link.sheds(lane))
+    }
+
     /// Counts a request that is refused under overload before it is routed, and returns its error.
     pub(crate) fn shed(&self, priority: Priority, limit: GatewayLimit) -> Status {
         self.meter.shed(priority, 1);
@@ -99,6 +119,23 @@ impl Router {
     ) -> Result<(), Status> {
         let turn = self.turnstile.pass(Lane::new(priority, tenant.0), turnstile::SINGLE_CALL);
         turn.await.map_err(|Shed| self.shed(priority, GatewayLimit::Priority))
+    }
+
+    /// Which requests of a frame to refuse unread, given the envelopes that they claim. Usually none, and the list is empty.
+    ///
+    /// A frame is answered as a whole, so its late claims cannot wait behind the rest of it. Instead they give way while payments
+    /// and sends wait for the thread.
+    pub(crate) fn late_claims(
+        &self,
+        tenant: TenantId,
+        claimed: impl Iterator<Item = Option<OrderId>>,
+    ) -> Vec<bool> {
+        if !self.turnstile.is_crowded()
+            || self.crowded_frames.fetch_add(1, Ordering::Relaxed).is_multiple_of(SPARED_EVERY)
+        {
+            return Vec::new();
+        }
+        claimed.map(|envelope| envelope.is_some_and(|id| self.ended.has(tenant, id))).collect()
     }
 
     /// An empty share of the budget.
@@ -140,7 +177,13 @@ impl Router {
 
     /// A request's priority. It is never above that of an earlier request of its call, which it may depend on. Claims stand apart.
     #[inline]
-    fn rank(&self, ranking: &mut Ranking, request: &Request) -> Priority {
+    fn rank(
+        &self,
+        call: &mut Opening,
+        ranking: &mut Ranking,
+        place: usize,
+        request: &Request,
+    ) -> Priority {
         let Some(envelope) = priority::claimed(&request.command) else {
             if ranking.highest < Priority::Bulk {
                 ranking.highest = ranking.highest.max(priority::of(&request.command));
@@ -148,12 +191,14 @@ impl Router {
             return ranking.highest;
         };
         let is_busy =
-            *ranking.is_busy.get_or_insert_with(|| self.budget.requests_taken() >= BUSY_REQUESTS);
-        if is_busy && self.views.has_ended(request.tenant, envelope) {
-            Priority::View
-        } else {
-            Priority::Payment
+            || self.budget.requests_taken() >= BUSY_REQUESTS || self.turnstile.is_crowded();
+        if *ranking.is_busy.get_or_insert_with(is_busy) {
+            if self.ended.has(request.tenant, envelope) {
+                return Priority::View;
+            }
+            call.note_claim(place, request.tenant, envelope);
         }
+        Priority::Payment
     }
 
     /// Queues one request of a call, or stores at its place why it is not sent.
@@ -171,6 +216,7 @@ impl Router {
                 let answer = Answer { outcome: Err(rejection), replayed: false };
                 return call.call().reply([(place, Reply::Answer(answer))]);
             }
+            Err(Halt::Late) => return call.shed(place, Priority::View, GatewayLimit::Priority),
             Err(Halt::Failed(failure)) => {
                 return call.call().reply([(place, Reply::Failure(failure))]);
             }
@@ -178,7 +224,7 @@ impl Router {
         if let Err(failure) = self.admit(call) {
             return call.call().reply([(place, Reply::Failure(failure))]);
         }
-        let priority = self.rank(ranking, &request);
+        let priority = self.rank(call, ranking, place, &request);
         if !call.grow(request.tenant, priority, weight(&request.command)) {
             return call.shed(place, priority, GatewayLimit::Requests);
         }
@@ -250,7 +296,7 @@ fn weight(command: &Command) -> usize {
 mod tests {
     use std::time::Duration;
 
-    use ledger::{AccountId, Key};
+    use ledger::{AccountId, AccountKind, Key, Rejection};
     use runtime::Instant;
 
     use super::*;
@@ -276,7 +322,7 @@ mod tests {
         let shards = Shards::new(1).expect("one");
         let router_with = |budget| {
             let (links, meta) = crate::link::handles(shards);
-            Router::new(shards, links, meta, budget, Arc::new(EnvelopeViews::new(shards)))
+            Router::new(shards, links, meta, budget, Arc::default())
         };
         let router = router_with(Budget::new(0, 1_000));
         check(&router, Duration::from_secs(1), "OVERLOADED").await;
@@ -286,5 +332,36 @@ mod tests {
         check(&router, Duration::ZERO, "DEADLINE_PASSED").await;
         router.drain();
         check(&router, Duration::from_secs(1), "DRAINING").await;
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_crowded_thread_refuses_most_claims_of_envelopes_that_were_found_empty() {
+        let (shards, tenant) = (Shards::new(1).expect("one"), TenantId(1));
+        let (links, meta) = crate::link::handles(shards);
+        let router = Router::new(shards, links, meta, Budget::new(10, 1_000), Arc::default());
+        let [empty, open] =
+            [1, 2].map(|it| OrderId::new(AccountKind::Envelope, it << 80, Slot::of(0)));
+        let (to, finished) = oneshot::channel();
+        let mut call = router.open(Instant::now(), 2, Way::Once(to));
+        let answers = [(empty, Rejection::EnvelopeEmpty), (open, Rejection::KeyReused)];
+        for (place, (envelope, why)) in answers.into_iter().enumerate() {
+            call.note_claim(place, tenant, envelope);
+            let answer = Answer { outcome: Err(why), replayed: false };
+            call.call().reply([(place, Reply::Answer(answer))]);
+        }
+        call.close();
+        for (tenant, envelope) in finished.await.expect("it finishes").ended_envelopes() {
+            router.ended.note(tenant, envelope);
+        }
+        let late = |tenant| router.late_claims(tenant, [Some(empty), Some(open), None].into_iter());
+        assert!((0..SPARED_EVERY).all(|_| late(tenant).is_empty()), "nothing waits yet");
+
+        let sends = [(); 9].map(|()| router.turnstile.pass(Lane::new(Priority::Bulk, 1), 1 << 20));
+        tokio::task::yield_now().await;
+        tokio::time::advance(Duration::from_millis(400)).await;
+        futures::future::join_all(sends).await;
+        let refusing = (0..=SPARED_EVERY).filter(|_| late(tenant) == [true, false, false]);
+        assert_eq!(refusing.count(), SPARED_EVERY - 1);
+        assert_eq!(late(TenantId(2)), [false; 3]);
     }
 }

@@ -55,6 +55,13 @@ impl Request {
             || message.transaction().is_some()
     }
 
+    /// The envelope of a plain claim.
+    #[inline]
+    #[must_use]
+    pub const fn claimed(&self) -> Option<OrderId> {
+        if let Self::Claim(claim) = self { Some(claim.order) } else { None }
+    }
+
     /// See [`v1::Request::transaction`].
     #[must_use]
     pub fn transaction(&self) -> Option<&v1::request::Command> {

@@ -1,0 +1,40 @@
+//! The envelopes that claims have found empty while the gateway was busy.
+//!
+//! It only ranks claims, which the ledger still answers, so it may forget. Each envelope has one slot, and a newer one replaces it.
+
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicU32, Ordering};
+
+use ledger::{OrderId, TenantId};
+
+/// 4 MiB, which are taken when the first envelope is noted. That is several seconds of the largest festival.
+const SLOTS: usize = 1 << 20;
+
+#[derive(Debug, Default)]
+pub(crate) struct EndedEnvelopes(OnceLock<Vec<AtomicU32>>);
+
+impl EndedEnvelopes {
+    pub(crate) fn note(&self, tenant: TenantId, id: OrderId) {
+        let empty = || std::iter::repeat_with(AtomicU32::default).take(SLOTS).collect();
+        let (slot, mark) = place(tenant, id);
+        if let Some(slot) = self.0.get_or_init(empty).get(slot) {
+            slot.store(mark, Ordering::Relaxed);
+        }
+    }
+
+    #[inline]
+    pub(crate) fn has(&self, tenant: TenantId, id: OrderId) -> bool {
+        let (slot, mark) = place(tenant, id);
+        let slot = self.0.get().and_then(|slots| slots.get(slot));
+        slot.is_some_and(|slot| slot.load(Ordering::Relaxed) == mark)
+    }
+}
+
+/// An envelope's slot, and its mark there, which is never 0. The hash is short, so that a frame's lookups overlap.
+#[inline]
+fn place(tenant: TenantId, id: OrderId) -> (usize, u32) {
+    const MIXER: u128 = 0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835;
+    let id = id.to_u128() ^ u128::from(tenant.0);
+    let hash = ((id ^ (id >> 64)).wrapping_mul(MIXER) >> 64) as u64;
+    ((hash % SLOTS as u64).try_into().unwrap_or(0), (hash >> 32) as u32 | 1)
+}
