@@ -5,7 +5,8 @@
 //! backup, and customers hold receipts from that time, so a restored log must not continue at the
 //! backup's index. It continues at the time of the restore in microseconds. No log grows by a
 //! million entries a second, so that is beyond every index of the old cluster and of every earlier
-//! restore. It also stays below 2^53, which JSON readers and metrics hold exactly.
+//! restore. It also stays below 2^53, which JSON readers and metrics hold exactly. Apply reads the time
+//! of the restore from the index: see [`ledger::Present::is_restored_since`].
 //!
 //! Two clusters with the same id would issue the same names. So an id names the node whose restore
 //! created it. That node cannot be restored with the id again, and the other nodes wait for it at

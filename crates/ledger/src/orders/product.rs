@@ -412,6 +412,14 @@ impl<'a> Present<'a> {
         self.transfer
     }
 
+    /// Whether this cluster was restored from a backup after `time`. A restored log continues at the time of the restore in
+    /// microseconds, and no other log comes near such an index. One that lies ahead comes from a restore id without a time.
+    #[must_use]
+    pub fn is_restored_since(self, time: Time) -> bool {
+        let restored = Time(self.transfer.index / 1_000);
+        time < restored && restored <= self.now
+    }
+
     /// The value of a parent's newest child, if [`Product::reads`] named the parent for the caller's input.
     #[must_use]
     pub fn newest(self, parent: Parent) -> Option<&'a [u8]> {

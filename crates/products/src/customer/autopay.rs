@@ -145,6 +145,13 @@ impl Autopay {
         Self { tries, next, is_asking, is_by_card, bill: None, ..self }
     }
 
+    /// Starts again at `next`, with a new bill. It counts one attempt at most, which keeps the cycle open.
+    #[must_use]
+    pub(super) fn postponed(self, next: Time) -> Self {
+        let (tries, is_asking, is_by_card) = (self.tries.max(1), false, false);
+        Self { tries, next, is_asking, is_by_card, bill: None, ..self }
+    }
+
     /// Handles a rejected repayment. The fallback card is tried at once, if there is one that has
     /// not been tried.
     #[must_use]

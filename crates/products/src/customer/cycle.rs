@@ -5,7 +5,7 @@
 //! card is unbound and bound again.
 
 use bincode::{Decode, Encode};
-use ledger::{Report, Time};
+use ledger::{Feature, Present, Report, Time};
 
 use super::autopay::{Autopay, End, TRIES_MAX, TRY_AGAIN_MS};
 use super::{Body, CARDS_MAX, CardId};
@@ -37,6 +37,12 @@ pub(super) struct Attempt {
     began: Time,
     tries: u8,
     is_by_card: bool,
+}
+
+/// Whether the cluster that a restore replaced may have made the repayment that was due at this time. The bank
+/// would not recognise it under a new reference, so it is reported as missed instead.
+pub(super) fn may_have_run(due: Time, present: Present<'_>) -> bool {
+    present.has(Feature::RestoredSchedules) && present.is_restored_since(due)
 }
 
 impl Body {

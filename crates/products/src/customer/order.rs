@@ -548,8 +548,14 @@ fn on_deadline(mut body: Body, order: &Order, present: Present<'_>) -> Step {
     };
     let (card, before) = (autopay.card, *autopay);
     let attempt = body.attempt(&before);
+    let (waiting, planned) =
+        (body.wait_for_plan(before, present), body.planned_part(&before, present));
     let autopay = body.autopay(card).expect("the due autopay still exists");
-    let step = match before.amount() {
+    if let Some(waiting) = waiting {
+        *autopay = waiting;
+        return later(body.step().report(missed(account, before, waiting)), now);
+    }
+    let step = match before.amount().map(|minor| minor.saturating_sub(planned)) {
         None => {
             let tried = before.tried(now);
             // No inquiry is sent after the month's last attempt.
@@ -571,6 +577,10 @@ fn on_deadline(mut body: Body, order: &Order, present: Present<'_>) -> Step {
                 due,
             });
             body.reminder_step(owed.and_then(|owed| owed.to(account)))
+        }
+        Some(_) if super::cycle::may_have_run(before.next, present) => {
+            *autopay = before.ended(End::Missed, now);
+            body.step().report(EventKind::AutopayMissed { card }.to(account))
         }
         Some(minor) => {
             *autopay = before.ended(End::Repaid, now);

@@ -16,11 +16,21 @@ use ledger::Feature;
 use super::debts::{FUTURE, Item, Kind};
 use super::refusal::{require, within};
 use super::{
-    Account, Allocation, Funds, LIMIT_MAX, Mark, Missing, Outcome, Receipt, Record, Refusal, sum,
+    Account, Allocation, Funds, LIMIT_MAX, Line, Mark, Missing, Outcome, Receipt, Record, Refusal,
+    sum,
 };
 
 /// The largest payment, which is the ledger's largest amount.
 pub(super) const PAYMENT_MAX: u64 = 100 * LIMIT_MAX;
+
+impl Line {
+    /// An empty receipt, so that a repayment that went wholly to the wallet can still bounce.
+    pub(crate) fn repay_nothing(&self, funds: Funds) -> Outcome {
+        let mut next = Outcome::of(self);
+        next.receive(funds, &[], 0);
+        next.finish(self)
+    }
+}
 
 impl Outcome {
     pub(super) fn repay(
@@ -41,6 +51,17 @@ impl Outcome {
         let taken: Vec<_> = items.into_iter().flat_map(pay).collect();
         self.receive(funds, &taken, money);
         Ok(())
+    }
+
+    /// Adds money that came with a repayment, and goes to the wallet whatever is owed.
+    pub(crate) fn with_excess(mut self, funds: Funds, excess: u64) -> Self {
+        self.post(funds.source(), Account::Wallet, excess);
+        for record in &mut self.records {
+            if let Record::Repaid(receipt) = record {
+                receipt.excess = receipt.excess.saturating_add(excess);
+            }
+        }
+        self
     }
 
     /// Posts a payment of these items plus a remainder, and writes its receipt.

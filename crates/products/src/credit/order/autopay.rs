@@ -194,7 +194,7 @@ impl Draft<'_> {
     }
 
     /// Runs before the line's date moves on. The wallet pays what would be overdue tomorrow, even
-    /// if a silent bank may yet pay too.
+    /// if a silent bank may yet pay too. That money then goes to the wallet.
     pub(super) fn avert_arrears(&mut self) {
         let line = &self.body.line;
         let is_late = |(bill, _): (OpenBill, u64)| {
@@ -227,7 +227,9 @@ impl Draft<'_> {
             return true;
         }
         self.drop_lost_card();
-        let missing = owed.saturating_sub(self.collect_from(None, id, owed));
+        let collected = self.collect_from(None, id, owed);
+        self.replace_silent_repayments(collected);
+        let missing = owed.saturating_sub(collected);
         if missing > 0 && bill > self.body.autopay.missed_bill {
             self.body.autopay.missed_bill = bill;
             self.report(CreditEvent::AutopayMissed { bill, missing });

@@ -138,6 +138,22 @@ impl Draft<'_> {
         Ok(())
     }
 
+    /// Notes that autopay has taken this much from the wallet in place of repayments whose banks are silent. They
+    /// repay that much less if they arrive, so their money returns to the wallet.
+    pub(super) fn replace_silent_repayments(&mut self, mut collected: u64) {
+        if !self.body.line.has(Feature::ReplacedRepayments) {
+            return;
+        }
+        let now = self.now;
+        for pending in self.body.pending.iter_mut().filter(|it| !it.stops_clock(now)) {
+            if let Operation::Repay(_, amount, _) = &mut pending.operation {
+                let part = collected.min(*amount);
+                (*amount, collected) =
+                    (amount.saturating_sub(part), collected.saturating_sub(part));
+            }
+        }
+    }
+
     /// Books the confirmed activities whose date the line has reached.
     pub(super) fn book_confirmed(&mut self) {
         let today = self.body.line.today();
@@ -166,6 +182,17 @@ impl Draft<'_> {
     /// agreed, this falls back to a plain purchase, draw or repayment.
     fn outcome_of(&self, pending: &Pending) -> Result<Outcome, Rejection> {
         let Activity { amount, card, .. } = pending.activity;
+        if let Operation::Repay(funds, part, _) = pending.operation
+            && card.is_some()
+            && part < amount
+            && self.body.line.has(Feature::ReplacedRepayments)
+        {
+            let repaid = match part {
+                0 => self.body.line.repay_nothing(funds),
+                _ => self.preview(pending.operation)?,
+            };
+            return Ok(repaid.with_excess(funds, amount.saturating_sub(part)));
+        }
         let agreed = self.preview(pending.operation);
         if agreed.as_ref().is_ok_and(|outcome| outcome.debited(funds(card).source()) <= amount) {
             return agreed;

@@ -1,15 +1,22 @@
-//! Repayment plans: several dated repayments of one card, independent of its autopay.
+//! Repayment plans: several dated repayments of one card.
+//!
+//! An autopay of the card's bill yields to the plan. It waits for the entries before the due date,
+//! and pays what the bank then reports, so an entry that fails or is cancelled leaves nothing unpaid.
+//! It cannot wait for an entry on the due date, and deducts that instead.
 //!
 //! Invariant: an entry creates at most one repayment. It leaves [`EntryState::Scheduled`] in the step
 //! that creates it, and never returns. A new plan has only future times, so it cannot repeat an entry.
 
 use bincode::{Decode, Encode};
-use ledger::{Amount, Effect, Limit, Order, Present, Rejection, Report, Step, Time};
+use ledger::{Amount, Effect, Feature, Limit, Order, Present, Rejection, Report, Step, Time};
 
 use super::{CardAction, NewPlan};
 use crate::customer::counters::Origin;
+use crate::customer::cycle::may_have_run;
 use crate::customer::wallet::RequestDigest;
-use crate::customer::{Action, Body, CardId, TRIES_MAX, TRY_AGAIN_MS, Wanted, money};
+use crate::customer::{
+    Action, Autopay, Body, CardId, Part, TRIES_MAX, TRY_AGAIN_MS, Wanted, money,
+};
 use crate::event::EventKind;
 use crate::repayment::Kind;
 use crate::tables::Cards;
@@ -51,7 +58,7 @@ pub enum EntryState {
     /// Its repayment waits for a bank.
     UnderWay,
     Repaid,
-    /// Every attempt was rejected, for example for lack of funds.
+    /// Every attempt was rejected, for example for lack of funds, or it fell due before a restore.
     Missed,
     /// A bank declined its repayment.
     Declined,
@@ -125,6 +132,41 @@ impl Body {
         self.plans().iter().flat_map(|plan| &plan.entries).filter_map(PlanEntry::next).min()
     }
 
+    /// The entries that pay the same bill as an autopay.
+    fn entries_beside(&self, autopay: &Autopay, present: Present<'_>) -> &[PlanEntry] {
+        let yields = matches!(autopay.schedule.part, Part::Full | Part::Minimum)
+            && present.has(Feature::PlansBeforeAutopay);
+        let plan = self.plans().iter().find(|plan| yields && plan.card == autopay.card);
+        plan.map_or(&[], |plan| &plan.entries)
+    }
+
+    /// What becomes of a due autopay that must wait for the plan.
+    pub(in crate::customer) fn wait_for_plan(
+        &self,
+        autopay: Autopay,
+        present: Present<'_>,
+    ) -> Option<Autopay> {
+        let (entries, now) = (self.entries_beside(&autopay, present), present.now);
+        let until = match autopay.bill {
+            Some(bill) => bill.due.start().min(autopay.schedule.after(now).minus_ms(TRY_AGAIN_MS)),
+            // An entry that runs during the inquiry may be missing from the bank's answer.
+            None => now.plus_ms(TRY_AGAIN_MS),
+        };
+        let last = entries.iter().filter_map(PlanEntry::next).filter(|next| *next <= until).max();
+        if let Some(last) = last {
+            return Some(autopay.postponed(last.max(now).plus_ms(TRY_AGAIN_MS)));
+        }
+        entries.iter().any(|entry| entry.state == EntryState::UnderWay).then(|| autopay.tried(now))
+    }
+
+    /// What the plan has yet to pay of an autopay's bill, in minor units.
+    pub(in crate::customer) fn planned_part(&self, autopay: &Autopay, present: Present<'_>) -> u64 {
+        let Some(end) = autopay.bill.map(|bill| bill.due.plus_days(1).start()) else { return 0 };
+        let entries = self.entries_beside(autopay, present).iter();
+        let in_time = entries.filter(|entry| entry.next().is_some_and(|next| next < end));
+        in_time.map(|entry| entry.amount.minor()).fold(0, u64::saturating_add)
+    }
+
     /// The step for the entry that is due, if one is.
     pub(in crate::customer) fn run_plan(
         &mut self,
@@ -132,6 +174,11 @@ impl Body {
         present: Present<'_>,
     ) -> Option<Step> {
         let (id, from) = self.due_entry(present.now)?;
+        let entry = self.entry_mut(id)?;
+        if may_have_run(entry.next()?, present) {
+            entry.state = EntryState::Missed;
+            return Some(self.step().report(self.missed(id)));
+        }
         let EntryId { card, amount, .. } = id;
         let wanted = Wanted { kind: Kind::Repayment, card, from, amount, currency: order.currency };
         // A rejected attempt must not count against any limit.

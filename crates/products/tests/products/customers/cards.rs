@@ -1,6 +1,7 @@
 //! Holder verification, repayment plans, shared reminders and the index of risk decisions.
 
 use ledger::directory::LEVEL_2;
+use ledger::feature::{LEVEL_4, LEVEL_5};
 use ledger::{ChildScan, Direction, Feature, Request, RiskRecord, TenantId};
 use products::customer::wallet::WalletAction;
 use products::customer::{
@@ -240,6 +241,90 @@ fn a_plan_is_a_standing_authorization_that_can_be_revoked() {
     run.act(&Action::Wallet(WalletAction::Revoke(listed.id()))).unwrap();
     run.pass(DAY_MS);
     assert_eq!(run.has(), OPENING - 600);
+}
+
+/// A card with a plan, whose autopay of the full bill falls due in a minute.
+fn planned_beside_autopay(level: u32, entries: &[(u64, u64)]) -> Run {
+    let mut run = Run::new();
+    run.world.ledger.start_at_level(level).unwrap();
+    run.plan(None, entries).unwrap();
+    run.act(&Action::Autopay(CardId(1), Some(soon(run.world.at, Part::Full)))).unwrap();
+    run
+}
+
+impl Run {
+    /// Passes five minutes at a time, beside a bank that reports what is unpaid of a bill of 1,000. Its
+    /// report misses a payment of the same five minutes. Returns what the account has paid.
+    fn pass_beside_bank(&mut self, days: u64) -> u64 {
+        let due = BusinessDate::at(world::start()).plus_days(3);
+        for _ in 0..days * DAY_MS / (5 * MINUTE_MS) {
+            let owed = Bill { due, ..bill(1_000_u64.saturating_sub(OPENING - self.has())) };
+            self.pass(5 * MINUTE_MS - 1);
+            self.pass(1);
+            for order in std::mem::take(&mut self.repayments) {
+                self.hear(order, Word::Paid).unwrap();
+            }
+            if self.autopay().is_asking {
+                self.act(&Action::Owes(CardId(1), owed)).unwrap();
+            }
+        }
+        OPENING - self.has()
+    }
+}
+
+#[test]
+fn a_plan_and_autopay_together_pay_a_bill_once() {
+    let until_due = BusinessDate::at(world::start()).plus_days(3).start().0 - world::start().0;
+    let on_due_date = until_due + 60 * MINUTE_MS;
+    for entries in [
+        &[(DAY_MS, 600), (2 * DAY_MS, 400)][..],
+        &[(DAY_MS, 600)],
+        &[(MINUTE_MS, 600)],
+        &[(DAY_MS, 300), (on_due_date, 500)],
+    ] {
+        let planned: u64 = entries.iter().map(|(_, units)| units).sum();
+        let paid =
+            [LEVEL_4, LEVEL_5].map(|it| planned_beside_autopay(it, entries).pass_beside_bank(4));
+        assert_eq!(paid, [1_000 + planned, 1_000], "{entries:?}");
+    }
+}
+
+#[test]
+fn autopay_pays_the_part_of_a_cancelled_plan() {
+    let mut run = planned_beside_autopay(LEVEL_5, &[(2 * DAY_MS, 600)]);
+    assert_eq!(run.pass_beside_bank(1), 0);
+    run.on_card(CardAction::CancelPlan(CardId(1))).unwrap();
+    assert_eq!(run.pass_beside_bank(2), 1_000);
+}
+
+#[test]
+fn autopay_is_missed_while_the_bank_is_silent_about_a_planned_repayment() {
+    let mut run = planned_beside_autopay(LEVEL_5, &[(1, 600)]);
+    run.pass(1);
+    for _ in 0..TRIES_MAX {
+        run.pass(TRY_AGAIN_MS);
+        assert!(!run.autopay().is_asking);
+    }
+    let missed = run.count_events(0, |event| matches!(event, EventKind::AutopayMissed { .. }));
+    assert_eq!((missed, run.has()), (1, OPENING - 600));
+}
+
+#[test]
+fn what_fell_due_before_a_restore_is_reported_and_not_repaid_again() {
+    for (level, paid, missed) in [(LEVEL_4, 1_300, 0), (LEVEL_5, 400, 1)] {
+        let mut run = Run::new();
+        run.world.ledger.start_at_level(level).unwrap();
+        run.plan(None, &[(MINUTE_MS, 600), (2 * DAY_MS, 400)]).unwrap();
+        let schedule = soon(run.world.at, Part::Fixed(minor(300)));
+        run.act(&Action::Autopay(CardId(1), Some(schedule))).unwrap();
+        run.world.ledger.skip_to(run.world.at.plus_ms(DAY_MS).0 * 1_000);
+        for ms in [DAY_MS + 1, 1, 1, DAY_MS] {
+            run.pass(ms);
+        }
+        let autopays =
+            run.count_events(0, |event| matches!(event, EventKind::AutopayMissed { .. }));
+        assert_eq!((OPENING - run.has(), run.missed_entries(), autopays), (paid, missed, missed));
+    }
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use ledger::feature::LEVEL_4;
+use ledger::feature::{LEVEL_4, LEVEL_5};
 use ledger::{AccountKind, Authority, Command, FreezeScope, Rejection};
 use products::bank::Word;
 use products::credit::line::{Autopay, Status};
@@ -119,6 +119,30 @@ fn a_silent_bank_causes_no_default_and_its_late_money_goes_to_the_wallet() {
         assert_eq!((me.it.debt(), me.balance(me.wallets[0])), (0, price));
         Ok(())
     });
+}
+
+#[test]
+fn a_late_bank_repays_only_what_the_wallet_has_not_paid_in_its_place() {
+    for (level, lacking) in [(LEVEL_4, 0), (LEVEL_5, 0), (LEVEL_5, 5_000)] {
+        let (mut me, price) = billed(&mut Case { level, dice: Dice(1) }, CARD);
+        let (wallet, later_purchase) = (me.wallets[0], 7_000);
+        if lacking > 0 {
+            me.pay(wallet, me.shop, lacking);
+        }
+        me.buy(later_purchase);
+        me.wait(days_to_due(&me) + 7);
+        let owed = me.owed(me.it.line);
+        assert_eq!(me.balance(wallet), 0);
+        me.it.bank_says(Word::Paid);
+        let repaid = if level == LEVEL_4 { later_purchase } else { lacking };
+        assert_eq!((me.owed(me.it.line), me.balance(wallet)), (owed - repaid, price - repaid));
+
+        if (level, lacking) == (LEVEL_5, 0) {
+            let by_card = me.it.activities().into_iter().find(|it| it.card.is_some()).unwrap();
+            me.on(me.it.line, &Action::Bounce(by_card.id)).unwrap();
+            assert_eq!((me.owed(me.it.line), me.balance(wallet)), (owed, 0));
+        }
+    }
 }
 
 #[test]
