@@ -11,7 +11,7 @@ use crate::bad_row::{BadRow, ColumnName, shown};
 use crate::options::{DecimalMark, Delimiter, HiddenRows, TotalsRow};
 use crate::reader::{Format, NAME_THE_ENCODING, Table};
 use crate::record::{Record, is_scientific};
-use crate::totals::{Largest, is_label, mentions_a_total, names_a_total};
+use crate::totals::{Largest, Subtotals, is_label, mentions_a_total, names_a_total};
 
 /// Where a table has its payments.
 #[derive(Clone, Debug)]
@@ -62,7 +62,7 @@ impl Table<'_> {
         if survey.hidden_rows > 0 {
             detected.push_str(&format!(", hidden rows skipped: {}", survey.hidden_rows));
         }
-        let mut is_below_totals = false;
+        let (mut subtotals, mut is_below_totals) = (Subtotals::default(), false);
         self.rows(|record| {
             if survey.is_left_out(&record)? || is_below_totals && survey.is_note(&record) {
                 return Ok(());
@@ -92,11 +92,13 @@ impl Table<'_> {
             group_rows = group_rows.saturating_add(1);
             let payment = survey.payment(&record, value);
             largest.observe(&record, number, payment.is_ok());
+            subtotals.observe(record.row, number.unwrap_or_default());
             visit(&record, payment)
         })?;
         if may_have_totals
             && !columns.is_sum_checked
-            && let Some((row, cause)) = largest.suspect(columns.skips_bad_rows)
+            && let Some((row, cause)) =
+                largest.suspect(columns.skips_bad_rows).or_else(|| subtotals.suspect())
         {
             return Err(self.source.error_at(
                 row,

@@ -51,6 +51,45 @@ pub(crate) fn mentions_a_total(cell: &str) -> bool {
         || TOTAL_LABELS.iter().any(|label| !label.is_ascii() && folded.contains(label))
 }
 
+/// Notices a table that consists of groups, each followed by its sum, and perhaps a grand total.
+#[derive(Default)]
+pub(crate) struct Subtotals {
+    first_row: u64,
+    count: u64,
+    sum: Decimal,
+    /// Sums of two rows, such as 10 + 10 = 20, are likely to be chance.
+    has_long_group: bool,
+    /// The rows since the last subtotal, and their sum.
+    open_rows: u64,
+    open_sum: Decimal,
+}
+
+impl Subtotals {
+    pub(crate) fn observe(&mut self, row: u64, value: Decimal) {
+        if self.open_rows < 2 || value != self.open_sum {
+            self.open_rows = self.open_rows.saturating_add(1);
+            self.open_sum = self.open_sum.saturating_add(value);
+            return;
+        }
+        if self.count == 0 {
+            self.first_row = row;
+        }
+        self.count = self.count.saturating_add(1);
+        self.sum = self.sum.saturating_add(value);
+        self.has_long_group |= self.open_rows > 2;
+        (self.open_rows, self.open_sum) = (0, Decimal::ZERO);
+    }
+
+    /// The first subtotal, and why it looks like one.
+    pub(crate) fn suspect(&self) -> Option<(u64, &'static str)> {
+        let is_whole = self.open_rows == 0 || self.open_rows == 1 && self.open_sum == self.sum;
+        (self.count > 1 && self.has_long_group && is_whole).then_some((
+            self.first_row,
+            "this row and later ones are subtotals of the rows above them, but are filled in like payments",
+        ))
+    }
+}
+
 /// Compares the largest payment with the other rows. Sorting can move a total anywhere, but it stays the largest.
 #[derive(Default)]
 pub(crate) struct Largest {

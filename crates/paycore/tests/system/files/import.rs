@@ -77,6 +77,11 @@ fn a_doubtful_file_stops_with_its_row_and_the_remedy() {
         ("t,a,1\nt,Sales Total,1\nt,b,5", ["row 3", "SUBTOTAL"]),
         ("t,a,1\nt,销售部 汇总,1\nt,b,5", ["row 3", "SUBTOTAL"]),
         ("t,a,1\nt,b,2\nt,Total for sales,3\nt,c,5", ["row 4", "SUBTOTAL"]),
+        ("t,a,1\nt,b,2\nt,c,4\nt,east,7\nt,d,3\nt,e,5\nt,west,8", ["row 5", "subtotals"]),
+        (
+            "t,a,1\nt,b,2\nt,east,3\nt,c,4\nt,d,3\nt,e,5\nt,west,12\nt,all,15",
+            ["row 4", "subtotals"],
+        ),
         ("t,007,1\nt,7,2", ["row 3", "`007` in row 2"]),
         ("t,6.22202E+18,1", ["column B", "rounded"]),
         ("t,??,1", ["column B", "characters were lost"]),
@@ -92,6 +97,8 @@ fn a_doubtful_file_stops_with_its_row_and_the_remedy() {
     home.fails(IMPORT, 2, &["both column C", "column D"]);
     home.write("in.csv", "from,to,amount\nt,Total Energy,1\nt,Ada Sum,2\n");
     assert_eq!(home.import(""), [300, 0]);
+    home.write("in.csv", "from,to,amount\nt,a,1\nt,b,2\nt,c,4\nt,d,7\nt,e,3\nt,f,5\nt,g,9\n");
+    assert_eq!(home.import(""), [3_100, 0]);
     home.write("in.csv", gb18030("from;to;amount\nt;谢强;2,500\n"));
     assert_eq!(home.import("--encoding gbk --decimal point"), [250_000, 0]);
     home.fails(&format!("{IMPORT} --encoding utf-8 --decimal point"), 2, &["read other payments"]);
