@@ -1,8 +1,9 @@
 //! Looks for rows that an import paid at feature level 1, or with the first release.
 //!
 //! Such an import's keys depend on the bytes of a file that is gone, so only the payers' statements
-//! show what it paid. A match may also be an unrelated payment. This check therefore stops only
-//! `--skip-paid`, which promises to leave paid rows out.
+//! show what it paid. If the map opens accounts, a match proves that the namespace had such an
+//! import, and stops the run. Between existing accounts a match may be an unrelated payment, so it
+//! stops only `--skip-paid`, which promises to leave paid rows out.
 
 use std::collections::{BTreeSet, HashSet};
 
@@ -59,7 +60,7 @@ impl Import {
             "{} rows, from row {first} on, equal earlier payments that this namespace has no record of, as from an import at feature level 1",
             lines.len()
         );
-        if self.job.on_paid != OnPaid::Skip {
+        if self.job.on_paid != OnPaid::Skip && !self.map.opens_accounts() {
             self.screen.warn(format_args!("{cause}; they are paid as new rows"));
             return Ok(());
         }
@@ -70,7 +71,7 @@ impl Import {
         self.report.end()?;
         Err(self.source.error(
             format!("{cause}; nothing was paid now"),
-            "compare the file with `paycore statement`, remove the paid rows, and import the rest without --skip-paid",
+            "compare the file with `paycore statement`, and remove the paid rows; if all rows are new payments, use --pay-again LABEL",
         ))
     }
 }

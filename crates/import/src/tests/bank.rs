@@ -39,6 +39,8 @@ pub(super) struct Bank {
     ledger: RefCell<Ledger>,
     bookmarks: RefCell<BTreeMap<String, Bookmark>>,
     pub(super) annotations: RefCell<BTreeMap<TransferId, Annotation>>,
+    /// Feature level 1 has none.
+    pub(super) has_bookmarks: Cell<bool>,
     calls: Cell<usize>,
     mood: Box<dyn Fn(usize) -> Mood>,
 }
@@ -50,6 +52,7 @@ impl Bank {
             ledger: RefCell::new(Ledger::new(books)),
             bookmarks: RefCell::default(),
             annotations: RefCell::default(),
+            has_bookmarks: Cell::new(true),
             calls: Cell::new(0),
             mood: Box::new(mood),
         }
@@ -164,10 +167,12 @@ impl History for Bank {
 
     async fn debits(
         &self,
-        _: AccountId,
-        _: Option<Time>,
+        payer: AccountId,
+        until: Option<Time>,
     ) -> Result<Vec<(AccountId, u64)>, Failure> {
-        Ok(Vec::new())
+        let mut postings = self.ledger.borrow().postings(&payer, None, usize::MAX);
+        postings.retain(|it| !it.key.is_credit() && until.is_none_or(|until| it.at < until));
+        Ok(postings.iter().map(|it| (it.counter, it.amount)).collect())
     }
 
     async fn meaning(&self, aliases: &Aliases, name: &str) -> Result<Meaning, Failure> {
@@ -179,6 +184,9 @@ impl History for Bank {
     }
 
     async fn write(&self, name: &str, content: &str) -> Result<Written, Failure> {
+        if !self.has_bookmarks.get() {
+            return Ok(Written::Unsupported);
+        }
         let bookmark = Bookmark { content: content.to_owned(), at: self.ledger.borrow().now() };
         let is_same =
             self.bookmarks.borrow_mut().entry(name.to_owned()).or_insert(bookmark).content
