@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::cluster::{Cluster, Command, Outcome, Sdk};
 use crate::day::Day;
 use crate::profile::{Profile, Resolve};
-use crate::text::{clip, digest};
+use crate::text::{clip, digest, squeeze};
 
 /// Enough to fill log entries, and far below the limit of one account.
 const CALLS_IN_FLIGHT: usize = 64;
@@ -55,14 +55,38 @@ impl Mirror {
             return Err(Failure::config(cause)
                 .with_hint("open one with `paycore account open --kind external`"));
         }
-        Ok(Self {
+        let mirror = Self {
             id,
             currency: account.currency,
             log_index: account.position.index,
             now: client.clock().await?.time,
             closed_through: client.closed_through().await?.map(Day::from),
             cluster: Box::new(Sdk { client, mirror: id, currency: account.currency }),
-        })
+        };
+        mirror.claim_numbers(profile, resolve).await?;
+        Ok(mirror)
+    }
+
+    /// Another mirror for the same bank account would know none of its bookings and payouts, and would repeat them all.
+    async fn claim_numbers(&self, profile: &Profile, resolve: Resolve<'_>) -> Result<(), Failure> {
+        let former = profile.former_mirror.as_deref().map(resolve).transpose()?;
+        for number in profile.numbers() {
+            let name = format!("bank/number/{}/{}", self.currency, digest(&squeeze(number)));
+            if self.cluster.create_bookmark(&name, &self.id.to_string()).await? {
+                continue;
+            }
+            let first = self.cluster.bookmark(&name).await?.ok_or_else(|| damaged(&name))?;
+            if former.is_none_or(|former| former.to_string() != first) {
+                let cause = format!(
+                    "mirror: the bank account {number} has its records under {first}; `{}` would book its files and pay its payouts again",
+                    profile.mirror
+                );
+                return Err(Failure::config(cause).with_hint(format!(
+                    "set mirror = \"{first}\"; to start afresh with later files only, add former_mirror = \"{first}\""
+                )));
+            }
+        }
+        Ok(())
     }
 
     pub(crate) fn today(&self) -> Day {

@@ -15,6 +15,8 @@ use crate::wording::Presence;
 #[serde(deny_unknown_fields)]
 pub struct Profile {
     pub(crate) mirror: String,
+    /// The bank account's first mirror, if the user means to leave its records behind.
+    pub(crate) former_mirror: Option<String>,
     pub(crate) number: String,
     #[serde(default)]
     other_numbers: Vec<String>,
@@ -78,13 +80,14 @@ impl Profile {
         Ok(profile)
     }
 
+    pub(crate) fn numbers(&self) -> impl Iterator<Item = &String> {
+        self.other_numbers.iter().chain([&self.number])
+    }
+
     pub(crate) fn owns(&self, statement: &Statement) -> bool {
         // MT940 may append the currency to the number.
         let bare = |it: &str| squeeze(it).trim_end_matches(statement.currency.code()).to_owned();
-        self.other_numbers
-            .iter()
-            .chain([&self.number])
-            .any(|it| bare(it) == bare(&statement.account))
+        self.numbers().any(|it| bare(it) == bare(&statement.account))
     }
 
     /// The rules with a condition that an entry meets or may meet.

@@ -1,7 +1,7 @@
 //! Matching entries with the books, and booking them by rules.
 
-use super::model::{camt053, camt054, entry, mt940};
-use super::tenant::Tenant;
+use super::model::{IBAN, camt053, camt054, entry, mt940};
+use super::tenant::{RULES, Tenant};
 
 #[test]
 fn differences_are_listed_until_they_are_resolved() {
@@ -65,4 +65,24 @@ fn no_rule_books_what_may_have_been_booked_by_hand() {
     let mixed_up = camt053(30, &[entry(3, 8, "INV-1", ""), entry(3, 7, "INV-2", "")]);
     let report = tenant.reconcile(&[&batch, &mixed_up], &["different", "ambiguous"]);
     assert_eq!([&report["matched"], &report["booked"]], [2, 0]);
+}
+
+#[test]
+fn a_second_mirror_for_a_bank_account_is_refused_until_it_names_the_first() {
+    let tenant = Tenant::new();
+    let file = camt053(0, &[entry(3, 10, "", "C-1")]);
+    tenant.reconcile(&[&file], &[]);
+    tenant.0.json("account limit acc_bank 100");
+    tenant.0.json("account open --currency EUR --kind external --limit 100 --alias acc_second");
+    let profile = format!("mirror = 'acc_second'\nnumber = '{IBAN}'\n{RULES}");
+    tenant.write("bank.toml", &profile);
+    for words in [tenant.reconciling(&[&file]), tenant.paying(4, "1,acc_near,5")] {
+        let (code, _, err) = tenant.0.run(&words);
+        assert!(code == 78 && err.contains("former_mirror"), "{words}: {err}");
+    }
+    assert_eq!(tenant.balance("acc_near"), [10, 0]);
+
+    tenant.write("bank.toml", &format!("former_mirror = 'acc_bank'\n{profile}"));
+    tenant.reconcile(&[&camt053(0, &[entry(4, 7, "", "C-1")])], &[]);
+    assert_eq!(tenant.balance("acc_second"), [-7, 0]);
 }
