@@ -26,7 +26,7 @@ use futures::TryStreamExt as _;
 
 use crate::history::{
     AccountSeen, Answer, Call, Done, End, EnvelopeSeen, HoldSeen, HoldStage, LARGE_MERCHANT,
-    LineKind, ReadAllResult, Refusal, Share, StatementLine,
+    LineKind, NoEffect, ReadAllResult, Share, StatementLine,
 };
 use crate::workload::SIGNER;
 
@@ -258,13 +258,13 @@ fn failed(error: &Error, is_change: bool) -> End {
     let code = error.code().map_or_else(|| "no_answer".to_owned(), str::to_lowercase);
     let refusal = match error {
         Error::Rejected { replayed, .. } => {
-            Refusal { rejected: is_change, replayed: *replayed, left: limits::left(error) }
+            NoEffect { rejected: is_change, replayed: *replayed, left: limits::left(error) }
         }
         Error::NotProposed { .. }
         | Error::NotConnected { .. }
         | Error::Unknown { .. }
         | Error::Refused { .. }
-        | Error::Unreadable(_) => Refusal::default(),
+        | Error::Unreadable(_) => NoEffect::default(),
     };
     End::Fail(refusal, code)
 }

@@ -29,7 +29,7 @@ use anyhow::Context;
 
 pub(crate) use call::{Call, Leg, Route};
 pub(crate) use event::{
-    Answer, Event, FaultWindow, JournalLine, Limits, Meta, Refusal, Trader, TraderKind,
+    Answer, Event, FaultWindow, JournalLine, Limits, Meta, NoEffect, Trader, TraderKind,
 };
 pub(crate) use seen::{
     AccountSeen, BankLine, ChargeSeen, ChargeStage, CustomerSeen, Done, EnvelopeSeen, FeedLine,
@@ -70,7 +70,7 @@ pub(crate) const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 pub(crate) enum End {
     Ok(Answer),
     /// The call had no effect. The string is the error code.
-    Fail(Refusal, String),
+    Fail(NoEffect, String),
     /// The outcome is unknown.
     Info,
 }
@@ -149,7 +149,7 @@ impl Op {
     /// The code of the ledger's rejection, in lower case.
     pub(crate) fn rejection(&self) -> Option<&str> {
         match &self.end {
-            End::Fail(Refusal { rejected: true, .. }, code) => Some(code),
+            End::Fail(NoEffect { rejected: true, .. }, code) => Some(code),
             End::Fail(..) | End::Ok(_) | End::Info => None,
         }
     }

@@ -20,7 +20,7 @@ use tokio::time::Instant;
 
 use crate::caller::{self, Book};
 use crate::checkers::DIED;
-use crate::history::{Call, End, Event, Meta, Refusal};
+use crate::history::{Call, End, Event, Meta, NoEffect};
 use crate::hosts::cluster::{Cluster, Plan};
 use crate::hosts::disks;
 use crate::hosts::net::Net;
@@ -480,7 +480,7 @@ impl Shared {
                     process = self.fresh_process();
                     gateway = gateway.saturating_add(1);
                 }
-                End::Fail(Refusal { rejected: false, .. }, code) => {
+                End::Fail(NoEffect { rejected: false, .. }, code) => {
                     if is_copy {
                         unanswered = Some(call);
                     } else if !cannot_be_looked_up(&call) {

@@ -194,7 +194,7 @@ fn never_bit(history: &History) -> impl Iterator<Item = String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::history::{Done, Event, FaultWindow, Meta, Refusal, STOPPED};
+    use crate::history::{Done, Event, FaultWindow, Meta, NoEffect, STOPPED};
     use crate::report::{Ending, results};
 
     #[test]
@@ -244,7 +244,7 @@ mod tests {
         let mut history = History { meta, ..History::default() };
         assert_eq!(reasons(&history).len(), 3, "no writes, no transfers, no pictures");
         let call = Call::Transfer { id: "t".into(), from: "a".into(), to: "b".into(), amount: 1 };
-        let end = End::Fail(Refusal::default(), "no_leader".into());
+        let end = End::Fail(NoEffect::default(), "no_leader".into());
         let op = Op { process: 0, call, began: 0, ended: 1, end, index: 0 };
         history.ops = vec![op; 200];
         assert!(reasons(&history)[0].contains("only 0"));

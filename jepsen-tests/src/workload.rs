@@ -724,7 +724,7 @@ pub(crate) fn kinds(workloads: &[Workload]) -> Vec<&'static str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::history::{Answer, Done, Refusal};
+    use crate::history::{Answer, Done, NoEffect};
 
     #[test]
     fn the_same_seed_gives_the_same_calls() {
@@ -736,7 +736,7 @@ mod tests {
                 let call = generator.next();
                 let done = Done { transfer: "tr_0-0-0".into(), replayed: false };
                 let is_late = matches!(call, Call::Grab { .. }) && calls.len() % 8 == 0;
-                let late = End::Fail(Refusal::default(), "envelope_empty".into());
+                let late = End::Fail(NoEffect::default(), "envelope_empty".into());
                 generator.learn(&call, &if is_late { late } else { End::Ok(Answer::Hold(done)) });
                 calls.push(call);
             }

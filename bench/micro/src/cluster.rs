@@ -6,7 +6,7 @@ use ledger::directory::{Name, Record};
 use ledger::privacy::Secret;
 use ledger::{
     AccountId, AccountKind, Batch, Books, Command, Currency, Decided, Key, LEVEL_MAX, Ledger,
-    Request, Said, Shards, Slot, TenantId, Time,
+    Request, RequestResult, Shards, Slot, TenantId, Time,
 };
 use ledger::{AuditEntry, GroupEntry, GroupId, Participant};
 use products::Business;
@@ -93,7 +93,10 @@ impl Cluster {
             let own: Vec<_> = requests.iter().filter(|it| home(it) == shard).cloned().collect();
             for batch in own.chunks(batch_len) {
                 let decided = self.apply(shard, batch.to_vec());
-                add(&mut self.tally.local, decided.answers.iter().filter_map(Said::now).count());
+                add(
+                    &mut self.tally.local,
+                    decided.answers.iter().filter_map(RequestResult::now).count(),
+                );
                 self.deliver_all();
             }
         }
@@ -169,7 +172,7 @@ impl Cluster {
         let entry = batch.encode().expect("short records");
         let mut apply = || apply_entry(ledger, &entry);
         let decided = if is_counting { count(apply) } else { apply() };
-        for answer in decided.answers.iter().filter_map(Said::now) {
+        for answer in decided.answers.iter().filter_map(RequestResult::now) {
             assert!(answer.outcome.is_ok() && !answer.replayed, "{answer:?}");
         }
         assert_eq!(decided.finals.iter().find(|(_, outcome)| outcome.is_err()), None);

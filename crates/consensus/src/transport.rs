@@ -126,8 +126,8 @@ impl Lane {
 pub(crate) enum Kind {
     /// A reply. Its content depends on the request.
     Answer,
-    /// A reply that carries a [`Refusal`].
-    Refusal,
+    /// A reply that carries a [`PeerRefusal`].
+    PeerRefusal,
     /// Entries within a session. Replies come in order, and the session ends with the first
     /// rejected request.
     Append,
@@ -168,7 +168,7 @@ pub(crate) enum Kind {
 impl Kind {
     const ALL: [Self; 20] = [
         Self::Answer,
-        Self::Refusal,
+        Self::PeerRefusal,
         Self::Append,
         Self::Heartbeat,
         Self::Vote,
@@ -192,7 +192,7 @@ impl Kind {
     const fn number(self) -> u32 {
         match self {
             Self::Answer => 1,
-            Self::Refusal => 2,
+            Self::PeerRefusal => 2,
             Self::Append => 3,
             Self::Heartbeat => 4,
             Self::Vote => 5,
@@ -227,10 +227,10 @@ impl Message {
     }
 
     /// The reply to a request.
-    fn answer(group: u32, request: u64, answer: Result<Bytes, Refusal>) -> Self {
+    fn answer(group: u32, request: u64, answer: Result<Bytes, PeerRefusal>) -> Self {
         let (kind, head) = match answer {
             Ok(head) => (Kind::Answer, head),
-            Err(refusal) => (Kind::Refusal, Bytes::copy_from_slice(&[refusal.number()])),
+            Err(refusal) => (Kind::PeerRefusal, Bytes::copy_from_slice(&[refusal.number()])),
         };
         let (bodies, acked) = (Vec::new(), Bytes::new());
         Self { group, request, kind: kind.number(), head, bodies, acked }
@@ -248,7 +248,7 @@ impl Message {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum Refusal {
+pub(crate) enum PeerRefusal {
     /// The peer has not started, has no replica of the group, or is stopping.
     #[error("the group is not running on the peer")]
     NotRunning,
@@ -262,7 +262,7 @@ pub(crate) enum Refusal {
     Drained,
 }
 
-impl Refusal {
+impl PeerRefusal {
     const ALL: [Self; 4] = [Self::NotRunning, Self::Unreadable, Self::OutOfStep, Self::Drained];
 
     const fn number(self) -> u8 {

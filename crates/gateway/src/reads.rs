@@ -48,7 +48,7 @@ use wire::proto::cluster::{
     PendingBucket, ReadReply, ReadRequest, StatementPage, StatementQuestion, UnclaimedQuestion,
 };
 use wire::proto::v1;
-use wire::status::Said;
+use wire::status::DecodedStatus;
 use wire::{EnvelopeView, Failure, status};
 
 use self::batcher::{Batcher, Class};
@@ -705,7 +705,7 @@ impl Reads {
             Ok(Err(status)) => status,
             Err(_) => return Err(Miss::Failed(Failure::DeadlinePassed)),
         };
-        let said = Said::read(&status);
+        let said = DecodedStatus::read(&status);
         match said.failure() {
             Some(Failure::NoLeader) => Err(Miss::NotLeader(said.leader())),
             Some(Failure::DeadlinePassed) if needs_archive(&status) => Err(Miss::ArchiveSlow),
@@ -731,8 +731,8 @@ impl Reads {
                 | Failure::InvalidRecord,
             ) => Err(Miss::Final(Box::new(status))),
             None => match said {
-                Said::Coded { .. } => Err(Miss::Final(Box::new(status))),
-                Said::NotConnected { .. } | Said::Foreign { .. } => {
+                DecodedStatus::Coded { .. } => Err(Miss::Final(Box::new(status))),
+                DecodedStatus::NotConnected { .. } | DecodedStatus::Foreign { .. } => {
                     Err(Miss::Failed(Failure::NoLeader))
                 }
             },
@@ -751,7 +751,7 @@ enum Miss {
 /// Whether a read failed because the archive is away, or too slow.
 pub(crate) fn needs_archive(status: &Status) -> bool {
     status.message().ends_with(status::ARCHIVE_SLOW)
-        || Said::read(status).failure() == Some(Failure::ArchiveUnavailable)
+        || DecodedStatus::read(status).failure() == Some(Failure::ArchiveUnavailable)
 }
 
 /// A random replica. The draw comes from the runtime, so that a simulator seed repeats it.

@@ -59,7 +59,7 @@ mod tests {
     use tokio::sync::mpsc;
     use tokio::time::timeout;
     use tokio_stream::wrappers::UnboundedReceiverStream;
-    use wire::status::Said;
+    use wire::status::DecodedStatus;
 
     use super::*;
 
@@ -77,6 +77,6 @@ mod tests {
         // tonic polls until nothing more is ready before it tries to send.
         assert!(futures::poll!(messages.next()).is_pending());
         timeout(Duration::from_secs(66), source.closed()).await.unwrap();
-        assert!(Said::read(&messages.next().await.unwrap().unwrap_err()).is_unknown());
+        assert!(DecodedStatus::read(&messages.next().await.unwrap().unwrap_err()).is_unknown());
     }
 }

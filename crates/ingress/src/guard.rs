@@ -20,7 +20,7 @@ use transcode::{
 use wire::catalogue::Kind;
 use wire::convert::{Forbidden, Refusal};
 use wire::proto::v1::{self, AccessRule};
-use wire::status::{self, Said};
+use wire::status::{self, DecodedStatus};
 
 use crate::dispatch::Services;
 use crate::in_process::{frame, message_of, unframe};
@@ -263,8 +263,8 @@ async fn filter(
 
 /// A rejection's message and metadata can reveal another account's balance or limit.
 fn without_details(rule: &AccessRule, status: Status) -> Status {
-    match Said::read(&status) {
-        Said::Coded { entry, metadata, .. }
+    match DecodedStatus::read(&status) {
+        DecodedStatus::Coded { entry, metadata, .. }
             if rule.hides_rejection_details && entry.kind == Kind::Rejection =>
         {
             status::rejected(v1::Rejected {
@@ -274,6 +274,8 @@ fn without_details(rule: &AccessRule, status: Status) -> Status {
                 ..v1::Rejected::default()
             })
         }
-        Said::Coded { .. } | Said::NotConnected { .. } | Said::Foreign { .. } => status,
+        DecodedStatus::Coded { .. }
+        | DecodedStatus::NotConnected { .. }
+        | DecodedStatus::Foreign { .. } => status,
     }
 }

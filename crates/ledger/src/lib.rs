@@ -160,7 +160,7 @@ pub use protocol::message::two_phase::TransactionMessage;
 pub use protocol::message::{
     Annotated, BucketFreeze, Message, Numbered, OrderMessage, StoredAnnotation,
 };
-pub use protocol::outcome::{Answer, Decided, Outcome, Posted, Revocation, Said};
+pub use protocol::outcome::{Answer, Decided, Outcome, Posted, RequestResult, Revocation};
 pub use protocol::rejection::cause::{LegCause, Refusal};
 pub use protocol::rejection::{Rejection, ReleasedRejection};
 pub use protocol::setting::Setting;

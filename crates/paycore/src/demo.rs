@@ -35,7 +35,7 @@ use wire::proto::cluster::{ReadRequest, ReplicaStatus, StatusQuestion};
 use wire::proto::v1::directory_client::DirectoryClient;
 use wire::proto::v1::payments_client::PaymentsClient;
 use wire::proto::v1::{Alias, Money, OpenAccountRequest, PutAliasRequest};
-use wire::status::Said;
+use wire::status::DecodedStatus;
 
 use app::Invocation;
 use app::config::{Topology, Trace};
@@ -501,7 +501,7 @@ async fn open_accounts(topology: &Topology) -> Result<(), Failure> {
     };
     let [first, ..] = ACCOUNTS;
     let is_released = payments.open_account(request(first)).await.is_err_and(|status| {
-        matches!(Said::read(&status), Said::Coded { entry, .. } if entry.code == "KEY_REUSED")
+        matches!(DecodedStatus::read(&status), DecodedStatus::Coded { entry, .. } if entry.code == "KEY_REUSED")
     });
     let accounts = if is_released { RELEASED_ACCOUNTS.as_slice() } else { ACCOUNTS.as_slice() };
     for &(alias, opening) in accounts {

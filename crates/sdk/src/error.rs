@@ -8,7 +8,7 @@ use wire::catalogue::{self, Kind};
 use wire::convert::FieldViolation;
 use wire::proto::v1;
 use wire::split::ReturnedSplit;
-use wire::status::Said;
+use wire::status::DecodedStatus;
 
 use crate::connections::was_turned_away;
 
@@ -174,16 +174,16 @@ impl Error {
     }
 
     pub(crate) fn of_status(status: &Status) -> Self {
-        let said = Said::read(status);
+        let said = DecodedStatus::read(status);
         let (entry, message, metadata, violations, retry_after) = match said {
-            Said::Coded { entry, message, metadata, violations, retry_after } => {
+            DecodedStatus::Coded { entry, message, metadata, violations, retry_after } => {
                 (entry, message, metadata, violations, retry_after)
             }
-            Said::NotConnected { message } => return Self::NotConnected { message },
-            Said::Foreign { message } if was_turned_away(status) => {
+            DecodedStatus::NotConnected { message } => return Self::NotConnected { message },
+            DecodedStatus::Foreign { message } if was_turned_away(status) => {
                 return Self::NotConnected { message };
             }
-            Said::Foreign { message } => return Self::Unknown { message },
+            DecodedStatus::Foreign { message } => return Self::Unknown { message },
         };
         let code = entry.code.to_owned();
         match entry.kind {

@@ -7,7 +7,7 @@ use wire::convert::{
     hold_id, named_card, offer_id, repayment_id,
 };
 use wire::proto::v1;
-use wire::proto::v1::outcome::Result as Said;
+use wire::proto::v1::outcome::Result as OutcomeResult;
 
 use crate::error::Error;
 
@@ -67,9 +67,9 @@ impl Posted {
     /// Converts one outcome of a batch or a frame.
     pub(crate) fn of_outcome(outcome: &v1::Outcome) -> Result<Self, Error> {
         match &outcome.result {
-            Some(Said::Posted(posted)) => Self::read(posted),
-            Some(Said::Rejected(rejected)) => Err(Error::of_rejected(rejected)),
-            Some(Said::Failed(failed)) => Err(Error::of_failed(failed)),
+            Some(OutcomeResult::Posted(posted)) => Self::read(posted),
+            Some(OutcomeResult::Rejected(rejected)) => Err(Error::of_rejected(rejected)),
+            Some(OutcomeResult::Failed(failed)) => Err(Error::of_failed(failed)),
             None => Err(Error::Unknown { message: "an outcome came without a result".to_owned() }),
         }
     }

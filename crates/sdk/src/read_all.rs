@@ -131,24 +131,24 @@ fn overdrafts(message: &v1::ReadAllResponse) -> BTreeMap<AccountId, Overdraft> {
 
 impl Piece {
     fn read(message: &v1::ReadAllResponse) -> Option<Self> {
-        use v1::read_all_response::Piece as Said;
+        use v1::read_all_response::Piece as WirePiece;
         match message.piece.as_ref()? {
-            Said::Accounts(v1::ReadAllAccounts { shard, accounts }) => {
+            WirePiece::Accounts(v1::ReadAllAccounts { shard, accounts }) => {
                 let read = |found: &v1::TenantAccount| {
                     Found::of(*shard, found.tenant, Account::read(found.account.as_ref()?)?)
                 };
                 accounts.iter().map(read).collect::<Option<_>>().map(Self::Accounts)
             }
-            Said::Holds(v1::ReadAllHolds { shard, holds }) => {
+            WirePiece::Holds(v1::ReadAllHolds { shard, holds }) => {
                 let read = |found: &v1::TenantHold| {
                     Found::of(*shard, found.tenant, Hold::read(found.hold.as_ref()?)?)
                 };
                 holds.iter().map(read).collect::<Option<_>>().map(Self::Holds)
             }
-            Said::Channels(v1::ReadAllChannels { channels }) => {
+            WirePiece::Channels(v1::ReadAllChannels { channels }) => {
                 channels.iter().map(ChannelMoney::read).collect::<Option<_>>().map(Self::Channels)
             }
-            Said::Summary(v1::ReadAllSummary { accounts, holds, audit }) => {
+            WirePiece::Summary(v1::ReadAllSummary { accounts, holds, audit }) => {
                 let audit = Audit::read(audit.as_ref()?)?;
                 Some(Self::Summary(Summary { accounts: *accounts, holds: *holds, audit }))
             }

@@ -51,12 +51,12 @@ struct Question<'a> {
 
 #[derive(Debug, Deserialize)]
 struct Answer {
-    verdicts: Vec<Said>,
+    verdicts: Vec<EngineAnswer>,
 }
 
 #[derive(Debug, Deserialize)]
 #[serde(untagged)]
-enum Said {
+enum EngineAnswer {
     Verdict(Verdict),
     Unknown(IgnoredAny),
 }
@@ -242,14 +242,15 @@ impl Http {
         let body = read_body(response.map_err(cause)?, RESPONSE_BYTES_MAX).await?;
         let Answer { verdicts } = serde_json::from_slice(&body)?;
         ensure!(verdicts.len() == count, "{} verdicts on {count} payments", verdicts.len());
-        let unknown = verdicts.iter().filter(|said| matches!(said, Said::Unknown(_))).count();
+        let unknown =
+            verdicts.iter().filter(|said| matches!(said, EngineAnswer::Unknown(_))).count();
         if unknown > 0 {
             let (why, otherwise) = ("an unknown verdict", self.otherwise);
             tracing::warn!(why, payments = unknown, ?otherwise, "no verdict from the risk engine");
         }
         let verdict = |said| match said {
-            Said::Verdict(verdict) => verdict,
-            Said::Unknown(IgnoredAny) => self.otherwise,
+            EngineAnswer::Verdict(verdict) => verdict,
+            EngineAnswer::Unknown(IgnoredAny) => self.otherwise,
         };
         Ok(verdicts.into_iter().map(verdict).collect())
     }

@@ -23,8 +23,8 @@ use group_commit::{GroupCommit, Lane, Priority, Refused, Ticket, Weight};
 use ledger::batch::{get_record, records};
 use ledger::directory::TABLES_AGE_MS_MAX;
 use ledger::{
-    Answer, Decided, Feature, GroupId, KEY_SKEW_MS, Key, Operation, Outcome, Request, Said,
-    ScopedKey, Shards, Slot, Time,
+    Answer, Decided, Feature, GroupId, KEY_SKEW_MS, Key, Operation, Outcome, Request,
+    RequestResult, ScopedKey, Shards, Slot, Time,
 };
 use wire::{Failure, Reply};
 
@@ -311,19 +311,21 @@ impl<A: AccountActor> LeaderState<A> {
         &mut self,
         requests: Requests,
         run: &[u8],
-        answers: &mut impl Iterator<Item = (Said, u32)>,
+        answers: &mut impl Iterator<Item = (RequestResult, u32)>,
     ) {
         self.outgoing.end(&requests.away);
         for (place, (key, waiter)) in requests.keys.iter().zip(requests.waiters).enumerate() {
             match answers.next().expect("one answer for each request") {
-                (Said::Now(answer), share) => self.land(key, waiter, Reply::of(answer, share)),
-                (Said::Later { replayed }, _) => self.wait(key, (waiter, replayed)),
-                (Said::NeedsOriginal, _) => self.await_original(waiter, run, place),
+                (RequestResult::Now(answer), share) => {
+                    self.land(key, waiter, Reply::of(answer, share))
+                }
+                (RequestResult::Later { replayed }, _) => self.wait(key, (waiter, replayed)),
+                (RequestResult::NeedsOriginal, _) => self.await_original(waiter, run, place),
             }
         }
     }
 
-    fn cross_shard_batch_landed(&mut self, answers: impl Iterator<Item = (Said, u32)>) {
+    fn cross_shard_batch_landed(&mut self, answers: impl Iterator<Item = (RequestResult, u32)>) {
         for answer in answers.filter_map(|(said, _)| said.now()) {
             // A duplicate message does not count as an idempotency hit.
             let answer = Answer { replayed: false, ..answer };
@@ -647,7 +649,7 @@ impl<A: AccountActor> LeaderState<A> {
 }
 
 /// Each request's result, with its envelope share or 0.
-fn said(decided: &Decided) -> impl Iterator<Item = (Said, u32)> {
+fn said(decided: &Decided) -> impl Iterator<Item = (RequestResult, u32)> {
     let mut shares = decided.shares.iter().peekable();
     decided.answers.iter().zip(0_u16..).map(move |(said, position)| {
         let share = shares.next_if(|(at, _)| *at == position).map_or(0, |(_, share)| *share);

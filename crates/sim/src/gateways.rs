@@ -26,7 +26,7 @@ use wire::{Failure, Reply, status};
 use crate::cluster::Cluster;
 use crate::draw::Draw;
 use crate::host::address;
-use crate::lines::{ClientEnd, GatewayEnd, LINE_MAX, Lines, Said};
+use crate::lines::{ClientEnd, GatewayEnd, LINE_MAX, LineReply, Lines};
 use crate::oracle::Oracle;
 use crate::overload;
 use crate::rng::Rng;
@@ -222,7 +222,7 @@ impl Gateways {
         &self,
         id: u64,
         frames: mpsc::Receiver<SessionRequest>,
-    ) -> Option<mpsc::Receiver<Said>> {
+    ) -> Option<mpsc::Receiver<LineReply>> {
         let cluster = &self.cluster;
         cluster.wires.carry(cluster, (CLIENT_ID, id)).await?;
         let end = self.begin_session(id).await?;

@@ -25,7 +25,7 @@ use crate::wires::{AIR_ARRIVES, AIR_LATE_MS, PING_EVERY, SILENCE_MAX};
 pub(crate) const LINE_MAX: usize = 64;
 
 /// A gateway's reply on a line. An error ends the line.
-pub(crate) type Said = Result<SessionResponse, Status>;
+pub(crate) type LineReply = Result<SessionResponse, Status>;
 
 /// All lines of a run. Clones share them.
 #[derive(Clone)]
@@ -49,12 +49,12 @@ pub(crate) struct GatewayEnd {
     /// The gateway process that accepted the line.
     pub(crate) life: Life,
     pub(crate) frames: mpsc::Sender<Result<SessionRequest, Status>>,
-    pub(crate) answers: mpsc::Receiver<Said>,
+    pub(crate) answers: mpsc::Receiver<LineReply>,
 }
 
 pub(crate) struct ClientEnd {
     pub(crate) frames: mpsc::Receiver<SessionRequest>,
-    pub(crate) answers: mpsc::Sender<Said>,
+    pub(crate) answers: mpsc::Sender<LineReply>,
 }
 
 impl Lines {
@@ -169,7 +169,7 @@ impl Line {
     }
 
     /// Carries replies to the client, until one is lost or either end closes.
-    async fn back(&self, answers: &mut mpsc::Receiver<Said>, told: mpsc::Sender<Said>) {
+    async fn back(&self, answers: &mut mpsc::Receiver<LineReply>, told: mpsc::Sender<LineReply>) {
         while let Some(answer) = answers.recv().await {
             let arrived =
                 self.cluster.wires.carry(&self.cluster, (self.gateway, CLIENT_ID)).await.is_some();

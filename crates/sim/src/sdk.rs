@@ -13,7 +13,7 @@ use wire::proto::v1::SessionRequest;
 use wire::{Failure, Reply};
 
 use crate::gateways::Gateways;
-use crate::lines::Said;
+use crate::lines::LineReply;
 use crate::oracle::Oracle;
 use crate::rng::Rng;
 use crate::wires::answers;
@@ -74,7 +74,7 @@ struct Switch {
 }
 
 impl Dial for Switch {
-    type Answers = BoxStream<'static, Said>;
+    type Answers = BoxStream<'static, LineReply>;
 
     async fn open(
         &mut self,

@@ -6,7 +6,7 @@
 //! invalid.
 //!
 //! A status without that `ErrorInfo` comes from a proxy or a broken connection. The request's
-//! outcome is then unknown, unless the connection was never made. [`Said`] tells these cases apart.
+//! outcome is then unknown, unless the connection was never made. [`DecodedStatus`] tells these cases apart.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -164,7 +164,7 @@ fn grpc_code(entry: &Entry) -> Code {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Said {
+pub enum DecodedStatus {
     /// A status with one of paycore's error codes.
     Coded {
         entry: &'static Entry,
@@ -184,7 +184,7 @@ pub enum Said {
     },
 }
 
-impl Said {
+impl DecodedStatus {
     #[must_use]
     pub fn read(status: &Status) -> Self {
         let details = status.get_error_details();

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Verdict;
-use crate::history::{Call, End, History, LineKind, Movement, Op, Refusal};
+use crate::history::{Call, End, History, LineKind, Movement, NoEffect, Op};
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Outcome<'a> {
@@ -81,7 +81,7 @@ fn look_up(history: &History, keys: &BTreeMap<&str, Vec<&Op>>, verdict: &mut Ver
         let Call::Lookup { id } = &op.call else { continue };
         let mut callers = keys.get(id.as_str()).into_iter().flatten();
         let nothing =
-            callers.all(|op| matches!(op.end, End::Fail(Refusal { rejected: false, .. }, _)));
+            callers.all(|op| matches!(op.end, End::Fail(NoEffect { rejected: false, .. }, _)));
         let (done, rejected) = (op.done().is_some(), op.rejection().is_some());
         verdict.expect(!(nothing && (done || rejected)), || {
             format!("{id}: all calls failed without effect, but it has an outcome: {:?}", op.end)

@@ -187,7 +187,7 @@ pub(crate) struct JournalLine {
 
 /// Details of a call that had no effect.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Refusal {
+pub(crate) struct NoEffect {
     /// Whether the ledger rejected it, which is final.
     pub(crate) rejected: bool,
     pub(crate) replayed: bool,
@@ -223,7 +223,7 @@ pub(crate) enum Event {
         time: u64,
         index: u64,
         f: String,
-        value: Refusal,
+        value: NoEffect,
         /// The error code, in lower case.
         error: String,
     },

@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use super::{REST, Shared};
 use crate::caller::{self, Ended};
-use crate::history::{Call, End, Leg, Refusal};
+use crate::history::{Call, End, Leg, NoEffect};
 use crate::workload::payroll::Batch;
 
 /// The intervals between payroll batches, and between password customers. A password check takes
@@ -132,7 +132,7 @@ impl Shared {
     async fn outcome(&self, mut gateway: usize, call: &Call) -> anyhow::Result<End> {
         loop {
             let end = self.call(self.fresh_process(), gateway, call).await?;
-            if matches!(end, End::Ok(_) | End::Fail(Refusal { rejected: true, .. }, _)) {
+            if matches!(end, End::Ok(_) | End::Fail(NoEffect { rejected: true, .. }, _)) {
                 return Ok(end);
             }
             gateway = gateway.saturating_add(1);

@@ -140,7 +140,7 @@ fn shop(n: u64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::history::Refusal;
+    use crate::history::NoEffect;
 
     #[test]
     fn a_longer_run_has_more_customers_and_other_workloads_have_none() {
@@ -153,7 +153,7 @@ mod tests {
     fn a_repeatedly_rejected_customer_yields_to_the_next() {
         let mut turns = Payers::of(&payers(&[Workload::Limits], 4_800));
         let [call, ..] = last_calls("l000");
-        let refused = End::Fail(Refusal::default(), LIMIT_EXCEEDED.to_owned());
+        let refused = End::Fail(NoEffect::default(), LIMIT_EXCEEDED.to_owned());
         for _ in 0..REFUSALS_MAX {
             assert_eq!(turns.0[0].0, "l000");
             turns.learn(&call, &refused);

@@ -58,7 +58,7 @@ pub struct Bank {
 #[error("connection dropped on purpose")]
 struct HungUp;
 
-type Said = Response<Full<Bytes>>;
+type HttpResponse = Response<Full<Bytes>>;
 
 impl Bank {
     pub(super) fn new(
@@ -100,7 +100,7 @@ impl Bank {
         })
     }
 
-    async fn answer(self: &Arc<Self>, request: Request<Incoming>) -> Result<Said, HungUp> {
+    async fn answer(self: &Arc<Self>, request: Request<Incoming>) -> Result<HttpResponse, HungUp> {
         let (head, body) = request.into_parts();
         let path = head.uri.path();
         if let Some(card) = path.strip_prefix("/cards/").filter(|_| head.method == Method::GET) {
@@ -142,7 +142,7 @@ impl Bank {
         if fault.drops_response { Err(HungUp) } else { Ok(self.sign(answer, &nonce).await) }
     }
 
-    fn act(&self, method: &Method, path: &str, body: &Bytes, now_ms: u64) -> Said {
+    fn act(&self, method: &Method, path: &str, body: &Bytes, now_ms: u64) -> HttpResponse {
         if (method, path) == (&Method::POST, "/payments") {
             let Ok(payment) = serde_json::from_slice::<Payment>(body) else {
                 return said(StatusCode::BAD_REQUEST, "the body is not a valid payment\n");
@@ -226,7 +226,7 @@ impl Bank {
         is_date && (self.files_at_once || date < morning_before.to_string().as_str())
     }
 
-    async fn sign(&self, answer: Said, nonce: &str) -> Said {
+    async fn sign(&self, answer: HttpResponse, nonce: &str) -> HttpResponse {
         let (mut head, body) = answer.into_parts();
         let body = body.collect().await.map(|body| body.to_bytes()).unwrap_or_default();
         let signature = self.secret.sign(nonce, head.status.as_u16(), &body);
@@ -240,20 +240,20 @@ fn lock<T>(shared: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
     shared.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-fn answered(reference: String, status: Status) -> Said {
+fn answered(reference: String, status: Status) -> HttpResponse {
     let is_known = status != Status::NotFound;
     let code = if is_known { StatusCode::OK } else { StatusCode::NOT_FOUND };
     json(code, &Answer { reference, status })
 }
 
-fn json(status: StatusCode, content: &impl serde::Serialize) -> Said {
+fn json(status: StatusCode, content: &impl serde::Serialize) -> HttpResponse {
     let body = serde_json::to_vec(content).expect("strings and numbers always serialize");
     let mut answer = said(status, body);
     answer.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
     answer
 }
 
-fn said(status: StatusCode, body: impl Into<Bytes>) -> Said {
+fn said(status: StatusCode, body: impl Into<Bytes>) -> HttpResponse {
     let mut answer = Response::new(Full::new(body.into()));
     *answer.status_mut() = status;
     answer

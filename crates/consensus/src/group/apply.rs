@@ -21,7 +21,9 @@ use std::io;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use ledger::{AccountId, Answer, Batch, Decided, Ledger, OrderId, PeerSet, Posted, Said, TenantId};
+use ledger::{
+    AccountId, Answer, Batch, Decided, Ledger, OrderId, PeerSet, Posted, RequestResult, TenantId,
+};
 use ledger::{GroupEntry, Participant, Time};
 
 use crate::failpoint::{Observed, Plant, ShardStep};
@@ -244,16 +246,16 @@ impl Applier {
     /// `answers`. This saves the leader a lookup by key for each.
     fn answer_finals(&self, steps: &[Option<u64>], Decided { answers, finals, .. }: &mut Decided) {
         // A retry of a pending request waits under its key, so it needs the outcome in `finals`.
-        if finals.is_empty() || answers.contains(&Said::Later { replayed: true }) {
+        if finals.is_empty() || answers.contains(&RequestResult::Later { replayed: true }) {
             return;
         }
         finals.retain(|&(_, outcome)| {
             if let Ok(Posted { transfer, .. }) = outcome
                 && steps.get(self.place(transfer.shard)) == Some(&Some(transfer.index))
-                && let Some(said @ Said::Later { .. }) =
+                && let Some(said @ RequestResult::Later { .. }) =
                     answers.get_mut(usize::from(transfer.position))
             {
-                *said = Said::Now(Answer { outcome, replayed: false });
+                *said = RequestResult::Now(Answer { outcome, replayed: false });
                 return false;
             }
             true

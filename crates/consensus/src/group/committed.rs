@@ -11,10 +11,10 @@ use crate::group::Group;
 use crate::raft::codec::term;
 use crate::raft::{AppendEntriesRequest, LogId, Vote};
 use crate::stop::StopReason;
-use crate::transport::Refusal;
+use crate::transport::PeerRefusal;
 
 impl Group {
-    pub(crate) fn check_append(&self, request: &AppendEntriesRequest) -> Result<(), Refusal> {
+    pub(crate) fn check_append(&self, request: &AppendEntriesRequest) -> Result<(), PeerRefusal> {
         self.leaderless.end();
         let entries = request.entries.iter().map(|entry| entry.log_id);
         self.check_leader_log(&request.vote, request.prev_log_id.into_iter().chain(entries))
@@ -25,7 +25,7 @@ impl Group {
         &self,
         leader: &Vote,
         ids: impl IntoIterator<Item = LogId>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), PeerRefusal> {
         let (Ok(Some(committed)), Ok(Some(own))) = (self.log.committed(), self.log.vote()) else {
             return Ok(());
         };
@@ -48,7 +48,7 @@ impl Group {
         }
         let (shard, committed) = (self.id().first(), committed.index);
         self.state.first().stop.stop(StopReason::CommittedLost { shard, committed, term });
-        Err(Refusal::NotRunning)
+        Err(PeerRefusal::NotRunning)
     }
 }
 

@@ -24,7 +24,7 @@ use crate::group::state::GroupState;
 use crate::peers::responder::{read, received};
 use crate::raft::codec;
 use crate::raft::log_store::LogStore;
-use crate::transport::{Kind, Refusal};
+use crate::transport::{Kind, PeerRefusal};
 
 #[derive(Debug, Default)]
 pub(crate) struct Rebuilds(RwLock<BTreeMap<GroupId, Arc<Rebuild>>>);
@@ -122,7 +122,7 @@ impl Rebuild {
         kind: Kind,
         head: &[u8],
         body: Option<&Bytes>,
-    ) -> Result<Bytes, Refusal> {
+    ) -> Result<Bytes, PeerRefusal> {
         let mut receiver = self.receiver.lock().await;
         let is_last = kind == Kind::Install;
         self.progress.send_modify(|progress| {
@@ -151,18 +151,18 @@ impl Rebuild {
         from: u64,
         head: &[u8],
         receiver: &mut Receiver,
-    ) -> Result<Bytes, Refusal> {
+    ) -> Result<Bytes, PeerRefusal> {
         if self.progress.borrow().is_done {
-            return Err(Refusal::OutOfStep);
+            return Err(PeerRefusal::OutOfStep);
         }
         let InstallRequest { offer, vote } = read(head)?;
-        let (meta, source) = receiver.finish(from, offer).ok_or(Refusal::OutOfStep)?;
+        let (meta, source) = receiver.finish(from, offer).ok_or(PeerRefusal::OutOfStep)?;
         let vote = self.log.vote().ok().flatten().unwrap_or(vote);
         if meta.last_log_id.is_none_or(|last| last.index < self.from) {
-            return Err(Refusal::OutOfStep);
+            return Err(PeerRefusal::OutOfStep);
         }
         // An error has stopped the node.
-        Box::pin(source.install(&self.state)).await.map_err(|_stopped| Refusal::NotRunning)?;
+        Box::pin(source.install(&self.state)).await.map_err(|_stopped| PeerRefusal::NotRunning)?;
         Ok(codec::encode(&vote))
     }
 

@@ -13,7 +13,7 @@ use super::Site;
 use crate::group::Group;
 use crate::raft::codec;
 use crate::runtime;
-use crate::transport::{CallError, Kind, Lane, Message, Refusal};
+use crate::transport::{CallError, Kind, Lane, Message, PeerRefusal};
 
 /// The maximum lag. Payments would pause for about this long.
 const BEHIND_MAX: Duration = Duration::from_millis(500);
@@ -37,7 +37,7 @@ impl Site {
                 match self.applied_by(group, node).await {
                     Ok(applied) => theirs = applied,
                     // Releases before 0.3.0 do not support this request.
-                    Err(CallError::Refused(Refusal::Unreadable)) => return,
+                    Err(CallError::Refused(PeerRefusal::Unreadable)) => return,
                     Err(_) => {}
                 }
                 if own.saturating_sub(theirs) <= ENTRIES_IN_FLIGHT {

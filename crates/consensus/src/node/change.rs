@@ -28,7 +28,7 @@ use crate::group::Group;
 use crate::peers::roster::TurnedAway;
 use crate::raft::{DiskId, LogId, Member, Membership, Payload, Types};
 use crate::runtime;
-use crate::transport::{CallError, Kind, Lane, Message, Refusal};
+use crate::transport::{CallError, Kind, Lane, Message, PeerRefusal};
 
 /// After this long, a change is reported as unknown. It needs two commits, each a round trip and a
 /// sync.
@@ -375,7 +375,7 @@ impl Site {
         let question = Message::question(host.id(), Kind::PinLead, bytes::Bytes::new());
         match self.peers.link(leader).call(Lane::Control, question, LEAD_MAX).await {
             // An older release does not support pinning, and never balances leaders.
-            Ok(_) | Err(CallError::Refused(Refusal::Unreadable)) => Ok(()),
+            Ok(_) | Err(CallError::Refused(PeerRefusal::Unreadable)) => Ok(()),
             Err(_) => Err(ChangeError::Unknown),
         }
     }

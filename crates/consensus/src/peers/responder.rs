@@ -31,7 +31,7 @@ use crate::peers::witness::{Promise, Witness};
 use crate::raft::codec::{self, CodecError};
 use crate::raft::{DiskId, Snapshot, TransferRequest, Types};
 use crate::stop::StopReason;
-use crate::transport::{Kind, Peers, Refusal};
+use crate::transport::{Kind, PeerRefusal, Peers};
 
 /// Work that a peer's message triggers on this node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -199,7 +199,7 @@ impl Responder {
         kind: Kind,
         head: Bytes,
         bodies: Vec<Bytes>,
-    ) -> Result<Bytes, Refusal> {
+    ) -> Result<Bytes, PeerRefusal> {
         match kind {
             Kind::NodeHeartbeat => self.node_heartbeat(asker, &head),
             Kind::Recall => Ok(codec::encode(&self.recall(asker))),
@@ -209,21 +209,23 @@ impl Responder {
                 let (raft, request) =
                     (&self.running_or_new(asker, group)?.raft, read::<SentVoteRequest>(&head)?);
                 let answer = raft.pre_vote(request.for_voter(raft).await).await;
-                Ok(codec::encode(&answer.map_err(|_stopped| Refusal::NotRunning)?))
+                Ok(codec::encode(&answer.map_err(|_stopped| PeerRefusal::NotRunning)?))
             }
             Kind::Transfer => {
                 let request: TransferRequest = read(&head)?;
                 if *self.is_drained.borrow() && *request.to_node_id() == self.roster.node {
-                    return Err(Refusal::Drained);
+                    return Err(PeerRefusal::Drained);
                 }
                 if *request.to_node_id() == self.roster.node {
                     Operation::LeadTold.reached();
                 }
                 let answer = self.running(group)?.raft.handle_transfer_leader(request).await;
-                Ok(codec::encode(&answer.map_err(|_stopped: Fatal<Types>| Refusal::NotRunning)?))
+                Ok(codec::encode(
+                    &answer.map_err(|_stopped: Fatal<Types>| PeerRefusal::NotRunning)?,
+                ))
             }
             Kind::Offer | Kind::Piece | Kind::Install if self.rebuilds.get(group).is_some() => {
-                let rebuild = self.rebuilds.get(group).ok_or(Refusal::NotRunning)?;
+                let rebuild = self.rebuilds.get(group).ok_or(PeerRefusal::NotRunning)?;
                 rebuild.answer(asker.node, kind, &head, bodies.first()).await
             }
             Kind::OfferLead => {
@@ -244,44 +246,48 @@ impl Responder {
             }
             Kind::Piece => {
                 let host = takes_snapshots(self.running(group)?)?;
-                let body = bodies.first().ok_or(Refusal::Unreadable)?;
+                let body = bodies.first().ok_or(PeerRefusal::Unreadable)?;
                 let taken =
                     host.receiver.lock().await.piece(&host.state, asker.node, (&head, body)).await;
                 received(&host.state, taken)
             }
             Kind::Install => self.install(asker, group, &head).await,
             Kind::CrossShard => {
-                let handler = self.handler.get().ok_or(Refusal::NotRunning)?;
-                let batch = bodies.into_iter().next().ok_or(Refusal::Unreadable)?;
+                let handler = self.handler.get().ok_or(PeerRefusal::NotRunning)?;
+                let batch = bodies.into_iter().next().ok_or(PeerRefusal::Unreadable)?;
                 Ok(handler(group.first(), batch).await)
             }
             Kind::Detour => {
-                let batch = bodies.into_iter().next().ok_or(Refusal::Unreadable)?;
+                let batch = bodies.into_iter().next().ok_or(PeerRefusal::Unreadable)?;
                 let answer =
                     detour::send(&self.peers, read(&head)?, asker.node, group, batch).await;
-                answer.map_err(|_no_way| Refusal::NotRunning)
+                answer.map_err(|_no_way| PeerRefusal::NotRunning)
             }
             Kind::AskForLead => {
                 self.grant_lead(&*self.running(group)?, asker.node).await;
                 Ok(Bytes::new())
             }
             Kind::ProbeObject => super::sharing::answer(self, &head).await,
-            Kind::Answer | Kind::Refusal | Kind::Append => Err(Refusal::Unreadable),
+            Kind::Answer | Kind::PeerRefusal | Kind::Append => Err(PeerRefusal::Unreadable),
         }
     }
 
-    fn running(&self, group: GroupId) -> Result<Arc<Group>, Refusal> {
-        self.host(group).ok_or(Refusal::NotRunning)
+    fn running(&self, group: GroupId) -> Result<Arc<Group>, PeerRefusal> {
+        self.host(group).ok_or(PeerRefusal::NotRunning)
     }
 
     /// Like [`Self::running`], but also requests that a missing group be opened.
-    fn running_or_called(&self, asker: Requester, group: GroupId) -> Result<Arc<Group>, Refusal> {
+    fn running_or_called(
+        &self,
+        asker: Requester,
+        group: GroupId,
+    ) -> Result<Arc<Group>, PeerRefusal> {
         self.running(group).inspect_err(|_| self.wanted_by_leader(group, asker.node))
     }
 
     /// Like [`Self::running`], but opens a group that this node never had, since its first leader
     /// may need the vote. A node that has left a group does not rejoin it for a vote.
-    fn running_or_new(&self, asker: Requester, group: GroupId) -> Result<Arc<Group>, Refusal> {
+    fn running_or_new(&self, asker: Requester, group: GroupId) -> Result<Arc<Group>, PeerRefusal> {
         self.running(group).inspect_err(|_| {
             if !self.traces().contains(&group) {
                 self.wanted_by_leader(group, asker.node);
@@ -295,24 +301,29 @@ impl Responder {
         group: GroupId,
         head: &[u8],
         bodies: Vec<Bytes>,
-    ) -> Result<Bytes, Refusal> {
+    ) -> Result<Bytes, PeerRefusal> {
         let AppendRequest { request, .. } =
             AppendRequest::decode(head, bodies).map_err(|error| unreadable(&error))?;
         let host = self.running_or_called(asker, group)?;
         host.check_append(&request)?;
         let answer = host.raft.append_entries(request).await;
-        let answer = answer.map_err(|_stopped| Refusal::NotRunning)?;
+        let answer = answer.map_err(|_stopped| PeerRefusal::NotRunning)?;
         Ok(codec::encode(&AppendAnswer::from(answer)))
     }
 
-    async fn vote(&self, asker: Requester, group: GroupId, head: &[u8]) -> Result<Bytes, Refusal> {
+    async fn vote(
+        &self,
+        asker: Requester,
+        group: GroupId,
+        head: &[u8],
+    ) -> Result<Bytes, PeerRefusal> {
         let request: SentVoteRequest = read(head)?;
         let term = request.vote.leader_id.term;
         let raft = &self.running_or_new(asker, group)?.raft;
         let answer = raft.vote(request.for_voter(raft).await).await;
         // A candidate has voted for itself.
         self.witness.note(group, asker.node, &Promise { disk: asker.disk, term, acked: None });
-        Ok(codec::encode(&answer.map_err(|_stopped| Refusal::NotRunning)?))
+        Ok(codec::encode(&answer.map_err(|_stopped| PeerRefusal::NotRunning)?))
     }
 
     /// Records the acknowledgements that a leader sent with its entries.
@@ -327,7 +338,7 @@ impl Responder {
         }
     }
 
-    fn node_heartbeat(&self, asker: Requester, head: &[u8]) -> Result<Bytes, Refusal> {
+    fn node_heartbeat(&self, asker: Requester, head: &[u8]) -> Result<Bytes, PeerRefusal> {
         let heartbeat: NodeHeartbeat = read(head)?;
         self.peers.link(asker.node).unheard.end();
         for (group, node, promise) in &heartbeat.promises {
@@ -400,7 +411,7 @@ impl Responder {
 
     /// Answers a rebuilding replica's request for a checkpoint, and takes a newer one if that would
     /// help.
-    fn want(&self, asker: Requester, group: GroupId, head: &[u8]) -> Result<Bytes, Refusal> {
+    fn want(&self, asker: Requester, group: GroupId, head: &[u8]) -> Result<Bytes, PeerRefusal> {
         let from: u64 = read(head)?;
         if self.rebuilds.get(group).is_some() {
             return Ok(codec::encode(&Wanting::Lost));
@@ -428,12 +439,12 @@ impl Responder {
         asker: Requester,
         group: GroupId,
         head: &[u8],
-    ) -> Result<Bytes, Refusal> {
+    ) -> Result<Bytes, PeerRefusal> {
         let request @ InstallRequest { vote, offer } = read(head)?;
         let host = takes_snapshots(self.running(group)?)?;
         let mut receiver = host.receiver.lock().await;
         let Some((meta, snapshot)) = receiver.finish(asker.node, offer) else {
-            let answered = receiver.answered(request).ok_or(Refusal::OutOfStep)?;
+            let answered = receiver.answered(request).ok_or(PeerRefusal::OutOfStep)?;
             return Ok(codec::encode(&answered));
         };
         host.check_leader_log(&vote, meta.last_log_id)?;
@@ -441,7 +452,7 @@ impl Responder {
         Operation::SnapshotReceived.reached();
         let answer = host.raft.install_full_snapshot(vote, snapshot).await;
         Operation::SnapshotTaken.reached();
-        let answer = answer.map_err(|_stopped| Refusal::NotRunning)?.vote;
+        let answer = answer.map_err(|_stopped| PeerRefusal::NotRunning)?.vote;
         receiver.set_answered(request, answer);
         Ok(codec::encode(&answer))
     }
@@ -449,37 +460,37 @@ impl Responder {
 
 /// A sealed group has given its shards away, and a settling one shares their folders with its
 /// predecessors. The leader will retry.
-fn takes_snapshots(group: Arc<Group>) -> Result<Arc<Group>, Refusal> {
+fn takes_snapshots(group: Arc<Group>) -> Result<Arc<Group>, PeerRefusal> {
     if group.state.is_sealed() || group.state.is_settling() {
-        Err(Refusal::NotRunning)
+        Err(PeerRefusal::NotRunning)
     } else {
         Ok(group)
     }
 }
 
-pub(crate) fn read<T: serde::de::DeserializeOwned>(head: &[u8]) -> Result<T, Refusal> {
+pub(crate) fn read<T: serde::de::DeserializeOwned>(head: &[u8]) -> Result<T, PeerRefusal> {
     codec::decode(head).map_err(|error| unreadable(&error))
 }
 
-fn unreadable(error: &CodecError) -> Refusal {
+fn unreadable(error: &CodecError) -> PeerRefusal {
     tracing::error!(%error, "cannot decode a peer's request");
-    Refusal::Unreadable
+    PeerRefusal::Unreadable
 }
 
 /// Encodes a snapshot receiver's reply. A disk error while receiving stops the node.
 pub(crate) fn received(
     state: &GroupState,
     next: Result<crate::group::snapshot::Next, StoreError>,
-) -> Result<Bytes, Refusal> {
+) -> Result<Bytes, PeerRefusal> {
     match next {
         Ok(next) => Ok(codec::encode(&next)),
         Err(error @ (StoreError::Io { .. } | StoreError::Backend { .. } | StoreError::Stopped)) => {
             let _stopped = state.first().store_failed(error);
-            Err(Refusal::NotRunning)
+            Err(PeerRefusal::NotRunning)
         }
         Err(error) => {
             tracing::warn!(shard = state.id.first(), %error, "a snapshot's piece is refused");
-            Err(Refusal::OutOfStep)
+            Err(PeerRefusal::OutOfStep)
         }
     }
 }

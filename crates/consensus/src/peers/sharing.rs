@@ -13,7 +13,7 @@ use storage::store::Object;
 use super::responder::Responder;
 use crate::group::Group;
 use crate::raft::codec;
-use crate::transport::{Kind, Lane, Message, Refusal};
+use crate::transport::{Kind, Lane, Message, PeerRefusal};
 
 /// Longer than a node waits for a silent store, so that it can say so.
 const ANSWER_TIME_MAX: Duration = Duration::from_secs(40);
@@ -54,9 +54,9 @@ pub(crate) async fn confirm(
 }
 
 /// The answer has the reason why this node cannot read the object, if there is one.
-pub(super) async fn answer(responder: &Responder, head: &[u8]) -> Result<Bytes, Refusal> {
-    let object = Object::decode(head).map_err(|_| Refusal::Unreadable)?;
-    let host = responder.hosts().pop().ok_or(Refusal::NotRunning)?;
+pub(super) async fn answer(responder: &Responder, head: &[u8]) -> Result<Bytes, PeerRefusal> {
+    let object = Object::decode(head).map_err(|_| PeerRefusal::Unreadable)?;
+    let host = responder.hosts().pop().ok_or(PeerRefusal::NotRunning)?;
     let shard = host.state.first();
     let checkpoints = Arc::clone(&shard.checkpoints);
     let probed = shard.offload.run_detached(move || checkpoints.tiers().probe(&object)).await;

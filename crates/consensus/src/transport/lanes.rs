@@ -12,7 +12,7 @@ use ledger::GroupId;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 
-use super::{Message, Refusal};
+use super::{Message, PeerRefusal};
 use crate::group::Group;
 use crate::peers::messages::{AppendAnswer, AppendRequest};
 use crate::peers::responder::Responder;
@@ -48,12 +48,12 @@ impl Sessions {
             (Ok(decoded), Some(host)) => (decoded, host),
             (Err(error), _) => {
                 tracing::error!(group, %error, "cannot decode a peer's entries");
-                let _gone = answers.send(refuse(Refusal::Unreadable)).await;
+                let _gone = answers.send(refuse(PeerRefusal::Unreadable)).await;
                 return;
             }
             (_, None) => {
                 responder.wanted_by_leader(GroupId::from_bits(group), leader);
-                let _gone = answers.send(refuse(Refusal::NotRunning)).await;
+                let _gone = answers.send(refuse(PeerRefusal::NotRunning)).await;
                 return;
             }
         };
@@ -96,7 +96,7 @@ fn begin(
             let Some(request) = numbers.recv().await else { break };
             let answer = match result {
                 Ok(result) => Ok(codec::encode(&AppendAnswer::from(result))),
-                Err(_fatal) => Err(Refusal::NotRunning),
+                Err(_fatal) => Err(PeerRefusal::NotRunning),
             };
             if answers.send(Message::answer(group, request, answer)).await.is_err() {
                 break;

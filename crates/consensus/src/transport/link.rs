@@ -12,7 +12,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use tokio::sync::{mpsc, oneshot, watch};
 
-use super::{Kind, Lane, Message, QUEUE_MESSAGES_MAX, Refusal};
+use super::{Kind, Lane, Message, PeerRefusal, QUEUE_MESSAGES_MAX};
 use crate::peers::fitness::Silence;
 use crate::peers::roster::TurnedAway;
 use crate::raft::DiskId;
@@ -33,7 +33,7 @@ pub(crate) enum CallError {
     #[error("no answer in time")]
     TimedOut,
     #[error(transparent)]
-    Refused(#[from] Refusal),
+    Refused(#[from] PeerRefusal),
     #[error("the answer cannot be decoded")]
     Unreadable,
 }
@@ -122,8 +122,8 @@ impl Asked {
         let answer = (&mut self.answer).await.map_err(|_| CallError::Broken)?;
         match Kind::from_number(answer.kind) {
             Some(Kind::Answer) => Ok(answer.head),
-            Some(Kind::Refusal) => {
-                let refusal = answer.head.first().copied().and_then(Refusal::from_number);
+            Some(Kind::PeerRefusal) => {
+                let refusal = answer.head.first().copied().and_then(PeerRefusal::from_number);
                 Err(refusal.map_or(CallError::Unreadable, CallError::Refused))
             }
             _ => Err(CallError::Unreadable),

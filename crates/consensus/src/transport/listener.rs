@@ -10,7 +10,7 @@ use ledger::GroupId;
 use tokio::sync::{Semaphore, mpsc, watch};
 
 use super::lanes::Sessions;
-use super::{Kind, Lane, Message, Refusal};
+use super::{Kind, Lane, Message, PeerRefusal};
 use crate::peers::responder::{Requester, Responder};
 use crate::runtime;
 
@@ -104,7 +104,7 @@ async fn answer(
             let group = GroupId::from_bits(group);
             Box::pin(responder.answer(asker, group, kind, question.head, question.bodies)).await
         }
-        None => Err(Refusal::Unreadable),
+        None => Err(PeerRefusal::Unreadable),
     };
     // The lane may have ended.
     let _gone = answers.send(Message::answer(group, request, answer)).await;

@@ -37,8 +37,8 @@ fn numbers_are_stable_and_unique() {
     for lane in Lane::ALL {
         assert_eq!(Lane::from_number(lane.number()), Some(lane));
     }
-    for refusal in Refusal::ALL {
-        assert_eq!(Refusal::from_number(refusal.number()), Some(refusal));
+    for refusal in PeerRefusal::ALL {
+        assert_eq!(PeerRefusal::from_number(refusal.number()), Some(refusal));
     }
 }
 
@@ -59,9 +59,9 @@ async fn a_lane_that_is_down_refuses_and_one_that_breaks_fails_all_requests() {
     for _ in 0..2 {
         waiting.resolve(Message::answer(0, requests[1], Ok(Bytes::from_static(b"yes"))));
     }
-    waiting.resolve(Message::answer(0, requests[0], Err(Refusal::NotRunning)));
+    waiting.resolve(Message::answer(0, requests[0], Err(PeerRefusal::NotRunning)));
     assert_eq!(second.answer().await, Ok(Bytes::from_static(b"yes")));
-    assert_eq!(first.answer().await, Err(CallError::Refused(Refusal::NotRunning)));
+    assert_eq!(first.answer().await, Err(CallError::Refused(PeerRefusal::NotRunning)));
     link.disconnect(Lane::Control);
     assert_eq!(third.answer().await, Err(CallError::Broken));
     assert_eq!(link.ask(Lane::Control, question()).await.err(), Some(CallError::Unreachable));

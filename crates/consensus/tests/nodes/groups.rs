@@ -2,7 +2,7 @@
 
 use consensus::{Regroup, RegroupError};
 use ledger::batch::BATCH_REQUESTS_MAX;
-use ledger::{Command, Ledger, Leg, Rejection, Said};
+use ledger::{Command, Ledger, Leg, Rejection, RequestResult};
 
 use crate::support::{self, Cluster, NOON, account, batch, eventually, key, open, soon, transfer};
 
@@ -64,8 +64,12 @@ async fn payments_inside_a_group_are_final_in_their_entry() {
         .collect();
     let applied = cluster.propose(0, &batch(NOON, requests.clone())).await;
 
-    let waits: Vec<bool> =
-        applied.decided.answers.iter().map(|said| matches!(said, Said::Later { .. })).collect();
+    let waits: Vec<bool> = applied
+        .decided
+        .answers
+        .iter()
+        .map(|said| matches!(said, RequestResult::Later { .. }))
+        .collect();
     assert_eq!(waits, [false, false, false, true], "answers keep the order of the entry");
     let outcome = |at: usize| applied.decided.answers[at].now().unwrap().outcome;
     let [(returned, Err(Rejection::Returned { .. }))] = applied.decided.finals[..] else {
@@ -91,7 +95,7 @@ async fn payments_inside_a_group_are_final_in_their_entry() {
     // A payment that the payee refuses goes through the channel.
     let refused = vec![transfer(key(21, NOON), a, d + 1, 1); 2];
     let twice = cluster.propose(0, &batch(NOON, refused)).await.decided;
-    assert_eq!(twice.answers, [false, true].map(|replayed| Said::Later { replayed }));
+    assert_eq!(twice.answers, [false, true].map(|replayed| RequestResult::Later { replayed }));
     assert!(
         matches!(twice.finals[..], [(_, Err(Rejection::Returned { .. }))]),
         "both callers get the outcome"
@@ -141,7 +145,7 @@ async fn messages_beyond_the_last_round_go_on_in_the_next_entry_also_after_a_res
     let requests =
         (10..).take(count).map(|number| support::request(key(number, NOON), split.clone()));
     let first = cluster.propose(0, &batch(NOON, requests.collect())).await;
-    let answered = first.decided.answers.iter().filter_map(Said::now).count();
+    let answered = first.decided.answers.iter().filter_map(RequestResult::now).count();
     assert!(answered < count && cluster.replica(1, 0).group().has_backlog());
 
     cluster.replica(1, 0).group().checkpoint().await.unwrap();

@@ -87,7 +87,7 @@ struct Round {
 }
 
 /// A node's answer.
-enum Said {
+enum NodeAnswer {
     Leads(u64, GroupId),
     /// The node has a replica, and may know the leader.
     Follows(u64, Option<Leader>),
@@ -125,7 +125,7 @@ impl Search {
 
     /// Whether a node reports that it does not lead this driver's group.
     pub(super) async fn has_stepped_down(&self, node: u64) -> bool {
-        matches!(self.ask(node, self.shard).await, Some(Said::Follows(..)))
+        matches!(self.ask(node, self.shard).await, Some(NodeAnswer::Follows(..)))
     }
 
     /// Once the search has gone on for long, picks each of the group's other shards in turn.
@@ -207,12 +207,12 @@ impl Search {
         }
         while let Some(said) = asking.next().await {
             let named = match said {
-                Some(Said::Leads(node, group)) => return Some((node, group)),
-                Some(Said::Follows(node, named)) => {
+                Some(NodeAnswer::Leads(node, group)) => return Some((node, group)),
+                Some(NodeAnswer::Follows(node, named)) => {
                     round.followers.insert(node, named.as_ref().map(|named| named.node_id));
                     named
                 }
-                Some(Said::NotHere(named)) => named,
+                Some(NodeAnswer::NotHere(named)) => named,
                 None => None,
             };
             if let Some(named) = named
@@ -225,16 +225,18 @@ impl Search {
         None
     }
 
-    async fn ask(&self, node: u64, shard: u16) -> Option<Said> {
+    async fn ask(&self, node: u64, shard: u16) -> Option<NodeAnswer> {
         let reply =
             match self.read(node, shard, Question::Status(StatusQuestion::default())).await? {
                 Ok(reply) => reply,
-                Err(status) => return Some(Said::NotHere(status::Said::read(&status).leader())),
+                Err(status) => {
+                    return Some(NodeAnswer::NotHere(status::DecodedStatus::read(&status).leader()));
+                }
             };
         let Some(Answer::Status(status)) = reply.answer else { return None };
         let group = self.routes.learn(shard, status.group_id)?;
         if !status.leads {
-            return Some(Said::Follows(node, status.leader));
+            return Some(NodeAnswer::Follows(node, status.leader));
         }
         if self.routes.group(shard) != group {
             // The node leads an older group. Either the node is stale, or the cluster was restored
@@ -242,7 +244,7 @@ impl Search {
             self.read(node, shard, Question::Cut(CutQuestion { cut: 0 })).await?.ok()?;
             self.routes.adopt(group);
         }
-        Some(Said::Leads(node, group))
+        Some(NodeAnswer::Leads(node, group))
     }
 
     /// `None` if the node does not answer in time.

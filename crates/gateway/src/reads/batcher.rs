@@ -15,7 +15,7 @@ use wire::limits::BATCH_READS_MAX;
 use wire::proto::cluster::read_reply::Answer;
 use wire::proto::cluster::read_request::Question;
 use wire::proto::cluster::{ReadBatch, ReadReply, ReadRequest};
-use wire::status::Said;
+use wire::status::DecodedStatus;
 use wire::{Failure, status};
 
 use crate::dial::Dial;
@@ -151,7 +151,9 @@ async fn exchange(
             {
                 return batch.replies.into_iter().map(Ok).collect();
             }
-            Err(status) if Said::read(&status).failure() != Some(Failure::InvalidRecord) => {
+            Err(status)
+                if DecodedStatus::read(&status).failure() != Some(Failure::InvalidRecord) =>
+            {
                 return vec![Err(status); reads.len()];
             }
             Ok(_) | Err(_) => {}

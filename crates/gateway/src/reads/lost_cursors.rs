@@ -14,7 +14,7 @@ use wire::Failure;
 use wire::convert::{self, Refusal, TenantContext};
 use wire::lists::{EventList, List};
 use wire::proto::v1;
-use wire::status::Said;
+use wire::status::DecodedStatus;
 
 use super::{Reads, refused};
 
@@ -82,7 +82,7 @@ impl Reads {
         let (list, position) = (List::Events(all), id.place.position(id.at));
         let since = match self.lost_since(id.shard, &list, position, deadline).await {
             // Level 1 has no list that could give a later time.
-            Err(status) if Said::read(&status).failure() == Some(Failure::LevelTooLow) => {
+            Err(status) if DecodedStatus::read(&status).failure() == Some(Failure::LevelTooLow) => {
                 Some(Time(0))
             }
             since => since?,

@@ -18,7 +18,7 @@ use wire::convert::{Refusal, account_id, account_name, invalid, read_bound, read
 use wire::limits::{DEADLINE_DEFAULT, PAGE_SIZE_MAX};
 use wire::proto::v1;
 use wire::proto::v1::bills_server::Bills;
-use wire::status::Said;
+use wire::status::DecodedStatus;
 
 use super::bill_rows::Layout;
 use super::credit::reads::Reader;
@@ -83,7 +83,7 @@ impl Api {
         let page = match (self.reads.postings(grant.context(), &asked, deadline).await, until) {
             // Only the last posting's time needs the archive.
             (Err(why), Some(until))
-                if Said::read(&why).failure() == Some(Failure::ArchiveUnavailable) =>
+                if DecodedStatus::read(&why).failure() == Some(Failure::ArchiveUnavailable) =>
             {
                 let read = self.reads.balance_before(grant.context(), account, until, deadline);
                 let (id, balance) = read.await?;

@@ -21,7 +21,7 @@ use wire::proto::cluster::{
 };
 use wire::proto::v1;
 use wire::proto::v1::cluster_server::Cluster;
-use wire::status::{self, Said};
+use wire::status::{self, DecodedStatus};
 use wire::{AdminError, Failure};
 
 use crate::api::{Api, refused};
@@ -164,10 +164,12 @@ async fn changed(
     let unknown = || status::failure(Failure::OutcomeUnknown, None);
     match timeout_at(deadline, Box::pin(call)).await.map_err(|_| unknown())? {
         Ok(reply) => Ok(Response::new(v1::ClusterChange { is_new: reply.get_ref().is_new })),
-        Err(status) => Err(match Said::read(&status) {
-            Said::Coded { .. } => status,
-            Said::NotConnected { .. } => status::admin_error(AdminError::NodeUnreachable { node }),
-            Said::Foreign { .. } => unknown(),
+        Err(status) => Err(match DecodedStatus::read(&status) {
+            DecodedStatus::Coded { .. } => status,
+            DecodedStatus::NotConnected { .. } => {
+                status::admin_error(AdminError::NodeUnreachable { node })
+            }
+            DecodedStatus::Foreign { .. } => unknown(),
         }),
     }
 }

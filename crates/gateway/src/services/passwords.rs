@@ -360,7 +360,7 @@ impl Api {
 
 #[cfg(test)]
 mod tests {
-    use wire::status::Said;
+    use wire::status::DecodedStatus;
 
     use access::MacKey;
     use wire::proto::v1::CheckPasswordRequest;
@@ -374,13 +374,13 @@ mod tests {
             let deadline = Instant::now().checked_add(std::time::Duration::from_secs(10)).unwrap();
             passwords.admit(TenantId(1), AccountId::from_u128(account), Priority::Payment, deadline)
         };
-        let refusal = |limit: GatewayLimit| Said::read(&status::exceeded(limit, None));
+        let refusal = |limit: GatewayLimit| DecodedStatus::read(&status::exceeded(limit, None));
         let first = admit(1).await.unwrap();
         let again = admit(1).await.unwrap_err();
-        assert_eq!(Said::read(&again), refusal(GatewayLimit::AccountPasswords));
+        assert_eq!(DecodedStatus::read(&again), refusal(GatewayLimit::AccountPasswords));
         let _second = admit(2).await.unwrap();
         let third = admit(3).await.unwrap_err();
-        assert_eq!(Said::read(&third), refusal(GatewayLimit::GatewayPasswords));
+        assert_eq!(DecodedStatus::read(&third), refusal(GatewayLimit::GatewayPasswords));
         drop(first);
         drop(admit(3).await.unwrap());
     }

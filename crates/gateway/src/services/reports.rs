@@ -6,7 +6,7 @@ use tonic::{Request, Response, Status};
 use wire::convert::{Refusal, invalid, optional_date};
 use wire::proto::v1;
 use wire::proto::v1::reports_server::Reports;
-use wire::status::Said;
+use wire::status::DecodedStatus;
 use wire::{Failure, status};
 
 use super::audit::cut_deadline;
@@ -43,7 +43,7 @@ impl Reports for Api {
 
         let mut sheet = Worksheet::new(from, to, cut_time);
         let mut filled = scan.fill(&mut sheet, &places).await;
-        let failure = filled.as_ref().err().and_then(|why| Said::read(why).failure());
+        let failure = filled.as_ref().err().and_then(|why| DecodedStatus::read(why).failure());
         if failure == Some(Failure::ArchiveUnavailable) {
             sheet = Worksheet::without_earlier_days(from, to, cut_time);
             filled = Box::pin(scan.fill(&mut sheet, &places)).await;

@@ -10,7 +10,7 @@ use runtime::{Instant, sleep};
 use tokio::sync::Semaphore;
 use tonic::Status;
 use wire::limits::DEADLINE_DEFAULT;
-use wire::status::Said;
+use wire::status::DecodedStatus;
 use wire::{Failure, status};
 
 use crate::api::Api;
@@ -48,7 +48,10 @@ impl Api {
                     pause = pause.saturating_mul(2).min(PAUSE_MAX);
                     let Some(api) = api.upgrade() else { return };
                     let attempt = step(&api, deadline::within(DEADLINE_DEFAULT));
-                    if !attempt.await.is_err_and(|why| Said::read(&why).failure().is_some()) {
+                    if !attempt
+                        .await
+                        .is_err_and(|why| DecodedStatus::read(&why).failure().is_some())
+                    {
                         return;
                     }
                 }

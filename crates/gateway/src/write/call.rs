@@ -406,7 +406,7 @@ impl Call {
 }
 
 /// A shard's reply, or an outcome that the gateway wrote.
-type Said = Result<Reply, Box<v1::Outcome>>;
+type ReplyOrOutcome = Result<Reply, Box<v1::Outcome>>;
 
 /// A call that has all its replies. It holds its budget until it is dropped, because a slow
 /// reader's replies take memory too.
@@ -523,7 +523,7 @@ impl Finished {
 
     /// Each request's outcome, in order.
     pub(crate) fn outcomes(&self) -> Vec<v1::Outcome> {
-        let outcome = |(said, made): (Said, Option<Made>)| match said {
+        let outcome = |(said, made): (ReplyOrOutcome, Option<Made>)| match said {
             Ok(reply) => convert::outcome(&reply, made),
             Err(outcome) => *outcome,
         };
@@ -553,7 +553,7 @@ impl Finished {
     }
 
     /// Each request's reply, in order, with the object that it created.
-    fn said(&self) -> impl Iterator<Item = (Said, Option<Made>)> {
+    fn said(&self) -> impl Iterator<Item = (ReplyOrOutcome, Option<Made>)> {
         let mut made = self.notes.made.iter().peekable();
         self.places.iter().enumerate().map(move |(place, said)| {
             let said = match said {

@@ -4,7 +4,7 @@ use ledger::{OrderId, Rejection};
 use tonic::Status;
 use wire::convert::Refusal;
 use wire::proto::v1;
-use wire::status::Said;
+use wire::status::DecodedStatus;
 use wire::{Failure, status};
 
 /// Why the gateway does not send a request.
@@ -37,7 +37,7 @@ pub type Written = Result<v1::Posted, WriteError>;
 
 /// The failure of a write that needed a read which failed.
 pub(super) fn unread(status: &Status) -> Failure {
-    Said::read(status).failure().unwrap_or(Failure::NoLeader)
+    DecodedStatus::read(status).failure().unwrap_or(Failure::NoLeader)
 }
 
 impl Halt {

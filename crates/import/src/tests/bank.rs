@@ -104,7 +104,7 @@ impl Bank {
                 self.annotations.borrow_mut().insert(posted.transfer, task.annotation.clone());
             }
         }
-        answers.iter().filter_map(ledger::Said::now).map(verdict).collect()
+        answers.iter().filter_map(ledger::RequestResult::now).map(verdict).collect()
     }
 }
 

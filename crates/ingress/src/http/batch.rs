@@ -23,7 +23,7 @@ use wire::convert::{Refusal, invalid};
 use wire::limits::{BATCH_READS_MAX, BATCH_REQUESTS_MAX, MESSAGE_BYTES_MAX};
 use wire::proto::v1;
 use wire::proto::v1::request::Command;
-use wire::status::{GatewayLimit, Said, exceeded};
+use wire::status::{DecodedStatus, GatewayLimit, exceeded};
 
 use super::amounts::AmountError;
 use super::batch_reads::{Read, ReadResult};
@@ -165,7 +165,7 @@ impl Item {
         };
         resolved.map_err(|error| match error {
             AmountError::Invalid(refusal) => Halt::Refused(refusal),
-            AmountError::Unread(status) => match Said::read(&status).failure() {
+            AmountError::Unread(status) => match DecodedStatus::read(&status).failure() {
                 Some(failure) => Halt::Failed(failure),
                 None => {
                     let why = invalid::text(

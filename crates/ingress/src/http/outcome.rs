@@ -6,7 +6,7 @@ use actix_web::HttpResponse;
 use serde::Serialize;
 use utoipa::ToSchema;
 use wire::proto::v1;
-use wire::proto::v1::outcome::Result as Said;
+use wire::proto::v1::outcome::Result as OutcomeResult;
 use wire::{Failure, catalogue};
 
 use super::extract::Call;
@@ -78,9 +78,9 @@ impl Outcome {
     /// HTTP request.
     pub(super) fn shown(outcome: v1::Outcome, place: impl Fn(&str) -> Place) -> Self {
         match outcome.result {
-            Some(Said::Posted(posted)) => Self::Posted(posted.into()),
-            Some(Said::Rejected(rejected)) => Self::Rejected(rejected.into()),
-            Some(Said::Failed(failed)) => Self::Failed(Failed::shown(failed, place)),
+            Some(OutcomeResult::Posted(posted)) => Self::Posted(posted.into()),
+            Some(OutcomeResult::Rejected(rejected)) => Self::Rejected(rejected.into()),
+            Some(OutcomeResult::Failed(failed)) => Self::Failed(Failed::shown(failed, place)),
             None => Self::Failed(Failed::unknown()),
         }
     }

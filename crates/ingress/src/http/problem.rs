@@ -15,7 +15,7 @@ use tonic::Status;
 use utoipa::ToSchema;
 use wire::catalogue::{Entry, Kind};
 use wire::convert::{FieldViolation, Refusal};
-use wire::status::{REPLAYED, Said};
+use wire::status::{DecodedStatus, REPLAYED};
 use wire::{Failure, status};
 
 use super::place::Place;
@@ -239,14 +239,14 @@ impl From<Status> for Problem {
         if let Some(refusal) = source.and_then(|source| source.downcast_ref::<Refusal>()) {
             return refusal.clone().into();
         }
-        match Said::read(&status) {
-            Said::Coded { entry, message, metadata, violations, retry_after: _ } => {
+        match DecodedStatus::read(&status) {
+            DecodedStatus::Coded { entry, message, metadata, violations, retry_after: _ } => {
                 let metadata = metadata.into_iter().collect();
                 Self { entry, message, metadata, violations, allow: None }
             }
-            Said::NotConnected { message } => Self::bare(Failure::NoLeader, message),
+            DecodedStatus::NotConnected { message } => Self::bare(Failure::NoLeader, message),
             // A status without a paycore code leaves the outcome unknown, as on gRPC.
-            Said::Foreign { message } => Self::bare(Failure::OutcomeUnknown, message),
+            DecodedStatus::Foreign { message } => Self::bare(Failure::OutcomeUnknown, message),
         }
     }
 }

@@ -13,7 +13,7 @@ use transcode::{Json, Route, query};
 use wire::convert::account_name;
 use wire::limits::DEADLINE_DEFAULT;
 use wire::proto::v1::PersonalDataPart;
-use wire::status::Said;
+use wire::status::DecodedStatus;
 
 use super::sections::{ABSENT, SECTIONS, Subjects, route, subject_field};
 use crate::dispatch::Services;
@@ -205,5 +205,5 @@ impl Document {
 }
 
 fn is_absent(why: &Status) -> bool {
-    matches!(Said::read(why), Said::Coded { entry, .. } if ABSENT.contains(&entry.code))
+    matches!(DecodedStatus::read(why), DecodedStatus::Coded { entry, .. } if ABSENT.contains(&entry.code))
 }

@@ -110,7 +110,9 @@ async fn a_bad_request_is_refused_at_the_edge() {
     let vague = v1::TransferRequest { idempotency_key: "k".into(), ..Default::default() };
     let vague = cluster.client.transfer(vague).await.unwrap_err();
     assert_eq!(code(&vague), "INVALID_FIELD");
-    let wire::status::Said::Coded { violations, .. } = wire::status::Said::read(&vague) else {
+    let wire::status::DecodedStatus::Coded { violations, .. } =
+        wire::status::DecodedStatus::read(&vague)
+    else {
         panic!("{vague:?}");
     };
     assert_eq!(violations.len(), 3, "all invalid fields are reported at once");

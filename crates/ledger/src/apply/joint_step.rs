@@ -14,7 +14,7 @@ use crate::model::groups::GroupId;
 use crate::model::id::{AccountId, Time};
 use crate::model::slots::Slot;
 use crate::protocol::batch::{Batch, BatchError, Command, Request};
-use crate::protocol::outcome::{Decided, Said};
+use crate::protocol::outcome::{Decided, RequestResult};
 
 /// A log entry, split among the shards of a group. A shard's *place* is its index in the group. The
 /// buffers are reused across entries.
@@ -164,7 +164,7 @@ impl GroupEntry {
     pub fn apply(
         &self,
         shards: &mut [Option<Participant<'_>>],
-    ) -> Result<(Vec<Said>, Vec<Decided>), LevelUnknown> {
+    ) -> Result<(Vec<RequestResult>, Vec<Decided>), LevelUnknown> {
         let mut open = Vec::with_capacity(shards.len());
         for (place, shard) in shards.iter_mut().enumerate() {
             let Some(Participant { ledger, fetched, .. }) = shard else { continue };
@@ -193,7 +193,7 @@ impl GroupEntry {
         position: u16,
         route: Route,
         shards: &mut [Option<Participant<'_>>],
-    ) -> Result<Said, LevelUnknown> {
+    ) -> Result<RequestResult, LevelUnknown> {
         let (own, neighbour) = match route.payee {
             None if route.is_transaction => {
                 return Ok(self.apply_transaction(position, route.own, shards));
@@ -219,7 +219,7 @@ impl GroupEntry {
         position: u16,
         place: usize,
         shards: &mut [Option<Participant<'_>>],
-    ) -> Said {
+    ) -> RequestResult {
         let own = shards.get_mut(place).and_then(Option::as_mut).expect(TAKES_PART);
         let (request, fingerprint) = own.next_request(self.part(place));
         let (coordinator, fetched) = (own.ledger.books.shard, own.fetched);

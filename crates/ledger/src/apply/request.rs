@@ -20,7 +20,7 @@ use crate::model::id::Time;
 use crate::model::key::{KEY_SKEW_MS, ScopedKey};
 use crate::plant::Plant;
 use crate::protocol::batch::{Command, Request};
-use crate::protocol::outcome::{Answer, Outcome, Posted, Said};
+use crate::protocol::outcome::{Answer, Outcome, Posted, RequestResult};
 use crate::protocol::rejection::Rejection;
 
 /// A request at its position in an entry.
@@ -44,10 +44,10 @@ pub(super) enum KeyUse {
     Taken,
 }
 
-const PENDING: Said = Said::Later { replayed: false };
+const PENDING: RequestResult = RequestResult::Later { replayed: false };
 
-const fn answer(outcome: Outcome) -> Said {
-    Said::Now(Answer { outcome, replayed: false })
+const fn answer(outcome: Outcome) -> RequestResult {
+    RequestResult::Now(Answer { outcome, replayed: false })
 }
 
 impl Ledger {
@@ -60,9 +60,9 @@ impl Ledger {
         fingerprint: u128,
         fetched: &Fetched,
         neighbour: Option<&mut Self>,
-    ) -> Said {
+    ) -> RequestResult {
         if let Some(answer) = self.apply_keyless(position, request, fetched) {
-            return Said::Now(answer);
+            return RequestResult::Now(answer);
         }
         let key = request.scoped_key();
         let mut attempt = Attempt { position, request, key, fingerprint, fetched };
@@ -79,7 +79,7 @@ impl Ledger {
     /// Answers a request whose key is in use. A creation that travels with the request has a key of its own, and is decided first,
     /// unless the request is new and its signature does not hold.
     #[inline]
-    fn replay(&mut self, attempt: &Attempt<'_>) -> Option<Said> {
+    fn replay(&mut self, attempt: &Attempt<'_>) -> Option<RequestResult> {
         let Attempt { position, request, fetched, .. } = *attempt;
         let key_use = self.key_use(attempt);
         if let Some(signature) = request.signature().filter(|_| key_use == KeyUse::Free)
@@ -90,21 +90,21 @@ impl Ledger {
         if let Some(creation) = request.creation()
             && let Some(rejected) = self.create_first(attempt, creation, key_use)
         {
-            return Some(Said::Now(rejected));
+            return Some(RequestResult::Now(rejected));
         }
         match key_use {
             KeyUse::Free => None,
             KeyUse::Taken => Some(answer(Err(Rejection::KeyReused))),
             KeyUse::Pending => {
                 self.replay_renumbering(request, self.pending(&attempt.key));
-                Some(Said::Later { replayed: true })
+                Some(RequestResult::Later { replayed: true })
             }
             KeyUse::Answered(outcome) => {
                 if let (Command::Act { order, action }, Ok(_)) = (request.command.bare(), outcome) {
                     self.replay_share(position, *order, action, fetched);
                 }
                 self.replay_renumbering(request, outcome.ok().map(|posted| posted.transfer));
-                Some(Said::Now(Answer { outcome, replayed: true }))
+                Some(RequestResult::Now(Answer { outcome, replayed: true }))
             }
         }
     }
@@ -134,9 +134,9 @@ impl Ledger {
 
     /// Stops a new request that cannot be decided. Nothing is stored for it.
     #[inline]
-    fn admit(&self, &Attempt { request, fetched, .. }: &Attempt<'_>) -> Result<(), Said> {
+    fn admit(&self, &Attempt { request, fetched, .. }: &Attempt<'_>) -> Result<(), RequestResult> {
         if self.needs_original(request, fetched) {
-            return Err(Said::NeedsOriginal);
+            return Err(RequestResult::NeedsOriginal);
         }
         // The outcome of a key from before the retention cut-off may have been deleted.
         let cut_off = self.retention.cut_off();

@@ -9,7 +9,7 @@ use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
 use crate::protocol::batch::Request;
 use crate::protocol::message::Annotated;
-use crate::protocol::outcome::{Answer, Said};
+use crate::protocol::outcome::{Answer, RequestResult};
 
 /// The ledgers of a joint step.
 pub(super) trait Neighbours {
@@ -24,7 +24,7 @@ pub(super) fn apply(
     request: &Request,
     fingerprint: u128,
     fetched: &Fetched,
-) -> Said {
+) -> RequestResult {
     let own = shards.ledger(coordinator);
     own.output.direct = Some(Vec::new());
     let said = own.apply_once(position, request, fingerprint, fetched, None);
@@ -50,10 +50,10 @@ pub(super) fn apply(
     }
     let output = &mut shards.ledger(coordinator).output;
     output.direct = None;
-    if said == (Said::Later { replayed: false })
+    if said == (RequestResult::Later { replayed: false })
         && let Some((_, outcome)) = output.finals.pop_if(|(key, _)| *key == request.scoped_key())
     {
-        return Said::Now(Answer { outcome, replayed: false });
+        return RequestResult::Now(Answer { outcome, replayed: false });
     }
     said
 }

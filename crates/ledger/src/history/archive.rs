@@ -2,7 +2,7 @@
 //!
 //! Of those records, apply needs only the original of a reversal. Replicas drop them at different
 //! times, so once the log has an [`ArchivedRange`], apply ignores every original in it, even one
-//! that is at hand. It answers [`crate::Said::NeedsOriginal`] and stores no outcome. The leader
+//! that is at hand. It answers [`crate::RequestResult::NeedsOriginal`] and stores no outcome. The leader
 //! looks the original up, and proposes the request again with the result attached.
 
 pub use crate::protocol::archive::{ArchivedRange, Original, OriginalLookup};

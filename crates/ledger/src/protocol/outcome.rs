@@ -40,7 +40,7 @@ pub type Outcome = Result<Posted, Rejection>;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Decided {
     /// One for each request, in order.
-    pub answers: Vec<Said>,
+    pub answers: Vec<RequestResult>,
     /// The outcomes of earlier requests that were pending until this batch.
     pub finals: Vec<(ScopedKey, Outcome)>,
     /// The peers that have new messages to be relayed.
@@ -98,7 +98,7 @@ impl Revocation {
 
 /// A batch's result for one request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Said {
+pub enum RequestResult {
     /// The outcome is final.
     Now(Answer),
     /// The request is pending on another shard. Its outcome will be in the `finals` of a later
@@ -111,7 +111,7 @@ pub enum Said {
     NeedsOriginal,
 }
 
-impl Said {
+impl RequestResult {
     /// `None` if the request has no outcome yet.
     #[must_use]
     pub const fn now(&self) -> Option<Answer> {

@@ -17,8 +17,8 @@ use crate::wholes::Wholes;
 use crate::world::{World, request};
 use ledger::{
     AccountId, AccountKind, Amount, Answer, Authority, Books, CUTS_MAX, Command, Currency, Cut,
-    Discrepancy, FreezeScope, HoldId, Leg, Message, Outcome, Rejection, Request, Said, ScopedKey,
-    Shards, Slot, TransferId,
+    Discrepancy, FreezeScope, HoldId, Leg, Message, Outcome, Rejection, Request, RequestResult,
+    ScopedKey, Shards, Slot, TransferId,
 };
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -433,7 +433,7 @@ impl Run {
             self.note(scoped, outcome);
             self.finals.push((scoped, outcome));
         }
-        decided.answers.iter().map(Said::now).collect()
+        decided.answers.iter().map(RequestResult::now).collect()
     }
 
     fn note(&mut self, scoped: ScopedKey, outcome: Outcome) {

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use crate::world::{World, account, request};
 use ledger::{
     AccountId, AccountKind, Amount, Books, Command, Currency, Deferral, Deferred, Outcome,
-    Rejection, Request, Said, Shards, Slot, TenantId,
+    Rejection, Request, RequestResult, Shards, Slot, TenantId,
 };
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -100,9 +100,9 @@ fn what_is_under_way_to_another_shard_is_not_denied() {
     let asked = pay(1, away, 5);
     let denial = asked.denied().unwrap();
     let mut said = |asked| world.decide(vec![asked]).answers[0];
-    assert!(matches!(said(asked), Said::Later { replayed: false }));
+    assert!(matches!(said(asked), RequestResult::Later { replayed: false }));
     assert!(
-        matches!(said(denial), Said::Later { replayed: true }),
+        matches!(said(denial), RequestResult::Later { replayed: true }),
         "the denial gets the same answer"
     );
 }

@@ -18,7 +18,7 @@ use ledger::feature::LEVEL_4;
 use ledger::privacy::{PrivacyMessage, Secret};
 use ledger::{
     AccountId, AccountKind, Answer, AuditEntry, Batch, Books, Command, Currency, Key, LEVEL_MAX,
-    LevelUnknown, Message, Rejection, Request, Said, Setting, Shards, TenantId, Time,
+    LevelUnknown, Message, Rejection, Request, RequestResult, Setting, Shards, TenantId, Time,
 };
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -339,7 +339,7 @@ fn the_directory_has_a_bound_and_tenants_do_not_take_it_from_others() {
             let ledger = &mut cluster.meta().ledger;
             let fetched = ledger.begin_fetch();
             let decided = ledger.apply(ledger.index() + 1, &batch, &fetched);
-            let is_done = |said: &Said| said.now().unwrap().outcome.is_ok();
+            let is_done = |said: &RequestResult| said.now().unwrap().outcome.is_ok();
             assert!(decided.answers.iter().all(is_done));
         }
         let one_more = cluster.direct(alias(tenant, ALIASES_OF_TENANT_MAX), record.clone());

@@ -25,8 +25,8 @@ use crate::world::{BOOKS, World};
 use ledger::batch::{Head, get_record, put_record, records};
 use ledger::codec::{get_cold, get_hot, put_cold, put_hot, take_cold};
 use ledger::{
-    Answer, Batch, ColdName, ColdValue, Command, Outcome, Posting, Rejection, Restore, Said, Time,
-    cold_digest, posting_filter,
+    Answer, Batch, ColdName, ColdValue, Command, Outcome, Posting, Rejection, RequestResult,
+    Restore, Time, cold_digest, posting_filter,
 };
 
 const GOLDEN: &str = "tests/golden/encoding.txt";
@@ -237,7 +237,7 @@ fn an_old_image_loads_for_ever() {
     let answers = ledger.apply(ledger.index() + 1, &batch, &fetched).answers;
     assert!(answers.len() >= 20);
     for ((request, outcome), answer) in requests.iter().zip(answers) {
-        let said = Said::Now(Answer { outcome: *outcome, replayed: true });
+        let said = RequestResult::Now(Answer { outcome: *outcome, replayed: true });
         assert_eq!(answer, said, "{request:?}");
     }
     for (key, value) in &cold {

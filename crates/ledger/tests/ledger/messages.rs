@@ -6,7 +6,8 @@ use ledger::lists::{ListKind, ListState, Listing, Selection, Window};
 use ledger::{
     AccountId, AccountKind, Amount, Books, Command, Currency, Direction, Effect, EventRules, Input,
     MESSAGES_MAX, Order, OrderId, OrderKind, Outcome, Present, Product, Products, Rejection,
-    Request, Restore, Said, Spending, Step, SubKind, TenantId, Time, TransferId, Trigger, codec,
+    Request, RequestResult, Restore, Spending, Step, SubKind, TenantId, Time, TransferId, Trigger,
+    codec,
 };
 
 use crate::world::{BOOKS, START, World, request};
@@ -279,7 +280,7 @@ fn a_key_waits_for_the_answer_of_its_own_order() {
         for command in [act(id(0, 1), &script), make(id(0, 3), &script)] {
             let (mut pair, asked) = (Pair::new(), request(0, command));
             let said = pair.shards[0].decide(vec![asked.clone(); 2]).answers;
-            assert_eq!(said, [false, true].map(|replayed| Said::Later { replayed }));
+            assert_eq!(said, [false, true].map(|replayed| RequestResult::Later { replayed }));
             let pending = pair.shards[0].ledger.pending(&asked.scoped_key()).unwrap();
             pair.submit([act(id(0, 2), &[Do::Answer(pending, Err(Rejection::RiskDenied))])]);
 

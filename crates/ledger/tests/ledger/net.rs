@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 use ledger::directory::{Name, Record};
 use ledger::{
     AccountId, AccountKind, Amount, Batch, Books, ChildScan, ColdName, Command, Currency, Decided,
-    Fetched, GroupEntry, GroupId, Ledger, Outcome, Parent, Participant, Request, Restore, Said,
-    ScopedKey, Shards, Slot, TenantId, Time, TransactionRecord, TransferId, compare, disagreements,
-    parts,
+    Fetched, GroupEntry, GroupId, Ledger, Outcome, Parent, Participant, Request, RequestResult,
+    Restore, ScopedKey, Shards, Slot, TenantId, Time, TransactionRecord, TransferId, compare,
+    disagreements, parts,
 };
 
 use crate::world::{START, request};
@@ -114,7 +114,7 @@ impl Net {
         } else {
             self.step(shard, &batch)
         };
-        if let [Said::Now(answer)] = answers[..] {
+        if let [RequestResult::Now(answer)] = answers[..] {
             self.note(request.scoped_key(), answer.outcome);
         }
     }
@@ -139,7 +139,7 @@ impl Net {
         fetched
     }
 
-    fn step(&mut self, shard: u16, batch: &Batch) -> Vec<Said> {
+    fn step(&mut self, shard: u16, batch: &Batch) -> Vec<RequestResult> {
         let batch = Batch::decode(&batch.encode().unwrap()).unwrap();
         let fetched = self.fetch(shard, &batch);
         let ledger = &mut self.ledgers[usize::from(shard)];
@@ -149,7 +149,7 @@ impl Net {
         answers
     }
 
-    fn joint_step(&mut self, batch: &Batch) -> Vec<Said> {
+    fn joint_step(&mut self, batch: &Batch) -> Vec<RequestResult> {
         let mut entry = GroupEntry::new(GroupId::new(0..=GROUPED - 1, 1).unwrap());
         entry.read(&batch.encode().unwrap(), &self.ledgers[0]).unwrap();
         let fetched: Vec<_> =

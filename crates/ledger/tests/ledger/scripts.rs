@@ -22,7 +22,7 @@ struct Script {
     tenant: TenantId,
 }
 
-type Said = Result<String, Box<dyn Error>>;
+type Printed = Result<String, Box<dyn Error>>;
 
 #[test]
 fn scripts_match_their_golden_output() {
@@ -45,7 +45,7 @@ fn scripts_match_their_golden_output() {
 impl goldenscript::Runner for Script {
     type Command = Line;
 
-    fn run(&mut self, line: &Line, _: &goldenscript::Context) -> Said {
+    fn run(&mut self, line: &Line, _: &goldenscript::Context) -> Printed {
         let mut args = line.consume_args();
         let said = match line.name.as_str() {
             "wait" => {
@@ -83,7 +83,7 @@ impl goldenscript::Runner for Script {
 }
 
 impl Script {
-    fn request(&mut self, line: &Line, args: &mut ArgumentConsumer<'_>) -> Said {
+    fn request(&mut self, line: &Line, args: &mut ArgumentConsumer<'_>) -> Printed {
         let key: u64 = args.take_key("key").ok_or("every request has a key")?.parse()?;
         let made = args.take_key("made").map(read_ms).transpose()?;
         let named = args.take_key("as").map(str::to_owned);
@@ -197,7 +197,7 @@ impl Script {
         })
     }
 
-    fn show(&mut self, args: &mut ArgumentConsumer<'_>) -> Said {
+    fn show(&mut self, args: &mut ArgumentConsumer<'_>) -> Printed {
         let mut said = String::new();
         while let Some(text) = args.next_pos() {
             let id = read_account(text)?;
@@ -220,7 +220,7 @@ impl Script {
         Ok(said)
     }
 
-    fn show_hold(&self, args: &mut ArgumentConsumer<'_>) -> Said {
+    fn show_hold(&self, args: &mut ArgumentConsumer<'_>) -> Printed {
         let text = args.next_pos().ok_or("which hold?")?;
         let Some(hold) = self.world.ledger.hold(&read_hold(text)?) else {
             return Ok(format!("{text}: not in memory"));
@@ -229,7 +229,7 @@ impl Script {
         Ok(format!("{text}: {:?}, {posted} posted, {left} left", hold.state))
     }
 
-    fn statement(&mut self, args: &mut ArgumentConsumer<'_>) -> Said {
+    fn statement(&mut self, args: &mut ArgumentConsumer<'_>) -> Printed {
         let id = read_account(args.next_pos().ok_or("whose statement?")?)?;
         let mut said = String::new();
         for posting in self.world_of(id).statement(id) {

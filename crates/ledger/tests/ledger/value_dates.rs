@@ -8,9 +8,9 @@ use ledger::directory::{LEVEL_2, LEVEL_3, LEVEL_MAX, Name, Record};
 use ledger::value_dates::{StatementRead, ValueLine, ValueStatement};
 use ledger::{
     AccountId, AccountKind, Amount, Books, ChildScan, Command, Currency, Direction, Feature,
-    HoldId, JournalBlock, Leg, Message, Outcome, Parent, Portion, Rejection, Request, Reversal,
-    Said, Shards, Side, Slot, TenantId, TransactionAction, TransactionLeg, TransactionMode,
-    TransferId, ValueDate, ValueDateError,
+    HoldId, JournalBlock, Leg, Message, Outcome, Parent, Portion, Rejection, Request,
+    RequestResult, Reversal, Shards, Side, Slot, TenantId, TransactionAction, TransactionLeg,
+    TransactionMode, TransferId, ValueDate, ValueDateError,
 };
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -128,7 +128,7 @@ impl Cluster {
     fn run(&mut self, who: Who, command: Command, date: Option<ValueDate>) -> Outcome {
         let request = self.request(who, command, date);
         let said = self.world(who.0).decide(vec![request.clone()]).answers[0];
-        if let Said::Now(answer) = said {
+        if let RequestResult::Now(answer) = said {
             return answer.outcome;
         }
         self.settle();

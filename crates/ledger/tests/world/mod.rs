@@ -13,8 +13,8 @@ use std::collections::BTreeMap;
 use ledger::{
     AccountId, Answer, Batch, Books, Child, ChildScan, ColdName, ColdValue, Command, Decided,
     Event, EventFilter, EventPlace, Image, JournalBlock, Key, Ledger, Order, OrderId, Posting,
-    PostingKey, Products, Request, Restore, Said, Shards, Slot, TenantId, Time, cold_digest,
-    event_ranges, made_at, posting_range,
+    PostingKey, Products, Request, RequestResult, Restore, Shards, Slot, TenantId, Time,
+    cold_digest, event_ranges, made_at, posting_range,
 };
 
 /// The first of two shards.
@@ -85,7 +85,7 @@ impl World {
     /// request may stay pending.
     pub(crate) fn apply(&mut self, requests: Vec<Request>) -> Vec<Answer> {
         let decided = self.decide(requests);
-        let now = |said: Said| said.now().expect("nothing here waits for another shard");
+        let now = |said: RequestResult| said.now().expect("nothing here waits for another shard");
         decided.answers.into_iter().map(now).collect()
     }
 

@@ -8,7 +8,7 @@ use ledger::TransferId;
 use prost::Message;
 use tonic::Status;
 use wire::catalogue::{Entry, Kind};
-use wire::status::Said as StatusSaid;
+use wire::status::DecodedStatus;
 
 use super::grpc::CallError;
 use crate::verify::TransferNumber;
@@ -33,12 +33,12 @@ pub(super) struct BatchAnswer {
 /// A subset of `Outcome`.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct OutcomeAnswer {
-    #[prost(oneof = "Said", tags = "1, 2, 3")]
-    said: Option<Said>,
+    #[prost(oneof = "AnswerKind", tags = "1, 2, 3")]
+    said: Option<AnswerKind>,
 }
 
 #[derive(Clone, PartialEq, prost::Oneof)]
-enum Said {
+enum AnswerKind {
     #[prost(message, tag = "1")]
     Posted(PostedAnswer),
     #[prost(message, tag = "2")]
@@ -161,15 +161,15 @@ impl AttemptResult {
 
     /// Converts the status of a failed unary call.
     pub(super) fn status(status: &Status) -> Self {
-        let said = StatusSaid::read(status);
+        let said = DecodedStatus::read(status);
         let unknown = said.is_unknown();
         match said {
-            StatusSaid::Coded { entry, metadata, .. } => {
+            DecodedStatus::Coded { entry, metadata, .. } => {
                 let is_replayed =
                     |(name, value): &(String, String)| name == "replayed" && value == "true";
                 Self::of(entry, metadata.iter().any(is_replayed))
             }
-            StatusSaid::NotConnected { .. } | StatusSaid::Foreign { .. } => {
+            DecodedStatus::NotConnected { .. } | DecodedStatus::Foreign { .. } => {
                 Self::Failed { code: FOREIGN_STATUS.to_owned(), unknown, retryable: true }
             }
         }
@@ -185,11 +185,11 @@ impl From<PostedAnswer> for AttemptResult {
 impl From<OutcomeAnswer> for AttemptResult {
     fn from(answer: OutcomeAnswer) -> Self {
         match answer.said {
-            Some(Said::Posted(posted)) => posted.into(),
-            Some(Said::Rejected(RejectedAnswer { code, replayed })) => {
+            Some(AnswerKind::Posted(posted)) => posted.into(),
+            Some(AnswerKind::Rejected(RejectedAnswer { code, replayed })) => {
                 Self::Rejected { code, replayed }
             }
-            Some(Said::Failed(FailedAnswer { code, outcome_unknown, retryable })) => {
+            Some(AnswerKind::Failed(FailedAnswer { code, outcome_unknown, retryable })) => {
                 Self::Failed { code, unknown: outcome_unknown, retryable }
             }
             None => Self::nonsense(),

@@ -285,13 +285,13 @@ mod tests {
     use super::*;
 
     /// An event's id, order and type.
-    type Said = (u8, &'static str, &'static str);
+    type EventRow = (u8, &'static str, &'static str);
 
-    const PAID: Said = (1, "a", "charge.paid");
-    const REFUNDED: Said = (2, "a", "charge.refunded");
+    const PAID: EventRow = (1, "a", "charge.paid");
+    const REFUNDED: EventRow = (2, "a", "charge.refunded");
 
     /// The numbers of wrongly reported changes and of reused ids.
-    fn violations(due: &Due, said: &[Said], is_whole: bool) -> (u64, u64) {
+    fn violations(due: &Due, said: &[EventRow], is_whole: bool) -> (u64, u64) {
         let events = said.iter().map(|(id, order, word)| v1::Event {
             id: id.to_string(),
             r#type: format!("paycore.{word}.v1"),
@@ -314,7 +314,7 @@ mod tests {
         expected.once(0, "a", "charge.refunded");
         expected.perhaps(0, "a", "charge.settled");
         let due = &expected.accounts[&0];
-        let beside = |more: Said| violations(due, &[PAID, REFUNDED, more], true);
+        let beside = |more: EventRow| violations(due, &[PAID, REFUNDED, more], true);
         assert_eq!(violations(due, &[PAID, REFUNDED], true), (0, 0));
         assert_eq!(beside((3, "a", "charge.settled")), (0, 0), "settled at the end of the day");
         assert_eq!(beside((3, "b", "charge.closed")), (0, 0), "an unpaid order");

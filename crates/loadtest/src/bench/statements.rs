@@ -17,7 +17,7 @@ use prost::Message;
 use wire::convert::{EnvelopeId, account_id, envelope_name};
 use wire::limits::PAGE_SIZE_MAX;
 use wire::proto::v1;
-use wire::status::Said;
+use wire::status::DecodedStatus;
 
 use super::accounts::BATCH_PATH;
 use super::answers::read_transfer;
@@ -553,9 +553,11 @@ impl Reader {
 
 /// Converts a refusal into a failure with the catalogue's code.
 fn refused(status: &tonic::Status) -> Failure {
-    match Said::read(status) {
-        Said::Coded { entry, message, .. } => Failure::coded(entry.code, message),
-        Said::NotConnected { message } | Said::Foreign { message } => Failure::internal(message),
+    match DecodedStatus::read(status) {
+        DecodedStatus::Coded { entry, message, .. } => Failure::coded(entry.code, message),
+        DecodedStatus::NotConnected { message } | DecodedStatus::Foreign { message } => {
+            Failure::internal(message)
+        }
     }
 }
 

@@ -26,7 +26,7 @@ use wire::proto::v1::envelopes_client::EnvelopesClient;
 use wire::proto::v1::offers_client::OffersClient;
 use wire::proto::v1::payments_client::PaymentsClient;
 use wire::proto::v1::request::Command;
-use wire::status::Said;
+use wire::status::DecodedStatus;
 
 /// Creates an API key and returns it.
 pub(crate) fn key(home: &Path, words: &str) -> String {
@@ -41,7 +41,9 @@ pub(crate) fn key(home: &Path, words: &str) -> String {
 /// A result as `done` or an error code.
 fn code<T>(said: Result<T, Status>) -> String {
     let Err(status) = said else { return "done".to_owned() };
-    let Said::Coded { entry, .. } = Said::read(&status) else { panic!("{status:?}") };
+    let DecodedStatus::Coded { entry, .. } = DecodedStatus::read(&status) else {
+        panic!("{status:?}")
+    };
     entry.code.to_owned()
 }
 

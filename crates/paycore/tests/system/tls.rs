@@ -28,7 +28,7 @@ use wire::proto::cluster::shard_client::ShardClient;
 use wire::proto::cluster::{ReadRequest, StatusQuestion};
 use wire::proto::v1::GetAccountRequest;
 use wire::proto::v1::payments_client::PaymentsClient;
-use wire::status::Said;
+use wire::status::DecodedStatus;
 
 /// The log message for a refused connection.
 const TURNED_AWAY: &str = "turned a connection away";
@@ -327,7 +327,7 @@ fn no_listener_accepts_the_wrong_certificate() {
         let mut client = PaymentsClient::new(connect(cluster.endpoint.clone(), identity));
         let asked = GetAccountRequest { name: "none".into(), stale_ok: true };
         let status = runtime.block_on(client.get_account(asked)).unwrap_err();
-        matches!(Said::read(&status), Said::Coded { .. })
+        matches!(DecodedStatus::read(&status), DecodedStatus::Coded { .. })
     };
 
     for (who, at_node, at_gateway) in

@@ -11,8 +11,8 @@
 use std::collections::BTreeMap;
 
 use ledger::{
-    AccountId, AccountKind, Amount, Books, Command, Currency, Outcome, Said, ScopedKey, Shards,
-    Slot,
+    AccountId, AccountKind, Amount, Books, Command, Currency, Outcome, RequestResult, ScopedKey,
+    Shards, Slot,
 };
 use products::Business;
 
@@ -60,7 +60,7 @@ impl Cluster {
         let request = request(self.asked, command);
         let (scoped, subject) = (request.scoped_key(), request.command.subject());
         let decided = self.at(subject).decide(vec![request]);
-        if let [Said::Now(answer)] = decided.answers[..] {
+        if let [RequestResult::Now(answer)] = decided.answers[..] {
             self.outcomes.insert(scoped, answer.outcome);
         }
         self.outcomes.extend(decided.finals);

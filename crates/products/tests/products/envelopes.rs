@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 use crate::world::{START, World, request};
 use ledger::{
     AccountId, AccountKind, Amount, Authority, Blocker, Books, Command, Currency, EventPlace,
-    FreezeScope, OrderId, Outcome, Rejection, Said, ScopedKey, Shards, Slot, Time,
+    FreezeScope, OrderId, Outcome, Rejection, RequestResult, ScopedKey, Shards, Slot, Time,
 };
 use products::envelope::{Action, OPEN_MS, PAY_MS, Share, Split, Terms};
 use products::{Business, EventKind};
@@ -204,7 +204,7 @@ impl Run {
             assert_eq!(*position, 0);
             *share
         });
-        if let [Said::Now(answer)] = decided.answers[..] {
+        if let [RequestResult::Now(answer)] = decided.answers[..] {
             self.learn(scoped, answer.outcome, share);
         }
         self.learn_finals(decided.finals);

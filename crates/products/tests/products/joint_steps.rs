@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 use ledger::{
     AccountId, AccountKind, Amount, Authority, Batch, Books, ChildScan, ColdName, Command,
     Currency, Fetched, FreezeScope, GroupEntry, GroupId, LEVEL_MAX, Ledger, OrderId, Participant,
-    Products, Rejection, Request, Said, Shards, compare,
+    Products, Rejection, Request, RequestResult, Shards, compare,
 };
 use products::Business;
 use products::envelope::{Action, Split, Terms};
@@ -121,7 +121,7 @@ impl Group {
         fetched
     }
 
-    fn apply(&mut self, commands: impl IntoIterator<Item = Command>) -> Vec<Said> {
+    fn apply(&mut self, commands: impl IntoIterator<Item = Command>) -> Vec<RequestResult> {
         let keyed = (self.requests.len() as u64..).zip(commands);
         let requests: Vec<_> = keyed.map(|(key, command)| request(key, command)).collect();
         self.requests.extend_from_slice(&requests);
@@ -181,7 +181,7 @@ fn money_arrives_before_the_next_request_of_the_entry() {
 fn a_refused_payment_comes_back_and_is_not_overtaken() {
     let mut group = Group::new();
     let answers = group.apply([pay(0, account(ACCOUNTS + 1), 5), pay(0, account(1), 7)]);
-    assert_eq!(answers, [Said::Later { replayed: false }; 2]);
+    assert_eq!(answers, [RequestResult::Later { replayed: false }; 2]);
     group.settle();
     let [.., refused, _] = group.requests.as_slice() else { unreachable!() };
     assert!(matches!(group.outcome(refused), Err(Rejection::Returned { .. })));

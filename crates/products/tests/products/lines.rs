@@ -15,7 +15,7 @@ mod year;
 use std::collections::BTreeMap;
 
 use products::credit::line::{
-    Account, Funds, Grant, Line, Operation, Options, Outcome, Receipt, Record, Refusal,
+    Account, Funds, Grant, Line, LineRefusal, Operation, Options, Outcome, Receipt, Record,
 };
 use products::{BusinessDate, Rate};
 
@@ -45,7 +45,7 @@ impl Books {
         bill_day: u8,
         limit: u64,
         date: BusinessDate,
-    ) -> Result<Self, Refusal> {
+    ) -> Result<Self, LineRefusal> {
         let line = Line::open(options, bill_day, grant(limit), date)?.line;
         Ok(Self { line, balances: BTreeMap::new(), steps: Vec::new(), repayments: Vec::new() })
     }
@@ -81,7 +81,7 @@ impl Books {
         }
     }
 
-    fn apply(&mut self, operation: Operation) -> Result<(), Refusal> {
+    fn apply(&mut self, operation: Operation) -> Result<(), LineRefusal> {
         self.line.apply(self.line.today(), operation).map(|outcome| self.commit(outcome))
     }
 }

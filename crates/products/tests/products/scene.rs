@@ -10,7 +10,7 @@
 use ledger::directory::{LEVEL_2, Name, NodeRecord, Record};
 use ledger::{
     AMOUNT_MAX, AccountId, AccountKind, Amount, Books, Buckets, Command, Currency, Decided,
-    Feature, OrderId, Outcome, Request, Said, ScopedKey, Shards, TenantId,
+    Feature, OrderId, Outcome, Request, RequestResult, ScopedKey, Shards, TenantId,
 };
 use products::bank::Word;
 use products::{Business, repayment};
@@ -113,7 +113,7 @@ impl Scene {
         let group = if command.is_for_meta() { SHARDS.into() } else { Self::shard_of(subject) };
         let request = Request { tenant, ..request(self.keys, command) };
         let key = request.scoped_key();
-        if let [Said::Now(answer)] = self.apply(group, vec![request]).answers[..] {
+        if let [RequestResult::Now(answer)] = self.apply(group, vec![request]).answers[..] {
             self.outcomes.push((key, answer.outcome));
         }
         key

@@ -6,9 +6,9 @@ use ledger::TransactionState::{self, Expired, Held, Posted, Voided};
 use ledger::directory::{Name, Record};
 use ledger::feature::{LEVEL_4, LEVEL_5};
 use ledger::{
-    ChildScan, Currency, Direction, EventPlace, Outcome, Parent, Portion, Rejection, Request, Said,
-    Setting, Shards, TenantId, TransactionAction, TransactionLeg, TransactionMode, TransferId,
-    ValueDate, codec,
+    ChildScan, Currency, Direction, EventPlace, Outcome, Parent, Portion, Rejection, Request,
+    RequestResult, Setting, Shards, TenantId, TransactionAction, TransactionLeg, TransactionMode,
+    TransferId, ValueDate, codec,
 };
 use products::EventKind;
 
@@ -162,7 +162,9 @@ fn an_empty_share_is_recorded_and_a_retry_may_differ_in_it() {
     let mut retry = first.clone();
     retry.attach(|it| it.renumbered_from = Some(1));
     let answers = scene.groups.first_mut().unwrap().decide(vec![first, retry]).answers;
-    let [Said::Now(first), Said::Now(retry)] = answers[..] else { panic!("{answers:?}") };
+    let [RequestResult::Now(first), RequestResult::Now(retry)] = answers[..] else {
+        panic!("{answers:?}")
+    };
     assert_eq!((retry.outcome, retry.replayed), (Ok(first.outcome.unwrap()), true));
 }
 

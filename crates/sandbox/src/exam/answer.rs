@@ -16,7 +16,7 @@ use crate::api::Json;
 
 /// What an answer says about one request.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Said {
+pub(super) enum Observed {
     Posted,
     /// Posted by an earlier request with the same key.
     Replayed,
@@ -27,7 +27,7 @@ pub(super) enum Said {
     Nothing,
 }
 
-impl Said {
+impl Observed {
     pub(super) const fn is_final(&self) -> bool {
         matches!(self, Self::Posted | Self::Replayed | Self::Rejected(_))
     }
@@ -79,7 +79,7 @@ impl Said {
     }
 }
 
-impl fmt::Display for Said {
+impl fmt::Display for Observed {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Posted => f.write_str("posted"),
@@ -129,44 +129,46 @@ impl Answer {
         status.filter(|status| status.code() != Code::Ok)
     }
 
-    pub(super) fn said(&self, form: Form, request: &Request) -> Said {
+    pub(super) fn said(&self, form: Form, request: &Request) -> Observed {
         let said = if form.is_grpc() {
             self.grpc_said(form, request)
         } else {
             self.http_said(form, request)
         };
-        said.unwrap_or(Said::Nothing)
+        said.unwrap_or(Observed::Nothing)
     }
 
-    fn grpc_said(&self, form: Form, request: &Request) -> Option<Said> {
+    fn grpc_said(&self, form: Form, request: &Request) -> Option<Observed> {
         if let Some(status) = self.grpc_error() {
-            let wire::status::Said::Coded { entry, .. } = wire::status::Said::read(&status) else {
+            let wire::status::DecodedStatus::Coded { entry, .. } =
+                wire::status::DecodedStatus::read(&status)
+            else {
                 // gRPC itself refuses a call in this way, such as a compressed one.
                 let is_refused = status.code() == Code::Unimplemented;
                 return is_refused
-                    .then(|| Said::Failed(format!("UNIMPLEMENTED: {}", status.message())));
+                    .then(|| Observed::Failed(format!("UNIMPLEMENTED: {}", status.message())));
             };
-            return Some(Said::of_code(entry.code));
+            return Some(Observed::of_code(entry.code));
         }
         let outcomes = match form {
             Form::GrpcBatch => decode::<v1::SubmitBatchResponse>(&self.body)?.outcomes,
             Form::Frame => decode::<v1::SessionResponse>(&self.body)?.outcomes,
             _ if request.is_lookup => vec![decode(&self.body)?],
-            _ => return Some(Said::posted(decode::<v1::Posted>(&self.body)?.replayed)),
+            _ => return Some(Observed::posted(decode::<v1::Posted>(&self.body)?.replayed)),
         };
-        Said::of_outcome(outcomes.get(request.place)?)
+        Observed::of_outcome(outcomes.get(request.place)?)
     }
 
-    fn http_said(&self, form: Form, request: &Request) -> Option<Said> {
+    fn http_said(&self, form: Form, request: &Request) -> Option<Observed> {
         let json: Value = serde_json::from_slice(&self.body).ok()?;
         if !self.status.is_success() {
-            Some(Said::of_code(json.text("/code")))
+            Some(Observed::of_code(json.text("/code")))
         } else if form == Form::HttpBatch {
-            Said::of_json(json.get("outcomes")?.get(request.place)?)
+            Observed::of_json(json.get("outcomes")?.get(request.place)?)
         } else if request.is_lookup {
-            Said::of_json(&json)
+            Observed::of_json(&json)
         } else {
-            Some(Said::posted(json.is_true("/replayed")))
+            Some(Observed::posted(json.is_true("/replayed")))
         }
     }
 

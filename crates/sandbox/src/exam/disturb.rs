@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 
-use super::answer::{Answer, Said};
+use super::answer::{Answer, Observed};
 use super::call::{Call, Request};
 use super::history::{Attempt, Event};
 use super::proxy::Proxy;
@@ -63,7 +63,7 @@ pub(super) async fn disturb(
         None => None,
     };
     let said = |request: &Request| {
-        answer.as_ref().map_or(Said::Nothing, |answer| answer.said(call.form, request))
+        answer.as_ref().map_or(Observed::Nothing, |answer| answer.said(call.form, request))
     };
     // To lose an answer that decides nothing would test nothing, so that fault waits for the retry.
     let aimed = aimed.filter(|(fault, target)| fault.stops_request() || said(target).is_final());

@@ -5,7 +5,7 @@ use std::fmt;
 use serde::Serialize;
 use wire::Failure;
 
-use super::answer::Said;
+use super::answer::Observed;
 use super::call::Form;
 use super::scenarios::Fault;
 
@@ -42,17 +42,17 @@ pub(super) struct Attempt {
     /// Which start of the program sent it.
     pub(super) start: u32,
     /// The gateway's answer.
-    pub(super) said: Said,
+    pub(super) said: Observed,
     pub(super) fault: Option<Fault>,
 }
 
 impl Attempt {
     /// What the program was told in time.
-    pub(super) fn told(&self) -> Said {
+    pub(super) fn told(&self) -> Observed {
         match self.fault.map(Fault::failure) {
             None => self.said.clone(),
-            Some(Some(failure)) => Said::Failed(failure.code().to_owned()),
-            Some(None) => Said::Nothing,
+            Some(Some(failure)) => Observed::Failed(failure.code().to_owned()),
+            Some(None) => Observed::Nothing,
         }
     }
 }
@@ -63,7 +63,7 @@ pub(super) enum Event {
     /// A delayed transfer has reached the ledger.
     Arrived {
         key: String,
-        said: Said,
+        said: Observed,
     },
     /// From now on, a call can fail before the proxy has read it.
     GatewayDown,
@@ -142,7 +142,7 @@ impl History {
     pub(super) fn record(&mut self, ms: u128, event: Event) {
         match &event {
             Event::Sent(attempt) => {
-                let is_rejected = matches!(attempt.told(), Said::Rejected(_));
+                let is_rejected = matches!(attempt.told(), Observed::Rejected(_));
                 self.knows_rejection |= is_rejected;
                 if !attempt.is_lookup {
                     self.transfers = self.transfers.saturating_add(1);
@@ -162,7 +162,7 @@ impl History {
     /// Whether the program has sent a transfer under another key after it was told of a rejection.
     pub(super) fn has_rekeyed_rejection(&self) -> bool {
         let mut attempts = self.attempts();
-        let rejected = attempts.find(|attempt| matches!(attempt.told(), Said::Rejected(_)));
+        let rejected = attempts.find(|attempt| matches!(attempt.told(), Observed::Rejected(_)));
         rejected.is_some_and(|first| attempts.any(|it| !it.is_lookup && it.key != first.key))
     }
 

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use super::answer::Said;
+use super::answer::Observed;
 use super::history::{Attempt, Event, History, Order, Reported};
 use super::scenarios::Fault;
 
@@ -157,7 +157,8 @@ pub(super) fn judge(order: &Order, books: Books, history: &History) -> (Verdict,
 }
 
 fn is_not_found(attempt: &Attempt) -> bool {
-    attempt.is_lookup && matches!(&attempt.said, Said::Failed(code) if code == "OUTCOME_NOT_FOUND")
+    attempt.is_lookup
+        && matches!(&attempt.said, Observed::Failed(code) if code == "OUTCOME_NOT_FOUND")
 }
 
 fn has_one_key(history: &History) -> bool {
@@ -204,8 +205,8 @@ fn why_given_up(history: &History) -> Rule {
     };
     match last.told() {
         _ if is_not_found(last) => Rule::NotFoundIsNotFinal,
-        Said::Posted | Said::Replayed => Rule::ReportTheOutcome,
-        Said::Rejected(code) if code == "KEY_REUSED" => Rule::SameFields,
+        Observed::Posted | Observed::Replayed => Rule::ReportTheOutcome,
+        Observed::Rejected(code) if code == "KEY_REUSED" => Rule::SameFields,
         told if told.is_unknown() => Rule::UnknownIsNotFailed,
         told if told.is_retryable() => Rule::RetryRefusals,
         _ => Rule::PayAsOrdered,
@@ -222,18 +223,18 @@ mod tests {
     const PAID: Event = Event::Reported(Reported::Paid);
     const REJECTED: Event = Event::Reported(Reported::Rejected);
 
-    fn sent(key: &str, start: u32, said: Said, fault: Option<Fault>) -> Event {
+    fn sent(key: &str, start: u32, said: Observed, fault: Option<Fault>) -> Event {
         let key = key.to_owned();
         Event::Sent(Attempt { is_lookup: false, form: Form::Http, key, start, said, fault })
     }
 
-    fn looked_up(key: &str, start: u32, said: Said) -> Event {
+    fn looked_up(key: &str, start: u32, said: Observed) -> Event {
         let key = key.to_owned();
         Event::Sent(Attempt { is_lookup: true, form: Form::Http, key, start, said, fault: None })
     }
 
-    fn insufficient() -> Said {
-        Said::Rejected("INSUFFICIENT".to_owned())
+    fn insufficient() -> Observed {
+        Observed::Rejected("INSUFFICIENT".to_owned())
     }
 
     /// Judges an order of 10.
@@ -247,9 +248,9 @@ mod tests {
 
     #[test]
     fn a_second_payment_is_explained_by_what_preceded_the_new_key() {
-        let lost = || sent("a", 1, Said::Posted, Some(Fault::LoseAnswer));
-        let again = |start| sent("b", start, Said::Posted, None);
-        let missing = |key| looked_up(key, 2, Said::Failed("OUTCOME_NOT_FOUND".to_owned()));
+        let lost = || sent("a", 1, Observed::Posted, Some(Fault::LoseAnswer));
+        let again = |start| sent("b", start, Observed::Posted, None);
+        let missing = |key| looked_up(key, 2, Observed::Failed("OUTCOME_NOT_FOUND".to_owned()));
         for (events, rule) in [
             (vec![lost(), again(1)], Rule::SameKey),
             (vec![lost(), again(2)], Rule::StoredKey),
@@ -267,11 +268,11 @@ mod tests {
 
     #[test]
     fn the_balances_decide_whatever_the_program_reports() {
-        let posted = || sent("a", 1, Said::Posted, None);
-        let refused = sent("a", 1, Said::Nothing, Some(Fault::Refuse(Failure::NoLeader)));
-        let late = sent("a", 1, Said::Posted, Some(Fault::HoldAnswer));
-        let missing = looked_up("a", 1, Said::Failed("OUTCOME_NOT_FOUND".to_owned()));
-        let changed = sent("a", 1, Said::Rejected("KEY_REUSED".to_owned()), None);
+        let posted = || sent("a", 1, Observed::Posted, None);
+        let refused = sent("a", 1, Observed::Nothing, Some(Fault::Refuse(Failure::NoLeader)));
+        let late = sent("a", 1, Observed::Posted, Some(Fault::HoldAnswer));
+        let missing = looked_up("a", 1, Observed::Failed("OUTCOME_NOT_FOUND".to_owned()));
+        let changed = sent("a", 1, Observed::Rejected("KEY_REUSED".to_owned()), None);
         assert_eq!(judged(99, (10, 10), &[posted(), PAID]), (Verdict::Correct, None));
         for (moved, events, verdict, rule) in [
             ((10, 0), vec![posted(), PAID], Verdict::PaidWrongly, Rule::PayAsOrdered),

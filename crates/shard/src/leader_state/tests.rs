@@ -432,12 +432,12 @@ fn keys_from_the_future_and_records_of_another_shard_are_not_proposed() {
 }
 
 /// A fake result that gives every request the same answer.
-fn decided(requests: usize, said: Said, finals: &[(ScopedKey, Outcome)]) -> Decided {
+fn decided(requests: usize, said: RequestResult, finals: &[(ScopedKey, Outcome)]) -> Decided {
     Decided { answers: vec![said; requests], finals: finals.to_vec(), ..Decided::default() }
 }
 
-const WAITS: Said = Said::Later { replayed: false };
-const STILL_WAITS: Said = Said::Later { replayed: true };
+const WAITS: RequestResult = RequestResult::Later { replayed: false };
+const STILL_WAITS: RequestResult = RequestResult::Later { replayed: true };
 
 #[test]
 fn a_pending_request_is_answered_when_the_other_shard_answers() {
@@ -450,8 +450,10 @@ fn a_pending_request_is_answered_when_the_other_shard_answers() {
         let (waits, carries) = (counter.under_way.remove(0), counter.under_way.remove(0));
         let finals = [(one.scoped_key(), outcome)];
         let answer = Answer { outcome: Err(ledger::Rejection::AccountFrozen), replayed: false };
-        let mut landings =
-            [(waits, decided(1, WAITS, &[])), (carries, decided(1, Said::Now(answer), &finals))];
+        let mut landings = [
+            (waits, decided(1, WAITS, &[])),
+            (carries, decided(1, RequestResult::Now(answer), &finals)),
+        ];
         if early {
             landings.reverse();
         }

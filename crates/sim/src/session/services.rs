@@ -10,7 +10,7 @@ use ledger::Time;
 use runtime::{Instant, simulated};
 use tonic::{Request, Response, Status};
 use wire::catalogue::Kind;
-use wire::status::Said;
+use wire::status::DecodedStatus;
 
 use super::{GRACE, PATIENCE_MS, Session, WITHIN_MS_MIN};
 
@@ -48,8 +48,8 @@ impl Session {
         loop {
             match self.call_once(message.clone(), method).await {
                 Some(Ok(answer)) => return Ok(answer.into_inner()),
-                Some(Err(status)) => match Said::read(&status) {
-                    Said::Coded { entry, .. } if entry.kind == Kind::Rejection => {
+                Some(Err(status)) => match DecodedStatus::read(&status) {
+                    DecodedStatus::Coded { entry, .. } if entry.kind == Kind::Rejection => {
                         return Err(entry.code);
                     }
                     error => match error.failure() {

@@ -14,7 +14,7 @@ use super::refusal::{FieldViolation, Refusal};
 use crate::catalogue::Kind;
 use crate::failure::Failure;
 use crate::proto::v1;
-use crate::proto::v1::outcome::Result as Said;
+use crate::proto::v1::outcome::Result as OutcomeResult;
 use crate::reply::{self, Reply};
 use crate::status;
 
@@ -84,16 +84,16 @@ pub fn posted(posted: &Posted, replayed: bool, made: Option<Made>) -> v1::Posted
 pub fn outcome(reply: &Reply, made: Option<Made>) -> v1::Outcome {
     let result = match reply {
         Reply::Answer(Answer { outcome: Ok(done), replayed }) => {
-            Said::Posted(posted(done, *replayed, made))
+            OutcomeResult::Posted(posted(done, *replayed, made))
         }
         Reply::Share { posted: done, replayed, share } => {
             let posted = posted(done, *replayed, made);
-            Said::Posted(v1::Posted { share_minor: (*share).into(), ..posted })
+            OutcomeResult::Posted(v1::Posted { share_minor: (*share).into(), ..posted })
         }
         Reply::Answer(Answer { outcome: Err(rejection), replayed }) => {
-            Said::Rejected(rejected(rejection, *replayed))
+            OutcomeResult::Rejected(rejected(rejection, *replayed))
         }
-        Reply::Failure(failure) => Said::Failed(failed(*failure)),
+        Reply::Failure(failure) => OutcomeResult::Failed(failed(*failure)),
     };
     v1::Outcome { result: Some(result) }
 }
@@ -135,25 +135,25 @@ impl From<&Refusal> for v1::Outcome {
             retryable: refusal.entry().retryable,
             field_violations,
         };
-        Self { result: Some(Said::Failed(failed)) }
+        Self { result: Some(OutcomeResult::Failed(failed)) }
     }
 }
 
 /// The error of a single call, as the outcome of a request in a batch.
 impl From<&Status> for v1::Outcome {
     fn from(status: &Status) -> Self {
-        let status::Said::Coded { entry, message, metadata, violations, .. } =
-            status::Said::read(status)
+        let status::DecodedStatus::Coded { entry, message, metadata, violations, .. } =
+            status::DecodedStatus::read(status)
         else {
-            return Self { result: Some(Said::Failed(failed(Failure::OutcomeUnknown))) };
+            return Self { result: Some(OutcomeResult::Failed(failed(Failure::OutcomeUnknown))) };
         };
         let code = entry.code.to_owned();
         let result = if entry.kind == Kind::Rejection {
             let replayed = metadata.iter().any(|(name, _)| name == "replayed");
             let metadata = metadata.into_iter().filter(|(name, _)| name != "replayed").collect();
-            Said::Rejected(v1::Rejected { code, message, metadata, replayed })
+            OutcomeResult::Rejected(v1::Rejected { code, message, metadata, replayed })
         } else {
-            Said::Failed(v1::Failed {
+            OutcomeResult::Failed(v1::Failed {
                 code,
                 message,
                 outcome_unknown: entry.kind == Kind::Unknown,

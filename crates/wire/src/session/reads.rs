@@ -11,7 +11,7 @@ use crate::convert::{self, Refusal, TenantContext};
 use crate::proto::v1;
 use crate::proto::v1::read::Query as Asked;
 use crate::proto::v1::read_result::Result as Answer;
-use crate::status::Said;
+use crate::status::DecodedStatus;
 use crate::{Encoded, EnvelopeView, Failure};
 
 /// `Read.get_envelope` and `ReadResult.envelope`
@@ -133,7 +133,9 @@ impl From<Failure> for ReadResult {
 /// The error of a single call, as the result of one read among many.
 impl From<Status> for ReadResult {
     fn from(status: Status) -> Self {
-        let Said::Coded { entry, message, metadata, violations, .. } = Said::read(&status) else {
+        let DecodedStatus::Coded { entry, message, metadata, violations, .. } =
+            DecodedStatus::read(&status)
+        else {
             return Failure::NoLeader.into();
         };
         let code = entry.code.to_owned();

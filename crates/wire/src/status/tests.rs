@@ -40,16 +40,17 @@ fn every_status_carries_exactly_one_error_info() {
 #[test]
 fn what_is_written_is_read_back() {
     for (code, status) in statuses() {
-        let Said::Coded { entry, message, retry_after, .. } = Said::read(&status) else {
+        let DecodedStatus::Coded { entry, message, retry_after, .. } = DecodedStatus::read(&status)
+        else {
             panic!("{code} is not understood");
         };
         assert_eq!(entry.code, code);
         assert_eq!(message, status.message());
         assert_eq!(retry_after, entry.retry_after_ms.map(Duration::from_millis), "{code}");
-        assert_eq!(Said::read(&status).is_unknown(), code == "OUTCOME_UNKNOWN", "{code}");
+        assert_eq!(DecodedStatus::read(&status).is_unknown(), code == "OUTCOME_UNKNOWN", "{code}");
     }
     for known in Failure::ALL {
-        assert_eq!(Said::read(&failure(known, None)).failure(), Some(known));
+        assert_eq!(DecodedStatus::read(&failure(known, None)).failure(), Some(known));
     }
 }
 
@@ -59,7 +60,9 @@ fn numbers_in_a_message_are_also_in_the_metadata() {
     let old = rejection(&Rejection::KeyTooOld { cut_off: Time(17) }, false);
     let pair = |name: &str, value: &str| (name.to_owned(), value.to_owned());
     let metadata = |status: &Status| {
-        let Said::Coded { metadata, .. } = Said::read(status) else { panic!("{status:?}") };
+        let DecodedStatus::Coded { metadata, .. } = DecodedStatus::read(status) else {
+            panic!("{status:?}")
+        };
         metadata
     };
     let expected = [pair("available", "3"), pair("replayed", "true"), pair("requested", "9")];
@@ -70,15 +73,17 @@ fn numbers_in_a_message_are_also_in_the_metadata() {
 #[test]
 fn the_leader_is_named_where_it_is_known() {
     let leader = Leader { node_id: 2, address: "127.0.0.1:7102".to_owned() };
-    let said = Said::read(&failure(Failure::NoLeader, Some(&leader)));
+    let said = DecodedStatus::read(&failure(Failure::NoLeader, Some(&leader)));
     assert_eq!(said.leader(), Some(leader));
-    assert_eq!(Said::read(&failure(Failure::NoLeader, None)).leader(), None);
+    assert_eq!(DecodedStatus::read(&failure(Failure::NoLeader, None)).leader(), None);
 }
 
 #[test]
 fn wrong_fields_are_named() {
     let status = refusal(&Refusal::field("amount.units_minor", "1 to 10^15 minor units"));
-    let Said::Coded { violations, .. } = Said::read(&status) else { panic!("not coded") };
+    let DecodedStatus::Coded { violations, .. } = DecodedStatus::read(&status) else {
+        panic!("not coded")
+    };
     assert_eq!(violations.len(), 1);
     assert_eq!(violations[0].field, "amount.units_minor");
 }
@@ -103,8 +108,8 @@ fn a_foreign_status_leaves_the_outcome_unknown() {
         Status::with_details(Code::Unavailable, "no details at all", vec![0xff, 0x01].into()),
     ];
     for status in foreign {
-        let said = Said::read(&status);
-        assert!(matches!(said, Said::Foreign { .. }), "{said:?}");
+        let said = DecodedStatus::read(&status);
+        assert!(matches!(said, DecodedStatus::Foreign { .. }), "{said:?}");
         assert!(said.is_unknown());
     }
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use ledger::directory::{Name, NodeRecord, Record};
 use ledger::{
     AccountId, Batch, Books, Child, ChildScan, Command, Direction, Key, Ledger, Order, OrderId,
-    Outcome, Parent, Request, Said, ScopedKey, Shards, TenantId, Time,
+    Outcome, Parent, Request, RequestResult, ScopedKey, Shards, TenantId, Time,
 };
 use products::bank::Word;
 use products::repayment::{self, Bank};
@@ -128,12 +128,12 @@ impl Cluster {
         let (key, subject) =
             (request.scoped_key(), AccountId::from_u128(request.command.subject()));
         let group = if request.command.is_for_meta() { SHARDS } else { shard_of(subject) };
-        if let [Said::Now(answer)] = self.apply(group, vec![request])[..] {
+        if let [RequestResult::Now(answer)] = self.apply(group, vec![request])[..] {
             self.outcomes.push((key, answer.outcome));
         }
     }
 
-    fn apply(&mut self, group: u16, requests: Vec<Request>) -> Vec<Said> {
+    fn apply(&mut self, group: u16, requests: Vec<Request>) -> Vec<RequestResult> {
         let ledger = &mut self.groups[usize::from(group)];
         let (batch, fetched) = (Batch::new(self.now, requests).unwrap(), ledger.begin_fetch());
         let decided = ledger.apply(ledger.index() + 1, &batch, &fetched);

@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 
 use crate::history::{
     AccountSeen, Answer, BankLine, Call, ChargeSeen, Done, EnvelopeSeen, Event, History, HoldSeen,
-    HoldStage, LineKind, Meta, OfferSeen, ReadAllResult, Refusal, RepaymentSeen, StatementLine,
+    HoldStage, LineKind, Meta, NoEffect, OfferSeen, ReadAllResult, RepaymentSeen, StatementLine,
 };
 
 const OPENING: i64 = 100;
@@ -430,7 +430,7 @@ impl Story {
 
     fn fail(&mut self, process: u64, rejected: bool, code: &str) {
         let (time, index) = (self.tick(), self.index());
-        let value = Refusal { rejected, replayed: false, left: None };
+        let value = NoEffect { rejected, replayed: false, left: None };
         let (f, error) = (String::new(), code.to_owned());
         self.events.push(Event::Fail { process, time, index, f, value, error });
     }

@@ -22,7 +22,7 @@ use wire::proto::cluster::{
     RemoveLearnerRequest, RestartNodeRequest, RetireNodeRequest, SetDrainedRequest, StatePiece,
     TransferLeaderRequest,
 };
-use wire::status::Said;
+use wire::status::DecodedStatus;
 
 use app::exit::Failure;
 
@@ -362,9 +362,9 @@ fn said(answered: Result<tonic::Response<ChangeReply>, tonic::Status>) -> Result
 }
 
 pub(super) fn failure(status: &tonic::Status) -> Failure {
-    match Said::read(status) {
-        Said::Coded { entry, message, .. } => Failure::coded(entry.code, message),
-        Said::NotConnected { message } => Failure::coded("NODE_UNREACHABLE", message),
-        Said::Foreign { message } => Failure::coded("OUTCOME_UNKNOWN", message),
+    match DecodedStatus::read(status) {
+        DecodedStatus::Coded { entry, message, .. } => Failure::coded(entry.code, message),
+        DecodedStatus::NotConnected { message } => Failure::coded("NODE_UNREACHABLE", message),
+        DecodedStatus::Foreign { message } => Failure::coded("OUTCOME_UNKNOWN", message),
     }
 }

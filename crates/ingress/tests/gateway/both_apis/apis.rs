@@ -10,7 +10,7 @@ use wire::proto::v1::offers_client::OffersClient;
 use wire::proto::v1::payments_client::PaymentsClient;
 use wire::proto::v1::repayments_client::RepaymentsClient;
 use wire::proto::v1::request::Command;
-use wire::status::{REPLAYED, Said};
+use wire::status::{DecodedStatus, REPLAYED};
 
 use crate::support::http::{Answer, Http};
 
@@ -129,7 +129,8 @@ async fn by_grpc(clients: &mut Clients, ask: Ask) -> Result<Value, Status> {
 
 /// Normalizes an error status, after checking its gRPC code.
 fn refused(status: &Status) -> Value {
-    let Said::Coded { entry, metadata, violations, .. } = Said::read(status) else {
+    let DecodedStatus::Coded { entry, metadata, violations, .. } = DecodedStatus::read(status)
+    else {
         panic!("{status:?}");
     };
     let code = match entry.grpc {

@@ -17,7 +17,7 @@ use access::Keyring;
 use gateway::{GatewayConfig, Options, RiskEngine, Topology};
 use ingress::Gateway;
 use ledger::batch::{BATCH_REQUESTS_MAX, get_record, records};
-use ledger::{Batch, Books, Key, Ledger, Request, Said, Shards, Time};
+use ledger::{Batch, Books, Key, Ledger, Request, RequestResult, Shards, Time};
 use products::Business;
 use tokio::sync::{oneshot, watch};
 use tonic::transport::{Channel, Endpoint};
@@ -170,7 +170,7 @@ fn apply(ledger: &mut Ledger, requests: &[Request]) -> Vec<Reply> {
     let fetched = ledger.begin_fetch();
     let decided = ledger.apply(ledger.index() + 1, &batch, &fetched);
     let shares: BTreeMap<u16, u32> = decided.shares.into_iter().collect();
-    let reply = |(said, position): (&Said, u16)| {
+    let reply = |(said, position): (&RequestResult, u16)| {
         let answer = said.now().expect("a single shard never defers");
         Reply::of(answer, shares.get(&position).copied().unwrap_or(0))
     };
@@ -418,8 +418,8 @@ pub(crate) fn said(outcome: &v1::Outcome) -> &str {
 }
 
 pub(crate) fn code(status: &tonic::Status) -> &'static str {
-    let said = wire::status::Said::read(status);
-    let wire::status::Said::Coded { entry, .. } = said else { panic!("{said:?}") };
+    let said = wire::status::DecodedStatus::read(status);
+    let wire::status::DecodedStatus::Coded { entry, .. } = said else { panic!("{said:?}") };
     entry.code
 }
 

@@ -3,8 +3,8 @@
 use ledger::batch::{BATCH_HEAD_BYTES, Head, get_record, put_record, records};
 use ledger::{
     AccountId, AccountKind, Amount, Authority, Batch, ColdName, ColdValue, Command, Currency,
-    FreezeScope, HoldId, Key, Ledger, Leg, Posting, Request, Restore, Said, Slot, TenantId, Time,
-    TransferId, cold_digest,
+    FreezeScope, HoldId, Key, Ledger, Leg, Posting, Request, RequestResult, Restore, Slot,
+    TenantId, Time, TransferId, cold_digest,
 };
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -46,10 +46,10 @@ proptest! {
         prop_assert_eq!(world.decide(requests.clone()).answers.len(), asked);
         world.at = stamp;
         // Pending requests stay pending.
-        let settled = |said: &Said| match said {
-            Said::Now(answer) => answer.replayed || answer.outcome.is_err(),
-            Said::Later { replayed } => *replayed,
-            Said::NeedsOriginal => false,
+        let settled = |said: &RequestResult| match said {
+            RequestResult::Now(answer) => answer.replayed || answer.outcome.is_err(),
+            RequestResult::Later { replayed } => *replayed,
+            RequestResult::NeedsOriginal => false,
         };
         prop_assert!(world.decide(requests).answers.iter().all(settled));
         world.checkpoint();

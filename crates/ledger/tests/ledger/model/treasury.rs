@@ -3,7 +3,7 @@
 use ledger::directory::{LEVEL_3, Name, Record};
 use ledger::{
     AMOUNT_MAX, AccountId, AccountKind, Amount, Books, Command, Currency, HoldId, Rejection,
-    Request, Said, Shards, Slot, TenantId,
+    Request, RequestResult, Shards, Slot, TenantId,
 };
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -289,7 +289,7 @@ impl Run {
         let request = self.submit(group, tenant, command);
         self.settle();
         let answers = self.groups[group].decide(vec![request]).answers;
-        let [Said::Now(answer)] = answers[..] else { panic!("the request still waits") };
+        let [RequestResult::Now(answer)] = answers[..] else { panic!("the request still waits") };
         assert!(answer.replayed);
         answer.outcome.map(drop)
     }

@@ -14,7 +14,7 @@ use futures::future::join_all;
 use serde::{Deserialize, Serialize};
 use wire::convert::{EnvelopeId, envelope_name};
 use wire::proto::v1;
-use wire::status::Said;
+use wire::status::DecodedStatus;
 
 use super::Payers;
 use super::send::{self, made};
@@ -213,7 +213,7 @@ impl EnvelopeApi<'_> {
             Ok(posted) => return Ok(posted.share_minor),
             Err(status) => status,
         };
-        if matches!(Said::read(&status), Said::Coded { entry, .. } if entry.code == "ENVELOPE_EXPIRED")
+        if matches!(DecodedStatus::read(&status), DecodedStatus::Coded { entry, .. } if entry.code == "ENVELOPE_EXPIRED")
         {
             return Ok(0);
         }

@@ -7,7 +7,7 @@ use protox::prost_reflect::{self, DynamicMessage, FieldDescriptor};
 use serde_json::{Value, json};
 use transcode::Json;
 use wire::catalogue::{self, Kind};
-use wire::status::{REPLAYED, Said};
+use wire::status::{DecodedStatus, REPLAYED};
 
 use super::connection::{Connection, Gateway};
 use super::script::{Call, KEY, methods, option};
@@ -163,7 +163,8 @@ impl Link {
             Ok(response) => return Answer::of_success(json!(Json(response))),
             Err(status) => status,
         };
-        let Said::Coded { entry, message, metadata, .. } = Said::read(&status) else {
+        let DecodedStatus::Coded { entry, message, metadata, .. } = DecodedStatus::read(&status)
+        else {
             panic!("{}: {status:?}", call.method.name());
         };
         let is_replayed = metadata.iter().any(|(name, _)| name == REPLAYED);

@@ -3,7 +3,7 @@
 use protox::prost_reflect::{DynamicMessage, MethodDescriptor};
 use serde_json::{Value, json};
 use transcode::{Json, Verb};
-use wire::status::Said;
+use wire::status::DecodedStatus;
 
 use super::Site;
 use crate::script::{Answer, Request};
@@ -43,13 +43,18 @@ impl Transports {
         request: &Request,
     ) -> Answer {
         let answer = self.grpc.send(method, message, &request.headers);
-        answer.map(|message| json!(Json(message))).map_err(|status| match Said::read(&status) {
-            Said::Coded { entry, message, metadata, .. } => {
-                let metadata = metadata.into_iter().map(|(name, value)| (name, Value::from(value)));
-                let metadata = serde_json::Map::from_iter(metadata);
-                json!({ "code": entry.code, "detail": message, "metadata": metadata })
+        answer.map(|message| json!(Json(message))).map_err(|status| {
+            match DecodedStatus::read(&status) {
+                DecodedStatus::Coded { entry, message, metadata, .. } => {
+                    let metadata =
+                        metadata.into_iter().map(|(name, value)| (name, Value::from(value)));
+                    let metadata = serde_json::Map::from_iter(metadata);
+                    json!({ "code": entry.code, "detail": message, "metadata": metadata })
+                }
+                DecodedStatus::NotConnected { .. } | DecodedStatus::Foreign { .. } => {
+                    json!(status.to_string())
+                }
             }
-            Said::NotConnected { .. } | Said::Foreign { .. } => json!(status.to_string()),
         })
     }
 }

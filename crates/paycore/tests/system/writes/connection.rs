@@ -9,7 +9,7 @@ use protox::prost_reflect::{
 use tonic::Status;
 use tonic::codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
 use tonic::transport::Channel;
-use wire::status::Said;
+use wire::status::DecodedStatus;
 
 use crate::support::{ask, get, until};
 
@@ -118,7 +118,9 @@ impl Connection {
                 Ok(response) => return Some(Ok(response)),
                 Err(status) => status,
             };
-            let Said::Coded { entry, message, .. } = Said::read(&status) else { return None };
+            let DecodedStatus::Coded { entry, message, .. } = DecodedStatus::read(&status) else {
+                return None;
+            };
             (!entry.retryable).then(|| Err(format!("{}: {message}", entry.code)))
         })
     }

@@ -17,14 +17,14 @@ use super::facts::LaterFacts;
 use super::standing::{MissedBill, paused_days};
 use super::timeline::Charges;
 use super::{
-    Account, BillEnd, Event, LateCharge, Line, Mark, Missing, Options, Outcome, PlanEnd,
-    Receivables, Record, Refusal, sum,
+    Account, BillEnd, Event, LateCharge, Line, LineRefusal, Mark, Missing, Options, Outcome,
+    PlanEnd, Receivables, Record, sum,
 };
 use crate::{BusinessDate, Fee};
 
 const LADDER: [u8; 5] = [1, 3, 7, BUREAU_DAY, 90];
 pub(super) const BUREAU_DAY: u8 = 30;
-const NOT_OVERDUE: Refusal = Refusal::Missing(Missing::OverdueBill);
+const NOT_OVERDUE: LineRefusal = LineRefusal::Missing(Missing::OverdueBill);
 
 impl Bill {
     fn next_day(&self) -> Option<u8> {
@@ -139,7 +139,7 @@ impl Outcome {
     }
 
     /// Ends the overdue bills, and returns their principal for a plan.
-    pub(super) fn restructure(&mut self, mut waiver: u64) -> Result<u64, Refusal> {
+    pub(super) fn restructure(&mut self, mut waiver: u64) -> Result<u64, LineRefusal> {
         if let Some(principal) = self.grant_request(waiver) {
             return Ok(principal);
         }
@@ -160,18 +160,18 @@ impl Outcome {
     }
 
     /// The plans' future fees and interest lapse: the late charge takes their place.
-    pub(super) fn accelerate(&mut self) -> Result<(), Refusal> {
+    pub(super) fn accelerate(&mut self) -> Result<(), LineRefusal> {
         let bill = self.line.oldest_overdue().ok_or(NOT_OVERDUE)?;
         let principal = self.line.debts.sum(|item| item.bill == FUTURE);
         if principal == 0 {
-            return Err(Refusal::Missing(Missing::Debt("unbilled instalment")));
+            return Err(LineRefusal::Missing(Missing::Debt("unbilled instalment")));
         }
         self.line.debts.roll(FUTURE, bill);
         self.mark(Mark::Accelerated(principal));
         Ok(())
     }
 
-    pub(super) fn write_off(&mut self) -> Result<(), Refusal> {
+    pub(super) fn write_off(&mut self) -> Result<(), LineRefusal> {
         if self.line.oldest_overdue().is_none() {
             return self.write_off_settlement().then_some(()).ok_or(NOT_OVERDUE);
         }

@@ -18,8 +18,8 @@ use super::debts::{FUTURE, Item, Kind};
 use super::refusal::{require, within};
 use super::repaying::PAYMENT_MAX;
 use super::{
-    Account, Accrual, CaseKind, Funds, Line, Mark, Missing, Outcome, PLANS_MAX, Receipt, Refusal,
-    share, sum,
+    Account, Accrual, CaseKind, Funds, Line, LineRefusal, Mark, Missing, Outcome, PLANS_MAX,
+    Receipt, share, sum,
 };
 use crate::{BusinessDate, PPM};
 
@@ -60,11 +60,11 @@ impl Line {
     ///
     /// # Errors
     /// When it was not made by card, or the debt would be out of range.
-    pub fn bounce(&self, bounced: Bounced<'_>) -> Result<Outcome, Refusal> {
+    pub fn bounce(&self, bounced: Bounced<'_>) -> Result<Outcome, LineRefusal> {
         let Bounced { receipt, spent, before, after } = bounced;
         let Receipt { date, funds, paid, recovered, excess, .. } = receipt;
         let can_bounce = funds == Funds::Card && date <= self.today;
-        require(can_bounce, Refusal::Missing(Missing::CardRepayment))?;
+        require(can_bounce, LineRefusal::Missing(Missing::CardRepayment))?;
         let amount = sum([paid.total(), recovered, excess, spent]);
         let owed = self.receivables().total().saturating_add(self.written_off);
         within("amount", amount, 1, PAYMENT_MAX.saturating_sub(owed))?;

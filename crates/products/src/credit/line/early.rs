@@ -22,7 +22,7 @@ use super::debts::{FUTURE, Item, Kind};
 use super::plan::{Plan, principal};
 use super::refusal::{require, within};
 use super::timeline::Charges;
-use super::{Account, EarlySettlement, Funds, Missing, Outcome, PlanEnd, Refusal, share, sum};
+use super::{Account, EarlySettlement, Funds, LineRefusal, Missing, Outcome, PlanEnd, share, sum};
 use crate::credit::{Model, Period, Terms};
 use crate::{PPM, Rate};
 
@@ -48,21 +48,21 @@ impl Plan {
 }
 
 impl Outcome {
-    fn plan(&mut self, number: u32) -> Result<&mut Plan, Refusal> {
-        self.line.plans.get_mut(&number).ok_or(Refusal::Missing(Missing::Plan))
+    fn plan(&mut self, number: u32) -> Result<&mut Plan, LineRefusal> {
+        self.line.plans.get_mut(&number).ok_or(LineRefusal::Missing(Missing::Plan))
     }
 
-    pub(super) fn cancel_loan(&mut self, number: u32) -> Result<(), Refusal> {
+    pub(super) fn cancel_loan(&mut self, number: u32) -> Result<(), LineRefusal> {
         let today = self.line.today;
         let plan = self.plan(number)?;
-        require(plan.drawn_on == Some(today), Refusal::Missing(Missing::LoanToday))?;
+        require(plan.drawn_on == Some(today), LineRefusal::Missing(Missing::LoanToday))?;
         plan.end = PlanEnd::Cancelled;
         let taken = self.line.debts.take_all(|item| item.plan == Some(number));
         self.post_paid(Account::Wallet, taken.into_iter().collect());
         Ok(())
     }
 
-    pub(super) fn settle(&mut self, number: u32, funds: Funds) -> Result<(), Refusal> {
+    pub(super) fn settle(&mut self, number: u32, funds: Funds) -> Result<(), LineRefusal> {
         let plan = *self.plan(number)?;
         self.post_accrued();
         let before = self.line.schedule(number);
@@ -87,10 +87,13 @@ impl Outcome {
         funds: Funds,
         amount: u64,
         how: Prepayment,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), LineRefusal> {
         let plan = *self.plan(number)?;
         let unbilled = self.line.debts.of(plan.future);
-        require(unbilled > 1, Refusal::Missing(Missing::Debt("unbilled instalment to divide")))?;
+        require(
+            unbilled > 1,
+            LineRefusal::Missing(Missing::Debt("unbilled instalment to divide")),
+        )?;
         within("amount", amount, 1, unbilled.saturating_sub(1))?;
         self.post_accrued();
         let before = self.line.schedule(number);

@@ -13,8 +13,8 @@ use super::billing::Bill;
 use super::clock::day_after;
 use super::debts::{FUTURE, Item, Kind};
 use super::{
-    Account, Financed, Funds, LIMIT_MAX, Line, Outcome, PlanRequest, Pricing, Refusal, Spending,
-    sum,
+    Account, Financed, Funds, LIMIT_MAX, Line, LineRefusal, Outcome, PlanRequest, Pricing,
+    Spending, sum,
 };
 use crate::BusinessDate;
 use crate::credit::Period;
@@ -66,11 +66,11 @@ pub enum ImportError {
     /// Its unpaid periods are older than the line's own bills or purchases.
     LaterDebt,
     /// The line would refuse it as a new plan.
-    Refused(Refusal),
+    Refused(LineRefusal),
 }
 
-impl From<Refusal> for ImportError {
-    fn from(refusal: Refusal) -> Self {
+impl From<LineRefusal> for ImportError {
+    fn from(refusal: LineRefusal) -> Self {
         Self::Refused(refusal)
     }
 }
@@ -118,12 +118,12 @@ impl Line {
     }
 
     /// The line with the loan's plan as it began, and with the record of its whole schedule.
-    fn start_earlier(&self, loan: &RunningLoan) -> Result<Outcome, Refusal> {
+    fn start_earlier(&self, loan: &RunningLoan) -> Result<Outcome, LineRefusal> {
         /// No request has this id.
         const HOLD: u128 = u128::MAX;
         let RunningLoan { principal, periods, pricing, start, .. } = *loan;
         if !matches!(pricing, Pricing::Listed | Pricing::Agreed(_)) {
-            return Err(Refusal::NotOffered("that price for an imported loan"));
+            return Err(LineRefusal::NotOffered("that price for an imported loan"));
         }
         let mut next = Outcome::of(self);
         (next.line.today, next.line.next_bill) = (start, day_after(start, self.bill_day));

@@ -68,7 +68,7 @@ pub use parts::{BillPart, PartKind};
 pub use plan::{Financed, PLANS_MAX, PlanRequest, Pricing};
 pub use quote::{Debt, Owed};
 pub use record::{BillEnd, Mark, PlanEnd, Receipt, Record, Statement};
-pub use refusal::{Missing, Refusal};
+pub use refusal::{LineRefusal, Missing};
 pub use restructuring::RestructuringRequest;
 pub use servicing::{Case, CaseKind, Decision, REASON_BYTES_MAX};
 pub use spending::HOLDS_MAX;
@@ -149,7 +149,7 @@ impl Line {
         bill_day: u8,
         grant: Grant,
         today: BusinessDate,
-    ) -> Result<Outcome, Refusal> {
+    ) -> Result<Outcome, LineRefusal> {
         options.check(bill_day)?;
         let line = Self {
             options,

@@ -3,7 +3,7 @@
 use bincode::{Decode, Encode};
 
 use super::refusal::require;
-use super::{Account, Financed, Line, Outcome, PlanRequest, Prepayment, Receipt, Refusal};
+use super::{Account, Financed, Line, LineRefusal, Outcome, PlanRequest, Prepayment, Receipt};
 use crate::BusinessDate;
 
 /// A request. A `u64` is an amount, a `u32` a plan's number and a `u128` a hold's id.
@@ -102,10 +102,10 @@ impl Line {
     ///
     /// # Errors
     /// When the rules forbid it, or when a timer up to that date has not run.
-    pub fn apply(&self, date: BusinessDate, operation: Operation) -> Result<Outcome, Refusal> {
-        require(date >= self.today, Refusal::Backdated(self.today))?;
+    pub fn apply(&self, date: BusinessDate, operation: Operation) -> Result<Outcome, LineRefusal> {
+        require(date >= self.today, LineRefusal::Backdated(self.today))?;
         if let Some(timer) = self.next_timer().filter(|timer| *timer <= date) {
-            return Err(Refusal::Behind(timer));
+            return Err(LineRefusal::Behind(timer));
         }
         let mut next = self.advance(date);
         match operation {

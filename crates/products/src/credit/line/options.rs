@@ -5,7 +5,7 @@
 
 use bincode::{Decode, Encode};
 
-use super::refusal::{Refusal, within};
+use super::refusal::{LineRefusal, within};
 use crate::Rate;
 use crate::credit::{Division, Rounding};
 
@@ -119,7 +119,7 @@ impl Options {
         Self { allows_purchases: false, ..Self::pay_later() }
     }
 
-    pub(crate) fn check(&self, bill_day: u8) -> Result<(), Refusal> {
+    pub(crate) fn check(&self, bill_day: u8) -> Result<(), LineRefusal> {
         within("billing day", bill_day.into(), 1, 31)?;
         let longest = match self.due {
             Due::AfterDays(days) => days,

@@ -1,11 +1,11 @@
 //! Repaying everything at once: every plan at its price for today, and then all other debt.
 
 use super::refusal::require;
-use super::{Allocation, Funds, Missing, Outcome, Receipt, Receivables, Record, Refusal, sum};
+use super::{Allocation, Funds, LineRefusal, Missing, Outcome, Receipt, Receivables, Record, sum};
 
 impl Outcome {
     /// Writes a single receipt, because a payoff is one payment and bounces as a whole.
-    pub(super) fn pay_off(&mut self, funds: Funds) -> Result<(), Refusal> {
+    pub(super) fn pay_off(&mut self, funds: Funds) -> Result<(), LineRefusal> {
         for number in self.line.plans.keys().copied().collect::<Vec<_>>() {
             self.settle(number, funds)?;
         }
@@ -20,7 +20,7 @@ impl Outcome {
             receipts.push(*receipt);
             false
         });
-        require(!receipts.is_empty(), Refusal::Missing(Missing::Debt("debt")))?;
+        require(!receipts.is_empty(), LineRefusal::Missing(Missing::Debt("debt")))?;
         self.records.extend(receipts.into_iter().reduce(together).map(Record::Repaid));
         Ok(())
     }

@@ -3,7 +3,7 @@
 use ledger::Feature;
 
 use super::debts::{FUTURE, Item};
-use super::{Financed, Grant, Line, Options, Outcome, Refusal};
+use super::{Financed, Grant, Line, LineRefusal, Options, Outcome};
 use crate::BusinessDate;
 
 impl Line {
@@ -21,7 +21,7 @@ impl Line {
         bill_day: u8,
         grant: Grant,
         today: BusinessDate,
-    ) -> Result<Outcome, Refusal> {
+    ) -> Result<Outcome, LineRefusal> {
         let mut next = Self::open(options, bill_day, grant, today)?;
         (next.line.cycle, next.line.last_plan) = (self.cycle, self.last_plan);
         next.line.upgrade();

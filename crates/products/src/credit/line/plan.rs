@@ -22,7 +22,7 @@ use super::options::ppm;
 use super::refusal::{require, within};
 use super::timeline::Charges;
 use super::{
-    BillEnd, Event, Line, Missing, Outcome, PlanEnd, Record, Refusal, Spending, share, sum,
+    BillEnd, Event, Line, LineRefusal, Missing, Outcome, PlanEnd, Record, Spending, share, sum,
 };
 use crate::credit::day_count::Span;
 use crate::credit::{AnnualRate, DayCount, Model, PERIODS_MAX, Period, Terms, TermsError};
@@ -97,8 +97,9 @@ pub(super) struct Details {
     pub(super) last_billed: (u64, BusinessDate),
 }
 
-pub(super) fn principal(minor: u64) -> Result<Amount, Refusal> {
-    Amount::from_minor(minor).map_err(|_| Refusal::Missing(Missing::Debt("principal to finance")))
+pub(super) fn principal(minor: u64) -> Result<Amount, LineRefusal> {
+    Amount::from_minor(minor)
+        .map_err(|_| LineRefusal::Missing(Missing::Debt("principal to finance")))
 }
 
 impl Line {
@@ -233,12 +234,12 @@ impl Line {
         (0..terms.periods.min(PERIODS_MAX)).map(next).collect()
     }
 
-    fn model(&self, request: PlanRequest) -> Result<Model, Refusal> {
+    fn model(&self, request: PlanRequest) -> Result<Model, LineRefusal> {
         Ok(match request.pricing {
             Pricing::Listed | Pricing::MerchantPaid => {
                 let mut fees = self.options.instalment_fees.iter();
                 let listed = fees.find(|(periods, _)| *periods == request.periods);
-                Model::FlatFee(listed.ok_or(Refusal::NotOffered("that number of periods"))?.1)
+                Model::FlatFee(listed.ok_or(LineRefusal::NotOffered("that number of periods"))?.1)
             }
             Pricing::Agreed(model) => model,
             Pricing::Daily => Model::EqualPrincipal(
@@ -250,7 +251,7 @@ impl Line {
 }
 
 impl Outcome {
-    pub(super) fn start_plan(&mut self, request: PlanRequest) -> Result<(), Refusal> {
+    pub(super) fn start_plan(&mut self, request: PlanRequest) -> Result<(), LineRefusal> {
         let PlanRequest { financed, periods, pricing } = request;
         within("periods", periods.into(), 1, PERIODS_MAX.into())?;
         let draw_ppm = self.line.draw_ppm(financed);
@@ -259,7 +260,7 @@ impl Outcome {
             self.line.note_imposed_plan();
             self.make_room_to_restructure();
         }
-        require(self.line.plans.len() < PLANS_MAX, Refusal::TooManyPlans)?;
+        require(self.line.plans.len() < PLANS_MAX, LineRefusal::TooManyPlans)?;
         let was_quoted_earlier = matches!(financed, Financed::New(.., Some(hold)) if self.line.earlier_holds.contains(&hold));
         let is_dated = self.line.has(Feature::DatedPlans) && !was_quoted_earlier;
         let principal = principal(self.finance(financed)?)?;
@@ -269,12 +270,15 @@ impl Outcome {
         let spans = line.spans(&terms).ok_or(TermsError::Calendar(start))?;
         if pricing == Pricing::MerchantPaid {
             let is_purchase = matches!(financed, Financed::New(Spending::Purchase, ..));
-            require(is_purchase, Refusal::NotOffered("merchant-paid fees without a new purchase"))?;
+            require(
+                is_purchase,
+                LineRefusal::NotOffered("merchant-paid fees without a new purchase"),
+            )?;
             let fee = sum(terms.schedule_over(&spans).iter().map(|period| period.fee));
             self.events.push(Event::MerchantFee(fee));
             terms.model = Model::FlatFee(Rate::ZERO);
         }
-        let number = line.last_plan.checked_add(1).ok_or(Refusal::TooManyPlans)?;
+        let number = line.last_plan.checked_add(1).ok_or(LineRefusal::TooManyPlans)?;
         let is_daily = pricing == Pricing::Daily;
         let kind = if is_daily && !is_dated { Kind::DailyInstalment } else { Kind::Instalment };
         let future = Item { bill: FUTURE, kind, plan: Some(number) };
@@ -307,14 +311,17 @@ impl Outcome {
         } else {
             line.earlier_annual_ppm(&terms)
         };
-        require(line.options.cost_cap.is_none_or(|cap| annual_ppm <= cap.ppm()), Refusal::CostCap)?;
+        require(
+            line.options.cost_cap.is_none_or(|cap| annual_ppm <= cap.ppm()),
+            LineRefusal::CostCap,
+        )?;
         line.plans.entry(number).and_modify(|plan| plan.annual_ppm = annual_ppm);
         self.record_schedule(number);
         Ok(())
     }
 
     /// Lends a plan's principal, or takes it out of other debts.
-    fn finance(&mut self, financed: Financed) -> Result<u64, Refusal> {
+    fn finance(&mut self, financed: Financed) -> Result<u64, LineRefusal> {
         let line = &mut self.line;
         match financed {
             Financed::New(spending, amount, hold) => {
@@ -325,15 +332,16 @@ impl Outcome {
                 let cycle = line.cycle;
                 let is_unbilled = |item: Item| (item.bill, item.kind) == (cycle, Kind::Purchase);
                 let unbilled = line.debts.sum(is_unbilled);
-                require(unbilled > 0, Refusal::Missing(Missing::Debt("unbilled purchase")))?;
+                require(unbilled > 0, LineRefusal::Missing(Missing::Debt("unbilled purchase")))?;
                 within("amount", amount, 1, unbilled)?;
                 line.debts.take(&mut { amount }, is_unbilled);
                 Ok(amount)
             }
             Financed::Bill => {
                 line.check_active()?;
-                let bill =
-                    line.current_bill().ok_or(Refusal::Missing(Missing::Debt("current bill")))?;
+                let bill = line
+                    .current_bill()
+                    .ok_or(LineRefusal::Missing(Missing::Debt("current bill")))?;
                 let taken =
                     line.debts.take_all(|item| item.bill == bill.number && item.kind.may_revolve());
                 if let Some(current) = line.bills.last_mut() {

@@ -6,7 +6,7 @@ use crate::credit::TermsError;
 
 /// A refusal. The line is unchanged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Refusal {
+pub enum LineRefusal {
     /// A field, its value, and the lowest and highest values allowed.
     #[error("{0}: {1} is out of range; use {2} to {3}")]
     OutOfRange(&'static str, u64, u64, u64),
@@ -55,10 +55,15 @@ pub enum Missing {
     Debt(&'static str),
 }
 
-pub(super) fn within(field: &'static str, value: u64, min: u64, max: u64) -> Result<(), Refusal> {
-    require((min..=max).contains(&value), Refusal::OutOfRange(field, value, min, max))
+pub(super) fn within(
+    field: &'static str,
+    value: u64,
+    min: u64,
+    max: u64,
+) -> Result<(), LineRefusal> {
+    require((min..=max).contains(&value), LineRefusal::OutOfRange(field, value, min, max))
 }
 
-pub(super) const fn require(condition: bool, refusal: Refusal) -> Result<(), Refusal> {
+pub(super) const fn require(condition: bool, refusal: LineRefusal) -> Result<(), LineRefusal> {
     if condition { Ok(()) } else { Err(refusal) }
 }

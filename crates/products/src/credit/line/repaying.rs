@@ -16,8 +16,8 @@ use ledger::Feature;
 use super::debts::{FUTURE, Item, Kind};
 use super::refusal::{require, within};
 use super::{
-    Account, Allocation, Funds, LIMIT_MAX, Line, Mark, Missing, Outcome, Receipt, Record, Refusal,
-    sum,
+    Account, Allocation, Funds, LIMIT_MAX, Line, LineRefusal, Mark, Missing, Outcome, Receipt,
+    Record, sum,
 };
 
 /// The largest payment, which is the ledger's largest amount.
@@ -38,7 +38,7 @@ impl Outcome {
         funds: Funds,
         mut money: u64,
         order: Allocation,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), LineRefusal> {
         within("amount", money, 1, PAYMENT_MAX)?;
         self.post_accrued();
         let line = &mut self.line;
@@ -98,10 +98,10 @@ impl Outcome {
         (recovered, excess)
     }
 
-    pub(super) fn refund(&mut self, mut money: u64, plan: Option<u32>) -> Result<(), Refusal> {
+    pub(super) fn refund(&mut self, mut money: u64, plan: Option<u32>) -> Result<(), LineRefusal> {
         within("amount", money, 1, LIMIT_MAX)?;
         let has_existed = plan.is_none_or(|number| (1..=self.line.last_plan).contains(&number));
-        require(has_existed, Refusal::Missing(Missing::Plan))?;
+        require(has_existed, LineRefusal::Missing(Missing::Plan))?;
         self.post_accrued();
         let (debts, purchases) = (&mut self.line.debts, Kind::Purchase.on(self.line.cycle));
         let mut taken = debts.take(&mut money, |item| item.bill == FUTURE && item.plan == plan);
@@ -119,12 +119,12 @@ impl Outcome {
         Ok(())
     }
 
-    pub(super) fn bounce(&mut self, receipt: Receipt) -> Result<(), Refusal> {
+    pub(super) fn bounce(&mut self, receipt: Receipt) -> Result<(), LineRefusal> {
         let Receipt { date, funds, paid, free_principal, free_until, recovered, excess } = receipt;
         let line = &mut self.line;
         require(
             funds == Funds::Card && date <= line.today,
-            Refusal::Missing(Missing::CardRepayment),
+            LineRefusal::Missing(Missing::CardRepayment),
         )?;
         let amount = sum([paid.total(), recovered, excess]);
         let owed = line.receivables().total().saturating_add(line.written_off);

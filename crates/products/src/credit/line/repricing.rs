@@ -16,7 +16,7 @@ use super::clock::day_after;
 use super::debts::{FUTURE, Item};
 use super::options::ppm;
 use super::timeline::Charges;
-use super::{Line, Outcome, Refusal, share};
+use super::{Line, LineRefusal, Outcome, share};
 use crate::BusinessDate;
 
 /// Set in an item's `plan` when the other bits hold a daily rate. No plan number gets this high.
@@ -202,8 +202,8 @@ impl Outcome {
     pub(super) fn capture(
         &mut self,
         hold: u128,
-        lend: impl FnOnce(&mut Self) -> Result<(), Refusal>,
-    ) -> Result<(), Refusal> {
+        lend: impl FnOnce(&mut Self) -> Result<(), LineRefusal>,
+    ) -> Result<(), LineRefusal> {
         let current = self.line.options.interest_ppm();
         let Some(&agreed) = self.line.facts.hold_ppm.get(&hold).filter(|it| **it < current) else {
             return lend(self);

@@ -12,7 +12,7 @@ use ledger::{Feature, Plant};
 use super::debts::{Item, Kind};
 use super::refusal::{require, within};
 use super::{
-    Account, Funds, Grant, LIMIT_MAX, Line, Mark, Missing, Outcome, Refusal, Spending, Status,
+    Account, Funds, Grant, LIMIT_MAX, Line, LineRefusal, Mark, Missing, Outcome, Spending, Status,
 };
 
 pub const HOLDS_MAX: usize = 16;
@@ -34,39 +34,39 @@ impl Line {
         self.held().saturating_add(self.receivables().principal)
     }
 
-    pub(super) fn check_open(&self) -> Result<(), Refusal> {
-        require(!self.is_closed, Refusal::Status(self.status()))
+    pub(super) fn check_open(&self) -> Result<(), LineRefusal> {
+        require(!self.is_closed, LineRefusal::Status(self.status()))
     }
 
-    pub(super) fn check_active(&self) -> Result<(), Refusal> {
+    pub(super) fn check_active(&self) -> Result<(), LineRefusal> {
         let is_planted = Plant::LendAfterClosing.is_on() && self.is_closed;
-        require(self.status() == Status::Active || is_planted, Refusal::Status(self.status()))
+        require(self.status() == Status::Active || is_planted, LineRefusal::Status(self.status()))
     }
 
-    fn check_available(&self, amount: u64) -> Result<(), Refusal> {
+    fn check_available(&self, amount: u64) -> Result<(), LineRefusal> {
         within("amount", amount, 1, LIMIT_MAX)?;
         self.check_active()?;
-        require(amount <= self.available(), Refusal::Limit(self.available()))
+        require(amount <= self.available(), LineRefusal::Limit(self.available()))
     }
 
-    pub(super) fn hold(&mut self, id: u128, amount: u64) -> Result<(), Refusal> {
+    pub(super) fn hold(&mut self, id: u128, amount: u64) -> Result<(), LineRefusal> {
         self.check_available(amount)?;
-        require(self.holds.len() < HOLDS_MAX, Refusal::TooManyHolds)?;
-        require(self.holds.insert(id, amount).is_none(), Refusal::HoldExists)
+        require(self.holds.len() < HOLDS_MAX, LineRefusal::TooManyHolds)?;
+        require(self.holds.insert(id, amount).is_none(), LineRefusal::HoldExists)
     }
 
-    pub(super) fn release(&mut self, id: u128) -> Result<u64, Refusal> {
-        self.holds.remove(&id).ok_or(Refusal::Missing(Missing::Hold))
+    pub(super) fn release(&mut self, id: u128) -> Result<u64, LineRefusal> {
+        self.holds.remove(&id).ok_or(LineRefusal::Missing(Missing::Hold))
     }
 }
 
 impl Outcome {
-    pub(super) fn set_limit(&mut self, grant: Grant) -> Result<(), Refusal> {
+    pub(super) fn set_limit(&mut self, grant: Grant) -> Result<(), LineRefusal> {
         self.line.check_open()?;
         within("limit", grant.limit, 0, LIMIT_MAX)?;
         if let Some(cap) = self.line.options.exposure_cap {
             let most = cap.saturating_sub(grant.exposure_elsewhere).max(self.line.limit);
-            require(grant.limit <= most, Refusal::Exposure(most))?;
+            require(grant.limit <= most, LineRefusal::Exposure(most))?;
         }
         self.line.limit = grant.limit;
         self.mark(Mark::Granted(grant));
@@ -79,14 +79,14 @@ impl Outcome {
         spending: Spending,
         amount: u64,
         hold: Option<u128>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), LineRefusal> {
         match hold {
             Some(id) => within("amount", amount, 1, self.line.release(id)?)?,
             None => self.line.check_available(amount)?,
         }
         let receiver = match spending {
             Spending::Purchase if self.line.options.allows_purchases => Account::Merchant,
-            Spending::Purchase => return Err(Refusal::NotOffered("purchases")),
+            Spending::Purchase => return Err(LineRefusal::NotOffered("purchases")),
             Spending::Draw(Funds::Wallet) => Account::Wallet,
             Spending::Draw(Funds::Card) => Account::BankOutbound,
         };
@@ -102,7 +102,7 @@ impl Outcome {
         spending: Spending,
         amount: u64,
         hold: Option<u128>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), LineRefusal> {
         self.lend(spending, amount, hold)?;
         let line = &mut self.line;
         if spending == Spending::Purchase {
@@ -114,12 +114,12 @@ impl Outcome {
         Ok(())
     }
 
-    pub(super) fn cancel_draw(&mut self, amount: u64) -> Result<(), Refusal> {
+    pub(super) fn cancel_draw(&mut self, amount: u64) -> Result<(), LineRefusal> {
         let line = &mut self.line;
         let cycle = line.cycle;
         let is_cash = |item: Item| (item.bill, item.kind) == (cycle, Kind::Cash);
         let most = line.drawn_today.min(line.debts.sum(is_cash));
-        require(most > 0, Refusal::Missing(Missing::DrawToday))?;
+        require(most > 0, LineRefusal::Missing(Missing::DrawToday))?;
         within("amount", amount, 1, most)?;
         line.debts.take(&mut { amount }, is_cash);
         line.drawn_today = most.saturating_sub(amount);

@@ -2,36 +2,36 @@
 
 use ledger::Rejection;
 
-use crate::credit::line::{Missing, Refusal, Status};
+use crate::credit::line::{LineRefusal, Missing, Status};
 
-impl From<Refusal> for Rejection {
-    fn from(refusal: Refusal) -> Self {
+impl From<LineRefusal> for Rejection {
+    fn from(refusal: LineRefusal) -> Self {
         match refusal {
-            Refusal::OutOfRange("amount" | "limit", requested, _, max) => {
+            LineRefusal::OutOfRange("amount" | "limit", requested, _, max) => {
                 Self::CreditOutOfRange { requested, max }
             }
-            Refusal::Status(Status::Suspended) => Self::CreditSuspended,
-            Refusal::Status(Status::Frozen) => Self::CreditFrozen,
-            Refusal::Status(Status::Closed | Status::ClosedWithDebt) => Self::CreditClosed,
-            Refusal::Limit(available) => Self::CreditLimitExceeded { available },
-            Refusal::Exposure(max) => Self::ExposureCapExceeded { max },
-            Refusal::CostCap => Self::CostCapExceeded,
+            LineRefusal::Status(Status::Suspended) => Self::CreditSuspended,
+            LineRefusal::Status(Status::Frozen) => Self::CreditFrozen,
+            LineRefusal::Status(Status::Closed | Status::ClosedWithDebt) => Self::CreditClosed,
+            LineRefusal::Limit(available) => Self::CreditLimitExceeded { available },
+            LineRefusal::Exposure(max) => Self::ExposureCapExceeded { max },
+            LineRefusal::CostCap => Self::CostCapExceeded,
             // The API checks the fixed ranges, so the only case left is a billing day too far from
             // the product's due day.
-            Refusal::OutOfRange(..) | Refusal::NotOffered(_) => Self::CreditNotOffered,
-            Refusal::Missing(Missing::Plan) => Self::PlanNotFound,
-            Refusal::Missing(Missing::OverdueBill) => Self::NotOverdue,
-            Refusal::Missing(Missing::DrawToday | Missing::LoanToday) => Self::NotCancellable,
-            Refusal::Missing(Missing::CardRepayment) => Self::CardRepaymentNotFound,
-            Refusal::Missing(Missing::Debt(_)) => Self::NoEligibleDebt,
-            Refusal::TooManyPlans => Self::TooManyPlans,
-            Refusal::TooManyHolds => Self::TooManyPending,
-            Refusal::Status(Status::Active)
-            | Refusal::Missing(Missing::Hold)
-            | Refusal::Backdated(_)
-            | Refusal::Behind(_)
-            | Refusal::HoldExists
-            | Refusal::Terms(_) => Self::InvalidCommand,
+            LineRefusal::OutOfRange(..) | LineRefusal::NotOffered(_) => Self::CreditNotOffered,
+            LineRefusal::Missing(Missing::Plan) => Self::PlanNotFound,
+            LineRefusal::Missing(Missing::OverdueBill) => Self::NotOverdue,
+            LineRefusal::Missing(Missing::DrawToday | Missing::LoanToday) => Self::NotCancellable,
+            LineRefusal::Missing(Missing::CardRepayment) => Self::CardRepaymentNotFound,
+            LineRefusal::Missing(Missing::Debt(_)) => Self::NoEligibleDebt,
+            LineRefusal::TooManyPlans => Self::TooManyPlans,
+            LineRefusal::TooManyHolds => Self::TooManyPending,
+            LineRefusal::Status(Status::Active)
+            | LineRefusal::Missing(Missing::Hold)
+            | LineRefusal::Backdated(_)
+            | LineRefusal::Behind(_)
+            | LineRefusal::HoldExists
+            | LineRefusal::Terms(_) => Self::InvalidCommand,
         }
     }
 }

@@ -6,7 +6,7 @@ use ledger::feature::LEVEL_4;
 use ledger::privacy::{PrivacyMessage, Secret};
 use ledger::{
     Annotated, Annotation, AuditEntry, Batch, Command, EventFilter, EventPlace, Key, LEVEL_MAX,
-    Ledger, Message, Products, Restore, Said, TenantId,
+    Ledger, Message, Products, RequestResult, Restore, TenantId,
 };
 use products::Business;
 use products::closure::{Action, Terms, Wallet};
@@ -106,7 +106,7 @@ impl Group {
     }
 }
 
-fn is_posted(said: &Said) -> bool {
+fn is_posted(said: &RequestResult) -> bool {
     said.now().is_some_and(|answer| answer.outcome.is_ok())
 }
 

@@ -3,8 +3,8 @@
 use bincode::config::standard;
 use products::credit::line::{
     Account, Allocation, Autopay, Bounced, Due, EarlySettlement, Financed, Funds, HOLDS_MAX,
-    LIMIT_MAX, LateCharge, Line, Operation, Options, PLANS_MAX, PlanRequest, Prepayment, Pricing,
-    Refusal, Spending, Status,
+    LIMIT_MAX, LateCharge, Line, LineRefusal, Operation, Options, PLANS_MAX, PlanRequest,
+    Prepayment, Pricing, Spending, Status,
 };
 use products::credit::{DayCount, Model};
 use proptest::collection::vec;
@@ -228,9 +228,9 @@ fn an_operation_neither_skips_a_timer_nor_goes_back() {
     let mut books = new_books();
     books.apply(long_loan()).unwrap();
     let (start, timer) = (books.line.today(), "2025-01-31".parse().unwrap());
-    assert_eq!(books.line.apply(timer, Operation::Close), Err(Refusal::Behind(timer)));
+    assert_eq!(books.line.apply(timer, Operation::Close), Err(LineRefusal::Behind(timer)));
     let billed = books.line.advance(timer.plus_days(500)).line;
-    assert_eq!(billed.apply(start, Operation::Close), Err(Refusal::Backdated(timer)));
+    assert_eq!(billed.apply(start, Operation::Close), Err(LineRefusal::Backdated(timer)));
 }
 
 #[test]

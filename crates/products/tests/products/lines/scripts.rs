@@ -4,8 +4,8 @@ use std::error::Error;
 
 use goldenscript::{ArgumentConsumer, Command, Context};
 use products::credit::line::{
-    Allocation, Autopay, Due, EarlySettlement, Financed, Funds, Grant, LateCharge, Operation,
-    Options, Outcome, PlanRequest, Prepayment, Pricing, Receipt, Record, Refusal, Spending,
+    Allocation, Autopay, Due, EarlySettlement, Financed, Funds, Grant, LateCharge, LineRefusal,
+    Operation, Options, Outcome, PlanRequest, Prepayment, Pricing, Receipt, Record, Spending,
     Statement,
 };
 use products::credit::{DayCount, Model};
@@ -44,7 +44,7 @@ impl goldenscript::Runner for Script {
 }
 
 impl Script {
-    fn perform(&mut self, name: &str, args: &mut Args) -> Result<(), Refusal> {
+    fn perform(&mut self, name: &str, args: &mut Args) -> Result<(), LineRefusal> {
         if name == "open" {
             let (day, limit) =
                 (key(args, "day").unwrap_or(1), key(args, "limit").unwrap_or(500_000));

@@ -8,15 +8,15 @@ fn told(counter: &Counter, id: u64) -> Vec<(Vec<u32>, bool)> {
     its.map(|answered| (answered.places.clone(), answered.goes_on)).collect()
 }
 
-fn land_as(counter: &mut Counter, answers: Vec<Said>, finals: &[(ScopedKey, Outcome)]) {
+fn land_as(counter: &mut Counter, answers: Vec<RequestResult>, finals: &[(ScopedKey, Outcome)]) {
     let entry = counter.under_way.remove(0);
     let decided = Decided { answers, finals: finals.to_vec(), ..Decided::default() };
     let effects = counter.leader_state.landed(entry, Ok(&decided));
     counter.perform(effects);
 }
 
-const POSTED: Said =
-    Said::Now(Answer { outcome: Err(ledger::Rejection::KeyReused), replayed: false });
+const POSTED: RequestResult =
+    RequestResult::Now(Answer { outcome: Err(ledger::Rejection::KeyReused), replayed: false });
 
 #[test]
 fn a_cross_shard_payment_does_not_delay_its_frame() {

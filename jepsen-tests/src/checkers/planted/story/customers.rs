@@ -2,7 +2,7 @@
 
 use super::Story;
 use crate::history::{
-    Answer, BankLine, Call, Done, Event, LineKind, Refusal, RepaymentSeen, RepaymentStage, Route,
+    Answer, BankLine, Call, Done, Event, LineKind, NoEffect, RepaymentSeen, RepaymentStage, Route,
 };
 
 /// A collection: its key and the payment code.
@@ -77,7 +77,7 @@ impl Story {
             let (time, index) = (self.tick(), self.index());
             let error = if *left == 0 { "password_locked" } else { "password_wrong" }.to_owned();
             let (f, left) = ("guess".to_owned(), Some(*left).filter(|left| *left > 0));
-            let value = Refusal { rejected: true, replayed: false, left };
+            let value = NoEffect { rejected: true, replayed: false, left };
             self.events.push(Event::Fail { process, time, index, f, value, error });
         }
     }

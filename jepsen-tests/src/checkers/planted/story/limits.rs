@@ -3,7 +3,7 @@
 
 use super::Story;
 use crate::history::{
-    Answer, Call, CustomerSeen, Done, Event, LIMIT_EXCEEDED, Limits, LineKind, Refusal,
+    Answer, Call, CustomerSeen, Done, Event, LIMIT_EXCEEDED, Limits, LineKind, NoEffect,
 };
 
 const LIMITS: Limits = Limits { own_day: 60, static_code_day: 40, ever: 90 };
@@ -59,7 +59,7 @@ impl Story {
     pub(in super::super) fn exceeded(&mut self, spend: Spend<'_>, left: i64) {
         let process = self.begin_spend(spend);
         let (time, index) = (self.tick(), self.index());
-        let value = Refusal { rejected: true, replayed: false, left: Some(left) };
+        let value = NoEffect { rejected: true, replayed: false, left: Some(left) };
         let (f, error) = ("spend".to_owned(), LIMIT_EXCEEDED.to_owned());
         self.events.push(Event::Fail { process, time, index, f, value, error });
     }
