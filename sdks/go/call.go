@@ -123,7 +123,8 @@ func (c *Client) prepare(ctx context.Context, path string, rule rule, request pr
 		call.headers = c.headers.Copy()
 		for name, values := range own {
 			// A service that forwards its incoming metadata would otherwise pay as its caller chooses.
-			if set := c.headers[name]; set != nil && (name == "authorization" || name == "paycore-tenant") && !slices.Equal(set, values) {
+			set := c.headers[name]
+			if (name == "paycore-tenant" || name == "authorization" && set != nil) && !slices.Equal(set, values) {
 				return call, fail(refused, CodeInvalidField, "the context's metadata %s conflicts with Config; remove it, or use another client", name)
 			}
 			call.headers[name] = values

@@ -255,4 +255,10 @@ func TestMetadataCannotReplaceTheCredentials(t *testing.T) {
 	errorAs[*RefusedError](t, pay("authorization", "Bearer other"))
 	equal(t, "attempts", len(gateway.seen()), 0)
 	equal(t, "the same values are sent", pay("paycore-tenant", "7", "authorization", "Bearer pk_test") == nil, true)
+
+	for _, config := range []Config{{APIKey: "pk_test"}, {}} {
+		client = connect(t, config, gateway)
+		errorAs[*RefusedError](t, pay("paycore-tenant", "8"))
+	}
+	equal(t, "attempts without a tenant", len(gateway.seen()), 1)
 }

@@ -24,7 +24,7 @@ type Config struct {
 	Gateways []string
 	// APIKey is an API key, a merchant key or a customer session's token.
 	APIKey string
-	// Tenant is the tenant for which an operator's key acts. Zero means the key's own.
+	// Tenant is the tenant for which an operator's key acts. Zero means the key's own. A context cannot name another.
 	Tenant uint32
 	// TLS has a private CA or a client certificate. Without it, the system's CAs are trusted.
 	TLS *tls.Config
