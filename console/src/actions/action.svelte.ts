@@ -30,6 +30,11 @@ export interface Action<Name extends string = string> {
   isPrivileged?: boolean;
   /** Whether the user must confirm that it cannot be undone. */
   isIrreversible?: boolean;
+  /**
+   * Names the state that the action changes. All users then draw their keys from one sequence, so only one of them can change it.
+   * The `check` must refuse once the state has changed.
+   */
+  lock?: string;
   fields: Record<Name, Field>;
   /** The command line and the request have the same idempotency key, so doing both does it once. */
   command(values: Record<Name, string>, key: string): string;

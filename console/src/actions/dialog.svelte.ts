@@ -1,5 +1,6 @@
 // One idempotency key stands for one intent. While its outcome is open, the values are locked and the same key is sent again,
-// also after the dialog was closed. After a final error, the next attempt gets a new key.
+// also after the dialog was closed. After a final error, the next attempt gets a new key. An action with a lock
+// takes the first key of its sequence that the ledger has not used.
 
 import { Problem, credentials } from '../api/http';
 import { changes } from '../state/changes.svelte';
@@ -17,7 +18,7 @@ export class Intent {
   values = $derived(Object.fromEntries(Object.entries(this.typed).map(([name, value]) => [name, String(value ?? '').trim()])));
   /** For the audit log. It stays the same through the steps. */
   reason = $state('');
-  key = $state(newKey());
+  key = $state('');
   isSending = $state(false);
   /** Whether the request was sent and has no final outcome. */
   isOpen = $state(false);
@@ -26,10 +27,13 @@ export class Intent {
   problem = $state<Problem>();
   outcome = $state<Outcome>();
   #mayBeApplied = false;
+  /** How many keys of the action's lock are known to be used. */
+  #usedKeys = 0;
 
   constructor(action: Action) {
     this.action = $state.raw(action);
     this.typed = defaultsOf(action);
+    this.#renewKey();
   }
 
   /** An action with a `reason` field of its own, such as a refund, gives that one to the audit log too. */
@@ -71,6 +75,12 @@ export class Intent {
       this.#renewKey();
       return result;
     } catch (error) {
+      if (this.action.lock && error instanceof Problem && (error.code === 'KEY_REUSED' || error.isReplayed)) {
+        // The check tells whether the request that used this key has changed anything.
+        this.#usedKeys++;
+        this.#renewKey();
+        return await this.#runStep();
+      }
       if (error instanceof Problem && error.isUnknown) this.#mayBeApplied = true;
       if (error instanceof InputError || (error instanceof Problem && this.#isFinal(error))) this.#renewKey();
       throw error;
@@ -85,7 +95,7 @@ export class Intent {
   }
 
   #renewKey() {
-    this.key = newKey();
+    this.key = this.action.lock ? `${this.action.lock}-${this.#usedKeys}` : newKey();
     this.isOpen = this.#mayBeApplied = false;
   }
 }

@@ -12,7 +12,7 @@ import { type Action, type Field, type Flags, InputError, amountOf, newKey, payc
 /** The API's limit on the reason of a case. */
 const REASON_BYTES = 200;
 
-interface Decision<Name extends string> extends Pick<Action, 'title' | 'hint' | 'isIrreversible'> {
+interface Decision<Name extends string> extends Pick<Action, 'title' | 'hint' | 'isIrreversible' | 'lock'> {
   fields?: Record<Name, Field>;
   /** The command, with what follows the account. */
   command(values: Record<Name, string>): [command: string, operands?: string[], flags?: Flags];
@@ -134,9 +134,13 @@ const writeOff = (seen: Case) =>
     request: () => ['write-off', {}],
   });
 
+/** The ledger would apply two lenders' corrections one after the other, and the second could pay out what the first has cancelled. */
+const correction = ({ newestActivity = 'none' }: Case) => `correct-after-${idOf(newestActivity)}`;
+
 const waive = (seen: Case, { owed }: CreditLine) =>
   decision(seen, {
     title: t('Waive charges', '减免息费'),
+    lock: correction(seen),
     hint: t('Cancels all unpaid penalties, fees and interest, or an amount. Any excess returns paid charges.', '减免全部或指定金额的未还息费，超出部分退还已付息费。'),
     isIrreversible: true,
     fields: { amount: { label: t('Amount', '金额'), kind: 'amount', isOptional: true } },
@@ -147,6 +151,7 @@ const waive = (seen: Case, { owed }: CreditLine) =>
 const forgive = (seen: Case, { owed, written_off }: CreditLine) =>
   decision(seen, {
     title: t('Forgive debt', '免除欠款'),
+    lock: correction(seen),
     hint: t('Cancels an amount of the oldest debt. Any excess returns repayments to the wallet.', '从最早的欠款起免除指定金额，超出部分将已还款项退回钱包。'),
     isIrreversible: true,
     fields: { amount: { label: t('Amount', '金额'), kind: 'amount', value: written_off.amount ? decimal(written_off) : '' } },
@@ -157,6 +162,7 @@ const forgive = (seen: Case, { owed, written_off }: CreditLine) =>
 const settle = (seen: Case, { owed }: CreditLine) =>
   decision(seen, {
     title: t('Settle for less', '减免结清'),
+    lock: correction(seen),
     hint: t(`The line closes. An agreed part of ${money(owed)} is billed, and the rest is forgiven.`, `关闭额度。欠款 ${money(owed)} 中约定的部分出账，其余免除。`),
     isIrreversible: true,
     fields: { amount: { label: t('What the borrower will pay', '借款人应还金额'), kind: 'amount' } },
@@ -167,6 +173,7 @@ const settle = (seen: Case, { owed }: CreditLine) =>
 const writeOffFraud = (seen: Case) =>
   decision(seen, {
     title: t('Write off as fraud', '按欺诈核销'),
+    lock: correction(seen),
     hint: t('For a victim: the line closes, the debt and its marks go, and what was paid on it returns.', '适用于受害人：关闭额度，撤销欠款及其不良记录，并退回已还款项。'),
     isIrreversible: true,
     command: () => ['credit write-off-fraud'],

@@ -1,7 +1,7 @@
 // The case behind an item of a lender's work list. It can still be read after it has left the list.
 
 import { get } from './http';
-import type { CreditActivity, CreditApplication, CreditLine, Incident, Score } from './resources';
+import type { CreditActivity, CreditApplication, CreditLine, Incident, Page, Score } from './resources';
 
 const LINE = String.raw`credit-lines/(?!\.+(/|$))[\w.-]+`;
 
@@ -26,6 +26,8 @@ export interface Case {
   incident?: Incident;
   line?: CreditLine;
   purchase?: CreditActivity;
+  /** The name of the line's newest activity, which each correction changes. */
+  newestActivity?: string;
 }
 
 /** A case's address can be typed, and its name becomes part of API paths. */
@@ -44,12 +46,15 @@ export async function readCase(kind: CaseKind, name: string): Promise<Case> {
     const line = incident?.kind === 'default' && namesCase('overdue', incident.source) ? await get<CreditLine>(incident.source) : undefined;
     return { ...item, incident, line, isOpen: ['submitted', 'reviewing'].includes(incident?.appeal?.state ?? '') };
   }
-  const line = await get<CreditLine>(name.split('/', 4).join('/'));
+  const lineName = name.split('/', 4).join('/');
+  // Read first, so that the figures are at least as new as the activity.
+  const newestActivity = (await get<Page<CreditActivity>>(`${lineName}/activities?limit=1`)).data[0]?.name;
+  const line = await get<CreditLine>(lineName);
   const waiting = {
     overdue: line.past_due.amount,
     dispute: line.disputes?.some(({ purchase }) => purchase === name),
     restructuring: line.restructuring_request,
     recovery: line.written_off.amount,
   };
-  return { ...item, line, purchase: kind === 'dispute' ? await get<CreditActivity>(name) : undefined, isOpen: Boolean(waiting[kind]) };
+  return { ...item, line, newestActivity, purchase: kind === 'dispute' ? await get<CreditActivity>(name) : undefined, isOpen: Boolean(waiting[kind]) };
 }

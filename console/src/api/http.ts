@@ -21,6 +21,8 @@ export class Problem extends Error {
   readonly isUnknown: boolean;
   /** Whether the request must be sent again under the same idempotency key. */
   readonly isOpen: boolean;
+  /** Whether it is the stored rejection of an earlier request with the same key. */
+  isReplayed = false;
   readonly metadata: Record<string, string>;
   readonly fields: InvalidField[];
 
@@ -59,6 +61,7 @@ async function call(path: string, init: RequestInit, headers: Record<string, str
   if (response.ok) return text;
   if (!response.headers.get('Content-Type')?.includes('problem+json')) throw unreachable(`HTTP ${response.status}`);
   const problem = new Problem(JSON.parse(text), currency);
+  problem.isReplayed = response.headers.has('Idempotent-Replayed');
   if (response.status === 401) credentials.onRefused(apiKey, problem);
   throw problem;
 }

@@ -54,6 +54,19 @@ async function isOvertaken(user, button, values, error) {
   await user.button('Cancel').click();
 }
 
+/** Another lender decides after this one's dialog has checked the case, and before its request arrives. */
+async function isRaced(user, button, values, otherReason) {
+  const line = await confirm(user, button, values);
+  const race = async (route) => {
+    await shell(line.replace(values.reason, otherReason), user.env);
+    await route.fallback();
+  };
+  await user.page.route(/:correct$/, race, { times: 1 });
+  await user.submit();
+  await user.sees('This case has changed', user.dialog);
+  await user.button('Cancel').click();
+}
+
 test('Cases: a lender’s key decides one from each work list', async () => {
   const { origin, env } = await keyedGateway();
   const newKey = (scope) => shell(`paycore keys new --tenant ${TENANT} --scope ${scope} --name cases-${scope}`, env);
@@ -61,7 +74,7 @@ test('Cases: a lender’s key decides one from each work list', async () => {
   await shell(`paycore treasury cap ${TENANT} 100000 --currency CNY --lending`, env);
   await shell(CASES, { ...env, PAYCORE__CLIENT__TENANT: String(TENANT), STATEMENT: MARKUP });
 
-  await visit('lending', { origin, env: { ...env, PAYCORE_API_KEY: lenderKey }, refusals: [/\/(caller|score)$/, /:decide$/, /\/quote\?/] }, async (user) => {
+  await visit('lending', { origin, env: { ...env, PAYCORE_API_KEY: lenderKey }, refusals: [/\/(caller|score)$/, /:(decide|correct)$/, /\/quote\?/] }, async (user) => {
     const [facts, plan] = [user.panel('Facts'), user.panel('Restructuring plan')];
     await user.signIn(readKey);
     await openCase(user, 'Overdue lines', 'acc_debtor');
@@ -73,6 +86,16 @@ test('Cases: a lender’s key decides one from each work list', async () => {
 
     await isOvertaken(user, 'Waive charges', { amount: '5', reason: 'Goodwill' }, 'This case has changed');
     await user.row('Waived', 'Goodwill', '¥5.00').waitFor();
+    await isRaced(user, 'Waive charges', { amount: '3', reason: 'Second' }, 'First');
+    await user.row('Waived', 'First', '¥3.00').waitFor();
+    assert.equal(await user.row('Waived', 'Second').count(), 0);
+    // A rejected correction uses up a key too, and must not block the next one.
+    await confirm(user, 'Waive charges', { amount: '90000', reason: 'Mistyped' });
+    await user.submit();
+    await user.dialog.getByRole('alert').waitFor();
+    await user.dialog.locator('[name=amount]').fill('1');
+    await user.submit();
+    await user.row('Waived', 'Mistyped', '¥1.00').waitFor();
     await user.audit('case-overdue');
     await user.fill('Write off', { reason: 'Not confirmed' });
     await user.submit();
@@ -123,6 +146,6 @@ test('Cases: a lender’s key decides one from each work list', async () => {
   });
 
   const { data } = await api('audit/records?actor=key:cases-lender&limit=100');
-  const reasons = ['Goodwill', '失联 100%', 'Payslip seen', 'Bicycle found', 'Never delivered', 'Signed for', 'Hardship', 'No assets'];
+  const reasons = ['Goodwill', 'First', 'Mistyped', '失联 100%', 'Payslip seen', 'Bicycle found', 'Never delivered', 'Signed for', 'Hardship', 'No assets'];
   assert.deepEqual(data.map(({ reason }) => reason).sort(), reasons.sort());
 });
