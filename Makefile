@@ -1,4 +1,4 @@
-# `cargo test --workspace` is the everyday test. These targets are what it leaves out; docs/testing.md describes them.
+# `cargo test --workspace` is the everyday test. These targets are what it leaves out; contributing/suites.md describes them.
 .PHONY: fix lint format clippy shipped shipped-short lint-scripts ignored failpoints simulator seeds sim loom planted jepsen-short porcupine chaos console sdks chart compose \
 	full credit-search doc book release dist packages matrix-short next-level released upgrade membership instructions deny jepsen bench
 

@@ -51,7 +51,7 @@ async fn every_public_method_is_served_over_http_or_says_why_not() {
             Some(Declared::Post(path)) => ("POST", path),
             Some(Declared::Exempt(why)) if !why.is_empty() => continue,
             Some(Declared::Exempt(_)) | None => {
-                panic!("{name} needs `option (http)`; see docs/adding-an-operation.md")
+                panic!("{name} needs `option (http)`; see contributing/adding-an-operation.md")
             }
         };
         let headers = [("Idempotency-Key", "k"), ("Grpc-Timeout", "0m")];

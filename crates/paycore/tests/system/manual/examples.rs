@@ -22,6 +22,7 @@ const PAGES: &[&str] = &[
     "docs/income.md",
     "docs/trial-balance.md",
     "docs/idempotency.md",
+    "docs/money-safety.md",
     "docs/consistency.md",
     "docs/http.md",
     "docs/payroll.md",

@@ -63,8 +63,16 @@ pub(super) fn below(directory: &str) -> Vec<Page> {
 /// Every Markdown file of the project.
 pub(super) fn all() -> Vec<Page> {
     let top = ["README.md", "README.zh-CN.md", "ARCHITECTURE.md", "CHANGELOG.md"].map(Page::read);
-    let directories =
-        ["bench", "cluster-config", "crates", "deploy", "docs", "examples", "jepsen-tests"];
+    let directories = [
+        "bench",
+        "cluster-config",
+        "contributing",
+        "crates",
+        "deploy",
+        "docs",
+        "examples",
+        "jepsen-tests",
+    ];
     top.into_iter().chain(directories.into_iter().flat_map(below)).collect()
 }
 

@@ -15,6 +15,7 @@ const CONTEXT_WORDS: usize = 6;
 #[test]
 fn the_pages_use_standard_terms() {
     let mut pages = page::below("docs");
+    pages.extend(page::below("contributing"));
     pages.extend(["README.md", "ARCHITECTURE.md", "CHANGELOG.md"].map(Page::read));
     assert_standard_terms(&pages);
 }

@@ -1,4 +1,4 @@
-//! Measures how long a page takes as history grows. `docs/testing.md` has the command for a large
+//! Measures how long a page takes as history grows. `contributing/suites.md` has the command for a large
 //! run.
 
 #![allow(clippy::print_stdout, reason = "the table is the result")]
