@@ -127,7 +127,7 @@ pub(crate) enum Kind {
     /// A reply. Its content depends on the request.
     Answer,
     /// A reply that carries a [`PeerRefusal`].
-    PeerRefusal,
+    Refusal,
     /// Entries within a session. Replies come in order, and the session ends with the first
     /// rejected request.
     Append,
@@ -168,7 +168,7 @@ pub(crate) enum Kind {
 impl Kind {
     const ALL: [Self; 20] = [
         Self::Answer,
-        Self::PeerRefusal,
+        Self::Refusal,
         Self::Append,
         Self::Heartbeat,
         Self::Vote,
@@ -192,7 +192,7 @@ impl Kind {
     const fn number(self) -> u32 {
         match self {
             Self::Answer => 1,
-            Self::PeerRefusal => 2,
+            Self::Refusal => 2,
             Self::Append => 3,
             Self::Heartbeat => 4,
             Self::Vote => 5,
@@ -230,7 +230,7 @@ impl Message {
     fn answer(group: u32, request: u64, answer: Result<Bytes, PeerRefusal>) -> Self {
         let (kind, head) = match answer {
             Ok(head) => (Kind::Answer, head),
-            Err(refusal) => (Kind::PeerRefusal, Bytes::copy_from_slice(&[refusal.number()])),
+            Err(refusal) => (Kind::Refusal, Bytes::copy_from_slice(&[refusal.number()])),
         };
         let (bodies, acked) = (Vec::new(), Bytes::new());
         Self { group, request, kind: kind.number(), head, bodies, acked }

@@ -317,7 +317,7 @@ impl<A: AccountActor> LeaderState<A> {
         for (place, (key, waiter)) in requests.keys.iter().zip(requests.waiters).enumerate() {
             match answers.next().expect("one answer for each request") {
                 (RequestResult::Now(answer), share) => {
-                    self.land(key, waiter, Reply::of(answer, share))
+                    self.land(key, waiter, Reply::of(answer, share));
                 }
                 (RequestResult::Later { replayed }, _) => self.wait(key, (waiter, replayed)),
                 (RequestResult::NeedsOriginal, _) => self.await_original(waiter, run, place),

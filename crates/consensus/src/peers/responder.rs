@@ -268,7 +268,7 @@ impl Responder {
                 Ok(Bytes::new())
             }
             Kind::ProbeObject => super::sharing::answer(self, &head).await,
-            Kind::Answer | Kind::PeerRefusal | Kind::Append => Err(PeerRefusal::Unreadable),
+            Kind::Answer | Kind::Refusal | Kind::Append => Err(PeerRefusal::Unreadable),
         }
     }
 

@@ -122,7 +122,7 @@ impl Asked {
         let answer = (&mut self.answer).await.map_err(|_| CallError::Broken)?;
         match Kind::from_number(answer.kind) {
             Some(Kind::Answer) => Ok(answer.head),
-            Some(Kind::PeerRefusal) => {
+            Some(Kind::Refusal) => {
                 let refusal = answer.head.first().copied().and_then(PeerRefusal::from_number);
                 Err(refusal.map_or(CallError::Unreadable, CallError::Refused))
             }
