@@ -130,7 +130,8 @@ fn a_late_bank_repays_only_what_the_wallet_has_not_paid_in_its_place() {
             me.pay(wallet, me.shop, lacking);
         }
         me.buy(later_purchase);
-        me.wait(days_to_due(&me) + 7);
+        me.wait(days_to_due(&me));
+        me.wait(7);
         let owed = me.owed(me.it.line);
         assert_eq!(me.balance(wallet), 0);
         me.it.bank_says(Word::Paid);
