@@ -126,7 +126,7 @@ func (c *Client) ConfirmCard(ctx context.Context, request *v1.ConfirmCardRequest
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Cards/ConfirmCard", keyed, request, options...)
 }
 
-// SetRepaymentPlan sets a card's plan of dated repayments. It replaces any earlier plan, and is independent of autopay. If the
+// SetRepaymentPlan sets a card's plan of dated repayments. It replaces any earlier plan. An autopay of the bill waits for it. If the
 // customer has a payment password, call `CheckPassword` first.
 func (c *Client) SetRepaymentPlan(ctx context.Context, request *v1.SetRepaymentPlanRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Cards/SetRepaymentPlan", keyed, request, options...)

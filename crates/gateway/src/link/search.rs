@@ -226,13 +226,15 @@ impl Search {
     }
 
     async fn ask(&self, node: u64, shard: u16) -> Option<NodeAnswer> {
-        let reply =
-            match self.read(node, shard, Question::Status(StatusQuestion::default())).await? {
-                Ok(reply) => reply,
-                Err(status) => {
-                    return Some(NodeAnswer::NotHere(status::DecodedStatus::read(&status).leader()));
-                }
-            };
+        let reply = match self
+            .read(node, shard, Question::Status(StatusQuestion::default()))
+            .await?
+        {
+            Ok(reply) => reply,
+            Err(status) => {
+                return Some(NodeAnswer::NotHere(status::DecodedStatus::read(&status).leader()));
+            }
+        };
         let Some(Answer::Status(status)) = reply.answer else { return None };
         let group = self.routes.learn(shard, status.group_id)?;
         if !status.leads {
