@@ -120,11 +120,16 @@ def _festival(name: str, title: str, flags: str, **more: object) -> dict:
             "ours": ["envelope-rush", *SPAWN, "--shards", "16", *flags.split()], "peers": {}, **more}
 
 
+# Both sides of the festival mix have this window. It is the 16 KiB that Redis reads from a connection between two syncs.
+WINDOW = {"connections": 50, "pipeline": 180}
+OUR_WINDOW = "--connections {connections} --batch {pipeline}".format(**WINDOW)
+
 ROWS += [
-    _festival("preset", "shares of the festival preset", "--preset festival",
-              peers={"redis": _redis(driver="redis_festival", accounts=1_000_000)}),
-    _festival("sessions", "3 shares, 20 claims and 10 views for each, views in sessions", "--groups 1 --shares 3 --view-api session",
-              peers={"redis": _redis(driver="redis_festival", shares=3)}),
+    _festival("preset", "shares of the festival preset", f"--preset festival {OUR_WINDOW}",
+              peers={"redis": _redis(driver="redis_festival", accounts=1_000_000, **WINDOW)}),
+    _festival("sessions", "3 shares, 20 claims and 10 views for each, views in sessions",
+              f"--groups 1 --shares 3 --view-api session {OUR_WINDOW}",
+              peers={"redis": _redis(driver="redis_festival", shares=3, **WINDOW)}),
     _festival("calls", "3 shares, 20 claims and 10 views for each, views as single calls", "--groups 1 --shares 3"),
     _festival("3", "3 shares, paying claims only", "--groups 1 --shares 3 --claims 1 --views 0"),
     _festival("100", "100 shares, paying claims only", "--groups 1 --claims 1 --views 0"),

@@ -4,8 +4,10 @@ TigerBeetle's sample is written after its source: no binary was at hand.
 """
 
 import json
+import socket
 import unittest
 import xml.etree.ElementTree
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import rows
@@ -62,6 +64,17 @@ class Parsers(unittest.TestCase):
         self.assertEqual((latency, validated), ({"p50": 61_000, "p99": 126_000, "p999": None}, 400_000))
         with self.assertRaises(RuntimeError):
             tigerbeetle.parse_benchmark(sample("tigerbeetle.txt"), 400_001)
+
+    def test_tigerbeetle_runs_as_long_as_we_do(self):
+        def measure(count):
+            return {"posted": count, "seconds": 6 * (count / 2e6) ** 1.35}
+
+        for seconds in (3, 10, 60):
+            runs = [measure(2_000_000)]
+            self.assertAlmostEqual(tigerbeetle.lasting(seconds, runs, measure)["seconds"] / seconds, 1, delta=0.05)
+            tried = len(runs)
+            tigerbeetle.lasting(seconds, runs, measure)
+            self.assertEqual(len(runs), tried + 1, "the next round needs one run")
 
     def test_etcd_speaks_and_hears_its_wire_format(self):
         message = etcd.transaction(b"t1", 1, 2, 300)
@@ -232,6 +245,22 @@ class Festival(unittest.TestCase):
     def test_redis_gets_the_mix(self) -> None:
         sent = list(redis_festival.requests(redis_festival.PRESET, 100, "send", "claim"))
         self.assertEqual([sum(kind in words for words in sent) for kind in ("send", "claim", "HGETALL")], [100, 5_200, 2_600])
+
+    def test_redis_gets_one_window_at_a_time(self) -> None:
+        def exchange(answer: bytes) -> tuple[list[float], list[int]]:
+            def serve() -> None:
+                while window := theirs.recv(1 << 16):
+                    sizes.append(window.count(b"GET"))
+                    theirs.sendall(answer + redis_festival.LAST_ANSWER)
+
+            (mine, theirs), sizes = socket.socketpair(), list[int]()
+            with theirs, ThreadPoolExecutor(1) as pool, mine:
+                pool.submit(serve)
+                return redis_festival.exchange([(mine, redis_festival.windows(iter([("GET", "a")] * 7), 3))]), sizes
+
+        latencies, sizes = exchange(b":-1\r\n")
+        self.assertEqual((len(latencies), sizes), (3, [3, 3, 1]))
+        self.assertRaisesRegex(RuntimeError, "NOSCRIPT", exchange, b"-NOSCRIPT\r\n")
 
     def test_ratios_are_for_a_share_and_without_the_generator(self) -> None:
         def runs(posted: int, bench: int) -> list[dict]:

@@ -5,6 +5,9 @@ from statistics import median
 
 from . import environment
 
+# A rate can depend on the length of its run, so the table names the runs that differ by more than this.
+LENGTH_TOLERANCE = 0.1
+
 
 def spread(values):
     """Least, middle and greatest; None where nothing is known."""
@@ -132,6 +135,11 @@ def markdown(result):
     unwritten = [row["name"] for row in result["rows"] if any(run.get("history_files") == 0 for run in row["runs"].get("ours", []))]
     if unwritten:
         lines += ["", f"**Too short: paycore wrote no history in {', '.join(unwritten)}.** Raise `--seconds`."]
+    uneven = [f"{row['name']} ({result['names'].get(who, who)}, {run['seconds']:.1f} s)" for row in result["rows"]
+              for who, runs in row["runs"].items() for run in runs
+              if "figure" not in row and abs(run["seconds"] / result["seconds"] - 1) > LENGTH_TOLERANCE]
+    if uneven:
+        lines += ["", f"Runs of another length: {', '.join(uneven)}."]
     fewer = {result["names"].get(who, who): len(runs) for row in result["rows"] for who, runs in row["runs"].items()
              if len(runs) < result["rounds"]}
     if fewer:

@@ -7,6 +7,7 @@ It checks its own work: `--validate` looks up every transfer when the clock has 
 batches are full, so there are as many accounts as one batch opens, and whole batches of transfers.
 """
 
+import math
 import os
 import re
 import shutil
@@ -21,6 +22,11 @@ NAME = "TigerBeetle"
 # Events in its largest batch.
 BATCH = 8189
 MEASURED = "load accepted"
+# A run counts if its length is this near to what was asked for.
+LENGTH_TOLERANCE = 0.05
+TRIES_MAX = 4
+# Each row's runs so far, which size its next.
+RUNS: dict[tuple, list] = {}
 
 
 def binary():
@@ -111,14 +117,34 @@ def measure(row, folder, count):
         cluster.close()
 
 
-def run(row, folder, seconds, warm_up_s):
-    """A first cluster warms the machine up and tells how many transfers fill the time; a second is measured.
+def next_count(runs, seconds):
+    """The transfers that should take `seconds`. The rate falls as a run grows, so time is taken as a power of the count."""
+    last, power = runs[-1], 1.0
+    if len(runs) > 1 and runs[-2]["posted"] != last["posted"]:
+        power = math.log(last["seconds"] / runs[-2]["seconds"]) / math.log(last["posted"] / runs[-2]["posted"])
+    # Two runs of nearly one size say more about noise than about the power.
+    return max(100, round(last["posted"] * (seconds / last["seconds"]) ** (1 / min(max(power, 1.0), 1.5))))
 
-    The first must be long enough for compaction to begin. Otherwise its rate is far too high, and the second runs for minutes.
+
+def lasting(seconds, runs, measure_count):
+    """The first new run that lasts about `seconds`, or else the last try. `runs` has the earlier ones, and gets the new ones."""
+    for _ in range(TRIES_MAX):
+        runs.append(measure_count(next_count(runs, seconds)))
+        if abs(runs[-1]["seconds"] / seconds - 1) <= LENGTH_TOLERANCE:
+            break
+    return runs[-1]
+
+
+def run(row, folder, seconds, warm_up_s):
+    """`benchmark` takes a count and no duration, so runs are repeated until one lasts as long as paycore's.
+
+    A row's first cluster only warms the machine up. It must be long enough for compaction to begin, or the next runs for minutes.
     """
     binary()
-    first = measure(row, f"{folder}-first", 500 if row.get("batch") == 1 else 400_000 if "batch" in row else 2_000_000)
-    return measure(row, folder, max(100, round(first["per_s"] * seconds)))
+    runs = RUNS.setdefault(tuple(sorted(row.items())), [])
+    if not runs:
+        runs.append(measure(row, folder, 500 if row.get("batch") == 1 else 400_000 if "batch" in row else 2_000_000))
+    return lasting(seconds, runs, lambda count: measure(row, folder, count))
 
 
 TUNE = [{"replicas": 3, "clients": n} for n in (1, 4, 8)]
