@@ -126,7 +126,7 @@ impl Lane {
 pub(crate) enum Kind {
     /// A reply. Its content depends on the request.
     Answer,
-    /// A reply that carries a [`Refusal`].
+    /// A reply that carries a [`PeerRefusal`].
     Refusal,
     /// Entries within a session. Replies come in order, and the session ends with the first
     /// rejected request.
@@ -227,7 +227,7 @@ impl Message {
     }
 
     /// The reply to a request.
-    fn answer(group: u32, request: u64, answer: Result<Bytes, Refusal>) -> Self {
+    fn answer(group: u32, request: u64, answer: Result<Bytes, PeerRefusal>) -> Self {
         let (kind, head) = match answer {
             Ok(head) => (Kind::Answer, head),
             Err(refusal) => (Kind::Refusal, Bytes::copy_from_slice(&[refusal.number()])),
@@ -248,7 +248,7 @@ impl Message {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum Refusal {
+pub(crate) enum PeerRefusal {
     /// The peer has not started, has no replica of the group, or is stopping.
     #[error("the group is not running on the peer")]
     NotRunning,
@@ -262,7 +262,7 @@ pub(crate) enum Refusal {
     Drained,
 }
 
-impl Refusal {
+impl PeerRefusal {
     const ALL: [Self; 4] = [Self::NotRunning, Self::Unreadable, Self::OutOfStep, Self::Drained];
 
     const fn number(self) -> u8 {
