@@ -220,7 +220,14 @@ impl Reader {
         // Plain transfers would all get the frame's priority, and then be refused one by one.
         let is_unwanted = router.is_shed_everywhere(lane)
             && wanted.iter().all(|it| matches!(it, Request::Transfer(_)));
-        let limit = if is_unwanted || router.turnstile.pass(lane, cost).await.is_err() {
+        let is_shed = if is_unwanted {
+            true
+        } else if has_only_claims {
+            router.turnstile.pass_claims(lane, cost).await.is_err()
+        } else {
+            router.turnstile.pass(lane, cost).await.is_err()
+        };
+        let limit = if is_shed {
             Some(GatewayLimit::Priority)
         } else {
             router.is_too_full_for(grant.tenant, priority, kept).then_some(GatewayLimit::Requests)

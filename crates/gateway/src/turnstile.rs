@@ -29,16 +29,16 @@ pub(crate) const SINGLE_CALL: usize = 32;
 pub(crate) const FRAME: usize = 64;
 pub(crate) const SIGNED_CALL: usize = 192;
 
+/// How many turns payments get for each turn of sends.
+const CLAIMS_WEIGHT: usize = 16;
+
 /// How often the waiters are searched for those to shed.
 const SWEEP_EVERY: Duration = Duration::from_millis(50);
 
 /// A lane that is shed takes no new work, which makes refusals quick. What it has taken is refused too after this long.
 const WAIT_MAX: Duration = Duration::from_secs(3);
 
-/// The thread is crowded once payments or sends have waited this long for it.
-const CROWDED_AFTER: Duration = Duration::from_millis(300);
-
-/// How long it then counts as crowded. That bridges the gap after a shed lane's backlog has been served.
+/// The thread counts as crowded for this long after payments or sends were shed, which bridges the gap until they are again.
 const CROWDED_FOR: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Default)]
@@ -81,22 +81,22 @@ impl Turnstile {
         lane: Lane,
         cost: usize,
     ) -> impl Future<Output = Result<(), Shed>> + use<> {
-        let turn = self.queue(lane, cost);
-        async move {
-            match turn {
-                Some(turn) => turn.await.map_err(|_dropped| Shed),
-                None => Ok(()),
-            }
-        }
+        wait(self.queue(lane, cost, cost))
     }
 
-    /// Whether payments or sends have lately waited long for the thread.
+    /// Like [`Self::pass`] for a frame of claims, which gets no more of the thread than sends do. Most claims are late, and refused ones
+    /// come again. If they could hold up the sends, they would keep the thread crowded, and so be refused for ever.
+    pub(crate) async fn pass_claims(&self, lane: Lane, cost: usize) -> Result<(), Shed> {
+        wait(self.queue(lane, cost, cost.saturating_mul(CLAIMS_WEIGHT))).await
+    }
+
+    /// Whether payments or sends have lately been shed.
     pub(crate) fn is_crowded(&self) -> bool {
         lock(&self.0).crowded_until.is_some_and(|until| Instant::now() < until)
     }
 
-    /// `None` if the work may go on at once.
-    fn queue(&self, lane: Lane, cost: usize) -> Option<oneshot::Receiver<()>> {
+    /// `None` if the work may go on at once. `cost` counts against the round, and `weight` against the lane's turns.
+    fn queue(&self, lane: Lane, cost: usize, weight: usize) -> Option<oneshot::Receiver<()>> {
         let mut state = lock(&self.0);
         if lane.priority.is_urgent() {
             state.urgent_until = Instant::now().checked_add(URGENT_FOR);
@@ -112,12 +112,19 @@ impl Turnstile {
             return Some(waits);
         }
         let waiter = Waiter { lane, cost, since: Instant::now(), changes: state.changes, turn };
-        state.waiting.push(lane, cost, waiter);
+        state.waiting.push(lane, weight, waiter);
         if !std::mem::replace(&mut state.is_turning, true) {
             drop(state);
             let _goes_on = runtime::spawn(turn_rounds(Arc::clone(&self.0)));
         }
         Some(waits)
+    }
+}
+
+async fn wait(turn: Option<oneshot::Receiver<()>>) -> Result<(), Shed> {
+    match turn {
+        Some(turn) => turn.await.map_err(|_dropped| Shed),
+        None => Ok(()),
     }
 }
 
@@ -131,7 +138,6 @@ async fn turn_rounds(state: Arc<Mutex<State>>) {
         if now.saturating_duration_since(swept) >= SWEEP_EVERY {
             swept = now;
             state.shed(now);
-            state.note_crowd(now);
         }
         state.begin_round();
         if state.waiting.is_empty() {
@@ -145,16 +151,6 @@ async fn turn_rounds(state: Arc<Mutex<State>>) {
 impl State {
     fn round(&self) -> usize {
         if self.urgent_until.is_some() { SHORT_ROUND } else { ROUND }
-    }
-
-    fn note_crowd(&mut self, now: Instant) {
-        let is_held_up = |waiter: &Waiter| {
-            waiter.lane.priority < Priority::View
-                && now.saturating_duration_since(waiter.since) >= CROWDED_AFTER
-        };
-        if self.waiting.iter().any(is_held_up) {
-            self.crowded_until = now.checked_add(CROWDED_FOR);
-        }
     }
 
     fn count(&mut self, lane: Lane, cost: usize) {
@@ -184,6 +180,9 @@ impl State {
         };
         let late = self.waiting.iter().filter(|waiter| is_passed_for(waiter, SHED_AFTER));
         self.shed = late.map(|waiter| waiter.lane).collect();
+        if self.shed.iter().any(|lane| lane.priority < Priority::View) {
+            self.crowded_until = now.checked_add(CROWDED_FOR);
+        }
         if !self.shed.is_empty() {
             self.waiting.remove_all(|waiter| is_passed_for(waiter, WAIT_MAX));
         }
@@ -217,18 +216,15 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn the_thread_is_crowded_for_a_while_after_sends_but_not_views_have_waited_long() {
-        for (lane, is_crowded) in [(SENDS, true), (Lane::new(Priority::View, 1), false)] {
-            let turnstile = Turnstile::default();
-            let waiting = join_all([(); 40].map(|()| turnstile.pass(lane, ROUND)));
-            tokio::task::yield_now().await;
-            assert!(!turnstile.is_crowded());
-            tokio::time::advance(CROWDED_AFTER).await;
-            waiting.await;
-            assert_eq!(turnstile.is_crowded(), is_crowded);
-            tokio::time::advance(CROWDED_FOR).await;
-            assert!(!turnstile.is_crowded());
+    async fn frames_of_claims_take_turns_with_sends() {
+        let turnstile = Turnstile::default();
+        let turns = futures::stream::FuturesUnordered::new();
+        for _ in 0..8 {
+            turns.push(turnstile.pass_claims(TRANSFERS, ROUND).map(|_| "claims").boxed());
+            turns.push(turnstile.pass(SENDS, ROUND).map(|_| "send").boxed());
         }
+        let first: Vec<_> = turns.take(9).collect().await;
+        assert!((4..=5).contains(&first.iter().filter(|it| **it == "send").count()), "{first:?}");
     }
 
     #[tokio::test(start_paused = true)]
@@ -245,6 +241,7 @@ mod tests {
                 tokio::task::yield_now().await;
             }
             assert_eq!(turnstile.pass(SENDS, 1).now_or_never(), is_shed.then_some(Err(Shed)));
+            assert_eq!(turnstile.is_crowded(), is_shed);
             tokio::time::advance(WAIT_MAX).await;
             assert_eq!(sends.await.last() == Some(&Err(Shed)), is_shed);
         }

@@ -124,7 +124,7 @@ impl Router {
     /// Which requests of a frame to refuse unread, given the envelopes that they claim. Usually none, and the list is empty.
     ///
     /// A frame is answered as a whole, so its late claims cannot wait behind the rest of it. Instead they give way while payments
-    /// and sends wait for the thread.
+    /// or sends are shed.
     pub(crate) fn late_claims(
         &self,
         tenant: TenantId,
@@ -356,9 +356,10 @@ mod tests {
         let late = |tenant| router.late_claims(tenant, [Some(empty), Some(open), None].into_iter());
         assert!((0..SPARED_EVERY).all(|_| late(tenant).is_empty()), "nothing waits yet");
 
-        let sends = [(); 9].map(|()| router.turnstile.pass(Lane::new(Priority::Bulk, 1), 1 << 20));
+        let lanes = [1, 2].repeat(9).into_iter().map(|tenant| Lane::new(Priority::Bulk, tenant));
+        let sends = Vec::from_iter(lanes.map(|lane| router.turnstile.pass(lane, 1 << 20)));
         tokio::task::yield_now().await;
-        tokio::time::advance(Duration::from_millis(400)).await;
+        tokio::time::advance(priority::SHED_AFTER).await;
         futures::future::join_all(sends).await;
         let refusing = (0..=SPARED_EVERY).filter(|_| late(tenant) == [true, false, false]);
         assert_eq!(refusing.count(), SPARED_EVERY - 1);
