@@ -71,6 +71,7 @@ fn config() -> impl bincode::config::Config {
 
 /// One record's contribution to the checksum of a set. These are added with wrapping, so the order
 /// does not matter, and the sums of disjoint sets add up to that of their union.
+#[inline]
 pub(super) fn record_sum(key: &[u8], value: &[u8]) -> u128 {
     xxh3_128_with_seed(value, xxh3_64(key))
 }
@@ -111,11 +112,11 @@ pub(super) fn shared_len(one: &[u8], other: &[u8]) -> usize {
     // Compare eight bytes at a time, since neighbouring keys share long prefixes.
     let mut shared = 0_usize;
     for (a, b) in one.as_chunks().0.iter().zip(other.as_chunks().0) {
-        let differing = u64::from_be_bytes(*a) ^ u64::from_be_bytes(*b);
-        shared = shared.wrapping_add(differing.leading_zeros() as usize / 8);
+        let differing = u64::from_le_bytes(*a) ^ u64::from_le_bytes(*b);
         if differing != 0 {
-            return shared;
+            return shared.wrapping_add(differing.trailing_zeros() as usize / 8);
         }
+        shared = shared.wrapping_add(8);
     }
     let rest = one.iter().skip(shared).zip(other.iter().skip(shared));
     shared.saturating_add(rest.take_while(|(a, b)| a == b).count())

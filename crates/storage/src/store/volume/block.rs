@@ -122,7 +122,7 @@ pub(super) fn put_run(block: &mut Vec<u8>, shared: usize, run: Run<'_>) {
 }
 
 /// Appends a record whose key shares `shared` bytes with the previous key.
-#[inline]
+#[inline(always)]
 pub(super) fn put_record(block: &mut Vec<u8>, shared: usize, key: &[u8], value: &[u8]) {
     let rest = key.get(shared..).unwrap_or_default();
     let lens = [shared, rest.len(), value.len()];

@@ -23,8 +23,9 @@ impl Compressor {
         self.is_on = true;
     }
 
-    /// Turns a block into its stored form.
-    pub(super) fn compress(&mut self, block: &mut Vec<u8>) {
+    /// Turns the block that begins at `start` into its stored form.
+    pub(super) fn compress(&mut self, bytes: &mut Vec<u8>, start: usize) {
+        let block = bytes.get(start..).unwrap_or_default();
         let mut original_len = 0;
         if let Some(left) = self.to_skip.checked_sub(1) {
             self.to_skip = left;
@@ -35,12 +36,13 @@ impl Compressor {
                 Ok(len) => {
                     original_len = i32::try_from(block.len()).expect("a record has a bound");
                     self.buffer.truncate(len);
-                    std::mem::swap(block, &mut self.buffer);
+                    bytes.truncate(start);
+                    bytes.extend_from_slice(&self.buffer);
                 }
                 Err(_does_not_fit) => self.to_skip = SKIPPED_BLOCKS,
             }
         }
-        block.extend_from_slice(&original_len.to_le_bytes());
+        bytes.extend_from_slice(&original_len.to_le_bytes());
     }
 }
 

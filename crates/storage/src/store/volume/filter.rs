@@ -56,9 +56,9 @@ pub(crate) struct Probe {
 impl Probe {
     pub(crate) fn of(item: FilterItem) -> Self {
         let ((high, low), mut bits) = (halves(item), [0; BLOCK_LEN / 8]);
-        for (byte, bit) in probes(low) {
-            if let Some(word) = bits.get_mut(byte / 8) {
-                *word |= u64::from(bit) << ((byte % 8) << 3);
+        for position in probes(low) {
+            if let Some(word) = bits.get_mut(position / 64) {
+                *word |= 1 << (position % 64);
             }
         }
         Self { high, bits }
@@ -87,8 +87,8 @@ pub(super) struct FilterBuilder {
     last: Option<FilterItem>,
     items: u64,
     /// Items whose bits are not set yet. They are scattered over the filter, so setting them in
-    /// bulk overlaps their cache misses.
-    gathered: Vec<FilterItem>,
+    /// bulk overlaps their cache misses. Each has room for the number of its block.
+    gathered: Vec<(usize, u64)>,
 }
 
 /// The number of items buffered before their bits are set.
@@ -124,28 +124,36 @@ impl FilterBuilder {
     }
 
     /// Adds an item. Consecutive duplicates are skipped.
+    #[inline]
     pub(super) fn add(&mut self, item: FilterItem) {
         if self.last == Some(item) {
             return;
         }
         self.last = Some(item);
         self.items = self.items.saturating_add(1);
-        self.gathered.push(item);
+        self.gathered.push((0, item.0));
         if self.gathered.len() >= GATHERED_MAX {
             self.set_bits();
         }
     }
 
+    #[inline(never)]
     fn set_bits(&mut self) {
         let blocks = self.filter.blocks();
-        let hashed = self.gathered.drain(..).map(halves);
-        let hashed: Vec<_> = hashed.map(|(high, low)| (block_of(high, blocks), low)).collect();
-        let first = |(block, _): &(usize, u64)| self.filter.bits.get(block.wrapping_mul(BLOCK_LEN));
-        std::hint::black_box(hashed.iter().filter_map(first).fold(0, |all, byte| all ^ byte));
-        for (block, low) in hashed {
-            if let Some(block) = self.filter.bits.as_chunks_mut::<BLOCK_LEN>().0.get_mut(block) {
-                for (byte, bit) in probes(low) {
-                    block.get_mut(byte).into_iter().for_each(|byte| *byte |= bit);
+        let all = self.filter.bits.as_chunks_mut::<BLOCK_LEN>().0;
+        let mut touched = 0;
+        for (block, low) in &mut self.gathered {
+            let high;
+            (high, *low) = halves(FilterItem(*low));
+            *block = block_of(high, blocks);
+            touched ^= all.get(*block).map_or(0, |block| block[0]);
+        }
+        std::hint::black_box(touched);
+        for (block, low) in self.gathered.drain(..) {
+            let Some(block) = all.get_mut(block) else { continue };
+            for position in probes(low) {
+                if let Some(word) = block.as_chunks_mut().0.get_mut(position / 64) {
+                    *word = (u64::from_le_bytes(*word) | 1 << (position % 64)).to_le_bytes();
                 }
             }
         }
@@ -191,14 +199,13 @@ fn block_of(high: u64, blocks: u64) -> usize {
     usize::try_from(product >> 64).unwrap_or(usize::MAX)
 }
 
-/// The byte and bit of each probe within a block: nine bits of a number that is remixed for each
+/// The position of each probe's bit within a block: nine bits of a number that is remixed for each
 /// probe.
-fn probes(low: u64) -> impl Iterator<Item = (usize, u8)> {
-    let stirred =
-        std::iter::successors(Some(low), |at| Some(at.wrapping_mul(STIR).rotate_left(31)));
-    stirred.skip(1).take(PROBES).map(|at| {
-        let position = usize::try_from(at % BLOCK_BITS).unwrap_or(0);
-        (position / 8, 1 << (position % 8))
+#[inline(always)]
+fn probes(mut low: u64) -> [usize; PROBES] {
+    [(); PROBES].map(|()| {
+        low = low.wrapping_mul(STIR).rotate_left(31);
+        usize::try_from(low % BLOCK_BITS).unwrap_or(0)
     })
 }
 

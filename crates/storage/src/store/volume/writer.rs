@@ -47,9 +47,8 @@ pub struct VolumeWriter {
     filter: FilterBuilder,
     index: IndexBuilder,
     pub(super) compressor: Compressor,
-    block: Vec<u8>,
-    /// The block's first key. It is stored in full, so that a block can be decoded on its own.
-    block_key: Option<Vec<u8>>,
+    /// The open block's first key. It is stored in full, so that a block can be decoded on its own.
+    block_key: Vec<u8>,
     last_key: Vec<u8>,
     newest: Option<MadeMs>,
     records: u64,
@@ -62,6 +61,8 @@ pub(super) struct Out {
     format: Format,
     path: PathBuf,
     gathered: Vec<u8>,
+    /// How many of those bytes are final. The rest is the open block, which is built in place.
+    ended: usize,
     unsynced: usize,
     hash: Xxh3,
     len: u64,
@@ -76,8 +77,7 @@ impl VolumeWriter {
             filter: FilterBuilder::new(plan.filter_items_max),
             index: IndexBuilder::default(),
             compressor: Compressor::default(),
-            block: Vec::new(),
-            block_key: None,
+            block_key: Vec::new(),
             last_key: Vec::new(),
             newest: None,
             records: 0,
@@ -126,14 +126,18 @@ impl VolumeWriter {
         if self.records > 0 && first.get(shared) <= self.last_key.get(shared) {
             return Err(StoreError::Unsorted { path: self.out.path.clone() });
         }
-        let before = self.block.len();
-        put(&mut self.block, if before == 0 { 0 } else { shared });
-        if before > 0 && self.block.len() > BLOCK_LEN_MAX {
-            self.block.truncate(before);
-            self.end_block()?;
-            put(&mut self.block, 0);
+        let before = self.out.gathered.len();
+        if before > self.out.ended {
+            put(&mut self.out.gathered, shared);
+            if self.out.gathered.len().wrapping_sub(self.out.ended) > BLOCK_LEN_MAX {
+                self.out.gathered.truncate(before);
+                self.end_block()?;
+            }
         }
-        self.block_key.get_or_insert_with(|| first.to_vec());
+        if self.out.gathered.len() == self.out.ended {
+            put(&mut self.out.gathered, 0);
+            first.clone_into(&mut self.block_key);
+        }
         self.last_key.clear();
         self.last_key.extend_from_slice(last);
         self.records = self.records.saturating_add(records.into());
@@ -141,6 +145,7 @@ impl VolumeWriter {
         Ok(())
     }
 
+    #[inline]
     fn add_to_filter(&mut self, key: &[u8], value: &[u8]) {
         if let Some(Sought { item, made, .. }) = (self.plan.filter_of)(key, value) {
             self.filter.add(item);
@@ -160,7 +165,7 @@ impl VolumeWriter {
         digest: u128,
         refer: impl FnOnce(&mut Out) -> Result<Option<Reference>, StoreError>,
     ) -> Result<VolumeFacts, StoreError> {
-        if !self.block.is_empty() {
+        if self.out.gathered.len() > self.out.ended {
             self.end_block()?;
         }
         let filter_items = self.filter.items();
@@ -186,14 +191,11 @@ impl VolumeWriter {
 
     fn end_block(&mut self) -> Result<(), StoreError> {
         if self.plan.format != Format::Plain {
-            self.compressor.compress(&mut self.block);
+            self.compressor.compress(&mut self.out.gathered, self.out.ended);
         }
-        let crc = format::block_crc(&self.block, self.out.len);
-        let first_key = self.block_key.take().unwrap_or_default();
-        self.index.add(&first_key, &self.block, crc);
-        self.out.write(&self.block)?;
-        self.block.clear();
-        Ok(())
+        let block = self.out.open_block();
+        self.index.add(&self.block_key, block, format::block_crc(block, self.out.len));
+        self.out.end()
     }
 }
 
@@ -208,7 +210,8 @@ impl Out {
             file,
             format,
             path,
-            gathered: Vec::with_capacity(WRITE_LEN + BLOCK_LEN_MAX),
+            gathered: Vec::with_capacity(WRITE_LEN + 2 * BLOCK_LEN_MAX),
+            ended: 0,
             unsynced: 0,
             hash: Xxh3::new(),
             len: 0,
@@ -218,14 +221,25 @@ impl Out {
     }
 
     pub(super) fn write(&mut self, bytes: &[u8]) -> Result<(), StoreError> {
+        self.gathered.extend_from_slice(bytes);
+        self.end()
+    }
+
+    fn open_block(&self) -> &[u8] {
+        self.gathered.get(self.ended..).unwrap_or_default()
+    }
+
+    /// Makes all gathered bytes final.
+    fn end(&mut self) -> Result<(), StoreError> {
+        let bytes = self.gathered.get(self.ended..).unwrap_or_default();
         self.hash.update(bytes);
         self.len = self.len.saturating_add(bytes.len() as u64);
-        self.gathered.extend_from_slice(bytes);
         if self.gathered.len() >= WRITE_LEN {
             self.file.write(&self.gathered)?;
             self.unsynced = self.unsynced.saturating_add(self.gathered.len());
             self.gathered.clear();
         }
+        self.ended = self.gathered.len();
         if self.unsynced >= SYNC_LEN {
             self.file.sync()?;
             self.file.forget();
