@@ -2,6 +2,7 @@
 
 use std::hint::black_box;
 
+use ledger::batch::RunWriter;
 use ledger::directory::{Name, Record};
 use ledger::privacy::Secret;
 use ledger::{
@@ -151,26 +152,28 @@ impl Cluster {
 
     /// Returns whether there were messages.
     fn deliver(&mut self, from: u16, to: u16) -> bool {
-        let (after, acked) = (self.group(to).inbox(from), self.group(from).inbox(to));
-        let books = AccountId::from_u128(0);
-        let requests = self.group(from).outbox(to, after).map(|next| {
-            let message = Some((next.number, next.message));
-            let command = Command::Deliver { books, from, acked, message };
-            Request { key: Key::from_u128(0), tenant: TenantId(0), command }
-        });
-        let requests: Vec<_> = requests.collect();
-        if requests.is_empty() {
-            return false;
+        let after = self.group(to).inbox(from);
+        let (mut records, mut count) = (RunWriter::default(), 0_u32);
+        for request in self.group(from).deliveries(to, after) {
+            records.push(&request, true).expect("a short record");
+            count = count.saturating_add(1);
         }
-        self.apply(to, requests);
-        true
+        if count > 0 {
+            let head = Batch::head(NOW.plus_ms(self.group(to).index()), count);
+            self.apply_bytes(to, &[&head, records.bytes()].concat());
+        }
+        count > 0
     }
 
     fn apply(&mut self, group: u16, requests: Vec<Request>) -> Decided {
+        let at = NOW.plus_ms(self.group(group).index());
+        let batch = Batch::new(at, requests).expect("a small batch");
+        self.apply_bytes(group, &batch.encode().expect("short records"))
+    }
+
+    fn apply_bytes(&mut self, group: u16, entry: &[u8]) -> Decided {
         let (is_counting, ledger) = (self.is_counting, self.group(group));
-        let batch = Batch::new(NOW.plus_ms(ledger.index()), requests).expect("a small batch");
-        let entry = batch.encode().expect("short records");
-        let mut apply = || apply_entry(ledger, &entry);
+        let mut apply = || apply_entry(ledger, entry);
         let decided = if is_counting { count(apply) } else { apply() };
         for answer in decided.answers.iter().filter_map(RequestResult::now) {
             assert!(answer.outcome.is_ok() && !answer.replayed, "{answer:?}");

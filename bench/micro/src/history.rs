@@ -46,7 +46,7 @@ pub fn write_volume(checkpoints: &Checkpoints, interval: Interval, history: &His
     let spilled =
         checkpoints.spill(interval, Format::Packed, history.filter_items_max(), |volume| {
             history.store(|stored| match stored {
-                Stored::Record(record) => volume.add(&record.key, &record.value),
+                Stored::Record { key, value } => volume.add(key, value),
                 Stored::Run { first, last, records, packed, keys } => {
                     volume.add_run_with_keys(Run { first, last, records, packed }, keys)
                 }

@@ -145,7 +145,7 @@ impl Ledger {
         self.answer_meta();
         self.post_funding(&funding);
         self.flush_blocks();
-        self.flush_accounts();
+        self.total_changes.flush(&mut self.totals);
         // Most steps change neither side of this comparison.
         if (self.total_changes.take_has_others() || self.orders.digest() != orders_digest)
             && let Err(violation) = self.audit_controls()

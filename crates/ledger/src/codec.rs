@@ -12,7 +12,7 @@ use bincode::{Decode, Encode};
 
 mod short;
 
-pub(crate) use self::short::Short;
+pub(crate) use self::short::{Buffer, SHORT_SPACE, Short};
 
 /// The version byte that this release writes. A reader refuses newer versions.
 pub const FORMAT: u8 = 1;

@@ -27,9 +27,11 @@ impl BuildHasher for Fixed {
 
 /// The digest's hasher. It folds each word into the state by one wide multiplication.
 #[derive(Clone, Copy, Debug)]
-struct DigestHasher(u64);
+pub(crate) struct DigestHasher(u64);
 
 impl DigestHasher {
+    pub(crate) const START: Self = Self(0x9e37_79b9_7f4a_7c15);
+
     fn fold(&mut self, word: u64) {
         let wide =
             u128::from(self.0 ^ word).wrapping_mul(0xa076_1d64_78bd_642f_e703_7ed1_a0b4_28db);
@@ -104,12 +106,23 @@ pub(crate) fn part<T: Hash>(record: &T) -> u128 {
 /// [`part`] in its actual 64 bits, for storing beside the record.
 #[inline(always)]
 pub(crate) fn word<T: Hash>(record: &T) -> u64 {
-    let mut hasher = DigestHasher(0x9e37_79b9_7f4a_7c15);
+    let mut hasher = DigestHasher::START;
     record.hash(&mut hasher);
     hasher.finish()
 }
 
+/// [`part`] of a tuple of these fields. The compiler does not inline a large tuple's `Hash`.
+macro_rules! part_of {
+    ($($field:expr),+) => {{
+        let mut hasher = $crate::hash::DigestHasher::START;
+        $(std::hash::Hash::hash(&$field, &mut hasher);)+
+        u128::from(std::hash::Hasher::finish(&hasher))
+    }};
+}
+pub(crate) use part_of;
+
 /// The hash under which a volume's filter lists a cold record.
+#[inline]
 pub(crate) fn filter_item(name: &[u8]) -> u64 {
     xxhash_rust::xxh3::xxh3_64_with_seed(name, 1)
 }

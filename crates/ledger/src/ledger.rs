@@ -111,7 +111,7 @@ pub struct Ledger {
     pub(crate) total_changes: TotalChanges,
     /// The receivables of the dormant orders. The audit ties them to the accounts, so the digest leaves them out.
     pub(crate) dormant_debt: Totals,
-    /// The digest contribution of the accounts and active holds.
+    /// The digest contribution of the accounts and active holds, less [`Self::unhashed_digest`].
     pub(crate) accounts_digest: u128,
     pub(crate) sealed: u128,
     pub(crate) evictions: u64,
@@ -279,7 +279,7 @@ impl Ledger {
     /// equal digests at equal indexes.
     #[must_use]
     pub fn digest(&self) -> u128 {
-        self.accounts_digest.wrapping_add(self.rest_digest())
+        self.accounts_digest.wrapping_add(self.unhashed_digest()).wrapping_add(self.rest_digest())
     }
 
     /// The digest of everything but accounts and active holds.

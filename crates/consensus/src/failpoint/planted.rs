@@ -5,7 +5,7 @@ use std::fmt::Display;
 use std::path::PathBuf;
 use std::sync::LazyLock;
 
-use ledger::batch::{BATCH_HEAD_BYTES, get_record, records};
+use ledger::batch::{BATCH_HEAD_BYTES, read_requests};
 use ledger::{Command, Message, Plant};
 use rustix::process::{Signal, getpid, kill_process};
 use storage::failpoint::Failpoint;
@@ -50,9 +50,11 @@ pub struct Traffic {
 impl Traffic {
     #[must_use]
     pub fn of(run: &[u8]) -> Self {
-        let requests = records(run).map_while(Result::ok);
-        let requests = requests.filter_map(|record| get_record(record, 0).ok());
-        Self { part: requests.filter_map(|request| part(request.command.detached())).max() }
+        let mut latest = None;
+        let _unreadable = read_requests(run, usize::MAX, |request, _| {
+            latest = latest.max(part(request.command.detached()));
+        });
+        Self { part: latest }
     }
 
     #[must_use]

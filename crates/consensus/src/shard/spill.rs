@@ -247,7 +247,7 @@ pub(crate) fn repack(records: &[Page], volume: &mut VolumeWriter) -> Result<(), 
 #[inline]
 fn add(volume: &mut VolumeWriter, stored: Stored<'_>) -> Result<(), StoreError> {
     match stored {
-        Stored::Record(record) => volume.add(&record.key, &record.value),
+        Stored::Record { key, value } => volume.add(key, value),
         Stored::Run { first, last, records, packed, keys } => {
             volume.add_run_with_keys(Run { first, last, records, packed }, keys)
         }

@@ -24,12 +24,15 @@ pub(crate) struct TotalChanges {
 
 impl TotalChanges {
     #[inline(always)]
-    pub(crate) fn add(&mut self, total @ (_, kind): Total, change: i128, totals: &mut Totals) {
+    pub(crate) fn add(&mut self, (currency, kind): Total, change: i128, totals: &mut Totals) {
         let number = number_of(kind);
         self.has_others |= number == number_of(AccountKind::Envelope);
         match self.slots.get_mut(number) {
-            Some(Some((known, sum))) if *known == total => *sum = sum.saturating_add(change),
-            _ => self.take_slot(number, total, change, totals),
+            // A step's legs are far too few to overflow the sum.
+            Some(Some((known, sum))) if known.0 == currency && known.1.is(kind) => {
+                *sum = sum.wrapping_add(change);
+            }
+            _ => self.take_slot(number, (currency, kind), change, totals),
         }
     }
 

@@ -106,6 +106,17 @@ impl Index {
 
     /// Adds a row. Its key must not be in the index.
     pub(crate) fn insert(&mut self, place: Place, row: u32) {
+        self.find_or_insert(place, |_| false, row);
+    }
+
+    /// [`Self::find`], and if that finds nothing, [`Self::insert`] in the same probe.
+    #[inline(always)]
+    pub(crate) fn find_or_insert(
+        &mut self,
+        place: Place,
+        is_it: impl Fn(u32) -> bool,
+        new_row: u32,
+    ) -> Option<u32> {
         if self.small.len >= SMALL_ROWS_MAX {
             self.divide();
         }
@@ -113,7 +124,20 @@ impl Index {
         if part.is_crowded() {
             part.grow(slots_min(place.part()));
         }
-        part.put([place.hash, row]);
+        let mut at = part.home(place.hash);
+        loop {
+            let slot = part.slots.get_mut(at).expect("a part has a free slot");
+            let [hash, row] = *slot;
+            if hash == 0 {
+                *slot = [place.hash, new_row];
+                part.len = part.len.wrapping_add(1);
+                return None;
+            }
+            if hash == place.hash && is_it(row) {
+                return Some(row);
+            }
+            at = part.after(at);
+        }
     }
 
     #[cold]

@@ -32,7 +32,7 @@ impl<T> List<T> {
     }
 
     /// Appends a row and returns its number.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn push(&mut self, row: T) -> usize {
         let number = self.len();
         if self.open.len() == self.open.capacity().min(Self::SEGMENT_ROWS) {
@@ -44,18 +44,19 @@ impl<T> List<T> {
         number
     }
 
-    /// The first segment doubles up to its full size, because many lists stay short.
+    /// The first segment quadruples up to its full size, because many lists stay short.
     #[cold]
     fn grow(&mut self) {
         let room = Self::SEGMENT_ROWS.saturating_sub(self.open.len());
         if room > 0 {
-            self.open.reserve_exact(self.open.len().max(4).min(room));
+            self.open.reserve_exact(self.open.len().saturating_mul(3).max(4).min(room));
         } else {
             self.full
                 .push(std::mem::replace(&mut self.open, Vec::with_capacity(Self::SEGMENT_ROWS)));
         }
     }
 
+    #[inline(always)]
     pub(crate) fn get(&self, number: usize) -> Option<&T> {
         match self.full.get(number.checked_div(Self::SEGMENT_ROWS)?) {
             Some(rows) => rows.get(number.checked_rem(Self::SEGMENT_ROWS)?),
@@ -85,6 +86,11 @@ impl<T> List<T> {
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = &T> {
         self.full.iter().flatten().chain(&self.open)
+    }
+
+    /// The rows in slices, which a loop reads faster than [`Self::iter`].
+    pub(crate) fn segments(&self) -> impl Iterator<Item = &[T]> {
+        self.full.iter().chain([&self.open]).map(Vec::as_slice)
     }
 
     /// Like [`slice::partition_point`].

@@ -10,6 +10,7 @@ use std::iter::from_fn;
 
 use smallvec::SmallVec;
 
+use crate::collections::by_id::{Ranked, sorted_numbers};
 use crate::collections::index::{Index, Place};
 use crate::collections::list::List;
 use crate::collections::prefetch::{Depth, prefetch};
@@ -33,7 +34,7 @@ pub(crate) struct Series<K, P, V> {
     late: BTreeMap<(K, P), V>,
 }
 
-impl<K: Copy + Ord + Hash, P: Copy + Ord, V> Series<K, P, V> {
+impl<K: Ranked + Hash, P: Copy + Ord, V> Series<K, P, V> {
     pub(crate) fn new() -> Self {
         Self { rows: List::new(), runs: List::new(), index: Index::new(0), late: BTreeMap::new() }
     }
@@ -58,14 +59,15 @@ impl<K: Copy + Ord + Hash, P: Copy + Ord, V> Series<K, P, V> {
     }
 
     pub(crate) fn insert(&mut self, key: K, position: P, value: V) {
-        let place = Place::of(&key);
-        let Some(number) = self.find_at(place, &key) else {
+        let is_it = |run| self.runs.get(run as usize).is_some_and(|run| run.key == key);
+        let found = self.index.find_or_insert(Place::of(&key), is_it, narrow(self.runs.len()));
+        let Some(number) = found else {
             let numbers =
                 SmallVec::from_buf_and_len([narrow(self.rows.push((position, value))); 4], 1);
-            let number = self.runs.push(Run { key, last: position, numbers });
-            return self.index.insert(place, narrow(number));
+            self.runs.push(Run { key, last: position, numbers });
+            return;
         };
-        let Run { last, numbers, .. } = self.runs.get_mut(number).expect("it was found");
+        let Run { last, numbers, .. } = self.runs.get_mut(number as usize).expect("it was found");
         if *last < position {
             *last = position;
             return numbers.push(narrow(self.rows.push((position, value))));
@@ -77,16 +79,9 @@ impl<K: Copy + Ord + Hash, P: Copy + Ord, V> Series<K, P, V> {
         }
     }
 
-    #[inline]
-    fn find_at(&self, place: Place, key: &K) -> Option<usize> {
-        let is_it = |run| self.runs.get(run as usize).is_some_and(|run| run.key == *key);
-        self.index.find(place, is_it).map(|run| run as usize)
-    }
-
     fn numbers(&self, key: &K) -> &[u32] {
-        self.find_at(Place::of(key), key)
-            .and_then(|run| self.runs.get(run))
-            .map_or(&[], |run| &run.numbers)
+        let run = |run| self.runs.get(run as usize).filter(|run| run.key == *key);
+        self.index.find_map(Place::of(key), run).map_or(&[], |run| &run.numbers)
     }
 
     /// Prepares an insertion.
@@ -131,11 +126,11 @@ impl<K: Copy + Ord + Hash, P: Copy + Ord, V> Series<K, P, V> {
     }
 
     fn append_sorted<'a>(&'a self, rows: &mut Vec<(&'a K, &'a P, &'a V)>) {
-        let mut runs: Vec<_> = self.runs.iter().map(|run| (run.key, run)).collect();
-        runs.sort_unstable_by_key(|(key, _)| *key);
+        let keys = self.runs.iter().map(|run| run.key);
+        let order = sorted_numbers(keys, self.runs.len(), |number| row(&self.runs, number).key);
         rows.reserve(self.len());
         let mut late = self.late.iter().peekable();
-        for (_, Run { key, numbers, .. }) in runs {
+        for Run { key, numbers, .. } in order.map(|number| row(&self.runs, number)) {
             let first = rows.len();
             for number in numbers {
                 let (at, value) = row(&self.rows, *number);
@@ -157,6 +152,7 @@ fn narrow(number: usize) -> u32 {
     number.try_into().expect("a chunk is far below 2^32 rows")
 }
 
+#[inline(always)]
 fn row<T>(rows: &List<T>, number: u32) -> &T {
     rows.get(number as usize).expect("a run names only its list's rows")
 }

@@ -94,13 +94,31 @@ impl<V: Record> Table<V> {
         self.change(record.id(), |_| record);
     }
 
-    /// Adds a record without a lookup. Its id must not be in the table.
+    /// Adds a record unless its id is in the table, and returns whether it did.
     ///
     /// # Panics
     /// At 2^32 records.
-    pub(crate) fn put_new(&mut self, record: V) {
-        let row = self.add_row(&record.id());
-        *self.cell(row) = Some(record);
+    #[inline]
+    pub(crate) fn put_new(&mut self, record: V) -> bool {
+        // Every row is either free or has a record.
+        let (id, pages) = (record.id(), &self.pages);
+        let row = self.free.last().copied().unwrap_or_else(|| row_number(0, self.len));
+        let is_it = |row| {
+            let (page, inside) = place(row);
+            let cell = pages.get(page).and_then(|page| page.cell(inside));
+            cell.and_then(Option::as_ref).is_some_and(|it| it.id() == id)
+        };
+        if self.index.find_or_insert(Place::of(&id), is_it, row).is_some() {
+            return false;
+        }
+        self.len = self.len.saturating_add(1);
+        if self.free.pop().is_some() {
+            *self.cell(row) = Some(record);
+        } else {
+            self.page_with_room();
+            self.pages.last_mut().expect("a page was just ensured").page_mut().push(Some(record));
+        }
+        true
     }
 
     #[inline]
@@ -181,13 +199,14 @@ impl<V: Record> Table<V> {
         self.find(id).map(|(row, _)| row)
     }
 
+    #[inline(always)]
     pub(crate) fn in_row(&self, row: u32) -> Option<&V> {
         let (page, inside) = place(row);
         self.pages.get(page)?.cell(inside)?.as_ref()
     }
 
     /// The caller must not change the record's id.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn in_row_mut(&mut self, row: u32) -> Option<&mut V> {
         self.cell(row).as_mut()
     }
@@ -224,7 +243,7 @@ impl<V: Record> Table<V> {
         self.pages.len().saturating_sub(1)
     }
 
-    #[inline]
+    #[inline(always)]
     fn cell(&mut self, row: u32) -> &mut Option<V> {
         let (page, row) = place(row);
         let page = self.pages.get_mut(page).expect("a row lies in a page");

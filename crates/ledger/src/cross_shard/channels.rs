@@ -220,7 +220,8 @@ impl Channel {
             return None;
         }
         let numbers = self.cursors.dropped.saturating_add(1)..;
-        let mut payments = Vec::new();
+        let covered = usize::try_from(to.saturating_sub(from)).unwrap_or(0).saturating_add(1);
+        let mut payments = Vec::with_capacity(covered);
         for (number, message) in numbers.zip(&self.sent).take_while(|(number, _)| *number <= to) {
             let Message::Pay(payment) = message else { continue };
             if number > self.cursors.settled && number < from {

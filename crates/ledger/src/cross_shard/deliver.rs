@@ -251,6 +251,7 @@ impl Ledger {
             let keys = self.channels.waiting().keys_from(&first.transfer, payments.len());
             self.channels.waiting().prefetch(&keys);
             self.recent.prefetch(&keys, false);
+            self.output.finals.reserve(keys.len());
         }
         let (mut returned, mut posts) = (Vec::new(), Vec::new());
         let mut refused = refused.iter().peekable();

@@ -68,7 +68,9 @@ impl Waiting {
     pub(crate) fn keys_from(&self, transfer: &TransferId, count: usize) -> Vec<Place> {
         let entries = self.entries.range(self.place(transfer).unwrap_or(self.entries.len())..);
         let waiting = entries.take(count).filter_map(|(_, waiting)| waiting.as_ref());
-        waiting.map(|pending| Place::of(&pending.scoped)).collect()
+        let mut keys = Vec::with_capacity(count);
+        keys.extend(waiting.map(|pending| Place::of(&pending.scoped)));
+        keys
     }
 
     pub(crate) fn get(&self, transfer: &TransferId) -> Option<&Pending> {

@@ -5,13 +5,11 @@
 //! payer of a charge on another shard, whose copy comes back just ahead of the payment's outcome.
 //! A [direct payment](crate::cross_shard) hands its copy over within the step.
 
-use std::sync::Arc;
-
 use crate::codec;
 use crate::cross_shard::dispatch::Dispatch;
 use crate::feature::Feature;
 use crate::history::annotated::{IndexEntry, ObjectType, metadata_index};
-use crate::history::children::ChildScan;
+use crate::history::children::{ChildScan, SharedValue};
 use crate::history::cold::ColdName;
 use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
@@ -99,7 +97,7 @@ impl Ledger {
 
     /// The stored form of an annotation that [`Self::missing_annotation`] has seen to.
     fn source_value<'a>(&'a self, object: Annotated, fetched: &'a Fetched) -> Option<&'a [u8]> {
-        let cached = self.greeting(object).map(|it| &*it.value);
+        let cached = self.greeting(object).map(|it| &*it.value.bytes);
         cached.or_else(|| self.newest_child(object.parent(), fetched))
     }
 
@@ -172,7 +170,7 @@ impl Ledger {
             && let Some(key) = self.keys.get(*key)
         {
             to.keys.keep(key);
-            to.add_shared_child(object.parent(), Arc::clone(value));
+            to.add_shared_child(object.parent(), value);
             return true;
         }
         let Some(value) = self.source_value(object, fetched) else {
@@ -284,7 +282,7 @@ impl Ledger {
             && value.len() <= GREETING_BYTES_MAX
             && let Some(key) = StoredAnnotation::ciphertext(value).and_then(KeyId::of)
         {
-            self.orders.note_greeting(order, Greeting { value: value.into(), key });
+            self.orders.note_greeting(order, Greeting { value: SharedValue::new(value), key });
         }
     }
 

@@ -15,7 +15,7 @@ use std::sync::Arc;
 
 use bincode::{Decode, Encode};
 
-use crate::history::cold::ColdName;
+use crate::history::cold::{ColdName, value_hash};
 use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
 use crate::model::id::Time;
@@ -32,6 +32,19 @@ pub struct Child {
     pub sequence: Sequence,
     /// Its content, in its family's encoding.
     pub value: Arc<[u8]>,
+}
+
+/// A value that many children have, so that it is neither copied nor hashed for each.
+#[derive(Debug)]
+pub(crate) struct SharedValue {
+    pub(super) bytes: Arc<[u8]>,
+    pub(super) hash: u64,
+}
+
+impl SharedValue {
+    pub(super) fn new(bytes: &[u8]) -> Self {
+        Self { bytes: bytes.into(), hash: value_hash(bytes) }
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
@@ -119,9 +132,9 @@ impl Ledger {
     }
 
     /// Like [`Self::add_child`], without copying the value.
-    pub(crate) fn add_shared_child(&mut self, parent: Parent, value: Arc<[u8]>) {
+    pub(crate) fn add_shared_child(&mut self, parent: Parent, value: &SharedValue) {
         let sequence = self.next_sequence(self.now);
-        self.count_child(&value);
+        self.count_child(&value.bytes);
         self.recent.keep_shared_child(self.now, (parent, sequence), value);
     }
 

@@ -34,7 +34,7 @@ use crate::model::posting::{JournalKind, PostingKey};
 use crate::orders::order::Order;
 use crate::protocol::batch::Leg;
 use crate::protocol::child::{Family, Parent, Sequence};
-use crate::protocol::outcome::Outcome;
+use crate::protocol::outcome::{Outcome, Posted};
 use crate::{codec, hash};
 
 /// Stored bytes that do not decode. The node that reads them stops.
@@ -83,43 +83,31 @@ impl ColdName {
     #[inline(always)]
     pub(crate) fn put_key(&self, key: &mut Vec<u8>) {
         match self {
-            Self::Outcome(scoped) => {
-                key.push(b'o');
-                key.extend_from_slice(&scoped.tenant.0.to_be_bytes());
-                key.extend_from_slice(&scoped.subject.to_be_bytes());
-                key.push(scoped.operation as u8);
-                key.extend_from_slice(&scoped.key.to_u128().to_be_bytes());
+            Self::Outcome(ScopedKey { key: own, subject, tenant, operation }) => {
+                let (tenant, own) = (tenant.0.to_be_bytes(), own.to_u128().to_be_bytes());
+                let subject = subject.to_be_bytes();
+                put_fields::<38>(&[b"o", &tenant, &subject, &[*operation as u8], &own], key);
             }
-            Self::Hold(hold) => {
-                key.push(b'h');
-                key.extend_from_slice(&hold.to_u128().to_be_bytes());
+            Self::Hold(hold) => put_fields::<17>(&[b"h", &hold.to_u128().to_be_bytes()], key),
+            Self::Order(order) => put_fields::<17>(&[b"s", &order.to_u128().to_be_bytes()], key),
+            Self::Newest(Parent { family, owner }) => {
+                put_fields::<18>(&[&[b'x', family.0], &owner.to_be_bytes()], key);
             }
-            Self::Order(order) => {
-                key.push(b's');
-                key.extend_from_slice(&order.to_u128().to_be_bytes());
-            }
-            Self::Newest(parent) => put_parent(*parent, key),
-            Self::Child(parent, Sequence { at, index, number }) => {
-                put_parent(*parent, key);
-                key.extend_from_slice(&at.0.to_be_bytes());
-                key.extend_from_slice(&index.to_be_bytes());
-                key.extend_from_slice(&number.to_be_bytes());
+            Self::Child(Parent { family, owner }, Sequence { at, index, number }) => {
+                let (owner, at) = (owner.to_be_bytes(), at.0.to_be_bytes());
+                let (index, number) = (index.to_be_bytes(), number.to_be_bytes());
+                put_fields::<38>(&[&[b'x', family.0], &owner, &at, &index, &number], key);
             }
             Self::Reversal(transfer) => put_transfer(b'r', *transfer, key),
             Self::Legs(transfer) => put_transfer(b'j', *transfer, key),
             Self::Incoming(transfer) => put_transfer(b'i', *transfer, key),
             Self::Event(EventKey { account, place: EventPlace { index, number } }) => {
-                key.push(b'e');
-                key.extend_from_slice(&account.to_u128().to_be_bytes());
-                key.extend_from_slice(&index.to_be_bytes());
-                key.extend_from_slice(&number.to_be_bytes());
+                let (account, index) = (account.to_u128().to_be_bytes(), index.to_be_bytes());
+                put_fields::<29>(&[b"e", &account, &index, &number.to_be_bytes()], key);
             }
-            Self::Posting(posting) => {
-                key.push(b'p');
-                key.extend_from_slice(&posting.account.to_u128().to_be_bytes());
-                key.extend_from_slice(&posting.index.to_be_bytes());
-                key.extend_from_slice(&posting.position.to_be_bytes());
-                key.push(posting.line);
+            Self::Posting(PostingKey { account, index, position, line }) => {
+                let (account, index) = (account.to_u128().to_be_bytes(), index.to_be_bytes());
+                put_fields::<28>(&[b"p", &account, &index, &position.to_be_bytes(), &[*line]], key);
             }
         }
     }
@@ -198,29 +186,35 @@ impl Fields<'_> {
     }
 }
 
-#[inline]
-fn put_parent(parent: Parent, key: &mut Vec<u8>) {
-    key.extend_from_slice(&[b'x', parent.family.0]);
-    key.extend_from_slice(&parent.owner.to_be_bytes());
+/// Appends fields of `N` bytes in all, and checks the capacity once.
+#[inline(always)]
+fn put_fields<const N: usize>(fields: &[&[u8]], key: &mut Vec<u8>) {
+    let mut bytes = [0; N];
+    let mut rest = bytes.as_mut_slice();
+    for field in fields {
+        rest.split_off_mut(..field.len()).expect("the fields have N bytes").copy_from_slice(field);
+    }
+    debug_assert!(rest.is_empty(), "the fields have N bytes");
+    key.extend_from_slice(&bytes);
 }
 
 /// The part of a child record's key that names its parent. `None` for other records.
+#[inline]
 #[must_use]
 pub fn parent_key(key: &[u8]) -> Option<&[u8]> {
     const BYTES: usize = 2 + size_of::<u128>();
     key.get(..BYTES).filter(|prefix| prefix.starts_with(b"x"))
 }
 
-#[inline]
-fn put_transfer(kind: u8, transfer: TransferId, key: &mut Vec<u8>) {
-    key.push(kind);
-    key.extend_from_slice(&transfer.shard.to_be_bytes());
-    key.extend_from_slice(&transfer.index.to_be_bytes());
-    key.extend_from_slice(&transfer.position.to_be_bytes());
+#[inline(always)]
+fn put_transfer(kind: u8, TransferId { shard, index, position }: TransferId, key: &mut Vec<u8>) {
+    let (shard, index) = (shard.to_be_bytes(), index.to_be_bytes());
+    put_fields::<13>(&[&[kind], &shard, &index, &position.to_be_bytes()], key);
 }
 
 /// The timestamp in an outcome's idempotency key, if it has one, by the client's clock. A lookup
 /// can skip a volume whose keys are all older.
+#[inline]
 #[must_use]
 pub fn made_at(name: &[u8]) -> Option<Time> {
     let key = name.strip_prefix(b"o")?.last_chunk::<16>()?;
@@ -228,6 +222,7 @@ pub fn made_at(name: &[u8]) -> Option<Time> {
 }
 
 /// The filter item that all postings of an account share, so that a statement can skip volumes.
+#[inline]
 #[must_use]
 pub fn posting_filter(account: AccountId) -> u64 {
     hash::filter_item(&account.to_u128().to_be_bytes())
@@ -281,23 +276,10 @@ impl ColdRecord {
         self.value.extend_from_slice(value);
     }
 
-    /// Encodes a posting. `part_of` is appended only if it is present.
     #[inline]
     pub(crate) fn set_posting(&mut self, posting: &Posting) {
-        let Posting { key, counter, amount, balance, at, kind, reverses, part_of } = *posting;
-        let mut value = Short::new();
-        value.put_cold(counter.to_u128());
-        value.put_cold(amount);
-        value.put_cold_signed(balance);
-        value.put_cold(at.0);
-        value.put([kind as u8, reverses.is_some().into()]);
-        if let Some(reverses) = reverses {
-            value.put_transfer(reverses);
-        }
-        if let Some(part_of) = part_of {
-            value.put_transfer(part_of);
-        }
-        self.set_short(&ColdName::Posting(key), &mut value);
+        self.set_key(&ColdName::Posting(posting.key));
+        Short::append_to(&mut self.value, |value| posting.put_value(value));
     }
 
     /// [`Self::set`] for an outcome, without the codec if it was posted.
@@ -305,19 +287,8 @@ impl ColdRecord {
     pub(crate) fn set_outcome(&mut self, scoped: ScopedKey, kept: &KeptOutcome) {
         let name = ColdName::Outcome(scoped);
         let Ok(posted) = kept.outcome else { return self.set(&name, kept) };
-        let mut value = Short::new();
-        value.put_cold(kept.fingerprint);
-        value.put([0]);
-        value.put_transfer(posted.transfer);
-        value.put_cold(posted.at.0);
-        value.put_cold(kept.at.0);
-        self.set_short(&name, &mut value);
-    }
-
-    #[inline(always)]
-    fn set_short(&mut self, name: &ColdName, value: &mut Short) {
-        self.set_key(name);
-        value.move_to(&mut self.value);
+        self.set_key(&name);
+        Short::append_to(&mut self.value, |value| kept.put_posted(posted, value));
     }
 
     /// Overwrites this record with one that has no value.
@@ -333,7 +304,7 @@ pub fn cold_digest(key: &[u8], value: &[u8]) -> Result<u128, Corrupt> {
     let name = ColdName::parse(key)?;
     Ok(match ColdValue::read(&name, value)? {
         ColdValue::Posting(posting) => posting_part(&posting),
-        ColdValue::Child(value) => child_part(name, &value),
+        ColdValue::Child(value) => hash::part(&(name, value_hash(&value))),
         other @ (ColdValue::Outcome(_)
         | ColdValue::Hold(_)
         | ColdValue::Reversal(_)
@@ -349,15 +320,17 @@ pub fn cold_digest(key: &[u8], value: &[u8]) -> Result<u128, Corrupt> {
 /// separately.
 #[inline(always)]
 pub(crate) fn posting_part(posting: &Posting) -> u128 {
-    hash::part(&(b'p', posting))
+    hash::part_of!(b'p', *posting)
 }
 
 /// The digest contributions of the other records that payments create. Each equals the hash of its
 /// [`ColdName`] and [`ColdValue`], whose variants hash as their numbers, but is computed without
 /// building them.
-#[inline]
+#[inline(always)]
 pub(crate) fn outcome_part(scoped: &ScopedKey, kept: &KeptOutcome) -> u128 {
-    hash::part(&(0_isize, scoped, 0_isize, kept))
+    let (ScopedKey { key, subject, tenant, operation }, KeptOutcome { fingerprint, outcome, at }) =
+        (scoped, kept);
+    hash::part_of!(0_isize, key, subject, tenant, operation, 0_isize, fingerprint, outcome, at)
 }
 
 #[inline]
@@ -370,9 +343,9 @@ pub(crate) fn event_part(key: &EventKey, event: &Event) -> u128 {
     hash::part(&(7_isize, key, 7_isize, event))
 }
 
-#[inline]
+#[inline(always)]
 pub(crate) fn posting_reference_part(key: &PostingKey) -> u128 {
-    hash::part(&(4_isize, key, 9_isize))
+    hash::part_of!(4_isize, key.account, key.index, key.position, key.line, 9_isize)
 }
 
 #[inline]
@@ -381,8 +354,15 @@ pub(crate) fn event_reference_part(key: &EventKey) -> u128 {
 }
 
 #[inline]
-pub(crate) fn child_part(name: ColdName, value: &[u8]) -> u128 {
-    hash::part(&(name, xxhash_rust::xxh3::xxh3_64(value)))
+pub(crate) fn child_part(parent: Parent, sequence: Sequence, value_hash: u64) -> u128 {
+    let Sequence { at, index, number } = sequence;
+    hash::part_of!(8_isize, parent.family, parent.owner, at, index, number, value_hash)
+}
+
+/// What the digest takes of a child's value.
+#[inline]
+pub(crate) fn value_hash(value: &[u8]) -> u64 {
+    xxhash_rust::xxh3::xxh3_64(value)
 }
 
 /// The stored result of an executed request.
@@ -393,6 +373,18 @@ pub struct KeptOutcome {
     pub outcome: Outcome,
     /// The log time of the outcome.
     pub at: Time,
+}
+
+impl KeptOutcome {
+    /// Appends its encoding, given that this is its outcome.
+    #[inline(always)]
+    pub(crate) fn put_posted(&self, posted: Posted, to: &mut Short<'_>) {
+        to.put_cold(self.fingerprint);
+        to.put([0]);
+        to.put_transfer(posted.transfer);
+        to.put_cold(posted.at.0);
+        to.put_cold(self.at.0);
+    }
 }
 
 /// What is needed to reverse a single-leg transfer from another shard.
@@ -407,7 +399,7 @@ pub struct Incoming {
     pub at: Time,
 }
 
-/// A posting without its key, as [`ColdRecord::set_posting`] writes it.
+/// A posting without its key, as [`Posting::put_value`] writes it.
 #[derive(Clone, Copy, Debug, Decode)]
 struct PostingBody {
     counter: AccountId,
@@ -419,6 +411,22 @@ struct PostingBody {
 }
 
 impl Posting {
+    /// Appends its encoding without the key. `part_of` is appended only if it is present.
+    #[inline(always)]
+    pub(crate) fn put_value(&self, to: &mut Short<'_>) {
+        to.put_cold(self.counter.to_u128());
+        to.put_cold(self.amount);
+        to.put_cold_signed(self.balance);
+        to.put_cold(self.at.0);
+        to.put([self.kind as u8, self.reverses.is_some().into()]);
+        if let Some(reverses) = self.reverses {
+            to.put_transfer(reverses);
+        }
+        if let Some(part_of) = self.part_of {
+            to.put_transfer(part_of);
+        }
+    }
+
     pub fn from_cold(key: &[u8], value: &[u8]) -> Result<Self, Corrupt> {
         let ColdName::Posting(key) = ColdName::parse(key)? else {
             return Err(Corrupt::new("posting", "the key is of another kind"));

@@ -53,7 +53,7 @@ impl EarlyKeys {
     }
 
     /// The other key under which an outcome may be stored, if this one may have been early.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn alias(&self, scoped: &ScopedKey) -> Option<ScopedKey> {
         let time = scoped.key.time().filter(|time| *time >= self.first)?;
         (time >= HORIZON || self.minutes.contains(&Minute::of(time))).then(|| scoped.untimed())

@@ -201,7 +201,16 @@ impl Hash for Posting {
     #[inline(always)]
     fn hash<H: Hasher>(&self, state: &mut H) {
         let Self { key, counter, amount, balance, at, kind, reverses, part_of } = self;
-        (key, counter, amount, balance, at, kind, reverses).hash(state);
+        key.account.hash(state);
+        key.index.hash(state);
+        key.position.hash(state);
+        key.line.hash(state);
+        counter.hash(state);
+        amount.hash(state);
+        balance.hash(state);
+        at.hash(state);
+        kind.hash(state);
+        reverses.hash(state);
         if let Some(part_of) = part_of {
             part_of.hash(state);
         }

@@ -44,6 +44,7 @@ impl Ledger {
             .or_else(|| self.kept_under(&self.key_alias(scoped)?, fetched))
     }
 
+    #[inline(always)]
     fn kept_under(&self, scoped: &ScopedKey, fetched: &Fetched) -> Option<KeptOutcome> {
         let cold = || {
             let kept = fetched.outcome(scoped).filter(|kept| !self.retention.forgets(kept.at));

@@ -23,10 +23,10 @@ use crate::collections::series::Series;
 use crate::collections::small_bytes::SmallBytes;
 use crate::collections::table::Table;
 use crate::hash::{self, Fixed};
-use crate::history::children::{Child, ChildScan, Direction};
+use crate::history::children::{Child, ChildScan, Direction, SharedValue};
 use crate::history::cold::{
     ColdName, ColdValue, Incoming, KeptOutcome, child_part, event_part, event_reference_part,
-    incoming_part, outcome_part, posting_part, posting_reference_part,
+    incoming_part, outcome_part, posting_part, posting_reference_part, value_hash,
 };
 use crate::history::frozen::HistoryBytes;
 use crate::history::journal::{LinePlace, Links, Remote, Row};
@@ -73,6 +73,7 @@ impl OutcomeRow {
         KeptOutcome { fingerprint, outcome, at }
     }
 
+    #[inline(always)]
     fn digest(&self) -> u128 {
         outcome_part(&self.scoped(), &self.kept())
     }
@@ -102,6 +103,7 @@ impl Outcomes {
     }
 
     /// The outcome of a key. `place` is the key's hash.
+    #[inline(always)]
     fn get(&self, scoped: &ScopedKey, place: Place) -> Option<KeptOutcome> {
         if !self.may_have(scoped.key.time()) {
             return None;
@@ -302,7 +304,12 @@ impl Chunk {
 
     #[inline(always)]
     pub(crate) fn links(&self, row: &Row) -> Links {
-        let reverses = match row.kind {
+        Links { reverses: self.reverses(row), remote: self.remote(row).copied() }
+    }
+
+    #[inline(always)]
+    pub(crate) fn reverses(&self, row: &Row) -> Option<TransferId> {
+        match row.kind {
             JournalKind::Reversal => self.reverses.get(&(row.index, row.position)).copied(),
             JournalKind::Opening
             | JournalKind::Transfer
@@ -311,11 +318,10 @@ impl Chunk {
             | JournalKind::Order
             | JournalKind::Transaction
             | JournalKind::Refund => None,
-        };
-        Links { reverses, remote: self.remote(row).copied() }
+        }
     }
 
-    #[inline]
+    #[inline(always)]
     pub(crate) fn remote(&self, row: &Row) -> Option<&Remote> {
         self.remotes.get(usize::try_from(row.remote?.get()).ok()?.checked_sub(1)?)
     }
@@ -323,6 +329,10 @@ impl Chunk {
     /// Payments from other shards, by their transfer ids there, in arbitrary order.
     pub(crate) fn incoming(&self) -> impl Iterator<Item = (TransferId, &Incoming)> {
         self.incoming.iter()
+    }
+
+    pub(crate) fn incoming_len(&self) -> usize {
+        self.incoming.len()
     }
 
     /// The rows of one transfer.
@@ -395,7 +405,13 @@ impl Recent {
 
     pub(crate) fn outcome(&self, scoped: &ScopedKey) -> Option<KeptOutcome> {
         let place = Place::of(scoped);
-        self.chunks().find_map(|chunk| chunk.outcomes.get(scoped, place))
+        if let Some(kept) = self.open.outcomes.get(scoped, place) {
+            return Some(kept);
+        }
+        if self.frozen.is_empty() {
+            return None;
+        }
+        self.frozen.iter().rev().find_map(|chunk| chunk.outcomes.get(scoped, place))
     }
 
     /// Prefetches the index slots of some keys. Those with a timestamp rarely need a frozen chunk.
@@ -595,7 +611,7 @@ impl Recent {
     }
 
     pub(crate) fn keep_child(&mut self, now: Time, key: (Parent, Sequence), value: &[u8]) {
-        self.count_child(now, key, value);
+        self.count_child(now, key, value.len(), value_hash(value));
         self.open.children.insert(key.0, key.1, value.into());
     }
 
@@ -603,16 +619,16 @@ impl Recent {
         &mut self,
         now: Time,
         key: (Parent, Sequence),
-        value: Arc<[u8]>,
+        SharedValue { bytes, hash }: &SharedValue,
     ) {
-        self.count_child(now, key, &value);
-        self.open.children.insert(key.0, key.1, SmallBytes::Shared(value));
+        self.count_child(now, key, bytes.len(), *hash);
+        self.open.children.insert(key.0, key.1, SmallBytes::Shared(Arc::clone(bytes)));
     }
 
     #[inline(always)]
-    fn count_child(&mut self, now: Time, key: (Parent, Sequence), value: &[u8]) {
-        self.open.count(now, child_part(ColdName::Child(key.0, key.1), value));
-        self.open.value_bytes = self.open.value_bytes.saturating_add(value.len());
+    fn count_child(&mut self, now: Time, key: (Parent, Sequence), len: usize, hash: u64) {
+        self.open.count(now, child_part(key.0, key.1, hash));
+        self.open.value_bytes = self.open.value_bytes.saturating_add(len);
     }
 
     pub(crate) fn newest_child(&self, parent: Parent) -> Option<&[u8]> {

@@ -20,7 +20,7 @@ use self::keys::ShortChild;
 pub(super) use self::kinds::Packed;
 use self::kinds::{Arrival, KeyedOutcome};
 pub use self::repack::repack;
-use crate::codec::Short;
+use crate::codec::Buffer;
 use crate::collections::small_bytes::SmallBytes;
 use crate::history::cold::{ColdName, ColdRecord};
 use crate::history::journal::Posting;
@@ -35,9 +35,6 @@ const RUN_RECORDS_MAX: usize = 128;
 /// Fewer records are stored singly, which is faster and hardly larger.
 const RUN_RECORDS_MIN: usize = 3;
 
-/// The longest packed record is a posting, at about 110 bytes.
-const PACKED_BYTES_MAX: u8 = 128;
-
 /// A run of journal blocks ends once their plain forms have this many bytes: about 200 legs.
 const JOURNAL_RUN_BYTES: usize = 15_000;
 
@@ -46,7 +43,10 @@ pub(super) type ChildRow<'a> = (&'a Parent, &'a Sequence, &'a SmallBytes);
 /// The next item to write to a volume.
 #[derive(Clone, Copy, Debug)]
 pub enum Stored<'a> {
-    Record(&'a ColdRecord),
+    Record {
+        key: &'a [u8],
+        value: &'a [u8],
+    },
     Run {
         /// The first record's key.
         first: &'a [u8],
@@ -66,6 +66,7 @@ pub(super) struct Packer<F> {
     is_on: bool,
     record: ColdRecord,
     last: ColdRecord,
+    packed: Buffer,
     keys: Vec<u8>,
 }
 
@@ -76,13 +77,20 @@ impl<E, F: FnMut(Stored<'_>) -> Result<(), E>> Packer<F> {
             is_on,
             record: ColdRecord::default(),
             last: ColdRecord::default(),
+            packed: Buffer::default(),
             keys: Vec::new(),
         }
     }
 
     pub(super) fn single(&mut self, write: impl FnOnce(&mut ColdRecord)) -> Result<(), E> {
         write(&mut self.record);
-        (self.take)(Stored::Record(&self.record))
+        (self.take)(Stored::Record { key: &self.record.key, value: &self.record.value })
+    }
+
+    #[inline]
+    fn single_child(&mut self, (parent, key, value): ChildRow<'_>) -> Result<(), E> {
+        self.record.set_key(&ColdName::Child(*parent, *key));
+        (self.take)(Stored::Record { key: &self.record.key, value })
     }
 
     /// Stores records, which must be in key order.
@@ -93,11 +101,21 @@ impl<E, F: FnMut(Stored<'_>) -> Result<(), E>> Packer<F> {
                     [first, .., last] if self.is_on && run.len() >= RUN_RECORDS_MIN => {
                         self.run(run, first, last)?;
                     }
-                    few => few.iter().try_for_each(|record| self.single(|to| record.write(to)))?,
+                    few => few.iter().try_for_each(|record| self.alone(record))?,
                 }
             }
         }
         Ok(())
+    }
+
+    #[inline(always)]
+    fn alone(&mut self, record: &impl Packed) -> Result<(), E> {
+        self.packed.clear();
+        if self.packed.append(|to| record.put_short(to)).is_none() {
+            return self.single(|to| record.write(to));
+        }
+        self.record.set_key(&record.name());
+        (self.take)(Stored::Record { key: &self.record.key, value: self.packed.bytes() })
     }
 
     /// Stores child records, which must be in key order.
@@ -108,7 +126,7 @@ impl<E, F: FnMut(Stored<'_>) -> Result<(), E>> Packer<F> {
                 [(&Parent::JOURNAL, ..), ..] => {
                     siblings.chunks(RUN_RECORDS_MAX).try_for_each(|some| self.pack_blocks(some))?;
                 }
-                [(parent, key, value)] => self.single(|to| to.set_child(*parent, *key, value))?,
+                [only] => self.single_child(only)?,
                 _ => self.pack_siblings(siblings, &mut short)?,
             }
         }
@@ -135,9 +153,7 @@ impl<E, F: FnMut(Stored<'_>) -> Result<(), E>> Packer<F> {
     }
 
     pub(super) fn single_children(&mut self, all: &[ChildRow<'_>]) -> Result<(), E> {
-        all.iter().try_for_each(|&(parent, key, value)| {
-            self.single(|to| to.set_child(*parent, *key, value))
-        })
+        all.iter().try_for_each(|child| self.single_child(*child))
     }
 
     fn pack_blocks(&mut self, all: &[ChildRow<'_>]) -> Result<(), E> {
@@ -155,7 +171,8 @@ impl<E, F: FnMut(Stored<'_>) -> Result<(), E>> Packer<F> {
                 run.first().zip(run.last()).expect("a run has a block");
             self.record.set_child(Parent::JOURNAL, *first, &[]);
             self.last.set_child(Parent::JOURNAL, *last, &[]);
-            let (mut context, packed) = (Context::new(*first), &mut self.record.value);
+            let (mut context, packed) = (Context::new(*first), &mut self.packed);
+            packed.clear();
             match run.iter().try_for_each(|&(_, key, block)| context.pack(*key, block, packed)) {
                 Some(()) => self.end_run(run.len())?,
                 None => self.single_children(run)?,
@@ -167,26 +184,22 @@ impl<E, F: FnMut(Stored<'_>) -> Result<(), E>> Packer<F> {
     fn run<T: Packed>(&mut self, run: &[T], first: &T, last: &T) -> Result<(), E> {
         self.record.set_key(&first.name());
         self.last.set_key(&last.name());
-        let (origin, mut bytes) =
-            (T::origin(first.name()).expect("a name of its own kind"), Short::new());
-        self.record.value.extend_from_slice(T::MARK);
+        let origin = T::origin(first.name()).expect("a name of its own kind");
+        self.packed.clear();
+        self.packed.append(|to| T::MARK.iter().for_each(|byte| to.put([*byte])));
         let mut before = &origin;
         for record in run {
-            record.pack(before, &mut bytes);
-            if bytes.room() < PACKED_BYTES_MAX {
-                bytes.move_to(&mut self.record.value);
-            }
+            self.packed.append(|to| record.pack(before, to));
             if !shares_filter_item(&record.name()) {
                 record.name().put_key(&mut self.keys);
             }
             before = record;
         }
-        bytes.move_to(&mut self.record.value);
         self.end_run(run.len())
     }
 
     fn end_run(&mut self, records: usize) -> Result<(), E> {
-        let ColdRecord { key: first, value: packed } = &self.record;
+        let (first, packed) = (&self.record.key, self.packed.bytes());
         let records = records.try_into().expect("a run is short");
         let keys = if self.keys.is_empty() { first } else { &self.keys };
         let taken = (self.take)(Stored::Run { first, last: &self.last.key, records, packed, keys });

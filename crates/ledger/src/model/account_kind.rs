@@ -107,6 +107,18 @@ growing_enum! {
 }
 
 impl AccountKind {
+    /// `==`, always inlined: a caller that knows one side's variant then pays for one or two comparisons.
+    #[inline(always)]
+    pub(crate) fn is(self, other: Self) -> bool {
+        match (self, other) {
+            (Self::Wallet, Self::Wallet) | (Self::Envelope, Self::Envelope) => true,
+            (Self::DueTo(own), Self::DueTo(other)) | (Self::DueFrom(own), Self::DueFrom(other)) => {
+                own == other
+            }
+            _ => self == other,
+        }
+    }
+
     /// Its name in metrics and the API.
     #[must_use]
     pub const fn name(self) -> &'static str {

@@ -14,6 +14,7 @@ use crate::collections::index::Place;
 use crate::collections::prefetch::{Depth, prefetch_start};
 use crate::collections::table::{Page, Record, Table};
 use crate::hash::{self, Fixed};
+use crate::history::children::SharedValue;
 use crate::model::account_kind::AccountKind;
 use crate::model::amount::{Amount, Currency};
 use crate::model::id::{AccountId, OrderId, TenantId, Time};
@@ -39,7 +40,7 @@ impl Record for StoredOrder {
 /// An envelope's encrypted annotation as it is stored, and the id of its key. The key itself may be erased at any time.
 #[derive(Debug)]
 pub(crate) struct Greeting {
-    pub(crate) value: Arc<[u8]>,
+    pub(crate) value: SharedValue,
     pub(crate) key: KeyId,
 }
 

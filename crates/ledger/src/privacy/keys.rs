@@ -84,16 +84,18 @@ impl Keys {
     }
 
     pub(crate) fn keep(&mut self, key: TextKey) {
-        if !self.table.contains(&key.id()) && !self.is_erased(key.id.person) {
+        if !self.is_erased(key.id.person) && self.put(key) {
             self.head.has_new_keys = true;
-            self.put(key);
         }
     }
 
-    /// The table must not have its id.
-    fn put(&mut self, key: TextKey) {
-        self.rows_digest = self.rows_digest.wrapping_add(hash::part(&key));
-        self.table.put_new(key);
+    /// Returns whether the key is new.
+    fn put(&mut self, key: TextKey) -> bool {
+        let is_new = self.table.put_new(key);
+        if is_new {
+            self.rows_digest = self.rows_digest.wrapping_add(hash::part(&key));
+        }
+        is_new
     }
 
     pub(super) fn is_erased(&self, person: Person) -> bool {
@@ -147,7 +149,7 @@ impl Keys {
     pub(crate) fn restore(&mut self, page: KeysPage) {
         match page {
             KeysPage::Head(head) => self.head = head,
-            KeysPage::Rows(keys) => keys.into_iter().for_each(|key| self.put(key)),
+            KeysPage::Rows(keys) => keys.into_iter().for_each(|key| _ = self.put(key)),
         }
     }
 }

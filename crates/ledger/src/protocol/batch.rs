@@ -12,12 +12,15 @@
 //! The numbers are sizes in bytes, and integers are little-endian. Every command begins with its
 //! *subject*: the account, hold or order that it acts on. So a shard can read the key, tenant and
 //! subject at fixed offsets ([`Head::peek`]) without decoding the rest.
+//!
+//! From feature level 5, a [run](RunWriter) of payments may follow the record that delivers the first of them.
 
 mod allowed;
 mod attachments;
 mod creation;
 mod deferred;
 mod delivery;
+mod run;
 mod signature;
 mod transfer;
 
@@ -27,6 +30,7 @@ pub use self::allowed::Allowed;
 pub use self::attachments::{Attached, Attachments, PairTag};
 pub use self::creation::Creation;
 pub use self::deferred::{Deferral, Deferred};
+pub use self::run::RunWriter;
 pub use self::signature::{DeviceKeyId, SIGNED_MS_MAX, Signature, Signed};
 use crate::collections::prefetch::prefetch;
 use crate::model::account_kind::AccountKind;
@@ -738,17 +742,55 @@ impl Batch {
     pub(crate) fn decode_records(
         bytes: &[u8],
         count: usize,
-        mut take: impl FnMut(Request, u128),
+        take: impl FnMut(Request, u128),
     ) -> Result<(), BatchError> {
-        let mut records = records(bytes);
-        for position in 0..count {
-            let record = records.next().ok_or(BatchError::Short)??;
-            let request = get_record(record, position)?;
+        let read = read_requests(bytes, count, take)?;
+        if read == count { Ok(()) } else { Err(BatchError::Short) }
+    }
+}
+
+/// Reads the records and runs of a log entry, and returns how many requests they hold. Each comes with its fingerprint.
+///
+/// # Errors
+/// If they do not decode, or hold more than `max` requests.
+#[inline]
+pub fn read_requests(
+    mut bytes: &[u8],
+    max: usize,
+    mut take: impl FnMut(Request, u128),
+) -> Result<usize, BatchError> {
+    let mut read = 0_usize;
+    while !bytes.is_empty() {
+        let record;
+        (record, bytes) = split_record(bytes)?;
+        let position = read;
+        read = read.wrapping_add(1);
+        if read > max {
+            return Err(BatchError::TooLarge);
+        }
+        // Unlike `get_record`, this builds the request where it is needed.
+        if let Some(request) = transfer::get(record) {
+            take(request, hash::fingerprint(record.get(NAME_BYTES..).unwrap_or(&[])));
+            continue;
+        }
+        let request = get_record(record, position)?;
+        let Some((mut delivery, items)) = run::split(&request, &mut bytes)? else {
             let fingerprint = fingerprint(&request, record);
             take(request, fingerprint);
+            continue;
+        };
+        read = read.saturating_add(items.len());
+        if read > max {
+            return Err(BatchError::TooLarge);
         }
-        records.next().transpose()?.map_or(Ok(()), |_| Err(BatchError::TooLarge))
+        take(request, 0);
+        for item in items {
+            let malformed = || BatchError::Record { position, why: "its run is malformed".into() };
+            delivery.advance(item).ok_or_else(malformed)?;
+            take(delivery.request(), 0);
+        }
     }
+    Ok(read)
 }
 
 /// The length of a record's key and tenant, which the fingerprint excludes.

@@ -4,6 +4,7 @@
 
 use bincode::{Decode, Encode};
 
+use crate::collections::by_id::Ranked;
 use crate::model::id::Time;
 use crate::{codec, hash};
 
@@ -37,6 +38,13 @@ impl Parent {
         let mut bytes = Vec::with_capacity(64);
         codec::put_cold(name, &mut bytes);
         Self { family, owner: hash::name(&bytes) }
+    }
+}
+
+impl Ranked for Parent {
+    #[inline]
+    fn rank(self) -> u128 {
+        u128::from(self.family.0) << (u128::BITS - u8::BITS) | self.owner >> u8::BITS
     }
 }
 

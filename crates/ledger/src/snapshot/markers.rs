@@ -53,7 +53,7 @@ impl Ledger {
     fn begin_cut(&mut self, position: u16, number: u64, extent: Extent, brought_by: Option<u16>) {
         // Payments received before the cut must be answered before the marker.
         self.answer_peers();
-        self.flush_accounts();
+        self.total_changes.flush(&mut self.totals);
         let shards = self.books.shards;
         let end = match extent {
             Extent::Sums | Extent::Whole => shards.count(),

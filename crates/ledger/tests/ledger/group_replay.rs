@@ -60,7 +60,7 @@ impl GroupLog {
             image.pages().for_each(|(name, value)| add("page", &name, &value));
             let stored = image.history().store(|stored| {
                 match stored {
-                    Stored::Record(record) => add("record", &record.key, &record.value),
+                    Stored::Record { key, value } => add("record", key, value),
                     Stored::Run { first, packed, .. } => add("run", first, packed),
                 }
                 Ok::<(), ()>(())

@@ -335,8 +335,8 @@ fn assert_is_stored_whole(history: &ledger::History) {
         assert_eq!((key, value), (&*record.key, &*record.value));
     };
     let stored = history.store(|stored| match stored {
-        ledger::runs::Stored::Record(record) => {
-            check(&record.key, &record.value);
+        ledger::runs::Stored::Record { key, value } => {
+            check(key, value);
             Ok(())
         }
         ledger::runs::Stored::Run { first, packed, .. } => {

@@ -27,19 +27,33 @@ impl Account {
         (flags <= CLOSED | PROTECTED).then_some((flags & CLOSED != 0, flags & PROTECTED != 0))
     }
 
+    const fn stored_flags(&self) -> u8 {
+        self.flags() | if self.payments.is_some() { METERED } else { 0 }
+    }
+
     #[inline]
-    fn fields(&self) -> impl Encode + Hash {
+    fn fields(&self) -> impl Encode {
         let Self { id, posted, held, version, opened_at, tenant, holds, .. } = self;
-        let flags = self.flags() | if self.payments.is_some() { METERED } else { 0 };
-        let rest = (&self.currency, &self.kind, &self.freezes, flags);
+        let rest = (&self.currency, &self.kind, &self.freezes, self.stored_flags());
         (id, posted, held, version, opened_at, tenant, holds, rest)
     }
 }
 
 impl Hash for Account {
+    /// Field by field, because the compiler does not inline a large tuple's `Hash`.
     #[inline]
     fn hash<H: Hasher>(&self, state: &mut H) {
-        self.fields().hash(state);
+        self.id.hash(state);
+        self.posted.hash(state);
+        self.held.hash(state);
+        self.version.hash(state);
+        self.opened_at.hash(state);
+        self.tenant.hash(state);
+        self.holds.hash(state);
+        self.currency.hash(state);
+        self.kind.hash(state);
+        self.freezes.hash(state);
+        self.stored_flags().hash(state);
         if let Some(payments) = self.payments {
             payments.count().hash(state);
         }

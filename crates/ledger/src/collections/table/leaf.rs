@@ -48,8 +48,13 @@ impl<V: Clone> Leaf<V> {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     pub(super) fn cell(&self, row: usize) -> Option<&Option<V>> {
+        if let Self::Own(page) = self { page.get(row) } else { self.shared_cell(row) }
+    }
+
+    #[inline(never)]
+    fn shared_cell(&self, row: usize) -> Option<&Option<V>> {
         match self {
             Self::Own(page) => page.get(row),
             Self::Shared(page) => page.get(row),
@@ -61,11 +66,17 @@ impl<V: Clone> Leaf<V> {
         (0..PAGE_ROWS).map_while(|row| self.cell(row))
     }
 
-    #[inline]
+    #[inline(always)]
     pub(super) fn cell_mut(&mut self, row: usize) -> &mut Option<V> {
-        if !matches!(self, Self::Own(_)) {
-            self.make_writable();
+        match self {
+            Self::Own(page) => page.get_mut(row).expect("a row lies in its page"),
+            Self::Shared(_) | Self::Patched(_) => self.shared_cell_mut(row),
         }
+    }
+
+    #[inline(never)]
+    fn shared_cell_mut(&mut self, row: usize) -> &mut Option<V> {
+        self.make_writable();
         let cell = match self {
             Self::Own(page) => page.get_mut(row),
             Self::Patched(patch) => patch.cell_mut(row),
@@ -94,7 +105,6 @@ impl<V: Clone> Leaf<V> {
         page
     }
 
-    #[inline(never)]
     fn make_writable(&mut self) {
         let is_held = |page: &Arc<Page<V>>| Arc::strong_count(page) > 1;
         match self {
@@ -117,12 +127,10 @@ impl<V: Clone> Leaf<V> {
 }
 
 impl<V: Clone> Patch<V> {
-    #[inline(never)]
     fn cell(&self, row: usize) -> Option<&Option<V>> {
         self.place(row).map_or_else(|_| self.page.get(row), |place| self.cells.get(place))
     }
 
-    #[inline(never)]
     fn cell_mut(&mut self, row: usize) -> Option<&mut Option<V>> {
         let place = match self.place(row) {
             Ok(place) => place,

@@ -9,11 +9,17 @@ use std::sync::Arc;
 
 use hashbrown::HashMap;
 
+use crate::collections::by_id::{Ranked, sorted_numbers};
 use crate::hash::Fixed;
+use crate::history::journal::LinePlace;
 use crate::history::recent::Chunk;
+use crate::model::id::{AccountId, TenantId};
 
 /// With more groups, the counting table exceeds the CPU caches and a comparison sort is faster.
 const GROUPS_MAX: usize = 1 << 17;
+
+/// Room for this many groups saves the small tables on the way, and still fits the CPU cache.
+const GROUPS_EXPECTED: usize = 1 << 12;
 
 /// The number of records gathered and packed at a time.
 pub(super) const PAGE_RECORDS: usize = 256;
@@ -59,11 +65,18 @@ impl PartialOrd for Halves {
     }
 }
 
+impl Ranked for (TenantId, Halves) {
+    #[inline]
+    fn rank(self) -> u128 {
+        u128::from(self.0.0) << (u128::BITS - u32::BITS) | self.1.whole() >> u32::BITS
+    }
+}
+
 /// The record numbers, sorted by group and ascending within each. `records` yields at most `len` of
 /// them in ascending order, and may be called twice.
 pub(super) fn by_group<G, I>(len: usize, records: impl Fn() -> I) -> Vec<u32>
 where
-    G: Copy + Ord + Hash,
+    G: Ranked + Hash,
     I: Iterator<Item = (G, u32)>,
 {
     counted(len, records()).unwrap_or_else(|| sorted(len, records()))
@@ -84,13 +97,15 @@ fn sorted<G: Copy + Ord>(len: usize, records: impl Iterator<Item = (G, u32)>) ->
 /// `None` with more than [`GROUPS_MAX`] groups.
 fn counted<G>(len: usize, mut records: impl Iterator<Item = (G, u32)>) -> Option<Vec<u32>>
 where
-    G: Copy + Ord + Hash,
+    G: Ranked + Hash,
 {
-    let mut groups: HashMap<G, u32, Fixed> = HashMap::with_hasher(Fixed);
-    let mut sizes: Vec<u32> = Vec::new();
+    let mut groups: HashMap<G, u32, Fixed> =
+        HashMap::with_capacity_and_hasher(len.min(GROUPS_EXPECTED), Fixed);
+    let (mut names, mut sizes) = (Vec::with_capacity(len.min(GROUPS_EXPECTED)), Vec::<u32>::new());
     let mut members: Vec<[u32; 2]> = Vec::with_capacity(len);
     records.try_for_each(|(group, number)| {
         let group = *groups.entry(group).or_insert_with(|| {
+            names.push(group);
             sizes.push(0);
             u32::try_from(sizes.len()).expect("groups have a bound").wrapping_sub(1)
         });
@@ -99,7 +114,7 @@ where
         members.push([group, number]);
         (sizes.len() <= GROUPS_MAX).then_some(())
     })?;
-    Some(placed(groups.into_iter().collect(), sizes, members.into_iter()))
+    Some(placed(&names, sizes, members.into_iter()))
 }
 
 /// The lines of consecutive chunks, by account and then in log order. A line's number is twice its
@@ -108,36 +123,41 @@ where
 pub(super) fn lines_by_account(chunks: &[Arc<Chunk>]) -> Vec<u32> {
     let first_row = chunks.first().map_or(0, |chunk| chunk.first_row);
     let rows: usize = chunks.iter().map(|chunk| chunk.rows.len()).sum();
-    let (mut groups, mut sizes) = (Vec::new(), Vec::<u32>::new());
+    let mut accounts: Vec<AccountId> = Vec::with_capacity(rows.min(GROUPS_EXPECTED));
+    let mut sizes: Vec<u32> = Vec::with_capacity(accounts.capacity());
     let mut group_of: Vec<u32> = Vec::with_capacity(rows.saturating_mul(2));
-    chunks.iter().flat_map(|chunk| chunk.rows.iter()).for_each(|row| {
-        for (account, before) in [(&row.debit, row.debit_before), (&row.credit, row.credit_before)]
-        {
-            let known = before.number_from(first_row).and_then(|line| group_of.get(line).copied());
-            let group = known.unwrap_or_else(|| {
-                let group = u32::try_from(sizes.len()).expect("a chunk is far below 2^32 rows");
-                groups.push((Halves::of(account.to_u128()), group));
-                sizes.push(0);
-                group
-            });
-            let size = sizes.get_mut(group as usize).expect("it was pushed");
-            *size = size.saturating_add(1);
-            group_of.push(group);
+    for segment in chunks.iter().flat_map(|chunk| chunk.rows.segments()) {
+        for row in segment {
+            let mut add = |account: &AccountId, before: LinePlace| {
+                let known = before.number_from(first_row).and_then(|line| group_of.get(line));
+                if let Some(&group) = known {
+                    let size = sizes.get_mut(group as usize).expect("it was pushed");
+                    *size = size.wrapping_add(1);
+                    group_of.push(group);
+                } else {
+                    group_of.push(sizes.len().try_into().expect("a chunk is far below 2^32 rows"));
+                    accounts.push(*account);
+                    sizes.push(1);
+                }
+            };
+            add(&row.debit, row.debit_before);
+            add(&row.credit, row.credit_before);
         }
-    });
-    placed(groups, sizes, group_of.into_iter().zip(0..u32::MAX).map(Into::into))
+    }
+    let line = |(line, group)| [group, u32::try_from(line).unwrap_or(u32::MAX)];
+    placed(&accounts, sizes, group_of.into_iter().enumerate().map(line))
 }
 
 /// The placement pass of the counting sort. Each member is a group and a record number.
-fn placed<G: Copy + Ord>(
-    mut groups: Vec<(G, u32)>,
+fn placed<G: Ranked>(
+    names: &[G],
     sizes: Vec<u32>,
     members: impl ExactSizeIterator<Item = [u32; 2]>,
 ) -> Vec<u32> {
-    groups.sort_unstable_by_key(|(name, _)| *name);
+    let name = |group: u32| *names.get(group as usize).expect("each has its name");
     // Turn each group's size into the position of its next record.
     let (mut places, mut end) = (sizes, 0_u32);
-    for (_, group) in groups {
+    for group in sorted_numbers(names.iter().copied(), names.len(), name) {
         let place = places.get_mut(group as usize).expect("each has its size");
         (*place, end) = (end, end.saturating_add(*place));
     }
@@ -145,7 +165,7 @@ fn placed<G: Copy + Ord>(
     for [group, number] in members {
         let place = places.get_mut(group as usize).expect("each has its place");
         *numbers.get_mut(*place as usize).expect("there is room for each") = number;
-        *place = place.saturating_add(1);
+        *place = place.wrapping_add(1);
     }
     numbers
 }
@@ -168,7 +188,7 @@ mod tests {
         #[test]
         fn counting_and_sorting_agree(groups in vec((0..3_u128, 0..3_u128), 0..100)) {
             let ids: Vec<u128> = groups.into_iter().map(|(high, low)| high << 64 | low).collect();
-            let records = || ids.iter().map(|id| Halves::of(*id)).zip(0..);
+            let records = || ids.iter().map(|id| (TenantId(1), Halves::of(*id))).zip(0..);
             let mut expected: Vec<u32> = (0..).take(ids.len()).collect();
             expected.sort_by_key(|number| ids[*number as usize]);
             prop_assert_eq!(&counted(0, records()).unwrap(), &expected);
@@ -178,7 +198,7 @@ mod tests {
 
     #[test]
     fn too_many_groups_are_sorted() {
-        let records = || (0..=GROUPS_MAX).rev().zip(0..);
+        let records = || (0..=GROUPS_MAX as u128).rev().map(AccountId::from_u128).zip(0..);
         assert_eq!(counted(0, records()), None);
         assert!(
             by_group(0, records).into_iter().eq((0..=u32::try_from(GROUPS_MAX).unwrap()).rev())

@@ -12,7 +12,7 @@ use crate::accounts::hold::Hold;
 use crate::collections::prefetch::prefetch;
 use crate::collections::series::Series;
 use crate::history::cold::{ColdName, ColdRecord, Incoming, KeptOutcome};
-use crate::history::journal::{Posting, Row};
+use crate::history::journal::{Links, Posting, Remote, Row};
 use crate::history::recent::{Chunk, OutcomeRow};
 use crate::history::references::is_pass_through;
 use crate::history::runs::{ChildRow, Packed, Packer, Stored};
@@ -56,23 +56,18 @@ impl Single<'_> {
     }
 }
 
-/// One side of a row.
+/// One side of a row that is stored whole.
 struct Line<'a> {
     chunk: &'a Chunk,
     row: &'a Row,
+    remote: Option<&'a Remote>,
     is_credit: bool,
-    has_references: bool,
 }
 
 impl Line<'_> {
     #[inline(always)]
-    fn is_reference(&self) -> bool {
-        self.has_references && is_pass_through(self.row.key(self.is_credit).account)
-    }
-
-    #[inline(always)]
     fn posting(&self) -> Posting {
-        let links = self.chunk.links(self.row);
+        let links = Links { reverses: self.chunk.reverses(self.row), remote: self.remote.copied() };
         if self.is_credit { self.row.credit_posting(links) } else { self.row.debit_posting(links) }
     }
 }
@@ -252,31 +247,35 @@ impl History {
 
     /// Gathers at most a page of lines, by their numbers. Each pass prefetches for the next.
     fn first_lines(&self, lines: &[u32]) -> Lines {
-        let rows = lines.get(..PAGE_RECORDS).unwrap_or(lines).iter().map(|&line| {
+        let lines = lines.get(..PAGE_RECORDS).unwrap_or(lines);
+        let rows = lines.iter().map(|&line| {
             let (chunk, number) = self.chunk_with(line as usize / 2, |chunk| chunk.rows.len());
             let row = chunk.rows.get(number).expect("a row lies in its chunk");
             prefetch(row);
-            Line {
-                chunk,
-                row,
-                is_credit: line % 2 == 1,
-                has_references: number >= chunk.whole_rows,
-            }
+            (chunk, row, line % 2 == 1, number >= chunk.whole_rows)
         });
-        let rows: Vec<Line<'_>> = rows.collect();
-        let whole = rows.iter().take_while(|line| !line.is_reference());
-        let whole = whole
-            .inspect(|line| line.chunk.remote(line.row).into_iter().for_each(|it| prefetch(it)));
-        let (whole, rest) = rows.split_at(whole.count());
-        let (references, _) =
-            rest.split_at(rest.iter().take_while(|line| line.is_reference()).count());
-        Lines {
-            whole: whole.iter().map(Line::posting).collect(),
-            references: references.iter().map(|line| line.row.key(line.is_credit)).collect(),
+        let rows: Vec<_> = rows.collect();
+        let (mut whole, mut references) = (Vec::with_capacity(rows.len()), Vec::new());
+        let mut passing = None;
+        for (chunk, row, is_credit, has_references) in rows {
+            let account = if is_credit { &row.credit } else { &row.debit };
+            if has_references && (passing == Some(account) || is_pass_through(*account)) {
+                if passing.replace(account).is_none() {
+                    references.reserve(lines.len());
+                }
+                references.push(row.key(is_credit));
+            } else if passing.is_none() {
+                let remote = chunk.remote(row).inspect(|remote| prefetch(*remote));
+                whole.push(Line { chunk, row, remote, is_credit });
+            } else {
+                break;
+            }
         }
+        Lines { whole: whole.iter().map(Line::posting).collect(), references }
     }
 
     /// Converts a number across all chunks into a chunk and a number within it.
+    #[inline(always)]
     fn chunk_with(&self, mut number: usize, len: impl Fn(&Chunk) -> usize) -> (&Chunk, usize) {
         for chunk in &self.chunks {
             match number.checked_sub(len(chunk)) {
@@ -288,9 +287,9 @@ impl History {
     }
 
     fn incoming(&self) -> impl Iterator<Item = Vec<(TransferId, Incoming)>> {
-        let chunks = self.chunks.iter();
-        let mut incoming: Vec<(TransferId, &Incoming)> =
-            chunks.flat_map(|chunk| chunk.incoming()).collect();
+        let len = self.chunks.iter().map(|chunk| chunk.incoming_len()).sum();
+        let mut incoming: Vec<(TransferId, &Incoming)> = Vec::with_capacity(len);
+        self.chunks.iter().flat_map(|chunk| chunk.incoming()).for_each(|it| incoming.push(it));
         incoming.sort_unstable_by_key(|(transfer, _)| *transfer);
         pages(incoming.len()).map(move |page| {
             incoming

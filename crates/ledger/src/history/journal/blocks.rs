@@ -12,7 +12,7 @@ use std::sync::Arc;
 use super::Journal;
 use super::booked::{BookedJournal, BookedLeg, put_transfer};
 use crate::codec;
-use crate::codec::Short;
+use crate::codec::Buffer;
 use crate::feature::Feature;
 use crate::history::children::{Child, ChildScan, Direction};
 use crate::history::cold::Corrupt;
@@ -152,7 +152,7 @@ impl BlockMode {
 #[derive(Debug, Default)]
 pub(crate) struct BlockWriter {
     pub(crate) mode: BlockMode,
-    block: Vec<u8>,
+    block: Buffer,
     position: u16,
     mentions: Vec<Mention>,
 }
@@ -162,11 +162,11 @@ impl BlockWriter {
     fn open_block(&mut self, position: u16, now: Time) {
         if self.block.is_empty() {
             self.position = position;
-            codec::put_cold(&now, &mut self.block);
+            self.block.append(|to| to.put_cold(now.0));
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn mention(&mut self, owner: Option<TenantId>, is_debit: bool) {
         let Some(tenant) = owner else { return };
         let block = self.position;
@@ -203,17 +203,20 @@ impl Ledger {
     ) {
         let writer = &mut self.blocks;
         writer.open_block(position, self.now);
-        let mut bytes = Short::new();
-        bytes.put_cold(position);
-        bytes.put([kind as u8]);
-        put_transfer(reverses, &mut bytes);
-        bytes.put_cold(legs.len() as u64);
-        if legs.len() == 0 {
-            bytes.move_to(&mut writer.block);
-        }
+        writer.block.append(
+            #[inline(always)]
+            |to| {
+                to.put_cold(position);
+                to.put([kind as u8]);
+                put_transfer(reverses, to);
+                to.put_cold(legs.len() as u64);
+            },
+        );
         for leg in legs {
-            leg.put(&mut bytes);
-            bytes.move_to(&mut writer.block);
+            writer.block.append(
+                #[inline(always)]
+                |to| leg.put(to),
+            );
             writer.mention(leg.debit.owner(), true);
             writer.mention(leg.credit.owner(), false);
         }
@@ -234,7 +237,9 @@ impl Ledger {
             writer.mention(leg.debit.owner(), true);
             writer.mention(leg.credit.owner(), false);
         }
-        codec::put_cold(&(position, kind, reverses, &legs), &mut writer.block);
+        let mut bytes = Vec::new();
+        codec::put_cold(&(position, kind, reverses, &legs), &mut bytes);
+        writer.block.extend(&bytes);
         if writer.block.len() >= BLOCK_BYTES {
             self.close_block();
         }
@@ -258,9 +263,9 @@ impl Ledger {
             let parent =
                 if has_paid { Parent::paid_by(tenant) } else { Parent::received_by(tenant) };
             let blocks = own.chunk_by(|one, next| one.block == next.block).filter_map(<[_]>::first);
-            positions.extend(blocks.flat_map(|mention| mention.block.to_be_bytes()));
+            blocks.for_each(|mention| positions.append(|to| to.put(mention.block.to_be_bytes())));
             let sequence = Sequence::of_journal(self.now, (self.index, block));
-            self.recent.keep_child(self.now, (parent, sequence), positions);
+            self.recent.keep_child(self.now, (parent, sequence), positions.bytes());
             positions.clear();
         }
         mentions.clear();
@@ -269,7 +274,7 @@ impl Ledger {
     fn close_block(&mut self) {
         let BlockWriter { block, position, .. } = &mut self.blocks;
         let sequence = Sequence::of_journal(Time(0), (self.index, *position));
-        self.recent.keep_child(self.now, (Parent::JOURNAL, sequence), block);
+        self.recent.keep_child(self.now, (Parent::JOURNAL, sequence), block.bytes());
         block.clear();
     }
 }

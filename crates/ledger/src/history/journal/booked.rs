@@ -29,6 +29,13 @@ impl BookedSide {
         Self { account: account.id, tenant: account.tenant, balance: account.posted }
     }
 
+    #[inline(always)]
+    fn put(&self, to: &mut Short<'_>) {
+        to.put_cold(self.account.to_u128());
+        to.put_cold(self.tenant.0);
+        to.put_cold_signed(self.balance);
+    }
+
     /// The tenant that owns the account. `None` for a system account.
     #[must_use]
     pub const fn owner(&self) -> Option<TenantId> {
@@ -69,12 +76,9 @@ impl BookedLeg {
 
     /// Appends its encoding, at most 124 bytes. It must have no value date.
     #[inline(always)]
-    pub(super) fn put(&self, to: &mut Short) {
-        for side in [&self.debit, &self.credit] {
-            to.put_cold(side.account.to_u128());
-            to.put_cold(side.tenant.0);
-            to.put_cold_signed(side.balance);
-        }
+    pub(super) fn put(&self, to: &mut Short<'_>) {
+        self.debit.put(to);
+        self.credit.put(to);
         to.put_cold(self.amount.minor());
         to.put_cold(self.currency.number());
         to.put([self.counterparty.is_some().into()]);
@@ -92,7 +96,7 @@ impl BookedLeg {
 }
 
 #[inline(always)]
-pub(super) fn put_transfer(transfer: Option<TransferId>, to: &mut Short) {
+pub(super) fn put_transfer(transfer: Option<TransferId>, to: &mut Short<'_>) {
     to.put([transfer.is_some().into()]);
     if let Some(transfer) = transfer {
         to.put_transfer(transfer);

@@ -1,7 +1,7 @@
 //! Books a *plain* leg in place: the only leg of its journal, between accounts that exist and have no protection or payment meter.
 //!
 //! The general path copies both accounts, checks the copies, and finds the accounts again to write them. Here each is found once, and
-//! only its balance and version change. A system account is hashed once a step, however many legs pass through it.
+//! only its balance and version change. A system account is hashed only when the digest is read.
 //!
 //! **Invariant:** the ledger ends the step exactly as after [`Ledger::write`], so the short paths need no feature level of their own.
 //! They reject nothing: whatever is unusual is left to the general path, which is the definition.
@@ -16,6 +16,9 @@ use crate::model::amount::{Amount, Currency};
 use crate::model::id::{AccountId, TenantId};
 use crate::model::posting::JournalKind;
 use crate::protocol::message::payment::Origin;
+
+/// The part of an account that `accounts_digest` leaves out.
+const UNHASHED: u64 = 0;
 
 /// An account that was checked for one side of a plain leg, by its row in the table of accounts.
 #[derive(Clone, Copy, Debug)]
@@ -89,8 +92,8 @@ impl Ledger {
     #[inline(always)]
     pub(crate) fn plain_system(&self, kind: AccountKind, currency: Currency) -> Option<Party> {
         let hint = self.system_rows.get(kind);
-        let is_it = |it: &StoredAccount| (it.account.kind, it.account.currency) == (kind, currency);
-        let is_hit = self.accounts.in_row(hint).is_some_and(is_it);
+        let is_hit = matches!(self.accounts.in_row(hint), Some(StoredAccount { account, .. })
+            if account.currency == currency && account.kind.is(kind));
         let row = if is_hit { hint } else { self.system_row(kind, currency)? };
         Some(Party { row, kind, is_system: true })
     }
@@ -164,32 +167,29 @@ impl Ledger {
         stored.account.version = stored.account.version.saturating_add(1);
         let before = std::mem::replace(&mut stored.last_line, line);
         let booked = BookedSide::of(&stored.account);
-        if is_system {
-            self.system_rows.leave_unhashed(kind, row);
-        } else {
-            stored.rehash(&mut self.accounts_digest);
+        let part = if is_system { UNHASHED } else { hash::word(&stored.account) };
+        if !is_system || stored.part != UNHASHED {
+            let before = std::mem::replace(&mut stored.part, part);
+            self.accounts_digest =
+                self.accounts_digest.wrapping_sub(before.into()).wrapping_add(part.into());
+            if is_system {
+                self.system_rows.note_changed_in_place(row);
+            }
         }
-        if leg.debit.is_system || leg.credit.is_system || leg.debit.kind != leg.credit.kind {
+        if is_system && self.system_rows.get(kind) != row {
+            self.system_rows.set(kind, row);
+        }
+        if leg.debit.is_system || leg.credit.is_system || !leg.debit.kind.is(leg.credit.kind) {
             self.total_changes.add((leg.currency, kind), change, &mut self.totals);
         }
         self.note_posting(booked.account, booked.tenant);
         (booked, before)
     }
 
-    /// Brings the totals and the digest up to date: at the end of a step, and before a cut within one.
-    pub(crate) fn flush_accounts(&mut self) {
-        self.total_changes.flush(&mut self.totals);
-        while let Some(row) = self.system_rows.take_unhashed() {
-            let stored = self.accounts.in_row_mut(row).expect("no account is ever removed");
-            stored.rehash(&mut self.accounts_digest);
-        }
-    }
-}
-
-impl StoredAccount {
-    #[inline]
-    fn rehash(&mut self, digest: &mut u128) {
-        let before = std::mem::replace(&mut self.part, hash::word(&self.account));
-        *digest = digest.wrapping_sub(before.into()).wrapping_add(self.part.into());
+    /// What the system accounts that were changed in place add to the digest.
+    pub(crate) fn unhashed_digest(&self) -> u128 {
+        let changed = self.system_rows.changed_in_place().filter_map(|it| self.accounts.in_row(it));
+        let parts = changed.filter(|it| it.part == UNHASHED).map(|it| hash::part(&it.account));
+        parts.fold(0, u128::wrapping_add)
     }
 }

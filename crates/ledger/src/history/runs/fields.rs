@@ -2,11 +2,11 @@
 
 use bincode::{Decode, Encode};
 
-use crate::codec::{self, Short};
+use crate::codec::{self, SHORT_SPACE, Short};
 
 /// Appends a number, seven bits to a byte.
-#[inline]
-pub(super) fn put_number(mut number: u64, to: &mut Short) {
+#[inline(always)]
+pub(super) fn put_number(mut number: u64, to: &mut Short<'_>) {
     while number >= 0x80 {
         to.put([number.to_le_bytes()[0] | 0x80]);
         number >>= 7;
@@ -15,26 +15,32 @@ pub(super) fn put_number(mut number: u64, to: &mut Short) {
 }
 
 /// Appends the difference between two numbers, with its sign in the lowest bit.
-#[inline]
-pub(super) fn put_change(number: u64, before: u64, to: &mut Short) {
+#[inline(always)]
+pub(super) fn put_change(number: u64, before: u64, to: &mut Short<'_>) {
     let change = number.wrapping_sub(before).cast_signed();
     put_number((change << 1 ^ change >> 63).cast_unsigned(), to);
 }
 
 /// Appends an id without the leading bytes that it shares with another: a UUIDv7 begins with its time.
-#[inline]
-pub(super) fn put_id(id: u128, before: u128, to: &mut Short) {
+#[inline(always)]
+pub(super) fn put_id(id: u128, before: u128, to: &mut Short<'_>) {
     let shared = (id ^ before).leading_zeros().to_le_bytes()[0] / 8;
-    to.put([shared]);
-    to.put_first(id.to_le_bytes(), 16_u8.saturating_sub(shared));
+    to.put_marked(shared, id.to_le_bytes(), 16_u8.wrapping_sub(shared));
 }
 
 /// Appends a rare value of a few dozen bytes.
+#[inline(always)]
+pub(super) fn put_value(value: &impl Encode, to: &mut Short<'_>) {
+    for byte in encoded(value) {
+        to.put([byte]);
+    }
+}
+
 #[cold]
-pub(super) fn put_value(value: &impl Encode, to: &mut Short) {
+fn encoded(value: &impl Encode) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(32);
     codec::put_cold(value, &mut bytes);
-    bytes.into_iter().for_each(|byte| to.put([byte]));
+    bytes
 }
 
 /// The unread bytes of a run.
@@ -82,31 +88,25 @@ impl Reader<'_> {
         Some(u128::from_le_bytes(id))
     }
 
-    /// A number that [`Short::put_cold`] wrote.
+    /// Reads at most 255 bytes of fields in the cold encoding, and checks their bounds once.
     #[inline(always)]
-    pub(super) fn cold(&mut self) -> Option<u64> {
-        match self.bytes()? {
-            [small @ ..=250] => Some(small.into()),
-            [251] => Some(u16::from_le_bytes(self.bytes()?).into()),
-            [252] => Some(u32::from_le_bytes(self.bytes()?).into()),
-            [253] => Some(u64::from_le_bytes(self.bytes()?)),
-            [254 | 255] => None,
-        }
-    }
-
-    #[inline(always)]
-    pub(super) fn cold_wide(&mut self) -> Option<u128> {
-        let Some(([254, wide @ ..], rest)) = self.0.split_first_chunk::<17>() else {
-            return self.cold().map(u128::from);
+    pub(super) fn short<T>(
+        &mut self,
+        read: impl FnOnce(&mut Window<'_>) -> Option<T>,
+    ) -> Option<T> {
+        let mut padded;
+        let bytes = match self.0.first_chunk() {
+            Some(bytes) => bytes,
+            None => {
+                padded = [0; SHORT_SPACE];
+                padded.get_mut(..self.0.len())?.copy_from_slice(self.0);
+                &padded
+            }
         };
-        self.0 = rest;
-        Some(u128::from_le_bytes(*wide))
-    }
-
-    #[inline(always)]
-    pub(super) fn cold_signed(&mut self) -> Option<i128> {
-        let number = self.cold_wide()?;
-        Some((number >> 1 ^ (number & 1).wrapping_neg()).cast_signed())
+        let mut window = Window { bytes, read: 0 };
+        let value = read(&mut window)?;
+        self.0 = self.0.get(window.read.into()..)?;
+        Some(value)
     }
 
     /// A value in the cold encoding.
@@ -114,5 +114,67 @@ impl Reader<'_> {
         let (value, len) = codec::take_cold(self.0).ok()?;
         self.0 = self.0.get(len..)?;
         Some(value)
+    }
+}
+
+/// The reading counterpart of a [`Short`].
+pub(super) struct Window<'a> {
+    bytes: &'a [u8; SHORT_SPACE],
+    read: u8,
+}
+
+impl Window<'_> {
+    #[inline(always)]
+    pub(super) fn bytes<const N: usize>(&mut self) -> Option<[u8; N]> {
+        let bytes = *self.bytes.get(self.read.into()..)?.first_chunk()?;
+        self.read = self.read.wrapping_add(N.to_le_bytes()[0]);
+        Some(bytes)
+    }
+
+    /// The field behind the next byte.
+    #[inline(always)]
+    fn marked<const N: usize>(&mut self) -> Option<[u8; N]> {
+        let bytes = *self.bytes.get(self.read.into()..)?.get(1..)?.first_chunk()?;
+        self.read = self.read.wrapping_add(N.to_le_bytes()[0]).wrapping_add(1);
+        Some(bytes)
+    }
+
+    #[inline(always)]
+    fn mark(&self) -> Option<u8> {
+        self.bytes.get(usize::from(self.read)).copied()
+    }
+
+    /// A number that [`Short::put_cold`] wrote.
+    #[inline(always)]
+    pub(super) fn cold(&mut self) -> Option<u64> {
+        let mark = self.mark()?;
+        if mark <= 250 {
+            self.marked::<0>().map(|_| mark.into())
+        } else if mark == 251 {
+            Some(u16::from_le_bytes(self.marked()?).into())
+        } else if mark == 252 {
+            Some(u32::from_le_bytes(self.marked()?).into())
+        } else {
+            self.marked().map(u64::from_le_bytes).filter(|_| mark == 253)
+        }
+    }
+
+    #[inline(always)]
+    pub(super) fn cold_wide(&mut self) -> Option<u128> {
+        if self.mark()? == 254 {
+            self.marked().map(u128::from_le_bytes)
+        } else {
+            self.cold().map(u128::from)
+        }
+    }
+
+    #[inline(always)]
+    pub(super) fn cold_signed(&mut self) -> Option<i128> {
+        if self.mark()? == 254 {
+            let number = u128::from_le_bytes(self.marked()?);
+            return Some((number >> 1 ^ (number & 1).wrapping_neg()).cast_signed());
+        }
+        let number = self.cold()?;
+        Some((number >> 1 ^ (number & 1).wrapping_neg()).cast_signed().into())
     }
 }

@@ -15,11 +15,11 @@
 
 mod plain;
 
-use self::plain::{Head, Leg, Side};
-use super::fields::{Reader, put_change, put_number};
+use self::plain::{Head, Leg, Side, take_transfer};
+use super::fields::{Reader, Window, put_change, put_number};
 use super::keys::put_place;
 use super::kinds::flag;
-use crate::codec::Short;
+use crate::codec::{Buffer, Short};
 use crate::history::cold::ColdRecord;
 use crate::model::account_kind::AccountKind;
 use crate::model::event::EventPlace;
@@ -67,6 +67,8 @@ pub(super) struct Context {
     head: Head,
     place: EventPlace,
     at: u64,
+    /// The block that is being unpacked.
+    plain: Buffer,
 }
 
 impl Context {
@@ -80,35 +82,33 @@ impl Context {
             head: Head::default(),
             place: first.into(),
             at: 0,
+            plain: Buffer::default(),
         }
     }
 
     /// Appends a block to a run. `None` if it is not a journal block.
-    pub(super) fn pack(&mut self, key: Sequence, block: &[u8], run: &mut Vec<u8>) -> Option<()> {
-        let (from, to) = (&mut Reader(block), &mut Short::new());
-        let at = from.cold().filter(|_| key.at == Time(0))?;
-        put_place(key.into(), self.place, to);
-        put_change(at, self.at, to);
-        put_number(block.len() as u64, to);
-        to.move_to(run);
+    pub(super) fn pack(&mut self, key: Sequence, block: &[u8], run: &mut Buffer) -> Option<()> {
+        let from = &mut Reader(block);
+        let at = from.short(|from| from.cold()).filter(|_| key.at == Time(0))?;
+        run.append(|to| {
+            put_place(key.into(), self.place, to);
+            put_change(at, self.at, to);
+            put_number(block.len() as u64, to);
+        });
         (self.place, self.at) = (key.into(), at);
-        let mut before = key.journal().1;
-        while !from.0.is_empty() {
-            let (position, head) = (u16::try_from(from.cold()?).ok()?, Head::take(from)?);
-            let is_new = head != self.head;
-            put_number(u64::from(position.wrapping_sub(before)) << 1 | u64::from(is_new), to);
-            before = position;
-            if is_new {
-                self.head = head;
-                self.head.put(to);
-            }
-            if head.legs == 0 {
-                to.move_to(run);
-            }
-            for _ in 0..head.legs {
-                self.put_leg(&Leg::take(from)?, position, to);
-                to.move_to(run);
-            }
+        let (mut position, mut legs_left) = (key.journal().1, 0);
+        while legs_left > 0 || !from.0.is_empty() {
+            from.short(|from| {
+                run.append(|to| {
+                    if legs_left == 0 {
+                        position = self.pack_head(from, position, to)?;
+                        legs_left = self.head.legs;
+                    }
+                    let Some(left) = legs_left.checked_sub(1) else { return Some(()) };
+                    legs_left = left;
+                    self.pack_leg(from, position, to)
+                })
+            })?;
         }
         Some(())
     }
@@ -117,56 +117,77 @@ impl Context {
     pub(super) fn unpack(&mut self, from: &mut Reader<'_>, block: &mut ColdRecord) -> Option<()> {
         (self.place, self.at) = (from.place(self.place)?, from.change(self.at)?);
         let (key, len) = (self.place.position(Time(0)), usize::try_from(from.number()?).ok()?);
-        let (mut position, to) = (key.journal().1, &mut Short::new());
-        block.set_child(Parent::JOURNAL, key, &[]);
-        to.put_cold(self.at);
-        to.move_to(&mut block.value);
-        while block.value.len() < len {
+        let (mut position, mut plain) = (key.journal().1, std::mem::take(&mut self.plain));
+        plain.clear();
+        plain.append(|to| to.put_cold(self.at));
+        while plain.len() < len {
             let distance = from.number()?;
             position = position.wrapping_add((distance >> 1).try_into().ok()?);
             if distance & 1 != 0 {
-                self.head = Head::take(from)?;
+                self.head = from.short(Head::take)?;
             }
-            to.put_cold(position);
-            self.head.put(to);
-            to.move_to(&mut block.value);
+            plain.append(|to| {
+                to.put_cold(position);
+                self.head.put(to);
+            });
             for _ in 0..self.head.legs {
-                self.take_leg(from, position)?.put(to);
-                to.move_to(&mut block.value);
+                let leg = self.take_leg(from, position)?;
+                plain.append(|to| leg.put(to));
             }
         }
+        block.set_child(Parent::JOURNAL, key, plain.bytes());
+        self.plain = plain;
         (block.value.len() == len).then_some(())
     }
 
+    /// Returns the journal's position.
     #[inline(always)]
-    fn put_leg(&mut self, leg: &Leg, position: u16, to: &mut Short) {
-        let debit = self.put_side(&leg.debit, leg.amount, to);
-        let credit = self.put_side(&leg.credit, leg.amount, to);
-        let is_new_currency = leg.currency != self.currency;
-        to.put([debit
-            | credit << 2
-            | flag(is_new_currency, NEW_CURRENCY)
-            | flag(leg.counterparty.is_some(), HAS_COUNTERPARTY)
-            | flag(leg.part_of.is_some(), HAS_PART_OF)
-            | flag(leg.value_date.is_some(), HAS_VALUE_DATE)]);
-        put_number(leg.amount, to);
-        put_balance(&leg.debit, debit, to);
-        put_balance(&leg.credit, credit, to);
-        if is_new_currency {
-            self.currency = leg.currency;
-            put_number(leg.currency, to);
+    fn pack_head(&mut self, from: &mut Window<'_>, before: u16, to: &mut Short<'_>) -> Option<u16> {
+        let (position, head) = (u16::try_from(from.cold()?).ok()?, Head::take(from)?);
+        let is_new = head != self.head;
+        put_number(u64::from(position.wrapping_sub(before)) << 1 | u64::from(is_new), to);
+        if is_new {
+            self.head = head;
+            self.head.put(to);
         }
-        if let Some(counterparty) = leg.counterparty {
+        Some(position)
+    }
+
+    /// Each field is written as soon as it is read, because a whole leg would not fit the registers.
+    #[inline(always)]
+    fn pack_leg(&mut self, from: &mut Window<'_>, position: u16, to: &mut Short<'_>) -> Option<()> {
+        let (debit, credit) = (self.pack_side(from, to)?, self.pack_side(from, to)?);
+        let (amount, currency) = (from.cold()?, from.cold()?);
+        let [has_counterparty @ ..=1] = from.bytes()? else { return None };
+        let counterparty = if has_counterparty == 0 { 0 } else { from.cold_wide()? };
+        let [has_more @ ..=0b11] = from.bytes()? else { return None };
+        let (debit_form, credit_form) = (debit.form(amount), credit.form(amount));
+        let flags = debit_form
+            | credit_form << 2
+            | flag(currency != self.currency, NEW_CURRENCY)
+            | has_counterparty << HAS_COUNTERPARTY.ilog2()
+            | has_more << HAS_PART_OF.ilog2();
+        to.put([flags]);
+        put_number(amount, to);
+        debit.put_balance(debit_form, to);
+        credit.put_balance(credit_form, to);
+        if flags & NEW_CURRENCY != 0 {
+            self.currency = currency;
+            put_number(currency, to);
+        }
+        if flags & HAS_COUNTERPARTY != 0 {
             self.put_id(counterparty, to);
         }
-        if let Some([shard, step, its_position]) = leg.part_of {
+        if flags & HAS_PART_OF != 0 {
+            let [shard, step, its_position] = take_transfer(from)?;
             put_number(shard, to);
             put_change(step, std::mem::replace(self.steps.at(shard.to_le_bytes()[0]), step), to);
             put_change(its_position, position.into(), to);
         }
-        if let Some(date) = leg.value_date {
-            put_number(date, to);
+        if flags & HAS_VALUE_DATE != 0 {
+            put_number(from.cold()?, to);
         }
+        Some(())
     }
 
     fn take_leg(&mut self, from: &mut Reader<'_>, position: u16) -> Option<Leg> {
@@ -191,21 +212,17 @@ impl Context {
         Some(Leg { debit, credit, amount, currency, counterparty, part_of, value_date })
     }
 
-    /// Appends a side's account, and returns how its balance is stored.
+    /// Appends a side's account, and returns the rest of the side.
     #[inline(always)]
-    fn put_side(&mut self, side: &Side, amount: u64, to: &mut Short) -> u8 {
-        let slot = self.put_id(side.account, to);
-        let before = std::mem::replace(self.balances.at(slot), side.balance);
-        if side.tenant != self.tenant_of(slot) {
-            self.tenant = side.tenant;
-            WRITTEN_WITH_TENANT
-        } else if side.balance == before.wrapping_add(amount.into()) {
-            RISES
-        } else if side.balance == before.wrapping_sub(amount.into()) {
-            FALLS
-        } else {
-            WRITTEN
-        }
+    fn pack_side(&mut self, from: &mut Window<'_>, to: &mut Short<'_>) -> Option<Moved> {
+        let slot = self.put_id(from.cold_wide()?, to);
+        let (tenant, balance) = (from.cold()?, from.cold_signed()?);
+        let change = balance.wrapping_sub(std::mem::replace(self.balances.at(slot), balance));
+        let new_tenant = (tenant != self.tenant_of(slot)).then(|| {
+            self.tenant = tenant;
+            tenant
+        });
+        Some(Moved { new_tenant, balance, change })
     }
 
     fn take_side(
@@ -225,7 +242,7 @@ impl Context {
         *balance = match form {
             RISES => balance.wrapping_add(amount.into()),
             FALLS => balance.wrapping_sub(amount.into()),
-            _ => from.cold_signed()?,
+            _ => from.short(|from| from.cold_signed())?,
         };
         Some(Side { account, tenant, balance: *balance })
     }
@@ -236,7 +253,7 @@ impl Context {
 
     /// Returns the id's slot.
     #[inline(always)]
-    fn put_id(&mut self, id: u128, to: &mut Short) -> u8 {
+    fn put_id(&mut self, id: u128, to: &mut Short<'_>) -> u8 {
         let slot = slot_of(id);
         if std::mem::replace(self.ids.at(slot), id) == id {
             to.put([slot]);
@@ -246,8 +263,7 @@ impl Context {
         let class = NEW_ID | flag(slot < SYSTEM_SLOTS, 1 << 5) | flag(id >> 79 & 1 != 0, 1 << 4);
         let before = std::mem::replace(self.ids.at(class), id);
         let shared = ((id ^ before) | 1).leading_zeros().to_le_bytes()[0] / 8;
-        to.put([class | shared]);
-        to.put_first(id.to_le_bytes(), 16_u8.wrapping_sub(shared));
+        to.put_marked(class | shared, id.to_le_bytes(), 16_u8.wrapping_sub(shared));
         slot
     }
 
@@ -264,13 +280,36 @@ impl Context {
     }
 }
 
-#[inline(always)]
-fn put_balance(side: &Side, form: u8, to: &mut Short) {
-    if form == WRITTEN_WITH_TENANT {
-        put_number(side.tenant, to);
+/// A side's tenant and balance, compared with what the cache predicts.
+struct Moved {
+    new_tenant: Option<u64>,
+    balance: i128,
+    change: i128,
+}
+
+impl Moved {
+    /// How its balance is stored.
+    #[inline(always)]
+    fn form(&self, amount: u64) -> u8 {
+        if self.new_tenant.is_some() {
+            WRITTEN_WITH_TENANT
+        } else if self.change == i128::from(amount) {
+            RISES
+        } else if self.change.wrapping_add(amount.into()) == 0 {
+            FALLS
+        } else {
+            WRITTEN
+        }
     }
-    if matches!(form, WRITTEN | WRITTEN_WITH_TENANT) {
-        to.put_cold_signed(side.balance);
+
+    #[inline(always)]
+    fn put_balance(&self, form: u8, to: &mut Short<'_>) {
+        if let Some(tenant) = self.new_tenant {
+            put_number(tenant, to);
+        }
+        if matches!(form, WRITTEN | WRITTEN_WITH_TENANT) {
+            to.put_cold_signed(self.balance);
+        }
     }
 }
 

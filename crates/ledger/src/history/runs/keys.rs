@@ -12,8 +12,8 @@ use crate::protocol::child::{Parent, Sequence};
 
 /// Appends a place in the log. The high half of its number is mostly a position, which grows, and
 /// the low half a line, which repeats.
-#[inline]
-pub(super) fn put_place(place: EventPlace, before: EventPlace, to: &mut Short) {
+#[inline(always)]
+pub(super) fn put_place(place: EventPlace, before: EventPlace, to: &mut Short<'_>) {
     let ([high, low], [high_before, low_before]) = (halves(place.number), halves(before.number));
     let (is_new_step, is_new_low) = (place.index != before.index, low != low_before);
     let distance = if is_new_step { high } else { high.wrapping_sub(high_before) };
@@ -71,8 +71,8 @@ impl Packed for PostingKey {
         self.account == before.account
     }
 
-    #[inline]
-    fn pack(&self, before: &Self, to: &mut Short) {
+    #[inline(always)]
+    fn pack(&self, before: &Self, to: &mut Short<'_>) {
         put_place(line_place(self), line_place(before), to);
     }
 
@@ -102,8 +102,8 @@ impl Packed for EventKey {
         self.account == before.account
     }
 
-    #[inline]
-    fn pack(&self, before: &Self, to: &mut Short) {
+    #[inline(always)]
+    fn pack(&self, before: &Self, to: &mut Short<'_>) {
         put_place(self.place, before.place, to);
     }
 
@@ -154,8 +154,8 @@ impl Packed for ShortChild {
         self.parent == before.parent
     }
 
-    #[inline]
-    fn pack(&self, before: &Self, to: &mut Short) {
+    #[inline(always)]
+    fn pack(&self, before: &Self, to: &mut Short<'_>) {
         let is_new_time = self.sequence.at != before.sequence.at;
         to.put([self.len << 1 | u8::from(is_new_time)]);
         if is_new_time {

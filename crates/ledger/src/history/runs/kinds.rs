@@ -20,13 +20,19 @@ pub(crate) trait Packed: Copy {
     /// Writes it as a single record.
     fn write(&self, to: &mut ColdRecord);
 
+    /// Appends the value that [`Self::write`] gives it, if that needs no codec.
+    #[inline(always)]
+    fn put_short(&self, _to: &mut Short<'_>) -> Option<()> {
+        None
+    }
+
     /// What a run's first record is compared with. `None` for a name of another kind.
     fn origin(first: ColdName) -> Option<Self>;
 
     /// Whether it may follow another in a run.
     fn continues(&self, before: &Self) -> bool;
 
-    fn pack(&self, before: &Self, to: &mut Short);
+    fn pack(&self, before: &Self, to: &mut Short<'_>);
 
     /// Decodes the run's next record into `self`.
     fn advance(&mut self, from: &mut Reader<'_>) -> Option<()>;
@@ -58,6 +64,12 @@ impl Packed for Posting {
         to.set_posting(self);
     }
 
+    #[inline(always)]
+    fn put_short(&self, to: &mut Short<'_>) -> Option<()> {
+        self.put_value(to);
+        Some(())
+    }
+
     fn origin(first: ColdName) -> Option<Self> {
         let ColdName::Posting(key) = first else { return None };
         let (counter, at, kind) = (NO_ACCOUNT, Time(0), JournalKind::Transfer);
@@ -70,14 +82,16 @@ impl Packed for Posting {
     }
 
     #[inline(always)]
-    fn pack(&self, before: &Self, to: &mut Short) {
-        let kind = |it: &Self| (it.key.line & !CREDIT, it.kind, it.reverses);
+    fn pack(&self, before: &Self, to: &mut Short<'_>) {
+        let is_same_kind = (self.key.line ^ before.key.line) & !CREDIT == 0
+            && self.kind == before.kind
+            && self.reverses == before.reverses;
         let flags = self.key.line & CREDIT
-            | flag(kind(self) != kind(before), NEW_KIND)
+            | flag(!is_same_kind, NEW_KIND)
             | flag(self.part_of.is_some(), HAS_PART_OF)
             | flag(self.balance == before.balance.wrapping_add(self.amount.into()), RISES)
             | flag(self.balance == before.balance.wrapping_sub(self.amount.into()), FALLS)
-            | flag((self.key.index, self.at) != (before.key.index, before.at), NEW_STEP);
+            | flag(self.key.index != before.key.index || self.at != before.at, NEW_STEP);
         to.put([flags]);
         if flags & NEW_STEP != 0 {
             put_change(self.key.index, before.key.index, to);
@@ -90,7 +104,7 @@ impl Packed for Posting {
             to.put_cold_signed(self.balance);
         }
         if flags & NEW_KIND != 0 {
-            put_value(&kind(self), to);
+            put_value(&(self.key.line & !CREDIT, self.kind, self.reverses), to);
         }
         if let Some(part_of) = self.part_of {
             put_number(part_of.shard.into(), to);
@@ -131,7 +145,7 @@ impl Packed for Posting {
 
 pub(super) type KeyedOutcome = (ScopedKey, KeptOutcome);
 
-const _: () = assert!(size_of::<Outcome>() <= 48, "a packed outcome fits `PACKED_BYTES_MAX`");
+const _: () = assert!(size_of::<Outcome>() <= 48, "a packed outcome fits a `Short`");
 
 impl Packed for KeyedOutcome {
     #[inline]
@@ -141,6 +155,12 @@ impl Packed for KeyedOutcome {
 
     fn write(&self, to: &mut ColdRecord) {
         to.set_outcome(self.0, &self.1);
+    }
+
+    #[inline(always)]
+    fn put_short(&self, to: &mut Short<'_>) -> Option<()> {
+        self.1.put_posted(self.1.outcome.ok()?, to);
+        Some(())
     }
 
     fn origin(first: ColdName) -> Option<Self> {
@@ -157,8 +177,8 @@ impl Packed for KeyedOutcome {
 
     /// A posted outcome is stored as its shard plus one, its step and its position. Any other
     /// outcome is stored as a zero followed by its full encoding.
-    #[inline]
-    fn pack(&self, (key_before, before): &Self, to: &mut Short) {
+    #[inline(always)]
+    fn pack(&self, (key_before, before): &Self, to: &mut Short<'_>) {
         let (scoped, KeptOutcome { fingerprint, outcome, at }) = self;
         put_id(scoped.key.to_u128(), key_before.key.to_u128(), to);
         to.put(fingerprint.to_le_bytes());
@@ -220,8 +240,8 @@ impl Packed for Arrival {
         self.0.shard == before.shard
     }
 
-    #[inline]
-    fn pack(&self, (name_before, before): &Self, to: &mut Short) {
+    #[inline(always)]
+    fn pack(&self, (name_before, before): &Self, to: &mut Short<'_>) {
         let (transfer, Incoming { debit, credit, amount, kind, at }) = self;
         let flags = flag(*kind != before.kind, NEW_KIND)
             | flag((transfer.index, *at) != (name_before.index, before.at), NEW_STEP);

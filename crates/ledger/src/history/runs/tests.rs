@@ -116,7 +116,9 @@ fn unpacked(stored: Stored<'_>) -> Vec<ColdRecord> {
         Stored::Run { first, last, records, packed, keys } => {
             (first, last, records.into(), packed, keys)
         }
-        Stored::Record(record) => return vec![record.clone()],
+        Stored::Record { key, value } => {
+            return vec![ColdRecord { key: key.to_vec(), value: value.to_vec() }];
+        }
     };
     let read = |packed| {
         let mut found = Vec::new();
@@ -167,7 +169,7 @@ fn round_trip_children(mut all: Vec<OwnedChild>) -> usize {
     let rows = all.iter().zip(&values).map(|(((parent, key), _), value)| (parent, key, value));
     let (mut found, mut singles) = (Vec::new(), 0_usize);
     let keep = |stored: Stored<'_>| {
-        singles = singles.saturating_add(matches!(stored, Stored::Record(_)).into());
+        singles = singles.saturating_add(matches!(stored, Stored::Record { .. }).into());
         found.extend(unpacked(stored));
         Ok::<(), ()>(())
     };

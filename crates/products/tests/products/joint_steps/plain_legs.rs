@@ -1,7 +1,9 @@
-//! For random histories, ledgers that book plain legs in place cannot be told from ledgers that take the general path.
+//! For random histories, ledgers that book plain legs in place, and log payments in runs, cannot be told from ledgers that take the
+//! general path.
 
 use std::fmt::Debug;
 
+use ledger::batch::RunWriter;
 use ledger::feature::LEVEL_4;
 use ledger::runs::Stored;
 use ledger::{
@@ -159,17 +161,19 @@ struct Shards {
     ledgers: Vec<Ledger>,
     at: Time,
     sent: Vec<Request>,
+    has_runs: bool,
 }
 
 impl Shards {
-    fn new(level: u32, prepare: fn(Ledger) -> Ledger) -> Self {
+    fn new(level: u32, is_short: bool) -> Self {
         let begin = |shard| {
             let ledger = Ledger::new(Books { shard, shards: shards() }).with_products(&Business);
-            let mut ledger = prepare(ledger);
+            let mut ledger = if is_short { ledger } else { ledger.without_plain_legs() };
             ledger.start_at_level(level).unwrap();
             ledger
         };
-        Self { ledgers: (0..SHARDS).map(begin).collect(), at: START, sent: Vec::new() }
+        let ledgers = (0..SHARDS).map(begin).collect();
+        Self { ledgers, at: START, sent: Vec::new(), has_runs: is_short }
     }
 
     fn requests(&mut self, calls: &[Call]) -> Vec<Request> {
@@ -189,9 +193,12 @@ impl Shards {
         self.sent[first..].to_vec()
     }
 
-    fn step(&mut self, shard: u16, requests: Vec<Request>) -> Decided {
-        let (ledger, batch) =
-            (&mut self.ledgers[usize::from(shard)], Batch::new(self.at, requests));
+    fn step(&mut self, shard: u16, requests: &[Request]) -> Decided {
+        let mut records = RunWriter::default();
+        requests.iter().for_each(|request| records.push(request, self.has_runs).unwrap());
+        let head = Batch::head(self.at, requests.len().try_into().unwrap());
+        let batch = Batch::decode(&[&head, records.bytes()].concat());
+        let ledger = &mut self.ledgers[usize::from(shard)];
         ledger.apply(ledger.index() + 1, &batch.unwrap(), &ledger.begin_fetch())
     }
 
@@ -212,13 +219,15 @@ impl Shards {
             Turn::Apart(calls) => {
                 let requests = self.requests(calls);
                 let home = |it: &Request| shards().shard(Slot::of(it.command.subject()));
-                let own = |shard| requests.iter().filter(|it| home(it) == shard).cloned().collect();
-                (0..SHARDS).map(|shard| self.step(shard, own(shard))).collect()
+                let own =
+                    |shard| Vec::from_iter(requests.iter().filter(|it| home(it) == shard).cloned());
+                (0..SHARDS).map(|shard| self.step(shard, &own(shard))).collect()
             }
             &Turn::Deliver(from, to) => {
                 let after = self.ledgers[usize::from(to)].inbox(from);
-                let deliveries = self.ledgers[usize::from(from)].deliveries(to, after).collect();
-                vec![self.step(to, deliveries)]
+                let deliveries: Vec<_> =
+                    self.ledgers[usize::from(from)].deliveries(to, after).collect();
+                vec![self.step(to, &deliveries)]
             }
             Turn::Settle => {
                 let pairs = (0..SHARDS).flat_map(|from| (0..SHARDS).map(move |to| (from, to)));
@@ -243,7 +252,7 @@ fn stored(image: &Image, books: Books) -> Vec<(Vec<u8>, Vec<u8>)> {
     restore.finish().unwrap();
     let written = image.history().store(|stored| {
         all.push(match stored {
-            Stored::Record(record) => (record.key.clone(), record.value.clone()),
+            Stored::Record { key, value } => (key.to_vec(), value.to_vec()),
             Stored::Run { first, packed, .. } => (first.to_vec(), packed.to_vec()),
         });
         Ok::<(), ()>(())
@@ -276,8 +285,8 @@ proptest! {
         level in select(vec![LEVEL_4, LEVEL_MAX]),
         turns in vec(turns(), 1..30),
     ) {
-        let mut short = Shards::new(level, |ledger| ledger);
-        let mut general = Shards::new(level, Ledger::without_plain_legs);
+        let mut short = Shards::new(level, true);
+        let mut general = Shards::new(level, false);
         let calls = (0..UNOPENED).map(opening).chain((0..ENVELOPES).flat_map(sending));
         let first = Turn::Joint(calls.chain(watching()).collect());
         let answers = short.take(&first).swap_remove(0).answers;

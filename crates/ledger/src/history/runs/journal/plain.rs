@@ -2,7 +2,7 @@
 //! would cost more than packing it.
 
 use crate::codec::Short;
-use crate::history::runs::fields::Reader;
+use crate::history::runs::fields::Window;
 
 /// A transfer's shard, step and position.
 pub(super) type Transfer = [u64; 3];
@@ -17,15 +17,20 @@ pub(super) struct Head {
 
 impl Head {
     #[inline(always)]
-    pub(super) fn take(from: &mut Reader<'_>) -> Option<Self> {
+    pub(super) fn take(from: &mut Window<'_>) -> Option<Self> {
         let [kind, tag @ ..=1] = from.bytes()? else { return None };
         let reverses = if tag == 0 { None } else { Some(take_transfer(from)?) };
         Some(Self { kind, reverses, legs: from.cold()? })
     }
 
-    pub(super) fn put(&self, to: &mut Short) {
+    #[inline(always)]
+    pub(super) fn put(&self, to: &mut Short<'_>) {
         to.put([self.kind, self.reverses.is_some().into()]);
-        self.reverses.into_iter().flatten().for_each(|number| to.put_cold(number));
+        if let Some([shard, step, position]) = self.reverses {
+            to.put_cold(shard);
+            to.put_cold(step);
+            to.put_cold(position);
+        }
         to.put_cold(self.legs);
     }
 }
@@ -35,17 +40,6 @@ pub(super) struct Side {
     pub(super) account: u128,
     pub(super) tenant: u64,
     pub(super) balance: i128,
-}
-
-impl Side {
-    #[inline(always)]
-    fn take(from: &mut Reader<'_>) -> Option<Self> {
-        Some(Self {
-            account: from.cold_wide()?,
-            tenant: from.cold()?,
-            balance: from.cold_signed()?,
-        })
-    }
 }
 
 pub(super) struct Leg {
@@ -59,19 +53,7 @@ pub(super) struct Leg {
 }
 
 impl Leg {
-    #[inline(always)]
-    pub(super) fn take(from: &mut Reader<'_>) -> Option<Self> {
-        let (debit, credit) = (Side::take(from)?, Side::take(from)?);
-        let (amount, currency) = (from.cold()?, from.cold()?);
-        let [tag @ ..=1] = from.bytes()? else { return None };
-        let counterparty = if tag == 0 { None } else { Some(from.cold_wide()?) };
-        let [tag @ ..=0b11] = from.bytes()? else { return None };
-        let part_of = if tag & 0b01 == 0 { None } else { Some(take_transfer(from)?) };
-        let value_date = if tag & 0b10 == 0 { None } else { Some(from.cold()?) };
-        Some(Self { debit, credit, amount, currency, counterparty, part_of, value_date })
-    }
-
-    pub(super) fn put(&self, to: &mut Short) {
+    pub(super) fn put(&self, to: &mut Short<'_>) {
         for side in [&self.debit, &self.credit] {
             to.put_cold(side.account);
             to.put_cold(side.tenant);
@@ -90,6 +72,6 @@ impl Leg {
 }
 
 #[inline(always)]
-fn take_transfer(from: &mut Reader<'_>) -> Option<Transfer> {
+pub(super) fn take_transfer(from: &mut Window<'_>) -> Option<Transfer> {
     Some([from.cold()?, from.cold()?, from.cold()?])
 }
