@@ -95,7 +95,7 @@ impl Short<'_> {
         let rest = self.bytes.get_mut(self.len.into()..).and_then(<[u8]>::split_first_mut);
         let (first, rest) = rest.expect("there is space behind each offset");
         (*first, *rest.first_chunk_mut().expect("no field is longer")) = (mark, field);
-        debug_assert!(self.len.checked_add(len) < Some(u8::MAX), "the record is too long");
+        debug_assert!(self.len.saturating_add(len) < u8::MAX, "the record is too long");
         self.len = self.len.wrapping_add(len).wrapping_add(1);
     }
 
