@@ -36,5 +36,5 @@ fn place(tenant: TenantId, id: OrderId) -> (usize, u32) {
     const MIXER: u128 = 0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835;
     let id = id.to_u128() ^ u128::from(tenant.0);
     let hash = ((id ^ (id >> 64)).wrapping_mul(MIXER) >> 64) as u64;
-    ((hash % SLOTS as u64).try_into().unwrap_or(0), (hash >> 32) as u32 | 1)
+    (usize::try_from(hash & 0xffff_ffff).unwrap_or(0) % SLOTS, (hash >> 32) as u32 | 1)
 }

@@ -211,19 +211,7 @@ impl Responder {
                 let answer = raft.pre_vote(request.for_voter(raft).await).await;
                 Ok(codec::encode(&answer.map_err(|_stopped| PeerRefusal::NotRunning)?))
             }
-            Kind::Transfer => {
-                let request: TransferRequest = read(&head)?;
-                if *self.is_drained.borrow() && *request.to_node_id() == self.roster.node {
-                    return Err(PeerRefusal::Drained);
-                }
-                if *request.to_node_id() == self.roster.node {
-                    Operation::LeadTold.reached();
-                }
-                let answer = self.running(group)?.raft.handle_transfer_leader(request).await;
-                Ok(codec::encode(
-                    &answer.map_err(|_stopped: Fatal<Types>| PeerRefusal::NotRunning)?,
-                ))
-            }
+            Kind::Transfer => self.take_over(group, &head).await,
             Kind::Offer | Kind::Piece | Kind::Install if self.rebuilds.get(group).is_some() => {
                 let rebuild = self.rebuilds.get(group).ok_or(PeerRefusal::NotRunning)?;
                 rebuild.answer(asker.node, kind, &head, bodies.first()).await
@@ -270,6 +258,18 @@ impl Responder {
             Kind::ProbeObject => super::sharing::answer(self, &head).await,
             Kind::Answer | Kind::Refusal | Kind::Append => Err(PeerRefusal::Unreadable),
         }
+    }
+
+    async fn take_over(&self, group: GroupId, head: &Bytes) -> Result<Bytes, PeerRefusal> {
+        let request: TransferRequest = read(head)?;
+        if *self.is_drained.borrow() && *request.to_node_id() == self.roster.node {
+            return Err(PeerRefusal::Drained);
+        }
+        if *request.to_node_id() == self.roster.node {
+            Operation::LeadTold.reached();
+        }
+        let answer = self.running(group)?.raft.handle_transfer_leader(request).await;
+        Ok(codec::encode(&answer.map_err(|_stopped: Fatal<Types>| PeerRefusal::NotRunning)?))
     }
 
     fn running(&self, group: GroupId) -> Result<Arc<Group>, PeerRefusal> {

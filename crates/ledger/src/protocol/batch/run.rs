@@ -221,8 +221,8 @@ mod tests {
         ) {
             let requests = deliveries(&changes);
             let bytes = written(&requests, true);
-            prop_assert_eq!(read(&bytes, requests.len() - 1), Err(BatchError::TooLarge));
-            prop_assert_eq!(read(&bytes[..bytes.len() - 1], requests.len()), Err(BatchError::Short));
+            prop_assert_eq!(read(&bytes, requests.len().saturating_sub(1)), Err(BatchError::TooLarge));
+            prop_assert_eq!(read(bytes.split_last().unwrap().1, requests.len()), Err(BatchError::Short));
             prop_assert_eq!(read(&bytes, requests.len()), Ok(requests));
         }
     }
