@@ -433,6 +433,8 @@ impl Session {
             timeout_ms: PATIENCE_MS,
             count: u32::try_from(requests.len()).unwrap_or(u32::MAX),
             records: Bytes::from(records),
+            // That of single payments. A frame without one counts as an earlier gateway's.
+            priority: 3,
             ..Frame::default()
         };
         let answer = self.exchange(frame, node, shard).await?;
