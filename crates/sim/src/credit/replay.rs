@@ -41,6 +41,8 @@ struct Replay<'a> {
     model: Borrower,
     today: BusinessDate,
     wallet: u64,
+    /// What autopay has taken from the wallet so far.
+    autopaid: u64,
     plans: BTreeMap<Option<AccountId>, u32>,
     bills: Vec<(BusinessDate, [u64; 5])>,
     autopays: Vec<(BusinessDate, u64)>,
@@ -117,7 +119,7 @@ impl<'a> Replay<'a> {
         let mut model = Borrower::new(rules, today.year().unsigned_abs().into(), 1);
         model.start_day();
         let (plans, bills, autopays) = Default::default();
-        Self { statement, model, today, wallet: WALLET, plans, bills, autopays }
+        Self { statement, model, today, wallet: WALLET, autopaid: 0, plans, bills, autopays }
     }
 
     /// What autopay could take from the wallet now, for a bill that is due.
@@ -163,7 +165,21 @@ impl<'a> Replay<'a> {
         }
     }
 
-    fn book(&mut self, &Activity { kind, amount, payee, card, plan, .. }: &Activity) {
+    /// Books a repayment, and returns what goes to the wallet. A card's late money may go there although there is a debt, but no
+    /// more than autopay has taken in its place.
+    fn repay(&mut self, activity: &Activity) -> u64 {
+        if activity.card.is_none() && !matches!(activity.id, ActivityId::Request(_)) {
+            self.autopaid = self.autopaid.saturating_add(activity.amount);
+        }
+        let is_replaceable =
+            activity.card.is_some() && self.statement.body.line.has(Feature::ReplacedRepayments);
+        let receipt = activity.receipt.as_ref().filter(|_| is_replaceable);
+        let replaced = receipt.map_or(0, |it| it.excess.min(self.autopaid));
+        self.model.repay(activity.amount.saturating_sub(replaced)).saturating_add(replaced)
+    }
+
+    fn book(&mut self, activity: &Activity) {
+        let Activity { kind, amount, payee, card, plan, .. } = *activity;
         let of_wallet = if card.is_none() { amount } else { 0 };
         let (credit, debit) = match kind {
             ActivityKind::Purchase if plan.is_some() => {
@@ -176,7 +192,7 @@ impl<'a> Replay<'a> {
                 (of_wallet, 0)
             }
             ActivityKind::Refund => (self.model.refund(amount, self.plans.get(&payee).copied()), 0),
-            ActivityKind::Repayment => (self.model.repay(amount), of_wallet),
+            ActivityKind::Repayment => (self.repay(activity), of_wallet),
             ActivityKind::Cancellation | ActivityKind::Conversion | ActivityKind::Correction => {
                 return;
             }
