@@ -84,10 +84,9 @@ impl Transactions for Api {
         let (grant, caller) = self.authorize_read(&call)?;
         let id = convert::transaction_id(&call.get_ref().name).map_err(refused)?;
         self.reads.require(Feature::Transactions, caller.deadline).await?;
-        let mut found =
-            self.reads.transfers(grant.tenant, caller.deadline).transactions(&[id]).await?;
+        let found = self.reads.transfers(grant.tenant, caller.deadline).transaction(id).await?;
         let missing = || status::rejection(&Rejection::TransactionNotFound, false);
-        found.remove(&id).map(Response::new).ok_or_else(missing)
+        found.map(Response::new).ok_or_else(missing)
     }
 
     async fn list_transactions(

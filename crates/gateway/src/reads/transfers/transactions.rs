@@ -29,6 +29,30 @@ const REVERSALS_SHOWN: u16 = 100;
 const PENDING_PAUSE: Duration = Duration::from_millis(25);
 
 impl TransferReader<'_> {
+    /// Like [`Self::transactions`], in one round trip between zones.
+    ///
+    /// The legs tell which shard has the reversals. A posted transaction's record is final, so it needs no confirmed read.
+    pub(crate) async fn transaction(
+        self,
+        id: TransferId,
+    ) -> Result<Option<v1::Transaction>, Status> {
+        let scan = ChildScan::new(Parent::transaction(id), Direction::NewestFirst, 1);
+        let peeked = self.reads.peek_child(id.shard, scan, self.deadline).await;
+        let record = peeked.and_then(|it| TransactionRecord::read(&it.value));
+        let is_posted = |it: &TransactionRecord| {
+            it.tenant == self.tenant && it.state == TransactionState::Posted
+        };
+        let Some(record) = record.filter(is_posted) else {
+            return Ok(self.transactions(&[id]).await?.remove(&id));
+        };
+        let (mut reversals, mut annotations) =
+            try_join(self.reversals(vec![(id, record.legs.clone())]), self.annotations(&[id]))
+                .await?;
+        let reversals = reversals.remove(&id).unwrap_or_default();
+        let annotation = annotations.remove(&id).unwrap_or_default();
+        Ok(Some(convert::transaction(id, &record, &reversals, &annotation)))
+    }
+
     /// The named transactions that exist and that the tenant created.
     pub(crate) async fn transactions(
         self,

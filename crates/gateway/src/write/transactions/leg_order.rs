@@ -9,8 +9,9 @@
 //! | Yes | written to a bookmark before the request is sent. Of two callers at once, only one can write it. |
 
 use std::collections::BTreeSet;
+use std::pin::pin;
 
-use futures::future::try_join_all;
+use futures::future::{Either, select, try_join_all};
 use ledger::{AccountId, Rejection, ScopedKey, TransactionLeg};
 use tonic::Status;
 use wire::convert::{self, Intent, LegSet};
@@ -34,10 +35,7 @@ impl Resolver<'_> {
     ) -> Result<Intent, WriteError> {
         let key = intent.request.scoped_key();
         let (own, derived) = read(intent.legs().split_at_checked(listed))?;
-        let mut legs = match self.order_under_other_payer(key, own, derived.len()).await? {
-            Some(legs) => legs,
-            None => self.recorded_order(key, own).await?,
-        };
+        let mut legs = self.first_order(key, own, derived.len()).await?;
         legs.extend_from_slice(derived);
         let first = read(legs.first())?.debit;
         if first.to_u128() != key.subject {
@@ -75,6 +73,24 @@ impl Resolver<'_> {
 
     async fn payment_key(&self, key: ScopedKey) -> Result<ScopedKey, Status> {
         self.reads.payment_key(key, self.grant.sender(), self.deadline).await
+    }
+
+    /// The read and the write share a round trip. What the read finds takes precedence, also in every retry, so a bookmark with
+    /// another order does no harm.
+    async fn first_order(
+        &self,
+        key: ScopedKey,
+        listed: &[TransactionLeg],
+        derived: usize,
+    ) -> Result<Vec<TransactionLeg>, WriteError> {
+        let reading = pin!(self.order_under_other_payer(key, listed, derived));
+        match select(reading, pin!(self.recorded_order(key, listed))).await {
+            Either::Left((found, recording)) => match found? {
+                Some(legs) => Ok(legs),
+                None => recording.await,
+            },
+            Either::Right((recorded, reading)) => reading.await?.map_or(recorded, Ok),
+        }
     }
 
     /// Finds a transaction that has no bookmark, because a gateway of release 0.3.0 sent it.
