@@ -26,6 +26,9 @@ topology: |
   shards = 16
   # Read only at the first start. Later, use `paycore cluster scale`.
   groups = 1
+  # For three data centres, set these two, and give the nodes their zones.
+  # replicas = 5
+  # leader_zones = ["east", "west"]
 
   [tls]
   ca = "/run/paycore/tls/ca.pem"
@@ -42,7 +45,10 @@ topology: |
   # Add a section for each bank. The files of the Secret paycore-banks are in /run/paycore/banks.
 
 gateways:
+  # In each of `zones`, if that is set.
   replicas: 2
+  # Zones of the nodes, such as [east, west]. Each gets gateways of its own, which send stale reads to the nodes there.
+  zones: []
   # Such as [--public-url, "https://pay.example.com"].
   flags: []
 

@@ -210,6 +210,15 @@ groups:
         annotations:
           summary: "group {{ $labels.group }} changes its leader frequently"
           action: "Look for lost packets, slow syncs, and processes that are paused."
+      - alert: PaycoreLeaderAway
+        expr: >-
+          max by (job, group) (paycore:shard_group:info and on (job, instance, shard) paycore_raft_leader == 1
+          and on (job, instance) paycore_leader_zone_rank > 0)
+        for: 5m
+        labels: {severity: warning, shard: "{{ $labels.group }}"}
+        annotations:
+          summary: "group {{ $labels.group }} is led from outside the first of its leader zones"
+          action: "Its calls cross zones, and take longer. `paycore cluster status` says why the leader is away."
       - alert: PaycoreSlowSync
         expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(paycore_fsync_duration_seconds_bucket[5m]))) > 0.1
         for: 10m

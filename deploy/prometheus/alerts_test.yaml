@@ -97,6 +97,25 @@ tests:
           - {labels: '{alertname="PaycoreReplicaBehind"}', value: 1}
           - {labels: '{alertname="PaycoreReplicasDiverged"}', value: 1}
 
+  - name: a leader that stays outside the first leader zone fires, and a follower there does not
+    interval: 1m
+    input_series:
+      - {series: 'paycore_shard_group_info{job="paycore",instance="n1",shard="0",group="0"}', values: '1x20'}
+      - {series: 'paycore_shard_group_info{job="paycore",instance="n3",shard="0",group="0"}', values: '1x20'}
+      - {series: 'paycore_leader_zone_rank{job="paycore",instance="n1"}', values: '0x20'}
+      - {series: 'paycore_leader_zone_rank{job="paycore",instance="n3"}', values: '1x20'}
+      - {series: 'paycore_raft_leader{job="paycore",instance="n1",shard="0"}', values: '1x9 0x10'}
+      - {series: 'paycore_raft_leader{job="paycore",instance="n3",shard="0"}', values: '0x9 1x10'}
+    alert_rule_test:
+      - {eval_time: 14m, alertname: PaycoreLeaderAway, exp_alerts: []}
+      - eval_time: 16m
+        alertname: PaycoreLeaderAway
+        exp_alerts:
+          - exp_labels: {severity: warning, job: paycore, group: "0", shard: "0"}
+            exp_annotations:
+              summary: "group 0 is led from outside the first of its leader zones"
+              action: "Its calls cross zones, and take longer. `paycore cluster status` says why the leader is away."
+
   - name: a leader without a majority does not count
     interval: 1m
     input_series:

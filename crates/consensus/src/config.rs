@@ -37,8 +37,11 @@ pub struct NodeConfig {
     pub voters_min: usize,
     /// The zone of each node that has one.
     pub zones: BTreeMap<u64, String>,
+    /// The zones that should lead, the best first. A node's *rank* is the place of its zone here, and all other nodes
+    /// share the last rank.
+    pub leader_zones: Vec<String>,
     /// How long a group and its nodes must be stable before its leadership moves to a less busy
-    /// node. `None` disables that.
+    /// node, and a node before it gets a leadership for its rank. `None` disables both.
     pub spread_leaders_after: Option<Duration>,
     /// The node joins an existing cluster. It creates no group, and has no replica until a leader
     /// sends it one.
@@ -83,6 +86,7 @@ impl NodeConfig {
             replicas: REPLICAS,
             voters_min: 1,
             zones: BTreeMap::new(),
+            leader_zones: Vec::new(),
             spread_leaders_after: None,
             joins: false,
             test_clock: None,
@@ -108,6 +112,11 @@ impl NodeConfig {
         self.checkpoint.history_bytes_max = bytes / 2;
         [self.cache_bytes, self.log.cache_bytes, self.log_queue_bytes] = [bytes / 12; 3];
     }
+}
+
+/// The [rank](NodeConfig::leader_zones) of a node in this zone.
+pub(crate) fn rank(leader_zones: &[String], zone: Option<&String>) -> usize {
+    leader_zones.iter().position(|it| Some(it) == zone).unwrap_or(leader_zones.len())
 }
 
 /// Where old history goes, and when.

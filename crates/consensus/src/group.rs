@@ -3,7 +3,7 @@
 //! | Files | Job |
 //! | --- | --- |
 //! | `propose`, `machine`, `apply` | A batch's path into the log, and from there into the ledgers |
-//! | `reads`, `leadership`, `status`, `events` | Linearizable reads, leadership, status, and what is logged of them |
+//! | `reads`, `freshness`, `leadership`, `status`, `events` | Linearizable and stale reads, leadership, status, and what is logged of them |
 //! | `checkpoint`, `keeper`, `memory`, `merger`, `open` | Writing the shards to disk, and loading them |
 //! | `snapshot`, `rebuild` | Sending a checkpoint to a replica that lags or has lost its own |
 //! | `seal` | The entry that ends a group |
@@ -15,6 +15,7 @@ pub(crate) mod checkpoint;
 pub(crate) mod committed;
 pub(crate) mod digest;
 mod events;
+pub(crate) mod freshness;
 pub(crate) mod indexer;
 pub(crate) mod keeper;
 pub(crate) mod leadership;
@@ -71,6 +72,7 @@ pub struct Group {
     pub(crate) is_ending: AtomicBool,
     /// The time since the last message from a leader.
     pub(crate) leaderless: Silence,
+    pub(crate) freshness: freshness::Freshness,
     /// This node cannot reach a majority of the voters.
     pub(crate) is_cut_off: AtomicBool,
     /// The leader that a gateway has just reported as unreachable, or 0.

@@ -16,6 +16,7 @@ mod clock_kind;
 mod data_dir;
 mod drain;
 mod hand_over;
+mod homeward;
 mod leftovers;
 mod links;
 mod open;
@@ -184,6 +185,12 @@ impl Vitals {
     #[must_use]
     pub fn has_room(&self) -> bool {
         *self.has_room.borrow()
+    }
+
+    /// A node's [rank](NodeConfig::leader_zones) as a leader. 0 is the best.
+    #[must_use]
+    pub fn leader_rank(&self, node: u64) -> usize {
+        self.responder.roster.rank(node)
     }
 
     /// A shard that is being rebuilt from a peer, and whether every other replica has lost it too.

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use ledger::GroupId;
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::config::NodeConfig;
+use crate::config::{NodeConfig, rank};
 use crate::raft::codec;
 
 /// The most nodes that releases before 0.3.0 allow.
@@ -53,7 +53,7 @@ struct Load<'a> {
 }
 
 /// Gives each replica to the least loaded node among the zones with the fewest replicas of its
-/// group.
+/// group. The leader zones get the first replica, and win every tie between zones.
 fn by_load(config: &NodeConfig) -> Placement {
     let idle =
         |node: &u64| Load { node: *node, zone: config.zones.get(node), replicas: 0, leads: 0 };
@@ -72,7 +72,8 @@ fn by_load(config: &NodeConfig) -> Placement {
             let best = free.min_by_key(|load| {
                 let in_zone =
                     chosen.iter().filter(|voter| load.zone.is_some() && voter.zone == load.zone);
-                (if leads { load.leads } else { in_zone.count() }, load.replicas)
+                let rank = rank(&config.leader_zones, load.zone);
+                (in_zone.count(), rank, if leads { load.leads } else { 0 }, load.replicas)
             });
             let Some(best) = best else { break };
             best.replicas = best.replicas.saturating_add(1);
@@ -81,8 +82,10 @@ fn by_load(config: &NodeConfig) -> Placement {
         }
         placement.insert(group, chosen.iter().map(|voter| voter.node).collect());
     }
-    let leads = |node: &u64| loads.iter().find(|load| load.node == *node).map(|load| load.leads);
-    placement.entry(meta).or_default().sort_by_key(leads);
+    placement.entry(meta).or_default().sort_by_key(|node| {
+        let load = loads.iter().find(|load| load.node == *node)?;
+        Some((rank(&config.leader_zones, load.zone), load.leads))
+    });
     placement
 }
 
@@ -137,6 +140,23 @@ mod tests {
         }
         let few = by_load(&NodeConfig { groups: Some(2), ..config(9, 3) });
         assert_eq!(Vec::from_iter(few.into_values().flatten()), Vec::from_iter(1..=9_u64));
+    }
+
+    #[test]
+    fn every_group_begins_in_the_first_leader_zone_and_has_most_replicas_in_the_first_two() {
+        for (zones, replicas, expected) in [("aabbccdd", 3, "dc"), ("aabbcccddd", 5, "dcd")] {
+            let leader_zones = vec!["d".to_owned(), "c".to_owned()];
+            let config = NodeConfig { leader_zones, ..zoned(zones, replicas, 8) };
+            for voters in by_load(&config).values() {
+                let zones = voters.iter().map(|node| config.zones[node].as_str());
+                assert_eq!(config.zones[&voters[0]], "d");
+                let mut listed: Vec<_> = zones.filter(|zone| *zone >= "c").collect();
+                let mut expected: Vec<_> = expected.split_inclusive(|_| true).collect();
+                listed.sort_unstable();
+                expected.sort_unstable();
+                assert_eq!(listed, expected, "{voters:?}");
+            }
+        }
     }
 
     #[test]

@@ -12,6 +12,7 @@ const REPLICAS_MAX: usize = 128;
 pub struct Topology {
     shards: Shards,
     replicas: Vec<BTreeMap<u64, String>>,
+    distances: BTreeMap<u64, usize>,
 }
 
 impl Topology {
@@ -19,13 +20,23 @@ impl Topology {
     #[must_use]
     pub fn everywhere(shards: Shards, nodes: &BTreeMap<u64, String>) -> Self {
         let replicas = shards.groups().map(|_| nodes.clone()).collect();
-        Self { shards, replicas }
+        Self { shards, replicas, distances: BTreeMap::new() }
     }
 
     /// A topology with a list of nodes for each shard in order, and then for the meta group.
     #[must_use]
     pub const fn placed(shards: Shards, replicas: Vec<BTreeMap<u64, String>>) -> Self {
-        Self { shards, replicas }
+        Self { shards, replicas, distances: BTreeMap::new() }
+    }
+
+    /// Makes stale reads prefer the nodes with the lowest numbers. Nodes without one come last.
+    #[must_use]
+    pub fn with_distances(self, distances: BTreeMap<u64, usize>) -> Self {
+        Self { distances, ..self }
+    }
+
+    pub(crate) const fn distances(&self) -> &BTreeMap<u64, usize> {
+        &self.distances
     }
 
     #[must_use]

@@ -1,4 +1,4 @@
-//! Reads, which go to a shard's leader, or to any replica if a stale answer is allowed.
+//! Reads, which go to a shard's leader, or to a [near replica](replicas) if a stale answer is allowed.
 //!
 //! A read changes nothing, so it is retried at the current leader until it succeeds or its deadline
 //! passes.
@@ -19,6 +19,7 @@ mod order_names;
 mod outcomes;
 mod repayment_kinds;
 mod repayments;
+mod replicas;
 mod scores;
 mod splits;
 mod statements;
@@ -35,7 +36,7 @@ use ledger::{
     Feature, Hold, HoldId, LimitedAccount, Order, OrderId, Rejection, Slot, TenantId, Time,
 };
 use products::customer::{Body, Card, CardId};
-use runtime::{Instant, random_between, sleep, timeout, timeout_at};
+use runtime::{Instant, sleep, timeout, timeout_at};
 use tonic::{Code, Status};
 use wire::convert::{
     self, Annotations, Banks, EventPage, Page, PageToken, TenantContext, WantedPostings,
@@ -54,10 +55,12 @@ use wire::{EnvelopeView, Failure, status};
 use self::batcher::{Batcher, Class};
 pub(crate) use self::envelope_views::EnvelopeViews;
 pub use self::many::ReadResults;
+use self::replicas::{Health, Replicas};
 use crate::api::refused;
 use crate::cached::Cached;
+use crate::config::Topology;
 use crate::dial::Dial;
-use crate::link::{Link, Suspicion, pause, voters};
+use crate::link::{Link, Suspicion, pause};
 use crate::pair_tags::PairTags;
 use crate::write::Router;
 
@@ -89,8 +92,7 @@ impl ReadOptions {
 pub struct Reads {
     router: Arc<Router>,
     nodes: Arc<dyn Dial>,
-    /// The configured nodes of each shard, in shard order.
-    replicas: Vec<Vec<u64>>,
+    replicas: Arc<Replicas>,
     /// The gateway's copy of the directory.
     known: Cached<Arc<Directory>>,
     envelope_views: Arc<EnvelopeViews>,
@@ -110,12 +112,13 @@ impl Reads {
     pub(crate) fn new(
         router: Arc<Router>,
         nodes: Arc<dyn Dial>,
-        replicas: Vec<Vec<u64>>,
+        topology: &Topology,
         known: Cached<Arc<Directory>>,
         envelope_views: Arc<EnvelopeViews>,
         pair_tags: PairTags,
     ) -> Self {
         let batcher = Batcher::new(Arc::clone(&nodes));
+        let replicas = Replicas::new(Arc::clone(&nodes), topology, known.clone());
         Self { router, nodes, replicas, known, envelope_views, batcher, pair_tags }
     }
 
@@ -613,13 +616,6 @@ impl Reads {
         Arc::clone(self.router.link(slot))
     }
 
-    /// The nodes that have a replica of a shard: as its leader reported, or as configured.
-    fn replicas(&self, shard: u16) -> Vec<u64> {
-        let reported = voters(&self.known.get(), shard);
-        let configured = || self.replicas.get(usize::from(shard)).cloned().unwrap_or_default();
-        reported.unwrap_or_else(configured)
-    }
-
     /// The class of a read that may travel in a batch. Only accounts, envelopes and credentials are small enough.
     fn class(&self, ask: &Ask) -> Option<Class> {
         let is_small = match &ask.question {
@@ -654,14 +650,21 @@ impl Reads {
                     Some(named.node_id)
                 }
                 // Replicas move: every third attempt asks any node, which names one that has the shard.
-                None if ask.stale_ok && attempt % 3 == 2 => any(&self.nodes.ids()),
+                None if ask.stale_ok && attempt % 3 == 2 && last == Failure::NoLeader => {
+                    self.replicas.choose_among(link, self.nodes.ids())
+                }
                 None if ask.stale_ok => class
+                    .filter(|_| attempt == 0)
                     .and_then(|class| self.batcher.next_node(class))
-                    .or_else(|| any(&self.replicas(link.shard()))),
+                    .or_else(|| self.replicas.choose(link)),
                 None => timeout_at(ask.deadline, link.wait_for_leader()).await.ok(),
             };
             let Some(node) = node else { continue };
-            match self.ask_node(node, class, &ask, left).await {
+            let mut answer = self.ask_node(node, class, &ask, left).await;
+            if ask.stale_ok {
+                answer = self.judge_replica(node, &ask, answer);
+            }
+            match answer {
                 Ok(reply) => return Ok(reply),
                 Err(Miss::Final(status)) => return Err(*status),
                 Err(Miss::Failed(failure)) => last = failure,
@@ -679,6 +682,32 @@ impl Reads {
             return Err(status::failure_because(last, status::ARCHIVE_SLOW));
         }
         Err(status::failure(last, None))
+    }
+
+    /// Notes what a stale read has shown of its replica. An old answer is dropped if there is time to ask a better one.
+    fn judge_replica(
+        &self,
+        node: u64,
+        ask: &Ask,
+        answer: Result<ReadReply, Miss>,
+    ) -> Result<ReadReply, Miss> {
+        let left = || ask.deadline.saturating_duration_since(Instant::now());
+        let health = match &answer {
+            Ok(reply) => Health::of(reply),
+            // A caller's short deadline says nothing about the replica.
+            Err(Miss::Final(_) | Miss::ArchiveSlow | Miss::Failed(Failure::DeadlinePassed)) => {
+                return answer;
+            }
+            Err(Miss::Failed(_) | Miss::NotLeader(_)) => Health::Silent,
+        };
+        self.replicas.note(&ask.link, node, health);
+        if health == Health::Behind
+            && left() > replicas::DETOUR_MAX
+            && self.replicas.has_better(&ask.link, node)
+        {
+            return Err(Miss::Failed(Failure::DeadlinePassed));
+        }
+        answer
     }
 
     async fn ask_node(
@@ -699,11 +728,15 @@ impl Reads {
             Some(class) => self.batcher.ask(class, node, request).boxed(),
             None => self.nodes.ask(node, request),
         };
-        let answered = timeout(patience, reply).await;
+        let answered = if ask.stale_ok {
+            self.replicas.wait(&ask.link, node, patience, reply).await
+        } else {
+            timeout(patience, reply).await.ok()
+        };
         let status = match answered {
-            Ok(Ok(reply)) => return Ok(reply),
-            Ok(Err(status)) => status,
-            Err(_) => return Err(Miss::Failed(Failure::DeadlinePassed)),
+            Some(Ok(reply)) => return Ok(reply),
+            Some(Err(status)) => status,
+            None => return Err(Miss::Failed(Failure::DeadlinePassed)),
         };
         let said = DecodedStatus::read(&status);
         match said.failure() {
@@ -752,13 +785,6 @@ enum Miss {
 pub(crate) fn needs_archive(status: &Status) -> bool {
     status.message().ends_with(status::ARCHIVE_SLOW)
         || DecodedStatus::read(status).failure() == Some(Failure::ArchiveUnavailable)
-}
-
-/// A random replica. The draw comes from the runtime, so that a simulator seed repeats it.
-fn any(replicas: &[u64]) -> Option<u64> {
-    let last = Duration::from_nanos(replicas.len().checked_sub(1)? as u64);
-    let drawn = random_between(Duration::ZERO..=last).as_nanos();
-    replicas.get(usize::try_from(drawn).ok()?).copied()
 }
 
 fn show(

@@ -181,13 +181,11 @@ impl Setup {
         let router = Router::new(shards, links.clone(), meta, budget, shared.ended);
         let router = Arc::new(router.watched(Arc::clone(&meter), options.sampling));
 
-        let replicas = topology.replicas().iter();
-        let replicas = replicas.map(|nodes| nodes.keys().copied().collect()).collect();
         let directory = Cached::new(directory);
         let reads = Reads::new(
             Arc::clone(&router),
             Arc::clone(dial),
-            replicas,
+            &topology,
             directory.clone(),
             shared.views,
             PairTags(options.passwords.as_ref().map(|it| it.secrets().clone())),

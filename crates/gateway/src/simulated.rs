@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use access::{MacKey, Token};
 use futures::stream::BoxStream;
 use futures::{FutureExt, Stream, StreamExt};
-use ledger::{AccountId, Request, TenantId, Time};
+use ledger::{AccountId, Request, Signature, Signed, TenantId, Time};
 use prost::Message;
 use runtime::Instant;
 use tokio::sync::watch;
@@ -15,6 +15,7 @@ use wire::Reply;
 use wire::proto::v1::{SessionRequest, SessionResponse};
 
 use crate::api::Api;
+use crate::auth::SignedCall;
 use crate::dial::Dial;
 use crate::meter::Vitals;
 use crate::services::payments::PaymentCodes;
@@ -99,6 +100,12 @@ impl Edge {
 #[must_use]
 pub fn payment_code(secret: &MacKey, payer: AccountId, until: Time) -> String {
     PaymentCodes(&secret.clone().into()).write(TenantId::default(), payer, until, "")
+}
+
+/// The extension that a listener gives a call once it has verified its device signature.
+#[must_use]
+pub fn signed_call(signed: Signed) -> SignedCall {
+    SignedCall(Arc::new(Signature::Verified(signed)))
 }
 
 /// Whether a gateway admits a session. Its wall clock and its rate limits are not simulated, so the caller gives the time.

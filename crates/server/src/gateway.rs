@@ -42,6 +42,9 @@ pub struct Args {
     /// HTTP/JSON listen address, as HOST:PORT [default: from the topology]
     #[arg(long, value_name = "ADDRESS")]
     http: Option<String>,
+    /// Zone that this gateway runs in; stale reads go to the nodes there [default: from the topology]
+    #[arg(long, value_name = "ZONE")]
+    zone: Option<String>,
     /// API key file written by `paycore keys new --file`; callers without a valid key are rejected
     #[arg(long, value_name = "FILE")]
     keys: Option<PathBuf>,
@@ -136,7 +139,11 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let files = files.map(|files| files.with_public(&topology.tls, &process));
     let http = args.http.clone().or_else(|| spec.and_then(|spec| spec.http.clone()));
     let admin = args.admin.clone().or_else(|| spec.and_then(|spec| spec.admin.clone()));
-    let (listeners, trace) = (GatewaySpec { grpc, http, admin }, settings.trace.clone());
+    if let Some(why) = args.zone.as_deref().and_then(|zone| topology.unknown_zone(zone)) {
+        return Err(Failure::usage(format!("--zone is {why}")));
+    }
+    let zone = args.zone.clone().or_else(|| spec.and_then(|spec| spec.zone.clone()));
+    let (listeners, trace) = (GatewaySpec { grpc, http, admin, zone }, settings.trace.clone());
     let sockets = Sockets::default();
     let allowed_hosts = args.allowed_hosts.clone();
     let plan = Plan {
@@ -206,6 +213,7 @@ async fn serve_until(
     let web = listeners.http.as_ref().map(|address| listen(&sockets, address)).transpose()?;
     let metrics = Metrics::new(&[("cluster", topology.name.clone()), ("role", "gateway".into())])?;
     let places = gateway::Topology::everywhere(topology.shards(), &topology.peers());
+    let places = places.with_distances(topology.distances(listeners.zone.as_deref()));
     let keys = match authentication {
         Authentication::Keys(file) => Some(crate::keys::follow(&file)?),
         Authentication::ThisMachine => {
@@ -238,7 +246,8 @@ async fn serve_until(
     let gateway = faults.into_iter().fold(gateway, Gateway::with_faults);
     let ports = Ports { admin: listeners.admin, trace, sockets };
     let _admin = Admin::open(&ports, metrics, probe(&gateway, certificates), supervisor.share())?;
-    tracing::info!(grpc = listeners.grpc, http = listeners.http, tls, threads, "opened");
+    let zone = listeners.zone;
+    tracing::info!(grpc = listeners.grpc, http = listeners.http, zone, tls, threads, "opened");
     supervisor.ready();
     let shutdown = async {
         if let Err(why) = asked.await {

@@ -171,6 +171,7 @@ fn read_node(vitals: &Vitals, readings: &mut Vec<Reading>) {
         Reading::new(series::LOG_FRAMES, float(frames)),
         Reading::new(series::LOG_BYTES, float(bytes)),
         Reading::new(series::ERASURE_PENDING, vitals.erasure_pending().as_secs_f64()),
+        Reading::new(series::LEADER_RANK, float(vitals.leader_rank(vitals.id()) as u64)),
         Reading::new(series::ROOM, flag(vitals.has_room())),
         Reading::new(series::CLOCK_OFF, std::time::Duration::from_millis(by_ms).as_secs_f64()),
     ]);

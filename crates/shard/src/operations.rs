@@ -594,6 +594,7 @@ fn node_status(overview: Overview) -> NodeStatus {
         address: overview.address.unwrap_or_default(),
         disk: overview.disk.to_vec().into(),
         zone: overview.zone.unwrap_or_default(),
+        leader_zones: overview.leader_zones,
         is_drained: overview.is_drained,
         is_restarting: overview.is_restarting,
         clock_ms: overview.clock_ms,

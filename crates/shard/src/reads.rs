@@ -109,6 +109,7 @@ async fn read(
         time_ms: time.0,
         level_2_since_ms: raised.map(|at| at.0),
         level,
+        is_behind: replica.group().is_behind(),
         answer,
         annotations: Annotations(annotations).encode(),
     })

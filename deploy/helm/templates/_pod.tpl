@@ -17,7 +17,7 @@ paycore-node-{{ int (last .).id }}-0.paycore-node.{{ include "paycore.serviceDom
 paycore-gateway.{{ include "paycore.serviceDomain" . }}
 {{- end }}
 
-{{/* What every pod has. Takes the root context, the pod's section of `pods`, and for a node its zone. */}}
+{{/* What every pod has. Takes the root context, the pod's section of `pods`, and its zone, if it has one. */}}
 {{- define "paycore.pod" -}}
 {{- $pods := (first .).Values.pods | default dict }}
 {{- $settings := deepCopy ($pods.all | default dict) }}

@@ -21,23 +21,33 @@ spec:
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels: {{ include "paycore.labels" "gateway" }}
+{{- $nodeZones := list }}
+{{- range .Values.nodes }}{{ $nodeZones = append $nodeZones .zone }}{{ end }}
+{{- /* A pod cannot see its worker's zone, so each zone has a Deployment of its own. */}}
+{{- range $zone := .Values.gateways.zones | default (list "") }}
+{{- if and $zone (not (has $zone $nodeZones)) }}
+{{- fail (printf "gateways.zones: no node has the zone %s; list only zones of `nodes`" $zone) }}
+{{- end }}
+{{- $labels := include "paycore.labels" "gateway" }}
+{{- with $zone }}{{ $labels = printf "%s, paycore/zone: %q}" (trimSuffix "}" $labels) . }}{{ end }}
+{{- with $ }}
 ---
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  name: paycore-gateway
+  name: paycore-gateway{{ with $zone }}-{{ lower . | replace "_" "-" }}{{ end }}
   labels: {{ include "paycore.labels" "gateway" }}
 spec:
   replicas: {{ ternary 0 .Values.gateways.replicas .Values.idle }}
   strategy:
     rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
   selector:
-    matchLabels: {{ include "paycore.labels" "gateway" }}
+    matchLabels: {{ $labels }}
   template:
     metadata:
-      labels: {{ include "paycore.labels" "gateway" }}
+      labels: {{ $labels }}
     spec:
-      {{- include "paycore.pod" (list $ "gateway") | nindent 6 }}
+      {{- include "paycore.pod" (list $ "gateway" $zone) | nindent 6 }}
       terminationGracePeriodSeconds: 40
       affinity:
         podAntiAffinity:
@@ -68,6 +78,10 @@ spec:
             - /run/paycore/keys/keys.toml
             - --admin
             - 0.0.0.0:7400
+            {{- with $zone }}
+            - --zone
+            - {{ quote . }}
+            {{- end }}
             {{- range .Values.gateways.flags }}
             - {{ quote . }}
             {{- end }}
@@ -117,3 +131,5 @@ spec:
           secret: {secretName: paycore-passwords, defaultMode: 0440}
         - name: banks
           secret: {secretName: paycore-banks, defaultMode: 0440, optional: true}
+{{- end }}
+{{- end }}

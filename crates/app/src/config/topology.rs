@@ -68,7 +68,12 @@ pub struct Topology {
     #[serde(default = "three")]
     #[schema(default = three)]
     pub replicas: usize,
-    /// Seconds that a group and its nodes must have been stable before its leader moves to a less busy node. 0 turns that off.
+    /// The zones that should lead, the best first. Each group is led from the first of them that has a steady replica. If unset,
+    /// leaders spread over all zones.
+    #[serde(default)]
+    pub leader_zones: Vec<String>,
+    /// Seconds that a group and its nodes must have been stable before its leader moves to a less busy node, and a node of
+    /// `leader_zones` before leaders return to it. 0 turns balancing off, and cannot be used with `leader_zones`.
     #[serde(default = "default_spread_delay_s")]
     #[schema(default = default_spread_delay_s)]
     spread_leaders_after_s: u32,
@@ -149,6 +154,9 @@ pub struct GatewaySpec {
     /// Address for `/livez`, `/readyz` and `/metrics`, as for a node.
     #[serde(default)]
     pub admin: Option<String>,
+    /// The zone that it runs in, which must be a node's. Stale reads go to the replicas there, and to any replica if unset.
+    #[serde(default)]
+    pub zone: Option<String>,
 }
 
 /// How nodes agree.
@@ -392,6 +400,8 @@ impl Topology {
         wrong.extend(self.test_clock.as_ref().and_then(|spec| spec.start().err()));
         wrong.extend(self.wrong_members());
         wrong.extend(self.wrong_zones());
+        wrong.extend(self.wrong_leader_zones());
+        wrong.extend(self.wrong_gateway_zones());
         wrong.extend(self.wrong_accepted_changes());
         wrong.extend(self.consensus.wrong());
         wrong.extend(self.tls.wrong());

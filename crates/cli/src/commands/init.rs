@@ -7,6 +7,7 @@ mod folder;
 mod plan;
 mod report;
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use ledger::SHARDS_MAX;
@@ -29,17 +30,23 @@ pub(super) const LOCAL: &str = "local";
 /// Writes the topology, a CA and certificates, the secrets, the operator's API key and a folder for each host, and adds a
 /// context for the CLI. It starts nothing, overwrites nothing, and prints the next commands.
 #[derive(Debug, clap::Args)]
-#[command(after_help = "Example:\n  paycore init 10.0.0.1 10.0.0.2 10.0.0.3 --name prod")]
+#[command(
+    after_help = "Examples:\n  paycore init 10.0.0.1 10.0.0.2 10.0.0.3 --name prod\n  paycore init e1=east e2=east w1=west w2=west r1=remote --replicas 5 --leader-zones east,west"
+)]
 pub struct Args {
     /// Host name or IP address of each node. Write HOST=ZONE to name its data centre or rack
     #[arg(value_name = "HOST", required_unless_present = "local", value_parser = NodeHost::parse)]
     nodes: Vec<NodeHost>,
     /// Put three nodes and a gateway on this machine's loopback, for `paycore local start`
-    #[arg(long, conflicts_with_all = ["nodes", "gateways"])]
+    #[arg(long, conflicts_with_all = ["nodes", "gateways", "leader_zones"])]
     local: bool,
-    /// Hosts of the gateways, separated by commas [default: the hosts of the first three nodes]
-    #[arg(long, value_name = "HOSTS", value_delimiter = ',', value_parser = plan::parse_host)]
-    gateways: Vec<String>,
+    /// Hosts of the gateways, separated by commas. Write HOST=ZONE, unless the host is a node's [default: the hosts of the
+    /// first three nodes, or of the first two in each leader zone]
+    #[arg(long, value_name = "HOSTS", value_delimiter = ',', value_parser = NodeHost::parse)]
+    gateways: Vec<NodeHost>,
+    /// Zones that should lead, the best first, separated by commas [default: leaders spread over all zones]
+    #[arg(long, value_name = "ZONES", value_delimiter = ',')]
+    leader_zones: Vec<String>,
     /// Name of the cluster and of its context [default: prod, or local with --local]
     #[arg(long, value_name = "NAME")]
     name: Option<String>,
@@ -94,6 +101,12 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     invocation.screen.show(&Report::new(&plan, &topology, &out, is_current))?;
     if topology.spare_nodes() == 0 {
         invocation.screen.warn(format_args!("with fewer than 3 replicas, no node may fail"));
+    }
+    let zones: BTreeSet<_> = topology.nodes.iter().map(|node| node.zone.as_ref()).collect();
+    if zones.len() == 2 && !zones.contains(&None) {
+        invocation.screen.warn(format_args!(
+            "with two zones, the loss of either stops payments; add a node in a third, and use an odd number of replicas"
+        ));
     }
     if std::env::var_os("PAYCORE_API_KEY").is_some_and(|key| !key.is_empty()) {
         invocation.screen.warn(format_args!("PAYCORE_API_KEY overrides the new key; unset it"));

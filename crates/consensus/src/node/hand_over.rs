@@ -127,9 +127,9 @@ impl Site {
             origins.into_iter().map(|origin| self.start_successor(origin, &sources)).collect();
         let successors = try_join_all(starting).await?;
         self.publish(&successors);
-        for (rank, successor) in (usize::from(group.id().first())..).zip(&successors) {
+        for (rotation, successor) in (usize::from(group.id().first())..).zip(&successors) {
             let (responder, host) = (Arc::clone(&self.responder), Arc::clone(successor));
-            let electing = async move { failover::elect_first(&responder, &host, rank).await };
+            let electing = async move { failover::elect_first(&responder, &host, rotation).await };
             // Spawned on the worker, so that the election runs after Raft's first poll has
             // published the voters.
             successor.worker.enter(|| drop(runtime::spawn(electing)));

@@ -153,7 +153,8 @@ fn roster(config: &NodeConfig, disk: DiskId, known: Known) -> Arc<Roster> {
     let roster = Roster::new(config.node_id, disk, (config.shards, config.peers.clone()), known)
         .with_test_clock(config.test_clock.is_some())
         .with_first_groups(config.groups)
-        .with_placement(fingerprint(config), config.zones.clone());
+        .with_placement(fingerprint(config), config.zones.clone())
+        .with_leader_zones(config.leader_zones.clone());
     if config.joins {
         roster.settle();
     }

@@ -14,6 +14,7 @@ pub struct Overview {
     /// Its configured peer address.
     pub address: Option<String>,
     pub zone: Option<String>,
+    pub leader_zones: Vec<String>,
     pub disk: DiskId,
     /// The node is drained, by an operator or for a restart.
     pub is_drained: bool,
@@ -61,6 +62,7 @@ impl Node {
                 node: roster.node,
                 address: roster.address(roster.node),
                 zone: roster.zone(roster.node),
+                leader_zones: site.config.leader_zones.clone(),
                 disk: roster.disk,
                 is_drained: self.is_drained(),
                 is_restarting: self.is_restarting(),

@@ -1,6 +1,6 @@
 //! Rebalances leaders after a failure, without a coordinator.
 //!
-//! A node offers the groups that it leads to their other voters. A voter
+//! A node offers the groups that it leads to their other voters of its own [rank](super::homeward). A voter
 //! [accepts](crate::peers::lead_offer) one if it would then lead no more groups than the sender.
 //! Each move makes the cluster strictly more even, so the process terminates.
 //!
@@ -26,24 +26,25 @@ use crate::runtime;
 use crate::transport::{Kind, Lane, Message};
 
 /// A node transfers at most one leadership in this time.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+pub(super) const LOOK_EVERY: Duration = Duration::from_secs(1);
 
 /// A peer that takes longer to answer is too busy to lead another group.
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// What must stay the same for a group to count as calm.
 #[derive(PartialEq, Eq)]
-struct Conditions {
-    term: u64,
+pub(super) struct Conditions {
+    pub(super) term: u64,
     membership: Option<u64>,
     /// The other voters that are reachable and may lead.
-    candidates: Vec<u64>,
+    pub(super) candidates: Vec<u64>,
 }
 
 /// Runs until the node goes down.
 pub(super) async fn run(site: Arc<Site>, delay: Duration) {
     let mut going_down = site.going_down.subscribe();
     let mut calm_at: BTreeMap<GroupId, (Conditions, runtime::Instant)> = BTreeMap::new();
+    let roster = &site.peers.roster;
     site.pause_spreading();
     while !*going_down.borrow() {
         if !site.responder.may_campaign() {
@@ -58,14 +59,17 @@ pub(super) async fn run(site: Arc<Site>, delay: Duration) {
             let at = unchanged.map_or_else(|| runtime::instant_in(delay), |(_, at)| at);
             let load_left = site.responder.load_without(group);
             if runtime::is_past(at) && load_left > 0 {
-                for node in &now.candidates {
+                let is_equal = |node: &&u64| roster.rank(**node) == roster.rank(roster.node);
+                for node in now.candidates.iter().filter(is_equal) {
                     offers.entry(*node).or_default().push(LeadOffer { group, load_left });
                 }
             }
             calm_at.insert(group, (now, at));
         }
         for (node, offers) in offers {
-            if let Some(group) = site.offer(node, offers).await {
+            if site.responder.spread_pause.is_over()
+                && let Some(group) = site.offer(node, &offers).await
+            {
                 // Reset the delay even if the move fails.
                 calm_at.remove(&group);
                 site.give_lead(group, node).await;
@@ -89,7 +93,7 @@ impl Site {
     }
 
     /// `None` unless this node leads the group and may give it away.
-    fn conditions(&self, group: &Group) -> Option<Conditions> {
+    pub(super) fn conditions(&self, group: &Group) -> Option<Conditions> {
         if !group.leadership.borrow().leads {
             return None;
         }
@@ -108,10 +112,7 @@ impl Site {
     }
 
     /// Offers groups to a node, and returns the one that it accepts.
-    async fn offer(&self, node: u64, offers: Vec<LeadOffer>) -> Option<GroupId> {
-        if !self.responder.spread_pause.is_over() {
-            return None;
-        }
+    pub(super) async fn offer(&self, node: u64, offers: &[LeadOffer]) -> Option<GroupId> {
         let question = Message::question(NO_GROUP, Kind::OfferLead, codec::encode(&offers));
         let answer = self.peers.link(node).call(Lane::Control, question, ANSWER_TIMEOUT).await;
         codec::decode::<Option<GroupId>>(&answer.ok()?).ok()?

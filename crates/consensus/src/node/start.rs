@@ -12,12 +12,13 @@ use openraft::error::{InitializeError, RaftError};
 use openraft::{Config, SnapshotPolicy};
 use tokio::sync::{Notify, watch};
 
-use super::{Node, Site, hand_over, links, spread, tenancy};
+use super::{Node, Site, hand_over, homeward, links, spread, tenancy};
 use crate::backup::await_mark;
 use crate::config::NodeConfig;
 use crate::failpoint::Operation;
 use crate::group::Group;
 use crate::group::archiver::Archiver;
+use crate::group::freshness::Freshness;
 use crate::group::indexer;
 use crate::group::keeper::Keeper;
 use crate::group::leadership::{self, Leadership};
@@ -115,6 +116,9 @@ impl Node {
             runtime::spawn(hand_over::run(Arc::clone(site)));
             if let Some(delay) = site.config.spread_leaders_after {
                 runtime::spawn(spread::run(Arc::clone(site), delay));
+                if site.peers.roster.has_leader_zones() {
+                    runtime::spawn(homeward::run(Arc::clone(site), delay));
+                }
             }
             site.begin_scrub();
             site.begin_purges();
@@ -330,6 +334,7 @@ impl Site {
         let (shown, leadership) = watch::channel(Leadership::default());
         let group = Arc::new(Group {
             reads: Reads::new(raft.clone()),
+            freshness: Freshness::new(state.is_settling()),
             raft,
             worker,
             state,

@@ -16,6 +16,7 @@ use openraft::async_runtime::WatchReceiver;
 use tokio::sync::watch;
 
 use crate::group::Group;
+use crate::peers::fitness::OUTAGE_RECENT;
 use crate::peers::responder::Responder;
 use crate::raft::{TransferRequest, Vote};
 use crate::runtime;
@@ -65,11 +66,12 @@ async fn replace(responder: &Responder, host: &Group, gone: u64) {
     campaign(responder, host, old, Some(gone), host.id().first().into()).await;
 }
 
-/// Elects the first leader of a group that has just started, without waiting for a time-out. `rank` picks the first candidate.
-pub(crate) async fn elect_first(responder: &Responder, host: &Group, rank: usize) {
+/// Elects the first leader of a group that has just started, without waiting for a time-out. `rotation` picks the first candidate
+/// among those of the best rank.
+pub(crate) async fn elect_first(responder: &Responder, host: &Group, rotation: usize) {
     let vote = vote(host);
     if vote.leader_id.term == 0 {
-        campaign(responder, host, vote, None, rank).await;
+        campaign(responder, host, vote, None, rotation).await;
     }
 }
 
@@ -80,13 +82,25 @@ pub(crate) async fn claim_lead(host: &Group) {
 }
 
 /// Campaigns in turns with the other voters, until a new leader has replaced the vote `old`.
-async fn campaign(responder: &Responder, host: &Group, old: Vote, gone: Option<u64>, rank: usize) {
+async fn campaign(
+    responder: &Responder,
+    host: &Group,
+    old: Vote,
+    gone: Option<u64>,
+    rotation: usize,
+) {
     let mut voters: Vec<u64> =
         host.raft.server_metrics().borrow_watched().membership_config.voter_ids().collect();
     voters.retain(|voter| Some(*voter) != gone);
     // Groups start with different followers, so that no node inherits them all.
-    let turns = voters.iter().cycle().skip(rank).take(TURNS_MAX);
-    let (mut seen, mut next_attempt) = (old, 0);
+    let voters = responder.roster.by_rank(voters, rotation);
+    let turns = voters.iter().cycle().take(TURNS_MAX);
+    // A node whose zone has just come back lets the others go first.
+    let is_steady = |node: &&u64| responder.peers.link(**node).steady.exceeds(OUTAGE_RECENT);
+    let others = voters.iter().filter(|node| **node != responder.roster.node);
+    let waits =
+        responder.roster.has_leader_zones() && others.filter(is_steady).count() < voters.len() / 2;
+    let (mut seen, mut next_attempt) = (old, if waits { voters.len() } else { 0 });
     for (turn, candidate) in turns.enumerate() {
         let now = vote(host);
         if now.committed && now != old {

@@ -14,8 +14,9 @@
 //! no other node can win. As soon as it leads, it brings another node's log up to date and
 //! transfers leadership to it.
 
-use std::sync::Arc;
+use std::cmp::Reverse;
 use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -37,11 +38,18 @@ const SILENCE_MIN: Duration = Duration::from_millis(1_600);
 /// this long.
 const SHUNNED_FOR: Duration = Duration::from_secs(600);
 
+/// With leader zones, the first such time. Leaders are then home within a minute of a brief fault.
+const SHUNNED_FIRST: Duration = Duration::from_secs(40);
+
+/// A node that lost touch with its peers this recently is just back from an outage. Gateways reconnect later than nodes, but
+/// sooner than this.
+pub(super) const OUTAGE_RECENT: Duration = Duration::from_secs(10);
+
 /// The most entries that a follower may lack when it is made leader. Payments wait until it has
 /// them.
 const LAG_MAX: u64 = 64;
 
-/// The time since the last message. It is counted in this node's own heartbeats, so that a local
+/// The time since an event, such as the last message. It is counted in this node's own heartbeats, so that a local
 /// pause is not included.
 #[derive(Debug, Default)]
 pub(crate) struct Silence(AtomicU32);
@@ -55,8 +63,34 @@ impl Silence {
         self.0.store(self.0.load(Ordering::Relaxed).saturating_add(1), Ordering::Relaxed);
     }
 
-    fn exceeds(&self, time: Duration) -> bool {
+    /// Whether the event was within the last two heartbeats.
+    fn is_brief(&self) -> bool {
+        self.0.load(Ordering::Relaxed) <= 2
+    }
+
+    pub(crate) fn exceeds(&self, time: Duration) -> bool {
         HEARTBEAT_EVERY.saturating_mul(self.0.load(Ordering::Relaxed)) > time.max(SILENCE_MIN)
+    }
+}
+
+/// When a node in a cluster with leader zones was last shunned, and for how long.
+#[derive(Debug, Default)]
+pub(crate) struct Shunning(Mutex<Option<(runtime::Instant, Duration)>>);
+
+impl Shunning {
+    /// How long a report keeps leaders away. Each return pauses the gateway's payments, so the time doubles while the fault lasts.
+    fn next(&self, now: runtime::Instant) -> Duration {
+        let mut last = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let length = match last.map(|(at, length)| (now.saturating_duration_since(at), length)) {
+            // The reports of one fault come for one group after another.
+            Some((passed, length)) if passed < length => return length.saturating_sub(passed),
+            Some((passed, length)) if passed < length.saturating_add(SHUNNED_FIRST) => {
+                length.saturating_mul(2).min(SHUNNED_FOR)
+            }
+            Some(_) | None => SHUNNED_FIRST,
+        };
+        *last = Some((now, length));
+        length
     }
 }
 
@@ -82,6 +116,7 @@ impl Fitness {
         for link in peers.roster.peers().into_iter().map(|peer| peers.link(peer)) {
             link.unanswered.tick();
             link.unheard.tick();
+            link.steady.tick();
         }
         let before = std::mem::replace(&mut self.synced_frames, self.log.synced_frames());
         if before == self.synced_frames && self.log.queued_bytes() > 0 {
@@ -97,12 +132,13 @@ impl Fitness {
 
     async fn judge(&self, group: &Group) {
         let Self { responder, patience, .. } = self;
-        let (term, leads, is_unmade, voters) = {
+        let (term, leads, is_unmade, voters, committed) = {
             let metrics = group.raft.metrics();
             let metrics = metrics.borrow_watched();
             let voters: Vec<u64> = metrics.membership_config.voter_ids().collect();
             let leads = metrics.state == ServerState::Leader;
-            (metrics.vote.leader_id.term, leads, metrics.last_applied.is_none(), voters)
+            let committed = metrics.cluster_committed.map(|at| at.index);
+            (metrics.vote.leader_id.term, leads, metrics.last_applied.is_none(), voters, committed)
         };
         let is_out_of_touch = |voter: &&u64| {
             let link = responder.peers.link(**voter);
@@ -118,6 +154,8 @@ impl Fitness {
         } else {
             group.leaderless.tick();
         }
+        let is_current = group.leaderless.is_brief() && !is_cut_off;
+        group.freshness.update(committed.filter(|_| is_current), group.state.applied_index());
         // The other voters have had one and a half election timeouts.
         let is_last_resort = group.leaderless.exceeds(patience.mul_f32(1.5));
         // Only a clock that is known to be wrong ends a leadership. A node without clock samples
@@ -164,7 +202,8 @@ impl Fitness {
                 && link.may_lead()
                 && link.is_up(Lane::Control)
         });
-        followers.max_by_key(|(_, matched)| **matched).map(|(node, _)| *node)
+        let rank = |node: u64| Reverse(self.responder.roster.rank(node));
+        followers.max_by_key(|(node, matched)| (**matched, rank(**node))).map(|(node, _)| *node)
     }
 
     fn ask_for_lead(&self, group: &Group, unreachable: u64) {
@@ -197,7 +236,15 @@ impl Responder {
                 to,
                 "a gateway cannot reach this node: handing over"
             );
-            self.spread_pause.prolong(SHUNNED_FOR);
+            // An outage of the whole zone must not keep the leaders away for long.
+            let pause = if !self.roster.has_leader_zones() {
+                SHUNNED_FOR
+            } else if self.peers.link(to).steady.exceeds(OUTAGE_RECENT) {
+                self.shunning.next(runtime::Instant::now())
+            } else {
+                OUTAGE_RECENT
+            };
+            self.spread_pause.prolong(pause);
             group.transfer_leadership(to).await;
         }
     }
@@ -212,5 +259,17 @@ impl Group {
     /// requests leadership from it.
     pub fn report_unreachable(&self, leader: u64) {
         self.unreachable_leader.fetch_max(leader, Ordering::Relaxed);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_node_is_shunned_longer_while_a_gateway_keeps_missing_it() {
+        let (shunning, start) = (Shunning::default(), runtime::Instant::now());
+        let at = |s| shunning.next(start.checked_add(Duration::from_secs(s)).unwrap()).as_secs();
+        assert_eq!([0, 1, 45, 130, 295, 620, 2_000].map(at), [40, 39, 80, 160, 320, 600, 40]);
     }
 }

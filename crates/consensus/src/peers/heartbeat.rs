@@ -48,6 +48,7 @@ pub(crate) async fn send(
         let (sent, nodes_known) = (responder.clock.reading(), responder.roster.node_count());
         if !link.is_up(Lane::Control) {
             nodes_told = 0;
+            link.steady.end();
             pause(&mut stop, HEARTBEAT_EVERY).await;
             continue;
         }
@@ -55,7 +56,8 @@ pub(crate) async fn send(
         let question = Message::question(NO_GROUP, Kind::NodeHeartbeat, codec::encode(&beat));
         let answer = link.call(Lane::Control, question, ANSWER_TIMEOUT).await;
         nodes_told = if answer.is_ok() { nodes_known } else { 0 };
-        let is_slow = answer.is_ok() && !link.is_near();
+        let is_answered = answer.is_ok();
+        let is_slow = is_answered && !link.is_near();
         match answer.map(|answer| codec::decode::<HeartbeatAnswer>(&answer)) {
             Ok(Ok(answer)) => {
                 responder.clock.heard(link.peer, answer.wall_ms, sent);
@@ -67,6 +69,9 @@ pub(crate) async fn send(
                 tracing::error!(peer = link.peer, %error, "cannot decode a peer's reply");
             }
             Err(error) => tracing::trace!(peer = link.peer, %error, "no reply to a heartbeat"),
+        }
+        if !is_answered || !link.may_lead() {
+            link.steady.end();
         }
         pause(&mut stop, if is_slow { FAR_HEARTBEAT_EVERY } else { HEARTBEAT_EVERY }).await;
     }

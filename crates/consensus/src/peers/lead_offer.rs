@@ -26,6 +26,17 @@ pub(crate) struct LeadOffer {
     pub(crate) load_left: usize,
 }
 
+impl LeadOffer {
+    /// An offer to a node of a better rank, whose load does not matter.
+    pub(crate) const fn homeward(group: GroupId) -> Self {
+        Self { group, load_left: usize::MAX }
+    }
+
+    const fn is_homeward(&self) -> bool {
+        self.load_left == usize::MAX
+    }
+}
+
 /// The time until which this node neither offers nor accepts a leadership.
 #[derive(Debug, Default)]
 pub(crate) struct SpreadPause(Mutex<Option<runtime::Instant>>);
@@ -69,8 +80,9 @@ impl Responder {
     }
 
     /// The offered group that this node is willing to lead, if there is one.
-    pub(crate) fn accept_lead(&self, offers: &[LeadOffer]) -> Option<GroupId> {
-        if !self.spread_pause.is_over() {
+    pub(crate) fn accept_lead(&self, from: u64, offers: &[LeadOffer]) -> Option<GroupId> {
+        let roster = &self.roster;
+        if !self.spread_pause.is_over() || roster.rank(roster.node) > roster.rank(from) {
             return None;
         }
         let offer = offers.iter().find(|offer| {
@@ -79,7 +91,9 @@ impl Responder {
                     .host(offer.group)
                     .is_some_and(|host| self.is_fit_for(&host) && is_ready_to_lead(&host))
         })?;
-        self.spread_pause.extend(ARRIVAL);
+        if !offer.is_homeward() {
+            self.spread_pause.extend(ARRIVAL);
+        }
         Some(offer.group)
     }
 }

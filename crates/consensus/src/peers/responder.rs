@@ -20,6 +20,7 @@ use crate::group::snapshot::InstallRequest;
 use crate::group::state::GroupState;
 use crate::group::{Group, digest};
 use crate::peers::detour;
+use crate::peers::fitness::Shunning;
 use crate::peers::lead_offer::{LeadOffer, SpreadPause};
 use crate::peers::messages::{
     Acked, AppendAnswer, AppendRequest, Foreign, HeartbeatAnswer, NodeHeartbeat, Recalled, Wanting,
@@ -72,6 +73,7 @@ pub(crate) struct Responder {
     established: RwLock<BTreeSet<GroupId>>,
     calls: mpsc::Sender<Call>,
     pub(crate) spread_pause: SpreadPause,
+    pub(crate) shunning: Shunning,
     /// The node is drained, by an operator or for a restart.
     pub(crate) is_drained: watch::Sender<bool>,
     pub(crate) is_restarting: watch::Sender<bool>,
@@ -109,6 +111,7 @@ impl Responder {
             handler: shard_lane::Slot::new(),
             calls,
             spread_pause: SpreadPause::default(),
+            shunning: Shunning::default(),
             is_drained: watch::Sender::new(false),
             is_restarting: watch::Sender::new(false),
             is_stalled: AtomicBool::new(false),
@@ -217,7 +220,7 @@ impl Responder {
                 rebuild.answer(asker.node, kind, &head, bodies.first()).await
             }
             Kind::OfferLead => {
-                Ok(codec::encode(&self.accept_lead(&read::<Vec<LeadOffer>>(&head)?)))
+                Ok(codec::encode(&self.accept_lead(asker.node, &read::<Vec<LeadOffer>>(&head)?)))
             }
             Kind::PinLead => {
                 self.running(group)?.set_pinned(true);

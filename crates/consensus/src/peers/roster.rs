@@ -105,6 +105,7 @@ pub(crate) struct Roster {
     first_placement: u64,
     /// Each node's zone: from the local configuration, until the node reports its own.
     zones: RwLock<BTreeMap<u64, String>>,
+    leader_zones: Vec<String>,
     configured: BTreeMap<u64, String>,
     /// Addresses given by an operator, for nodes that are in no membership yet.
     introduced: RwLock<BTreeMap<u64, String>>,
@@ -134,6 +135,7 @@ impl Roster {
             first_groups: 0,
             first_placement: 0,
             zones: RwLock::default(),
+            leader_zones: Vec::new(),
             configured,
             introduced,
             edited: RwLock::default(),
@@ -160,6 +162,29 @@ impl Roster {
 
     pub(crate) fn zone(&self, node: u64) -> Option<String> {
         self.zones.read().unwrap_or_else(PoisonError::into_inner).get(&node).cloned()
+    }
+
+    pub(crate) fn with_leader_zones(self, leader_zones: Vec<String>) -> Self {
+        Self { leader_zones, ..self }
+    }
+
+    pub(crate) fn has_leader_zones(&self) -> bool {
+        !self.leader_zones.is_empty()
+    }
+
+    /// A node's [rank](crate::NodeConfig::leader_zones) as a leader. 0 is the best.
+    pub(crate) fn rank(&self, node: u64) -> usize {
+        let zones = self.zones.read().unwrap_or_else(PoisonError::into_inner);
+        crate::config::rank(&self.leader_zones, zones.get(&node))
+    }
+
+    /// Sorts nodes by rank. `turn` picks the first among those of one rank, so that they share the groups.
+    pub(crate) fn by_rank(&self, mut nodes: Vec<u64>, turn: usize) -> Vec<u64> {
+        nodes.sort_by_cached_key(|node| self.rank(*node));
+        for equals in nodes.chunk_by_mut(|one, next| self.rank(*one) == self.rank(*next)) {
+            equals.rotate_left(turn.checked_rem(equals.len()).unwrap_or(0));
+        }
+        nodes
     }
 
     pub(crate) fn is_meta(&self, group: GroupId) -> bool {

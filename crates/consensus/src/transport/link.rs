@@ -57,6 +57,8 @@ pub(crate) struct Link {
     pub(crate) unanswered: Silence,
     /// The time since the peer's last heartbeat.
     pub(crate) unheard: Silence,
+    /// The time since the peer last missed a heartbeat, or was unfit to lead.
+    pub(crate) steady: Silence,
     /// Picks the neighbour for the next [detour](crate::peers::detour) to the peer.
     failed_detours: AtomicUsize,
 }
@@ -150,6 +152,7 @@ impl Link {
             is_near: watch::Sender::new(true),
             unanswered: Silence::default(),
             unheard: Silence::default(),
+            steady: Silence::default(),
             failed_detours: AtomicUsize::new(0),
         }
     }

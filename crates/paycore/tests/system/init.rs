@@ -83,6 +83,21 @@ fn each_host_gets_only_its_own_secrets() {
 }
 
 #[test]
+fn three_centres_get_the_shipped_layout() {
+    let shell = Shell::new();
+    let hosts = "e1=east e2=east w1=west w2=west r1=remote";
+    succeeds(&shell, &format!("init {hosts} --replicas 5 --leader-zones east,west"));
+    let layout = |file: &std::path::Path| {
+        let text = fs::read_to_string(file).unwrap();
+        let keys = ["[[", "zone =", "leader_zones =", "replicas ="];
+        let lines = text.lines().filter(|line| keys.iter().any(|key| line.starts_with(key)));
+        lines.collect::<Vec<_>>().join("\n")
+    };
+    let shipped = concat!(env!("CARGO_MANIFEST_DIR"), "/../../cluster-config/three-centres.toml");
+    assert_eq!(layout(&shell.path("prod/cluster.toml")), layout(shipped.as_ref()));
+}
+
+#[test]
 fn a_refused_init_changes_nothing() {
     let shell = Shell::new();
     succeeds(&shell, "init --local");
@@ -102,6 +117,8 @@ fn a_refused_init_changes_nothing() {
         ("10.0.0.256", (64, "host name")),
         ("0.0.0.0", (64, "other hosts dial")),
         ("a.test=x b.test=x c.test=y", (64, "too few zones")),
+        ("a=x b=y c=z --leader-zones w", (64, "no node's zone; use one of x, y, z")),
+        ("a=x b=y c=z --gateways g=w", (64, "gateway 1's `zone` is \"w\"")),
     ] {
         fails(&shell, &format!("init {words}"), expected);
         assert!(files(&shell.path("")) == before, "{words}");

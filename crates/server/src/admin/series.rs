@@ -21,6 +21,7 @@ series! {
     TERM = "paycore_raft_term", "The shard's current term, as this replica knows it.";
     LEADER = "paycore_raft_leader", "1 on the node that leads the shard and may write, 0 elsewhere.";
     LEADER_KNOWN = "paycore_raft_leader_known", "1 while this replica is in contact with its shard's leader and a majority of its voters.";
+    LEADER_RANK = "paycore_leader_zone_rank", "The place of the node's zone in `leader_zones`, from 0; their number if it is not listed.";
     COMMIT_INDEX = "paycore_raft_commit_index", "The last entry that this replica knows to be committed.";
     APPLIED_INDEX = "paycore_raft_applied_index", "The last entry that this replica's ledger has applied.";
     LAG = "paycore_raft_replication_lag", "On the shard's leader: entries that the peer is not known to have; 0 elsewhere.";

@@ -57,6 +57,7 @@ impl Plan {
         config.replicas = self.topology.replication();
         config.voters_min = self.topology.replicas;
         config.zones = self.topology.zones();
+        config.leader_zones.clone_from(&self.topology.leader_zones);
         config.spread_leaders_after = self.topology.spread_leaders_after();
         config.joins = self.joins;
         config.test_clock = self.topology.test_clock_start();

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use consensus::{Group, Node, ReplicaStatus};
+use consensus::{Group, Node, ReplicaStatus, Vitals};
 use shard::{Drain, Shards};
 
 /// The total time that a stopping node waits for its leadership transfers.
@@ -20,7 +20,7 @@ pub(super) async fn step_down(node: &Node, handles: &Shards) {
     }
     let handing_over = async {
         for group in node.groups() {
-            transfer_lead(&group).await;
+            transfer_lead(&group, &node.vitals()).await;
         }
     };
     if tokio::time::timeout(HAND_OVER_MAX, handing_over).await.is_err() {
@@ -29,14 +29,14 @@ pub(super) async fn step_down(node: &Node, handles: &Shards) {
 }
 
 /// Offers leadership to each peer in turn, the most up-to-date first, until one takes it.
-async fn transfer_lead(group: &Group) {
+async fn transfer_lead(group: &Group, vitals: &Vitals) {
     let mut leadership = group.leadership();
     if !leadership.borrow().leads {
         return;
     }
     let ReplicaStatus { voters, mut matched, .. } = group.status();
     matched.retain(|(node, matched)| matched.is_some() && voters.contains(node));
-    matched.sort_by_key(|(_, matched)| std::cmp::Reverse(*matched));
+    matched.sort_by_key(|(node, matched)| (std::cmp::Reverse(*matched), vitals.leader_rank(*node)));
     let own = leadership.borrow().leader;
     for (heir, _) in matched.into_iter().filter(|(node, _)| Some(*node) != own) {
         group.transfer_leadership(heir).await;

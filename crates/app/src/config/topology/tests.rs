@@ -23,7 +23,9 @@ grpc = "127.0.0.1:7100"
 
 #[test]
 fn every_shipped_topology_loads() {
-    for (name, nodes, gateways) in [("dev-1", 1, 1), ("dev-3", 3, 1), ("prod-5", 5, 3)] {
+    for (name, nodes, gateways) in
+        [("dev-1", 1, 1), ("dev-3", 3, 1), ("prod-5", 5, 3), ("three-centres", 5, 4)]
+    {
         let topology = Topology::load(&shipped(&format!("{name}.toml"))).unwrap();
         assert_eq!(topology.name, name);
         assert_eq!((topology.nodes.len(), topology.gateways.len()), (nodes, gateways), "{name}");
@@ -38,7 +40,7 @@ fn every_shipped_topology_loads() {
     let sharded = Topology::load(&shipped("prod-5-sharded.toml")).unwrap();
     assert_eq!((sharded.shards().count(), sharded.nodes.len(), sharded.spare_nodes()), (20, 5, 1));
     let shipped = std::fs::read_dir(shipped("")).unwrap().count();
-    assert_eq!(shipped, 4, "a topology that no test loads");
+    assert_eq!(shipped, 5, "a topology that no test loads");
 }
 
 #[test]
@@ -173,6 +175,31 @@ fn too_few_zones_are_refused() {
         assert!(wrong.starts_with("t.toml: too few zones (a"), "{wrong}");
     }
     assert!(with_zones(3, "ab!").unwrap_err().contains("node 3's `zone` is \"!\""));
+}
+
+#[test]
+fn leaders_and_gateways_name_zones_that_have_nodes() {
+    let text = std::fs::read_to_string(shipped("three-centres.toml")).unwrap();
+    let topology = read(&text).unwrap();
+    assert_eq!(topology.distances(Some("west")), [(1, 1), (2, 1), (3, 0), (4, 0)].into());
+    assert!(topology.distances(None).is_empty());
+    for (from, to, expected) in [
+        (
+            r#"["east", "#,
+            r#"["East", "#,
+            r#"has "East", which is no node's zone; use one of east, remote, west"#,
+        ),
+        (r#", "west"]"#, r#", "east"]"#, r#"`leader_zones` has "east" twice"#),
+        ("groups = 1", "spread_leaders_after_s = 0", "no leader would move"),
+        (
+            "4.paycore.internal:7200\"\nzone = \"w",
+            "4:1\"\nzone = \"b",
+            r#"gateway 4's `zone` is "best""#,
+        ),
+    ] {
+        let wrong = read(&text.replace(from, to)).unwrap_err();
+        assert!(wrong.contains(expected), "{wrong}");
+    }
 }
 
 #[test]

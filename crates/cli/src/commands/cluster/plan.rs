@@ -1,6 +1,7 @@
 //! Plans replica and leader moves. Plans are pure functions of a view, so an interrupted command
 //! can plan again.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
@@ -92,7 +93,9 @@ fn towards(view: &View, shard: &ShardView, add: Option<u64>, remove: Option<u64>
     if demoted.is_some() && demoted == shard.leader {
         let heirs = shard.voters.iter().filter(|node| Some(**node) != demoted);
         let heirs = heirs.filter(|node| view.may_lead(**node) && !lags(**node));
-        return match (heirs.min_by_key(|node| view.leads(**node)), promoted) {
+        let zones = Zones::of(view);
+        let heir = heirs.min_by_key(|node| (zones.rank(**node), view.leads(**node)));
+        return match (heir, promoted) {
             (Some(heir), _) => Next::Ask(Ask::Lead(*heir)),
             // Only the new replica can take over, so it must become a voter first.
             (None, Some(_)) => Next::Ask(Ask::Voters { add: promoted, remove: None }),
@@ -131,13 +134,14 @@ fn apply(voters: &mut Voters, step: Step) {
     }
 }
 
-/// Plans moves that give each group its full number of replicas, spread first over the zones and
-/// then evenly over `nodes`.
+/// Plans moves that give each group its full number of replicas, spread first over the zones, where the leader
+/// zones win every tie, and then evenly over `nodes`.
 pub(super) fn spread(view: &View, nodes: &BTreeSet<u64>) -> Vec<Step> {
     let (zones, mut voters) = (Zones::of(view), voters_after(view, &[]));
     let mut steps = Vec::new();
     while let Some(step) = completed(view, &zones, nodes, &voters)
         .or_else(|| rezoned(view, &zones, nodes, &voters))
+        .or_else(|| homed(view, &zones, nodes, &voters))
         .or_else(|| evened(view, &zones, nodes, &voters))
     {
         apply(&mut voters, step);
@@ -170,7 +174,8 @@ fn completed(
     let (shard, now) =
         voters.iter().find(|(_, now)| now.len() < view.replication.min(nodes.len()))?;
     let to = nodes.difference(now).copied().min_by_key(|to| {
-        (zones.sharing(now, *to, None), !is_learner(view, *shard, *to), load(voters, *to))
+        let zone = (zones.sharing(now, *to, None), zones.rank(*to));
+        (zone, !is_learner(view, *shard, *to), load(voters, *to))
     })?;
     Some(Step::Add { shard: *shard, to })
 }
@@ -182,14 +187,31 @@ fn rezoned(view: &View, zones: &Zones<'_>, nodes: &BTreeSet<u64>, voters: &Voter
         let inside = now.iter().copied().filter(|node| zones.get(*node) == Some(zone));
         let from = inside.max_by_key(|node| (!view.is_up(*node), load(voters, *node)))?;
         let to = nodes.difference(now).copied().min_by_key(|to| {
-            (zones.sharing(now, *to, None), !is_learner(view, *shard, *to), load(voters, *to))
+            let zone = (zones.sharing(now, *to, None), zones.rank(*to));
+            (zone, !is_learner(view, *shard, *to), load(voters, *to))
         })?;
         let helps = zones.sharing(now, to, None).saturating_add(1) < held;
         helps.then_some(Step::Move { shard: *shard, from, to })
     })
 }
 
-/// One move from a busy node to a node with at least two fewer replicas, without crowding a zone.
+/// One move to a zone that should rather lead, without crowding it.
+fn homed(view: &View, zones: &Zones<'_>, nodes: &BTreeSet<u64>, voters: &Voters) -> Option<Step> {
+    voters.iter().find_map(|(shard, now)| {
+        let moves = now.iter().flat_map(|from| nodes.difference(now).map(move |to| (*from, *to)));
+        let moves = moves.filter(|&(from, to)| {
+            zones.rank(to) < zones.rank(from)
+                && zones.sharing(now, to, Some(from)) <= zones.sharing(now, from, Some(from))
+        });
+        let (from, to) = moves.min_by_key(|&(from, to)| {
+            let ranks = (zones.rank(to), Reverse(zones.rank(from)));
+            (ranks, !is_learner(view, *shard, to), load(voters, to), Reverse(load(voters, from)))
+        })?;
+        Some(Step::Move { shard: *shard, from, to })
+    })
+}
+
+/// One move from a busy node to a node with at least two fewer replicas, without crowding a zone or leaving a leader zone.
 fn evened(view: &View, zones: &Zones<'_>, nodes: &BTreeSet<u64>, voters: &Voters) -> Option<Step> {
     let mut loads: Vec<(usize, u64)> =
         nodes.iter().map(|node| (load(voters, *node), *node)).collect();
@@ -198,6 +220,7 @@ fn evened(view: &View, zones: &Zones<'_>, nodes: &BTreeSet<u64>, voters: &Voters
         let movable = voters.iter().filter(|(_, now)| {
             now.contains(&from)
                 && !now.contains(&to)
+                && zones.rank(to) <= zones.rank(from)
                 && zones.sharing(now, to, Some(from)) <= zones.sharing(now, from, Some(from))
         });
         // Prefer a half-finished move, and then a follower over a leader.
@@ -213,7 +236,7 @@ fn evened(view: &View, zones: &Zones<'_>, nodes: &BTreeSet<u64>, voters: &Voters
     })
 }
 
-/// Spreads all leaders evenly over the nodes that may lead.
+/// Spreads all leaders evenly over the nodes that may lead, in the best leader zone that has one.
 pub(super) fn spread_leaders(view: &View) -> Vec<Step> {
     spread_leaders_of(view, |_| true)
 }
@@ -224,15 +247,17 @@ pub(super) fn spread_leaders_of(view: &View, may_move: impl Fn(u16) -> bool) -> 
     let mut leaders: BTreeMap<u16, u64> =
         view.shards.iter().filter_map(|(shard, at)| Some((*shard, at.leader?))).collect();
     let has_payments = |shard: u16| view.meta != Some(shard);
-    let mut steps = Vec::new();
+    let (zones, mut steps) = (Zones::of(view), Vec::new());
     loop {
         let gain = |shard: u16, to: u64| {
             let others =
                 leaders.iter().filter(|(other, _)| **other != shard && has_payments(**other));
             let count = |node: u64| others.clone().filter(|(_, leader)| **leader == node).count();
-            let gain = count(*leaders.get(&shard)?).checked_sub(count(to))?;
-            (gain > 0 && view.may_lead(to) && may_move(shard))
-                .then_some((has_payments(shard), gain))
+            let from = *leaders.get(&shard)?;
+            let is_better = (zones.rank(to), count(to)) < (zones.rank(from), count(from));
+            let gain = count(from).cast_signed().saturating_sub(count(to).cast_signed());
+            (is_better && view.may_lead(to) && may_move(shard))
+                .then(|| (Reverse(zones.rank(to)), has_payments(shard), gain))
         };
         let moves = view
             .shards
@@ -259,7 +284,8 @@ pub(super) fn without(view: &View, node: u64, heir: Option<u64>) -> Result<Vec<S
         } else {
             let best = others.difference(&at.voters).copied().min_by_key(|to| {
                 let sharing = zones.sharing(&at.voters, *to, Some(node));
-                (sharing, heir != Some(*to), !at.learners.contains(to), load(&voters, *to))
+                let zone = (sharing, heir != Some(*to), zones.rank(*to));
+                (zone, !at.learners.contains(to), load(&voters, *to))
             });
             Step::Move { shard: *shard, from: node, to: best.ok_or(*shard)? }
         };

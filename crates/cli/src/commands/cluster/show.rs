@@ -25,6 +25,10 @@ pub(super) struct Status {
     group_warnings: Vec<String>,
     /// The groups in which one zone holds a majority.
     zone_warnings: Vec<String>,
+    /// The zones that should lead, the best first.
+    leader_zones: Vec<String>,
+    /// The groups that are led from outside the first of them.
+    leader_warnings: Vec<String>,
     /// What to do about a jump of the clocks.
     #[serde(skip_serializing_if = "Option::is_none")]
     clock_advice: Option<String>,
@@ -121,6 +125,8 @@ impl Status {
             shards: shards.map(|(shard, at)| ShardLine::of(view, shard, at)).collect(),
             group_warnings: view.group_warnings(),
             zone_warnings: zones::warnings(view),
+            leader_zones: zones.leading.to_vec(),
+            leader_warnings: zones::leader_warnings(view),
             clock_advice: super::clock::advice(view),
             running_command: view.running_command().map(lock::describe),
             drill: view.fixed_settings().is_drill(),
@@ -301,6 +307,9 @@ impl Show for Status {
                 "\nfirst certificate to expire on a reachable node: {at} (node {node})"
             );
         }
+        if !self.leader_zones.is_empty() {
+            let _ = write!(text, "\nleader zones: {}", self.leader_zones.join(", then "));
+        }
         if self.drill {
             let _ = write!(text, "\nthis cluster is a drill: banks and webhooks are not called");
         }
@@ -314,7 +323,8 @@ impl Show for Status {
         for group in self.groups.iter().filter(|group| group.pinned) {
             let _ = write!(text, "\ngroup {}: the leader is pinned", group.group);
         }
-        for warning in self.group_warnings.iter().chain(&self.zone_warnings) {
+        let warnings = self.group_warnings.iter().chain(&self.zone_warnings);
+        for warning in warnings.chain(&self.leader_warnings) {
             let _ = write!(text, "\n{} {warning}", paint.warn("warning:"));
         }
         for node in &self.nodes {

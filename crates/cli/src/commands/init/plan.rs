@@ -11,6 +11,9 @@ use app::exit::Failure;
 /// hosts.
 const DEFAULT_COUNT: usize = 3;
 
+/// By default, a leader zone keeps a gateway when one of its hosts fails.
+const GATEWAYS_IN_LEADER_ZONE: usize = 2;
+
 /// How far the HTTP port and the admin port are above a process's gRPC port.
 const HTTP_ABOVE: u16 = 100;
 const ADMIN_ABOVE: u16 = 300;
@@ -19,7 +22,7 @@ const ADMIN_ABOVE: u16 = 300;
 const HOST_BYTES_MAX: usize = 253;
 const LABEL_BYTES_MAX: usize = 63;
 
-/// A node's host, as it is given on the command line.
+/// The host of a node or a gateway, as it is given on the command line.
 #[derive(Clone, Debug)]
 pub(super) struct NodeHost {
     host: String,
@@ -72,6 +75,11 @@ impl Process {
     fn address(&self, above: u16) -> String {
         format!("{}:{}", bracketed(&self.host), self.port.saturating_add(above))
     }
+
+    fn zone_line(&self) -> String {
+        let zone = self.zone.as_deref().map(toml::Value::from);
+        zone.map(|zone| format!("zone = {zone}\n")).unwrap_or_default()
+    }
 }
 
 /// What runs on one host of a production cluster.
@@ -86,6 +94,7 @@ pub(super) struct Plan {
     pub(super) is_local: bool,
     shards: u16,
     replicas: u8,
+    leader_zones: Vec<String>,
     nodes: Vec<Process>,
     gateways: Vec<Process>,
     archive: Option<String>,
@@ -98,10 +107,13 @@ impl Plan {
         let nodes = if args.local { vec![loopback; DEFAULT_COUNT] } else { args.nodes.clone() };
         let mut gateways = args.gateways.clone();
         check_distinct("nodes", args.nodes.iter().map(|node| &node.host))?;
-        check_distinct("gateways", &gateways)?;
+        check_distinct("gateways", gateways.iter().map(|gateway| &gateway.host))?;
         if gateways.is_empty() {
-            let count = if args.local { 1 } else { DEFAULT_COUNT };
-            gateways.extend(nodes.iter().take(count).map(|node| node.host.clone()));
+            gateways = default_gateways(&nodes, args);
+        }
+        for gateway in gateways.iter_mut().filter(|gateway| gateway.zone.is_none()) {
+            let node = nodes.iter().find(|node| node.host == gateway.host);
+            gateway.zone = node.and_then(|node| node.zone.clone());
         }
         let mut next_ports: BTreeMap<String, u16> = BTreeMap::new();
         let mut place = |(NodeHost { host, zone }, number): (NodeHost, usize)| {
@@ -111,8 +123,7 @@ impl Plan {
             Process { number, host, zone, port }
         };
         // Gateways come first, so that clients find the same port on every host.
-        let gateways = gateways.into_iter().map(|host| NodeHost { host, zone: None });
-        let gateways = gateways.zip(1..).map(&mut place).collect();
+        let gateways = gateways.into_iter().zip(1..).map(&mut place).collect();
         let nodes = nodes.into_iter().zip(1..).map(&mut place).collect();
         let name = args.name.as_deref().unwrap_or(if args.local { LOCAL } else { "prod" }).into();
         let (is_local, shards, replicas) = (args.local, args.shards, args.replicas);
@@ -126,6 +137,7 @@ impl Plan {
             is_local,
             shards,
             replicas,
+            leader_zones: args.leader_zones.clone(),
             nodes,
             gateways,
             archive,
@@ -167,15 +179,23 @@ impl Plan {
         let name = toml::Value::from(self.name.as_str());
         let nodes = self.nodes.iter().map(|node| {
             let (id, grpc, admin) = (node.number, node.address(0), node.address(ADMIN_ABOVE));
-            let zone = node.zone.as_deref().map(toml::Value::from);
-            let zone = zone.map(|zone| format!("zone = {zone}\n")).unwrap_or_default();
+            let zone = node.zone_line();
             format!("[[nodes]]\nid = {id}\ngrpc = \"{grpc}\"\nadmin = \"{admin}\"\n{zone}\n")
         });
         let gateways = self.gateways.iter().map(|gateway| {
             let [grpc, http, admin] = [0, HTTP_ABOVE, ADMIN_ABOVE].map(|by| gateway.address(by));
-            format!("[[gateways]]\ngrpc = \"{grpc}\"\nhttp = \"{http}\"\nadmin = \"{admin}\"\n\n")
+            let zone = gateway.zone_line();
+            format!(
+                "[[gateways]]\ngrpc = \"{grpc}\"\nhttp = \"{http}\"\nadmin = \"{admin}\"\n{zone}\n"
+            )
         });
         let processes: String = nodes.chain(gateways).collect();
+        let leader_zones = match toml::Value::from(self.leader_zones.clone()) {
+            _ if self.leader_zones.is_empty() => String::new(),
+            zones => {
+                format!("# The zones that should lead, the best first.\nleader_zones = {zones}\n")
+            }
+        };
         let private = "# Allows receivers on this machine, and without TLS.\nprivate = true\n";
         let private = if self.is_local { private } else { "" };
         let archive = match self.archive.as_deref().map(toml::Value::from) {
@@ -192,7 +212,7 @@ shards = {shards}
 # Read only at the first start. Later, use `paycore cluster scale`.
 groups = 1
 replicas = {replicas}
-# Business days end at midnight at this offset from UTC. It cannot change after the first start.
+{leader_zones}# Business days end at midnight at this offset from UTC. It cannot change after the first start.
 day_offset = "{day_offset}"
 
 {processes}[tls]
@@ -213,6 +233,20 @@ secret = "{PASSWORDS_SECRET}"
 "#
         )
     }
+}
+
+fn default_gateways(nodes: &[NodeHost], args: &Args) -> Vec<NodeHost> {
+    let mut gateways: Vec<NodeHost> = Vec::new();
+    for zone in &args.leader_zones {
+        // A zone that is listed twice is reported with the topology's other mistakes.
+        gateways.retain(|gateway| gateway.zone.as_ref() != Some(zone));
+        let inside = nodes.iter().filter(|node| node.zone.as_ref() == Some(zone));
+        gateways.extend(inside.take(GATEWAYS_IN_LEADER_ZONE).cloned());
+    }
+    if gateways.is_empty() {
+        gateways.extend(nodes.iter().take(if args.local { 1 } else { DEFAULT_COUNT }).cloned());
+    }
+    gateways
 }
 
 fn check_distinct<'a>(

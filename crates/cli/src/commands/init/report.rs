@@ -19,6 +19,7 @@ pub(super) struct Report {
     gateways: usize,
     shards: u16,
     replicas: usize,
+    leader_zones: Vec<String>,
     /// The most nodes that can each hold a replica of a shard.
     nodes_max: usize,
     endpoint: String,
@@ -50,6 +51,7 @@ impl Report {
             gateways: topology.gateways.len(),
             shards,
             replicas: topology.replication(),
+            leader_zones: topology.leader_zones.clone(),
             nodes_max: usize::from(shards).saturating_mul(topology.replication()).min(NODES_MAX),
             endpoint,
             http,
@@ -99,6 +101,9 @@ impl Show for Report {
             ),
             format!("  Context   {name}{current}; its {CONTEXT} has the operator's API key\n"),
         ];
+        if !self.leader_zones.is_empty() {
+            lines.insert(2, format!("  Leaders   in {}", self.leader_zones.join(", then ")));
+        }
         if nodes > replicas {
             lines.push(format!(
                 "One group uses {replicas} nodes. The others get shards with `paycore cluster scale --groups N`."

@@ -2,7 +2,7 @@ use wire::proto::cluster::{NodeStatus, PeerState};
 
 use super::*;
 use crate::commands::cluster::view::Seen;
-use crate::commands::cluster::zones::{check_all, check_no_worse, warnings};
+use crate::commands::cluster::zones::{check_all, check_no_worse, leader_warnings, warnings};
 
 /// A cluster with all nodes up. Each shard is given as its leader and its voters.
 fn view(nodes: u64, replication: usize, shards: &[(u64, &[u64])]) -> View {
@@ -208,4 +208,35 @@ fn the_meta_group_is_no_load_for_a_leader() {
     let view = View { meta: Some(3), ..view(3, 3, &[(1, all), (1, all), (2, all), (3, all)]) };
     assert_eq!(spread_leaders(&view), [Step::Lead { shard: 1, node: 3 }]);
     assert_eq!(spread_leaders_of(&view, |group| group != 1), [Step::Lead { shard: 0, node: 3 }]);
+}
+
+#[test]
+fn replicas_and_leaders_move_to_the_leader_zones() {
+    let mut view = zoned("abcdd", 4);
+    for seen in view.nodes.values_mut() {
+        seen.status.as_mut().unwrap().leader_zones = vec!["d".to_owned(), "b".to_owned()];
+    }
+    let warned = leader_warnings(&view).concat();
+    let expected = "groups 0, 1, 2, 3 are led from zone a, not from d: no replica is there";
+    assert!(warned.starts_with(expected), "{warned}");
+    let steps = spread(&view, &nodes(&view));
+    assert!(check_all(&view, &steps).is_ok());
+    carry_out(&mut view, &steps);
+    assert_eq!([1, 2, 3, 4, 5].map(|node| view.load(node)), [2, 4, 2, 2, 2]);
+    let leads = |view: &View| {
+        let (steps, mut view) = (spread_leaders(view), view.clone());
+        carry_out(&mut view, &steps);
+        ([1, 2, 3, 4, 5].map(|node| view.leads(node)), leader_warnings(&view).concat())
+    };
+    assert_eq!(leads(&view), ([0, 0, 0, 2, 2], String::new()));
+
+    for node in [4, 5] {
+        view.nodes.get_mut(&node).unwrap().status.as_mut().unwrap().is_drained = true;
+    }
+    let (leads, warned) = leads(&view);
+    assert_eq!(leads, [0, 4, 0, 0, 0]);
+    assert!(
+        warned.contains("led from zone b, not from d: its nodes are down, drained"),
+        "{warned}"
+    );
 }
