@@ -22,6 +22,7 @@ mod signatures;
 mod transactions;
 mod views;
 mod wallets;
+mod zones;
 
 use std::sync::Arc;
 use std::time::Duration;

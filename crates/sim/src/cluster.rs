@@ -47,7 +47,8 @@ struct Place {
 impl Cluster {
     /// Creates the machines, without starting any node.
     pub(crate) fn new(seed: u64, draw: &Draw, trace: Trace) -> Self {
-        let network_faults = NetworkFaults::new(Rng::of(seed, "weather"), trace.clone());
+        let network_faults =
+            NetworkFaults::new(Rng::of(seed, "weather"), draw.zones, trace.clone());
         let network = SimNetwork::new(Arc::new(network_faults.clone()));
         let shards = Shards::new(draw.shards).expect("the shard count is valid");
         let (nodes, replicas) = (draw.nodes, draw.replicas);
@@ -59,6 +60,7 @@ impl Cluster {
             replicas,
             shards,
             groups: draw.groups,
+            has_zones: draw.zones.is_some(),
             network,
             trace,
             leader_terms,

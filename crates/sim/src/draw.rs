@@ -15,6 +15,7 @@ use crate::machine::Calendar;
 use crate::nights;
 use crate::rng::Rng;
 use crate::work::Work;
+use crate::zones::Zones;
 
 /// One seed in this many enables all faults and all workloads.
 const ALL_EVERY: u64 = 8;
@@ -62,6 +63,9 @@ pub struct Draw {
     /// A fault that stays in force. It replaces the others except [`Fault::Regroup`], and the
     /// work is payments between shards.
     pub lasting: Option<Lasting>,
+    /// The five nodes and three gateways are in three zones this far apart. Outages of the zones replace the faults, except
+    /// [`Fault::Regroup`].
+    pub zones: Option<Zones>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -136,6 +140,7 @@ impl Draw {
             work,
             faults,
             lasting: None,
+            zones: None,
             archive_ms: 0,
             is_overloaded: false,
         }
@@ -227,6 +232,7 @@ impl fmt::Display for Draw {
             work,
             faults,
             lasting,
+            zones,
             archive_ms,
             is_overloaded,
         } = self;
@@ -244,6 +250,9 @@ impl fmt::Display for Draw {
         }
         if let Some(lasting) = lasting {
             write!(f, "lasting={lasting} ")?;
+        }
+        if let Some(zones) = zones {
+            write!(f, "zones={zones} ")?;
         }
         if *archive_ms > 0 {
             write!(f, "archive={archive_ms} ")?;
@@ -299,6 +308,10 @@ impl FromStr for Draw {
                 .ok_or_else(bad)
         });
         let groups = groups.transpose()?;
+        let zones = fields.get("zones").map(|it| it.parse()).transpose().map_err(|()| bad())?;
+        if zones.is_some() && (nodes, gateways) != (5, GATEWAYS_MAX) {
+            return Err(bad());
+        }
         let has_quota = match perhaps("year")? {
             0 => false,
             2018 => true,
@@ -316,6 +329,7 @@ impl FromStr for Draw {
             has_quota,
             work,
             faults,
+            zones,
             archive_ms: perhaps("archive")?,
             is_overloaded: perhaps("overload")? > 0 && gateways > 0,
             lasting: fields.get("lasting").map(|it| it.parse()).transpose().map_err(|_| bad())?,

@@ -32,9 +32,10 @@ use crate::overload;
 use crate::rng::Rng;
 use crate::session::CLIENT_ID;
 use crate::wires::answers;
+use crate::zones::Zone;
 
 /// The first gateway id. The fault profile addresses gateways like nodes.
-const FIRST: u64 = 1_000;
+pub(crate) const FIRST: u64 = 1_000;
 
 /// How often a gateway refreshes its list of nodes: a little less often than the real directory
 /// would.
@@ -64,6 +65,8 @@ pub(crate) struct Gateways {
 struct Place {
     limits: Limits,
     running: Option<Running>,
+    /// When its zone's last outage ended. `None` during one.
+    in_service_since: Option<Duration>,
 }
 
 struct Running {
@@ -86,7 +89,10 @@ impl Gateways {
                 frames_in_flight: usize::try_from(rng.between(1, 4)).unwrap_or(1),
                 ..Limits::default()
             };
-            (FIRST.saturating_add(number), Place { limits, running: None })
+            (
+                FIRST.saturating_add(number),
+                Place { limits, running: None, in_service_since: Some(Duration::ZERO) },
+            )
         };
         let places = (1..=draw.gateways).map(place).collect();
         let lines = Lines::new(Rng::of(seed, "lines"));
@@ -111,6 +117,8 @@ impl Gateways {
         let (cluster, oracle) = (self.cluster.clone(), self.oracle.clone());
         let nodes = cluster.ids().into_iter().map(|node| (node, address(node))).collect();
         let topology = Topology::everywhere(cluster.plan.shards, &nodes);
+        let zone = Zone::of(id).filter(|_| cluster.plan.has_zones);
+        let topology = topology.with_distances(zone.map(Zone::distances).unwrap_or_default());
         let passwords = Some(Passwords::new(secret()));
         let options = Options { tariff: TARIFF, passwords, ..Options::default() };
         let setup = Setup::new(GatewayConfig { topology, limits }, options);
@@ -146,6 +154,17 @@ impl Gateways {
             .trace
             .note(format_args!("gateway {id} is killed, {waited} requests wait"));
         Some(waited)
+    }
+
+    /// Records that an outage of a gateway's zone begins or ends.
+    pub(crate) fn set_out_of_service(&self, id: u64, is_out: bool) {
+        if let Some(place) = self.places().get_mut(&id) {
+            place.in_service_since = (!is_out).then(simulated::elapsed);
+        }
+    }
+
+    pub(crate) fn is_in_service_since(&self, id: u64, time: Duration) -> bool {
+        self.places().get(&id).and_then(|place| place.in_service_since).is_some_and(|it| it <= time)
     }
 
     /// Pauses a gateway. Returns `false` if it is not running.

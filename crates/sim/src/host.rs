@@ -21,6 +21,7 @@ use crate::leader_terms::LeaderTerms;
 use crate::machine::{Calendar, Machine, data_dir};
 use crate::outside::Outside;
 use crate::trace::Trace;
+use crate::zones::Zone;
 
 /// Small sizes, so that segment changes, checkpoints and purges are frequent.
 pub(crate) const SEGMENT_BYTES: u64 = 64 << 10;
@@ -28,6 +29,9 @@ const CHECKPOINT_BYTES: u64 = 24 << 10;
 const HISTORY_BYTES: u64 = 192 << 10;
 const CACHE_BYTES: u64 = 48 << 10;
 const LOG_HELD_BYTES: u64 = 256 << 10;
+
+/// The topology's default, which the promises about zones assume.
+const STEADY_AFTER: Duration = Duration::from_secs(15);
 
 type Inboxes = Arc<Mutex<BTreeMap<u16, Inbox>>>;
 
@@ -47,6 +51,7 @@ pub(crate) struct Plan {
     pub(crate) shards: Shards,
     /// The initial number of groups. `None` means one per shard.
     pub(crate) groups: Option<u16>,
+    pub(crate) has_zones: bool,
     pub(crate) network: SimNetwork,
     pub(crate) trace: Trace,
     pub(crate) leader_terms: LeaderTerms,
@@ -72,6 +77,12 @@ impl Plan {
         config.replicas = usize::try_from(self.replicas).unwrap_or(usize::MAX);
         // Short enough for leaders to move between the faults of a run.
         config.spread_leaders_after = Some(std::time::Duration::from_secs(2));
+        if self.has_zones {
+            let zone = |id: &u64| Some((*id, Zone::of(*id)?.name().to_owned()));
+            config.zones = config.peers.keys().filter_map(zone).collect();
+            config.leader_zones = Zone::LEADING.map(|zone| zone.name().to_owned()).into();
+            config.spread_leaders_after = Some(STEADY_AFTER);
+        }
         config.log.segment_bytes = SEGMENT_BYTES;
         config.log.cache_bytes = SEGMENT_BYTES;
         config.checkpoint.log_bytes_min = CHECKPOINT_BYTES;

@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use clap::Parser;
-use sim::{Draw, Lasting, Report, Summary};
+use sim::{Draw, Lasting, Report, Summary, Zones};
 
 // Allocation takes a seventh of a simulation's time.
 #[global_allocator]
@@ -39,6 +39,9 @@ struct Flags {
     /// Archive history in a store with faults
     #[arg(long, conflicts_with_all = ["draw", "lasting", "regrouping"])]
     archive: bool,
+    /// Fail each of three zones in turn, and require that payments resume and leaders return
+    #[arg(long, conflicts_with_all = ["draw", "lasting", "regrouping", "transactions", "archive"])]
+    zones: bool,
     /// Number of seeds to run
     #[arg(long, default_value_t = 50, conflicts_with = "within")]
     seeds: u64,
@@ -61,6 +64,9 @@ struct Flags {
 
 impl Flags {
     fn draw_of(&self, seed: u64) -> Draw {
+        if self.zones {
+            return Zones::draw(seed);
+        }
         if self.regrouping {
             return Lasting::while_regrouping(seed);
         }

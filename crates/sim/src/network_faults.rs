@@ -8,6 +8,7 @@ use consensus::simulated::{FaultProfile, Passage};
 
 use crate::rng::Rng;
 use crate::trace::Trace;
+use crate::zones::Zones;
 
 /// The current fault rates, per thousand messages.
 #[derive(Clone, Copy, Debug, Default)]
@@ -36,6 +37,8 @@ pub(crate) struct NetworkFaults(Arc<Mutex<State>>, Trace);
 struct State {
     rng: Rng,
     season: Season,
+    /// Distance is no fault, and is never healed.
+    zones: Option<Zones>,
     /// The cut links, by sender and receiver.
     cut: BTreeSet<(u64, u64)>,
     /// Extra delays, by sender and receiver.
@@ -47,12 +50,13 @@ struct State {
 
 impl NetworkFaults {
     /// A healthy network.
-    pub(crate) fn new(rng: Rng, trace: Trace) -> Self {
+    pub(crate) fn new(rng: Rng, zones: Option<Zones>, trace: Trace) -> Self {
         let (season, cut, bites) = (Season::default(), BTreeSet::new(), FaultCounts::default());
         Self(
             Arc::new(Mutex::new(State {
                 rng,
                 season,
+                zones,
                 cut,
                 slow: BTreeMap::new(),
                 closed: BTreeSet::new(),
@@ -117,6 +121,9 @@ impl State {
         if self.rng.happens(doubled) {
             self.bites.doubled = self.bites.doubled.saturating_add(1);
             copies.push(self.delay(late_ms));
+        }
+        if let Some(zones) = self.zones {
+            copies.iter_mut().for_each(|late| *late = late.saturating_add(zones.delay(from, to)));
         }
         let overtakes = self.rng.happens(overtaking);
         self.bites.overtaken = self.bites.overtaken.saturating_add(u64::from(overtakes));

@@ -38,15 +38,17 @@ pub struct Report {
     pub events: u64,
     /// The run's duration in simulated time.
     pub elapsed: Duration,
-    /// Under a lasting fault: the duration of the slowest payment.
+    /// Under a lasting fault, or with zones: the duration of the slowest payment.
     pub longest_payment: Duration,
+    /// With zones: the longest time from a healing until all leaders were home.
+    pub longest_return: Duration,
 }
 
 impl Report {
     /// Whether the run had enough requests and faults to prove anything.
     #[must_use]
     pub fn counts(&self) -> bool {
-        if self.draw.lasting.is_some() {
+        if self.draw.lasting.is_some() || self.draw.zones.is_some() {
             let has_regrouped = self.splits > 0 || self.merges > 0;
             return self.longest_payment > Duration::ZERO
                 && has_regrouped == self.draw.faults.contains(&Fault::Regroup);
@@ -96,7 +98,10 @@ impl fmt::Display for Report {
         for (end, count) in &self.ends {
             write!(f, ", {count} {end}")?;
         }
-        if draw.lasting.is_some() {
+        if draw.zones.is_some() {
+            write!(f, ", leaders home after {} ms", self.longest_return.as_millis())?;
+        }
+        if draw.lasting.is_some() || draw.zones.is_some() {
             write!(f, ", longest payment {} ms", self.longest_payment.as_millis())?;
         }
         if !self.counts() {

@@ -6,7 +6,8 @@ use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
 use consensus::failpoint::{self, Observed};
-use futures::future::{join, join_all};
+use futures::FutureExt;
+use futures::future::{BoxFuture, join, join_all};
 use ledger::{AccountId, Event, EventFilter, EventPlace, Order, OrderId, Posting};
 use runtime::simulated;
 use tracing::subscriber::NoSubscriber;
@@ -83,28 +84,18 @@ async fn live(seed: u64, draw: Draw, prints: bool) -> Report {
         (0..draw.clients).map(|number| client(number, &gateways.ids())).collect();
     let working = join_all(clients.iter_mut().map(|client| client.work(until)));
     let working = join(working, overload::run(seed, &draw, &gateways, &oracle, &accounts, until));
+    let (mut longest_payment, mut longest_return) = (Duration::ZERO, Duration::ZERO);
+    let witnessing = witness(&draw, &gateways, |number| client(number, &[]), until);
+    let working = join(working, async { longest_payment = witnessing.await });
+    let harm = async { longest_return = harm(nemesis, &draw, until).await };
     let reads = try_archive(seed, &cluster, &oracle, &accounts, until);
-    if Box::pin(finish(harm(nemesis, &draw, until), working)).await {
+    if Box::pin(finish(harm, working)).await {
         come_to_rest(&cluster, &oracle, &operator, &mut first, reads).await;
     } else {
         oracle.report_violation("liveness: clients still wait for outcomes".to_owned());
     }
 
-    let all = [&accounts[..], &oracle.spares()].concat();
-    let listed = if draw.has_transactions() { &all } else { &*accounts };
-    let (statements, events) = (statements(&cluster, listed).await, events(&cluster, &all).await);
-    let effects = effects(&cluster, &oracle, &accounts).await;
-    let view = View {
-        cluster: &cluster,
-        oracle: &oracle,
-        keepers: &operator.keepers(),
-        accounts: &accounts,
-        effects: effects.as_ref(),
-        statements: &statements,
-        charged: &charged_orders(&cluster, effects.as_ref()).await,
-        events: &events,
-    };
-    let broken = invariants::broken(&view);
+    let (broken, effects) = Box::pin(check(&cluster, &oracle, &operator, &draw, &accounts)).await;
     note_end(&cluster, &trace);
     failpoint::observe(None);
     let ((trace, events), (splits, merges)) = (trace.sum(), cluster.owners.splits_and_merges());
@@ -125,8 +116,59 @@ async fn live(seed: u64, draw: Draw, prints: bool) -> Report {
         trace,
         events,
         elapsed: simulated::elapsed(),
-        longest_payment: clients.iter().map(|it| it.longest_payment).max().unwrap_or_default(),
+        longest_payment: clients
+            .iter()
+            .map(|it| it.longest_payment)
+            .fold(longest_payment, Ord::max),
+        longest_return,
     }
+}
+
+/// Reads the cluster at rest. Returns the broken invariants, and the model.
+async fn check(
+    cluster: &Cluster,
+    oracle: &Oracle,
+    operator: &Operator,
+    draw: &Draw,
+    accounts: &[AccountId],
+) -> (Vec<String>, Option<Effects>) {
+    let all = [accounts, &oracle.spares()].concat();
+    let listed = if draw.has_transactions() { &all } else { accounts };
+    let (statements, events) = (statements(cluster, listed).await, events(cluster, &all).await);
+    let effects = effects(cluster, oracle, accounts).await;
+    let view = View {
+        cluster,
+        oracle,
+        keepers: &operator.keepers(),
+        accounts,
+        effects: effects.as_ref(),
+        statements: &statements,
+        charged: &charged_orders(cluster, effects.as_ref()).await,
+        events: &events,
+    };
+    (invariants::broken(&view), effects)
+}
+
+/// With zones, pays and reads through each gateway. Returns the duration of the slowest payment.
+fn witness(
+    draw: &Draw,
+    gateways: &Gateways,
+    client: impl Fn(u64) -> Client,
+    until: Duration,
+) -> BoxFuture<'static, Duration> {
+    let ids = gateways.ids().into_iter().filter(|_| draw.zones.is_some());
+    let each = ids.map(|id| {
+        // Gateways' ids are far above the clients' numbers.
+        let (mut payer, mut reader) = (client(id), client(id.saturating_mul(2)));
+        let gateways = gateways.clone();
+        async move {
+            let paying = payer.pay_through(&gateways, id, until);
+            join(paying, reader.read_through(&gateways, id, until)).await;
+            payer.longest_payment
+        }
+    });
+    let all: Vec<BoxFuture<'static, Duration>> = each.map(FutureExt::boxed).collect();
+    join_all(all).map(|all| all.into_iter().max().unwrap_or_default()).boxed()
 }
 
 /// If the run has an archive, starts the store's faults and the reads through it.
@@ -144,12 +186,14 @@ fn try_archive(
     Some(reads)
 }
 
-/// Injects the run's faults.
-async fn harm(nemesis: Nemesis, draw: &Draw, until: Duration) {
+/// Injects the run's faults. With zones, returns the longest time that leaders took to come home.
+async fn harm(nemesis: Nemesis, draw: &Draw, until: Duration) -> Duration {
     match draw.lasting {
+        _ if draw.zones.is_some() => return Box::pin(nemesis.fail_zones(draw)).await,
         Some(lasting) => Box::pin(nemesis.persist(lasting, draw, until)).await,
         None => nemesis.inject_faults(draw, until).await,
     }
+    Duration::ZERO
 }
 
 /// Forwards the nodes' internal events to the ownership check and the nemesis.

@@ -149,6 +149,11 @@ impl Session {
         }
     }
 
+    /// Sends all further requests as calls to one gateway.
+    pub(crate) fn call_only(&mut self, gateway: u64) {
+        self.way = Way::Calls(vec![gateway]);
+    }
+
     /// Whether this client uses the SDK, whose keys must be expressible as text.
     pub(crate) const fn is_sdk(&self) -> bool {
         matches!(self.way, Way::Session(_))

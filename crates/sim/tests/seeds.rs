@@ -5,6 +5,8 @@
 mod sample;
 #[path = "seeds/simulated_runtime.rs"]
 mod simulated_runtime;
+#[path = "seeds/zones.rs"]
+mod zones;
 
 use std::process::Command;
 use std::sync::atomic::{AtomicUsize, Ordering};

@@ -15,7 +15,7 @@ use crate::lasting::{LINKS, Lasting};
 use crate::rng::Rng;
 
 /// How long connections over a cut link look alive, until their probes fail.
-const PROBES_FAIL_AFTER: Duration = Duration::from_millis(600);
+pub(super) const PROBES_FAIL_AFTER: Duration = Duration::from_millis(600);
 
 /// The probability of each kind of fault on a node outside the majority, per thousand.
 const EACH_FAULT: u64 = 200;

@@ -16,6 +16,7 @@ mod members;
 mod network;
 mod nodes;
 mod traps;
+mod zones;
 
 use std::sync::Arc;
 use std::time::Duration;
