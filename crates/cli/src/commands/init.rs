@@ -108,6 +108,12 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
             "with two zones, the loss of either stops payments; add a node in a third, and use an odd number of replicas"
         ));
     }
+    let gateway_zones = BTreeSet::from_iter(topology.gateways.iter().map(|it| it.zone.as_ref()));
+    if zones.len() > 1 && gateway_zones.len() == 1 && !gateway_zones.contains(&None) {
+        invocation.screen.warn(format_args!(
+            "all gateways are in one zone, and its loss stops payments; name others with --gateways"
+        ));
+    }
     if std::env::var_os("PAYCORE_API_KEY").is_some_and(|key| !key.is_empty()) {
         invocation.screen.warn(format_args!("PAYCORE_API_KEY overrides the new key; unset it"));
     }
