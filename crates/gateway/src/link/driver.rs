@@ -61,6 +61,9 @@ const STEADY_AFTER: Duration = Duration::from_secs(1);
 /// leader cannot learn of its successor from its peers.
 const DOUBT_AFTER: Duration = Duration::from_secs(1);
 
+/// The same for a stream without requests. Otherwise a gateway that is cut off together with its leaders would stay ready.
+const IDLE_DOUBT_AFTER: Duration = Duration::from_secs(5);
+
 /// A leader has a backlog if a frame takes this much longer than the stream's fastest.
 const SLOW_BY: Duration = Duration::from_millis(25);
 
@@ -206,6 +209,7 @@ impl Driver {
     /// Sends frames and receives replies until the stream must be closed.
     async fn run_stream(&mut self, mut stream: Wire) -> Leave {
         self.queue(|queue| queue.suspicion = None);
+        self.expect_decision(Instant::now());
         let mut doubt = Fuse::terminated();
         loop {
             let now = Instant::now();
@@ -236,7 +240,8 @@ impl Driver {
     }
 
     fn expect_decision(&mut self, now: Instant) {
-        self.doubt_at = now.checked_add(DOUBT_AFTER).filter(|_| !self.in_flight.is_empty());
+        let after = if self.in_flight.is_empty() { IDLE_DOUBT_AFTER } else { DOUBT_AFTER };
+        self.doubt_at = now.checked_add(after);
     }
 
     /// Expires requests, checks the stream's health, and sends what is ready. `Some` closes the
@@ -345,9 +350,7 @@ impl Driver {
         frame.sends = frame.sends.saturating_add(1);
         frame.sent = Some(now);
         self.in_flight.push_back((self.next_id, frame));
-        if self.doubt_at.is_none() {
-            self.expect_decision(now);
-        }
+        self.doubt_at = self.doubt_at.into_iter().chain(now.checked_add(DOUBT_AFTER)).min();
         stream.frames.try_send(message).err().map(|_| Leave::Broken)
     }
 
