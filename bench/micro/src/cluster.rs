@@ -155,7 +155,7 @@ impl Cluster {
         let after = self.group(to).inbox(from);
         let (mut records, mut count) = (RunWriter::default(), 0_u32);
         for request in self.group(from).deliveries(to, after) {
-            records.push(&request, false).expect("a short record");
+            records.push(&request, true).expect("a short record");
             count = count.saturating_add(1);
         }
         if count > 0 {

@@ -4,7 +4,7 @@
 //! - The **bulk** lane carries the entries of all groups, pipelined. The **control** lane carries
 //!   votes and heartbeats, which must not wait behind entries. The **snapshot** lane carries pages
 //!   and volumes, which must not delay either. The **cross-shard** lane carries batches between
-//!   shards.
+//!   shards, in [`bundle`]s.
 //! - A parcel holds all messages that were queued while the previous parcel was being written.
 //!   Under load many groups share one write, and an idle link sends each message at once. No timer
 //!   is involved.
@@ -20,6 +20,7 @@
 //! [`link::Link`] and receives them with a [`listener::Listener`], so a simulated network can
 //! replace gRPC ([`Roads`]).
 
+mod bundle;
 mod dial;
 mod lanes;
 mod link;
@@ -163,10 +164,12 @@ pub(crate) enum Kind {
     AskForLead,
     /// Asks whether the receiver can read an archive object.
     ProbeObject,
+    /// Several cross-shard batches, each of which gets a reply.
+    Bundle,
 }
 
 impl Kind {
-    const ALL: [Self; 20] = [
+    const ALL: [Self; 21] = [
         Self::Answer,
         Self::Refusal,
         Self::Append,
@@ -187,6 +190,7 @@ impl Kind {
         Self::Detour,
         Self::AskForLead,
         Self::ProbeObject,
+        Self::Bundle,
     ];
 
     const fn number(self) -> u32 {
@@ -211,6 +215,7 @@ impl Kind {
             Self::Detour => 18,
             Self::AskForLead => 19,
             Self::ProbeObject => 20,
+            Self::Bundle => 21,
         }
     }
 

@@ -293,6 +293,10 @@ features! {
         DeviceKeys,
         /// A payment with a greeting or a memo goes through the channel, also within a group.
         DirectAnnotations,
+        /// The log has a whole record for each payment from another group.
+        PaymentRuns,
+        /// Each batch from one group to another is a message of its own between their nodes.
+        RelayBundles,
 
         // The products.
 

@@ -2,7 +2,7 @@
 //! log will hold.
 //!
 //! ```text
-//! batch    version 1 │ from 2 │ count 4 │ length-prefixed records
+//! batch    version 1 │ from 2 │ count 4 │ length-prefixed records, and runs of payments
 //! answer   version 1 │ kind 1 │ number 8       the first cursor, or the leader's node, or 0
 //!                    │ group 4 │ cursors 8 each       only in a receipt
 //! ```
@@ -22,9 +22,11 @@ use std::collections::BTreeMap;
 use bytes::{BufMut, Bytes, BytesMut};
 use consensus::Replica;
 use consensus::failpoint::{Traffic, loses_payment};
-use ledger::batch::{BATCH_REQUESTS_MAX, get_record, put_record, records};
+use ledger::batch::{BATCH_REQUESTS_MAX, RunWriter, put_record, read_requests};
 use ledger::directory::{Name, Record};
-use ledger::{AccountId, Command, GroupId, Key, Ledger, Message, Request, Shards, Slot, TenantId};
+use ledger::{
+    AccountId, Command, Feature, GroupId, Key, Ledger, Message, Request, Shards, Slot, TenantId,
+};
 
 use crate::proposer::{ENTRY_BYTES_MAX, addressed_to};
 
@@ -81,7 +83,7 @@ pub(crate) enum CrossShardAnswer {
 /// Gathers as many messages as fit one log entry.
 #[derive(Default)]
 pub(crate) struct Writer {
-    records: Vec<u8>,
+    records: RunWriter,
     count: usize,
     channels: Vec<Channel>,
 }
@@ -89,7 +91,7 @@ pub(crate) struct Writer {
 impl Writer {
     /// How many more messages may fit.
     pub(crate) fn room(&self) -> usize {
-        let is_full = self.records.len().saturating_add(RECORD_ROOM) > ENTRY_BYTES_MAX;
+        let is_full = self.records.bytes().len().saturating_add(RECORD_ROOM) > ENTRY_BYTES_MAX;
         if is_full { 0 } else { BATCH_REQUESTS_MAX.saturating_sub(self.count) }
     }
 
@@ -100,7 +102,7 @@ impl Writer {
 
     /// Adds up to `max` of a ledger's messages to a peer, and returns how many. Moves `after` to the last of them.
     pub(crate) fn add(&mut self, ledger: &Ledger, to: u16, after: &mut u64, max: usize) -> usize {
-        let before = self.count;
+        let (before, may_join) = (self.count, ledger.has(Feature::PaymentRuns));
         for mut request in ledger.deliveries(to, *after).take(max) {
             if self.room() == 0 {
                 break;
@@ -112,7 +114,7 @@ impl Writer {
                     *message = Message::Marker(0);
                 }
             }
-            put_record(&request, &mut self.records).expect("a message fits into a record");
+            self.records.push(&request, may_join).expect("a message fits into a record");
             self.count = self.count.saturating_add(1);
         }
         if self.count > before {
@@ -125,7 +127,8 @@ impl Writer {
     pub(crate) fn finish(mut self) -> Option<(Vec<Channel>, Bytes)> {
         self.channels.sort_unstable();
         self.channels.dedup();
-        let batch = seal(sender(&self.channels)?, u32::try_from(self.count).ok()?, &self.records);
+        let count = u32::try_from(self.count).ok()?;
+        let batch = seal(sender(&self.channels)?, count, self.records.bytes());
         Some((self.channels, batch))
     }
 }
@@ -192,10 +195,9 @@ impl CrossShardBatch {
         if !is_sound {
             return None;
         }
-        let (mut read, mut channels) = (0_usize, Vec::new());
+        let (mut are_sound, mut channels) = (true, Vec::new());
         let is_meta = group.has(shards.meta());
-        for record in records(&body) {
-            let Request { tenant, command, .. } = get_record(record.ok()?, read).ok()?;
+        let read = read_requests(&body, count, |Request { tenant, command, .. }, _| {
             let is_sound = if let Command::Deliver { books, from, message, .. } = command {
                 let to =
                     if is_meta { shards.meta() } else { shards.shard(Slot::of(books.to_u128())) };
@@ -209,14 +211,12 @@ impl CrossShardBatch {
                 from == REPORTS
                     && ((is_report && is_meta) || matches!(command, Command::Audit { .. }))
             };
-            if tenant != TenantId(0) || !is_sound {
-                return None;
-            }
-            read = read.saturating_add(1);
-        }
+            are_sound &= tenant == TenantId(0) && is_sound;
+        });
         channels.sort_unstable();
         channels.dedup();
-        let is_whole = read == count && sender(&channels).unwrap_or(REPORTS) == from;
+        let is_whole =
+            are_sound && read == Ok(count) && sender(&channels).unwrap_or(REPORTS) == from;
         is_whole.then_some(Self { channels, count, records: body })
     }
 
@@ -270,6 +270,7 @@ impl CrossShardAnswer {
 
 #[cfg(test)]
 pub(crate) mod tests {
+    use ledger::batch::records;
     use ledger::{AccountKind, Amount, Batch, Books, Currency, Time};
 
     use super::*;
@@ -279,7 +280,11 @@ pub(crate) mod tests {
 
     /// A ledger with the given number of unsettled payments to each peer.
     pub(crate) fn paying(shards: Shards, shard: u16, peers: &[(u16, usize)]) -> Ledger {
-        let mut ledger = Ledger::new(Books { shard, shards });
+        paying_on(Ledger::new(Books { shard, shards }), peers)
+    }
+
+    fn paying_on(mut ledger: Ledger, peers: &[(u16, usize)]) -> Ledger {
+        let Books { shard, shards } = ledger.books();
         let debit = AccountId::in_slot(1 << 20, shards.first_slot(shard));
         let minor = |minor| Amount::from_minor(minor).unwrap();
         let (currency, kind) = (Currency::CNY, AccountKind::Wallet);
@@ -320,6 +325,24 @@ pub(crate) mod tests {
             CrossShardAnswer::Read(Receipt { group: GroupId::single(1), cursors: vec![3] });
         assert!(answer.write().starts_with(&released));
         assert_eq!(CrossShardAnswer::read(&released, 1), Some(answer));
+    }
+
+    #[test]
+    fn payments_travel_as_a_run_from_level_5() {
+        let bytes_at = |level| {
+            let mut ledger = Ledger::new(Books { shard: 0, shards: SHARDS() });
+            ledger.start_at_level(level).unwrap();
+            let mut writer = Writer::default();
+            writer.add(&paying_on(ledger, &[(1, 100)]), 1, &mut 0, usize::MAX);
+            let (channels, bytes) = writer.finish().unwrap();
+            let read = read_at(&bytes, (SHARDS(), 1)).unwrap();
+            assert_eq!((read.channels, read.count), (channels, 100));
+            (records(&read.records).all(|record| record.is_ok()), bytes.len())
+        };
+        let level = Feature::PaymentRuns.level();
+        let ((are_records, before), (_, after)) = (bytes_at(level - 1), bytes_at(level));
+        assert!(are_records, "the released formats have no runs");
+        assert!(after < before / 2, "{after} bytes, and {before} without runs");
     }
 
     #[test]

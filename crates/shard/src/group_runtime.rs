@@ -72,6 +72,7 @@ enum End {
         result: Result<Applied, ProposeError>,
     },
     RoundBegan,
+    RoundLanded,
     Gathered,
     Searched {
         leader_term: u64,
@@ -133,6 +134,8 @@ pub struct GroupRuntime<A = AccountState> {
     relay: Relay,
     pace: Pace,
     awaits_round: bool,
+    /// Set while the relay waits for the end of a round.
+    awaits_landing: bool,
     /// Set while a small batch waits for more records.
     is_gathering: bool,
     ticking: bool,
@@ -169,6 +172,7 @@ impl<A: AccountActor> GroupRuntime<A> {
             relay: Relay::default(),
             pace: Pace::default(),
             awaits_round: false,
+            awaits_landing: false,
             is_gathering: false,
             ticking: false,
             draining: false,
@@ -323,6 +327,7 @@ impl<A: AccountActor> GroupRuntime<A> {
                 self.deliver_messages();
             }
             End::RoundBegan => self.round_began(),
+            End::RoundLanded => self.round_landed(),
             End::Gathered => self.is_gathering = false,
             End::Searched { leader_term, found } => self.searched(leader_term, found),
             End::LookedUp { leader_term, reversal, original } => {

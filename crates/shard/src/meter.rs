@@ -34,6 +34,7 @@ const HITS: &str = "paycore_idempotency_hits_total";
 const CONFLICTS: &str = "paycore_idempotency_conflicts_total";
 const BATCH: &str = "paycore_batch_requests";
 const CROSS_GROUP: &str = "paycore_cross_group_batches_total";
+const BUNDLES: &str = "paycore_relay_messages_total";
 const MANUAL: &str = "paycore_manual_inquiries_total";
 const IGNORED: &str = "paycore_late_bank_answers_total";
 const ACTIVATIONS: &str = "paycore_account_activations_total";
@@ -55,6 +56,7 @@ pub const SERIES: &[(&str, &str)] = &[
     (CONFLICTS, "Requests refused because their key had been used for something else."),
     (BATCH, "Requests in one entry of the log."),
     (CROSS_GROUP, "Batches of cross-shard records sent to other groups, including retries."),
+    (BUNDLES, "Messages that carried those batches to other nodes, from feature level 5."),
     (MANUAL, "Bank inquiries about repayments that need manual resolution: one an hour for each."),
     (IGNORED, "Bank answers that were ignored because the payment was already final."),
     (ACTIVATIONS, "Account actors that were activated by a request."),
@@ -140,6 +142,7 @@ pub struct Meter {
     conflicts: Counter,
     batch: Histogram,
     cross_group: Counter,
+    bundles: Counter,
     manual: Counter,
     ignored: Counter,
     activations: Counter,
@@ -170,6 +173,7 @@ impl Meter {
             (counter!(HITS), counter!(CONFLICTS), histogram!(BATCH), counter!(MANUAL))
         });
         let cross_group = metrics::with_local_recorder(&recorder, || counter!(CROSS_GROUP));
+        let bundles = metrics::with_local_recorder(&recorder, || counter!(BUNDLES));
         let ignored = metrics::with_local_recorder(&recorder, || counter!(IGNORED));
         let activations = metrics::with_local_recorder(&recorder, || counter!(ACTIVATIONS));
         let [seal_matches, seal_mismatches] = metrics::with_local_recorder(&recorder, || {
@@ -188,6 +192,7 @@ impl Meter {
             conflicts,
             batch,
             cross_group,
+            bundles,
             manual,
             ignored,
             activations,
@@ -238,6 +243,10 @@ impl Meter {
 
     pub(crate) fn sent_to_group(&self) {
         self.cross_group.increment(1);
+    }
+
+    pub(crate) fn relay_messages(&self) -> Counter {
+        self.bundles.clone()
     }
 
     pub(crate) fn inquired_after_manual(&self) {

@@ -8,8 +8,11 @@
 //! covers all channels between the two groups. Messages that are added meanwhile go with the next
 //! batch, so batches grow with the load, and an idle channel sends at once.
 //!
-//! The number of lanes grows with the square of the groups, so their batches stay small. But no
-//! caller waits for an envelope's share to arrive. A lane that has just carried several such
+//! The number of lanes grows with the square of the groups, so their batches stay small. On a busy
+//! thread they therefore wait for the end of the [round](crate::rounds), and all batches for one node
+//! leave in one message.
+//!
+//! No caller waits for an envelope's share to arrive. A lane that has just carried several such
 //! messages, and no other, therefore *gathers* until the next multiple of [`GATHER_MS`]. A node's
 //! lanes then send together, and share their receivers' log entries. Any urgent message ends the wait.
 //!
@@ -112,6 +115,11 @@ impl Relay {
                 self.ready.insert(peer);
             }
         }
+    }
+
+    /// Whether a lane may have a batch to send.
+    pub(crate) fn is_ready(&self) -> bool {
+        !self.ready.is_empty()
     }
 
     /// The next batch to send. `read` gives access to the ledger of one of this group's shards.

@@ -6,6 +6,8 @@
 //!
 //! The next round begins when this one has landed, so the pace follows the load, and an idle node waits for nothing. If several
 //! groups wait, it begins a little later: the landed entries have just sent cross-shard messages, which would otherwise miss it.
+//! While groups wait, those messages too are held until the round has landed, so that one message carries all that go to a node.
+//!
 //! A group that cannot commit delays the others for [`WAIT_MAX`]; then its entries belong to an old round, and do not count.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -45,6 +47,8 @@ struct Round {
     /// At most one per group. The group that is sent a gap waits it out, and then begins the round
     /// for all of them.
     waiting: Vec<oneshot::Sender<Option<Duration>>>,
+    /// The relays that wait for it to land, at most one per group. Dropping a sender wakes its relay.
+    relays: Vec<oneshot::Sender<()>>,
 }
 
 /// Counts an entry as in flight until it is dropped.
@@ -86,10 +90,31 @@ impl Rounds {
             if let Ok(Ok(Some(gap))) = runtime::timeout(WAIT_MAX, begun).await {
                 runtime::sleep(gap).await;
             }
-            let mut round = rounds.lock();
-            if round.number == number {
-                round.advance();
+            rounds.end(number);
+        }
+    }
+
+    /// Waits until this round has landed or is given up. `None` unless it is in flight and a group waits for the next.
+    pub(crate) fn landing(&self) -> Option<impl Future<Output = ()> + Send + use<>> {
+        let mut round = self.lock();
+        if round.in_flight == 0 || round.waiting.is_empty() {
+            return None;
+        }
+        let (relay, landed) = oneshot::channel();
+        round.relays.push(relay);
+        let (rounds, number) = (self.clone(), round.number);
+        Some(async move {
+            if runtime::timeout(WAIT_MAX, landed).await.is_err() {
+                rounds.end(number);
             }
+        })
+    }
+
+    /// Begins the next round, unless another group has.
+    fn end(&self, number: u64) {
+        let mut round = self.lock();
+        if round.number == number {
+            round.advance();
         }
     }
 
@@ -104,6 +129,7 @@ impl Round {
     }
 
     fn landed(&mut self) {
+        self.relays.clear();
         let took = self.began.map(|began| Instant::now().saturating_duration_since(began));
         let gap = took
             .and_then(|took| bounded_gap(took.checked_div(2)?))
@@ -115,6 +141,7 @@ impl Round {
 
     fn advance(&mut self) {
         (self.number, self.in_flight, self.began) = (self.number.wrapping_add(1), 0, None);
+        self.relays.clear();
         for group in self.waiting.drain(..) {
             let _stopped = group.send(None);
         }
@@ -159,6 +186,20 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
+    async fn relays_wait_for_the_last_entry_only_while_groups_do() {
+        let (rounds, mut entries) = busy();
+        assert!(rounds.landing().is_none(), "a single busy group sends at once");
+        let _waiting = [(); GAP_GROUPS_MIN].map(|()| rounds.next());
+        let mut landing = pin!(rounds.landing().unwrap());
+        tokio::time::advance(Duration::from_millis(6)).await;
+        entries.truncate(1);
+        assert!(poll!(&mut landing).is_pending());
+        entries.clear();
+        assert!(poll!(&mut landing).is_ready());
+        assert!(!rounds.has_room() && rounds.landing().is_none(), "the gap is for messages");
+    }
+
+    #[tokio::test(start_paused = true)]
     async fn many_waiting_groups_leave_a_gap_for_messages() {
         let (rounds, entries) = busy();
         let waiting = futures::future::join_all([(); GAP_GROUPS_MIN].map(|()| rounds.next()));
@@ -175,8 +216,11 @@ mod tests {
     async fn a_group_that_cannot_commit_delays_the_others_once() {
         let (rounds, _stuck) = busy();
         let began = tokio::time::Instant::now();
-        rounds.next().await;
+        let next = rounds.next();
+        futures::future::join(next, rounds.landing().unwrap()).await;
         assert_eq!(began.elapsed(), WAIT_MAX);
         assert!(rounds.has_room());
+        let _waiting = rounds.next();
+        assert!(rounds.landing().is_none(), "the stuck entries hold no further message");
     }
 }

@@ -11,6 +11,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use consensus::{BatchHandler, ShardLane};
 use futures::FutureExt;
+use metrics::Counter;
 
 use crate::actor::Deliver;
 use crate::cross_shard_batch::{CrossShardAnswer, Receipt};
@@ -64,7 +65,26 @@ impl ShardTransport {
     pub(crate) async fn carry(&self, peer: u16, cross_shard_batch: Bytes) -> Option<Receipt> {
         let node = self.guess(peer)?;
         let answer = self.lane.send(node, peer, cross_shard_batch, CROSS_SHARD_BATCH_MAX).await;
-        let answer = answer.ok().and_then(|bytes| CrossShardAnswer::read(&bytes, peer));
+        self.receipt(peer, node, answer.ok())
+    }
+
+    /// Like [`Self::carry`], in a bundle with the batches that other groups send to that node just now. Adds to `messages` if the
+    /// bundle is new.
+    pub(crate) async fn carry_bundled(
+        &self,
+        peer: u16,
+        cross_shard_batch: Bytes,
+        messages: &Counter,
+    ) -> Option<Receipt> {
+        let (node, count) = (self.guess(peer)?, || messages.increment(1));
+        let answer =
+            self.lane.send_bundled(node, peer, cross_shard_batch, CROSS_SHARD_BATCH_MAX, count);
+        self.receipt(peer, node, answer.await.ok())
+    }
+
+    /// Reads a node's answer, and learns from it where the shard is led.
+    fn receipt(&self, peer: u16, node: u64, answer: Option<Bytes>) -> Option<Receipt> {
+        let answer = answer.and_then(|bytes| CrossShardAnswer::read(&bytes, peer));
         let mut searches = self.searches();
         let search = searches.entry(peer).or_default();
         match answer.unwrap_or(CrossShardAnswer::Again) {

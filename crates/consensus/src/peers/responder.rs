@@ -194,7 +194,7 @@ impl Responder {
         let _full = self.calls.try_send(call);
     }
 
-    /// Answers every kind of request except log entries, which have their own lane.
+    /// Answers every kind of request except log entries, which have their own lane, and bundles.
     pub(crate) async fn answer(
         &self,
         asker: Requester,
@@ -243,15 +243,10 @@ impl Responder {
                 received(&host.state, taken)
             }
             Kind::Install => self.install(asker, group, &head).await,
-            Kind::CrossShard => {
-                let handler = self.handler.get().ok_or(PeerRefusal::NotRunning)?;
-                let batch = bodies.into_iter().next().ok_or(PeerRefusal::Unreadable)?;
-                Ok(handler(group.first(), batch).await)
-            }
+            Kind::CrossShard => self.deliver(group.first(), batch(bodies)?).await,
             Kind::Detour => {
-                let batch = bodies.into_iter().next().ok_or(PeerRefusal::Unreadable)?;
-                let answer =
-                    detour::send(&self.peers, read(&head)?, asker.node, group, batch).await;
+                let (route, batch) = (read(&head)?, batch(bodies)?);
+                let answer = detour::send(&self.peers, route, asker.node, group, batch).await;
                 answer.map_err(|_no_way| PeerRefusal::NotRunning)
             }
             Kind::AskForLead => {
@@ -259,7 +254,9 @@ impl Responder {
                 Ok(Bytes::new())
             }
             Kind::ProbeObject => super::sharing::answer(self, &head).await,
-            Kind::Answer | Kind::Refusal | Kind::Append => Err(PeerRefusal::Unreadable),
+            Kind::Answer | Kind::Refusal | Kind::Append | Kind::Bundle => {
+                Err(PeerRefusal::Unreadable)
+            }
         }
     }
 
@@ -273,6 +270,12 @@ impl Responder {
         }
         let answer = self.running(group)?.raft.handle_transfer_leader(request).await;
         Ok(codec::encode(&answer.map_err(|_stopped: Fatal<Types>| PeerRefusal::NotRunning)?))
+    }
+
+    /// Hands a cross-shard batch to its shard.
+    pub(crate) async fn deliver(&self, shard: u16, batch: Bytes) -> Result<Bytes, PeerRefusal> {
+        let handler = self.handler.get().ok_or(PeerRefusal::NotRunning)?;
+        Ok(handler(shard, batch).await)
     }
 
     fn running(&self, group: GroupId) -> Result<Arc<Group>, PeerRefusal> {
@@ -469,6 +472,10 @@ fn takes_snapshots(group: Arc<Group>) -> Result<Arc<Group>, PeerRefusal> {
     } else {
         Ok(group)
     }
+}
+
+fn batch(bodies: Vec<Bytes>) -> Result<Bytes, PeerRefusal> {
+    bodies.into_iter().next().ok_or(PeerRefusal::Unreadable)
 }
 
 pub(crate) fn read<T: serde::de::DeserializeOwned>(head: &[u8]) -> Result<T, PeerRefusal> {

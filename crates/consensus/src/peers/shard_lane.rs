@@ -82,13 +82,42 @@ impl ShardLane {
             Some(link) => link.call(Lane::CrossShard, detour::delivery(shard, batch), within).await,
             None => detour::send(&self.peers, Route::new(to, within), to, shard, batch).await,
         };
-        answer.map_err(|error| match error {
-            CallError::Unreachable => ShardLaneError::NotDelivered,
-            CallError::Refused(_)
-            | CallError::Broken
-            | CallError::TimedOut
-            | CallError::Unreadable => ShardLaneError::NoAnswer,
-        })
+        answer.map_err(failure)
+    }
+
+    /// Like [`Self::send`], but shares a message with the other batches that are sent to that node just now. Every node must have
+    /// [`ledger::Feature::RelayBundles`]. Calls `on_message` if the batch begins a message to another node.
+    pub async fn send_bundled(
+        &self,
+        to: u64,
+        shard: u16,
+        batch: Bytes,
+        within: Duration,
+        on_message: impl FnOnce() + Send,
+    ) -> Result<Bytes, ShardLaneError> {
+        if to == self.node() {
+            return self.send(to, shard, batch, within).await;
+        }
+        let own_link = self.lanes.as_ref().and_then(|lanes| lanes.link(to, Lane::CrossShard));
+        let link = own_link.unwrap_or_else(|| {
+            self.peers.roster.want(to);
+            self.peers.link(to)
+        });
+        if !link.is_up(Lane::CrossShard) {
+            on_message();
+            return self.send(to, shard, batch, within).await;
+        }
+        let answer = runtime::timeout(within, link.call_bundled(shard, batch, on_message)).await;
+        answer.unwrap_or(Err(CallError::TimedOut)).map_err(failure)
+    }
+}
+
+const fn failure(error: CallError) -> ShardLaneError {
+    match error {
+        CallError::Unreachable => ShardLaneError::NotDelivered,
+        CallError::Refused(_) | CallError::Broken | CallError::TimedOut | CallError::Unreadable => {
+            ShardLaneError::NoAnswer
+        }
     }
 }
 

@@ -10,9 +10,12 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
+use ledger::GroupId;
 use tokio::sync::{mpsc, oneshot, watch};
 
+use super::bundle::OpenBundle;
 use super::{Kind, Lane, Message, PeerRefusal, QUEUE_MESSAGES_MAX};
+use crate::peers::detour;
 use crate::peers::fitness::Silence;
 use crate::peers::roster::TurnedAway;
 use crate::raft::DiskId;
@@ -68,6 +71,7 @@ pub(crate) struct Link {
 struct Connection {
     queue: mpsc::Sender<Message>,
     waiting: Arc<Waiting>,
+    bundle: OpenBundle,
 }
 
 /// A connection's pending requests, by number. `None` after the connection has ended, which fails
@@ -220,13 +224,44 @@ impl Link {
     /// Sends a request, waiting only for room in the queue. Requests on one lane arrive in the
     /// order of these calls.
     pub(crate) async fn ask(&self, lane: Lane, mut question: Message) -> Result<Asked, CallError> {
-        let connection = self.lane(lane).clone().ok_or(CallError::Unreachable)?;
-        let request = self.next_request.fetch_add(1, Ordering::Relaxed);
-        question.request = request;
-        let answer = connection.waiting.enter(request).ok_or(CallError::Unreachable)?;
-        let asked = Asked { request, waiting: connection.waiting, answer };
-        connection.queue.send(question).await.map_err(|_| CallError::Unreachable)?;
+        let Connection { queue, waiting, .. } = self.connection(lane)?;
+        let asked = self.expect_answer(waiting)?;
+        question.request = asked.request;
+        queue.send(question).await.map_err(|_| CallError::Unreachable)?;
         Ok(asked)
+    }
+
+    /// Sends a cross-shard batch in the next [bundle](super::bundle). Calls `on_message` unless it joins a message that others began.
+    pub(crate) async fn call_bundled(
+        &self,
+        shard: u16,
+        batch: Bytes,
+        on_message: impl FnOnce(),
+    ) -> Result<Bytes, CallError> {
+        let Connection { queue, waiting, bundle } = self.connection(Lane::CrossShard)?;
+        let mut asked = self.expect_answer(waiting)?;
+        match bundle.add(asked.request, shard, batch, &queue) {
+            Ok(false) => {}
+            Ok(true) => on_message(),
+            Err(batch) => {
+                on_message();
+                let alone = detour::delivery(GroupId::single(shard), batch);
+                let sent = queue.send(Message { request: asked.request, ..alone }).await;
+                sent.map_err(|_| CallError::Unreachable)?;
+            }
+        }
+        drop(queue);
+        asked.answer().await
+    }
+
+    fn connection(&self, lane: Lane) -> Result<Connection, CallError> {
+        self.lane(lane).clone().ok_or(CallError::Unreachable)
+    }
+
+    fn expect_answer(&self, waiting: Arc<Waiting>) -> Result<Asked, CallError> {
+        let request = self.next_request.fetch_add(1, Ordering::Relaxed);
+        let answer = waiting.enter(request).ok_or(CallError::Unreachable)?;
+        Ok(Asked { request, waiting, answer })
     }
 
     pub(crate) async fn call(
@@ -244,7 +279,11 @@ impl Link {
     pub(super) fn connect(&self, lane: Lane) -> (mpsc::Receiver<Message>, Arc<Waiting>) {
         let (queue, outbound) = mpsc::channel(QUEUE_MESSAGES_MAX);
         let waiting = Arc::new(Waiting::new());
-        *self.lane(lane) = Some(Connection { queue, waiting: Arc::clone(&waiting) });
+        *self.lane(lane) = Some(Connection {
+            queue,
+            waiting: Arc::clone(&waiting),
+            bundle: OpenBundle::default(),
+        });
         self.set_refused(false);
         (outbound, waiting)
     }

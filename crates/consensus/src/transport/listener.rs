@@ -10,7 +10,7 @@ use ledger::GroupId;
 use tokio::sync::{Semaphore, mpsc, watch};
 
 use super::lanes::Sessions;
-use super::{Kind, Lane, Message, PeerRefusal};
+use super::{Kind, Lane, Message, PeerRefusal, bundle};
 use crate::peers::responder::{Requester, Responder};
 use crate::runtime;
 
@@ -100,6 +100,7 @@ async fn answer(
 ) {
     let (group, request) = (question.group, question.request);
     let answer = match Kind::from_number(question.kind) {
+        Some(Kind::Bundle) => return bundle::answer(responder, question, answers).await,
         Some(kind) => {
             let group = GroupId::from_bits(group);
             Box::pin(responder.answer(asker, group, kind, question.head, question.bodies)).await

@@ -1,6 +1,7 @@
 //! Tests of membership changes in a running group, with nodes on loopback.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use crate::support::{
@@ -312,6 +313,34 @@ async fn nodes_that_share_no_group_write_to_each_other() {
         })
         .await;
     }
+}
+
+/// One thread, so that all batches are ready before their bundle leaves.
+#[tokio::test]
+async fn batches_share_a_message_and_a_stalled_shard_delays_only_its_own() {
+    const STALLED: u16 = 0;
+    let cluster = Cluster::new(3, 1).await;
+    let mailbox: BatchHandler = Arc::new(|shard, payload| match shard {
+        STALLED => Box::pin(std::future::pending()),
+        _ => Box::pin(std::future::ready([&shard.to_le_bytes(), &*payload].concat().into())),
+    });
+    cluster.nodes[&2].node.handle_batches(mailbox);
+    let (lane, messages) = (cluster.nodes[&1].node.shard_lane(), AtomicU32::new(0));
+    let send = |shard: u16| {
+        let count = || _ = messages.fetch_add(1, Ordering::Relaxed);
+        lane.send_bundled(2, shard, shard.to_string().into(), Duration::from_secs(60), count)
+    };
+    holds("the direct link is up, and carries one message", async || {
+        messages.store(0, Ordering::Relaxed);
+        let answers = tokio::select! {
+            biased;
+            stalled = send(STALLED) => return stalled.is_ok(),
+            answers = futures::future::join(send(1), send(2)) => answers,
+        };
+        let expected = (Ok(Bytes::from_static(b"\x01\x001")), Ok(Bytes::from_static(b"\x02\x002")));
+        answers == expected && messages.load(Ordering::Relaxed) == 1
+    })
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -13,7 +13,7 @@
 //! *subject*: the account, hold or order that it acts on. So a shard can read the key, tenant and
 //! subject at fixed offsets ([`Head::peek`]) without decoding the rest.
 //!
-//! A [run](RunWriter) of payments may follow the record that delivers the first of them.
+//! From feature level 5, a [run](RunWriter) of payments may follow the record that delivers the first of them.
 
 mod allowed;
 mod attachments;

@@ -7,6 +7,7 @@ use serde::Serialize;
 
 const ENTRIES: &str = "paycore_batch_requests_count";
 const LANE_BATCHES: &str = "paycore_cross_group_batches_total";
+const RELAY_MESSAGES: &str = "paycore_relay_messages_total";
 const LOG_BYTES: &str = "paycore_log_written_bytes_total";
 const THREAD_CPU: &str = "paycore_thread_cpu_seconds_total{thread=\"";
 
@@ -17,6 +18,8 @@ pub(super) struct Work {
     entries: u64,
     /// Batches of cross-shard records that one group sent to another.
     lane_batches: u64,
+    /// The messages that carried them to other nodes.
+    relay_messages: u64,
     log_bytes: u64,
     /// By the thread's name without its number.
     thread_cpu_ms: BTreeMap<String, u64>,
@@ -48,6 +51,7 @@ impl Counters {
             let sum = match series.as_str() {
                 ENTRIES => &mut work.entries,
                 LANE_BATCHES => &mut work.lane_batches,
+                RELAY_MESSAGES => &mut work.relay_messages,
                 LOG_BYTES => &mut work.log_bytes,
                 thread => {
                     let kind = thread.trim_end_matches(|it: char| !it.is_alphabetic());
@@ -62,7 +66,7 @@ impl Counters {
 
 fn parse(line: &str) -> Option<(&str, u64)> {
     let (series, value) = line.rsplit_once(' ')?;
-    if [ENTRIES, LANE_BATCHES, LOG_BYTES].contains(&series) {
+    if [ENTRIES, LANE_BATCHES, RELAY_MESSAGES, LOG_BYTES].contains(&series) {
         return Some((series, value.parse().ok()?));
     }
     let thread = series.strip_prefix(THREAD_CPU)?;
@@ -85,7 +89,7 @@ mod tests {
             counters.take(pid, &page);
         }
         let thread_cpu_ms = BTreeMap::from([("worker".to_owned(), 8_000)]);
-        let expected = Work { entries: 4, lane_batches: 0, log_bytes: 400, thread_cpu_ms };
+        let expected = Work { entries: 4, log_bytes: 400, thread_cpu_ms, ..Work::default() };
         assert_eq!(counters.work(), expected);
     }
 }

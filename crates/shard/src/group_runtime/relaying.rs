@@ -4,6 +4,7 @@ use bytes::Bytes;
 use consensus::failpoint::{Moment, Traffic};
 use futures::FutureExt;
 use futures::future::BoxFuture;
+use ledger::Feature;
 use tokio::sync::oneshot;
 use wire::Failure;
 
@@ -73,8 +74,27 @@ impl<A: AccountActor> GroupRuntime<A> {
         let _gone = sender.send(answer);
     }
 
-    /// Sends a batch down every lane that is ready.
+    /// Sends the lanes' batches, or waits to send them with those of the thread's other groups.
     pub(super) fn carry(&mut self) {
+        if self.awaits_landing || !self.relay.is_ready() {
+            return;
+        }
+        let Some(landing) = self.outbound.rounds.landing() else { return self.carry_now() };
+        self.awaits_landing = true;
+        self.work(async move {
+            landing.await;
+            End::RoundLanded
+        });
+    }
+
+    pub(super) fn round_landed(&mut self) {
+        self.awaits_landing = false;
+        self.carry_now();
+    }
+
+    /// Sends a batch down every lane that is ready.
+    fn carry_now(&mut self) {
+        let may_bundle = self.shards.any_ledger(|ledger| ledger.has(Feature::RelayBundles));
         while let Some((trip, batch)) =
             self.relay.next_batch(|shard, read| self.shards.with_ledger(shard, read))
         {
@@ -82,8 +102,13 @@ impl<A: AccountActor> GroupRuntime<A> {
             traffic.reaches(Moment::Written);
             self.meter.sent_to_group();
             let (transport, leader_term) = (self.outbound.transport.clone(), self.leader_terms);
+            let messages = self.meter.relay_messages();
             self.work(async move {
-                let receipt = transport.carry(trip.peer.first(), batch).await;
+                let receipt = if may_bundle {
+                    transport.carry_bundled(trip.peer.first(), batch, &messages).await
+                } else {
+                    transport.carry(trip.peer.first(), batch).await
+                };
                 if receipt.is_some() {
                     traffic.reaches(Moment::Heard);
                 }

@@ -1,4 +1,4 @@
-//! Runs of payments in the log. The relay does not write them.
+//! Runs of payments in the log, from feature level 5.
 //!
 //! A channel's consecutive payments mostly differ only in their transfer, accounts and amount. The first is an ordinary record,
 //! and those that follow take a third of its bytes. A run decodes to the requests that the records would, each with a position
@@ -117,7 +117,7 @@ pub struct RunWriter {
 }
 
 impl RunWriter {
-    /// Appends a request. `may_join` is whether every node reads runs.
+    /// Appends a request. `may_join` is whether its sender has [`crate::Feature::PaymentRuns`].
     ///
     /// # Errors
     /// As [`put_record`].
