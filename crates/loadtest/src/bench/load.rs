@@ -48,6 +48,10 @@ const RETRY_AFTER_NS: u64 = 100_000_000;
 /// A request that starts at most this late counts as on time.
 const ON_TIME_NS: u64 = 5_000_000;
 
+/// The longest that a request of a surge waits for its frame to fill. Frames of whatever is due would be so small that the surge
+/// tested the cost of frames, and not the batches that were asked for.
+const GATHER_NS: u64 = 4_000_000;
+
 /// A request of a surge is dropped when it has waited this long to be sent.
 const SURGE_WAIT_NS: u64 = 500_000_000;
 
@@ -228,6 +232,9 @@ impl Load {
         }
         self.drop_overdue(now);
         self.take_retries(now, max, items);
+        if let Some(then) = self.gathered_at(max).filter(|then| *then > now && items.is_empty()) {
+            return self.or_next_retry(Turn::Wait(then));
+        }
         while items.len() < max {
             match self.next_start(now) {
                 Turn::Wait(start) if start <= now => items.push(self.begin(start, now)),
@@ -236,6 +243,15 @@ impl Load {
             }
         }
         Turn::Send
+    }
+
+    /// When the next frame of a surge leaves: once it has `max` requests, or after [`GATHER_NS`].
+    fn gathered_at(&self, max: usize) -> Option<u64> {
+        let (rhythm, surge) = self.pace.rhythm.as_ref().zip(self.surge())?;
+        let next = self.scheduled();
+        let first = Some(rhythm.start(next)).filter(|first| surge.contains(first))?;
+        let last = rhythm.start(next.saturating_add(max as u64).saturating_sub(1));
+        Some(last.min(first.saturating_add(GATHER_NS)))
     }
 
     /// As [`Self::take_ahead`], for a caller of one kind of traffic. Requests of the other kind that come first are queued.
@@ -804,6 +820,16 @@ mod tests {
         assert_eq!((0..10).map(|_| next_ms(30)).last(), Some(9_000));
         assert_eq!([30, 30, 75, 75].map(next_ms), [29_500, 29_501, 70_000, 71_000]);
         assert_eq!((load.requests(), load.dropped), (14, 59_998));
+    }
+
+    #[test]
+    fn only_a_surge_waits_for_full_frames() {
+        let mut load = load(Until::Time(Duration::from_secs(80)), None);
+        load.pace.rhythm = Some(RateSchedule::surge(1, 1_000, Duration::from_secs(80)));
+        assert_eq!(load.gathered_at(64), None);
+        load.dropped = 10;
+        let waits_ms = |max| load.gathered_at(max).map(|at| (at - 10 * NS_PER_S) / 1_000_000);
+        assert_eq!([1, 3, 64].map(waits_ms), [Some(0), Some(2), Some(4)]);
     }
 
     #[test]
