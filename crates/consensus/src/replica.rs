@@ -99,6 +99,12 @@ impl Replica {
         self.shard.checkpoints.cold().maybe(cold::filter_of_name(name))
     }
 
+    /// Starts loading what [`Self::may_be_cold`] will read for these keys.
+    pub fn prefetch_cold(&self, keys: &[ScopedKey]) {
+        let sought = keys.iter().map(|key| cold::filter_of_name(&ColdName::Outcome(*key)));
+        self.shard.checkpoints.cold().prefetch(sought);
+    }
+
     /// A revocation is listed before its entry counts as applied.
     #[must_use]
     pub fn revocations(&self) -> &Revocations {

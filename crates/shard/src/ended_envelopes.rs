@@ -83,6 +83,18 @@ impl EndedEnvelopes {
         [&self.newer, &self.older].iter().find_map(|it| it.judge(envelope, tenant, receiver))
     }
 
+    /// Loads what [`Self::judge`] will read. The loop is short, so the cache misses of several envelopes overlap.
+    pub(crate) fn prefetch(&self, envelopes: impl Iterator<Item = OrderId>) {
+        let mut receivers = 0;
+        for envelope in envelopes {
+            let first = |it: &Generation| {
+                it.receivers.get(it.entries.get(&envelope)?.start as usize).copied()
+            };
+            receivers ^= first(&self.newer).or_else(|| first(&self.older)).unwrap_or(0);
+        }
+        std::hint::black_box(receivers);
+    }
+
     /// Adds an envelope, if it has ended.
     pub(crate) fn insert(&mut self, order: &Order) {
         if order.ended_at.is_none() || self.newer.entries.contains_key(&order.id) {

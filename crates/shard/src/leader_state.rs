@@ -191,6 +191,7 @@ impl<A: AccountActor> LeaderState<A> {
         }
         self.judged_at = self.judged_at.max(now);
         let number = self.frames.begin(frame, count);
+        self.prefetch_claims(&frame.records, books);
         let admitted = self.sort(number, count, frame, now, books);
         self.queue(admitted);
         self.take_effects()

@@ -51,6 +51,8 @@ pub trait Books {
     fn may_be_stored(&self, _name: &ColdName) -> bool {
         false
     }
+    /// Starts loading what the two calls above will read for these keys.
+    fn prefetch_keys(&self, _keys: &[ScopedKey]) {}
     /// The time of the meta group's last heartbeat.
     fn told(&self) -> Time;
     /// The feature level in the shard's replicated state.
@@ -146,6 +148,11 @@ impl Books for WholeBooks<'_> {
 
     fn may_be_stored(&self, name: &ColdName) -> bool {
         self.replica.may_be_stored(name)
+    }
+
+    fn prefetch_keys(&self, keys: &[ScopedKey]) {
+        self.ledger.prefetch_keys(keys);
+        self.replica.prefetch_cold(keys);
     }
 
     fn told(&self) -> Time {

@@ -2,6 +2,7 @@
 
 use crate::accounts::account::Account;
 use crate::accounts::hold::{Hold, HoldState};
+use crate::collections::index::Place;
 use crate::history::journal::{LinePlace, Posting};
 use crate::ledger::Ledger;
 use crate::model::id::{AccountId, HoldId, Time, TransferId};
@@ -45,6 +46,13 @@ impl Ledger {
     #[must_use]
     pub fn may_remember(&self, scoped: &ScopedKey) -> bool {
         self.recent.outcome(scoped).is_some() || self.key_alias(scoped).is_some()
+    }
+
+    /// Starts loading what [`Self::may_remember`] will read for these keys.
+    pub fn prefetch_keys(&self, keys: &[ScopedKey]) {
+        for key in keys {
+            self.recent.prefetch(&[Place::of(key)], false);
+        }
     }
 
     /// The pending transfer of a key whose outcome waits for other shards.

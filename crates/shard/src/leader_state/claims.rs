@@ -16,9 +16,10 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use bytes::Bytes;
 use hashbrown::{HashMap, HashSet};
+use ledger::batch::{Head, records};
 use ledger::{
     AccountId, AccountKind, Answer, ColdName, ColdValue, Command, GroupId, Operation, OrderId,
-    Plant, Rejection, Request, Time,
+    Plant, Rejection, Request, ScopedKey, Slot, Time,
 };
 use products::envelope::{self, Claims};
 use wire::{Failure, Reply};
@@ -34,6 +35,9 @@ const WAITING_MAX: usize = 65_536;
 
 /// The claims in one search of the volumes. A group runs one search at a time.
 const SEARCH_MAX: usize = 2_048;
+
+/// With fewer claims in a frame, too few cache misses overlap to repay a second pass.
+const PREFETCHED_MIN: usize = 16;
 
 /// The records to search for, by shard.
 pub(crate) type Search = BTreeMap<u16, Vec<ColdName>>;
@@ -188,6 +192,31 @@ impl<A: AccountActor> LeaderState<A> {
     /// Sets the memory for the cache of ended envelopes. Call it before the first frame.
     pub fn cache_envelopes(&mut self, bytes: u64) {
         self.crowd = Crowd::new(self.group_id, bytes);
+    }
+
+    /// Loads what judging a frame's leading claims will read. A late claim otherwise spends most of its time on five cache misses in turn.
+    pub(super) fn prefetch_claims(&self, frame: &[u8], books: &impl GroupBooks) {
+        let heads = records(frame).map_while(|record| Head::peek(record.ok()?));
+        let mut keys: Vec<_> = heads
+            .take_while(|it| OrderId::from_u128(it.subject).kind() == Some(AccountKind::Envelope))
+            .map(|Head { key, tenant, subject }| ScopedKey {
+                key,
+                subject,
+                tenant,
+                operation: Operation::Act,
+            })
+            .collect();
+        if keys.len() < PREFETCHED_MIN {
+            return;
+        }
+        let shard_of = |key: &ScopedKey| self.shards.shard(Slot::of(key.subject));
+        keys.sort_unstable_by_key(shard_of);
+        for keys in keys.chunk_by(|one, next| shard_of(one) == shard_of(next)) {
+            let cached = keys.first().and_then(|it| self.crowd.ended.get_key_value(&shard_of(it)));
+            let Some((shard, cache)) = cached else { continue };
+            books.with_shard(*shard, |books| books.prefetch_keys(keys));
+            cache.prefetch(keys.iter().map(|key| OrderId::from_u128(key.subject)));
+        }
     }
 
     /// Admits a claim, and returns it if it is to be proposed now.

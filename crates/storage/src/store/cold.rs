@@ -118,6 +118,19 @@ impl Cold {
             || list.unindexed.iter().any(|it| it.matches(sought, &probe) != Some(false))
     }
 
+    /// Starts loading the filters that [`Self::maybe`] will read for the newest volumes, so that their cache misses overlap.
+    pub fn prefetch(&self, all_sought: impl Iterator<Item = Sought>) {
+        let list = self.list.read().unwrap_or_else(PoisonError::into_inner);
+        if list.unindexed.is_empty() {
+            return;
+        }
+        for sought in all_sought {
+            let probe = Probe::of(sought.item);
+            let younger = list.unindexed.iter().filter(|it| !it.volume.is_older(sought));
+            younger.filter_map(|it| it.filter.as_ref()).for_each(|it| it.0.prefetch(&probe));
+        }
+    }
+
     /// The latest creation time among the volumes' timestamped keys. A newer key is certainly
     /// absent.
     #[must_use]

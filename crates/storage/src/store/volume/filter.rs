@@ -106,6 +106,15 @@ impl Filter {
         probe.is_in(&self.bits, block_of(probe.high, self.blocks()))
     }
 
+    /// Starts loading the block that [`Self::may_contain`] will read. It may straddle two cache lines.
+    #[inline]
+    pub(crate) fn prefetch(&self, probe: &Probe) {
+        let start = block_of(probe.high, self.blocks()).wrapping_mul(BLOCK_LEN);
+        for byte in [start, start.wrapping_add(BLOCK_LEN - 1)] {
+            branches::prefetch_read_data::<u8, 0>(self.bits.as_ptr().wrapping_add(byte));
+        }
+    }
+
     fn blocks(&self) -> u64 {
         (self.bits.len() / BLOCK_LEN) as u64
     }
