@@ -3,6 +3,8 @@
 //! A send may take several steps, and a signature belongs to one caller. So each goes the way of a single call, beside the rest of
 //! its batch. They still share the frames to the leaders, and the requests to the risk engine.
 
+use std::sync::LazyLock;
+
 use futures::future::{BoxFuture, OptionFuture, ready};
 use futures::{FutureExt, StreamExt, stream};
 use group_commit::{Lane, Priority};
@@ -12,7 +14,7 @@ use wire::convert::{Refusal, invalid};
 use wire::proto::v1;
 use wire::proto::v1::request::Command;
 use wire::status::GatewayLimit;
-use wire::{Failure, Unary};
+use wire::{Failure, Unary, status};
 
 use crate::api::Api;
 use crate::auth::Grant;
@@ -22,6 +24,10 @@ use crate::write::{Caller, WriteError, Written};
 
 /// How many calls of one batch are under way at once.
 const AT_ONCE: usize = 1_024;
+
+/// Built once, because an overloaded gateway refuses more calls than it carries out.
+static SHED: LazyLock<v1::Outcome> =
+    LazyLock::new(|| v1::Outcome::from(&status::exceeded(GatewayLimit::Priority, None)));
 
 #[derive(Debug)]
 pub enum OwnCall {
@@ -143,7 +149,8 @@ impl Api {
                 let opened = match OptionFuture::from(turn).await {
                     Some(Ok(())) => self.open_call(call, lane.priority, grant),
                     Some(Err(Shed)) => {
-                        Err(self.router.shed(lane.priority, GatewayLimit::Priority).into())
+                        self.router.meter().shed(lane.priority, 1);
+                        return (place, SHED.clone());
                     }
                     None => Err(Failure::RateLimited.into()),
                 };

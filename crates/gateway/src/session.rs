@@ -33,9 +33,6 @@ const REQUESTS_IN_FLIGHT_MAX: u32 = 32_768;
 /// A read counts as this many requests there, because its result is larger.
 const READ_WEIGHT: usize = 8;
 
-/// Refusing this many late claims takes as long as sending one request on.
-const LATE_CLAIMS_PER_REQUEST: usize = 4;
-
 pub(crate) type Answers = Pin<Box<dyn Stream<Item = Result<Outcomes, Status>> + Send>>;
 
 pub(crate) trait Frames:
@@ -214,13 +211,14 @@ impl Reader {
         let priority = if is_bulk { Priority::Bulk } else { Priority::Payment };
         let late = router.late_claims(grant.tenant, wanted.iter().map(Request::claimed));
         let kept = count.saturating_sub(late.iter().filter(|is_late| **is_late).count());
-        let cost = kept.max(count / LATE_CLAIMS_PER_REQUEST).saturating_add(turnstile::FRAME);
+        let cost = kept.max(count / turnstile::CHEAPER_REFUSED).saturating_add(turnstile::FRAME);
         let lane = Lane::new(priority, grant.tenant.0);
         let has_only_claims = wanted.iter().all(|it| it.claimed().is_some());
         // Plain transfers would all get the frame's priority, and then be refused one by one.
         let is_unwanted = router.is_shed_everywhere(lane)
             && wanted.iter().all(|it| matches!(it, Request::Transfer(_)));
         let is_shed = if is_unwanted {
+            router.turnstile.pass_refusal(cost).await;
             true
         } else if has_only_claims {
             router.turnstile.pass_claims(lane, cost).await.is_err()

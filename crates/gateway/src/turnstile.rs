@@ -2,11 +2,12 @@
 //!
 //! A thread runs its tasks in turn, so a checkout would wait, at each of its steps, for every frame that is being read and every
 //! signature that is being verified. That work therefore passes a turnstile first, which lets about two milliseconds of it through in
-//! each round of the scheduler. Urgent calls never wait here, and rounds are shorter while they arrive.
+//! each round of the scheduler. Urgent calls never wait here, and rounds are shorter while they arrive. Refusing work is work too,
+//! so refusals then take turns as well, in a queue of their own.
 //!
 //! Nothing is held after passing, so a slow caller delays no other. Each waiter belongs to a call in progress, which bounds them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -29,6 +30,9 @@ pub(crate) const SINGLE_CALL: usize = 32;
 pub(crate) const FRAME: usize = 64;
 pub(crate) const SIGNED_CALL: usize = 192;
 
+/// Refusing work takes this many times less than doing it.
+pub(crate) const CHEAPER_REFUSED: usize = 4;
+
 /// How many turns payments get for each turn of sends.
 const CLAIMS_WEIGHT: usize = 16;
 
@@ -49,6 +53,10 @@ struct State {
     /// The work that has passed in this round.
     passed: usize,
     waiting: FairQueue<Waiter>,
+    /// The cost of this round's refusals.
+    refused: usize,
+    /// The refusals that wait, with their costs. Dropping a turn refuses its work.
+    refusals: VecDeque<(usize, oneshot::Sender<()>)>,
     /// Whether a task begins new rounds.
     is_turning: bool,
     last_lane: Lane,
@@ -90,6 +98,12 @@ impl Turnstile {
         wait(self.queue(lane, cost, cost.saturating_mul(CLAIMS_WEIGHT))).await
     }
 
+    /// Waits until the thread has time to refuse work that would have had this `cost`.
+    pub(crate) async fn pass_refusal(&self, cost: usize) {
+        let turn = self.queue_refusal(lock(&self.0), cost);
+        let _refused = turn.await;
+    }
+
     /// Whether payments or sends have lately been shed.
     pub(crate) fn is_crowded(&self) -> bool {
         lock(&self.0).crowded_until.is_some_and(|until| Instant::now() < until)
@@ -106,18 +120,38 @@ impl Turnstile {
             state.count(lane, cost);
             return None;
         }
-        let (turn, waits) = oneshot::channel();
         if state.shed.contains(&lane) {
-            // Dropping the turn refuses the work.
-            return Some(waits);
+            return Some(self.queue_refusal(state, cost));
         }
+        let (turn, waits) = oneshot::channel();
         let waiter = Waiter { lane, cost, since: Instant::now(), changes: state.changes, turn };
         state.waiting.push(lane, weight, waiter);
+        self.keep_turning(state);
+        Some(waits)
+    }
+
+    fn queue_refusal(
+        &self,
+        mut state: MutexGuard<'_, State>,
+        cost: usize,
+    ) -> oneshot::Receiver<()> {
+        let ((turn, waits), cost) = (oneshot::channel(), cost.div_ceil(CHEAPER_REFUSED));
+        if state.refusals.is_empty()
+            && (state.urgent_until.is_none() || state.refused < state.round())
+        {
+            state.refused = state.refused.saturating_add(cost);
+        } else {
+            state.refusals.push_back((cost, turn));
+            self.keep_turning(state);
+        }
+        waits
+    }
+
+    fn keep_turning(&self, mut state: MutexGuard<'_, State>) {
         if !std::mem::replace(&mut state.is_turning, true) {
             drop(state);
             let _goes_on = runtime::spawn(turn_rounds(Arc::clone(&self.0)));
         }
-        Some(waits)
     }
 }
 
@@ -141,9 +175,11 @@ async fn turn_rounds(state: Arc<Mutex<State>>) {
         }
         state.begin_round();
         if state.waiting.is_empty() {
-            state.is_turning = false;
             state.shed.clear();
-            return;
+            if state.refusals.is_empty() {
+                state.is_turning = false;
+                return;
+            }
         }
     }
 }
@@ -161,7 +197,12 @@ impl State {
     }
 
     fn begin_round(&mut self) {
-        self.passed = 0;
+        (self.passed, self.refused) = (0, 0);
+        while self.refused < self.round()
+            && let Some((cost, _dropped)) = self.refusals.pop_front()
+        {
+            self.refused = self.refused.saturating_add(cost);
+        }
         while self.passed < self.round()
             && let Some(Waiter { lane, cost, turn, .. }) = self.waiting.pop()
         {
@@ -225,6 +266,20 @@ mod tests {
         }
         let first: Vec<_> = turns.take(9).collect().await;
         assert!((4..=5).contains(&first.iter().filter(|it| **it == "send").count()), "{first:?}");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn refusals_take_turns_only_beside_urgent_calls() {
+        const FULL: usize = SHORT_ROUND * CHEAPER_REFUSED;
+        let turnstile = Turnstile::default();
+        assert!((0..4).all(|_| turnstile.pass_refusal(FULL).now_or_never().is_some()));
+        turnstile.pass(Lane::new(Priority::Merchant, 1), 1).await.expect("it is urgent");
+        let mut refusals = [(); 3].map(|()| Box::pin(turnstile.pass_refusal(FULL).fuse()));
+        assert!(refusals.iter_mut().all(|it| it.as_mut().now_or_never().is_none()));
+        let [first, _, last] = &mut refusals;
+        first.await;
+        assert!(last.as_mut().now_or_never().is_none(), "a round has room for one");
+        last.await;
     }
 
     #[tokio::test(start_paused = true)]

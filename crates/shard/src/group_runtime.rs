@@ -320,7 +320,7 @@ impl<A: AccountActor> GroupRuntime<A> {
             End::Landed { entry, sealed, in_flight, result } => {
                 self.gather_after(&entry, in_flight.elapsed());
                 if result.is_ok() {
-                    self.pace.landed(entry.bytes.len(), in_flight.elapsed());
+                    self.pace.landed(entry.count as usize, entry.bytes.len(), in_flight.elapsed());
                 }
                 drop(in_flight);
                 self.landed(*entry, sealed, result);

@@ -46,13 +46,17 @@ impl Pace {
         self.until_ms = now_ms.saturating_add(EXPECTED_FOR_MS);
     }
 
-    /// Takes note of how long an entry of this many `bytes` took from its proposal to its result.
-    pub(crate) fn landed(&mut self, bytes: usize, took: Duration) {
+    /// Takes note of how long an entry took from its proposal to its result. An entry far below the size does not show that
+    /// a larger one would be fast.
+    pub(crate) fn landed(&mut self, records: usize, bytes: usize, took: Duration) {
         self.fastest = self.fastest.min(took);
-        if took <= self.fastest.saturating_add(DELAY_MAX) {
+        if took > self.fastest.saturating_add(DELAY_MAX) {
+            if bytes >= BYTES_MIN {
+                let size = self.size.min(records);
+                self.size = size.saturating_sub(size / 8).max(SIZE_MIN);
+            }
+        } else if records >= self.size / 2 {
             self.size = self.size.saturating_add(GROWTH).min(BATCH_REQUESTS_MAX);
-        } else if bytes >= BYTES_MIN {
-            self.size = self.size.saturating_sub(self.size / 8).max(SIZE_MIN);
         }
     }
 
@@ -75,13 +79,25 @@ mod tests {
     fn settled(distance_ms: u64, micros: u32, record_bytes: usize) -> Pace {
         let (mut pace, distance) = (Pace::default(), Duration::from_millis(distance_ms));
         pace.note_merchant(0);
-        pace.landed(1, distance);
+        pace.landed(1, 1, distance);
         for _ in 0..100 {
             let in_flight = pace.size(0).saturating_mul(4) as u64;
             let work = Duration::from_micros(in_flight).saturating_mul(micros);
-            pace.landed(pace.size(0).saturating_mul(record_bytes), distance.saturating_add(work));
+            pace.landed(
+                pace.size(0),
+                pace.size(0).saturating_mul(record_bytes),
+                distance.saturating_add(work),
+            );
         }
         pace
+    }
+
+    #[test]
+    fn a_lull_lets_no_entry_grow() {
+        let mut pace = settled(1, 50, 56);
+        let before = pace.size(0);
+        (0..100).for_each(|_| pace.landed(3, 168, Duration::from_millis(1)));
+        assert_eq!(pace.size(0), before);
     }
 
     #[test]

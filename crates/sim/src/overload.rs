@@ -12,7 +12,7 @@ use ledger::{
 };
 use runtime::{Instant, simulated};
 use wire::proto::v1::read_result::Result as Answer;
-use wire::session::{Query, Read, ReadResult};
+use wire::session::{Query, Read};
 use wire::{Failure, Reply};
 
 use crate::draw::Draw;
@@ -154,14 +154,13 @@ impl Overload {
                     (api.access.grant(None, None).ok()?, Instant::now().checked_add(PATIENCE)?);
                 api.reads.many(&grant, &[read], deadline).await.results.pop()
             });
-            let Some(ReadResult::Other(answer)) =
-                simulated::timeout(PATIENCE, reading).await.flatten()
-            else {
+            let Some(result) = simulated::timeout(PATIENCE, reading).await.flatten() else {
                 continue;
             };
+            let answer = result.into_message();
             let is_refused =
-                matches!(&*answer, Answer::Failed(it) if it.code == Failure::Overloaded.code());
-            tally.count(matches!(*answer, Answer::Account(_)), is_refused);
+                matches!(&answer, Answer::Failed(it) if it.code == Failure::Overloaded.code());
+            tally.count(matches!(answer, Answer::Account(_)), is_refused);
         }
         tally
     }

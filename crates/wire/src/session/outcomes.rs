@@ -84,8 +84,14 @@ impl Outcomes {
     /// Appends the results of the frame's reads.
     pub fn push_results(&mut self, results: &[ReadResult]) {
         self.bytes.reserve(results.len().saturating_mul(RESULT_BYTES));
-        for result in results {
-            result.put(tags::RESULTS, &mut self.bytes);
+        let fail_alike = |one: &ReadResult, next: &ReadResult| matches!((one, next), (ReadResult::Failed(one), ReadResult::Failed(next)) if one == next);
+        for (first, rest) in results.chunk_by(fail_alike).filter_map(<[_]>::split_first) {
+            let begins = self.bytes.len();
+            first.put(tags::RESULTS, &mut self.bytes);
+            let encoded = begins..self.bytes.len();
+            for _ in rest {
+                self.bytes.extend_from_within(encoded.clone());
+            }
         }
     }
 

@@ -86,6 +86,8 @@ impl Read {
 #[derive(Clone, Debug)]
 pub enum ReadResult {
     View(EnvelopeView),
+    /// Not yet a message, because an overloaded gateway refuses reads by the thousand.
+    Failed(Failure),
     Other(Box<Answer>),
 }
 
@@ -102,10 +104,8 @@ impl ReadResult {
                 encode_varint(length, to);
                 view.encode_raw(to);
             }
-            Self::Other(answer) => {
-                encode_varint(answer.encoded_len() as u64, to);
-                answer.encode(to);
-            }
+            Self::Failed(failure) => put_answer(&Answer::Failed(convert::failed(*failure)), to),
+            Self::Other(answer) => put_answer(answer, to),
         }
     }
 
@@ -113,9 +113,15 @@ impl ReadResult {
     pub fn into_message(self) -> Answer {
         match self {
             Self::View(view) => Answer::Envelope(view.to_message()),
+            Self::Failed(failure) => Answer::Failed(convert::failed(failure)),
             Self::Other(answer) => *answer,
         }
     }
+}
+
+fn put_answer(answer: &Answer, to: &mut Vec<u8>) {
+    encode_varint(answer.encoded_len() as u64, to);
+    answer.encode(to);
 }
 
 impl From<v1::Account> for ReadResult {
@@ -126,7 +132,7 @@ impl From<v1::Account> for ReadResult {
 
 impl From<Failure> for ReadResult {
     fn from(failure: Failure) -> Self {
-        Self::Other(Box::new(Answer::Failed(convert::failed(failure))))
+        Self::Failed(failure)
     }
 }
 
