@@ -73,6 +73,11 @@ impl<'a> Borrower<'a> {
         Self { line, account, present, changed: None, events: Vec::new() }
     }
 
+    /// Whether the cluster that a restore replaced may have debited a card for a bill with this due date.
+    pub(crate) fn may_have_paid(&self, due: BusinessDate) -> bool {
+        super::may_have_run(due.start(), self.present)
+    }
+
     /// A copy of the record. A plain wallet may have none.
     fn record(&self, card: Option<CardId>) -> Result<Option<(&'a Order, Body)>, Rejection> {
         match self.present.open_order(record_id(self.line.tenant, self.account)) {

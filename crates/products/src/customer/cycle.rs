@@ -40,8 +40,8 @@ pub(super) struct Attempt {
 }
 
 /// Whether the cluster that a restore replaced may have made the repayment that was due at this time. The bank
-/// would not recognise it under a new reference, so it is reported as missed instead.
-pub(super) fn may_have_run(due: Time, present: Present<'_>) -> bool {
+/// would not recognise it under a new reference, so no card is debited for it unasked.
+pub(crate) fn may_have_run(due: Time, present: Present<'_>) -> bool {
     present.has(Feature::RestoredSchedules) && present.is_restored_since(due)
 }
 

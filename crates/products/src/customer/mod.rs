@@ -41,6 +41,7 @@ pub use cards::{
 };
 pub use counters::{Count, Counters};
 pub use cycle::DECLINES_MAX;
+pub(crate) use cycle::may_have_run;
 pub(crate) use findings::Findings;
 pub use handles::LOOKUPS_A_DAY_MAX;
 pub use identity::{CLASS_MAX, Identity};

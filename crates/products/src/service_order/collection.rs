@@ -3,6 +3,9 @@
 //! An attempt tries the customer's sources one after another, each for the whole total. It moves on
 //! only after a definite refusal, so it has no timeout: a bank that has not answered may still pay.
 //! While an attempt is open, the total cannot change and no other attempt starts.
+//!
+//! If the total fell due before a restore, a card pays only when the customer chooses it. The lost
+//! cluster may have debited one, and the bank would not recognise a new reference.
 
 use ledger::{
     AccountId, AccountKind, Amount, Draw, Effect, Feature, Making, Plant, Purpose, Rejection, Time,
@@ -17,6 +20,7 @@ use super::plan::Collection;
 use super::terms::{Action, Source, Terms};
 use super::transition::{Ruling, Transition};
 use crate::credit::order as credit;
+use crate::customer::may_have_run;
 use crate::rate::Rate;
 use crate::service::Outcome;
 use crate::{merchant, score, tables};
@@ -65,9 +69,14 @@ impl Transition<'_> {
 
     /// Tries the next source. If none is left, the attempt fails for the reason given.
     pub(super) fn ask_next_source(&mut self, why: Rejection) -> Ruling {
-        let Stage::Collecting { asked, rest, .. } = &mut self.body.stage else {
+        let present = self.present;
+        let may_be_paid = self.body.collection.is_some_and(|it| may_have_run(it.due_at, present));
+        let Stage::Collecting { asked, rest, request } = &mut self.body.stage else {
             return Err(Rejection::InvalidCommand);
         };
+        if may_be_paid && request.is_none() {
+            rest.retain(|source| !matches!(source, Source::Card(_)));
+        }
         *asked = (!rest.is_empty()).then(|| rest.remove(0));
         match *asked {
             Some(Source::Wallet) => self.ask_for_money(None),

@@ -218,3 +218,46 @@ fn with_safeguards_pay_later_goods_cost_no_more_than_was_confirmed() {
         );
     }
 }
+
+#[test]
+fn a_total_that_fell_due_before_a_restore_debits_a_card_only_by_hand() {
+    use ledger::AccountKind;
+    use ledger::feature::{LEVEL_4, LEVEL_5};
+    use products::bank::Word;
+    const DAY_MS: u64 = 86_400_000;
+    for (level, days, is_automatic) in [(LEVEL_4, 9, true), (LEVEL_5, 9, false), (LEVEL_5, 1, true)]
+    {
+        let mut shop = Shop::new(Layout::CrossShard);
+        for next in LEVEL_4..=level {
+            shop.scene.raise_level_to(next);
+        }
+        shop.open_score(700);
+        shop.bind_card();
+        let (debit, credit, amount) = (shop.customer, shop.merchant, minor(crate::scene::OPENING));
+        shop.ask(Command::Transfer { debit, credit, amount, currency: Currency::CNY }).unwrap();
+        let total = 900;
+        let terms = shop.terms("P-1", total);
+        shop.create(&Terms { kind: RiskFundKind::EstimatedCost, is_pay_later: true, ..terms })
+            .unwrap();
+        shop.act(&Action::Confirm(shop.customer)).unwrap();
+        shop.act(&Action::Complete { lines: lines(total), total }).unwrap();
+        let restored = shop.now().plus_ms(days * DAY_MS);
+        for world in &mut shop.scene.groups {
+            world.at = restored;
+            world.ledger.skip_to(restored.0 * 1_000);
+        }
+        let debited = |shop: &mut Shop, ms: u64| {
+            shop.scene.pass(ms);
+            shop.settle();
+            shop.scene.bank_says(Word::Paid);
+            shop.settle();
+            shop.scene.total(AccountKind::BankIn(BANK)).abs()
+        };
+        debited(&mut shop, 1);
+        assert_eq!(debited(&mut shop, 8 * DAY_MS) != 0, is_automatic);
+        if !is_automatic {
+            shop.act(&Action::Pay(Source::Card(CARD))).unwrap();
+        }
+        assert_eq!(debited(&mut shop, 1), i128::from(total));
+    }
+}

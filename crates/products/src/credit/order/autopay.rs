@@ -7,6 +7,9 @@
 //! From level 4, the wallet pays what the card does not, and arrears get each day's last try. Only a
 //! freeze by someone other than the holder keeps autopay from the wallet's money. The ledger tells
 //! the line of such a freeze and of a lost card, so the line alone tells a reader what autopay will do.
+//!
+//! From level 5, only the wallet pays a bill that fell due before a restore. The lost cluster may
+//! have debited the card at any try, and the bank would not recognise a new reference.
 
 use bincode::{Decode, Encode};
 use ledger::{Feature, Present, Rejection, Time};
@@ -223,7 +226,7 @@ impl Draft<'_> {
 
     /// Asks the card, or else the wallet. Returns whether that made an activity.
     fn attempt(&mut self, id: ActivityId, bill: u32, owed: u64, card: Option<CardId>) -> bool {
-        if card.is_some() && self.collect_from(card, id, owed) > 0 {
+        if card.is_some() && !self.may_be_paid(bill) && self.collect_from(card, id, owed) > 0 {
             return true;
         }
         self.drop_lost_card();
@@ -235,6 +238,12 @@ impl Draft<'_> {
             self.report(CreditEvent::AutopayMissed { bill, missing });
         }
         missing < owed
+    }
+
+    fn may_be_paid(&self, bill: u32) -> bool {
+        let line = &self.body.line;
+        let due = line.bills().find(|it| it.number == bill).map_or(line.today(), |it| it.due);
+        self.borrower.as_ref().is_some_and(|it| it.may_have_paid(due))
     }
 
     fn card_order_max(&self) -> u64 {

@@ -147,6 +147,31 @@ fn a_late_bank_repays_only_what_the_wallet_has_not_paid_in_its_place() {
 }
 
 #[test]
+fn only_the_wallet_pays_a_bill_that_fell_due_before_a_restore() {
+    for (level, hours_late, is_by_card) in
+        [(LEVEL_4, 25, true), (LEVEL_5, 25, false), (LEVEL_5, 0, true)]
+    {
+        let (mut me, price) = billed(&mut Case { level, dice: Dice(1) }, CARD);
+        me.pay(me.wallets[0], me.shop, price);
+        let due = me.it.shown().bills().last().unwrap().due.start();
+        let restored = due.minus_ms(3_600_000).plus_ms(hours_late * 3_600_000);
+        me.it.jump(restored);
+        for world in &mut me.it.scene.groups {
+            world.ledger.skip_to(restored.0 * 1_000);
+        }
+        // The later tries must spare the card too.
+        for _ in 0..3 {
+            me.wait_hours(6);
+            me.it.bank_says(Word::Paid);
+        }
+        assert_eq!(me.it.scene.total(AccountKind::BankIn(BANK)) != 0, is_by_card);
+        me.pay(me.shop, me.wallets[0], price);
+        me.wait_hours(6);
+        assert_eq!(me.balance(me.wallets[0]), if is_by_card { price } else { 0 });
+    }
+}
+
+#[test]
 fn a_bill_above_the_order_maximum_is_collected_in_parts_at_once() {
     is_corrected_at_level_4(|case| {
         let mut me = case.person();
