@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use app::context::{Aliases, Meaning};
 use app::exit::Failure;
-use client::{AccountId, Client, Error, Operation, Subject, Time, TransferId};
+use app::output::time;
+use client::{AccountId, BillKind, Client, Error, Operation, Subject, Time, TransferId};
 use futures::{StreamExt, TryStreamExt, stream};
 use ledger::Annotation;
 use sha2::{Digest, Sha256};
@@ -21,6 +22,9 @@ const CALLS_MAX: usize = 64;
 /// How long a call is retried. It covers an election, and a transfer that is pending between shards.
 const RETRY_MAX: Duration = Duration::from_secs(30);
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
+
+/// The business day of a time this long ago has ended, at any day offset.
+const ENDED_DAY_MS: u64 = 2 * 24 * 60 * 60 * 1_000;
 
 /// The outcome of a transfer's idempotency key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -61,12 +65,15 @@ pub trait History {
     /// Filters the accounts down to those that exist and belong to the tenant.
     async fn owned(&self, accounts: &[AccountId]) -> Result<BTreeSet<AccountId>, Failure>;
 
-    /// The payees and minor amounts of the debits among the payer's last 1,000 postings before a time.
+    /// The payees, minor amounts and times of the debits among the payer's last 1,000 postings before a time.
     async fn debits(
         &self,
         payer: AccountId,
         until: Option<Time>,
-    ) -> Result<Vec<(AccountId, u64)>, Failure>;
+    ) -> Result<Vec<(AccountId, u64, Time)>, Failure>;
+
+    /// Whether the payer's shard was at feature level 1 at a time, or shortly before.
+    async fn was_at_level_1(&self, payer: AccountId, at: Time) -> Result<bool, Failure>;
 
     /// Resolves an id or an alias.
     async fn meaning(&self, aliases: &Aliases, name: &str) -> Result<Meaning, Failure>;
@@ -128,7 +135,7 @@ impl History for ClusterHistory<'_> {
         &self,
         payer: AccountId,
         until: Option<Time>,
-    ) -> Result<Vec<(AccountId, u64)>, Failure> {
+    ) -> Result<Vec<(AccountId, u64, Time)>, Failure> {
         let request = v1::ListPostingsRequest {
             parent: payer.to_string(),
             page_size: 1_000,
@@ -143,9 +150,21 @@ impl History for ClusterHistory<'_> {
         let debits = postings.into_iter().filter(|posting| posting.side() == v1::Side::Debit);
         let read = |posting: v1::Posting| {
             let payee = posting.counter_account.strip_prefix("accounts/")?.parse().ok()?;
-            Some((payee, posting.amount?.units_minor.unsigned_abs()))
+            let at = wire::convert::read_time(&posting.post_time?)?;
+            Some((payee, posting.amount?.units_minor.unsigned_abs(), at))
         };
         Ok(debits.filter_map(read).collect())
+    }
+
+    /// A tenant sees the time of the raise only in daily bills: a day that ended at level 1 has no `memo` column.
+    async fn was_at_level_1(&self, payer: AccountId, at: Time) -> Result<bool, Failure> {
+        let earlier = time(at.minus_ms(ENDED_DAY_MS));
+        let date = earlier.get(.."YYYY-MM-DD".len()).unwrap_or_default();
+        let header = retry(|| async move {
+            let parts = Box::pin(self.0.bill(payer, (date, BillKind::Funds))).await?;
+            Box::pin(parts).try_next().await
+        });
+        Ok(header.await?.is_none_or(|part| !part.csv.contains("memo")))
     }
 
     async fn meaning(&self, aliases: &Aliases, name: &str) -> Result<Meaning, Failure> {

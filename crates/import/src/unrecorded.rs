@@ -2,10 +2,10 @@
 //!
 //! Such an import's keys depend on the bytes of a file that is gone, so only the payers' statements
 //! show what it paid. If the map opens accounts, a match proves that the namespace had such an
-//! import, and stops the run. Between existing accounts a match may be an unrelated payment, so it
-//! stops only `--skip-paid`, which promises to leave paid rows out.
+//! import, and stops the run. Between existing accounts a match may be an unrelated payment. It
+//! stops the run if it was made at level 1, and `--skip-paid`, which promises to leave paid rows out.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use app::exit::Failure;
 
@@ -29,7 +29,7 @@ impl Import {
         }
         let Admitted { plan, accounts, keys, .. } = run;
         let until = history.bookmark(&keys.run_bookmark(1)).await?.map(|first| first.at);
-        let (mut payers, mut debits, mut alike) = (BTreeSet::new(), HashSet::new(), Vec::new());
+        let (mut payers, mut debits, mut alike) = (BTreeSet::new(), HashMap::new(), Vec::new());
         for row in plan.rows.read()? {
             let row = row?;
             let (Some(&payer), Some(&payee)) = (accounts.get(&row.payer), accounts.get(&row.payee))
@@ -37,30 +37,35 @@ impl Import {
                 continue;
             };
             if payers.len() < PAYERS_MAX && payers.insert(payer) {
-                debits.extend(
-                    history.debits(payer, until).await?.into_iter().map(|debit| (payer, debit)),
-                );
+                for (to, minor, at) in history.debits(payer, until).await? {
+                    let oldest = debits.entry((payer, to, minor)).or_insert(at);
+                    *oldest = at.min(*oldest);
+                }
             }
-            if debits.remove(&(payer, (payee, row.amount.minor()))) {
-                alike.push(row);
+            if let Some(at) = debits.remove(&(payer, payee, row.amount.minor())) {
+                alike.push((row, payer, at));
             }
         }
-        let used = all(alike
-            .iter()
-            .map(|row| is_used(history, accounts, row, keys.payment(Scheme::Content, row, 1))))
+        let used = all(alike.iter().map(|(row, ..)| {
+            is_used(history, accounts, row, keys.payment(Scheme::Content, row, 1))
+        }))
         .await?;
-        let lines: Vec<_> = alike
-            .iter()
-            .zip(used)
-            .filter(|(_, is_used)| !is_used)
-            .map(|(row, _)| row.line)
-            .collect();
+        let (mut lines, mut since) = (Vec::new(), BTreeMap::new());
+        for ((row, payer, at), _) in alike.into_iter().zip(used).filter(|(_, is_used)| !is_used) {
+            lines.push(row.line);
+            let oldest = since.entry(payer).or_insert(at);
+            *oldest = at.min(*oldest);
+        }
         let Some(first) = lines.first() else { return Ok(()) };
         let cause = format!(
             "{} rows, from row {first} on, equal earlier payments that this namespace has no record of, as from an import at feature level 1",
             lines.len()
         );
-        if self.job.on_paid != OnPaid::Skip && !self.map.opens_accounts() {
+        let at_level_1 = since.into_iter().map(|(payer, at)| history.was_at_level_1(payer, at));
+        if self.job.on_paid != OnPaid::Skip
+            && !self.map.opens_accounts()
+            && !all(at_level_1).await?.contains(&true)
+        {
             self.screen.warn(format_args!("{cause}; they are paid as new rows"));
             return Ok(());
         }
@@ -71,7 +76,7 @@ impl Import {
         self.report.end()?;
         Err(self.source.error(
             format!("{cause}; nothing was paid now"),
-            "compare the file with `paycore statement`, and remove the paid rows; if all rows are new payments, use --pay-again LABEL",
+            "compare the file with `paycore statement`, and remove the paid rows; if all rows are new payments, use --pay-again LABEL, which needs feature level 2",
         ))
     }
 }

@@ -41,6 +41,7 @@ pub(super) struct Bank {
     pub(super) annotations: RefCell<BTreeMap<TransferId, Annotation>>,
     /// Feature level 1 has none.
     pub(super) has_bookmarks: Cell<bool>,
+    level_1_until: Cell<Time>,
     calls: Cell<usize>,
     mood: Box<dyn Fn(usize) -> Mood>,
 }
@@ -53,6 +54,7 @@ impl Bank {
             bookmarks: RefCell::default(),
             annotations: RefCell::default(),
             has_bookmarks: Cell::new(true),
+            level_1_until: Cell::new(Time(0)),
             calls: Cell::new(0),
             mood: Box::new(mood),
         }
@@ -99,6 +101,9 @@ impl Bank {
         let (index, fetched) = (ledger.index() + 1, ledger.begin_fetch());
         let batch = Batch::new(Time(1_771_257_600_000 + index), requests).unwrap();
         let answers = ledger.apply(index, &batch, &fetched).answers;
+        if !self.has_bookmarks.get() {
+            self.level_1_until.set(ledger.now());
+        }
         for (task, said) in orders.iter().zip(&answers) {
             if let Some(Answer { outcome: Ok(posted), replayed: false }) = said.now() {
                 self.annotations.borrow_mut().insert(posted.transfer, task.annotation.clone());
@@ -169,10 +174,14 @@ impl History for Bank {
         &self,
         payer: AccountId,
         until: Option<Time>,
-    ) -> Result<Vec<(AccountId, u64)>, Failure> {
+    ) -> Result<Vec<(AccountId, u64, Time)>, Failure> {
         let mut postings = self.ledger.borrow().postings(&payer, None, usize::MAX);
         postings.retain(|it| !it.key.is_credit() && until.is_none_or(|until| it.at < until));
-        Ok(postings.iter().map(|it| (it.counter, it.amount)).collect())
+        Ok(postings.iter().map(|it| (it.counter, it.amount, it.at)).collect())
+    }
+
+    async fn was_at_level_1(&self, _: AccountId, at: Time) -> Result<bool, Failure> {
+        Ok(at <= self.level_1_until.get())
     }
 
     async fn meaning(&self, aliases: &Aliases, name: &str) -> Result<Meaning, Failure> {

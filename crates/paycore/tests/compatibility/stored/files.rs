@@ -35,7 +35,22 @@ fn runs_of_level_1_warn_and_replay_after_the_level_is_raised() {
         let (code, _, err) = deployment.cluster.run(&format!("{words} --api-key {key}"));
         assert!(code == 0 && err.contains("feature level 1"), "{words}: {err}");
     }
+    let parties = r#"
+        namespace = "existing"
+        currency = "CNY"
+        payment = { amount = "amount" }
+        payer = { account = "{id}", existing = true }
+        payee = { account = "{account}", existing = true }
+    "#;
+    write("existing.toml", parties);
+    write("first.csv", "id,account,amount\nacc_firm,acc_clerk,3.00\n");
+    write("copy.csv", "id,account,amount\r\nacc_firm,acc_clerk,3\r\n");
+    deployment.cli("import first.csv --map existing.toml");
     deployment.raise_to_newest_level();
+    let copy = "import copy.csv --map existing.toml";
+    let (code, _, err) = deployment.cluster.run(&format!("{copy} --api-key {key}"));
+    assert!(code == 2 && err.contains("--pay-again"), "{err}");
+    deployment.cli(&format!("{copy} --pay-again new"));
     for words in imports {
         assert_eq!(deployment.cli(words)["replayed"], 1, "{words}");
     }
