@@ -209,11 +209,14 @@ impl<'a> Fit<'a> {
             let is_recent =
                 unit.iter().all(|it| item.movement.days.0 <= it.due.plus(RETURN_DAYS_MAX));
             let is_borne_out = match unit[..] {
-                [only] => names_payee(entry, only) || is_blank(entry) && item.amount < 0,
-                _ => is_blank(entry) || speaks_of_batch(entry),
+                [only] => names_payee(entry, only),
+                _ => speaks_of_batch(entry),
             };
+            // A blank debit may be anything, and a post cannot be undone if the bank then rejects the payout. So it
+            // only confirms what the bank has reported as paid, which moves no money.
+            let is_paid = item.amount < 0 && unit.iter().all(|it| it.paid_ahead() == it.amount());
             is_recent
-                && is_borne_out
+                && (is_borne_out || is_blank(entry) && is_paid)
                 && !has_reference(entry)
                 && !matches!(ruling, Ruling::Named(_))
                 && unit

@@ -285,6 +285,24 @@ fn a_debit_that_a_payout_could_explain_is_no_fee() {
 }
 
 #[test]
+fn a_blank_debit_settles_only_a_payout_that_the_bank_has_reported_as_paid() {
+    let debit = [(-7, "NTRFNONREF", "")];
+    let mut held = Account::new();
+    let order = held.pay("a,7", false).remove(0);
+    let findings = held.state(10, &debit, &["ambiguous"]);
+    assert_eq!((held.booked().as_str(), held.memory.held()), ("", 700));
+    let payout = [values(&order, "<EndToEndId>")[0].to_owned()];
+    assert!(held.memory.settle(id(&findings[0]), &payout, None));
+    assert_eq!(held.booked(), "seller -7");
+
+    let mut paid = Account::new();
+    let order = paid.pay("a,7", false).remove(0);
+    paid.read(&status(&order, "ACSC", ""), &[]);
+    paid.state(10, &debit, &[]);
+    assert_eq!(paid.booked(), "seller -7");
+}
+
+#[test]
 fn a_rejection_that_may_be_of_a_copy_releases_nothing() {
     for (is_accepted, reason, held) in [
         (false, "0815;Duplicate message", 700),

@@ -51,8 +51,13 @@ fn the_statement_has_the_last_word() {
 
     tenant.0.json(&format!("hold void {}", holds[1]));
     tenant.0.json("account freeze acc_far --scope debit --authority judicial");
-    let debits = [(-10, references[0]), (-20, references[1]), (-35, references[2]), (-7, "")];
-    let debits = camt053(100, &debits.map(|(amount, reference)| entry(2, amount, reference, "")));
+    let debits = [
+        entry(2, -10, references[0], ""),
+        entry(2, -20, references[1], ""),
+        entry(2, -35, references[2], ""),
+        entry(2, -7, "", "GB82WEST12345698765432"),
+    ];
+    let debits = camt053(100, &debits);
     tenant.reconcile(&[&debits], &["not_booked"; 3]);
     tenant.0.json("account unfreeze acc_far --authority judicial");
     tenant.reconcile(&[&debits, &mt940(28, &returned)], &[]);
