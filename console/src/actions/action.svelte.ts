@@ -30,6 +30,8 @@ export interface Action<Name extends string = string> {
   isPrivileged?: boolean;
   /** Whether the user must confirm that it cannot be undone. */
   isIrreversible?: boolean;
+  /** Whether the request or its answer has a secret. The browser then does not store it, so it must move no money. */
+  hasSecret?: boolean;
   /**
    * Names the state that the action changes. All users then draw their keys from one sequence, so only one of them can change it.
    * The `check` must refuse once the state has changed.

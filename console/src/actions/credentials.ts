@@ -31,6 +31,7 @@ export const setHandle = ({ name }: Account, { handle }: Payee) =>
 export const createMerchantKey = ({ name }: Account) =>
   action({
     title: t('Create a merchant key', '创建商户密钥'),
+    hasSecret: true,
     hint: t('It works only for this account’s charges, refunds, service orders, bills and webhook.', '仅可用于该账户的收款单、退款、服务订单、账单和回调。'),
     isPrivileged: true,
     fields: { label: { label: t('Label', '名称'), isOptional: true } },
@@ -44,6 +45,7 @@ export const createMerchantKey = ({ name }: Account) =>
 export const openWallet = ({ name }: Account) =>
   action({
     title: t('Open the wallet', '打开钱包'),
+    hasSecret: true,
     hint: t('This creates a customer session of 30 minutes. The customer can see it, and revoke it.', '将创建一个 30 分钟的用户会话。用户可以看到并吊销它。'),
     fields: { label: { label: t('Label', '名称'), value: t('Support', '客服'), isOptional: true } },
     command: (values, key) => paycore('session create', [aliases.of(name)], values, key),

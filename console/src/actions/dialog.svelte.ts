@@ -1,13 +1,15 @@
 // One idempotency key stands for one intent. While its outcome is open, the values are locked and the same key is sent again,
-// also after the dialog was closed. After a final error, the next attempt gets a new key. An action with a lock
+// also after the dialog was closed or the page reloaded. After a final error, the next attempt gets a new key. An action with a lock
 // takes the first key of its sequence that the ledger has not used.
 
-import { Problem, credentials } from '../api/http';
+import { Problem, type Write, credentials, post, writes } from '../api/http';
 import { changes } from '../state/changes.svelte';
+import { t } from '../state/preferences.svelte';
 import { type Action, InputError, NextStep, type Outcome, Report, newKey, quote } from './action.svelte';
+import { type Entry, journal } from './journal';
 
 /** The gateway gives these without asking the ledger, so they say nothing about an earlier attempt. */
-const INCONCLUSIVE = ['ALIAS_NOT_FOUND', 'LEVEL_TOO_LOW', 'NOT_CONFIGURED', 'PERMISSION_DENIED', 'RISK_CHALLENGED'];
+const INCONCLUSIVE = ['ALIAS_NOT_FOUND', 'LEVEL_TOO_LOW', 'NOT_CONFIGURED', 'PERMISSION_DENIED', 'RISK_CHALLENGED', 'UNAUTHENTICATED'];
 
 const defaultsOf = ({ fields }: Action) =>
   Object.fromEntries(Object.entries(fields).map(([name, field]) => [name, field.value ?? field.choices?.[0]?.[0] ?? '']));
@@ -26,6 +28,8 @@ export class Intent {
   isPartlyDone = $state(false);
   problem = $state<Problem>();
   outcome = $state<Outcome>();
+  /** The journal's item for the open request. */
+  item?: string;
   #mayBeApplied = false;
   /** How many keys of the action's lock are known to be used. */
   #usedKeys = 0;
@@ -34,6 +38,21 @@ export class Intent {
     this.action = $state.raw(action);
     this.typed = defaultsOf(action);
     this.#renewKey();
+  }
+
+  /** Continues a request of an earlier page or of another tab. */
+  static of({ item, title, command, reason, path, body, key, currency }: Entry) {
+    const intent = new Intent({
+      title,
+      isPrivileged: false,
+      fields: {},
+      command: () => command,
+      // Only the action's own form can check it for a new key.
+      check: () => Promise.reject(new InputError(t('This request has ended. Cancel, and start again.', '该请求已结束。请取消后重新发起。'))),
+      run: () => post(path, body, key, currency),
+    });
+    [intent.item, intent.key, intent.reason, intent.isOpen, intent.#mayBeApplied] = [item, key, reason, true, true];
+    return intent;
   }
 
   /** An action with a `reason` field of its own, such as a refund, gives that one to the audit log too. */
@@ -70,6 +89,7 @@ export class Intent {
     if (!this.isOpen) await this.action.check?.(this.values);
     this.isOpen = true;
     credentials.reason = this.values['reason'] ?? this.reason.trim();
+    writes.before = (write) => this.#record(write);
     try {
       const result = await this.action.run(this.values, this.key, this.#mayBeApplied);
       this.#renewKey();
@@ -86,7 +106,13 @@ export class Intent {
       throw error;
     } finally {
       credentials.reason = '';
+      writes.before = undefined;
     }
+  }
+
+  #record(write: Write) {
+    if (this.action.hasSecret || write.key !== this.key) return;
+    this.item ??= journal.begin({ ...write, title: this.action.title, command: this.command, reason: credentials.reason });
   }
 
   #isFinal({ code, isOpen }: Problem) {
@@ -95,6 +121,8 @@ export class Intent {
   }
 
   #renewKey() {
+    if (this.item) journal.end(this.item);
+    this.item = undefined;
     this.key = this.action.lock ? `${this.action.lock}-${this.#usedKeys}` : newKey();
     this.isOpen = this.#mayBeApplied = false;
   }
@@ -112,16 +140,29 @@ class Dialog {
   }
 
   resume(intent: Intent) {
-    this.forget(intent);
+    this.#forget(intent);
     [this.intent, this.message] = [intent, ''];
   }
 
   close(intent: Intent) {
     if (this.intent === intent) this.intent = undefined;
     if (intent.isOpen || intent.isSending) this.unfinished = [...this.unfinished, intent];
+    this.recover();
   }
 
-  forget(intent: Intent) {
+  /** Lists the journal's requests that this page does not know. */
+  recover() {
+    const known = [this.intent, ...this.unfinished].map((intent) => intent?.item);
+    const others = journal.entries().filter(({ item }) => !known.includes(item));
+    this.unfinished = [...this.unfinished, ...others.map(Intent.of)];
+  }
+
+  dismiss(intent: Intent) {
+    if (intent.item) journal.end(intent.item);
+    this.#forget(intent);
+  }
+
+  #forget(intent: Intent) {
     this.unfinished = this.unfinished.filter((other) => other !== intent);
   }
 

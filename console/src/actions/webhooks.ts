@@ -15,6 +15,7 @@ const command = (account: string, verb: string, key?: string, operands: string[]
 export const setEndpoint = (account: string, { url, types, without_postings, header_name: name }: Partial<Endpoint> = {}) =>
   action({
     title: t('Set the endpoint', '设置回调地址'),
+    hasSecret: true,
     fields: {
       url: { label: 'URL', kind: 'url', value: url },
       header: { label: t(`Value of the ${name} header`, `请求头 ${name} 的值`), isHidden: !name },

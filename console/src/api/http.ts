@@ -40,6 +40,11 @@ export class Problem extends Error {
 /** Who calls, which the session sets, and why, which an action sets while it runs. */
 export const credentials = { apiKey: '', tenant: '', reason: '', onRefused: (() => {}) as (apiKey: string, problem: Problem) => void };
 
+export interface Write { path: string; body: object; key: string; currency?: string }
+
+/** An action sets `before` while it runs. It sees each write that has an idempotency key, and stops it by throwing. */
+export const writes: { before?: (write: Write) => void } = {};
+
 const unreachable = (detail: string) => new Problem({ code: 'UNREACHABLE', detail, outcome: 'unknown' });
 
 /** A little over the gateway's longest deadline. Without it, a silent connection would block a dialog for good. */
@@ -81,6 +86,7 @@ export interface Signed { signature: string }
 
 /** Name the `currency` of a request that moves money but has no amount in its body. */
 export async function post<T>(path: string, body: object, key?: string | Signed, currency = currencyOf(body)): Promise<T> {
+  if (typeof key === 'string') writes.before?.({ path, body, key, currency });
   const headers = { 'Content-Type': 'application/json', ...(typeof key === 'object' ? { 'Paycore-Signature': key.signature } : key && { 'Idempotency-Key': key }) };
   return parse(await call(path, { method: 'POST', body: stringify(body), signal: AbortSignal.timeout(WAIT_MS) }, headers, currency)) as T;
 }

@@ -47,6 +47,37 @@ test('Interrupted: an unknown outcome keeps its key through a refusal and a clos
   });
 });
 
+test('Interrupted: after a reload, the same form is refused and the first request resumes', async () => {
+  const payer = await open('acc_reloaded', 10_000);
+  await visit(payer, {}, async (user) => {
+    const form = { from: payer, to: 'acc_shop', amount: '30' };
+    await user.fill('Transfer', form);
+    await user.submitAndLoseAnswer();
+    await user.page.reload();
+    await user.sees('may have taken effect');
+    await user.isRefused('Transfer', form, 'nothing was sent');
+    await user.button('Resume').click();
+    await user.submit();
+    await user.dialog.waitFor({ state: 'detached' });
+    assert.equal(await balanceOf(payer), 7_000);
+
+    await user.page.reload();
+    await user.fill('Transfer', form);
+    await user.submit();
+    await user.dialog.waitFor({ state: 'detached' });
+    assert.deepEqual([await balanceOf(payer), await user.button('Resume').count()], [4_000, 0]);
+  });
+});
+
+test('Interrupted: the browser stores no webhook address', async () => {
+  await open('acc_hidden');
+  await visit('webhooks/acc_hidden', { refusals: [/\/endpoint$/] }, async (user) => {
+    await user.fill('Set URL', { url: `${origin}/token-1` });
+    await user.submitAndLoseAnswer();
+    assert.doesNotMatch(await user.page.evaluate(() => JSON.stringify(localStorage)), /token-1/);
+  });
+});
+
 test('Interrupted: the account on the page pays, although its alias was moved', async () => {
   const payer = await open('acc_moved', 10_000);
   await visit(payer, {}, async (user) => {
