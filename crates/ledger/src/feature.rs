@@ -316,7 +316,7 @@ features! {
         FraudBounces,
         /// A card's autopay repays the part of a bill that the card's plan pays too.
         PlansBeforeAutopay,
-        /// A restored cluster makes the scheduled card repayments and card debits that fell due before the restore, which the lost one may have made.
+        /// A restored cluster makes the scheduled repayments, debits and envelope refunds of cards that fell due before the restore, which the lost one may have made.
         RestoredSchedules,
         /// A card's late payment repays a line again, although autopay has taken that money from the wallet.
         ReplacedRepayments,

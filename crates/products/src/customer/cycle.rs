@@ -40,7 +40,7 @@ pub(super) struct Attempt {
 }
 
 /// Whether the cluster that a restore replaced may have made the repayment that was due at this time. The bank
-/// would not recognise it under a new reference, so no card is debited for it unasked.
+/// would not recognise it under a new reference, so no card is used for it unasked.
 pub(crate) fn may_have_run(due: Time, present: Present<'_>) -> bool {
     present.has(Feature::RestoredSchedules) && present.is_restored_since(due)
 }

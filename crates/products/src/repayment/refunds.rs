@@ -7,6 +7,9 @@
 //! If the account cannot pay, for example because it is frozen, or if the bank declines, the money
 //! stays in the account. The refund of a closed wallet is in its closure, which is asked to forward it.
 //! One that a full account cannot take becomes unclaimed funds, and is not sent to the card.
+//!
+//! The remainder of an envelope that was paid before a restore stays in the account too. Nobody
+//! requests that refund, so the lost cluster may have made it already.
 
 use bincode::{Decode, Encode};
 use ledger::{
@@ -17,6 +20,7 @@ use ledger::{
 use super::course::State;
 use super::order::{Body, DAY_MS, Terms, tell_customer};
 use crate::closure::Wallet;
+use crate::customer::may_have_run;
 use crate::envelope::OPEN_MS;
 use crate::merchant::REFUND_DAYS;
 use crate::service_order::{charge_of, is_service_order};
@@ -70,7 +74,7 @@ pub(super) fn arrived(mut body: Body, said: &[u8], now: Time) -> Result<Step, Re
 /// The step of a completed payment at its deadline. `None` if its payee never refunds.
 pub(super) fn on_deadline(mut body: Body, present: Present<'_>) -> Option<Step> {
     let now = present.now;
-    let (_, for_ms) = refunder(&body.terms)?;
+    let (of, for_ms) = refunder(&body.terms)?;
     let Refunds { is_told, arrived, handled } = body.refunds;
     let owed = Amount::from_minor(arrived.saturating_sub(handled)).ok();
     if !is_told {
@@ -81,7 +85,11 @@ pub(super) fn on_deadline(mut body: Body, present: Present<'_>) -> Option<Step> 
         let due = if owed.is_some() { now.plus_ms(1) } else { body.until };
         return Some(body.step(due).with(tell_customer(&body, true)));
     }
-    let forwards = owed.map(|amount| forward(&body.terms, amount, present));
+    let paid_at = body.until.minus_ms(GRACE_MS).minus_ms(for_ms);
+    let may_be_refunded =
+        of.kind() == Some(AccountKind::Envelope) && may_have_run(paid_at, present);
+    let forwards =
+        owed.filter(|_| !may_be_refunded).map(|amount| forward(&body.terms, amount, present));
     Some(wait(body, now).with(forwards))
 }
 

@@ -412,6 +412,23 @@ fn a_refund_goes_back_to_the_card_or_stays_in_the_account() {
 }
 
 #[test]
+fn the_rest_of_an_envelope_from_before_a_restore_stays_in_the_account() {
+    use ledger::feature::{LEVEL_4, LEVEL_5};
+    for (level, gains) in [(LEVEL_4, (0, 1_000)), (LEVEL_5, (1_000, 0))] {
+        let (mut run, _) = Run::paid_by_card(AccountKind::Envelope, 0);
+        run.rest(1);
+        for world in &mut run.cluster.shards {
+            world.ledger.start_at_level(level).unwrap();
+            world.ledger.skip_to(world.at.plus_ms(DAY_MS).0 * 1_000);
+        }
+        for ms in [DAY_MS + 1, 1, 1] {
+            run.rest(ms);
+        }
+        assert_eq!(run.refunds_end(Word::Paid), gains);
+    }
+}
+
+#[test]
 fn the_rest_of_an_envelope_goes_back_to_the_card() {
     for home in [0, 1] {
         let (mut run, order) = Run::paid_by_card(AccountKind::Envelope, home);
