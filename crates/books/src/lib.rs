@@ -9,7 +9,8 @@
 //! | [`Export`] | A gateway | Writes sealed days as JSON Lines. It copies hashes and balances, and computes none |
 //! | [`Verifier`] | The auditor's machine | Recomputes hashes and balances from those lines alone |
 //!
-//! The crate does no IO: records come through a [`Source`]. `docs/books.md` specifies the format.
+//! The crate does no IO: records come through a [`Source`]. `docs/reference/books-format.md`
+//! specifies the format.
 
 #![warn(
     clippy::wildcard_enum_match_arm,

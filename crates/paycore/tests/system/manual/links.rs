@@ -23,8 +23,10 @@ fn every_link_leads_to_a_file_and_a_heading() {
 }
 
 #[test]
-fn the_readme_lists_every_page() {
-    let listed = links(&Page::read("README.md"));
+fn the_contents_list_every_page() {
+    let contents = Page::read("docs/SUMMARY.md");
+    let mut listed: Vec<_> = links(&contents).iter().map(|link| format!("docs/{link}")).collect();
+    listed.push(contents.name);
     let names = page::below("docs").into_iter().map(|page| page.name);
     assert_none(&names.filter(|name| !listed.contains(name)).collect::<Vec<_>>());
 }
