@@ -1,8 +1,9 @@
 //! The bank adapter, reconciliation, and a simulated bank.
 //!
-//! paycore speaks one small protocol to every bank (`protocol.rs`, `docs/banks.md`). TLS keeps card
-//! numbers confidential, and a MAC on each request and response (`signature.rs`) keeps anyone in
-//! between from making or confirming a payment.
+//! paycore speaks one small protocol to every bank (`protocol.rs`,
+//! `docs/reference/bank-protocol.md`). TLS keeps card numbers confidential, and a MAC on each
+//! request and response (`signature.rs`) keeps anyone in between from making or confirming a
+//! payment.
 //!
 //! Shard leaders submit payments and poll their status (`external_calls.rs`). Gateways tokenize cards,
 //! read bills and receive notifications (`cards.rs`). A notification only saves time: it may be lost,

@@ -1,4 +1,4 @@
-//! The topology's `[[banks]]`. `docs/banks.md` describes the keys and the protocol.
+//! The topology's `[[banks]]`. `docs/banks.md` describes the keys.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
