@@ -1,12 +1,11 @@
 //! Measures single calls on a quiet cluster in three [zones](crate::zones), through a gateway's real gRPC services.
 
-use std::cell::Cell;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
 use gateway::Api;
 use gateway::simulated::signed_call;
-use ledger::{AccountId, Command, Currency, Key, Posted, Signed, TenantId};
+use ledger::{AccountId, Command, Currency, Signed, TenantId};
 use products::customer::wallet::{Device, DeviceKey, PublicKey, WalletAction};
 use products::customer::{self, Action, Proof};
 use runtime::simulated;
@@ -17,12 +16,7 @@ use wire::proto::gateway::payments_server::Payments;
 use wire::proto::v1;
 use wire::proto::v1::transactions_server::Transactions;
 
-use crate::accounts;
-use crate::cluster::Cluster;
-use crate::draw::Draw;
-use crate::gateways::Gateways;
-use crate::oracle::Oracle;
-use crate::trace::Trace;
+use crate::quiet::QuietCluster;
 use crate::zones::Zone;
 
 /// Between all zones. The syncs and the hops within a zone of any one call add up to less, so its time counts its round trips.
@@ -34,9 +28,6 @@ const TRIES: usize = 5;
 /// Between two calls, for what the first has left behind to end.
 const REST: Duration = Duration::from_millis(700);
 
-/// For a new cluster to elect its leaders, and for gateways to read its directory.
-const START: Duration = Duration::from_secs(8);
-
 type Method<Q, A> = fn(&Api, Request<Q>) -> BoxFuture<'_, Result<Response<A>, Status>>;
 
 /// The round trips between zones of each kind of call, with the leaders in the gateway's zone.
@@ -45,7 +36,7 @@ type Method<Q, A> = fn(&Api, Request<Q>) -> BoxFuture<'_, Result<Response<A>, St
 /// If a call fails.
 #[must_use]
 pub fn round_trips(seed: u64) -> Vec<(&'static str, u64)> {
-    simulated::run(seed, async { Box::pin(Bench::start(seed).await.count_all()).await })
+    simulated::run(seed, async { Box::pin(start(seed).await.count_all()).await })
 }
 
 /// What stale reads through a gateway showed.
@@ -67,7 +58,7 @@ pub struct StaleReads {
 #[must_use]
 pub fn stale_reads(seed: u64) -> [StaleReads; 4] {
     simulated::run(seed, async {
-        let bench = Bench::start(seed).await;
+        let bench = start(seed).await;
         let (west, faults) = (Zone::West, &bench.cluster.network_faults);
         let cut = |inside: &[u64], outside: &[u64]| {
             for (a, b) in inside.iter().flat_map(|a| outside.iter().map(move |b| (*a, *b))) {
@@ -90,37 +81,13 @@ pub fn stale_reads(seed: u64) -> [StaleReads; 4] {
 }
 
 /// Six shards in three groups of two.
-struct Bench {
-    cluster: Cluster,
-    gateways: Gateways,
-    accounts: Vec<AccountId>,
-    keys: Cell<u128>,
+async fn start(seed: u64) -> QuietCluster {
+    let ms = ROUND_TRIP_MS;
+    let layout = format!("nodes=5 shards=6 replicas=5 groups=3 gateways=3 zones={ms}/{ms}/{ms}");
+    QuietCluster::start(seed, &layout).await
 }
 
-impl Bench {
-    async fn start(seed: u64) -> Self {
-        let ms = ROUND_TRIP_MS;
-        let line = format!(
-            "nodes=5 shards=6 replicas=5 clients=0 groups=3 gateways=3 zones={ms}/{ms}/{ms} harm=0 work= faults="
-        );
-        let draw: Draw = line.parse().expect("the line is well formed");
-        let cluster = Cluster::new(seed, &draw, Trace::new(false));
-        let gateways = Gateways::new(seed, &draw, cluster.clone(), Oracle::default());
-        for id in cluster.ids() {
-            cluster.start(id).await.expect("a new disk opens");
-        }
-        for id in gateways.ids() {
-            gateways.start(id).await;
-        }
-        simulated::sleep(START).await;
-        let accounts = accounts::all(cluster.plan.shards);
-        let bench = Self { cluster, gateways, accounts, keys: Cell::new(0) };
-        for account in &bench.accounts {
-            bench.apply(accounts::open(*account)).await;
-        }
-        bench
-    }
-
+impl QuietCluster {
     async fn count_all(&self) -> Vec<(&'static str, u64)> {
         let [a, b, c, d] = [0, 1, 2, 4].map(|shard| self.account(shard, 1));
         let (wallet, signed) = self.protect(self.account(0, 2)).await;
@@ -216,14 +183,6 @@ impl Bench {
         (answer.into_inner(), simulated::elapsed().saturating_sub(began))
     }
 
-    async fn apply(&self, command: Command) -> Posted {
-        let key = Key::from_digest(self.number().to_be_bytes());
-        let request = ledger::Request { key, tenant: TenantId::default(), command };
-        let replies = self.gateways.send(Zone::East.gateway(), vec![request], START).await;
-        let answer = replies.iter().flatten().find_map(|reply| reply.answer());
-        answer.expect("the request is applied").outcome.expect("it is not rejected")
-    }
-
     /// Protects a wallet, and enrols a device key.
     async fn protect(&self, wallet: AccountId) -> (AccountId, Signed) {
         let (order, proof) = (customer_of(TenantId::default(), wallet), Proof([7; 32]));
@@ -246,16 +205,6 @@ impl Bench {
         let key = DeviceKey::new(0, device, act(Action::Wallet(enrol)).await.at);
         let expires = key.created.plus_ms(4 * 60 * 1_000);
         (wallet, Signed { wallet, key: key.id, x: public_key.x, expires })
-    }
-
-    fn account(&self, shard: u16, number: usize) -> AccountId {
-        let shards = self.cluster.plan.shards;
-        let mut of_shard = self.accounts.iter().filter(|it| shards.shard(it.slot()) == shard);
-        *of_shard.nth(number).expect("a shard has several accounts")
-    }
-
-    fn number(&self) -> u128 {
-        self.keys.replace(self.keys.get().saturating_add(1))
     }
 
     fn key(&self) -> String {

@@ -146,6 +146,13 @@ fn groups_split_and_merge_under_every_aimed_fault() {
 }
 
 #[test]
+fn a_stalled_group_delays_no_payment_between_the_others() {
+    let seen = sim::pay_beside_stalled_group(1);
+    assert!(seen.healthy >= 100 && seen.stalled >= 12, "{seen:?}");
+    assert!(seen.slowest < std::time::Duration::from_millis(250), "{seen:?}");
+}
+
+#[test]
 fn payments_go_on_while_a_fault_lasts() {
     let cuts: Vec<_> = Lasting::all_cuts().collect();
     assert_eq!(cuts.len(), 36);
