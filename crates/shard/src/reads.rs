@@ -65,6 +65,14 @@ async fn read(
     let (index, time, raised, level) = replica.with_ledger(|ledger| {
         (ledger.index(), ledger.now(), ledger.indexed_since(), ledger.directory().level())
     });
+    // A replica that waits for its first snapshot would deny that any account exists.
+    if index == 0
+        && request.stale_ok
+        && replica.group().is_behind()
+        && !matches!(question, Question::Status(_))
+    {
+        return Err(Failure::NoLeader);
+    }
     let mut mentioned = Mentioned::by(&question)?;
     let answer = match question {
         Question::Account(question) => account(replica, &question)?,

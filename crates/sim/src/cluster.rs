@@ -61,6 +61,12 @@ impl Cluster {
             shards,
             groups: draw.groups,
             has_zones: draw.zones.is_some(),
+            // The debts take the place of bookmarks, which a gateway's own services need.
+            products: if draw.clients == 0 {
+                &products::Business
+            } else {
+                &crate::debts::WithDebts
+            },
             network,
             trace,
             leader_terms,

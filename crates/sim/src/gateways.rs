@@ -89,6 +89,8 @@ impl Gateways {
                 frames_in_flight: usize::try_from(rng.between(1, 4)).unwrap_or(1),
                 ..Limits::default()
             };
+            // Without clients, a test measures what a gateway does as it is shipped.
+            let limits = if draw.clients == 0 { Limits::default() } else { limits };
             (
                 FIRST.saturating_add(number),
                 Place { limits, running: None, in_service_since: Some(Duration::ZERO) },

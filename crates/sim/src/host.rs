@@ -52,6 +52,7 @@ pub(crate) struct Plan {
     /// The initial number of groups. `None` means one per shard.
     pub(crate) groups: Option<u16>,
     pub(crate) has_zones: bool,
+    pub(crate) products: &'static dyn ledger::Products,
     pub(crate) network: SimNetwork,
     pub(crate) trace: Trace,
     pub(crate) leader_terms: LeaderTerms,
@@ -69,8 +70,7 @@ pub(crate) fn address(node: u64) -> String {
 impl Plan {
     fn config(&self, id: u64, peers: &BTreeSet<u64>) -> NodeConfig {
         let peers = peers.iter().map(|node| (*node, address(*node))).collect();
-        let mut config =
-            NodeConfig::new(id, data_dir(), peers, self.shards, &crate::debts::WithDebts);
+        let mut config = NodeConfig::new(id, data_dir(), peers, self.shards, self.products);
         config.test_clock = self.calendar.skips.then(|| ledger::Time(self.calendar.honest_ms()));
         config.groups = self.groups;
         config.joins = id > self.nodes;

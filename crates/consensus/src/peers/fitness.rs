@@ -223,26 +223,35 @@ impl Responder {
         self.may_campaign() && self.has_room() && !group.is_cut_off()
     }
 
+    /// Whether a peer answers again after an outage.
+    fn is_just_back(&self, node: u64) -> bool {
+        node != self.roster.node && {
+            let link = self.peers.link(node);
+            link.may_lead()
+                && !link.unanswered.exceeds(SILENCE_MIN)
+                && !link.steady.exceeds(OUTAGE_RECENT)
+        }
+    }
+
     /// Transfers leadership to a follower that requested it, if that is a voter with nearly the
-    /// whole log.
+    /// whole log. A zone's gateways reach the nodes one by one after an outage, so their reports then move no leader.
     pub(crate) async fn grant_lead(&self, group: &Group, to: u64) {
         let status = group.status();
         let matched = status.matched.iter().find(|(node, _)| *node == to).and_then(|(_, at)| *at);
         let is_close =
             matched.is_some_and(|at| Some(at.saturating_add(LAG_MAX)) >= status.last_log);
-        if status.is_leader && status.voters.contains(&to) && is_close {
+        let is_reconnecting = self.roster.has_leader_zones()
+            && status.voters.iter().any(|node| self.is_just_back(*node));
+        if status.is_leader && status.voters.contains(&to) && is_close && !is_reconnecting {
             tracing::warn!(
                 shard = group.id().first(),
                 to,
                 "a gateway cannot reach this node: handing over"
             );
-            // An outage of the whole zone must not keep the leaders away for long.
-            let pause = if !self.roster.has_leader_zones() {
-                SHUNNED_FOR
-            } else if self.peers.link(to).steady.exceeds(OUTAGE_RECENT) {
+            let pause = if self.roster.has_leader_zones() {
                 self.shunning.next(runtime::Instant::now())
             } else {
-                OUTAGE_RECENT
+                SHUNNED_FOR
             };
             self.spread_pause.prolong(pause);
             group.transfer_leadership(to).await;
