@@ -8,6 +8,7 @@ pub(crate) mod heartbeat;
 pub(crate) mod lead_offer;
 pub(crate) mod messages;
 pub(crate) mod proximity;
+mod reelection;
 pub(crate) mod register;
 pub(crate) mod responder;
 pub(crate) mod roster;

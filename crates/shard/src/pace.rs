@@ -23,6 +23,9 @@ const SHRUNK_IN_FLIGHT_MAX: usize = 2;
 /// A slow entry shrinks the next by an eighth, and a fast one lets it grow by this much.
 const GROWTH: usize = 32;
 
+/// If no entry lands sooner, the time goes into distance and not into work.
+const DISTANT: Duration = Duration::from_millis(10);
+
 /// How long a merchant's payment counts as a sign of more.
 const EXPECTED_FOR_MS: u64 = 3_000;
 
@@ -58,6 +61,10 @@ impl Pace {
         } else if records >= self.size / 2 {
             self.size = self.size.saturating_add(GROWTH).min(BATCH_REQUESTS_MAX);
         }
+    }
+
+    pub(crate) fn is_distant(&self) -> bool {
+        self.fastest >= DISTANT
     }
 
     /// Whether another entry may join those `in_flight`.

@@ -2,16 +2,12 @@
 //!
 //! A round confirms that this node is still the leader, and waits until the ledgers have applied
 //! everything that was committed when the round began. Reads that arrive during a round wait for
-//! the next one. That begins when the last has ended, or after [`OVERLAP_AFTER`], so that a read between distant zones takes one round
-//! trip and not two.
-
-use std::sync::Arc;
-use std::time::Duration;
+//! the next one.
 
 use openraft::ReadPolicy;
 use openraft::async_runtime::WatchReceiver;
 use openraft::error::{LinearizableReadError, RaftError};
-use tokio::sync::{Semaphore, mpsc, oneshot};
+use tokio::sync::{mpsc, oneshot};
 
 use crate::failpoint::Plant;
 use crate::raft::{Raft, leader_of};
@@ -19,12 +15,6 @@ use crate::runtime;
 
 /// The maximum number of reads that wait for the next round.
 const WAITING_MAX: usize = 65_536;
-
-/// Longer than a round within a zone.
-const OVERLAP_AFTER: Duration = Duration::from_millis(5);
-
-/// The most rounds in flight: enough for a round trip of 80 ms.
-const ROUNDS_MAX: usize = 16;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReadError {
@@ -73,22 +63,12 @@ impl Reads {
 }
 
 async fn serve(raft: Raft, mut waiting: mpsc::Receiver<Told>) {
-    let room = Arc::new(Semaphore::new(ROUNDS_MAX));
-    while let Ok(permit) = Arc::clone(&room).acquire_owned().await {
-        let (raft, mut callers) = (raft.clone(), Vec::new());
-        if waiting.recv_many(&mut callers, WAITING_MAX).await == 0 {
-            return;
-        }
-        let mut round = Box::pin(async move {
-            let confirmed =
-                if Plant::PlainRead.is_on() { believes(&raft) } else { confirm(&raft).await };
-            for told in callers {
-                let _gone = told.send(confirmed);
-            }
-            drop(permit);
-        });
-        if runtime::timeout(OVERLAP_AFTER, &mut round).await.is_err() {
-            runtime::spawn(round);
+    let mut round = Vec::new();
+    while waiting.recv_many(&mut round, WAITING_MAX).await > 0 {
+        let confirmed =
+            if Plant::PlainRead.is_on() { believes(&raft) } else { confirm(&raft).await };
+        for told in round.drain(..) {
+            let _gone = told.send(confirmed);
         }
     }
 }

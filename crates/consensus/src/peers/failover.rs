@@ -16,7 +16,6 @@ use openraft::async_runtime::WatchReceiver;
 use tokio::sync::watch;
 
 use crate::group::Group;
-use crate::peers::fitness::OUTAGE_RECENT;
 use crate::peers::responder::Responder;
 use crate::raft::{TransferRequest, Vote};
 use crate::runtime;
@@ -96,7 +95,7 @@ async fn campaign(
     let voters = responder.roster.by_rank(voters, rotation);
     let turns = voters.iter().cycle().take(TURNS_MAX);
     // A node whose zone has just come back lets the others go first.
-    let is_steady = |node: &&u64| responder.peers.link(**node).steady.exceeds(OUTAGE_RECENT);
+    let is_steady = |node: &&u64| responder.is_steady(**node);
     let others = voters.iter().filter(|node| **node != responder.roster.node);
     let waits =
         responder.roster.has_leader_zones() && others.filter(is_steady).count() < voters.len() / 2;

@@ -27,6 +27,7 @@ use storage::log::Log;
 use crate::clock::ClockAlarm;
 use crate::group::Group;
 use crate::peers::heartbeat::HEARTBEAT_EVERY;
+use crate::peers::reelection::Reelections;
 use crate::peers::responder::Responder;
 use crate::runtime;
 use crate::transport::{Kind, Lane, Message};
@@ -43,7 +44,7 @@ const SHUNNED_FIRST: Duration = Duration::from_secs(40);
 
 /// A node that lost touch with its peers this recently is just back from an outage. Gateways reconnect later than nodes, but
 /// sooner than this.
-pub(super) const OUTAGE_RECENT: Duration = Duration::from_secs(10);
+const OUTAGE_RECENT: Duration = Duration::from_secs(10);
 
 /// The most entries that a follower may lack when it is made leader. Payments wait until it has
 /// them.
@@ -100,13 +101,17 @@ pub(crate) struct Fitness {
     log: Log,
     synced_frames: u64,
     unsynced: Silence,
+    /// With leader zones, until when this node lets others win elections, because it was cut off and may be again.
+    abstains_until: Option<runtime::Instant>,
+    reelections: Reelections,
     /// The longest election time-out.
     patience: Duration,
 }
 
 impl Fitness {
     pub(crate) fn new(responder: Arc<Responder>, log: Log, patience: Duration) -> Self {
-        Self { responder, log, synced_frames: 0, unsynced: Silence::default(), patience }
+        let (synced_frames, unsynced, abstains_until, reelections) = Default::default();
+        Self { responder, log, synced_frames, unsynced, abstains_until, reelections, patience }
     }
 
     /// Enables or disables elections in each group, and transfers the leaderships that this node
@@ -125,12 +130,23 @@ impl Fitness {
             self.unsynced.end();
         }
         self.responder.is_stalled.store(self.unsynced.exceeds(self.patience), Ordering::Relaxed);
-        for group in self.responder.hosts() {
-            self.judge(&group).await;
+        self.abstains_until.take_if(|until| runtime::is_past(*until));
+        let (groups, mut standing) = (self.responder.hosts(), Vec::new());
+        for group in &groups {
+            if self.judge(group).await {
+                standing.push(&**group);
+            }
+        }
+        if self.responder.roster.has_leader_zones() {
+            if !groups.is_empty() && groups.iter().all(|group| group.is_cut_off()) {
+                self.abstains_until = Some(runtime::instant_in(OUTAGE_RECENT));
+            }
+            self.reelections.tick(&self.responder, &standing).await;
         }
     }
 
-    async fn judge(&self, group: &Group) {
+    /// Returns whether this node may stand in the group's elections.
+    async fn judge(&self, group: &Group) -> bool {
         let Self { responder, patience, .. } = self;
         let (term, leads, is_unmade, voters, committed) = {
             let metrics = group.raft.metrics();
@@ -165,11 +181,13 @@ impl Fitness {
         // could campaign.
         let must_stand =
             if is_off { is_unmade } else { is_last_resort && responder.clock.may_lead() };
-        group.raft.runtime_config().elect(must_stand || (responder.may_campaign() && !is_cut_off));
+        let is_willing = responder.may_campaign() && !is_cut_off && self.abstains_until.is_none();
+        group.raft.runtime_config().elect(must_stand || is_willing);
 
         let unreachable = group.unreachable_leader.swap(0, Ordering::Relaxed);
         if !leads {
-            return self.ask_for_lead(group, unreachable);
+            self.ask_for_lead(group, unreachable);
+            return is_willing;
         }
         let is_unfit = is_cut_off || responder.is_stalled.load(Ordering::Relaxed);
         // If no node has disk space, the leader stays. It refuses writes, but still serves reads.
@@ -188,6 +206,7 @@ impl Fitness {
             }
             group.transfer_leadership(to).await;
         }
+        is_willing
     }
 
     /// The voter with the longest log among those that are reachable and may lead.
@@ -223,14 +242,21 @@ impl Responder {
         self.may_campaign() && self.has_room() && !group.is_cut_off()
     }
 
+    /// Whether a peer has been in touch, and fit to lead, for longer than an outage counts as recent.
+    pub(super) fn is_steady(&self, node: u64) -> bool {
+        self.peers.link(node).steady.exceeds(OUTAGE_RECENT)
+    }
+
+    pub(super) fn is_answering(&self, node: u64) -> bool {
+        !self.peers.link(node).unanswered.exceeds(SILENCE_MIN)
+    }
+
     /// Whether a peer answers again after an outage.
     fn is_just_back(&self, node: u64) -> bool {
-        node != self.roster.node && {
-            let link = self.peers.link(node);
-            link.may_lead()
-                && !link.unanswered.exceeds(SILENCE_MIN)
-                && !link.steady.exceeds(OUTAGE_RECENT)
-        }
+        node != self.roster.node
+            && self.peers.link(node).may_lead()
+            && self.is_answering(node)
+            && !self.is_steady(node)
     }
 
     /// Transfers leadership to a follower that requested it, if that is a voter with nearly the
@@ -241,7 +267,7 @@ impl Responder {
         let is_close =
             matched.is_some_and(|at| Some(at.saturating_add(LAG_MAX)) >= status.last_log);
         let is_reconnecting = self.roster.has_leader_zones()
-            && status.voters.iter().any(|node| self.is_just_back(*node));
+            && (!self.is_steady(to) || status.voters.iter().any(|node| self.is_just_back(*node)));
         if status.is_leader && status.voters.contains(&to) && is_close && !is_reconnecting {
             tracing::warn!(
                 shard = group.id().first(),

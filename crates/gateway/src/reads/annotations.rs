@@ -19,11 +19,16 @@ impl Reads {
         deadline: Instant,
     ) -> Result<Vec<Annotation>, Status> {
         let scans: Vec<_> = objects.iter().map(|object| object.scan()).collect();
-        let annotation = |children: Vec<Child>| match children.first() {
-            Some(child) => read(StoredAnnotation::read(&child.value)).map(|it| it.seen_by(tenant)),
-            None => Ok(Annotation::default()),
-        };
-        self.children(shard, &scans, deadline).await?.into_iter().map(annotation).collect()
+        let found = self.children(shard, &scans, deadline).await?;
+        found.iter().map(|children| of_children(children, tenant)).collect()
+    }
+}
+
+/// The annotation that an object's scan has found, or an empty one.
+pub(super) fn of_children(children: &[Child], tenant: TenantId) -> Result<Annotation, Status> {
+    match children.first() {
+        Some(child) => read(StoredAnnotation::read(&child.value)).map(|it| it.seen_by(tenant)),
+        None => Ok(Annotation::default()),
     }
 }
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use ledger::{Child, ChildScan, codec};
-use runtime::{Instant, timeout_at};
+use runtime::Instant;
 use tonic::Status;
 use wire::limits::CHILD_SCANS_MAX;
 use wire::proto::cluster::read_reply::Answer;
@@ -22,27 +22,6 @@ impl Reads {
         deadline: Instant,
     ) -> Result<Vec<Vec<Child>>, Status> {
         self.scan(Question::Children, group, scans, deadline).await
-    }
-
-    /// The first record of a scan, as a shard's leader has it without confirming that it leads. `None` on any failure.
-    pub(crate) async fn peek_child(
-        &self,
-        shard: u16,
-        scan: ChildScan,
-        deadline: Instant,
-    ) -> Option<Child> {
-        if shard >= self.router.shards().count() {
-            return None;
-        }
-        let mut bytes = Vec::new();
-        codec::put_cold(&vec![scan], &mut bytes);
-        let (link, question) = (self.group_link(shard), Question::Children(bytes.into()));
-        let node = timeout_at(deadline, link.wait_for_leader()).await.ok()?;
-        let left = deadline.saturating_duration_since(Instant::now());
-        let ask = Ask { link, stale_ok: true, question, deadline };
-        let reply = self.ask_node(node, None, &ask, left).await.ok()?;
-        let Answer::Children(page) = reply.answer? else { return None };
-        codec::get_cold::<Option<Child>>(page.rows.first()?).ok()?
     }
 
     /// [`Self::children`] with another question that takes scans.

@@ -16,7 +16,7 @@ const LARGE_BATCH: usize = 1_024;
 
 /// An entry for several shards costs two steps on each shard, however few records it has. Such a
 /// group therefore needs this many records per entry in flight before it seals another. An idle
-/// group never waits.
+/// group never waits, and neither does one whose replicas are so far apart that the wait would be a round trip.
 const RECORDS_PER_ENTRY_IN_FLIGHT: usize = 24;
 
 /// An entry with fewer records than this indicates no load, so nothing is gathered after it.
@@ -70,7 +70,8 @@ impl<A: AccountActor> GroupRuntime<A> {
         if self.is_gathering {
             return GATHERED_ENOUGH;
         }
-        let each = if self.shards.single().is_some() { 0 } else { RECORDS_PER_ENTRY_IN_FLIGHT };
+        let is_cheap = self.shards.single().is_some() || self.pace.is_distant();
+        let each = if is_cheap { 0 } else { RECORDS_PER_ENTRY_IN_FLIGHT };
         self.entries_in_flight().saturating_mul(each)
     }
 

@@ -17,8 +17,8 @@ fn each_call_takes_its_round_trips() {
         ("transfer between groups", 3),
         ("transaction in a group", 2),
         ("transaction in a group, and its object", 3),
-        ("transaction over three groups", 6),
-        ("transaction over three groups, and its object", 7),
+        ("transaction over three groups", 7),
+        ("transaction over three groups, and its object", 8),
     ];
     assert_eq!(round_trips(1), expected);
 }

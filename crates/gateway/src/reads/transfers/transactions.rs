@@ -7,8 +7,8 @@ use std::time::Duration;
 use futures::future::{try_join, try_join_all};
 use ledger::lists::{Slice, Window};
 use ledger::{
-    Answer, Child, ChildScan, Direction, JournalKind, Parent, Rejection, Reversal, Reversed,
-    ScopedKey, TransactionLeg, TransactionRecord, TransactionState, TransferId, codec,
+    Annotated, Answer, Child, ChildScan, Direction, JournalKind, Parent, Rejection, Reversal,
+    Reversed, ScopedKey, TransactionLeg, TransactionRecord, TransactionState, TransferId, codec,
 };
 use runtime::{Instant, sleep};
 use tonic::Status;
@@ -20,7 +20,7 @@ use wire::{Failure, Reply, status};
 
 use super::TransferReader;
 use crate::api::refused;
-use crate::reads::read;
+use crate::reads::{annotations, read};
 
 /// The most reversals that a read lists. The totals include all of them.
 const REVERSALS_SHOWN: u16 = 100;
@@ -29,27 +29,32 @@ const REVERSALS_SHOWN: u16 = 100;
 const PENDING_PAUSE: Duration = Duration::from_millis(25);
 
 impl TransferReader<'_> {
-    /// Like [`Self::transactions`], in one round trip between zones.
-    ///
-    /// The legs tell which shard has the reversals. A posted transaction's record is final, so it needs no confirmed read.
+    /// Like [`Self::transactions`], usually in one read. Concurrent reads of a group would each take a round trip between zones.
     pub(crate) async fn transaction(
         self,
         id: TransferId,
     ) -> Result<Option<v1::Transaction>, Status> {
-        let scan = ChildScan::new(Parent::transaction(id), Direction::NewestFirst, 1);
-        let peeked = self.reads.peek_child(id.shard, scan, self.deadline).await;
-        let record = peeked.and_then(|it| TransactionRecord::read(&it.value));
-        let is_posted = |it: &TransactionRecord| {
-            it.tenant == self.tenant && it.state == TransactionState::Posted
+        let shards = self.reads.router.shards();
+        if id.shard >= shards.count() {
+            return Ok(None);
+        }
+        let scans = [
+            ChildScan::new(Parent::transaction(id), Direction::NewestFirst, 1),
+            Annotated::Transfer(id).scan(),
+            ChildScan::new(Parent::reversals_of(id), Direction::NewestFirst, REVERSALS_SHOWN),
+        ];
+        let found = self.reads.children(id.shard, &scans, self.deadline).await?;
+        let [records, annotation, reversals] = read(<[_; 3]>::try_from(found).ok())?;
+        let record = records.first().and_then(|it| TransactionRecord::read(&it.value));
+        let Some(record) = record.filter(|it| it.tenant == self.tenant) else { return Ok(None) };
+        let reversals = if record.state != TransactionState::Posted {
+            Vec::new()
+        } else if Reversal::shard(id, &record.legs, shards) == id.shard {
+            reversed(&reversals)
+        } else {
+            self.reversals(vec![(id, record.legs.clone())]).await?.remove(&id).unwrap_or_default()
         };
-        let Some(record) = record.filter(is_posted) else {
-            return Ok(self.transactions(&[id]).await?.remove(&id));
-        };
-        let (mut reversals, mut annotations) =
-            try_join(self.reversals(vec![(id, record.legs.clone())]), self.annotations(&[id]))
-                .await?;
-        let reversals = reversals.remove(&id).unwrap_or_default();
-        let annotation = annotations.remove(&id).unwrap_or_default();
+        let annotation = annotations::of_children(&annotation, self.tenant)?;
         Ok(Some(convert::transaction(id, &record, &reversals, &annotation)))
     }
 
@@ -139,8 +144,7 @@ impl TransferReader<'_> {
         let place = |(id, legs): &(_, Vec<_>)| (*id, Reversal::shard(*id, legs, shards));
         let places: Vec<_> = originals.iter().map(place).collect();
         let found = self.newest_children(&places, Parent::reversals_of, REVERSALS_SHOWN).await?;
-        let read = |all: &[Child]| all.iter().filter_map(|it| Reversed::read(&it.value)).collect();
-        Ok(found.into_iter().map(|(id, children)| (id, read(&children))).collect())
+        Ok(found.into_iter().map(|(id, children)| (id, reversed(&children))).collect())
     }
 
     /// For each pair of a name and a shard, the newest child records stored for that name on that
@@ -237,6 +241,10 @@ impl TransferReader<'_> {
         let entries = self.reads.children(shard, &[window.scan(index)], self.deadline).await?;
         Ok(window.children(entries.concat()).filter_map(|_, it| codec::get_cold(&it.value).ok()))
     }
+}
+
+fn reversed(children: &[Child]) -> Vec<Reversed> {
+    children.iter().filter_map(|it| Reversed::read(&it.value)).collect()
 }
 
 /// Whether a transaction can reverse a transfer of this kind.
