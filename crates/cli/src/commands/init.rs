@@ -30,9 +30,7 @@ pub(super) const LOCAL: &str = "local";
 /// Writes the topology, a CA and certificates, the secrets, the operator's API key and a folder for each host, and adds a
 /// context for the CLI. It starts nothing, overwrites nothing, and prints the next commands.
 #[derive(Debug, clap::Args)]
-#[command(
-    after_help = "Examples:\n  paycore init 10.0.0.1 10.0.0.2 10.0.0.3 --name prod\n  paycore init e1=east e2=east w1=west w2=west r1=remote --replicas 5 --leader-zones east,west"
-)]
+#[command(after_help = "Example:\n  paycore init 10.0.0.1 10.0.0.2 10.0.0.3 --name prod")]
 pub struct Args {
     /// Host name or IP address of each node. Write HOST=ZONE to name its data centre or rack
     #[arg(value_name = "HOST", required_unless_present = "local", value_parser = NodeHost::parse)]

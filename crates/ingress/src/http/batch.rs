@@ -277,7 +277,8 @@ async fn read_body(call: &Call, body: Payload) -> Result<(Batch, Option<Room>), 
     let Err(denied) = call.moves() else {
         let room = take_room(&call.request)?;
         let body = json_body(&call.request, body, MESSAGE_BYTES_MAX, call.deadline).await?;
-        return Ok((strict::read(&body)?, Some(room)));
+        // A small batch takes no more memory than a single call. It keeps no permit, because it may wait long for a stalled group.
+        return Ok((strict::read(&body)?, (body.len() > BODY_BYTES_MAX).then_some(room)));
     };
     let Ok(body) = json_body(&call.request, body, BODY_BYTES_MAX, call.deadline).await else {
         return Err(denied);

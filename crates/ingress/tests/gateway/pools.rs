@@ -46,6 +46,29 @@ async fn stalled_uploads_leave_room_for_another_tenants_payroll() {
 }
 
 #[tokio::test]
+async fn small_batches_that_wait_for_a_leader_keep_no_other_batch_out() {
+    let mut cluster = Cluster::start().await;
+    let (lin, wang) = (cluster.wallet("lin", 1_000).await, cluster.wallet("wang", 0).await);
+    cluster.elect(0);
+    let mut waiting = Vec::new();
+    for n in 1..=40 {
+        let amount = json!({ "amount": 1, "currency": "CNY" });
+        let transfer = json!({ "debit_account": lin, "credit_account": wang, "amount": amount });
+        let body =
+            json!({ "requests": [{ "idempotency_key": n.to_string(), "transfer": transfer }] });
+        let mut http = Http::connect(&cluster.http).await;
+        waiting.push(tokio::spawn(async move {
+            let headers = [("Grpc-Timeout", "60S"), ("Content-Type", "application/json")];
+            http.send("POST", "/v1/batches", &headers, Some(body.to_string().as_bytes())).await
+        }));
+        until(|| cluster.vitals.requests_in_flight() == n).await;
+    }
+    cluster.elect(1);
+    futures::future::try_join_all(waiting).await.unwrap();
+    assert_eq!(cluster.balance(&wang), 40);
+}
+
+#[tokio::test]
 async fn a_tenant_gets_three_quarters_of_the_requests_in_flight() {
     let (mut cluster, [large, small, _]) =
         tenants::start(|config| config.limits.requests_in_flight = 40).await;
