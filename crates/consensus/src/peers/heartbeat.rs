@@ -115,7 +115,7 @@ pub(crate) async fn tend(
                 None => tracing::info!("the clock alarm has cleared"),
             }
         }
-        responder.hosts().iter().for_each(|host| note_acknowledgements(&responder, host));
+        responder.hosts().iter().for_each(|host| note_own_entries(&responder, host));
         fitness.tick().await;
         proximity::update(&responder, &responder.peers);
         pause(&mut stop, HEARTBEAT_EVERY).await;
@@ -130,8 +130,9 @@ async fn pause(stop: &mut watch::Receiver<bool>, time: Duration) {
     }
 }
 
-/// On a leader, records what it and its followers have acknowledged.
-fn note_acknowledgements(responder: &Responder, host: &Group) {
+/// On a leader, records what it has synced itself. A follower's entries are recorded as it acknowledges them. Its progress here also counts
+/// a snapshot, which a rejoining node accepts before it has stored the leader's vote.
+fn note_own_entries(responder: &Responder, host: &Group) {
     let metrics = host.raft.metrics();
     // Read the metrics once, so that the term matches the acknowledgements.
     let metrics = metrics.borrow_watched();
@@ -141,10 +142,8 @@ fn note_acknowledgements(responder: &Responder, host: &Group) {
         return;
     };
     let term = metrics.vote.leader_id.term;
-    for (node, matched) in replication {
-        if let (Some(matched), Some(disk)) = (matched, responder.roster.disk_of(*node)) {
-            let promise = Promise { disk, term, acked: Some((term, *matched)) };
-            responder.witness.note(host.id(), *node, &promise);
-        }
+    if let Some(Some(matched)) = replication.get(&host.node()) {
+        let promise = Promise { disk: responder.roster.disk, term, acked: Some((term, *matched)) };
+        responder.witness.note(host.id(), host.node(), &promise);
     }
 }
