@@ -92,6 +92,9 @@ async fn explain(
         _ if rest == 0 => {}
         Some(account) => {
             mirror.cluster.check_account(account).await?;
+            if !with.iter().any(|it| restore::is_about_rows(it)) {
+                check_no_payout(&books, &shares, account, -rest)?;
+            }
             shares.push(Share { amount: rest, target: Target::Account(account.to_string()) });
         }
         None => {
@@ -104,6 +107,27 @@ async fn explain(
     restore::mark_rows(mirror, (known, &books), &item, with, &shares).await?;
     run.register.known.decide_shares(id, shares);
     Ok(())
+}
+
+/// Fails if a debit of the account could pay one of its open payouts, whose money would then be taken twice.
+fn check_no_payout(
+    books: &Books,
+    named: &[Share],
+    account: AccountId,
+    debit: i128,
+) -> Result<(), Failure> {
+    let payer = account.to_string();
+    let is_named = |reference: &str| {
+        named.iter().any(|it| matches!(&it.target, Target::Payout(own) if own == reference))
+    };
+    let mut open = books.payouts.values().filter(|it| it.is_open() && !is_named(it.reference()));
+    let Some(found) = open.find(|it| it.payout.terms.payer == payer && it.amount() <= debit) else {
+        return Ok(());
+    };
+    let (row, reference) = (spreadsheet::shown(&found.payout.terms.id), found.reference());
+    let cause = format!("the debit may pay this account's open payout `{row}`");
+    Err(refusal(cause)
+        .with_hint(format!("use --with {reference} if it does, or add --with no-payout")))
 }
 
 /// An order stands for those of its payouts that were not released.

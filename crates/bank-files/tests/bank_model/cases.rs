@@ -292,8 +292,15 @@ fn a_blank_debit_settles_only_a_payout_that_the_bank_has_reported_as_paid() {
     let findings = held.state(10, &debit, &["ambiguous"]);
     assert_eq!((held.booked().as_str(), held.memory.held()), ("", 700));
     let payout = [values(&order, "<EndToEndId>")[0].to_owned()];
+    assert!(!held.memory.settle(id(&findings[0]), &[], Some("seller")), "its hold would stay");
     assert!(held.memory.settle(id(&findings[0]), &payout, None));
     assert_eq!(held.booked(), "seller -7");
+
+    let mut other = Account::new();
+    other.pay("a,7", false);
+    let findings = other.state(10, &debit, &["ambiguous"]);
+    assert!(other.memory.settle(id(&findings[0]), &["no-payout".into()], Some("seller")));
+    assert_eq!((other.booked().as_str(), other.memory.held()), ("seller -7", 700));
 
     let mut paid = Account::new();
     let order = paid.pay("a,7", false).remove(0);
