@@ -220,13 +220,18 @@ fn with_safeguards_pay_later_goods_cost_no_more_than_was_confirmed() {
 }
 
 #[test]
-fn a_total_that_fell_due_before_a_restore_debits_a_card_only_by_hand() {
+fn a_total_that_may_have_fallen_due_before_a_restore_debits_a_card_only_by_hand() {
     use ledger::AccountKind;
     use ledger::feature::{LEVEL_4, LEVEL_5};
     use products::bank::Word;
     const DAY_MS: u64 = 86_400_000;
-    for (level, days, is_automatic) in [(LEVEL_4, 9, true), (LEVEL_5, 9, false), (LEVEL_5, 1, true)]
-    {
+    for (level, days, is_pay_later, is_automatic) in [
+        (LEVEL_4, 9, true, true),
+        (LEVEL_5, 9, true, false),
+        (LEVEL_5, 1, true, true),
+        (LEVEL_4, 1, false, true),
+        (LEVEL_5, 1, false, false),
+    ] {
         let mut shop = Shop::new(Layout::CrossShard);
         for next in LEVEL_4..=level {
             shop.scene.raise_level_to(next);
@@ -237,14 +242,20 @@ fn a_total_that_fell_due_before_a_restore_debits_a_card_only_by_hand() {
         shop.ask(Command::Transfer { debit, credit, amount, currency: Currency::CNY }).unwrap();
         let total = 900;
         let terms = shop.terms("P-1", total);
-        shop.create(&Terms { kind: RiskFundKind::EstimatedCost, is_pay_later: true, ..terms })
-            .unwrap();
+        shop.create(&Terms { kind: RiskFundKind::EstimatedCost, is_pay_later, ..terms }).unwrap();
         shop.act(&Action::Confirm(shop.customer)).unwrap();
-        shop.act(&Action::Complete { lines: lines(total), total }).unwrap();
+        let complete = Action::Complete { lines: lines(total), total };
+        if is_pay_later {
+            shop.act(&complete).unwrap();
+        }
         let restored = shop.now().plus_ms(days * DAY_MS);
         for world in &mut shop.scene.groups {
             world.at = restored;
             world.ledger.skip_to(restored.0 * 1_000);
+        }
+        // The merchant repeats a completion that the restore has lost.
+        if !is_pay_later {
+            shop.act(&complete).unwrap();
         }
         let debited = |shop: &mut Shop, ms: u64| {
             shop.scene.pass(ms);

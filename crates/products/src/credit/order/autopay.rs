@@ -8,8 +8,9 @@
 //! freeze by someone other than the holder keeps autopay from the wallet's money. The ledger tells
 //! the line of such a freeze and of a lost card, so the line alone tells a reader what autopay will do.
 //!
-//! From level 5, only the wallet pays a bill that fell due before a restore. The lost cluster may
-//! have debited the card at any try, and the bank would not recognise a new reference.
+//! From level 5, only the wallet pays while a bill that fell due before a restore is open. The lost
+//! cluster may have debited the card at any try, and the bank would not recognise a new reference.
+//! If the rest of such a bill joins another, autopay loses its card until the borrower sets it again.
 
 use bincode::{Decode, Encode};
 use ledger::{Feature, Present, Rejection, Time};
@@ -111,9 +112,13 @@ impl Draft<'_> {
         if let Some((card, borrower)) = self.body.autopay_card.zip(self.borrower.as_ref())
             && !borrower.can_debit(card)
         {
-            self.body.autopay_card = None;
-            self.report(CreditEvent::AutopaySet(self.body.line.autopay()));
+            self.drop_card();
         }
+    }
+
+    fn drop_card(&mut self) {
+        self.body.autopay_card = None;
+        self.report(CreditEvent::AutopaySet(self.body.line.autopay()));
     }
 
     /// The first attempt.
@@ -226,7 +231,10 @@ impl Draft<'_> {
 
     /// Asks the card, or else the wallet. Returns whether that made an activity.
     fn attempt(&mut self, id: ActivityId, bill: u32, owed: u64, card: Option<CardId>) -> bool {
-        if card.is_some() && !self.may_be_paid(bill) && self.collect_from(card, id, owed) > 0 {
+        if card.is_some()
+            && self.bill_that_may_be_paid().is_none()
+            && self.collect_from(card, id, owed) > 0
+        {
             return true;
         }
         self.drop_lost_card();
@@ -240,10 +248,21 @@ impl Draft<'_> {
         missing < owed
     }
 
-    fn may_be_paid(&self, bill: u32) -> bool {
-        let line = &self.body.line;
-        let due = line.bills().find(|it| it.number == bill).map_or(line.today(), |it| it.due);
-        self.borrower.as_ref().is_some_and(|it| it.may_have_paid(due))
+    /// The oldest open bill, if the cluster that a restore replaced may have debited autopay's card for it.
+    pub(super) fn bill_that_may_be_paid(&self) -> Option<u32> {
+        let borrower = self.body.autopay_card.and(self.borrower.as_ref())?;
+        self.body
+            .line
+            .bills()
+            .find(|it| it.unpaid > 0 && borrower.may_have_paid(it.due))
+            .map(|it| it.number)
+    }
+
+    /// Drops the card if the line's new date has ended the bill unpaid, because nothing marks its debt any longer.
+    pub(super) fn spare_card_after(&mut self, bill: u32) {
+        if self.body.line.bills().all(|it| it.number != bill) {
+            self.drop_card();
+        }
     }
 
     fn card_order_max(&self) -> u64 {
