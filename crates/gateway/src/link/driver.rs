@@ -46,6 +46,10 @@ const OVERDUE: Duration = Duration::from_secs(1);
 /// trips on a fast network. On a slow one, the batch is sent before the reply arrives.
 const GATHER_MAX: Duration = Duration::from_millis(10);
 
+/// An urgent priority that shares a slow leader with others gets this many times the in-flight limit. Its frames make no
+/// entries of their own there, so gathering them would only add to their wait.
+pub(super) const OVERTAKING_FRAMES: usize = 4;
+
 /// The most deferred frames, per shard of the group, that are exempt from the in-flight limit. More
 /// than this means that other groups are in trouble, and more frames would not help.
 const DEFERRED_FRAMES_MAX: usize = 1_024;
@@ -315,6 +319,9 @@ impl Driver {
     fn may_send(&self, window: Window, now: Instant) -> bool {
         match self.worked_on(window) {
             (0, _) => true,
+            (count, _) if self.overtakes(window) => {
+                count < self.in_flight_max.saturating_mul(OVERTAKING_FRAMES)
+            }
             (count, _) if count >= self.in_flight_max => false,
             (_, last) => {
                 let is_late = last.and_then(|last| last.checked_add(GATHER_MAX)) <= Some(now);
@@ -323,6 +330,12 @@ impl Driver {
                 is_late || self.queue(|queue| queue.is_worthwhile(window, requests))
             }
         }
+    }
+
+    fn overtakes(&self, window: Window) -> bool {
+        let is_passed = |frame: &Frame| !frame.is_deferred && !frame.lane.priority.is_urgent();
+        matches!(window, Window::Only(priority) if priority.is_urgent())
+            && self.in_flight(Window::All).any(is_passed)
     }
 
     /// Sends a frame. `Some` if the stream does not accept it.

@@ -24,6 +24,7 @@ use wire::proto::cluster::read_request::Question;
 use wire::proto::cluster::{CutQuestion, Leader, ReadReply, ReadRequest, StatusQuestion};
 use wire::status;
 
+use super::driver::OVERTAKING_FRAMES;
 use super::routes::Routes;
 use crate::dial::{Dial, Wire};
 
@@ -114,12 +115,8 @@ impl Search {
             found = self.ask_around(other, None, failed).await;
         }
         let (node, group) = found.filter(|(_, group)| group.first() == self.shard)?;
-        let stream = timeout(
-            OPEN_MAX,
-            self.dial.open(node, self.frames_in_flight.saturating_mul(Priority::COUNT)),
-        )
-        .await
-        .ok()??;
+        let frames = self.frames_in_flight.saturating_mul(Priority::COUNT * OVERTAKING_FRAMES);
+        let stream = timeout(OPEN_MAX, self.dial.open(node, frames)).await.ok()??;
         Some((stream, group))
     }
 

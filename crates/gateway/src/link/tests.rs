@@ -363,3 +363,18 @@ async fn a_checkout_passes_a_backlog_which_is_shed_only_then_and_until_it_is_ser
     }
     assert_eq!(codes(push(&links, Priority::Bulk, 1).unwrap()).await, ["posted"]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn checkouts_beside_a_backlog_do_not_wait_for_each_other() {
+    let (nodes, links) = start(3, &[(1, group(0..=7, 1), Role::Leads)]).await;
+    nodes.state().delays = [(Priority::Bulk, ms(400)), (Priority::Merchant, ms(40))].into();
+    let _batch = push(&links, Priority::Bulk, 8_192).unwrap();
+    sleep(ms(100)).await;
+    let checkout = async |after_ms| {
+        sleep(ms(after_ms)).await;
+        let began = Instant::now();
+        assert_eq!(codes(push(&links, Priority::Merchant, 1).unwrap()).await, ["posted"]);
+        began.elapsed()
+    };
+    assert_eq!(futures::future::join_all((0..12).map(checkout)).await, [ms(40); 12]);
+}
