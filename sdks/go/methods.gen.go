@@ -1558,8 +1558,8 @@ func (c *Client) ResolveRepayment(ctx context.Context, request *v1.ResolveRepaym
 }
 
 // WriteDownPayment books an unsolicited bank payment to suspense until its owner is identified: a payout as a receivable, a collection
-// as a payable. Returns `ORDER_EXISTS` if it is already booked. A reference that names a repayment is refused; use
-// `ResolveRepayment` for that.
+// as a payable. Returns `ORDER_EXISTS` if it is already booked. A reference that names a repayment is refused, unless
+// a restore has lost that repayment; use `ResolveRepayment` for one that exists.
 //
 // Operators only.
 func (c *Client) WriteDownPayment(ctx context.Context, request *v1.WriteDownPaymentRequest, options ...CallOption) (*v1.Posted, error) {

@@ -7,7 +7,7 @@ use ledger::OrderId;
 use products::repayment::Bank;
 use serde::{Deserialize, Serialize};
 use spreadsheet::{Layout, Options, Source, Table};
-use wire::convert::RepaymentId;
+use wire::convert::{FUNDING, RepaymentId};
 
 /// The header that carries a response's signature.
 pub(super) const SIGNATURE: &str = "paycore-signature";
@@ -35,9 +35,6 @@ pub(super) fn read_reference(text: &str) -> Option<(RepaymentId, Bank)> {
     };
     Some((id.parse().ok()?, side))
 }
-
-/// The prefix of references that debit a card.
-pub(super) const FUNDING: &str = "from_";
 
 /// A request to credit or debit a card.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -8,6 +8,7 @@
 //!   suspense instead.
 //! - If the bank lists a different amount, or omits a booked payment, the difference goes to
 //!   suspense (`reconcile/correct.rs`).
+//! - A payment that no tenant has requested goes to suspense, as does one that a restore has lost.
 //! - Any remaining difference is left to an operator.
 //!
 //! Once the day has ended, the file's totals are settled through the reserve
@@ -22,18 +23,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use client::{
-    AccountKind, Amount, Client, Currency, Error, Freshness, Money, RepaymentId, RepaymentState,
-    Side, TenantId, Time,
+    AccountKind, Amount, Client, Currency, Error, Freshness, Money, RepaymentId, RepaymentKind,
+    RepaymentState, Side, TenantId, Time,
 };
 use futures::stream::{self, StreamExt, TryStreamExt};
 use ledger::{OrderId, RETENTION_MS, Shards};
 use products::BusinessDate;
 use products::repayment::Bank;
 use serde::Serialize;
-use wire::convert::{correction_ids, late_id, unasked_id};
+use wire::convert::{FUNDING, correction_ids, late_id, unasked_id};
 
 use super::client::BankClient;
-use super::protocol::{DayFile, FUNDING, Listed, read_reference, reference};
+use super::protocol::{DayFile, Listed, read_reference, reference};
 use crate::clock::Clock;
 use app::config::BankSpec;
 use app::exit::Failure;
@@ -124,10 +125,10 @@ pub enum DifferenceKind {
     /// The bank has paid, but the ledger booked the payment before this day. It may have been paid
     /// twice.
     Unbooked,
-    /// The bank has made a payment that this tenant did not request.
+    /// The bank has made a payment that this tenant did not request, and that cannot be booked. It
+    /// may be another tenant's.
     Unasked,
-    /// The reference is not one of paycore's. The amount stays in suspense until an operator clears
-    /// it.
+    /// No repayment has the reference. The amount stays in suspense until an operator clears it.
     WrittenDown,
     /// The bank has paid a different amount or currency than requested.
     Altered,
@@ -214,7 +215,8 @@ impl Reconciler {
     /// When the bank has no complete file of the day, or a call to the ledger fails.
     pub async fn reconcile(&self, date: BusinessDate) -> Result<Reconciled, Failure> {
         let (file, end) = (self.file(date).await?, date.plus_days(1).start());
-        let is_over = self.clock.now().await? >= end;
+        let now = self.clock.now().await?;
+        let is_over = now >= end;
         if is_over && Time(file.through_ms) < end {
             return Err(no_file(date));
         }
@@ -222,7 +224,8 @@ impl Reconciler {
         let currencies = self.currencies(&file).await?;
         let before = self.booked(from, &currencies).await?;
         let (matched, others) = self.compare(&file, &before);
-        let telling = others.into_iter().map(|other| self.tell(other));
+        let is_retained = now < from.plus_ms(RETENTION_MS);
+        let telling = others.into_iter().map(|other| self.tell(other, is_retained));
         let told = stream::iter(telling).buffer_unordered(AT_ONCE);
         let mut differences: Vec<Difference> = told.try_collect().await?;
         self.see_whether_booked(&mut differences, from, &currencies).await?;
@@ -333,8 +336,9 @@ impl Reconciler {
         }
     }
 
-    /// Reports a listed payment to the ledger, if it was requested from this bank.
-    async fn tell(&self, other: Difference) -> Result<Difference, Failure> {
+    /// Reports a listed payment to the ledger, if it was requested from this bank. An unknown
+    /// repayment counts as lost only while the ledger retains those of the payment's day.
+    async fn tell(&self, other: Difference, is_retained: bool) -> Result<Difference, Failure> {
         if other.what != DifferenceKind::Unheard {
             return Ok(other);
         }
@@ -343,8 +347,11 @@ impl Reconciler {
             return self.write_down(other).await;
         };
         let found = match self.client.repayment(id, Freshness::Linearizable).await {
-            Ok(found) => found,
-            Err(Error::Rejected { .. }) => return Ok(unasked),
+            Ok(found) if found.kind != RepaymentKind::Unasked => found,
+            Ok(_) | Err(Error::Rejected { .. }) if is_retained => {
+                return self.write_down(other).await;
+            }
+            Ok(_) | Err(Error::Rejected { .. }) => return Ok(unasked),
             Err(why) => return Err(why.into()),
         };
         let (card, amount) = match side {
@@ -389,7 +396,7 @@ impl Reconciler {
             Err(why) if why.code() == Some("ORDER_EXISTS") => {
                 Ok(Difference { what: DifferenceKind::WrittenDown, ..other })
             }
-            // The ledger does not accept this reference.
+            // The reference is invalid, or another tenant has the repayment.
             Err(Error::Rejected { .. } | Error::Refused { .. }) => Ok(unasked),
             Err(why) => Err(why.into()),
         }

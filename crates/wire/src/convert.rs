@@ -63,6 +63,7 @@ mod treasury;
 mod unclaimed;
 mod value_dates;
 mod wallets;
+mod write_down;
 
 pub use annotated::Annotations;
 pub use annotation::{Metadata, annotation_fields, read_annotation};
@@ -121,7 +122,7 @@ pub use refunds::{
 pub use refusal::{CredentialFault, FieldViolation, Forbidden, Refusal};
 pub use repayments::{
     Banks, KnownBank, late_payment, new_repayment, read_portion, repayment, repayment_id,
-    repayment_kind, unasked_payment, write_portion,
+    repayment_kind, write_portion,
 };
 pub(crate) use requests::intent;
 pub use requests::{Intent, ToIntent};
@@ -147,3 +148,4 @@ pub use value_dates::{
     add_value_date, get_day, optional_date, put_day, value_date, value_date_text,
 };
 pub use wallets::{NewAuthorization, NewStanding, device_keys, protection, unprotect_wallet};
+pub use write_down::{FUNDING, repayment_with_reference, unasked_payment, unasked_payment_beside};

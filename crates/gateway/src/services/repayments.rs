@@ -6,7 +6,8 @@ use runtime::Instant;
 use tonic::{Code, Request, Response, Status};
 use wire::convert::{
     Forbidden, Intent, NewClearing, NewCorrection, Refusal, bank_settlement, derived_repayment,
-    key, late_payment, new_repayment, repayment_id, unasked_payment,
+    key, late_payment, new_repayment, repayment_id, repayment_with_reference, unasked_payment,
+    unasked_payment_beside,
 };
 use wire::proto::v1;
 use wire::proto::v1::repayments_server::Repayments;
@@ -72,7 +73,19 @@ impl Api {
     ) -> Result<v1::Posted, Status> {
         grant.check_operates().map_err(refused)?;
         let intent = unasked_payment(asked, grant.context(), &self.banks);
-        Ok(self.writer.write(intent.map(|it| grant.attribute(it)), caller).await?)
+        let booked = self.writer.write(intent.map(|it| grant.attribute(it)), caller.clone()).await;
+        let lost = repayment_with_reference(&asked.reference, asked.is_funding);
+        let Some(id) = lost.filter(|_| booked.is_rejected(Rejection::OrderExists)) else {
+            return Ok(booked?);
+        };
+        let (context, fresh) = (grant.context(), ReadOptions::fresh(caller.deadline));
+        let taken = self.reads.own_order(context.tenant, id, fresh).await?;
+        match unasked_payment_beside(asked, context, &self.banks, taken.as_ref())
+            .map_err(refused)?
+        {
+            Some(book) => Ok(self.writer.send(grant.attribute(book), caller).await?),
+            None => Ok(booked?),
+        }
     }
 
     /// Books the difference between a bank's file and a repayment to suspense.
@@ -127,7 +140,7 @@ impl Api {
     /// Finds the order that booked a payment to suspense. That order has ended, so the read cannot
     /// go stale.
     async fn clearing(&self, new: NewClearing, deadline: Instant) -> Result<[Intent; 2], Status> {
-        for (tenant, id) in new.bookings {
+        for &(tenant, id) in &new.bookings {
             match self.reads.order(tenant.into(), id, ReadOptions::fresh(deadline)).await {
                 Ok((booked, now, _)) => {
                     if let Some(intents) = new.after(&booked, now) {

@@ -119,9 +119,58 @@ async fn what_a_repayment_books_cannot_be_written_down_too() {
     for reference in [id.to_string(), format!("from_{id}")] {
         let written = run.client.write_down_payment(("sim", &reference), money, true).await;
         assert_eq!(written.unwrap_err().code(), Some("INVALID_FIELD"));
+        let other = run.client.clone().for_tenant(TenantId(7));
+        let is_funding = reference.starts_with("from_");
+        let written = other.write_down_payment(("sim", &reference), money, is_funding).await;
+        assert_eq!(written.unwrap_err().code(), Some("INVALID_FIELD"), "another tenant has it");
     }
     run.client.write_down_payment(("sim", "from_nobody"), money, true).await.unwrap();
     assert_eq!(run.total(AccountKind::BankIn(1)), 510);
+}
+
+#[tokio::test]
+async fn each_side_of_a_lost_repayment_is_booked_and_cleared_once() {
+    for sides in [[true, false], [false, true]] {
+        let run = Run::new(&[]).await;
+        let money = Money { amount: Amount::from_minor(70).unwrap(), currency: Currency::CNY };
+        let id = RepaymentId::from(OrderId::new(AccountKind::Repayment, 2 << 16, run.order.slot()));
+        let name = |is_funding| if is_funding { format!("from_{id}") } else { id.to_string() };
+        for expected in [None, Some("ORDER_EXISTS")] {
+            for is_funding in sides {
+                let reference = name(is_funding);
+                let written = run.client.write_down_payment(("sim", &reference), money, is_funding);
+                assert_eq!(written.await.err().as_ref().and_then(client::Error::code), expected);
+            }
+        }
+        let kinds = [AccountKind::Suspense, AccountKind::Late];
+        assert_eq!(kinds.map(|kind| run.total(kind)), [70, 70]);
+        for is_funding in [true, false] {
+            let (name, whose) = (name(is_funding), (run.account, !is_funding));
+            assert_eq!(run.clear(&name, whose, &name).await, Ok(false));
+            assert_eq!(run.clear(&name, whose, "again").await.unwrap_err(), "ORDER_NOT_PAYABLE");
+        }
+        assert_eq!(kinds.map(|kind| run.total(kind)), [0, 0]);
+    }
+}
+
+#[tokio::test]
+async fn a_retry_does_not_pay_a_lost_repayment_that_is_in_suspense() {
+    let mut run = Run::new(&[]).await;
+    let payer = run.cluster.wallet("open lin", 70).await;
+    let (key, account) = (wire::convert::key("lost"), wire::convert::account_id("name", &payer));
+    let lost = wire::convert::derived_repayment(TenantId(0), key.unwrap(), account.unwrap());
+    let (reference, money) = (
+        RepaymentId::from(lost).to_string(),
+        Money { amount: Amount::from_minor(70).unwrap(), currency: Currency::CNY },
+    );
+    run.client.write_down_payment(("sim", &reference), money, false).await.unwrap();
+
+    let amount = json!({ "amount": 70, "currency": "CNY" });
+    let asked = json!({ "payer_account": payer, "card": "sim/tok_2", "amount": amount });
+    let mut http = Http::connect(&run.cluster.http).await;
+    let retried = http.post("/v1/repayments", "lost", &asked).await.json();
+    assert_eq!(retried["code"], "ORDER_EXISTS", "{retried}");
+    assert_eq!([AccountKind::Wallet, AccountKind::Late].map(|kind| run.total(kind)), [70, 70]);
 }
 
 #[tokio::test]

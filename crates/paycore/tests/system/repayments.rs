@@ -319,8 +319,8 @@ fn a_repayment_by_hand() {
     }
 }
 
-/// A bank pays what it has declined, and makes manual payments. These are booked on various shards,
-/// and cleared to one account.
+/// A bank pays what it has declined, makes manual payments, and lists both sides of a repayment that
+/// a restore has lost. These are booked on various shards, and cleared to one account.
 #[test]
 fn what_reconciliation_puts_into_suspense_is_cleared_once() {
     let address = free();
@@ -334,7 +334,10 @@ fn what_reconciliation_puts_into_suspense_is_cleared_once() {
     assert_eq!(cluster.json(&format!("repayment show {late} --wait"))["state"], "refunded");
     drop(sim);
     let now = u64::try_from(Timestamp::now().as_millisecond()).unwrap();
-    let names = [late, "hand-1", "hand-2", "hand-3", "from_1", "from_2", "from_3"];
+    let lost = ledger::OrderId::new(ledger::AccountKind::Repayment, 7 << 16, ledger::Slot::of(9));
+    let lost = wire::convert::RepaymentId::from(lost).to_string();
+    let funding = format!("from_{lost}");
+    let names = [late, "hand-1", "hand-2", "hand-3", "from_1", "from_2", "from_3", &funding, &lost];
     let lines = names.map(|name| {
         let paid = serde_json::json!({ "reference": name, "card": "tok_lin", "amount_minor": 700,
             "currency": "CNY", "is_declined": false, "pays_at_ms": now });
@@ -363,7 +366,7 @@ fn what_reconciliation_puts_into_suspense_is_cleared_once() {
         assert_eq!(cluster.run(&clear).0, 3, "{name} is cleared once");
         assert!(!is_listed(), "{name}");
     }
-    until("four are collected and three paid", || {
+    until("five are collected and four paid", || {
         (cluster.json(&format!("balance {lin}"))["balance"]["amount"] == 9_300).then_some(())
     });
     assert_eq!(cluster.json(&reconcile)["matched"], names.len());

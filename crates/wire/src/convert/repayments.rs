@@ -11,7 +11,7 @@ use products::tables::BankDays;
 use super::answers::{Made, timestamp};
 use super::context::TenantContext;
 use super::customers::CardNumber;
-use super::derive::{customer_of, derived_repayment, late_id, unasked_id};
+use super::derive::{customer_of, derived_repayment, late_id};
 use super::envelopes::money;
 use super::fields::Fields;
 use super::invalid;
@@ -215,50 +215,6 @@ impl ToIntent for v1::CreateWithdrawalRequest {
     fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
         own(Kind::Withdrawal, &self.idempotency_key, &self.card, self.amount.as_ref(), context)
     }
-}
-
-/// Parses a request to book an unrequested bank payment to suspense.
-pub fn unasked_payment<'a>(
-    asked: &v1::WriteDownPaymentRequest,
-    context: impl Into<TenantContext<'a>>,
-    banks: &Banks,
-) -> Result<Intent, Refusal> {
-    let context = context.into();
-    let tenant = context.tenant;
-    let key = key(&asked.idempotency_key)?;
-    let mut fields = Fields::of(context);
-    let bank = banks.named(&mut fields, "bank", &asked.bank);
-    let reference = asked.reference.as_str();
-    let is_short = (1..=CARD_BYTES_MAX).contains(&reference.len());
-    if !is_short || !reference.bytes().all(|byte| byte.is_ascii_graphic()) {
-        fields.wrong(
-            "reference",
-            invalid::text(reference, "is not valid", "1 to 64 visible ASCII characters"),
-        );
-    }
-    // A repayment books its own payment, however late, so this would book it twice.
-    let named = reference.rfind("rep_").and_then(|at| reference.get(at..));
-    if named.is_some_and(|name| name.parse::<RepaymentId>().is_ok()) {
-        fields.wrong(
-            "reference",
-            format!(
-                "{:?} names a repayment; resolve that repayment instead",
-                invalid::excerpt(reference)
-            ),
-        );
-    }
-    let money = fields.money(asked.amount.as_ref());
-    let (bank, (amount, currency)) = fields.done(bank.zip(money))?;
-
-    let order = unasked_id(tenant, bank.number, reference);
-    let KnownBank { number: bank, window_ms } = bank;
-    let card = Some(BankCard { bank, card: reference.to_owned(), window_ms });
-    let (from, to) = if asked.is_funding { (card, None) } else { (None, card) };
-    let account = AccountId::in_slot(0, order.slot());
-    let (kind, fee, payee, counted) = (Kind::Unasked, 0, None, None);
-    let terms = Terms { kind, account, amount, fee, from, to, payee, counted }.encode();
-    let make = intent(key, tenant, Command::Make { order, currency, terms, seed: [0; 32] });
-    Ok(Intent { made: Some(Made::Repayment(order.into())), ..make })
 }
 
 impl ToIntent for v1::ResolveRepaymentRequest {

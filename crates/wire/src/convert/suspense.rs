@@ -11,14 +11,15 @@ use super::names::{RepaymentId, key};
 use super::refusal::Refusal;
 use super::repayments::{Banks, repayment_id};
 use super::requests::{Intent, intent};
+use super::write_down::{bank_reference, repayment_with_reference};
 use crate::proto::v1;
 
 /// A validated request to clear a bank payment from suspense. The order that booked it has yet to
 /// be found.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NewClearing {
     /// The orders that may have booked it.
-    pub bookings: [(TenantId, OrderId); 2],
+    pub bookings: Vec<(TenantId, OrderId)>,
     key: Key,
     tenant: TenantId,
     bank: u16,
@@ -37,12 +38,17 @@ impl NewClearing {
         let bank = banks.named(&mut fields, "bank", &asked.bank).map(|bank| bank.number);
         let account = fields.account("account", &asked.account);
         let (bank, account) = fields.done(bank.zip(account))?;
-        let bookings = match repayment_id("reference", &asked.reference) {
-            Ok(id) => [(tenant, id.order()), (tenant, late_id(id.order(), Bank::Cards))],
-            // Reconciliation books a payment under the operator's tenant, whichever tenant it
-            // belongs to.
-            Err(_) => [tenant, TenantId(0)].map(|of| (of, unasked_id(of, bank, &asked.reference))),
+        let side = if asked.is_collected { Bank::Cards } else { Bank::Payers };
+        let repayment = repayment_id("reference", &asked.reference).ok().map(RepaymentId::order);
+        let repayment =
+            repayment.or_else(|| repayment_with_reference(&asked.reference, !asked.is_collected));
+        let orders = |of| match repayment {
+            Some(id) => vec![(of, id), (of, late_id(id, side))],
+            None => vec![(of, unasked_id(of, bank, &asked.reference))],
         };
+        // Reconciliation books an unknown payment under the operator's tenant, whichever tenant it
+        // belongs to.
+        let bookings = [tenant, TenantId(0)].into_iter().flat_map(orders).collect();
         Ok(Self { bookings, key, tenant, bank, account, is_collected: asked.is_collected })
     }
 
@@ -51,6 +57,9 @@ impl NewClearing {
     #[must_use]
     pub fn after(&self, booked: &Order, now: Time) -> Option<[Intent; 2]> {
         let Self { key, tenant, bank, account, is_collected, .. } = *self;
+        if booked.tenant != tenant {
+            bank_reference(booked.id, &Body::of(booked).terms)?;
+        }
         let terms = clearing(booked, now)?;
         let side = if is_collected { Bank::Cards } else { Bank::Payers };
         terms.card(side).filter(|card| card.bank == bank)?;
@@ -123,12 +132,11 @@ pub fn suspense_case(
     banks: &Banks,
 ) -> v1::SuspenseCase {
     let terms = booked.map(|order| Body::of(order).terms);
-    let card = terms.and_then(|terms| terms.to.or(terms.from));
-    let card = card.as_ref();
+    let card = terms.as_ref().and_then(|terms| terms.to.as_ref().or(terms.from.as_ref()));
     // Show the bank's reference, by which the payment can be cleared for any tenant.
-    let written = card.filter(|card| unasked_id(TenantId(0), card.bank, &card.card) == id.order());
+    let written = terms.as_ref().and_then(|terms| bank_reference(id.order(), terms));
     v1::SuspenseCase {
-        reference: written.map_or_else(|| id.to_string(), |card| card.card.clone()),
+        reference: written.map_or_else(|| id.to_string(), str::to_owned),
         bank: card.map(|card| banks.name(card.bank)).unwrap_or_default(),
         card: banks.card_name(card),
         amount: line.amount.clone(),
