@@ -97,13 +97,14 @@ class Cluster(Processes):
         addresses = iter(_free_addresses(nodes + 2 * gateways))
         self._gateways = [(next(addresses), next(addresses)) for _ in range(gateways)]
         self.urls = [f"http://{http}" for _, http in self._gateways]
+        self.grpc_urls = [f"http://{grpc}" for grpc, _ in self._gateways]
         topology = [TOPOLOGY, self._prepare()]
         topology += [f'[[nodes]]\nid = {node}\ngrpc = "{next(addresses)}"' for node in self._nodes]
         topology += [f'[[gateways]]\ngrpc = "{grpc}"\nhttp = "{http}"' for grpc, http in self._gateways]
         (self.home / "cluster.toml").write_text("\n".join(topology))
         self.operator_key = self.output("keys new --tenant 0 --scope admin --name root --file keys.toml")
         self._environment["PAYCORE_API_KEY"] = self.operator_key
-        self._environment["PAYCORE__CLIENT__ENDPOINT"] = f"http://{self._gateways[-1][0]}"
+        self._environment["PAYCORE__CLIENT__ENDPOINT"] = self.grpc_urls[-1]
         self._environment["PAYCORE__CLIENT__TIMEOUT_MS"] = "60000"
 
     def _prepare(self) -> str:

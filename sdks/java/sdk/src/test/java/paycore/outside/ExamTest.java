@@ -23,12 +23,23 @@ class ExamTest {
     if (!"1".equals(System.getenv("PAYCORE_FULL"))) {
       command.addAll(SAMPLE);
     }
-    command.addAll(List.of("--", Path.of(System.getProperty("java.home"), "bin", "java").toString(), "-XX:TieredStopAtLevel=1"));
+    command.add("--");
+    runProgramUnder(command, folder);
+  }
+
+  @Test
+  void theProgramRunsOnAnUpgradedCluster(@TempDir Path folder) throws Exception {
+    runProgramUnder(List.of("env", "PYTHONPATH=../..", "python3", "-m", "harness.upgraded"), folder);
+  }
+
+  private static void runProgramUnder(List<String> runner, Path folder) throws Exception {
+    List<String> command = new ArrayList<>(runner);
+    command.addAll(List.of(Path.of(System.getProperty("java.home"), "bin", "java").toString(), "-XX:TieredStopAtLevel=1"));
     command.addAll(List.of("-XX:+UseSerialGC", "-cp", System.getProperty("java.class.path"), ExamProgram.class.getName()));
     Path report = folder.resolve("report");
     Process exam = new ProcessBuilder(command).redirectErrorStream(true).redirectOutput(report.toFile()).start();
     try {
-      assertEquals(0, exam.waitFor(), "the exam's exit code");
+      assertEquals(0, exam.waitFor(), "the exit code of " + runner);
     } finally {
       exam.destroy();
       System.out.print(Files.readString(report));
