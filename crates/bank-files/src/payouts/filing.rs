@@ -13,7 +13,7 @@ use super::delivery::{self, Delivery, WrittenFile};
 use super::order::{Milestone, Order, Payout};
 use super::party::{Party, check_text};
 use super::rows::{PayoutTable, Row, locate};
-use super::standing::{Standing, is_marked_as_paid};
+use super::standing::{Standing, is_marked_as_paid, mark_as_waiting};
 use super::{holding, ids, references, sepa};
 use crate::day::Day;
 use crate::mirror::{Mirror, damaged, each};
@@ -182,6 +182,7 @@ impl Filer<'_> {
             rows.into_iter().partition(|row| lost.contains(&row.reference));
         let held = self.hold(&named).await?;
         self.order(held, false, true).await?;
+        each(&others, async |row| mark_as_waiting(self.mirror, &row.reference).await).await?;
         let first = lost.first().map_or("a restore", String::as_str);
         let why = format!("no new payout is made while `bank reconcile` lists {first}");
         self.errors.extend(others.into_iter().map(|row| (row.number, why.clone())));

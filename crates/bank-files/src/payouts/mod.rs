@@ -33,7 +33,7 @@ pub(crate) use references::{
     references_in, references_of_our_form,
 };
 pub use rows::read_payouts;
-pub(crate) use standing::{Progress, Standing, mark_as_paid};
+pub(crate) use standing::{Progress, Standing, has_waited, mark_as_paid, paying_item};
 
 /// The metadata key that marks a payout's hold and transfers. Its value is the reference.
 pub(crate) const MARK: &str = "bank_payout";

@@ -69,6 +69,23 @@ pub(crate) async fn mark_as_paid(
     mirror.put(&claim_name(reference, -1), &item).await.map(drop)
 }
 
+/// The item that has paid a payout which the cluster has lost.
+pub(crate) async fn paying_item(
+    mirror: &Mirror,
+    reference: &str,
+) -> Result<Option<String>, Failure> {
+    mirror.get(&claim_name(reference, -1)).await
+}
+
+/// Records that a table has this row, and that it waits because the cluster may have lost its payout.
+pub(super) async fn mark_as_waiting(mirror: &Mirror, reference: &str) -> Result<(), Failure> {
+    mirror.put(&format!("{reference}/waits"), &true).await.map(drop)
+}
+
+pub(crate) async fn has_waited(mirror: &Mirror, reference: &str) -> Result<bool, Failure> {
+    mirror.has(&format!("{reference}/waits")).await
+}
+
 pub(super) async fn is_marked_as_paid(mirror: &Mirror, reference: &str) -> Result<bool, Failure> {
     mirror.has(&claim_name(reference, -1)).await
 }

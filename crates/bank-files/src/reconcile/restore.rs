@@ -84,6 +84,8 @@ pub(super) async fn mark_rows(
     shares: &[Share],
 ) -> Result<(), Failure> {
     let (id, mut rows, mut named) = (item.id, Vec::new(), Vec::new());
+    // A mistyped row would leave the right one to be paid again. So a table must have it, or the bank must quote it.
+    let mut unproven = Vec::new();
     for name in with {
         if let Some(row) = name.strip_prefix(ROW) {
             let reference = payouts::reference_of_row(mirror, row);
@@ -94,6 +96,14 @@ pub(super) async fn mark_rows(
             } else if !Standing::read_all(mirror, &reference).await?.is_empty() {
                 let cause = format!("--with: the cluster has `{name}`, so name it as {reference}");
                 return Err(refusal(cause));
+            }
+            let other = payouts::paying_item(mirror, &reference).await?.filter(|it| it != id);
+            if let Some(other) = other {
+                return Err(refusal(format!(
+                    "--with: the debit {other} has paid `{name}` already"
+                )));
+            } else if !payouts::has_waited(mirror, &reference).await? {
+                unproven.push((name, reference.clone()));
             }
             rows.push(reference.clone());
             named.push(reference);
@@ -112,8 +122,10 @@ pub(super) async fn mark_rows(
     for reference in lost.map(|it| &it.reference).filter(|it| !books.has(it)) {
         if !payouts::is_order(reference) {
             rows.push(reference.clone());
+            unproven.retain(|(_, row)| row != reference);
         } else if known.watch.lost.is_some() || !payouts::may_be_purchase_order(reference) {
             if payouts::reference_of_order(mirror, &named).as_ref() == Some(reference) {
+                unproven.clear();
                 continue;
             }
             let cause =
@@ -122,6 +134,11 @@ pub(super) async fn mark_rows(
                 "run its table again, or name all of its rows in their order with --with row:ID",
             ));
         }
+    }
+    if let Some((name, _)) = unproven.first() {
+        let cause = format!("--with: no table that was run since the restore has `{name}`");
+        return Err(refusal(cause)
+            .with_hint("check the id, or run its table with `paycore bank payout` first"));
     }
     for reference in rows {
         payouts::mark_as_paid(mirror, &reference, id).await?;

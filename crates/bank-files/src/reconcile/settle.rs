@@ -93,7 +93,7 @@ async fn explain(
         Some(account) => {
             mirror.cluster.check_account(account).await?;
             if !with.iter().any(|it| restore::is_about_rows(it)) {
-                check_no_payout(&books, &shares, account, -rest)?;
+                check_no_payout(&books, &shares, -rest)?;
             }
             shares.push(Share { amount: rest, target: Target::Account(account.to_string()) });
         }
@@ -109,25 +109,18 @@ async fn explain(
     Ok(())
 }
 
-/// Fails if a debit of the account could pay one of its open payouts, whose money would then be taken twice.
-fn check_no_payout(
-    books: &Books,
-    named: &[Share],
-    account: AccountId,
-    debit: i128,
-) -> Result<(), Failure> {
-    let payer = account.to_string();
+/// Fails if a debit could pay an open payout, whose money would then be taken twice.
+fn check_no_payout(books: &Books, named: &[Share], debit: i128) -> Result<(), Failure> {
     let is_named = |reference: &str| {
         named.iter().any(|it| matches!(&it.target, Target::Payout(own) if own == reference))
     };
-    let mut open = books.payouts.values().filter(|it| it.is_open() && !is_named(it.reference()));
-    let Some(found) = open.find(|it| it.payout.terms.payer == payer && it.amount() <= debit) else {
+    let open = books.payouts.values().filter(|it| it.is_open() && !is_named(it.reference()));
+    let Some(found) = open.filter(|it| it.amount() <= debit).max_by_key(|it| it.amount()) else {
         return Ok(());
     };
     let (row, reference) = (spreadsheet::shown(&found.payout.terms.id), found.reference());
-    let cause = format!("the debit may pay this account's open payout `{row}`");
-    Err(refusal(cause)
-        .with_hint(format!("use --with {reference} if it does, or add --with no-payout")))
+    let cause = format!("the debit may pay open payouts, such as `{row}` ({reference})");
+    Err(refusal(cause).with_hint("name each one that it pays with --with, or add --with no-payout"))
 }
 
 /// An order stands for those of its payouts that were not released.

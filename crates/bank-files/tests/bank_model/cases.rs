@@ -292,7 +292,9 @@ fn a_blank_debit_settles_only_a_payout_that_the_bank_has_reported_as_paid() {
     let findings = held.state(10, &debit, &["ambiguous"]);
     assert_eq!((held.booked().as_str(), held.memory.held()), ("", 700));
     let payout = [values(&order, "<EndToEndId>")[0].to_owned()];
-    assert!(!held.memory.settle(id(&findings[0]), &[], Some("seller")), "its hold would stay");
+    for account in ["seller", "fees"] {
+        assert!(!held.memory.settle(id(&findings[0]), &[], Some(account)), "its hold would stay");
+    }
     assert!(held.memory.settle(id(&findings[0]), &payout, None));
     assert_eq!(held.booked(), "seller -7");
 
@@ -386,7 +388,9 @@ fn a_lost_payout_without_a_reference_is_no_fee_and_is_not_paid_again() {
     let findings = account.state(10, &entries, &["unknown_payout", "unknown_payout", "restored"]);
     assert_eq!(account.booked(), "");
     assert!(!account.memory.settle(id(&findings[0]), &[], Some("seller")));
+    assert!(!account.memory.settle(id(&findings[0]), &["row:1030".into()], Some("seller")));
     assert!(account.memory.settle(id(&findings[0]), &["row:1003.0".into()], Some("seller")));
+    assert!(!account.memory.settle(id(&findings[1]), &["row:1003".into()], Some("seller")));
     assert!(account.memory.settle(id(&findings[1]), &["no-payout".into()], Some("fees")));
     assert_eq!(resume(&mut account, "1003,7 b,9"), "9.00");
     account.state(18, &[(-2, "NTRFNONREF", "Postage")], &[]);
