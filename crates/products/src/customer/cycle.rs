@@ -45,6 +45,13 @@ pub(crate) fn may_have_run(due: Time, present: Present<'_>) -> bool {
     present.has(Feature::RestoredSchedules) && present.is_restored_since(due)
 }
 
+impl Attempt {
+    /// Any attempt of a cycle may have been the one that paid.
+    pub(super) fn may_have_run(self, present: Present<'_>) -> bool {
+        may_have_run(self.began, present)
+    }
+}
+
 impl Body {
     /// Starts an attempt of a due autopay. The first attempt begins a cycle.
     pub(super) fn attempt(&mut self, autopay: &Autopay) -> Attempt {

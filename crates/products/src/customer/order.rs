@@ -578,7 +578,7 @@ fn on_deadline(mut body: Body, order: &Order, present: Present<'_>) -> Step {
             });
             body.reminder_step(owed.and_then(|owed| owed.to(account)))
         }
-        Some(_) if super::cycle::may_have_run(before.next, present) => {
+        Some(_) if attempt.may_have_run(present) => {
             *autopay = before.ended(End::Missed, now);
             body.step().report(EventKind::AutopayMissed { card }.to(account))
         }

@@ -18,7 +18,7 @@ use ledger::{Feature, Present, Rejection, Time};
 use super::action::funds;
 use super::draft::Draft;
 use super::{Activity, ActivityId, ActivityKind, Body, CreditEvent};
-use crate::credit::line::{Allocation, Autopay, OpenBill, Operation, Status};
+use crate::credit::line::{Allocation, Autopay, Line, OpenBill, Operation, Status};
 use crate::customer::CardId;
 use crate::customer::credit::{Borrower, CreditUse};
 
@@ -249,7 +249,7 @@ impl Draft<'_> {
     }
 
     /// The oldest open bill, if the cluster that a restore replaced may have debited autopay's card for it.
-    pub(super) fn bill_that_may_be_paid(&self) -> Option<u32> {
+    fn bill_that_may_be_paid(&self) -> Option<u32> {
         let borrower = self.body.autopay_card.and(self.borrower.as_ref())?;
         self.body
             .line
@@ -258,9 +258,10 @@ impl Draft<'_> {
             .map(|it| it.number)
     }
 
-    /// Drops the card if the line's new date has ended the bill unpaid, because nothing marks its debt any longer.
-    pub(super) fn spare_card_after(&mut self, bill: u32) {
-        if self.body.line.bills().all(|it| it.number != bill) {
+    /// Drops the card if the line's next date ends such a bill unpaid, because nothing marks its debt after that.
+    pub(super) fn spare_card(&mut self, next: &Line) {
+        let is_ended = |bill| next.bills().all(|it| it.number != bill);
+        if self.bill_that_may_be_paid().is_some_and(is_ended) {
             self.drop_card();
         }
     }

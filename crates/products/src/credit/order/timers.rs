@@ -30,11 +30,9 @@ impl Draft<'_> {
         let until = self.autopay_due().map_or(until, |_| until.min(before.plus_days(1)));
         if until > before {
             self.avert_arrears();
-            let doubtful = self.bill_that_may_be_paid();
-            self.commit(self.body.line.advance(until), Route::Direct);
-            if let Some(bill) = doubtful {
-                self.spare_card_after(bill);
-            }
+            let advanced = self.body.line.advance(until);
+            self.spare_card(&advanced.line);
+            self.commit(advanced, Route::Direct);
             self.book_confirmed();
         }
         self.body.line.today() > before

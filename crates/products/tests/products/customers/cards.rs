@@ -328,6 +328,22 @@ fn what_fell_due_before_a_restore_is_reported_and_not_repaid_again() {
 }
 
 #[test]
+fn an_autopay_that_was_open_at_a_backup_is_not_tried_again_after_the_restore() {
+    for (level, repayments) in [(LEVEL_4, 2), (LEVEL_5, 1)] {
+        let mut run = Run::new();
+        run.world.ledger.start_at_level(level).unwrap();
+        let schedule = soon(run.world.at, Part::Fixed(minor(300)));
+        run.act(&Action::Autopay(CardId(1), Some(schedule))).unwrap();
+        let open = run.pass(MINUTE_MS).external_calls[0];
+        run.world.ledger.skip_to(run.world.at.plus_ms(1).0 * 1_000);
+        run.pass(2);
+        run.hear(open, Word::Declined).unwrap();
+        run.pass(TRY_AGAIN_MS);
+        assert_eq!(run.repayments.len(), repayments);
+    }
+}
+
+#[test]
 fn a_bad_plan_leaves_the_old_one() {
     assert_eq!(Run::new().plan(None, &[(1, 1)]), Err(Rejection::InvalidCommand), "level 1");
     let mut run = Run::upgraded();

@@ -173,9 +173,11 @@ fn only_the_wallet_pays_a_bill_that_fell_due_before_a_restore() {
 
 #[test]
 fn a_later_bill_does_not_take_a_debt_from_before_a_restore_from_the_card() {
-    for percent_in_wallet in [0, 50] {
+    for percent_in_wallet in [0, 50, 100] {
         let (mut me, price) = billed(&mut Case { level: LEVEL_5, dice: Dice(1) }, CARD);
-        me.pay(me.wallets[0], me.shop, price - price * percent_in_wallet / 100);
+        if percent_in_wallet < 100 {
+            me.pay(me.wallets[0], me.shop, price - price * percent_in_wallet / 100);
+        }
         let restored = me.it.shown().bills().last().unwrap().due.start().plus_ms(3_600_000);
         me.it.jump(restored);
         for world in &mut me.it.scene.groups {
@@ -186,8 +188,8 @@ fn a_later_bill_does_not_take_a_debt_from_before_a_restore_from_the_card() {
             me.it.bank_says(Word::Paid);
         }
         assert_eq!(me.it.scene.total(AccountKind::BankIn(BANK)), 0, "{percent_in_wallet}");
-        assert!(me.owed(me.it.line) > 0);
-        assert_eq!(me.it.body().autopay_card.is_some(), percent_in_wallet == 0);
+        assert_eq!(me.owed(me.it.line) == 0, percent_in_wallet == 100);
+        assert_eq!(me.it.body().autopay_card.is_none(), percent_in_wallet == 50);
     }
 }
 
