@@ -288,7 +288,9 @@ impl Folder {
         Ok(ledger)
     }
 
-    pub(super) const fn level(&self) -> u32 {
+    /// The feature level of its state.
+    #[must_use]
+    pub const fn level(&self) -> u32 {
         self.checkpoint.level
     }
 

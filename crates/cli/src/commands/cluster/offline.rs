@@ -278,6 +278,12 @@ pub(super) fn restore(
     };
     let restored =
         restore_node(&config, birth, &folders, record).map_err(|why| not_restored(&why))?;
+    let spares_cards = |it: &Folder| ledger::Feature::RestoredSchedules.is_on_at(it.level());
+    if !topology.banks.is_empty() && !settings.is_drill() && !folders.iter().all(spares_cards) {
+        invocation.screen.warn(format_args!(
+            "at this backup's feature level, the cluster repeats the autopay and collections that fell due since the backup, and so uses those cards again. Reconcile each bank, and clear the first payments from suspense"
+        ));
+    }
     let groups = restored.into_iter().map(|restored| Group {
         group: restored.group,
         index: restored.index,
