@@ -1,8 +1,9 @@
 //! The shape of every command's JSON output: each field's path and type.
 //!
-//! Four tests run all commands against real clusters. A command's shape is the union over its runs, so a test runs a command
+//! Five tests run all commands against real clusters. A command's shape is the union over its runs, so a test runs a command
 //! again, or waits for a state, to bring out optional fields.
 
+mod archive;
 mod files;
 mod operations;
 mod payments;
@@ -46,8 +47,8 @@ fn released_commands() -> impl Iterator<Item = &'static str> {
 /// A script that stops running a pinned command fails its own check, so it is enough that the pins name every command.
 #[test]
 fn every_released_command_has_its_json_pinned() {
-    let files = ["json-payments.txt", "json-operations.txt", "json-products.txt", "json-setup.txt"]
-        .map(|file| pins::read(pins::newest(), file));
+    let files = ["archive", "payments", "operations", "products", "setup"]
+        .map(|part| pins::read(pins::newest(), &format!("json-{part}.txt")));
     let pinned =
         files.iter().flat_map(|file| file.lines()).filter_map(|line| line.split_once(" ."));
     let exempt = WITHOUT_JSON.into_iter().chain([CANNOT_SUCCEED]);

@@ -20,5 +20,8 @@ mod upgrade;
 mod wechatpay_routes;
 mod writes;
 
+#[path = "../system/phone.rs"]
+#[allow(dead_code, reason = "the system tests use the rest")]
+mod phone;
 #[path = "../support/mod.rs"]
 mod support;

@@ -13,7 +13,7 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 /// The folders in `released/`, oldest first.
-const RELEASES: &[&str] = &["0.1.0", "0.2.0", "0.3.0", "0.4.0"];
+const RELEASES: &[&str] = &["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0"];
 
 /// When this variable names the newest release, a surface that passes is written to its folder.
 const RECORD: &str = "PAYCORE_RECORD_PINS";

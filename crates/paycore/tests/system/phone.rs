@@ -19,9 +19,19 @@ pub(crate) struct Phone {
 
 impl Phone {
     pub(crate) fn new() -> Self {
+        Self::with_private_key(&Self::new_private_key())
+    }
+
+    /// PKCS #8, in URL-safe Base64.
+    pub(crate) fn new_private_key() -> String {
         let (algorithm, random) = (&ECDSA_P256_SHA256_ASN1_SIGNING, SystemRandom::new());
-        let stored = EcdsaKeyPair::generate_pkcs8(algorithm, &random).unwrap();
-        let pair = EcdsaKeyPair::from_pkcs8(algorithm, stored.as_ref(), &random).unwrap();
+        URL_SAFE_NO_PAD.encode(EcdsaKeyPair::generate_pkcs8(algorithm, &random).unwrap())
+    }
+
+    pub(crate) fn with_private_key(key: &str) -> Self {
+        let (algorithm, stored) =
+            (&ECDSA_P256_SHA256_ASN1_SIGNING, URL_SAFE_NO_PAD.decode(key).unwrap());
+        let pair = EcdsaKeyPair::from_pkcs8(algorithm, &stored, &SystemRandom::new()).unwrap();
         Self { pair: Arc::new(pair), name: String::new() }
     }
 
@@ -43,8 +53,18 @@ impl Phone {
 
     /// The value of `Paycore-Signature` for a POST, built as the manual says.
     pub(crate) fn header(&self, path: &str, idempotency_key: &str, body: &str) -> String {
-        let (name, expires) =
-            (&self.name, jiff::Timestamp::now().as_millisecond().saturating_add(120_000));
+        self.header_at(jiff::Timestamp::now(), path, idempotency_key, body)
+    }
+
+    /// The same for a cluster whose log time is `now`.
+    pub(crate) fn header_at(
+        &self,
+        now: jiff::Timestamp,
+        path: &str,
+        idempotency_key: &str,
+        body: &str,
+    ) -> String {
+        let (name, expires) = (&self.name, now.as_millisecond().saturating_add(120_000));
         let message = format!(
             "paycore-signature/1\n{name}\n{expires}\nPOST {path}\n{idempotency_key}\n{body}"
         );

@@ -7,6 +7,7 @@ use super::recorder::Recorder;
 /// `config_keys` does not read a profile's type. This profile has every key instead.
 const PROFILE: &str = r#"
 mirror = "acc_giro"
+former_mirror = "acc_old_giro"
 number = "DE89370400440532013000"
 other_numbers = ["37040044/0532013000"]
 holder = "Example Marketplace"
@@ -18,7 +19,7 @@ rules = [
 ]
 "#;
 
-/// No rule fits the second entry, which brings out a finding.
+/// No rule fits the last two entries. So a finding is left when the first of them is settled.
 const STATEMENT: &str = ":20:EXAMPLE
 :25:DE89370400440532013000
 :28C:1/1
@@ -27,7 +28,9 @@ const STATEMENT: &str = ":20:EXAMPLE
 :86:Top-up for customer C-1042
 :61:2709020902C7,00NTRFNONREF//88232
 :86:Unknown sender
-:62F:C270902EUR507,00
+:61:2709020902C9,00NTRFNONREF//88233
+:86:Another sender
+:62F:C270902EUR516,00
 -
 ";
 
@@ -49,9 +52,12 @@ pub(super) fn bank_account(cli: &mut Recorder) {
     cli.write("payouts.csv", PAYOUTS);
     cli.run("treasury cap 0 1000 --currency EUR");
     cli.run("account open --currency EUR --kind external --limit 1000 --alias acc_giro");
+    cli.run("account open --currency EUR --kind external --alias acc_old_giro");
     cli.run("account open --currency EUR --alias acc_seller");
     cli.run("bank read statement.sta status.xml");
-    cli.fail("bank reconcile statement.sta --profile profile.toml");
+    let report = cli.fail("bank reconcile statement.sta --profile profile.toml");
+    let finding = report["findings"][0]["id"].as_str().unwrap();
+    cli.run(&format!("bank settle {finding} --account acc_seller --profile profile.toml"));
     cli.fail("bank payout payouts.csv --profile profile.toml --out outbox");
 }
 
@@ -76,6 +82,6 @@ pub(super) fn download_wallet(cli: &mut Recorder) {
     cli.record(download, &file);
 }
 
-fn any_entry(folder: &Path) -> PathBuf {
+pub(super) fn any_entry(folder: &Path) -> PathBuf {
     folder.read_dir().unwrap().next().unwrap().unwrap().path()
 }

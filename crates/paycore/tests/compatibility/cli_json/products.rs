@@ -2,9 +2,10 @@
 
 use super::recorder::Recorder;
 use super::{files, script};
+use crate::phone::Phone;
 use crate::support::receiver::Receiver;
 use crate::support::sim::BankSim;
-use crate::support::{Cluster, free, get};
+use crate::support::{Cluster, free, get, post};
 
 /// The type that parses a map is private, so `config_keys` cannot read it. This map has every key instead.
 const IMPORT_MAP: &str = r#"
@@ -54,6 +55,7 @@ fn product_commands_keep_their_json() {
     }
     amend_mark(cli);
     export_books(cli);
+    remove_device_key(cli);
     files::bank_account(cli);
     files::export_tables(cli);
     files::download_wallet(cli);
@@ -73,6 +75,22 @@ fn amend_mark(cli: &mut Recorder) {
     let (_, mark) = overdue.unwrap()["name"].as_str().unwrap().rsplit_once('/').unwrap();
     cli.run(&format!("credit amend acc_lin {mark} --amount 1 --reason late"));
     cli.run("credit record acc_lin --limit 100");
+}
+
+/// No command enrols a key.
+fn remove_device_key(cli: &mut Recorder) {
+    let wallet = cli.get("account", "account open --currency CNY");
+    cli.run_with_input(&format!("password set {wallet}"), "246810\n");
+    let key = serde_json::json!({
+        "password": "246810", "public_key": Phone::new().public_key(), "label": "Phone",
+        "credential_id": "AQID",
+    });
+    let path = format!("/v1/accounts/{}/device-keys", wallet.trim_start_matches("accounts/"));
+    let (status, enrolled) = post(&cli.cluster.http, &path, "enrol", &key.to_string()).unwrap();
+    assert!(status < 300, "{enrolled}");
+    let shown = cli.run(&format!("wallet show {wallet}"));
+    let name = shown["device_keys"][0]["name"].as_str().expect("the key is listed");
+    cli.run(&format!("wallet revoke {wallet} {name}"));
 }
 
 fn export_books(cli: &mut Recorder) {

@@ -53,16 +53,15 @@ impl Recorder {
         self.record(words, &output.stdout)
     }
 
-    /// Runs a command that must fail. Records its report, if it prints one, and its error.
-    pub(super) fn fail(&mut self, words: &str) {
+    /// Runs a command that must fail. Records its error, and records and returns its report, if it prints one.
+    pub(super) fn fail(&mut self, words: &str) -> Value {
         let output = self.execute(words, "");
         assert!(!output.status.success(), "`{words}` succeeded");
-        if !output.stdout.is_empty() {
-            self.record(words, &output.stdout);
-        }
+        let report = (!output.stdout.is_empty()).then(|| self.record(words, &output.stdout));
         let stderr = String::from_utf8(output.stderr).unwrap();
         let error = serde_json::from_str(stderr.lines().last().unwrap()).expect(&stderr);
         self.add_shape("stderr ", &error);
+        report.unwrap_or_default()
     }
 
     /// Repeats a command until it succeeds and its output meets a condition.

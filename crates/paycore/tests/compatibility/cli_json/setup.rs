@@ -1,4 +1,4 @@
-//! The commands that create a cluster, run it on this machine, and switch between clusters.
+//! The commands that create a cluster, run it on this machine, and switch between clusters, and the exam, which has its own.
 
 use std::net::TcpListener;
 
@@ -7,6 +7,17 @@ use crate::support::Cluster;
 
 /// Below the ports of `free`, and apart from those of the tutorial's tests.
 const BASE_PORTS: std::ops::Range<u16> = 9_000..9_100;
+
+/// Pays only its first order, and reports all as paid. That brings out a history and a broken rule.
+const CANDIDATE: &str = r#"
+read -r id payer payee amount currency
+curl -s --noproxy '*' -o /dev/null "${PAYCORE_EXAM_HTTP%%,*}/v1/transfers" -H "Authorization: Bearer $PAYCORE_API_KEY" \
+    -H "Idempotency-Key: $id" -H 'Content-Type: application/json' -d "{
+        \"debit_account\": \"accounts/$payer\", \"credit_account\": \"accounts/$payee\",
+        \"amount\": {\"amount\": $amount, \"currency\": \"$currency\"}}"
+echo "$id paid"
+while read -r id rest; do echo "$id paid"; done
+"#;
 
 /// Stops the local cluster, whose processes would outlive a test that fails.
 struct Local(Recorder);
@@ -33,6 +44,8 @@ fn setup_commands_keep_their_json() {
     cli.run("context list");
     cli.run("context use local");
     cli.run("context remove staging");
+    cli.write("candidate.sh", CANDIDATE);
+    cli.fail("sandbox exam --only 1 -o json -- sh candidate.sh");
     cli.surface.check("json-setup.txt");
 }
 
