@@ -40,7 +40,13 @@ impl GroupLog {
         (0..GROUPED).map(begin).collect()
     }
 
-    fn replay(&self, entries: impl Iterator<Item = Vec<u8>>) -> Vec<String> {
+    pub(crate) fn after(&self, entries: impl Iterator<Item = Vec<u8>>) -> Vec<Ledger> {
+        let mut ledgers = self.new_group();
+        entries.for_each(|entry| apply(&mut ledgers, &entry));
+        ledgers
+    }
+
+    pub(crate) fn replay(&self, entries: impl Iterator<Item = Vec<u8>>) -> Vec<String> {
         let (mut ledgers, mut transcript) = (self.new_group(), Vec::new());
         for entry in entries {
             apply(&mut ledgers, &entry);
@@ -81,8 +87,7 @@ impl GroupLog {
 
     pub(crate) fn assert_is_read_as_written(&self) {
         let golden = std::fs::read_to_string(self.path).unwrap();
-        let mut ledgers = self.new_group();
-        columns(&golden, "entry ").for_each(|(entry, _)| apply(&mut ledgers, &entry));
+        let mut ledgers = self.after(columns(&golden, "entry ").map(|(entry, _)| entry));
         for (shard, ledger) in (0..).zip(&mut ledgers) {
             let mut restore = Restore::new(books(shard));
             for (name, value) in columns(&golden, &format!("page {shard} ")) {

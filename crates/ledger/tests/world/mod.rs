@@ -55,6 +55,8 @@ pub(crate) struct World {
     image: Option<Image>,
     /// Oldest first. Like a node, it keeps two.
     generations: Vec<Generation>,
+    /// After a restore: the number of entries before it, and the step that it skipped to.
+    pub(crate) restored: Option<(usize, u64)>,
 }
 
 impl World {
@@ -72,6 +74,7 @@ impl World {
             log: Vec::new(),
             image: None,
             generations: Vec::new(),
+            restored: None,
         }
     }
 
@@ -100,6 +103,12 @@ impl World {
         self.ledger.audit().unwrap();
         self.log.push((bytes, decided.clone()));
         decided
+    }
+
+    /// Skips to a step, as a restore does. A restart then needs a later checkpoint.
+    pub(crate) fn restore_at(&mut self, step: u64) {
+        self.ledger.skip_to(step);
+        self.restored = Some((self.log.len(), step));
     }
 
     pub(crate) fn entries(&self) -> Vec<Vec<u8>> {
@@ -174,10 +183,11 @@ impl World {
         }
         assert_eq!(sum, image.history().digest());
         assert_is_stored_whole(image.history());
+        let (entries, step) = self.restored.unwrap_or_default();
         self.generations.push(Generation {
             pages: image.pages().collect(),
             cold: self.cold.clone(),
-            covers: usize::try_from(image.index()).unwrap(),
+            covers: entries + usize::try_from(image.index() - step).unwrap(),
             cut_off: image.cut_off(),
         });
         if self.generations.len() > 2 {

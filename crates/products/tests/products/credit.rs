@@ -12,6 +12,7 @@ mod cases;
 mod import;
 mod inputs;
 mod lender;
+mod level_5;
 mod messages;
 mod purchases;
 mod rules;

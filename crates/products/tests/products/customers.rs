@@ -72,8 +72,13 @@ impl Run {
     /// Two accounts. The first has a customer record with two cards, one of which belongs to
     /// another person.
     fn new() -> Self {
+        Self::at_level(ledger::feature::LEVEL_FIRST)
+    }
+
+    fn at_level(level: u32) -> Self {
         let books = Books { shard: 0, shards: Shards::new(1).unwrap() };
-        let world = World::with_products(books, &Business);
+        let mut world = World::with_products(books, &Business);
+        world.ledger.start_at_level(level).unwrap();
         let mut run = Self { world, asked: 0, repayments: BTreeSet::new() };
         for who in 0..2 {
             let (account, currency) = (person(who), Currency::CNY);

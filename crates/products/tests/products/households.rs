@@ -24,6 +24,7 @@ use products::{BusinessDate, EventKind, Rate, score};
 use super::operations as op;
 use super::scene::{LAYOUTS, Layout, OPENING, Party, Scene, minor};
 use crate::cluster::{SHARDS, person};
+use crate::replay::level_5::record;
 
 const TENANT: TenantId = TenantId(1);
 const CNY: Currency = Currency::CNY;
@@ -204,6 +205,19 @@ fn a_mandate_pays_its_own_link_up_to_its_monthly_cap_until_it_is_revoked() {
         home.bill(1);
         assert_eq!((home.told(), home.spent()), (vec![Issued, Issued], 1_001));
     }
+}
+
+#[test]
+fn a_new_password_reports_the_mandate_that_it_ends() {
+    let mut home = Home::new(Layout::CrossShard);
+    home.act(&mandate(1_000)).unwrap();
+    home.scene.raise_level_to(Feature::EndedMandates.level());
+    home.act(&Action::Password { old: Some(PASSWORD), new: Some(Proof([2; 32])) }).unwrap();
+    let wallet = home.scene.payer.account;
+    let ended = EventKind::Household(HouseholdEvent::AutopayEnded(wallet, LINK));
+    let events = home.scene.home(wallet).events(wallet, home.seen);
+    assert!(events.iter().any(|(_, it)| EventKind::read(&it.what).as_ref() == Some(&ended)));
+    record("ended-mandate", Feature::HouseholdBills.level(), home.scene.groups.first());
 }
 
 #[test]

@@ -18,6 +18,7 @@ mod holds;
 mod households;
 mod joint_steps;
 mod layouts;
+mod level_5;
 mod lines;
 mod lists;
 mod midnight;

@@ -21,6 +21,8 @@
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a test that panics has failed")]
 
 mod level_4;
+pub(crate) mod level_5;
+mod scene_logs;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;

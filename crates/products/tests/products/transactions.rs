@@ -13,6 +13,7 @@ use ledger::{
 use products::EventKind;
 
 use crate::cluster::{SHARDS, person};
+use crate::replay::level_5::record;
 use crate::scene::{Layout, OPENING, Party, Scene, minor};
 use crate::world::{request, start};
 
@@ -114,6 +115,7 @@ fn every_payer_hears_of_the_end_of_a_transaction_from_before_the_raise() {
     scene.raise_level_to(LEVEL_5);
     ask(&mut scene, TransactionAction::Void(id)).unwrap();
     assert_eq!([1, 3].map(|who| events(&scene, who)), [[(id, Voided)]; 2]);
+    record("held-at-raise", LEVEL_4, scene.groups.iter().take(2));
 }
 
 /// Sends a request of the coordinator with an attachment, and returns its transaction.
@@ -133,6 +135,7 @@ fn another_payers_shard_has_the_value_date() {
     let id = ask_with(&mut scene, create(&SHARED_BILL, HOLD, 0), |it| it.value_date = Some(date));
     let stored = children(&scene, 1, Parent::transaction_date(id));
     assert_eq!(stored.last().and_then(|it| codec::get_cold(it).ok()), Some(date));
+    record("held-payers", LEVEL_5, scene.groups.iter().take(2));
 }
 
 #[test]
@@ -148,6 +151,9 @@ fn an_empty_leg_is_recorded_if_it_renumbers_a_later_one() {
         let id = ask(&mut scene, create(&legs, POST, up_to)).unwrap().transfer;
         scene.restart();
         assert_eq!(children(&scene, 0, Parent::renumbering(id)), gaps, "{legs:?} at level {level}");
+        if gaps == [[0]] {
+            record("empty-leg", level, scene.groups.first());
+        }
     }
 }
 
@@ -166,6 +172,7 @@ fn an_empty_share_is_recorded_and_a_retry_may_differ_in_it() {
         panic!("{answers:?}")
     };
     assert_eq!((retry.outcome, retry.replayed), (Ok(first.outcome.unwrap()), true));
+    record("empty-share", LEVEL_5, scene.groups.first());
 }
 
 #[test]
@@ -185,4 +192,5 @@ fn bare_indexes_are_refused_for_tenants_that_come_after_the_raise() {
     assert_eq!(is_on(&scene, Setting::CreditSafeguards), [true, true], "as before the raise");
     switch_on(&mut scene).unwrap();
     assert_eq!(is_on(&scene, Setting::StrictLegIndexes), [true, true]);
+    record("strict-indexes", LEVEL_4, scene.groups.last());
 }

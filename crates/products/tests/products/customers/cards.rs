@@ -10,6 +10,7 @@ use products::customer::{
 };
 
 use super::*;
+use crate::replay::level_5::record;
 
 const EXPIRED: Result<(), Rejection> = Err(Rejection::VerificationExpired);
 
@@ -245,8 +246,7 @@ fn a_plan_is_a_standing_authorization_that_can_be_revoked() {
 
 /// A card with a plan, whose autopay of the full bill falls due in a minute.
 fn planned_beside_autopay(level: u32, entries: &[(u64, u64)]) -> Run {
-    let mut run = Run::new();
-    run.world.ledger.start_at_level(level).unwrap();
+    let mut run = Run::at_level(level);
     run.plan(None, entries).unwrap();
     run.act(&Action::Autopay(CardId(1), Some(soon(run.world.at, Part::Full)))).unwrap();
     run
@@ -307,23 +307,26 @@ fn autopay_is_missed_while_the_bank_is_silent_about_a_planned_repayment() {
     }
     let missed = run.count_events(0, |event| matches!(event, EventKind::AutopayMissed { .. }));
     assert_eq!((missed, run.has()), (1, OPENING - 600));
+    record("plan-before-autopay", LEVEL_5, [&run.world]);
 }
 
 #[test]
 fn what_fell_due_before_a_restore_is_reported_and_not_repaid_again() {
     for (level, paid, missed) in [(LEVEL_4, 1_300, 0), (LEVEL_5, 400, 1)] {
-        let mut run = Run::new();
-        run.world.ledger.start_at_level(level).unwrap();
+        let mut run = Run::at_level(level);
         run.plan(None, &[(MINUTE_MS, 600), (2 * DAY_MS, 400)]).unwrap();
         let schedule = soon(run.world.at, Part::Fixed(minor(300)));
         run.act(&Action::Autopay(CardId(1), Some(schedule))).unwrap();
-        run.world.ledger.skip_to(run.world.at.plus_ms(DAY_MS).0 * 1_000);
+        run.world.restore_at(run.world.at.plus_ms(DAY_MS).0 * 1_000);
         for ms in [DAY_MS + 1, 1, 1, DAY_MS] {
             run.pass(ms);
         }
         let autopays =
             run.count_events(0, |event| matches!(event, EventKind::AutopayMissed { .. }));
         assert_eq!((OPENING - run.has(), run.missed_entries(), autopays), (paid, missed, missed));
+        if level == LEVEL_5 {
+            record("restored-schedules", level, [&run.world]);
+        }
     }
 }
 

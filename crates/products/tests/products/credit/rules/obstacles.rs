@@ -15,6 +15,7 @@ use super::autopay::{days_to_due, get_a_bill, judge};
 use super::person::Person;
 use super::{Case, LEVEL_3, LIMIT, Verdict, is_corrected_at_level_4};
 use crate::operations::CARD;
+use crate::replay::level_5::record;
 use crate::sample::Dice;
 use crate::scene::BANK;
 
@@ -142,6 +143,7 @@ fn a_late_bank_repays_only_what_the_wallet_has_not_paid_in_its_place() {
             let by_card = me.it.activities().into_iter().find(|it| it.card.is_some()).unwrap();
             me.on(me.it.line, &Action::Bounce(by_card.id)).unwrap();
             assert_eq!((me.owed(me.it.line), me.balance(wallet)), (owed, 0));
+            record("replaced-repayment", level, me.it.scene.groups.first());
         }
     }
 }
