@@ -55,17 +55,19 @@ const TODAY: SignedDuration = SignedDuration::ZERO;
 const FIVE_YEARS: SignedDuration = SignedDuration::from_hours(5 * 365 * 24);
 
 /// The backups that are restored on their own day.
-const RESTORES: [(Release, Source); 6] = [
+const RESTORES: [(Release, Source); 8] = [
     (Release::V0_1, Source::Backup),
     (Release::V0_2, Source::Backup),
     (Release::V0_3, Source::Backup),
     (Release::V0_3, Source::ContinuousBackup),
     (Release::V0_4, Source::Backup),
     (Release::V0_4, Source::ContinuousBackup),
+    (Release::V0_5, Source::Backup),
+    (Release::V0_5, Source::ContinuousBackup),
 ];
 
 /// The clusters that start after their orders' deadlines.
-const LATE_STARTS: [(Release, Source, SignedDuration); 8] = [
+const LATE_STARTS: [(Release, Source, SignedDuration); 10] = [
     (Release::V0_1, Source::DataDirectory, TODAY),
     (Release::V0_1, Source::Backup, TODAY),
     (Release::V0_1, Source::DataDirectory, FIVE_YEARS),
@@ -74,6 +76,8 @@ const LATE_STARTS: [(Release, Source, SignedDuration); 8] = [
     (Release::V0_3, Source::DataDirectory, FIVE_YEARS),
     (Release::V0_4, Source::Backup, TODAY),
     (Release::V0_4, Source::DataDirectory, FIVE_YEARS),
+    (Release::V0_5, Source::Backup, TODAY),
+    (Release::V0_5, Source::DataDirectory, FIVE_YEARS),
 ];
 
 #[test]
@@ -82,7 +86,7 @@ fn the_fixtures_have_checkpoints_volumes_and_a_log_tail() {
 }
 
 fn assert_has_every_kind_of_file(release: Release) {
-    assert!(release.archive().metadata().unwrap().len() < 1_000_000);
+    assert!(release.archive().metadata().unwrap().len() < 1_100_000);
     let fixture = Fixture::unpack(release);
     let root = fixture.directory.path();
     for (group, log) in fixture.manifest.groups.iter().enumerate() {
@@ -213,11 +217,41 @@ fn the_level_4_backup_of_the_running_cluster_is_sound() {
     assert_live_backup_is_sound(Release::V0_4);
 }
 
+#[test]
+fn the_level_5_data_directory_opens_on_its_own_day() {
+    continue_on_the_same_day(Release::V0_5, Source::DataDirectory);
+}
+
+#[test]
+fn the_level_5_backup_restores_on_its_own_day() {
+    continue_on_the_same_day(Release::V0_5, Source::Backup);
+}
+
+#[test]
+fn the_level_5_continuous_backup_restores_on_its_own_day() {
+    continue_on_the_same_day(Release::V0_5, Source::ContinuousBackup);
+}
+
+#[test]
+fn the_level_5_backup_restores_today() {
+    resume(Release::V0_5, Source::Backup, TODAY);
+}
+
+#[test]
+fn the_level_5_data_directory_opens_in_five_years() {
+    resume(Release::V0_5, Source::DataDirectory, FIVE_YEARS);
+}
+
+#[test]
+fn the_level_5_backup_of_the_running_cluster_is_sound() {
+    assert_live_backup_is_sound(Release::V0_5);
+}
+
 fn assert_live_backup_is_sound(release: Release) {
     let fixture = Fixture::unpack(release);
-    let backup = fixture.directory.path().join(LIVE_BACKUP);
+    let [backup, archive] = [LIVE_BACKUP, ARCHIVE].map(|name| fixture.directory.path().join(name));
     let checked =
-        Cluster::builder().build().json(&format!("cluster check-backup {}", backup.display()));
+        fixture.check_backup(&Cluster::builder().build(), backup.to_str().unwrap(), &archive);
     assert_eq!(checked["sound"], true);
 }
 
@@ -329,8 +363,9 @@ fn resume(release: Release, source: Source, ahead: SignedDuration) {
     if is_skipped(&(release, source, ahead), &LATE_STARTS) {
         return;
     }
-    let now = Timestamp::now() + ahead;
     let mut fixture = Fixture::unpack(release);
+    // Read after unpacking, so that the cluster's clock is not behind the time in the restore id.
+    let now = Timestamp::now() + ahead;
     let age = now.duration_since(fixture.ended_at());
     assert!(age > DAY * OVERDUE_DAYS, "this machine's clock is wrong: it shows {now}");
     fixture.set_clock(now);

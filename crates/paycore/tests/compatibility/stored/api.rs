@@ -36,6 +36,9 @@ pub(crate) struct Request {
     pub(crate) body: Value,
     /// The caller's API key; the operator's when absent.
     pub(crate) api_key: Option<String>,
+    /// The value of `Paycore-Signature`, which then carries the idempotency key.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) signature: Option<String>,
 }
 
 impl Request {
@@ -134,7 +137,10 @@ impl Api {
         let url = format!("http://{}/v1/{}", self.address, request.path);
         let call = match &request.key {
             Some(key) => {
-                let call = self.client.post(url).header("Idempotency-Key", key);
+                let call = match &request.signature {
+                    Some(signature) => self.client.post(url).header("Paycore-Signature", signature),
+                    None => self.client.post(url).header("Idempotency-Key", key),
+                };
                 call.header("Content-Type", "application/json").body(request.body.to_string())
             }
             None => self.client.get(url),

@@ -50,8 +50,12 @@ fn archive(release: Release) {
 }
 
 #[test]
-fn the_archive_of_level_4_is_read_checked_and_continued() {
-    let mut fixture = Fixture::unpack(Release::V0_4);
+fn a_released_archive_is_read_checked_and_continued() {
+    sample::choose(1, [Release::V0_4, Release::V0_5]).into_iter().for_each(continue_archive);
+}
+
+fn continue_archive(release: Release) {
+    let mut fixture = Fixture::unpack(release);
     fixture.set_clock(fixture.ended_at() + SignedDuration::from_secs(30));
     let mut deployment = fixture.start(Source::DataDirectory);
     fixture.manifest.recording.await_directory(&deployment.api);
@@ -61,7 +65,7 @@ fn the_archive_of_level_4_is_read_checked_and_continued() {
         serde_json::from_str::<Value>(&report).unwrap()["objects"].as_u64().unwrap()
     };
     let released = objects(&deployment);
-    assert!(released >= Release::V0_4.shards.into());
+    assert!(released >= release.shards.into());
     let backup = fixture.directory.path().join(BACKUP);
     let check = format!("cluster check-backup {} --archive {ARCHIVE}", backup.display());
     assert_eq!(deployment.cluster.json(&check)["archive"]["objects"], released);

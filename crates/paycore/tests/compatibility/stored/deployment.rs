@@ -45,6 +45,8 @@ pub(crate) struct Deployment {
     pub(crate) shards: u16,
     /// The feature level that the cluster was created at.
     pub(crate) first_level: u64,
+    /// Whether it started from a backup.
+    pub(crate) is_restored: bool,
     pub(crate) api: Api,
     pub(crate) receiver: Receiver,
     operator_key: String,
@@ -72,6 +74,7 @@ impl Deployment {
             cluster,
             shards: release.shards,
             first_level: release.level,
+            is_restored: false,
             operator_key,
             bank_addresses: banks.into_iter().collect(),
             banks: BTreeMap::new(),
@@ -80,6 +83,11 @@ impl Deployment {
         deployment.start_bank(DECLINING_BANK);
         deployment.await_leaders();
         deployment
+    }
+
+    /// From level 5, a restored cluster only reports the card repayments that fell due before the restore.
+    pub(crate) const fn misses_due_repayments(&self) -> bool {
+        self.is_restored && self.first_level >= 5
     }
 
     /// Another connection to the gateway, for another thread.

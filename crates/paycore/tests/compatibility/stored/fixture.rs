@@ -19,7 +19,7 @@
 //! From level 4 on, `archive/` has the first day's history. The node and all backups need it. The
 //! continuous backup's log also has a split and a merge.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use jiff::{SignedDuration, Timestamp};
@@ -135,33 +135,44 @@ impl Fixture {
     pub(super) fn start(&self, source: Source) -> Deployment {
         let (clock, files) = (self.clock_file(), self.directory.path());
         let environment = [("PAYCORE_CLOCK_FILE", clock.to_str().unwrap())];
-        Deployment::start(Cluster::builder().env(&environment), self.release, |cluster| {
-            let home = cluster.home.path();
-            let stored = match source {
-                Source::DataDirectory => DATA,
-                Source::Backup => BACKUP,
-                Source::ContinuousBackup => CONTINUOUS,
-            };
-            for name in KEY_FILES.into_iter().chain([stored]) {
-                std::fs::rename(files.join(name), home.join(name)).unwrap();
-            }
-            if self.release.level >= 4 {
-                std::fs::rename(files.join(ARCHIVE), home.join(ARCHIVE)).unwrap();
-                enable_archive(cluster);
-            }
-            match source {
-                Source::DataDirectory => {}
-                Source::Backup => self.restore(cluster, BACKUP),
-                Source::ContinuousBackup => {
-                    std::fs::rename(files.join(CONTINUOUS_KEY), home.join(CONTINUOUS_KEY)).unwrap();
-                    self.restore(cluster, &continuous_until(self.ended_at()));
+        let mut deployment =
+            Deployment::start(Cluster::builder().env(&environment), self.release, |cluster| {
+                let home = cluster.home.path();
+                let stored = match source {
+                    Source::DataDirectory => DATA,
+                    Source::Backup => BACKUP,
+                    Source::ContinuousBackup => CONTINUOUS,
+                };
+                for name in KEY_FILES.into_iter().chain([stored]) {
+                    std::fs::rename(files.join(name), home.join(name)).unwrap();
                 }
-            }
-        })
+                if self.release.level >= 4 {
+                    std::fs::rename(files.join(ARCHIVE), home.join(ARCHIVE)).unwrap();
+                    enable_archive(cluster);
+                }
+                match source {
+                    Source::DataDirectory => {}
+                    Source::Backup => self.restore(cluster, BACKUP),
+                    Source::ContinuousBackup => {
+                        std::fs::rename(files.join(CONTINUOUS_KEY), home.join(CONTINUOUS_KEY))
+                            .unwrap();
+                        self.restore(cluster, &continuous_until(self.ended_at()));
+                    }
+                }
+            });
+        deployment.is_restored = source != Source::DataDirectory;
+        deployment
+    }
+
+    /// Checks a backup. From level 5 on, that needs the archive, which has moved since the recording.
+    pub(super) fn check_backup(&self, cluster: &Cluster, backup: &str, archive: &Path) -> Value {
+        let moved = format!("--archive {}", archive.display());
+        let flag = if self.release.level >= 5 { moved.as_str() } else { "" };
+        cluster.json(&format!("cluster check-backup {backup} {flag}"))
     }
 
     fn restore(&self, cluster: &Cluster, backup: &str) {
-        let checked = cluster.json(&format!("cluster check-backup {backup}"));
+        let checked = self.check_backup(cluster, backup, ARCHIVE.as_ref());
         if self.manifest.prepared.is_some() {
             Prepared::assert_in_backup(&checked);
         }

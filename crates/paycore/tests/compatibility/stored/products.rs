@@ -11,6 +11,7 @@ mod charges;
 mod closures;
 mod credit;
 mod customers;
+mod device_keys;
 mod directory;
 mod disputes;
 mod endpoints;
@@ -18,12 +19,14 @@ mod envelopes;
 mod flexible_legs;
 mod holds;
 mod households;
+mod late_refunds;
 mod offers;
 mod privacy;
 mod refunds;
 mod scores;
 mod services;
 mod sessions;
+mod shared_bills;
 mod suspense;
 mod tenant_endpoints;
 mod transactions;
@@ -81,6 +84,13 @@ pub(super) fn fill_level_4(round: &mut RoundWriter<'_>) {
     privacy::fill(round);
 }
 
+/// What level 5 added.
+pub(super) fn fill_level_5(round: &mut RoundWriter<'_>) {
+    device_keys::fill(round);
+    shared_bills::fill(round);
+    late_refunds::fill(round);
+}
+
 /// The scenario's borrowers have no attested age, which a new tenant requires from level 4 on.
 fn allow_any_borrower(round: &RoundWriter<'_>) {
     if round.deployment.first_level >= 4 {
@@ -128,6 +138,7 @@ pub(crate) fn finish(deployment: &Deployment, recording: &Recording) {
     finish_level_2(deployment, recording);
     finish_level_3(deployment, recording, [transactions::finish, sessions::finish]);
     finish_level_4(deployment, recording, [flexible_legs::finish, households::finish]);
+    finish_level_5(deployment, recording, shared_bills::finish);
 }
 
 /// Waits until the overdue orders have ended. The offline banks must be back.
@@ -153,6 +164,7 @@ pub(crate) fn expire(deployment: &Deployment, recording: &Recording) {
     finish_level_2(deployment, recording);
     finish_level_3(deployment, recording, [transactions::expire, sessions::expire]);
     finish_level_4(deployment, recording, [flexible_legs::expire, households::expire]);
+    finish_level_5(deployment, recording, shared_bills::expire);
 }
 
 /// Erases wallets whose text the release encrypted. Their history then differs from the recording.
@@ -204,6 +216,16 @@ fn finish_level_4(
             step(&round);
         }
         privacy::finish(&round);
+    }
+}
+
+/// The same for the rounds of level 5.
+fn finish_level_5(deployment: &Deployment, recording: &Recording, step: fn(&StoredRound<'_>)) {
+    for round in &recording.level_5 {
+        let round = StoredRound { deployment, recording, round };
+        step(&round);
+        device_keys::finish(&round);
+        late_refunds::finish(&round);
     }
 }
 

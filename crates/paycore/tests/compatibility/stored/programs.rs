@@ -69,11 +69,20 @@ fn the_programs_of_0_3_run_on_its_raised_cluster() {
 }
 
 #[test]
-fn the_programs_of_0_4_run_on_its_level_4_cluster() {
-    if is_skipped(&Release::V0_4, &Release::ALL) {
+fn the_programs_of_0_4_run_on_its_raised_cluster() {
+    run_programs_since_0_4(Release::V0_4);
+}
+
+#[test]
+fn the_programs_of_0_5_run_on_its_cluster() {
+    run_programs_since_0_4(Release::V0_5);
+}
+
+fn run_programs_since_0_4(release: Release) {
+    if is_skipped(&release, &Release::ALL) {
         return;
     }
-    let (_fixture, deployment) = start_today(Release::V0_4);
+    let (_fixture, deployment) = start_today(release);
     deployment.raise_to_newest_level();
     sdk::run_program(&deployment.cluster, Some(deployment.api.operator_key()));
     let shop = Shop::open(&deployment.api);

@@ -17,6 +17,7 @@ const VOLATILE: [&str; 2] = ["position", "inquiries"];
 /// Each level numbers its rounds in a range of its own.
 const LEVEL_3_ROUND_FIRST: u16 = 0x300;
 const LEVEL_4_ROUND_FIRST: u16 = 0x400;
+const LEVEL_5_ROUND_FIRST: u16 = 0x500;
 
 /// One pass through every product, on accounts of its own.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -41,6 +42,9 @@ pub(crate) struct Recording {
     /// Rounds through only what level 4 added.
     #[serde(default)]
     pub(crate) level_4: Vec<Round>,
+    /// Rounds through only what level 5 added.
+    #[serde(default)]
+    pub(crate) level_5: Vec<Round>,
     /// The answers to all rounds' reads after the last round.
     pub(crate) reads: Vec<Exchange>,
 }
@@ -73,6 +77,7 @@ impl Recording {
         products::fill_level_3(&mut writer);
         self.level_3.push(writer.into_round());
         self.add_level_4_round(deployment);
+        self.add_level_5_round(deployment);
         self.record_reads(deployment);
     }
 
@@ -85,8 +90,18 @@ impl Recording {
         }
     }
 
+    fn add_level_5_round(&mut self, deployment: &mut Deployment) {
+        if deployment.first_level >= 5 {
+            let number = LEVEL_5_ROUND_FIRST + u16::try_from(self.level_5.len()).unwrap();
+            let mut writer = RoundWriter::new(deployment, number);
+            products::fill_level_5(&mut writer);
+            self.level_5.push(writer.into_round());
+        }
+    }
+
     fn all_rounds(&self) -> impl Iterator<Item = &Round> {
-        self.earlier.iter().chain(&self.rounds).chain(&self.level_3).chain(&self.level_4)
+        let later = [&self.rounds, &self.level_3, &self.level_4, &self.level_5];
+        self.earlier.iter().chain(later.into_iter().flatten())
     }
 
     fn record_reads(&mut self, deployment: &Deployment) {

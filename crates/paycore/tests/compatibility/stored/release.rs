@@ -20,18 +20,25 @@ impl Release {
     pub(crate) const V0_3: Self = Self { level: 3, shards: 4, archive: "cluster-level-3.tar.gz" };
     /// Commit 3783fde9.
     pub(crate) const V0_4: Self = Self { level: 4, shards: 4, archive: "cluster-level-4.tar.gz" };
-    pub(crate) const ALL: [Self; 4] = [Self::V0_1, Self::V0_2, Self::V0_3, Self::V0_4];
+    pub(crate) const V0_5: Self = Self { level: 5, shards: 4, archive: "cluster-level-5.tar.gz" };
+    pub(crate) const ALL: [Self; 5] = [Self::V0_1, Self::V0_2, Self::V0_3, Self::V0_4, Self::V0_5];
 
     /// The release of [`released_binary`]. The first two both print the version 0.1.0, so they are
     /// told apart by their commands.
     pub(crate) fn from_environment() -> Self {
         let has = |command: &str| {
-            let help =
-                std::process::Command::new(released_binary()).args(["help", command]).output();
+            let help = std::process::Command::new(released_binary())
+                .arg("help")
+                .args(command.split(' '))
+                .output();
             help.unwrap().status.success()
         };
-        let newest_first =
-            [("household", Self::V0_4), ("transaction", Self::V0_3), ("credit", Self::V0_2)];
+        let newest_first = [
+            ("feed divide", Self::V0_5),
+            ("household", Self::V0_4),
+            ("transaction", Self::V0_3),
+            ("credit", Self::V0_2),
+        ];
         newest_first.into_iter().find(|(command, _)| has(command)).map_or(Self::V0_1, |it| it.1)
     }
 
