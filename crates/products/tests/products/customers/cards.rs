@@ -312,19 +312,21 @@ fn autopay_is_missed_while_the_bank_is_silent_about_a_planned_repayment() {
 
 #[test]
 fn what_fell_due_before_a_restore_is_reported_and_not_repaid_again() {
-    for (level, paid, missed) in [(LEVEL_4, 1_300, 0), (LEVEL_5, 400, 1)] {
+    for (level, skew_ms, paid, missed) in
+        [(LEVEL_4, 0, 1_300, 0), (LEVEL_5, 0, 400, 1), (LEVEL_5, MINUTE_MS, 400, 1)]
+    {
         let mut run = Run::at_level(level);
         run.plan(None, &[(MINUTE_MS, 600), (2 * DAY_MS, 400)]).unwrap();
         let schedule = soon(run.world.at, Part::Fixed(minor(300)));
         run.act(&Action::Autopay(CardId(1), Some(schedule))).unwrap();
-        run.world.restore_at(run.world.at.plus_ms(DAY_MS).0 * 1_000);
+        run.world.restore_at(run.world.at.plus_ms(DAY_MS + skew_ms).0 * 1_000);
         for ms in [DAY_MS + 1, 1, 1, DAY_MS] {
             run.pass(ms);
         }
         let autopays =
             run.count_events(0, |event| matches!(event, EventKind::AutopayMissed { .. }));
         assert_eq!((OPENING - run.has(), run.missed_entries(), autopays), (paid, missed, missed));
-        if level == LEVEL_5 {
+        if (level, skew_ms) == (LEVEL_5, 0) {
             record("restored-schedules", level, [&run.world]);
         }
     }
@@ -333,8 +335,7 @@ fn what_fell_due_before_a_restore_is_reported_and_not_repaid_again() {
 #[test]
 fn an_autopay_that_was_open_at_a_backup_is_not_tried_again_after_the_restore() {
     for (level, repayments) in [(LEVEL_4, 2), (LEVEL_5, 1)] {
-        let mut run = Run::new();
-        run.world.ledger.start_at_level(level).unwrap();
+        let mut run = Run::at_level(level);
         let schedule = soon(run.world.at, Part::Fixed(minor(300)));
         run.act(&Action::Autopay(CardId(1), Some(schedule))).unwrap();
         let open = run.pass(MINUTE_MS).external_calls[0];
