@@ -262,7 +262,9 @@ impl Responder {
 
     async fn take_over(&self, group: GroupId, head: &Bytes) -> Result<Bytes, PeerRefusal> {
         let request: TransferRequest = read(head)?;
-        if *self.is_drained.borrow() && *request.to_node_id() == self.roster.node {
+        // The leader's view of this node may be older than its restart. Without a settled clock, it would log its own time.
+        let is_unfit = *self.is_drained.borrow() || !self.clock.may_lead();
+        if is_unfit && *request.to_node_id() == self.roster.node {
             return Err(PeerRefusal::Drained);
         }
         if *request.to_node_id() == self.roster.node {
