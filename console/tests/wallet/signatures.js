@@ -68,7 +68,8 @@ test('Wallet signatures: an assertion is refused if any part of it or of the pay
       'user presence': { authenticator_data: flip(fields.authenticator_data, FLAGS_AT, USER_PRESENT) },
       'user verification': { authenticator_data: flip(fields.authenticator_data, FLAGS_AT, USER_VERIFIED) },
       origin: clientData({ origin: 'https://shop.example' }),
-      'origin’s port': clientData({ origin: 'https://localhost:1' }),
+      // A gateway on 127.0.0.1 accepts every port of localhost, but none of its subdomains.
+      'origin’s subdomain': clientData({ origin: 'https://other.localhost' }),
       type: clientData({ type: 'webauthn.create' }),
       challenge: clientData({ challenge: sha256('another').toString('base64url') }),
     };
