@@ -197,10 +197,26 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
                 };
                 match context.send_new(None, &args.key, clear).await {
                     Ok(sent) => context.screen().show(&Done::new("cleared", &sent)),
-                    Err(why) => Err(context.in_currency_of(Subject::Account(whose.0), why).await),
+                    Err(why) => {
+                        let why = context.in_currency_of(Subject::Account(whose.0), why).await;
+                        Err(explain_clearing(why))
+                    }
                 }
             })
         }
+    }
+}
+
+/// The codes speak of the order that books a clearing, which the operator never sees.
+fn explain_clearing(why: Failure) -> Failure {
+    match why.code() {
+        Some("ORDER_NOT_FOUND") => why.saying("no such case can be cleared").with_hint(
+            "see `paycore repayment suspense`. A payment to a card needs --collect, a debit must not have it, and a case can be cleared for 399 days",
+        ),
+        Some("ORDER_NOT_PAYABLE" | "RETURNED") => why.with_hint(
+            "the case may be cleared already; check that `paycore repayment suspense` still lists it",
+        ),
+        _ => why,
     }
 }
 
