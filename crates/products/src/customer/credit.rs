@@ -4,7 +4,9 @@
 //! is treated as a card is: the class limits apply to it only in a protected wallet.
 
 use bincode::{Decode, Encode};
-use ledger::{AccountId, Amount, Effect, Feature, Limit, Order, Present, Rejection, TenantId};
+use ledger::{
+    AccountId, Amount, Effect, Feature, Limit, Order, Present, Rejection, TenantId, Time,
+};
 
 use super::counters::{Cap, Counted};
 use super::money::payers_card;
@@ -73,9 +75,9 @@ impl<'a> Borrower<'a> {
         Self { line, account, present, changed: None, events: Vec::new() }
     }
 
-    /// Whether the cluster that a restore replaced may have debited a card for a bill with this due date.
-    pub(crate) fn may_have_paid(&self, due: BusinessDate) -> bool {
-        super::may_have_run(due.start(), self.present)
+    /// Whether the cluster that a restore replaced may have debited a card for a debt of this time.
+    pub(crate) fn may_have_paid(&self, owed_at: Time) -> bool {
+        super::may_have_run(owed_at, self.present)
     }
 
     /// A copy of the record. A plain wallet may have none.

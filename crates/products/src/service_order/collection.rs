@@ -4,8 +4,8 @@
 //! only after a definite refusal, so it has no timeout: a bank that has not answered may still pay.
 //! While an attempt is open, the total cannot change and no other attempt starts.
 //!
-//! If the total could have fallen due before a restore, a card pays only when the customer chooses it.
-//! The lost cluster may have completed the order and debited one, and the bank would not recognise a new reference.
+//! If the order was confirmed before a restore, a card pays only when the customer chooses it. The lost
+//! cluster may have completed the order and debited one, and the bank would not recognise a new reference.
 
 use ledger::{
     AccountId, AccountKind, Amount, Draw, Effect, Feature, Making, Plant, Purpose, Rejection, Time,
@@ -16,7 +16,7 @@ use super::body::{PaidBy, Stage};
 use super::event::Change;
 use super::ids::charge_of;
 use super::message::ToCustomer;
-use super::plan::{Collection, first_due};
+use super::plan::Collection;
 use super::terms::{Action, Source, Terms};
 use super::transition::{Ruling, Transition};
 use crate::credit::order as credit;
@@ -69,9 +69,7 @@ impl Transition<'_> {
 
     /// Tries the next source. If none is left, the attempt fails for the reason given.
     pub(super) fn ask_next_source(&mut self, why: Rejection) -> Ruling {
-        let is_pay_later = self.body.terms.is_pay_later;
-        let earliest = self.body.confirmed.map(|(_, at)| first_due(is_pay_later, at));
-        let may_be_paid = earliest.is_some_and(|at| may_have_run(at, self.present));
+        let may_be_paid = self.body.confirmed.is_some_and(|(_, at)| may_have_run(at, self.present));
         let Stage::Collecting { asked, rest, request } = &mut self.body.stage else {
             return Err(Rejection::InvalidCommand);
         };

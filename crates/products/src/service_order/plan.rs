@@ -41,14 +41,9 @@ fn end_of_returns(from: Time) -> Time {
     BusinessDate::at(from).plus_days(RETURN_DAYS).start()
 }
 
-/// When the total of an order that is completed at this time falls due.
-pub(super) fn first_due(is_pay_later: bool, completed_at: Time) -> Time {
-    if is_pay_later { end_of_returns(completed_at) } else { completed_at }
-}
-
 impl Collection {
     pub(super) fn new(total: u64, is_pay_later: bool, now: Time) -> Self {
-        let due_at = first_due(is_pay_later, now);
+        let due_at = if is_pay_later { end_of_returns(now) } else { now };
         Self {
             total,
             completed_at: now,

@@ -220,7 +220,7 @@ fn with_safeguards_pay_later_goods_cost_no_more_than_was_confirmed() {
 }
 
 #[test]
-fn a_total_that_may_have_fallen_due_before_a_restore_debits_a_card_only_by_hand() {
+fn an_order_that_was_confirmed_before_a_restore_debits_a_card_only_by_hand() {
     use ledger::AccountKind;
     use ledger::feature::{LEVEL_4, LEVEL_5};
     use products::bank::Word;
@@ -228,7 +228,8 @@ fn a_total_that_may_have_fallen_due_before_a_restore_debits_a_card_only_by_hand(
     for (level, days, is_pay_later, is_automatic) in [
         (LEVEL_4, 9, true, true),
         (LEVEL_5, 9, true, false),
-        (LEVEL_5, 1, true, true),
+        (LEVEL_4, 1, true, true),
+        (LEVEL_5, 1, true, false),
         (LEVEL_4, 1, false, true),
         (LEVEL_5, 1, false, false),
     ] {

@@ -8,9 +8,9 @@
 //! freeze by someone other than the holder keeps autopay from the wallet's money. The ledger tells
 //! the line of such a freeze and of a lost card, so the line alone tells a reader what autopay will do.
 //!
-//! From level 5, only the wallet pays while a bill that fell due before a restore is open. The lost
-//! cluster may have debited the card at any try, and the bank would not recognise a new reference.
-//! If the rest of such a bill joins another, autopay loses its card until the borrower sets it again.
+//! From level 5, autopay uses no card for a debt from before a restore. The lost cluster may have debited
+//! one, and the bank would not recognise a new reference. So a line that has debt when the day of the
+//! restore ends loses its card. The borrower can set it again, except for a bill that was due by then.
 
 use bincode::{Decode, Encode};
 use ledger::{Feature, Present, Rejection, Time};
@@ -254,14 +254,20 @@ impl Draft<'_> {
         self.body
             .line
             .bills()
-            .find(|it| it.unpaid > 0 && borrower.may_have_paid(it.due))
+            .find(|it| it.unpaid > 0 && borrower.may_have_paid(it.due.start()))
             .map(|it| it.number)
     }
 
-    /// Drops the card if the line's next date ends such a bill unpaid, because nothing marks its debt after that.
+    /// Drops the card before the line moves on to a date on which nothing marks a debt from before a restore.
     pub(super) fn spare_card(&mut self, next: &Line) {
+        let Some(borrower) = self.body.autopay_card.and(self.borrower.as_ref()) else { return };
+        let line = &self.body.line;
+        let carries_debt_over = borrower
+            .may_have_paid(line.today().start().max(self.body.opened_at))
+            && !borrower.may_have_paid(next.today().start())
+            && !line.owed().is_empty();
         let is_ended = |bill| next.bills().all(|it| it.number != bill);
-        if self.bill_that_may_be_paid().is_some_and(is_ended) {
+        if carries_debt_over || self.bill_that_may_be_paid().is_some_and(is_ended) {
             self.drop_card();
         }
     }
