@@ -41,7 +41,7 @@ pub use image::StateImage;
 pub use left_out::LeftOut;
 pub use recovery::{Recovery, Survivors};
 pub use replay::{Replay, ReplayError, install};
-pub use restore::{RestoreError, Restored, WORK_PREFIX, open_restored, restore_node};
+pub use restore::{Raise, RestoreError, Restored, WORK_PREFIX, open_restored, restore_node};
 pub(crate) use restore::{UNFINISHED_NAME, await_mark, is_unfinished};
 pub use restore_id::RestoreId;
 pub use source::{CheckpointHead, EntryKind, LogPage, OpenCheckpoint, ShardFiles, encode_stored};

@@ -10,7 +10,7 @@
 //!
 //! The meta group's directory is updated for the new cluster: the old nodes are retired, the new
 //! ones are added with their disk ids, and placement follows the topology. Shards learn of this
-//! like any other directory change.
+//! like any other directory change, except that a [`Raise`] is written into their ledgers too.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
@@ -20,9 +20,9 @@ use std::sync::Arc;
 
 use ledger::Feature;
 use ledger::directory::{NodeRecord, Placement};
-use ledger::{Books, GroupId, Ledger, Standing};
+use ledger::{Books, GroupId, Ledger, Standing, Time};
 use storage::log::{DiskId, LogError, LogWriter, RealDisk, Wal, WriterOptions};
-use storage::store::{Checkpoints, Files, LogIndex, RealFiles, StoreError};
+use storage::store::{Files, LogIndex, RealFiles, StoreError};
 
 use super::{Folder, RestoreId};
 use crate::config::{NodeConfig, StoreKind};
@@ -83,9 +83,17 @@ pub struct Restored {
     pub group: u16,
     /// The last log index that the state covers.
     pub index: u64,
-    /// The digest of the state. It equals the backup's, except for the meta group, whose directory
-    /// now lists other nodes.
+    /// The digest of the state. It equals the backup's, except after a [`Raise`], and for the meta
+    /// group, whose directory now lists other nodes.
     pub digest: u128,
+}
+
+/// A feature level that the restored cluster has from its first entry, although the backup's is lower.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Raise {
+    pub level: u32,
+    /// The time of the restore, which must be the same on all nodes.
+    pub at: Time,
 }
 
 /// Builds one node's data directory. `folders` has one folder per shard, with the meta group's
@@ -94,6 +102,7 @@ pub fn restore_node(
     config: &NodeConfig,
     id: RestoreId,
     folders: &[Folder],
+    raise: Option<Raise>,
     finish: impl FnOnce() -> io::Result<()>,
 ) -> Result<Vec<Restored>, RestoreError> {
     let node = config.node_id;
@@ -118,11 +127,16 @@ pub fn restore_node(
     if let Some(other) = enclosing_data_dir(dir) {
         return Err(RestoreError::Nested(other));
     }
+    let raised = raise.zip(folders.last()).map(|(raise, meta)| {
+        let mut meta = meta.read(Books { shard: config.shards.meta(), shards: config.shards })?;
+        meta.raise_restored(raise.level, raise.at);
+        Ok::<_, StoreError>((raise, meta))
+    });
+    let beginning = Beginning { config, id, folders, raised: raised.transpose()? };
     RealFiles.create_dir(dir)?;
     let unfinished = dir.join(UNFINISHED_NAME);
     RealFiles.create(&unfinished)?.sync()?;
     RealFiles.sync_dir(dir)?;
-    let beginning = Beginning { config, id, folders };
     let mut restored = Vec::new();
     for group in beginning.own_groups() {
         for (shard, folder) in beginning.folders_of(group) {
@@ -188,6 +202,8 @@ struct Beginning<'a> {
     config: &'a NodeConfig,
     id: RestoreId,
     folders: &'a [Folder],
+    /// The raise, and the meta group after it. A node needs that even if it has no replica of it.
+    raised: Option<(Raise, Ledger)>,
 }
 
 impl Beginning<'_> {
@@ -223,20 +239,25 @@ impl Beginning<'_> {
         }
         let (_published, mut ledger) =
             install.finish(|checkpoint, pages| image::read(books, checkpoint, pages))?;
-        if shard == shards.meta() {
-            self.rewrite(&mut ledger, &checkpoints, &meta)?;
+        let is_meta = shard == shards.meta();
+        match &self.raised {
+            Some((raise, _)) if is_meta => ledger.raise_restored(raise.level, raise.at),
+            Some((_, raised_meta)) => ledger.adopt_directory(raised_meta),
+            None => {}
+        }
+        if is_meta {
+            self.replace_nodes(&mut ledger);
+        }
+        if is_meta || self.raised.is_some() {
+            // Two checkpoints are kept, and the fallback must not have the old directory.
+            for _ in 0..2 {
+                image::write(&checkpoints, ledger.freeze(), LogIndex(meta.index()), meta.encode())?;
+            }
         }
         Ok(Restored { group: shard, index: folder.index(), digest: ledger.digest() })
     }
 
-    /// Updates the directory for the new cluster. Two checkpoints are kept, so it is written twice:
-    /// the fallback must not have the old directory.
-    fn rewrite(
-        &self,
-        ledger: &mut Ledger,
-        checkpoints: &Checkpoints,
-        meta: &Meta,
-    ) -> Result<(), StoreError> {
+    fn replace_nodes(&self, ledger: &mut Ledger) {
         // Every node must write the same records, whichever release restores it. Each node reports
         // its real maximum level when it starts.
         let level_max = ledger.directory().level();
@@ -253,10 +274,6 @@ impl Beginning<'_> {
         };
         let placements = self.groups().flat_map(placement);
         ledger.replace_nodes(&nodes.collect(), &placements.collect());
-        for _ in 0..2 {
-            image::write(checkpoints, ledger.freeze(), LogIndex(meta.index()), meta.encode())?;
-        }
-        Ok(())
     }
 
     fn meta(&self, group: GroupId) -> Meta {
@@ -274,14 +291,15 @@ impl Beginning<'_> {
         log_id(0, self.id.start_index(backup_index))
     }
 
-    /// The disk id of a restored node. It depends on the groups, because nodes that were restored
-    /// into different groups must refuse each other too, or a shard could have two owners.
+    /// The disk id of a restored node. Nodes that were restored into different groups or levels must
+    /// refuse each other too, or a shard could have two owners or two states.
     fn disk(&self, node: u64) -> DiskId {
         let groups = self
             .groups()
             .filter(|group| group.epoch() > 0)
             .map(|group| u128::from(group.to_bits()));
-        self.id.disk(node, self.folders.iter().map(Folder::digest).chain(groups))
+        let level = self.raised.as_ref().map(|(raise, _)| u128::from(raise.level));
+        self.id.disk(node, self.folders.iter().map(Folder::digest).chain(groups).chain(level))
     }
 
     fn member(&self, node: u64) -> Member {

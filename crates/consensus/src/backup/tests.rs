@@ -181,12 +181,12 @@ async fn a_restored_node_starts_and_knows_its_peers() {
         NodeConfig::new(1, data.clone(), peers, Shards::new(1).unwrap(), &ledger::NoProducts);
     let id = RestoreId([7; 16]);
     let digests = [shard.digest, meta.digest];
-    let restored = restore_node(&config, id, &folders(), || Ok(())).unwrap();
+    let restored = restore_node(&config, id, &folders(), None, || Ok(())).unwrap();
     let [first, second] = restored[..] else { panic!("both groups: {restored:?}") };
     assert_eq!(first, Restored { group: 0, index: 30, digest: shard.digest });
     assert_ne!(second.digest, meta.digest, "its directory names the new nodes");
     assert!(matches!(
-        restore_node(&config, id, &folders(), || Ok(())),
+        restore_node(&config, id, &folders(), None, || Ok(())),
         Err(RestoreError::NotEmpty(dir)) if dir == data
     ));
 

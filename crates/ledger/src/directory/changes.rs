@@ -3,12 +3,9 @@
 //! The meta group validates each change. A shard stores what arrives over its channel without
 //! further checks.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::directory::{
-    Directory, HEARTBEAT_EVERY_MS, Heard, NodeRecord, Placement, TABLE_NOTICE_MS,
-};
+use crate::directory::{Directory, HEARTBEAT_EVERY_MS, Heard, NodeRecord, TABLE_NOTICE_MS};
 use crate::feature::{self, Feature};
 use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
@@ -71,7 +68,7 @@ impl Ledger {
         }
 
         self.open_census(name, record);
-        self.begin_envelope_move(name, record);
+        self.begin_envelope_move(name, record, self.now);
         self.write_record(name, self.alias_tombstone(name, record).as_ref().unwrap_or(record));
         if let Name::LendingCap(tenant, currency) = *name {
             self.share_new_cap(LoanBook { tenant, currency });
@@ -174,27 +171,6 @@ impl Ledger {
         Answer { outcome, replayed: false }
     }
 
-    /// Replaces the nodes and placements of a cluster that was restored from a backup. Nodes that
-    /// are not in `nodes` are retired. The changes are sent to every shard, and no money moves.
-    pub fn replace_nodes(
-        &mut self,
-        nodes: &BTreeMap<u64, NodeRecord>,
-        placements: &BTreeMap<u16, Placement>,
-    ) {
-        let old: Vec<(u64, NodeRecord)> = self
-            .directory
-            .nodes()
-            .filter(|(node, record)| !nodes.contains_key(node) && !record.is_retired)
-            .map(|(node, record)| (node, NodeRecord { is_retired: true, ..record.clone() }))
-            .collect();
-        for (node, record) in old.iter().map(|(node, record)| (node, record)).chain(nodes) {
-            self.write_record(&Name::Node(*node), &Record::Node(record.clone()));
-        }
-        for (group, placement) in placements {
-            self.write_record(&Name::Shard(*group), &Record::Placement(placement.clone()));
-        }
-    }
-
     /// Validates a report, and returns whether it changes anything.
     fn check_report(&self, name: &Name, record: &Record) -> Result<bool, Rejection> {
         let known = self.directory.get(name);
@@ -265,6 +241,17 @@ impl Ledger {
         }
     }
 
+    /// Stores a record of the meta group in a shard.
+    pub(super) fn take_record(&mut self, name: &Name, version: u64, record: &Record) {
+        let level_before = self.directory.level();
+        Arc::make_mut(&mut self.directory).take(name.clone(), version, record.clone());
+        self.begin_features(level_before);
+        if let Name::LendingCap(tenant, currency) = *name {
+            self.lending.release(LoanBook { tenant, currency }, 0, self.now);
+        }
+        self.note_level(record);
+    }
+
     /// Applies a directory message. Rejects one that was sent in the wrong direction.
     pub(crate) fn apply_directory_message(
         &mut self,
@@ -274,13 +261,11 @@ impl Ledger {
         let is_from_meta = from == self.books.shards.meta();
         match (message, is_from_meta) {
             (Message::Record { name, version, record }, true) => {
-                let level_before = self.directory.level();
-                Arc::make_mut(&mut self.directory).take(name.clone(), *version, record.clone());
-                self.begin_features(level_before);
-                if let Name::LendingCap(tenant, currency) = *name {
-                    self.lending.release(LoanBook { tenant, currency }, 0, self.now);
+                let is_adopted = self.has(Feature::RestoredSchedules)
+                    && *version <= self.directory.version_of(name);
+                if !is_adopted {
+                    self.take_record(name, *version, record);
                 }
-                self.note_level(record);
                 self.output.owes_meta_ack = true;
             }
             (Message::Told(at), true) => {

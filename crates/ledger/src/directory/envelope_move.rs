@@ -8,6 +8,7 @@ use crate::directory::Directory;
 use crate::feature::Feature;
 use crate::ledger::Ledger;
 use crate::model::date::DAY_MS;
+use crate::model::id::Time;
 use crate::protocol::directory::{Name, Record};
 
 /// Well above the longest deadline of a call.
@@ -23,13 +24,13 @@ impl Directory {
 
 impl Ledger {
     /// Must precede the level's record, so that no gateway has the level without the mark.
-    pub(super) fn begin_envelope_move(&mut self, name: &Name, record: &Record) {
+    pub(super) fn begin_envelope_move(&mut self, name: &Name, record: &Record, at: Time) {
         let (Name::Level, Record::Level(level)) = (name, record) else { return };
         let is_new = |feature: Feature| feature.is_on_at(*level) && !self.has(feature);
         let until = if is_new(Feature::LocalEnvelopes) {
-            self.now.plus_ms(DAY_MS)
+            at.plus_ms(DAY_MS)
         } else if is_new(Feature::OtherScopes) {
-            self.now.plus_ms(IN_FLIGHT_MS)
+            at.plus_ms(IN_FLIGHT_MS)
         } else {
             return;
         };

@@ -27,6 +27,7 @@ mod changes;
 mod envelope_move;
 mod initial_tables;
 mod level;
+mod restore;
 mod settings;
 mod state;
 

@@ -312,7 +312,9 @@ fn continue_on_the_same_day(release: Release, source: Source) {
         fixture.manifest.recording.assert_same_reads(&deployment.api);
         return;
     }
-    assert_unchanged(&deployment, &fixture);
+    if source == Source::DataDirectory {
+        assert_unchanged(&deployment, &fixture);
+    }
     let is_scaled = release.level == 2 && source == Source::DataDirectory;
     if is_scaled {
         let (_, _, err) =

@@ -222,6 +222,12 @@ impl Body {
     }
 }
 
+/// Whether an order is the record of a customer who has bound a card.
+#[must_use]
+pub fn has_cards(order: &Order) -> bool {
+    order.kind() == AccountKind::Customer && !Body::of(order).cards.is_empty()
+}
+
 /// The cards with an outstanding bill inquiry, each with the time of its next retry.
 #[must_use]
 pub fn bills(order: &Order) -> Vec<(Card, Time)> {

@@ -1,5 +1,7 @@
 //! `paycore cluster check-backup` and `paycore cluster restore`. Neither needs a running cluster.
 
+mod cards;
+
 use std::path::{Path, PathBuf};
 
 use consensus::NodeConfig;
@@ -178,7 +180,7 @@ fn restore_and_audit(dir: &Path, manifest: &Manifest) -> Result<backup::Proof, F
     let config =
         NodeConfig::new(1, scratch.path().join("node"), peers, shards, &products::Business);
     let id = new_restore_id(&config, true);
-    restore_node(&config, id, &folders(dir, manifest)?, || Ok(()))
+    restore_node(&config, id, &folders(dir, manifest)?, None, || Ok(()))
         .map_err(|why| not_restored(&why))?;
     let standings = open_restored(&config).map_err(|why| {
         Failure::new(app::exit::IO, format!("the restored node does not open: {why}"))
@@ -276,14 +278,11 @@ pub(super) fn restore(
             .and_then(|mut file| file.record(&settings, &FixedSettings::default()));
         recorded.map(drop).map_err(|why| std::io::Error::other(why.to_string()))
     };
+    let calls_banks = !topology.banks.is_empty() && !settings.is_drill();
+    let raise =
+        if calls_banks { cards::spare(&folders, config.shards, birth, invocation)? } else { None };
     let restored =
-        restore_node(&config, birth, &folders, record).map_err(|why| not_restored(&why))?;
-    let spares_cards = |it: &Folder| ledger::Feature::RestoredSchedules.is_on_at(it.level());
-    if !topology.banks.is_empty() && !settings.is_drill() && !folders.iter().all(spares_cards) {
-        invocation.screen.warn(format_args!(
-            "at this backup's feature level, the cluster repeats the autopay and collections that fell due since the backup, and so uses those cards again. Reconcile each bank, and clear the first payments from suspense"
-        ));
-    }
+        restore_node(&config, birth, &folders, raise, record).map_err(|why| not_restored(&why))?;
     let groups = restored.into_iter().map(|restored| Group {
         group: restored.group,
         index: restored.index,

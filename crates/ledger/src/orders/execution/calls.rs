@@ -39,6 +39,11 @@ impl Ledger {
         self.orders.get(id).or_else(|| self.recent.order(id))
     }
 
+    /// The open orders that are not dormant.
+    pub fn awake_orders(&self) -> impl Iterator<Item = &Order> {
+        self.orders.values()
+    }
+
     /// The open orders whose [`crate::Links`] name a group.
     pub fn orders_in_group(&self, name: u128) -> impl Iterator<Item = &Order> {
         self.orders.group(name)

@@ -31,9 +31,10 @@ fn index_history(source: Source) {
     let recording = &fixture.manifest.recording;
     recording.await_directory(&deployment.api);
     let old = &recording.rounds[0].names["remote transfer"];
-    for words in
-        ["list transfers".to_owned(), format!("get-transfer {old}"), format!("reverse {old}")]
-    {
+    let too_new =
+        ["list transfers".to_owned(), format!("get-transfer {old}"), format!("reverse {old}")];
+    // A restore has raised the level already.
+    for words in too_new.iter().filter(|_| !deployment.is_restored) {
         let mut command = deployment.cluster.command(&format!("{words} -o json"));
         let output =
             command.env("PAYCORE_API_KEY", deployment.api.operator_key()).output().unwrap();

@@ -45,7 +45,7 @@ pub(crate) struct Deployment {
     pub(crate) shards: u16,
     /// The feature level that the cluster was created at.
     pub(crate) first_level: u64,
-    /// Whether it started from a backup.
+    /// Whether it started from a backup. Each has cards, so the cluster then only reports the repayments that were due.
     pub(crate) is_restored: bool,
     pub(crate) api: Api,
     pub(crate) receiver: Receiver,
@@ -83,11 +83,6 @@ impl Deployment {
         deployment.start_bank(DECLINING_BANK);
         deployment.await_leaders();
         deployment
-    }
-
-    /// From level 5, a restored cluster only reports the card repayments that fell due before the restore.
-    pub(crate) const fn misses_due_repayments(&self) -> bool {
-        self.is_restored && self.first_level >= 5
     }
 
     /// Another connection to the gateway, for another thread.
@@ -166,7 +161,9 @@ impl Deployment {
     /// Raises the feature level to the newest that the nodes know, and returns the command's messages.
     pub(crate) fn raise_to_newest_level(&self) -> String {
         let (level, newest) = self.levels()[0];
-        assert_eq!(level, self.first_level, "only the operator raises the level");
+        let spares_cards = u64::from(ledger::Feature::RestoredSchedules.level());
+        let expected = self.first_level.max(if self.is_restored { spares_cards } else { 0 });
+        assert_eq!(level, expected, "only the operator or a restore raises the level");
         if level == newest {
             return String::new();
         }

@@ -69,7 +69,7 @@ pub(super) fn finish(round: &StoredRound<'_>) {
 
 /// Autopay runs once, however many months were missed.
 pub(super) fn expire(round: &StoredRound<'_>) {
-    let is_missed = round.deployment.misses_due_repayments();
+    let is_missed = round.deployment.is_restored;
     let (end, paid) = if is_missed { ("missed", 0) } else { ("repaid", AUTOPAY) };
     round.api().expect(round.name("autopay card"), "/autopay/last_end", end);
     round.await_gain("autopay customer", -paid);

@@ -1,0 +1,47 @@
+//! Keeps a restored cluster from using a card again for what the lost cluster may have paid.
+
+use app::Invocation;
+use app::exit::Failure;
+use consensus::backup::{Folder, Raise, RestoreId};
+use ledger::{AccountKind, Books, Feature, Order, Shards, Time};
+
+const RULES: Feature = Feature::RestoredSchedules;
+
+/// The raise that a backup needs, because it has cards and its level lacks the rules that spare them.
+pub(super) fn spare(
+    folders: &[Folder],
+    shards: Shards,
+    id: RestoreId,
+    invocation: &Invocation,
+) -> Result<Option<Raise>, Failure> {
+    let Some(made_ms) = id.made_ms() else {
+        invocation.screen.warn(format_args!(
+            "this restore id has no time, so the cluster cannot tell which card payments the old one may have made, and repeats them. Restore the first node without --restore-id"
+        ));
+        return Ok(None);
+    };
+    if folders.iter().all(|it| RULES.is_on_at(it.level())) || !has_cards(folders, shards)? {
+        return Ok(None);
+    }
+    let level = RULES.level();
+    invocation.screen.warn(format_args!(
+        "the cluster will start at feature level {level}, because at the backup's level it would repeat card payments. Restore and run every node and gateway with this release, and take the upgrade steps that follow a raise"
+    ));
+    Ok(Some(Raise { level, at: Time(made_ms) }))
+}
+
+fn has_cards(folders: &[Folder], shards: Shards) -> Result<bool, Failure> {
+    // A payment can be refunded to a card that is not bound any more.
+    let has_card = |order: &Order| {
+        products::customer::has_cards(order) || order.kind() == AccountKind::Repayment
+    };
+    for (shard, folder) in (0..shards.count()).zip(folders) {
+        let ledger = folder
+            .read(Books { shard, shards })
+            .map_err(|why| Failure::coded("BACKUP_DAMAGED", why.to_string()))?;
+        if ledger.awake_orders().any(has_card) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}

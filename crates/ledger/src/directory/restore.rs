@@ -1,0 +1,50 @@
+//! The directory of a cluster that is restored from a backup. These changes precede its first log entry.
+
+use std::collections::BTreeMap;
+
+use crate::directory::{NodeRecord, Placement};
+use crate::ledger::Ledger;
+use crate::model::id::Time;
+use crate::protocol::directory::{Name, Record};
+
+impl Ledger {
+    /// Replaces the meta group's nodes and placements. Nodes that are not in `nodes` are retired.
+    /// The changes are sent to every shard, and no money moves.
+    pub fn replace_nodes(
+        &mut self,
+        nodes: &BTreeMap<u64, NodeRecord>,
+        placements: &BTreeMap<u16, Placement>,
+    ) {
+        let old: Vec<(u64, NodeRecord)> = self
+            .directory
+            .nodes()
+            .filter(|(node, record)| !nodes.contains_key(node) && !record.is_retired)
+            .map(|(node, record)| (node, NodeRecord { is_retired: true, ..record.clone() }))
+            .collect();
+        for (node, record) in old.iter().map(|(node, record)| (node, record)).chain(nodes) {
+            self.write_record(&Name::Node(*node), &Record::Node(record.clone()));
+        }
+        for (group, placement) in placements {
+            self.write_record(&Name::Shard(*group), &Record::Placement(placement.clone()));
+        }
+    }
+
+    /// Raises the meta group's feature level at the time of the restore, unless it has that level.
+    pub fn raise_restored(&mut self, level: u32, at: Time) {
+        if self.directory.level() < level {
+            let record = Record::Level(level);
+            self.open_census(&Name::Level, &record);
+            self.begin_envelope_move(&Name::Level, &record, at);
+            self.write_record(&Name::Level, &record);
+        }
+    }
+
+    /// Gives a shard the meta group's newer records at once. Over the channel they would arrive
+    /// after its first deadlines have run. The shard ignores the copies that still come that way.
+    pub fn adopt_directory(&mut self, meta: &Self) {
+        let newer = meta.directory.changes(self.directory.version());
+        for (version, name, record) in newer.filter(|(_, name, _)| name.is_for_shards()) {
+            self.take_record(name, version, record);
+        }
+    }
+}
