@@ -88,10 +88,10 @@ pub struct Restored {
     pub digest: u128,
 }
 
-/// A feature level that the restored cluster has from its first entry, although the backup's is lower.
+/// A feature whose level the restored cluster has from its first entry, although the backup's is lower.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Raise {
-    pub level: u32,
+    pub feature: Feature,
     /// The time of the restore, which must be the same on all nodes.
     pub at: Time,
 }
@@ -129,7 +129,7 @@ pub fn restore_node(
     }
     let raised = raise.zip(folders.last()).map(|(raise, meta)| {
         let mut meta = meta.read(Books { shard: config.shards.meta(), shards: config.shards })?;
-        meta.raise_restored(raise.level, raise.at);
+        meta.raise_restored(raise.feature, raise.at);
         Ok::<_, StoreError>((raise, meta))
     });
     let beginning = Beginning { config, id, folders, raised: raised.transpose()? };
@@ -241,7 +241,7 @@ impl Beginning<'_> {
             install.finish(|checkpoint, pages| image::read(books, checkpoint, pages))?;
         let is_meta = shard == shards.meta();
         match &self.raised {
-            Some((raise, _)) if is_meta => ledger.raise_restored(raise.level, raise.at),
+            Some((raise, _)) if is_meta => ledger.raise_restored(raise.feature, raise.at),
             Some((_, raised_meta)) => ledger.adopt_directory(raised_meta),
             None => {}
         }
@@ -298,7 +298,7 @@ impl Beginning<'_> {
             .groups()
             .filter(|group| group.epoch() > 0)
             .map(|group| u128::from(group.to_bits()));
-        let level = self.raised.as_ref().map(|(raise, _)| u128::from(raise.level));
+        let level = self.raised.as_ref().map(|(raise, _)| u128::from(raise.feature.level()));
         self.id.disk(node, self.folders.iter().map(Folder::digest).chain(groups).chain(level))
     }
 

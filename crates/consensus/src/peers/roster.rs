@@ -39,7 +39,7 @@ pub(crate) enum TurnedAway {
     UnknownNode(u64),
     /// The node's data directory was replaced. It must rejoin under a new node id.
     #[error(
-        "node {0} is known with another data directory: it must rejoin under a new node id, or after a restore be restored again with the others' --restore-id"
+        "node {0} is known with another data directory: it must rejoin under a new node id, or after a restore be restored again with the others' release, topology and --restore-id"
     )]
     OtherDisk(u64),
     /// The certificate names another node, or none. Give every node a certificate that names it.

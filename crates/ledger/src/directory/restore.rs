@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::directory::{NodeRecord, Placement};
+use crate::feature::Feature;
 use crate::ledger::Ledger;
 use crate::model::id::Time;
 use crate::protocol::directory::{Name, Record};
@@ -29,10 +30,10 @@ impl Ledger {
         }
     }
 
-    /// Raises the meta group's feature level at the time of the restore, unless it has that level.
-    pub fn raise_restored(&mut self, level: u32, at: Time) {
-        if self.directory.level() < level {
-            let record = Record::Level(level);
+    /// Raises the meta group to a feature's level at the time of the restore, unless it has the feature.
+    pub fn raise_restored(&mut self, feature: Feature, at: Time) {
+        if !self.has(feature) {
+            let record = Record::Level(feature.level());
             self.open_census(&Name::Level, &record);
             self.begin_envelope_move(&Name::Level, &record, at);
             self.write_record(&Name::Level, &record);

@@ -412,14 +412,10 @@ impl<'a> Present<'a> {
         self.transfer
     }
 
-    /// Whether this cluster was restored from a backup after `time`. A restored log continues at the time of the restore in
-    /// microseconds, and no other log comes near such an index. The restoring host's clock may be fast, but an index that lies
-    /// over a day ahead comes from a restore id without a time.
+    /// Whether this cluster was restored from a backup after `time`.
     #[must_use]
     pub fn is_restored_since(self, time: Time) -> bool {
-        const SKEW_MS_MAX: u64 = 24 * 60 * 60 * 1_000;
-        let restored = Time(self.transfer.index / 1_000);
-        time < restored && restored <= self.now.plus_ms(SKEW_MS_MAX)
+        time < Time::of_restore(self.transfer.index, self.now)
     }
 
     /// The value of a parent's newest child, if [`Product::reads`] named the parent for the caller's input.

@@ -83,5 +83,9 @@ fn features_are_listed_in_the_order_of_their_levels() {
 #[test]
 fn released_levels_keep_their_features() {
     let count = |level| Feature::ALL.iter().filter(|feature| feature.level() == level).count();
-    assert_eq!([2, 3, 4].map(count), [25, 33, 32], "a new feature needs a level above these");
+    assert_eq!(
+        [2, 3, 4, 5].map(count),
+        [25, 33, 32, 24],
+        "a new feature needs a level above these"
+    );
 }

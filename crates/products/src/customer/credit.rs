@@ -4,9 +4,7 @@
 //! is treated as a card is: the class limits apply to it only in a protected wallet.
 
 use bincode::{Decode, Encode};
-use ledger::{
-    AccountId, Amount, Effect, Feature, Limit, Order, Present, Rejection, TenantId, Time,
-};
+use ledger::{AccountId, Amount, Effect, Feature, Limit, Order, Present, Rejection, TenantId};
 
 use super::counters::{Cap, Counted};
 use super::money::payers_card;
@@ -73,11 +71,6 @@ impl CreditUse {
 impl<'a> Borrower<'a> {
     pub(crate) const fn new(line: &'a Order, account: AccountId, present: Present<'a>) -> Self {
         Self { line, account, present, changed: None, events: Vec::new() }
-    }
-
-    /// Whether the cluster that a restore replaced may have debited a card for a debt of this time.
-    pub(crate) fn may_have_paid(&self, owed_at: Time) -> bool {
-        super::may_have_run(owed_at, self.present)
     }
 
     /// A copy of the record. A plain wallet may have none.

@@ -580,6 +580,8 @@ fn on_deadline(mut body: Body, order: &Order, present: Present<'_>) -> Step {
         }
         Some(_) if attempt.may_have_run(present) => {
             *autopay = before.ended(End::Missed, now);
+            // Setting autopay again must not repay this month either.
+            body.repaid(card);
             body.step().report(EventKind::AutopayMissed { card }.to(account))
         }
         Some(minor) => {

@@ -4,8 +4,8 @@
 //! only after a definite refusal, so it has no timeout: a bank that has not answered may still pay.
 //! While an attempt is open, the total cannot change and no other attempt starts.
 //!
-//! If the order was confirmed before a restore, a card pays only when the customer chooses it. The lost
-//! cluster may have completed the order and debited one, and the bank would not recognise a new reference.
+//! If the order was confirmed before a restore, only the wallet pays unasked. The lost cluster may have completed the order
+//! and debited a card, and the bank would not recognise a new reference. Credit would reach a card through its autopay.
 
 use ledger::{
     AccountId, AccountKind, Amount, Draw, Effect, Feature, Making, Plant, Purpose, Rejection, Time,
@@ -74,7 +74,7 @@ impl Transition<'_> {
             return Err(Rejection::InvalidCommand);
         };
         if may_be_paid && request.is_none() {
-            rest.retain(|source| !matches!(source, Source::Card(_)));
+            rest.retain(|source| *source == Source::Wallet);
         }
         *asked = (!rest.is_empty()).then(|| rest.remove(0));
         match *asked {

@@ -83,7 +83,8 @@ impl<'a> Reader<'a> {
     }
 
     async fn order(&self, id: OrderId, spendable: u64) -> Result<LineView, Status> {
-        let (order, log_time, _) = self.api.reads.order(self.context(), id, self.options()).await?;
+        let (order, log_time, position) =
+            self.api.reads.order(self.context(), id, self.options()).await?;
         // Log time stands still while a shard is idle, but interest does not.
         let now = self.api.now(self.caller.deadline).await?.max(log_time);
         let level = self
@@ -91,7 +92,7 @@ impl<'a> Reader<'a> {
             .reads
             .level(Feature::CreditServicing, &[id.slot()], self.caller.deadline)
             .await?;
-        read(LineView::new(&order, now, spendable, level))
+        read(LineView::new(&order, now, spendable, level, position.index))
     }
 
     async fn scan(&self, line: &LineView, scans: &[ChildScan]) -> Result<Vec<Child>, Status> {

@@ -114,7 +114,7 @@ impl RiskCheck {
 /// The amount is zero if the line would refuse the operation, as it does when a retry comes.
 fn repayment(order: &Order, operation: Operation, now: Time) -> Option<Part> {
     let credit::Body { account, line, .. } =
-        credit::Body::as_of(order, now, 0, Feature::JudgedDebtPayments.level())?;
+        credit::Body::as_of(order, now, 0, Feature::JudgedDebtPayments.level(), 0)?;
     let outcome = line.apply(line.today(), operation);
     Some(Part {
         by: "card",

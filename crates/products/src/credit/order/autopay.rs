@@ -7,10 +7,6 @@
 //! From level 4, the wallet pays what the card does not, and arrears get each day's last try. Only a
 //! freeze by someone other than the holder keeps autopay from the wallet's money. The ledger tells
 //! the line of such a freeze and of a lost card, so the line alone tells a reader what autopay will do.
-//!
-//! From level 5, autopay uses no card for a debt from before a restore. The lost cluster may have debited
-//! one, and the bank would not recognise a new reference. So a line that has debt when the day of the
-//! restore ends loses its card. The borrower can set it again, except for a bill that was due by then.
 
 use bincode::{Decode, Encode};
 use ledger::{Feature, Present, Rejection, Time};
@@ -18,7 +14,7 @@ use ledger::{Feature, Present, Rejection, Time};
 use super::action::funds;
 use super::draft::Draft;
 use super::{Activity, ActivityId, ActivityKind, Body, CreditEvent};
-use crate::credit::line::{Allocation, Autopay, Line, OpenBill, Operation, Status};
+use crate::credit::line::{Allocation, Autopay, OpenBill, Operation, Status};
 use crate::customer::CardId;
 use crate::customer::credit::{Borrower, CreditUse};
 
@@ -116,7 +112,7 @@ impl Draft<'_> {
         }
     }
 
-    fn drop_card(&mut self) {
+    pub(super) fn drop_card(&mut self) {
         self.body.autopay_card = None;
         self.report(CreditEvent::AutopaySet(self.body.line.autopay()));
     }
@@ -246,30 +242,6 @@ impl Draft<'_> {
             self.report(CreditEvent::AutopayMissed { bill, missing });
         }
         missing < owed
-    }
-
-    /// The oldest open bill, if the cluster that a restore replaced may have debited autopay's card for it.
-    fn bill_that_may_be_paid(&self) -> Option<u32> {
-        let borrower = self.body.autopay_card.and(self.borrower.as_ref())?;
-        self.body
-            .line
-            .bills()
-            .find(|it| it.unpaid > 0 && borrower.may_have_paid(it.due.start()))
-            .map(|it| it.number)
-    }
-
-    /// Drops the card before the line moves on to a date on which nothing marks a debt from before a restore.
-    pub(super) fn spare_card(&mut self, next: &Line) {
-        let Some(borrower) = self.body.autopay_card.and(self.borrower.as_ref()) else { return };
-        let line = &self.body.line;
-        let carries_debt_over = borrower
-            .may_have_paid(line.today().start().max(self.body.opened_at))
-            && !borrower.may_have_paid(next.today().start())
-            && !line.owed().is_empty();
-        let is_ended = |bill| next.bills().all(|it| it.number != bill);
-        if carries_debt_over || self.bill_that_may_be_paid().is_some_and(is_ended) {
-            self.drop_card();
-        }
     }
 
     fn card_order_max(&self) -> u64 {

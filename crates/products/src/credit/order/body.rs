@@ -50,6 +50,8 @@ pub struct Body {
     pub(super) counted: u64,
     /// The highest cost in the latest request for restructuring, which may have ended.
     pub(super) accepted_cost: Option<u64>,
+    /// When the line was last reviewed after a restore.
+    pub(super) reviewed_at: Time,
 }
 
 /// Whether a bill was paid on time.
@@ -82,6 +84,7 @@ impl Body {
             earned: Earned::default(),
             counted: 0,
             accepted_cost: None,
+            reviewed_at: Time(0),
         }
     }
 
@@ -112,13 +115,13 @@ impl Body {
     }
 
     /// The line as a request at this time would find it, after all its timers. `spendable` is the
-    /// wallet's available balance. The line's date stays behind while a card repayment is pending.
+    /// wallet's available balance, and `index` is that of the shard's log, which shows a restore.
+    /// The line's date stays behind while a card repayment is pending.
     #[must_use]
-    pub fn as_of(order: &Order, now: Time, spendable: u64, level: u32) -> Option<Self> {
+    pub fn as_of(order: &Order, now: Time, spendable: u64, level: u32, index: u64) -> Option<Self> {
         let body = Self::read(order)?;
         let spendable = if body.autopay.is_wallet_frozen() { 0 } else { spendable };
-        let mut draft = Draft::projection(order, body, now, spendable);
-        draft.body.upgrade(level);
+        let mut draft = Draft::projection(order, body, now, spendable, level, index);
         draft.catch_up();
         Some(draft.body)
     }

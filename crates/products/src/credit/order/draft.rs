@@ -24,6 +24,8 @@ pub(super) struct Draft<'a> {
     pub(super) order: &'a Order,
     pub(super) body: Body,
     pub(super) now: Time,
+    /// When the cluster was restored from a backup, or long ago.
+    pub(super) restored: Time,
     pub(super) journal: Journal,
     pub(super) payment: Option<FinancedPayment>,
     pub(super) effects: Vec<Effect>,
@@ -36,23 +38,34 @@ pub(super) struct Draft<'a> {
 }
 
 impl<'a> Draft<'a> {
-    pub(super) fn new(order: &'a Order, mut body: Body, present: Present<'a>) -> Self {
-        body.upgrade(present.level());
+    pub(super) fn new(order: &'a Order, body: Body, present: Present<'a>) -> Self {
         let can_repay =
             |it: &&Account| !it.freezes.against_collection(present.directory).stops_debit();
         let wallet = present.account(body.account).filter(can_repay);
         let borrower = Some(Borrower::new(order, body.account, present));
         let spendable = wallet.map_or(0, Account::available);
-        Self { borrower, ..Self::projection(order, body, present.now, spendable) }
+        let (now, level, index) = (present.now, present.level(), present.transfer().index);
+        Self { borrower, ..Self::projection(order, body, now, spendable, level, index) }
     }
 
     /// A draft for a reader. It is never committed, and assumes that the wallet's rules allow autopay.
-    pub(super) fn projection(order: &'a Order, body: Body, now: Time, spendable: u64) -> Self {
+    pub(super) fn projection(
+        order: &'a Order,
+        mut body: Body,
+        now: Time,
+        spendable: u64,
+        level: u32,
+        index: u64,
+    ) -> Self {
+        body.upgrade(level);
+        let spares_cards = Feature::RestoredSchedules.is_on_at(level);
+        let restored = if spares_cards { Time::of_restore(index, now) } else { Time(0) };
         let (journal, effects) = (Journal::default(), Vec::new());
         Self {
             order,
             body,
             now,
+            restored,
             journal,
             payment: None,
             effects,

@@ -30,6 +30,7 @@ mod person;
 mod product;
 mod rejection;
 mod requests;
+mod restore;
 mod servicing;
 mod stored;
 mod timers;

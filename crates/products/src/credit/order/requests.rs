@@ -270,6 +270,9 @@ impl Draft<'_> {
         }
         let principal = outcome.line.plans().last().map_or(0, |(_, terms)| terms.principal.minor());
         let activity = self.activity(ActivityKind::Conversion, principal, present);
+        if self.bill_that_may_be_paid().is_some() {
+            self.drop_card();
+        }
         self.complete(Activity { payee, ..activity }, outcome, Route::Direct);
         Ok(())
     }

@@ -4,6 +4,7 @@ use bincode::de::Decoder;
 use bincode::enc::Encoder;
 use bincode::error::{DecodeError, EncodeError};
 use bincode::{Decode, Encode};
+use ledger::Time;
 
 use super::autopay::AutopayState;
 use super::person::Personal;
@@ -25,6 +26,7 @@ impl Encode for Body {
             encode_numbered(4, &self.autopay, encoder)?;
             encode_numbered(5, &self.accepted_cost, encoder)?;
             encode_numbered(6, &self.line.later, encoder)?;
+            encode_numbered(7, &self.reviewed_at, encoder)?;
         }
         Ok(())
     }
@@ -52,6 +54,7 @@ impl<C> Decode<C> for Body {
             earned: Earned::default(),
             counted: 0,
             accepted_cost: None,
+            reviewed_at: Time(0),
         };
         if has_more(decoder) {
             body.line.decode_upgrade(decoder)?;
@@ -61,6 +64,7 @@ impl<C> Decode<C> for Body {
             body.autopay = decode_numbered(4, decoder)?;
             body.accepted_cost = decode_numbered(5, decoder)?;
             body.line.later = decode_numbered(6, decoder)?;
+            body.reviewed_at = decode_numbered(7, decoder)?;
         }
         Ok(body)
     }

@@ -16,6 +16,7 @@ use crate::BusinessDate;
 impl Draft<'_> {
     pub(super) fn catch_up(&mut self) {
         while self.advance() {}
+        self.review_restore();
     }
 
     /// Moves to the next timer or towards today. Returns whether anything was due.

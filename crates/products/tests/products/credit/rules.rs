@@ -33,6 +33,7 @@ mod detours;
 mod merchants;
 mod obstacles;
 mod person;
+mod restores;
 mod standing;
 mod way_out;
 mod within_a_line;
@@ -155,7 +156,7 @@ impl Borrower {
         let world = &self.scene.groups[0];
         let spendable = self.scene.balance(self.scene.payer).try_into().unwrap();
         let level = world.ledger.directory().level();
-        Body::as_of(&world.order(&self.line).unwrap(), world.at, spendable, level).unwrap().line
+        Body::as_of(&world.order(&self.line).unwrap(), world.at, spendable, level, 0).unwrap().line
     }
 }
 

@@ -98,7 +98,7 @@ impl Borrower {
     pub(super) fn owes(&self) -> u64 {
         let world = &self.scene.groups[0];
         let (order, level) = (world.order(&self.line).unwrap(), world.ledger.directory().level());
-        let body = products::credit::order::Body::as_of(&order, world.at, 0, level).unwrap();
+        let body = products::credit::order::Body::as_of(&order, world.at, 0, level, 0).unwrap();
         body.line.owed().iter().map(|debt| debt.amount).sum()
     }
 

@@ -333,6 +333,23 @@ fn what_fell_due_before_a_restore_is_reported_and_not_repaid_again() {
 }
 
 #[test]
+fn an_autopay_that_a_restore_has_skipped_does_not_repay_that_month_when_it_is_set_again() {
+    let mut run = Run::at_level(LEVEL_5);
+    let set = |run: &mut Run| {
+        let schedule = soon(run.world.at, Part::Fixed(minor(300)));
+        run.act(&Action::Autopay(CardId(1), Some(schedule))).unwrap();
+    };
+    set(&mut run);
+    run.world.restore_at(run.world.at.plus_ms(DAY_MS).0 * 1_000);
+    run.pass(DAY_MS + 1);
+    set(&mut run);
+    run.pass(DAY_MS);
+    assert_eq!(run.has(), OPENING);
+    run.pass(31 * DAY_MS);
+    assert_eq!(run.has(), OPENING - 300);
+}
+
+#[test]
 fn an_autopay_that_was_open_at_a_backup_is_not_tried_again_after_the_restore() {
     for (level, repayments) in [(LEVEL_4, 2), (LEVEL_5, 1)] {
         let mut run = Run::at_level(level);

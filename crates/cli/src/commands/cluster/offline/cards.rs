@@ -27,7 +27,7 @@ pub(super) fn spare(
     invocation.screen.warn(format_args!(
         "the cluster will start at feature level {level}, because at the backup's level it would repeat card payments. Restore and run every node and gateway with this release, and take the upgrade steps that follow a raise"
     ));
-    Ok(Some(Raise { level, at: Time(made_ms) }))
+    Ok(Some(Raise { feature: RULES, at: Time(made_ms) }))
 }
 
 fn has_cards(folders: &[Folder], shards: Shards) -> Result<bool, Failure> {

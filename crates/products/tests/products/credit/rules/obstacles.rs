@@ -20,7 +20,7 @@ use crate::sample::Dice;
 use crate::scene::BANK;
 
 impl Person {
-    fn set_autopay(&mut self, card: Option<CardId>) {
+    pub(super) fn set_autopay(&mut self, card: Option<CardId>) {
         self.on(self.it.line, &Action::SetAutopay { autopay: Autopay::Full, card }).unwrap();
     }
 
@@ -56,7 +56,7 @@ impl Person {
 }
 
 /// A person with autopay, a new bill and exactly its money.
-fn billed(case: &mut Case, card: Option<CardId>) -> (Person, u64) {
+pub(super) fn billed(case: &mut Case, card: Option<CardId>) -> (Person, u64) {
     let mut me = case.person();
     me.set_autopay(card);
     let price = get_a_bill(case, &mut me);
@@ -145,79 +145,6 @@ fn a_late_bank_repays_only_what_the_wallet_has_not_paid_in_its_place() {
             assert_eq!((me.owed(me.it.line), me.balance(wallet)), (owed, 0));
             record("replaced-repayment", level, me.it.scene.groups.first());
         }
-    }
-}
-
-#[test]
-fn only_the_wallet_pays_a_bill_from_before_a_restore() {
-    for (level, hours_late, is_by_card) in
-        [(LEVEL_4, 25, true), (LEVEL_5, 25, false), (LEVEL_4, 0, true), (LEVEL_5, 0, false)]
-    {
-        let (mut me, price) = billed(&mut Case { level, dice: Dice(1) }, CARD);
-        me.pay(me.wallets[0], me.shop, price);
-        let due = me.it.shown().bills().last().unwrap().due.start();
-        let restored = due.minus_ms(3_600_000).plus_ms(hours_late * 3_600_000);
-        me.it.jump(restored);
-        for world in &mut me.it.scene.groups {
-            world.ledger.skip_to(restored.0 * 1_000);
-        }
-        // The later tries must spare the card too.
-        for _ in 0..3 {
-            me.wait_hours(6);
-            me.it.bank_says(Word::Paid);
-        }
-        assert_eq!(me.it.scene.total(AccountKind::BankIn(BANK)) != 0, is_by_card);
-        me.pay(me.shop, me.wallets[0], price);
-        me.wait_hours(6);
-        assert_eq!(me.balance(me.wallets[0]), if is_by_card { price } else { 0 });
-    }
-}
-
-#[test]
-fn a_later_bill_does_not_take_a_debt_from_before_a_restore_from_the_card() {
-    for percent_in_wallet in [0, 50, 100] {
-        let (mut me, price) = billed(&mut Case { level: LEVEL_5, dice: Dice(1) }, CARD);
-        if percent_in_wallet < 100 {
-            me.pay(me.wallets[0], me.shop, price - price * percent_in_wallet / 100);
-        }
-        let restored = me.it.shown().bills().last().unwrap().due.start().plus_ms(3_600_000);
-        me.it.jump(restored);
-        for world in &mut me.it.scene.groups {
-            world.ledger.skip_to(restored.0 * 1_000);
-        }
-        me.wait_hours(24);
-        assert_eq!(me.it.body().autopay_card.is_some(), percent_in_wallet == 100);
-        me.set_autopay(CARD);
-        for _ in 0..39 {
-            me.wait_hours(24);
-            me.it.bank_says(Word::Paid);
-        }
-        assert_eq!(me.it.scene.total(AccountKind::BankIn(BANK)), 0, "{percent_in_wallet}");
-        assert_eq!(me.owed(me.it.line) == 0, percent_in_wallet == 100);
-        assert_eq!(me.it.body().autopay_card.is_none(), percent_in_wallet == 50);
-    }
-}
-
-#[test]
-fn a_debt_that_was_not_due_at_a_restore_is_taken_from_the_card_only_if_it_is_set_again() {
-    for is_set_again in [false, true] {
-        let (mut me, price) = billed(&mut Case { level: LEVEL_5, dice: Dice(1) }, CARD);
-        me.pay(me.wallets[0], me.shop, price);
-        let restored = me.it.shown().bills().last().unwrap().due.start().minus_ms(60 * 3_600_000);
-        me.it.jump(restored);
-        for world in &mut me.it.scene.groups {
-            world.ledger.skip_to(restored.0 * 1_000);
-        }
-        me.wait_hours(24);
-        if is_set_again {
-            me.set_autopay(CARD);
-        }
-        for _ in 0..4 {
-            me.wait_hours(24);
-            me.it.bank_says(Word::Paid);
-        }
-        assert_eq!(me.it.scene.total(AccountKind::BankIn(BANK)) != 0, is_set_again);
-        assert_eq!(me.it.body().autopay_card.is_some(), is_set_again);
     }
 }
 

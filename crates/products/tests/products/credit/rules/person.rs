@@ -110,8 +110,8 @@ impl Person {
         let world = &self.it.scene.groups[0];
         let order = world.order(&id).unwrap();
         let wallet = Party { account: Body::read(&order).unwrap().account, ..self.shop };
-        Body::as_of(&order, world.at, self.balance(wallet), world.ledger.directory().level())
-            .unwrap()
+        let (level, index) = (world.ledger.directory().level(), world.ledger.index());
+        Body::as_of(&order, world.at, self.balance(wallet), level, index).unwrap()
     }
 
     /// What it takes to clear a line today.

@@ -1,0 +1,40 @@
+//! What a line does after its cluster was restored from a backup.
+//!
+//! The lost cluster may have debited autopay's card for the line's debt, and the bank would not recognise a new reference.
+//! So the line is reviewed once: before its first request or message, or else when the day of the restore ends. If the
+//! wallet has not paid all its debt by then, autopay loses its card. The borrower can set the card again, but it never pays
+//! a bill that was due at the restore.
+
+use super::draft::Draft;
+use crate::credit::line::Line;
+
+impl Draft<'_> {
+    /// The oldest open bill that was due at the restore, if autopay has a card.
+    pub(super) fn bill_that_may_be_paid(&self) -> Option<u32> {
+        self.body.autopay_card?;
+        let mut bills = self.body.line.bills();
+        bills.find(|it| it.unpaid > 0 && it.due.start() < self.restored).map(|it| it.number)
+    }
+
+    pub(super) fn review_restore(&mut self) {
+        let body = &mut self.body;
+        if body.line.today().start().max(body.opened_at).max(body.reviewed_at) < self.restored {
+            body.reviewed_at = self.now;
+            let has_debt = !(body.line.owed().is_empty() && body.pending.is_empty());
+            if has_debt && body.autopay_card.is_some() {
+                self.drop_card();
+            }
+        }
+    }
+
+    /// Runs before the line becomes `next`, in which nothing may mark a debt from before the restore.
+    pub(super) fn spare_card(&mut self, next: &Line) {
+        if next.today().start() >= self.restored {
+            self.review_restore();
+        }
+        let is_gone = |bill| next.bills().all(|it| it.number != bill);
+        if self.bill_that_may_be_paid().is_some_and(is_gone) {
+            self.drop_card();
+        }
+    }
+}
