@@ -123,6 +123,7 @@ async fn leadership_is_handed_over_on_request() {
     cluster.applied_everywhere(0, opened.index).await;
     let old = cluster.leader(0).await;
     let new = (1..=3).find(|id| *id != old).unwrap();
+    cluster.clocks_settled().await;
     cluster.replica(old, 0).group().transfer_leadership(new).await;
     until(&cluster.replica(new, 0), |now| now.leads).await;
     cluster.propose(0, &batch(NOON, vec![open(key(2, NOON), 2, 1_000)])).await;

@@ -35,6 +35,7 @@ async fn leaders_spread_after_a_failure_unless_they_are_pinned() {
         let is_everywhere = || cluster.nodes.values().all(|it| it.node.replica(shard).is_some());
         eventually("all nodes have the group", is_everywhere).await;
     }
+    cluster.clocks_settled().await;
     cluster.stop(3).await;
     change(&cluster, 0, Change::Lead { node: 1 }).await;
     change(&cluster, 1, Change::LeadUnpinned { node: 2 }).await;
@@ -65,6 +66,7 @@ async fn a_group_of_a_large_cluster_moves_to_a_node_that_was_far() {
         .await;
     cluster.propose(0, &batch(NOON, vec![open(key(1, NOON), 1, 100)])).await;
 
+    cluster.clocks_settled().await;
     cluster.add_voter(0, 10).await;
     change(&cluster, 0, Change::Lead { node: 10 }).await;
     let index = cluster.propose(0, &batch(NOON, vec![open(key(2, NOON), 2, 100)])).await.index;

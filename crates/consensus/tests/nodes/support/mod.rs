@@ -117,6 +117,12 @@ impl Cluster {
         self.nodes.extend(opened);
     }
 
+    /// A node refuses the lead until a peer has answered its first heartbeat.
+    pub(crate) async fn clocks_settled(&self) {
+        let is_settled = || self.nodes.values().all(|it| it.node.clock().may_lead());
+        eventually("every clock is settled", is_settled).await;
+    }
+
     pub(crate) fn data_dir(&self, id: u64) -> PathBuf {
         self.dir.path().join(format!("node-{id}"))
     }
