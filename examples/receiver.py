@@ -39,7 +39,7 @@ def process(event: dict[str, Any]) -> bool:
         if database.execute("INSERT OR IGNORE INTO events VALUES (?, ?, ?, ?)", row).rowcount == 0:
             return False
         # Update your own orders here. In the same transaction as the id, that happens exactly once.
-        return True
+    return True
 
 
 class Receiver(BaseHTTPRequestHandler):

@@ -6,7 +6,7 @@ from pathlib import Path
 import duckdb
 
 page = (Path(__file__).resolve().parents[4] / "docs/export.md").read_text(encoding="utf-8")
-exec(page.split("```python\n")[1].split("```")[0], {})
+exec(page.split("```python\n")[1].split("```")[0], {})  # noqa: S102 (the recipe is what is tested)
 
 columns = re.findall(r"^\| `(\w+)` \| `(.+?)` \| (.+?) \|", page, re.MULTILINE)
 for table in ("postings", "transfers", "balances"):

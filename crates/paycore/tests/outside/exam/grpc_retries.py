@@ -5,7 +5,9 @@ import sys
 
 import grpc
 from google.protobuf import descriptor_pool, message_factory
-from grpc_reflection.v1alpha.proto_reflection_descriptor_database import ProtoReflectionDescriptorDatabase
+from grpc_reflection.v1alpha.proto_reflection_descriptor_database import (
+    ProtoReflectionDescriptorDatabase,
+)
 from shop import read_orders
 
 target = "ipv4:" + os.environ["PAYCORE_EXAM_GRPC"].replace("http://", "")
