@@ -10,6 +10,7 @@ from .api import NOTICE, Api, Method
 from .catalogue import Catalogue
 from .overrides import OLD_NAMES
 
+# A later target makes each alias a `type` statement, which breaks callers that list its values with `typing.get_args`.
 MODELS = (
     "--input-file-type openapi --output-model-type typing.TypedDict --target-python-version 3.11"
     " --enum-field-as-literal all --no-use-closed-typed-dict --strict-nullable --use-double-quotes --formatters builtin"

@@ -12,9 +12,7 @@ import urllib.request
 from collections.abc import Callable
 from contextlib import ExitStack
 from pathlib import Path
-from typing import Any, Self, TypeVar
-
-T = TypeVar("T")
+from typing import Any, Self
 
 BINARY = os.environ["PAYCORE"]
 # Generous, for a debug build on a machine that has other work.
@@ -33,7 +31,7 @@ RELEASED_SECRETS = {"bank": "b1", "passwords": "a2", "callbacks": "c3"}
 RELEASED_BANKS = ["paying", "declining", *(f"offline-{number}" for number in range(1, 5))]
 
 
-def until(what: str, condition: Callable[[], T | None]) -> T:
+def until[T](what: str, condition: Callable[[], T | None]) -> T:
     """Polls until the condition gives a value."""
     deadline = time.monotonic() + PATIENCE
     while not (value := condition()):

@@ -5,7 +5,7 @@ import json
 import re
 from collections.abc import Callable, Iterator
 from enum import Enum
-from typing import Any, Literal, Union, Unpack, get_args, get_origin, get_overloads, is_typeddict
+from typing import Any, Literal, TypeVar, Union, Unpack, get_args, get_origin, get_overloads, is_typeddict
 
 import paycore
 
@@ -20,6 +20,9 @@ def type_text(annotation: object) -> str:
     """A type without module names, so that a private module may be renamed."""
     if get_origin(annotation) is Unpack:
         return f"Unpack[{type_text(*get_args(annotation))}]"
+    if isinstance(annotation, TypeVar):
+        # The pins have one spelling, whether the variable is declared by `TypeVar` or in brackets.
+        return f"~{annotation.__name__}"
     text = getattr(annotation, "__forward_arg__", None) or inspect.formatannotation(annotation)
     return re.sub(r"(\w+\.)+", "", text)
 
@@ -98,7 +101,7 @@ def describe(name: str, value: Any) -> Declarations:
     elif inspect.isclass(value) and value.__module__.startswith("paycore"):
         yield from describe_class(name, value)
     else:
-        is_choice = get_origin(value) in (Literal, Union, type(int | str))
+        is_choice = get_origin(value) in (Literal, TypeVar, Union, type(int | str))
         yield name, {"facts": [type_text(choice) for choice in (get_args(value) if is_choice else [value])]}
 
 

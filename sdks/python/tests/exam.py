@@ -15,7 +15,7 @@ def pay(order: str, transfer: paycore.models.Transfer) -> str:
             client.transfer(transfer, idempotency_key=order)
         except paycore.RejectedError:
             return "rejected"
-        except (paycore.OutcomeUnknownError, paycore.UnavailableError):
+        except paycore.OutcomeUnknownError, paycore.UnavailableError:
             continue  # The client has retried until its time-out, and the order is still open.
         return "paid"
 

@@ -5,7 +5,7 @@ import json
 import time
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable
 from contextlib import aclosing
-from typing import Any, TypeVar
+from typing import Any
 
 import httpx
 
@@ -14,8 +14,6 @@ from ._connections import AsyncConnections
 from ._request import Request
 from ._sse import Message
 from ._stream import Stream, accept_stream
-
-T = TypeVar("T")
 
 
 class AsyncTransport:
@@ -36,9 +34,7 @@ class AsyncTransport:
                 yield row
             request = request.after(page)
 
-    async def stream(
-        self, request: Request, options: StreamOptions, resumes: bool
-    ) -> AsyncGenerator[Message[Any], None]:
+    async def stream(self, request: Request, options: StreamOptions, resumes: bool) -> AsyncGenerator[Message[Any]]:
         stream = Stream(self._gateways, request, options, resumes)
         while True:
             try:
@@ -52,7 +48,7 @@ class AsyncTransport:
                 return
             await asyncio.sleep(stream.pause())
 
-    async def _send(self, call: Call, receive: Callable[[httpx.Response, float], Awaitable[T]]) -> T:
+    async def _send[T](self, call: Call, receive: Callable[[httpx.Response, float], Awaitable[T]]) -> T:
         if call.signing:
             signed = call.signing.ask()
             call.attach(call.signing.header(await signed if isinstance(signed, Awaitable) else signed))

@@ -2,13 +2,10 @@
 
 from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import Generic, TypeVar
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True)
-class Message(Generic[T]):
+class Message[T]:
     """A message of a stream. Pass its `id` as `last_event_id` to resume after it."""
 
     id: str | None

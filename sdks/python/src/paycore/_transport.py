@@ -4,7 +4,7 @@ import json
 import time
 from collections.abc import Callable, Generator, Iterator
 from contextlib import closing
-from typing import Any, TypeVar
+from typing import Any
 
 import httpx
 
@@ -13,8 +13,6 @@ from ._connections import Connections
 from ._request import Request
 from ._sse import Message
 from ._stream import Stream, accept_stream
-
-T = TypeVar("T")
 
 
 class Transport:
@@ -34,7 +32,7 @@ class Transport:
             yield from page["data"]
             request = request.after(page)
 
-    def stream(self, request: Request, options: StreamOptions, resumes: bool) -> Generator[Message[Any], None, None]:
+    def stream(self, request: Request, options: StreamOptions, resumes: bool) -> Generator[Message[Any]]:
         stream = Stream(self._gateways, request, options, resumes)
         while True:
             try:
@@ -47,7 +45,7 @@ class Transport:
                 return
             time.sleep(stream.pause())
 
-    def _send(self, call: Call, receive: Callable[[httpx.Response, float], T]) -> T:
+    def _send[T](self, call: Call, receive: Callable[[httpx.Response, float], T]) -> T:
         if call.signing:
             call.attach(call.signing.header(call.signing.ask()))
         http = self._connections.pool()
