@@ -3,8 +3,8 @@ package paycore
 import (
 	"context"
 	"slices"
+	"uuid"
 
-	"github.com/google/uuid"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
@@ -21,7 +21,7 @@ const (
 // NewIdempotencyKey returns a UUIDv7. Store it with the intent to pay before the first call, so that it survives a restart.
 func NewIdempotencyKey() string {
 	// It fails only if the system has no randomness.
-	return uuid.Must(uuid.NewV7()).String()
+	return uuid.NewV7().String()
 }
 
 // CallOption changes how a write is sent.
@@ -100,7 +100,7 @@ func readOutcome(outcome *v1.Outcome, response proto.Message) *failure {
 }
 
 func (c *Client) prepare(ctx context.Context, path string, rule rule, request proto.Message) (*call, *failure) {
-	call := &call{retries: retries{rule: rule, hasLegs: path == multiTransferPath}, path: path, slot: slots[path]}
+	call := &call{rule: rule, hasLegs: path == multiTransferPath, path: path, slot: slots[path]}
 	if signed, isSigned := request.(*v1.SignedRequest); isSigned {
 		call.slot, call.hasLegs = signedSlot(signed.GetMethod()), signed.GetMethod() == multiTransferPath
 	}

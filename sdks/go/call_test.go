@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
@@ -42,7 +42,7 @@ func TestTheErrorSaysWhetherMoneyMayHaveMoved(t *testing.T) {
 
 			seen := gateway.seen()
 			equal(t, c.steps+": attempts", len(seen), len(strings.Fields(c.steps)))
-			equal(t, "the key's version", must(uuid.Parse(seen[0].IdempotencyKey)).Version(), 7)
+			equal(t, "the key's version", must(uuid.Parse(seen[0].IdempotencyKey))[6]>>4, 7)
 			equal(t, "the last attempt is the first", proto.Equal(seen[0], seen[len(seen)-1]), true)
 			equal(t, "the caller's key", request.IdempotencyKey, "")
 			if unknown, ok := errors.AsType[*OutcomeUnknownError](err); ok {

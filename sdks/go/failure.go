@@ -45,7 +45,7 @@ type failure struct {
 }
 
 func fail(kind kind, code, format string, arguments ...any) *failure {
-	return &failure{kind: kind, Details: Details{Code: code, Message: fmt.Sprintf(format, arguments...)}}
+	return &failure{kind: kind, Code: code, Message: fmt.Sprintf(format, arguments...)}
 }
 
 func (f *failure) because(cause error) *failure {

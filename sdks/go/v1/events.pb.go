@@ -177,40 +177,40 @@ type Event struct {
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// The event type, `paycore.RESOURCE.CHANGE.v1`, such as `paycore.charge.paid.v1`. The changes of each resource:
 	//
-	//   - `account`: `opened`, `debited`, `credited`, `updated`, `frozen`, `unfrozen`, `closed`. `opened` is the first event, and
-	//     carries any opening balance. Every other posting is `debited` or `credited`, with its transfer as the
-	//     subject.
-	//   - `account`, when a closed wallet's personal data is erased: `erased`. Erase your own copies too.
-	//   - `account`, when protection is switched: `protected`, `unprotected`.
-	//   - `account`, with the new overdraft limit as the amount: `limit_set`.
-	//   - `closure`: `notified`, `objected`, `objection_dismissed`, `cancelled`, `blocked`.
-	//   - `authorization`: `created`, `used`, `revoked`.
-	//   - `hold`, to the payer: `placed`, `posted`, `released`, `expired`, `extended`.
-	//   - `transaction`, to the first payer of one that is held: `held`, `posted`, `voided`, `expired`.
-	//   - `charge`, to the merchant: `created`, `paid`, `closed`, `refunded`, `shared`, `share_returned`, `settled`.
-	//   - `repayment`, `withdrawal`, `top_up`, `card_refund`, `payment`: `funding`, `not_funded`, `under_way`, `done`,
-	//     `refunded`. A `payment` can also be `paying`. A repayment that is created unpaid begins with `created`.
-	//   - `envelope`: `created`, `paid`, `emptied`, `expired` and `closed` (not paid in time) to the sender; `opened`
-	//     to the receiver of a share.
-	//   - `offer`: `created` and `closed` (not paid in time) to the sender; `paid` to the receiver; `accepted`,
-	//     `returned` and `expired` to both.
-	//   - `card`: `bound`, `changed`, `unbound`, `owes`, `owes_shared`, `autopay_missed`, `plan_missed`.
-	//   - `bill_link`, to the wallet and the biller: `created`, `removed`.
-	//   - `household_bill`, to the wallet: `issued`, `due_soon`, `overdue`, `autopay_missed`, `paid`, `closed`.
-	//   - `credit_line`: `opened`, `limit_set`, `autopay_set`, `autopay_blocked`, `suspended`, `frozen`, `reactivated`, `accelerated`,
-	//     `written_off`, `closed_with_debt`, `closed`. The line is the subject of every `credit_` event.
-	//   - `credit_bill`: `issued`, `due_soon`, `autopay_missed`, `overdue`, and its final state. `credit_plan`: its final state.
-	//   - `credit_case`: the kind of a `CreditCase`, such as `dispute_upheld`. `credit_correction`: `done`.
-	//   - `credit_purchase`, `credit_draw`, `credit_cancellation`, `credit_refund`, `credit_repayment`,
-	//     `credit_conversion`: `done`, `failed`. A repayment can also be `bounced`.
-	//   - `customer`, with the account as the subject: `changed`, `password_changed`, `password_locked`.
-	//   - `service`, to the merchant: each stage that it enters, `configured`, `sandbox_recorded`, `breaker_opened`,
-	//     `breaker_closed`, `order_flagged`.
-	//   - `unclaimed`: `kept` to the account that could not be credited; `paid` to the account that finally is.
-	//   - `suspense`, to the account that clears a bank payment booked for its tenant: `released`, `collected`.
-	//   - `risk`, to the payer: `allowed`, or `allowed_by_default` if the risk engine did not respond in time. The
-	//     subject is the order, transfer, hold or autopay card. `challenged` and `held` occur once for each
-	//     idempotency key. Their subject is the order, or else `requests/` and the key that the risk engine received.
+	// - `account`: `opened`, `debited`, `credited`, `updated`, `frozen`, `unfrozen`, `closed`. `opened` is the first event, and
+	//   carries any opening balance. Every other posting is `debited` or `credited`, with its transfer as the
+	//   subject.
+	// - `account`, when a closed wallet's personal data is erased: `erased`. Erase your own copies too.
+	// - `account`, when protection is switched: `protected`, `unprotected`.
+	// - `account`, with the new overdraft limit as the amount: `limit_set`.
+	// - `closure`: `notified`, `objected`, `objection_dismissed`, `cancelled`, `blocked`.
+	// - `authorization`: `created`, `used`, `revoked`.
+	// - `hold`, to the payer: `placed`, `posted`, `released`, `expired`, `extended`.
+	// - `transaction`, to the first payer of one that is held: `held`, `posted`, `voided`, `expired`.
+	// - `charge`, to the merchant: `created`, `paid`, `closed`, `refunded`, `shared`, `share_returned`, `settled`.
+	// - `repayment`, `withdrawal`, `top_up`, `card_refund`, `payment`: `funding`, `not_funded`, `under_way`, `done`,
+	//   `refunded`. A `payment` can also be `paying`. A repayment that is created unpaid begins with `created`.
+	// - `envelope`: `created`, `paid`, `emptied`, `expired` and `closed` (not paid in time) to the sender; `opened`
+	//   to the receiver of a share.
+	// - `offer`: `created` and `closed` (not paid in time) to the sender; `paid` to the receiver; `accepted`,
+	//   `returned` and `expired` to both.
+	// - `card`: `bound`, `changed`, `unbound`, `owes`, `owes_shared`, `autopay_missed`, `plan_missed`.
+	// - `bill_link`, to the wallet and the biller: `created`, `removed`.
+	// - `household_bill`, to the wallet: `issued`, `due_soon`, `overdue`, `autopay_missed`, `paid`, `closed`.
+	// - `credit_line`: `opened`, `limit_set`, `autopay_set`, `autopay_blocked`, `suspended`, `frozen`, `reactivated`, `accelerated`,
+	//   `written_off`, `closed_with_debt`, `closed`. The line is the subject of every `credit_` event.
+	// - `credit_bill`: `issued`, `due_soon`, `autopay_missed`, `overdue`, and its final state. `credit_plan`: its final state.
+	// - `credit_case`: the kind of a `CreditCase`, such as `dispute_upheld`. `credit_correction`: `done`.
+	// - `credit_purchase`, `credit_draw`, `credit_cancellation`, `credit_refund`, `credit_repayment`,
+	//   `credit_conversion`: `done`, `failed`. A repayment can also be `bounced`.
+	// - `customer`, with the account as the subject: `changed`, `password_changed`, `password_locked`.
+	// - `service`, to the merchant: each stage that it enters, `configured`, `sandbox_recorded`, `breaker_opened`,
+	//   `breaker_closed`, `order_flagged`.
+	// - `unclaimed`: `kept` to the account that could not be credited; `paid` to the account that finally is.
+	// - `suspense`, to the account that clears a bank payment booked for its tenant: `released`, `collected`.
+	// - `risk`, to the payer: `allowed`, or `allowed_by_default` if the risk engine did not respond in time. The
+	//   subject is the order, transfer, hold or autopay card. `challenged` and `held` occur once for each
+	//   idempotency key. Their subject is the order, or else `requests/` and the key that the risk engine received.
 	Type string `protobuf:"bytes,2,opt,name=type,proto3" json:"type,omitempty"`
 	// The resource that changed: `charges/chg_…`, `repayments/rep_…`, `accounts/acc_…/cards/card_…`,
 	// `envelopes/env_…`, `offers/off_…`, a transfer, a hold or the account.

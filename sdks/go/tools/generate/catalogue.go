@@ -47,12 +47,13 @@ func catalogue(additions map[string]bool) []byte {
 			log.Fatalf("errors.md has no table under %q; adapt catalogue.go to its layout", section[0])
 		}
 		for _, row := range rows {
-			name := "Code"
+			var name strings.Builder
+			name.WriteString("Code")
 			for word := range strings.SplitSeq(row[1], "_") {
-				name += word[:1] + strings.ToLower(word[1:])
+				name.WriteString(word[:1] + strings.ToLower(word[1:]))
 			}
-			fmt.Fprintf(&constants, "// %s\n%s = %q\n", row[2], name, row[1])
-			fmt.Fprintf(&entries, "%s: {%s, %s},\n", name, section[1], cmp.Or(delays[row[1]], "0"))
+			fmt.Fprintf(&constants, "// %s\n%s = %q\n", row[2], name.String(), row[1])
+			fmt.Fprintf(&entries, "%s: {%s, %s},\n", name.String(), section[1], cmp.Or(delays[row[1]], "0"))
 		}
 	}
 
