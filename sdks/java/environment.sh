@@ -5,10 +5,10 @@ PAYCORE="$(realpath -m "${PAYCORE:-$root/target/debug/paycore}")"
 export PAYCORE
 cd "$root/sdks/java"
 
-command -v mvn > /dev/null || { echo "mvn is missing; install Maven and a JDK of Java 17 or later" >&2; exit 1; }
+command -v mvn > /dev/null || { echo "mvn is missing; install Maven 3.10 and a JDK of Java 25 or later" >&2; exit 1; }
 
 # A build is too short for the optimizing compiler to pay off, and javac needs the heap for the generated code.
-export MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Xms1g -Djansi.noreset=true ${MAVEN_OPTS:-}"
+export MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Xms1g -Djansi.noreset=true --enable-native-access=ALL-UNNAMED ${MAVEN_OPTS:-}"
 maven() {
     mvn --batch-mode --no-transfer-progress "$@"
 }

@@ -1,5 +1,7 @@
 package paycore.sdk;
 
+import java.util.Collections;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
 
@@ -9,13 +11,13 @@ public abstract sealed class PaycoreException extends RuntimeException
   private static final long serialVersionUID = 1L;
 
   private final String code;
-  private final Map<String, String> metadata;
+  private final HashMap<String, String> metadata;
   private final String idempotencyKey;
 
   PaycoreException(Fault fault, String idempotencyKey) {
     super(fault.code() + ": " + fault.message(), fault.cause());
     this.code = fault.code();
-    this.metadata = Map.copyOf(fault.metadata());
+    this.metadata = new HashMap<>(fault.metadata());
     this.idempotencyKey = idempotencyKey;
   }
 
@@ -26,7 +28,7 @@ public abstract sealed class PaycoreException extends RuntimeException
 
   /** Machine-readable details. Amounts are in minor units. */
   public Map<String, String> metadata() {
-    return metadata;
+    return Collections.unmodifiableMap(metadata);
   }
 
   /** The key that the request carried, including one that the client made. */

@@ -1,5 +1,7 @@
 package paycore.sdk;
 
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import paycore.v1.PaymentsOuterClass.FieldViolation;
 
@@ -11,15 +13,15 @@ import paycore.v1.PaymentsOuterClass.FieldViolation;
 public final class RefusedException extends PaycoreException {
   private static final long serialVersionUID = 1L;
 
-  private final List<FieldViolation> violations;
+  private final ArrayList<FieldViolation> violations;
 
   RefusedException(Fault fault, String idempotencyKey) {
     super(fault, idempotencyKey);
-    violations = List.copyOf(fault.violations());
+    violations = new ArrayList<>(fault.violations());
   }
 
   /** The invalid fields, if any. */
   public List<FieldViolation> violations() {
-    return violations;
+    return Collections.unmodifiableList(violations);
   }
 }
