@@ -181,7 +181,7 @@ class TypeScript(Outside, unittest.TestCase):
         (HOME / "quickstart.mts").write_text(programs[0])
         (HOME / "page.mts").write_text("\n".join(programs))
         (HOME / "signed.mts").write_text(signing(programs, SIGN_TYPESCRIPT))
-        tsc = ROOT / "sdks/typescript/node_modules/.bin/tsc"
+        tsc = ROOT / "sdks/typescript/node_modules/@typescript/native/bin/tsc"
         files = ["quickstart.mts", "page.mts", "signed.mts"]
-        self.run_program([tsc, "--strict", "--skipLibCheck", "--module", "nodenext", *files])
+        self.run_program([tsc, "--ignoreConfig", "--strict", "--skipLibCheck", "--module", "nodenext", *files])
         return ["node", "quickstart.mjs"]
