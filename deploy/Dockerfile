@@ -1,7 +1,7 @@
 # syntax=docker/dockerfile:1
 # One image for nodes, gateways, the command line and jepsen. Build it from the root of the repository:
 #   docker build --file deploy/Dockerfile --tag paycore .
-FROM rust:1.95-slim-bookworm AS build
+FROM rust:1.100-slim-bookworm AS build
 # mimalloc is compiled from C.
 RUN apt-get update && apt-get install --yes --no-install-recommends gcc libc6-dev && rm -rf /var/lib/apt/lists/*
 WORKDIR /source

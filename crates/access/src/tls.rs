@@ -38,6 +38,13 @@ use crate::incoming::{Carrier, Port, Shown};
 /// Generous for two round trips and a signature.
 const HANDSHAKE_MAX: Duration = Duration::from_secs(5);
 
+/// The cryptography of all TLS.
+#[must_use]
+#[expect(deprecated, reason = "it has no post-quantum key exchange, but the build has ring alone")]
+pub fn provider() -> Arc<CryptoProvider> {
+    Arc::new(ring::default_provider())
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
     Node,
@@ -173,7 +180,7 @@ impl Identity {
     }
 
     fn rule(&self, client_auth: ClientAuth) -> Result<Rule, TlsError> {
-        let provider = Arc::new(ring::default_provider());
+        let provider = provider();
         let (chain, key, names) =
             match self.public.as_ref().filter(|_| client_auth != ClientAuth::Members) {
                 Some((chain, key)) => (chain, key, ("public_cert", "public_key")),

@@ -23,7 +23,6 @@
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::path::Path;
-use std::time::SystemTime;
 
 use access::keyring::{self, KeyEntry, Keyring, KeyringError, Rate, Scope};
 use access::{ApiKey, KeyMac, MacKey, Secrets};
@@ -161,7 +160,7 @@ fn entry(kept: &KeptKey) -> Result<KeyEntry, String> {
     let expires = expires.map_err(|_| {
         format!("key `{name}`: `expires` is no time; one reads 2027-01-01T00:00:00Z")
     })?;
-    let expires = expires.map(SystemTime::from);
+    let expires = expires.map(crate::system_time);
     Ok(KeyEntry { name: name.clone(), tenant: TenantId(*tenant), scopes, mac, expires })
 }
 

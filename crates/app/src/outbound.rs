@@ -8,15 +8,30 @@ use std::sync::Arc;
 
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use reqwest::redirect::Policy;
-use reqwest::{Certificate, Client, Identity, Response, Url};
+use reqwest::{Certificate, Client, ClientBuilder, Identity, Response, Url};
+use tokio_rustls::rustls::RootCertStore;
 
 use crate::exit::Failure;
 
+pub use access::tls::provider as tls_provider;
 pub use runtime::dns::connector;
 
 /// Idle connections kept per service. It matches the number of calls that a shard leader runs at
 /// once.
 const IDLE_MAX: usize = 64;
+
+/// Begins an HTTP client that trusts only these CAs. reqwest needs to be given ring, and its own default fails on a host without CAs.
+pub fn trusting(roots: impl IntoIterator<Item = Certificate>) -> ClientBuilder {
+    let _installed_before = Arc::unwrap_or_clone(tls_provider()).install_default();
+    Client::builder().tls_certs_only(roots)
+}
+
+/// The system's CAs, without any that cannot be used.
+pub fn system_roots() -> impl Iterator<Item = Certificate> {
+    let found = rustls_native_certs::load_native_certs().certs.into_iter();
+    let usable = found.filter(|it| RootCertStore::empty().add(it.clone()).is_ok());
+    usable.filter_map(|it| Certificate::from_der(&it).ok())
+}
 
 /// The PEM files for TLS to one service.
 #[derive(Clone, Copy, Debug, Default)]
@@ -50,19 +65,20 @@ impl TlsFiles<'_> {
                 invalid(format!("cannot read `{key}` file {}: {why}", path.display()))
             })
         };
-        let mut builder = Client::builder()
-            .redirect(Policy::none())
-            .no_proxy()
-            .dns_resolver(Arc::new(Resolver))
-            .pool_max_idle_per_host(IDLE_MAX)
-            .tls_built_in_root_certs(url.starts_with("https://") && self.ca.is_none());
+        let mut roots = Vec::new();
         if let Some(ca) = self.ca {
-            let roots = Certificate::from_pem_bundle(&read("ca", ca)?).unwrap_or_default();
+            roots = Certificate::from_pem_bundle(&read("ca", ca)?).unwrap_or_default();
             if roots.is_empty() {
                 return Err(invalid(format!("`ca` file {} has no PEM certificate", ca.display())));
             }
-            builder = roots.into_iter().fold(builder, reqwest::ClientBuilder::add_root_certificate);
+        } else if url.starts_with("https://") {
+            roots.extend(system_roots());
         }
+        let mut builder = trusting(roots)
+            .redirect(Policy::none())
+            .no_proxy()
+            .dns_resolver(Arc::new(Resolver))
+            .pool_max_idle_per_host(IDLE_MAX);
         if let Some((cert, key)) = self.cert.zip(self.key) {
             let pem = [read("cert", cert)?, read("key", key)?].join(&b'\n');
             builder = builder.identity(Identity::from_pem(&pem).map_err(|_| {

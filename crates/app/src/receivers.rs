@@ -9,7 +9,7 @@ use std::time::Duration;
 use access::{Callbacks, is_private};
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use reqwest::redirect::Policy;
-use reqwest::{Client, ClientBuilder, Url};
+use reqwest::{ClientBuilder, Url};
 
 use crate::config::WebhookTransport;
 
@@ -26,7 +26,7 @@ impl WebhookTransport {
     pub fn client(&self) -> ClientBuilder {
         // With a proxy the client resolves only the proxy's own name, which is usually private.
         let resolver = Resolver { allows_private: self.allows_private || self.proxy.is_some() };
-        let builder = Client::builder()
+        let builder = crate::outbound::trusting(crate::outbound::system_roots())
             .redirect(Policy::none())
             .https_only(!self.allows_private)
             .dns_resolver(Arc::new(resolver))

@@ -48,8 +48,7 @@ impl Session {
         receiver: Receiver,
         header: Option<Value>,
     ) -> Result<Self> {
-        let client =
-            reqwest::Client::builder().no_proxy().tls_built_in_root_certs(false).build()?;
+        let client = app::outbound::trusting([]).no_proxy().build()?;
         let (cluster, api, bank) = Cluster::start(keys, &client).await?;
         let mut session = Self {
             cluster,

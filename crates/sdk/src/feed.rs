@@ -39,14 +39,12 @@ impl Client {
     ///
     /// The stream ends only after an error: a refusal, or a cluster that could not be reached
     /// within the client's timeout.
-    #[must_use]
     pub fn feed(&self, request: WatchFeedRequest) -> BoxStream<'static, Result<FeedItem, Error>> {
         Follower::follow(self, request)
     }
 
     /// Like [`Self::feed`], with up to 1,000 events in a message, which costs far less for each. A new event can take 200 ms
     /// longer. The first batch is empty, and so is one in which only filtered events have passed.
-    #[must_use]
     pub fn feed_batches(
         &self,
         request: WatchFeedBatchesRequest,

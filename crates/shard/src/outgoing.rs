@@ -173,7 +173,7 @@ impl Books for WholeBooks<'_> {
 }
 
 /// The payments of one request in each channel. Most requests use one channel, or none.
-pub(crate) type Away = SmallVec<[(Channel, u32); 2]>;
+pub(crate) type Away = SmallVec<(Channel, u32), 2>;
 
 /// The payments that are admitted but not yet applied.
 #[derive(Debug, Default)]

@@ -10,7 +10,7 @@ use smallvec::SmallVec;
 use crate::frames::{FrameNo, Waiter};
 
 /// The callers of a request, each with whether its call is a replay. There is nearly always one.
-type Waiters = SmallVec<[(Waiter, bool); 1]>;
+type Waiters = SmallVec<(Waiter, bool), 1>;
 
 #[derive(Debug, Default)]
 pub(crate) struct Pending {

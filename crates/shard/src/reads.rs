@@ -298,7 +298,7 @@ async fn outcome(
         {
             // An outcome before the cut-off is forgotten, even if a volume still has it.
             let cut_off = replica.with_ledger(Ledger::cut_off);
-            outcome = Some(kept.outcome).filter(|_| kept.at >= cut_off);
+            outcome = (kept.at >= cut_off).then_some(kept.outcome);
         }
     }
     if let (None, Some(otherwise)) = (&outcome, &question.otherwise) {

@@ -99,7 +99,7 @@ mod tests {
             }
             let asked = (1..).find(|_| {
                 let node = search.next(&keepers, &all);
-                search.missed(Some(43).filter(|_| node == Some(42)));
+                search.missed((node == Some(42)).then_some(43));
                 node == Some(43)
             });
             assert!(asked <= Some(4), "{asked:?} batches, after {batches_before}");

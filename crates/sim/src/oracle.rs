@@ -254,7 +254,7 @@ impl Oracle {
             } else {
                 matches!(command, Command::MultiTransfer { .. })
             };
-            Some((command.clone(), (*outcome)?.ok()?)).filter(|_| is_transfer)
+            is_transfer.then_some((command.clone(), (*outcome)?.ok()?))
         });
         posted.take(most).collect()
     }

@@ -23,7 +23,7 @@ const CHINA: TimeZone = TimeZone::fixed(tz::offset(8));
 
 pub(crate) fn china_time(time: Time, pattern: &str) -> String {
     let time = i64::try_from(time.0).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
-    time.unwrap_or(Timestamp::MAX).to_zoned(CHINA).strftime(pattern).to_string()
+    time.unwrap_or(Timestamp::MAX).to_zoned_datetime(CHINA).strftime(pattern).to_string()
 }
 
 /// Reads an RFC 3339 time.

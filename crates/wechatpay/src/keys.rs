@@ -15,7 +15,7 @@ use rsa::pkcs1::EncodeRsaPublicKey as _;
 use rsa::pkcs8::{DecodePublicKey as _, EncodePrivateKey as _, EncodePublicKey as _};
 use rsa::pkcs8::{LineEnding, SecretDocument};
 use rsa::traits::PublicKeyParts as _;
-use rsa::{RsaPrivateKey, RsaPublicKey};
+use rsa::{PrivateKey, PublicKey};
 use serde_json::{Value, json};
 
 use crate::certificate::Certificate;
@@ -45,7 +45,7 @@ pub struct PemKeyPair {
 impl PemKeyPair {
     pub fn generate() -> Result<Self, Failure> {
         let generate = || -> Result<Self, Box<dyn std::error::Error>> {
-            let key = RsaPrivateKey::new(&mut rsa::rand_core::OsRng, RSA_BITS)?;
+            let key = PrivateKey::new(&mut rand::rng(), RSA_BITS)?;
             Ok(Self {
                 private: key.to_pkcs8_pem(LineEnding::LF)?.to_string(),
                 public: key.to_public_key().to_public_key_pem(LineEnding::LF)?,
@@ -95,9 +95,9 @@ pub(crate) struct MerchantKey(UnparsedPublicKey<Vec<u8>>);
 
 impl MerchantKey {
     pub(crate) fn parse(pem: &str) -> Result<Self, &'static str> {
-        let key = RsaPublicKey::from_public_key_pem(pem).ok();
+        let key = PublicKey::from_public_key_pem(pem).ok();
         let der = key
-            .filter(|key| key.n().bits() >= RSA_BITS)
+            .filter(|key| key.n().bit_width() as usize >= RSA_BITS)
             .and_then(|key| key.to_pkcs1_der().ok())
             .ok_or("an RSA key of 2,048 bits, after `-----BEGIN PUBLIC KEY-----`")?;
         Ok(Self(UnparsedPublicKey::new(&RSA_PKCS1_2048_8192_SHA256, der.into_vec())))

@@ -38,7 +38,7 @@ pub fn test_time(text: &str) -> Result<Time, String> {
         // The date parser also accepts a prefix of a longer text, which would silently drop a time
         // of day that has no zone.
         let date = text.parse::<Date>().ok().filter(|date| date.to_string() == text)?;
-        Some(date.to_zoned(TimeZone::UTC).ok()?.timestamp())
+        Some(date.to_zoned_datetime(TimeZone::UTC).ok()?.timestamp())
     };
     let time = text.parse::<Timestamp>().ok().or_else(midnight).ok_or_else(|| {
         format!("{text:?} is not a date or a time with a zone; write 2027-01-31 or 2027-01-31T09:00:00+08:00")

@@ -20,10 +20,7 @@ pub(super) struct Notifier(Option<Client>);
 impl Notifier {
     /// Accepts any certificate. A notification is signed, and holds only a reference and a status.
     pub(super) fn new() -> Self {
-        let client = Client::builder()
-            .no_proxy()
-            .tls_built_in_root_certs(false)
-            .danger_accept_invalid_certs(true);
+        let client = app::outbound::trusting([]).no_proxy().danger_accept_invalid_certs(true);
         Self(client.build().ok())
     }
 

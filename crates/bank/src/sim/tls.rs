@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use anyhow::{Context as _, ensure};
 use tokio_rustls::TlsAcceptor;
-use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::pem::PemObject as _;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::rustls::server::WebPkiClientVerifier;
@@ -30,7 +29,7 @@ impl TlsArgs {
         let (Some(cert), Some(key)) = (&self.tls_cert, &self.tls_key) else { return Ok(None) };
         let key = PrivateKeyDer::from_pem_file(key)
             .with_context(|| format!("cannot read a PEM private key from {}", key.display()))?;
-        let provider = Arc::new(ring::default_provider());
+        let provider = app::outbound::tls_provider();
         let clients = match &self.client_ca {
             Some(ca) => {
                 let mut roots = RootCertStore::empty();

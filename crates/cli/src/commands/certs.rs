@@ -176,7 +176,7 @@ fn begun(name: &str, names: Vec<String>, days: u16) -> Result<CertificateParams,
     let mut params = CertificateParams::new(names)?;
     params.distinguished_name = DistinguishedName::new();
     params.distinguished_name.push(DnType::CommonName, name);
-    let today = Timestamp::now().to_zoned(TimeZone::UTC).date();
+    let today = Timestamp::now().to_zoned_datetime(TimeZone::UTC).date();
     // Start a day early to allow for clock skew.
     let midnight = |date: Date| {
         let number = |field: i8| u8::try_from(field).expect("months and days are above 0");

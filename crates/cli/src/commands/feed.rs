@@ -5,8 +5,6 @@ mod event_types;
 mod nats;
 mod webhook;
 
-use std::time::SystemTime;
-
 use clap::Subcommand;
 use client::feed::{FeedItem, WatchFeedRequest};
 use futures::TryStreamExt;
@@ -61,7 +59,7 @@ impl Selection {
     fn request(&self, cursor: Option<String>) -> WatchFeedRequest {
         WatchFeedRequest {
             cursor: cursor.unwrap_or_default(),
-            since_time: self.since.map(|time| SystemTime::from(time).into()),
+            since_time: self.since.map(|time| app::system_time(time).into()),
             types: self.types.clone(),
         }
     }

@@ -1,7 +1,5 @@
 //! `paycore statement`: an account's postings, newest first, page by page.
 
-use std::time::SystemTime;
-
 use clap::{ValueEnum, value_parser};
 use client::RepaymentKind;
 use comfy_table::{CellAlignment, ContentArrangement, Table, presets};
@@ -169,8 +167,8 @@ async fn page(
         page_size: i32::try_from(args.limit).unwrap_or(i32::MAX),
         page_token: args.cursor.clone().unwrap_or_default(),
         stale_ok: args.stale_ok,
-        since_time: args.since.map(|at| SystemTime::from(at).into()),
-        until_time: args.until.map(|at| SystemTime::from(at).into()),
+        since_time: args.since.map(|at| app::system_time(at).into()),
+        until_time: args.until.map(|at| app::system_time(at).into()),
         kind: kind.into(),
         repayment_kind: repayment_kind.into(),
     };

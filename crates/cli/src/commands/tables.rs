@@ -3,8 +3,6 @@
 mod changes;
 mod publish;
 
-use std::time::SystemTime;
-
 use clap::Subcommand;
 use client::Client;
 use jiff::Timestamp;
@@ -78,7 +76,7 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     match &args.command {
         Command::Publish(args) => app::block_on(publish::run(args, &context)),
         Command::Withdraw { name, effective, key, .. } => {
-            let (name, at) = (name.clone(), SystemTime::from(*effective).into());
+            let (name, at) = (name.clone(), app::system_time(*effective).into());
             let ask = |client: Client, idempotency_key| async move {
                 let effective_time = Some(at);
                 let request = v1::WithdrawTableRequest { idempotency_key, name, effective_time };
@@ -87,7 +85,7 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
             context.change(key, ask)
         }
         Command::Show { name, at, .. } => app::block_on(async {
-            let at_time = at.map(|at| SystemTime::from(at).into());
+            let at_time = at.map(|at| app::system_time(at).into());
             let request = v1::GetTableRequest { name: name.clone(), at_time };
             let table = context.connect().await?.table(request).await;
             let table = table.map_err(|why| match publish::near_miss(name) {

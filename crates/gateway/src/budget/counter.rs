@@ -21,7 +21,7 @@ impl Counter {
     /// Takes `more` if it fits. An attempt that fails changes nothing, so it cannot make another worker's attempt fail.
     pub(super) fn take(&self, more: usize) -> bool {
         let add = |taken: usize| taken.checked_add(more).filter(|after| *after <= self.max);
-        self.taken.fetch_update(Ordering::Relaxed, Ordering::Relaxed, add).is_ok()
+        self.taken.try_update(Ordering::Relaxed, Ordering::Relaxed, add).is_ok()
     }
 
     pub(super) fn give(&self, less: usize) {

@@ -1,5 +1,7 @@
 //! `GET /v1/feed` and `GET /v1/feed/batches`: the tenant's events as server-sent events.
 
+use std::time::SystemTime;
+
 use actix_web::web::Bytes;
 use futures::TryStreamExt;
 use prost::Message;
@@ -107,7 +109,8 @@ fn read_query(query: &str) -> Result<v1::WatchFeedRequest, Refusal> {
                     let example = "2026-12-01T00:00:00Z";
                     Refusal::field("since", format!("{value:.64} is not a time; write {example}"))
                 })?;
-                request.since_time = Some(std::time::SystemTime::from(time).into());
+                request.since_time =
+                    Some(SystemTime::try_from(time).unwrap_or(SystemTime::UNIX_EPOCH).into());
             }
             _ => {
                 let why = format!("{name:.64} is not a parameter; use cursor, since or types");

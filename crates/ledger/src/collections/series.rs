@@ -21,7 +21,7 @@ struct Run<K, P> {
     /// The position of its last row, so that an insertion need not load that row.
     last: P,
     /// Most keys have few rows, and need no allocation.
-    numbers: SmallVec<[u32; 4]>,
+    numbers: SmallVec<u32, 4>,
 }
 
 /// A map from a key and a position to a value.
@@ -62,8 +62,7 @@ impl<K: Ranked + Hash, P: Copy + Ord, V> Series<K, P, V> {
         let is_it = |run| self.runs.get(run as usize).is_some_and(|run| run.key == key);
         let found = self.index.find_or_insert(Place::of(&key), is_it, narrow(self.runs.len()));
         let Some(number) = found else {
-            let numbers =
-                SmallVec::from_buf_and_len([narrow(self.rows.push((position, value))); 4], 1);
+            let numbers = SmallVec::inline([narrow(self.rows.push((position, value)))]);
             self.runs.push(Run { key, last: position, numbers });
             return;
         };

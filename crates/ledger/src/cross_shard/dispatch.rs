@@ -24,7 +24,7 @@ pub(crate) struct Dispatch {
     pub(crate) kind: JournalKind,
     /// How many legs the request has, those on this shard included.
     pub(crate) legs: usize,
-    pub(crate) away: SmallVec<[RemoteLeg; 1]>,
+    pub(crate) away: SmallVec<RemoteLeg, 1>,
     /// The transfer that they reverse, by its id on the payees' shard.
     pub(crate) reverses: Option<TransferId>,
     pub(crate) spent_by: Option<Box<SpentBy>>,

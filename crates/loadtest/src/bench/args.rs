@@ -45,8 +45,7 @@ pub struct Args {
     pub(super) keep_data: bool,
     /// Number of shards. With --cluster it is discovered
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=64))]
-    #[arg(default_value_if("cluster", ArgPredicate::IsPresent, "1"))]
-    #[arg(default_value_if("preset", ArgPredicate::IsPresent, "16"))]
+    #[arg(default_value_ifs = [("cluster", ArgPredicate::IsPresent, "1"), ("preset", ArgPredicate::IsPresent, "16")])]
     pub(super) shards: u16,
     /// Number of Raft groups that carry the shards at the start [default: one for each shard]
     #[arg(long, value_name = "N", conflicts_with = "cluster", value_parser = clap::value_parser!(u16).range(1..=64))]

@@ -9,7 +9,6 @@ use anyhow::{Context, ensure};
 use http::header::{AUTHORIZATION, HeaderName, HeaderValue};
 use http::{HeaderMap, Uri};
 use tokio_rustls::TlsConnector;
-use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use tokio_rustls::rustls::{ClientConfig, RootCertStore};
@@ -128,7 +127,7 @@ fn connector(settings: &Client) -> anyhow::Result<TlsConnector> {
     } else {
         roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
     }
-    let config = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
+    let config = ClientConfig::builder_with_provider(app::outbound::tls_provider())
         .with_safe_default_protocol_versions()?
         .with_root_certificates(roots);
     let mut config = match settings.cert.as_ref().zip(settings.key.as_ref()) {

@@ -17,7 +17,6 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::oneshot;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls::ServerConfig;
-use tokio_rustls::rustls::crypto::ring;
 
 use super::gate::{certificates, private_key};
 use super::http::{HEADERS_MAX, content_length};
@@ -66,7 +65,7 @@ impl RiskEngine {
         cert: &Path,
         key: &Path,
     ) -> anyhow::Result<Self> {
-        let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
+        let config = ServerConfig::builder_with_provider(app::outbound::tls_provider())
             .with_safe_default_protocol_versions()?
             .with_no_client_auth()
             .with_single_cert(certificates(cert)?, private_key(key)?)?;

@@ -17,6 +17,7 @@ use object_store::{ClientConfigKey as Setting, ClientOptions};
 use reqwest::{Body, Certificate, Client, NoProxy, Proxy};
 use tokio::sync::Notify;
 use tokio::time::timeout;
+use tokio_rustls::rustls::{RootCertStore, crypto};
 
 /// Each piece of a request that the connection takes counts as progress.
 const PIECE_BYTES: usize = 16 << 10;
@@ -43,7 +44,16 @@ impl HttpConnector for Connector {
 fn client(options: &ClientOptions) -> reqwest::Result<Client> {
     let value = |setting| options.get_config_value(&setting);
     let is_on = |setting| value(setting).is_some_and(|text| super::settings::is_true(&text));
+    // reqwest needs to be given ring, and its own default fails on a host without CAs.
+    #[expect(
+        deprecated,
+        reason = "it has no post-quantum key exchange, but the build has ring alone"
+    )]
+    let _installed_before = crypto::ring::default_provider().install_default();
+    let found = rustls_native_certs::load_native_certs().certs.into_iter();
+    let usable = found.filter(|it| RootCertStore::empty().add(it.clone()).is_ok());
     let mut client = Client::builder()
+        .tls_certs_only(usable.filter_map(|it| Certificate::from_der(&it).ok()))
         .user_agent(value(Setting::UserAgent).unwrap_or_else(|| "paycore".to_owned()))
         .http1_only()
         .https_only(!is_on(Setting::AllowHttp))
@@ -52,7 +62,7 @@ fn client(options: &ClientOptions) -> reqwest::Result<Client> {
         let excluded = value(Setting::ProxyExcludes).and_then(|list| NoProxy::from_string(&list));
         client = client.proxy(Proxy::all(url)?.no_proxy(excluded));
         if let Some(pem) = value(Setting::ProxyCaCertificate) {
-            client = client.add_root_certificate(Certificate::from_pem(pem.as_bytes())?);
+            client = client.tls_certs_only([Certificate::from_pem(pem.as_bytes())?]);
         }
     }
     client.build()

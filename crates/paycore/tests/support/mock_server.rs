@@ -6,7 +6,6 @@ use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 
-use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::pem::PemObject as _;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::rustls::{ServerConfig, ServerConnection, StreamOwned};
@@ -77,7 +76,7 @@ impl MockServer {
 fn tls(certs: &Path) -> Arc<ServerConfig> {
     let cert = CertificateDer::from_pem_file(certs.join("node-1.pem")).unwrap();
     let key = PrivateKeyDer::from_pem_file(certs.join("node-1.key")).unwrap();
-    let config = ServerConfig::builder_with_provider(ring::default_provider().into());
+    let config = ServerConfig::builder_with_provider(access::tls::provider());
     let config = config.with_safe_default_protocol_versions().unwrap().with_no_client_auth();
     Arc::new(config.with_single_cert(vec![cert], key).unwrap())
 }

@@ -8,8 +8,7 @@ use wire::proto::v1::payments_client::PaymentsClient;
 use crate::support::Cluster;
 
 fn status(cluster: &Cluster, header: &str, value: &str) -> u16 {
-    let client =
-        reqwest::Client::builder().no_proxy().tls_built_in_root_certs(false).build().unwrap();
+    let client = app::outbound::trusting([]).no_proxy().build().unwrap();
     let request = client.get(format!("http://{}/v1/clock", cluster.http)).header(header, value);
     cluster.runtime.block_on(async { request.send().await }).unwrap().status().as_u16()
 }

@@ -54,7 +54,7 @@ async fn play_all(
     is_serial: bool,
     screen: &Screen,
 ) -> Result<Report> {
-    let client = reqwest::Client::builder().no_proxy().tls_built_in_root_certs(false).build()?;
+    let client = app::outbound::trusting([]).no_proxy().build()?;
     let (cluster, tenant_key) = Cluster::start_for_exam().await?;
     let cluster = Rc::new(cluster);
     let apis = cluster.gateways.iter().map(|gateway| cluster.api(&client, *gateway)).collect();

@@ -59,7 +59,7 @@ async fn start(timeout_s: u64) -> (Arc<dyn RiskEngine>, Seen) {
             tokio::spawn(http1::Builder::new().serve_connection(TokioIo::new(stream), service));
         }
     });
-    let client = Client::builder().no_proxy().build().unwrap();
+    let client = app::outbound::trusting([]).no_proxy().build().unwrap();
     (Arc::new(Engine::new(client, url, Duration::from_secs(timeout_s), Verdict::Hold)), seen)
 }
 

@@ -26,7 +26,7 @@ pub(super) struct Original {
 
 #[derive(Debug, Default)]
 pub(super) struct Originals {
-    few: SmallVec<[(OwnKey, Original); FEW]>,
+    few: SmallVec<(OwnKey, Original), FEW>,
     /// Dropped when the burst ends, so that pooled actors stay small.
     rest: Option<Box<Rest>>,
 }

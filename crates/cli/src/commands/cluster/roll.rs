@@ -57,7 +57,7 @@ impl Roll {
                 Due::Below(level) => !ledger::feature::knows(status.level_max, level),
                 Due::Since(since) => {
                     let up = Duration::from_millis(status.up_ms);
-                    asked_at.checked_sub(up).is_none_or(|began| began < SystemTime::from(since))
+                    asked_at.checked_sub(up).is_none_or(|began| began < app::system_time(since))
                 }
             }
     }

@@ -1,7 +1,5 @@
 //! `paycore feed divide`: the cursors of the feed's parts.
 
-use std::time::SystemTime;
-
 use app::exit::Failure;
 use client::feed::DivideFeedRequest;
 use jiff::Timestamp;
@@ -32,7 +30,7 @@ pub(super) async fn run(args: &Args, context: &CliContext<'_>) -> Result<(), Fai
     let request = DivideFeedRequest {
         parts: args.parts,
         cursors: args.cursors.clone(),
-        since_time: args.since.map(|time| SystemTime::from(time).into()),
+        since_time: args.since.map(|time| app::system_time(time).into()),
     };
     let cursors = context.connect().await?.divide_feed(request).await?;
     context.screen().show(&View { text: cursors.join("\n"), json: json!({ "cursors": cursors }) })

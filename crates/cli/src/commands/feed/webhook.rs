@@ -1,7 +1,5 @@
 //! `paycore feed webhook`: manages the endpoint that receives a whole tenant's events.
 
-use std::time::SystemTime;
-
 use clap::Subcommand;
 use client::feed::{
     EndpointHeader, ReplayTenantEventsRequest, SetTenantEndpointRequest, TenantEndpoint,
@@ -104,7 +102,7 @@ pub(super) fn run(args: &Args, context: &CliContext<'_>) -> Result<(), Failure> 
             client.rotate_tenant_endpoint_secret(&key).await
         }),
         Command::Replay(Replay { since, change }) => {
-            let since_time = Some(SystemTime::from(*since).into());
+            let since_time = Some(app::system_time(*since).into());
             context.change(&change.key, |client, idempotency_key| async move {
                 let request = ReplayTenantEventsRequest { idempotency_key, since_time };
                 client.replay_tenant_events(request).await

@@ -1,7 +1,5 @@
 //! The flags and the output that all lists across shards share.
 
-use std::time::SystemTime;
-
 use app::exit::Failure;
 use app::output::{Format, Paint, Screen, Show, one_line};
 use client::{ListPage, ListQuery};
@@ -36,8 +34,8 @@ impl ListFlags {
         ListQuery::from(v1::ListQuery {
             page_size: self.limit,
             page_token: self.cursor.clone().unwrap_or_default(),
-            since_time: self.since.map(|time| SystemTime::from(time).into()),
-            until_time: self.until.map(|time| SystemTime::from(time).into()),
+            since_time: self.since.map(|time| app::system_time(time).into()),
+            until_time: self.until.map(|time| app::system_time(time).into()),
             oldest_first: self.oldest_first,
         })
     }

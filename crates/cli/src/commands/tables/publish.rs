@@ -1,7 +1,6 @@
 //! `paycore tables publish`: builds the new table, and compares it with what would apply without it.
 
 use std::path::{Path, PathBuf};
-use std::time::SystemTime;
 
 use client::Client;
 use jiff::Timestamp;
@@ -100,7 +99,7 @@ pub(super) fn near_miss(name: &str) -> Option<&'static str> {
 
 impl Args {
     fn time(&self) -> prost_types::Timestamp {
-        SystemTime::from(self.effective).into()
+        app::system_time(self.effective).into()
     }
 
     /// The values that would apply at the effective time without this table. Null for a new table.

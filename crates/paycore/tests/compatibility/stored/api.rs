@@ -81,7 +81,7 @@ pub(crate) struct Api {
 
 impl Api {
     pub(crate) fn new(address: &str, operator_key: &str) -> Self {
-        let client = reqwest::Client::builder().no_proxy().tls_built_in_root_certs(false);
+        let client = app::outbound::trusting([]).no_proxy();
         Self {
             address: address.to_owned(),
             operator_key: operator_key.to_owned(),

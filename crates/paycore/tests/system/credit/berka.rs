@@ -100,7 +100,7 @@ impl Loan {
 }
 
 async fn advance(client: &Client, date: Date) {
-    let ms = date.to_zoned(TimeZone::UTC).unwrap().timestamp().as_millisecond();
+    let ms = date.to_zoned_datetime(TimeZone::UTC).unwrap().timestamp().as_millisecond();
     client.clone().with_timeout(PATIENCE).advance_clock_to(Time(ms.unsigned_abs())).await.unwrap();
 }
 

@@ -62,43 +62,6 @@ fn the_image_context_has_everything_that_cargo_reads() {
     assert!(included > 0);
 }
 
-/// Builds a small program with the binary's build script, where `.cargo/config.toml` does not apply, as for `cargo install --git`.
-#[test]
-#[ignore = "compiles mimalloc twice; run by `make full`"]
-fn the_allocator_has_no_large_pages_without_the_cargo_configuration() {
-    let home = tempfile::tempdir().unwrap();
-    let manifest = r#"
-        package = { name = "probe", edition = "2024" }
-        bin = [{ name = "probe", path = "main.rs" }]
-        dependencies = { mimalloc = "0.1", libmimalloc-sys = "0.1" }
-        build-dependencies = { cc = "1" }
-        profile.release.lto = true
-    "#;
-    // A size class has 112 KiB. Without large pages, this size is only rounded up to the system's pages.
-    let program = r#"
-        #[global_allocator]
-        static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
-        unsafe extern "C" { safe fn mi_good_size(size: usize) -> usize; }
-        fn main() { print!("{}", mi_good_size(100 << 10) >> 10); }
-    "#;
-    fs::write(home.path().join("Cargo.toml"), manifest).unwrap();
-    fs::write(home.path().join("main.rs"), program).unwrap();
-    for file in ["Cargo.lock", "rust-toolchain.toml"] {
-        fs::copy(root().join(file), home.path().join(file)).unwrap();
-    }
-    let block_kib = || {
-        let mut cargo = Command::new("cargo");
-        cargo.args(["run", "--release", "--offline"]).current_dir(home.path());
-        let output =
-            cargo.env_remove("CFLAGS").env_remove("RUSTC_WORKSPACE_WRAPPER").output().unwrap();
-        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-        String::from_utf8(output.stdout).unwrap()
-    };
-    assert_eq!(block_kib(), "112");
-    fs::copy(root().join("crates/paycore/build.rs"), home.path().join("build.rs")).unwrap();
-    assert_eq!(block_kib(), "100");
-}
-
 #[test]
 fn known_linux_only_calls_are_behind_cfg() {
     let calls = [

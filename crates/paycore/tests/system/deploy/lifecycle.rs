@@ -209,8 +209,8 @@ impl Deployment {
     /// Transfers 1.00, and returns the transfer's name.
     fn pay_over_http(&self, [payer, payee]: &[String; 2], key: &str) -> String {
         let ca = reqwest::Certificate::from_pem(&fs::read(self.site.file("certs/ca.pem")).unwrap());
-        let client = reqwest::Client::builder().no_proxy().timeout(PATIENCE);
-        let client = client.add_root_certificate(ca.unwrap()).build().unwrap();
+        let client = app::outbound::trusting([ca.unwrap()]).no_proxy().timeout(PATIENCE);
+        let client = client.build().unwrap();
         let amount = serde_json::json!({"amount": 100, "currency": "CNY"});
         let body =
             serde_json::json!({"debit_account": payer, "credit_account": payee, "amount": amount});

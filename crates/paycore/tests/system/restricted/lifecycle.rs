@@ -172,7 +172,7 @@ fn a_wallet_has_one_budget_of_lookups(mut script: Script, second: &Cluster) {
 }
 
 fn only_allowed_origins_may_call(cluster: &Cluster, second: &Cluster) {
-    let client = reqwest::Client::builder().no_proxy().build().unwrap();
+    let client = app::outbound::trusting([]).no_proxy().build().unwrap();
     let other = "https://app.example.com.example.net";
     for (gateway, origin, is_allowed) in
         [(cluster, ORIGIN, true), (cluster, other, false), (second, ORIGIN, false)]

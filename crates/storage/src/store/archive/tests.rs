@@ -51,7 +51,7 @@ fn sought(key: &[u8]) -> Sought {
 
 /// Each step has an outcome, which stays, and a posting.
 fn records(steps: impl Iterator<Item = u8>) -> Records {
-    steps.flat_map(|step| [b'o', b'p'].map(|kind| (vec![kind, step], vec![step; 30]))).collect()
+    steps.flat_map(|step| b"op".map(|kind| (vec![kind, step], vec![step; 30]))).collect()
 }
 
 fn open(disk: &SimFiles, store: &Arc<Store>) -> Checkpoints {

@@ -192,8 +192,11 @@ fn blocks_for(items: u64) -> u64 {
 }
 
 fn fold(bits: &[u8]) -> Vec<u8> {
-    let pairs =
-        bits.chunks_exact(2 * BLOCK_LEN).filter_map(|pair| pair.split_at_checked(BLOCK_LEN));
+    let pairs = bits
+        .as_chunks::<{ 2 * BLOCK_LEN }>()
+        .0
+        .iter()
+        .filter_map(|pair| pair.split_at_checked(BLOCK_LEN));
     pairs.flat_map(|(left, right)| left.iter().zip(right).map(|(a, b)| a | b)).collect()
 }
 

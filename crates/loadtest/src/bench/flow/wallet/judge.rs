@@ -281,7 +281,7 @@ fn write_history(
             let line = JournalLine { id, from: name(from), to: name(to), amount };
             journal.extend(has_moved.then(|| line.clone()));
             let told = if has_moved { Ok(()) } else { Err(why.to_lowercase()) };
-            Part { line, told: Some(told).filter(|_| !is_unknown) }
+            Part { line, told: (!is_unknown).then_some(told) }
         };
         parts.insert(case.n, case.moves().enumerate().map(part).collect());
     }

@@ -40,7 +40,7 @@ pub(super) fn fill(round: &mut RoundWriter<'_>) {
     round.label("autopay card", &card);
     round.post(&format!("{card}:label"), json!({ "label": "travel" }));
     let china = TimeZone::fixed(Offset::constant(8));
-    let day = (round.now + SignedDuration::from_hours(10 * 24)).to_zoned(china).day();
+    let day = (round.now + SignedDuration::from_hours(10 * 24)).to_zoned_datetime(china).day();
     let plan = json!({ "day": day, "hour": 9, "part": "fixed", "units_minor": AUTOPAY });
     round.post(&format!("{card}:autopay"), plan);
     round.post(&format!("{card}:remind"), json!({ "remind_days": 3 }));

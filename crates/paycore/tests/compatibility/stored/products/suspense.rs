@@ -33,7 +33,7 @@ pub(super) fn fill(round: &mut RoundWriter<'_>) {
         .post(&format!("{repayment}:correct"), json!({ "bank": PAYING_BANK, "listed_minor": 600 }));
 
     let earlier = round.now - SignedDuration::from_hours(24 * (i64::from(number) + 1));
-    let date = earlier.to_zoned(TimeZone::UTC).date().to_string();
+    let date = earlier.to_zoned_datetime(TimeZone::UTC).date().to_string();
     for is_funding in [true, false] {
         let body = json!({ "bank": PAYING_BANK, "date": date, "amount": cny(100), "is_funding": is_funding });
         round.post("bank-settlements", body);
