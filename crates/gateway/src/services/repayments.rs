@@ -1,6 +1,6 @@
 //! The `Repayments` service: card repayments, top-ups, withdrawals and bank reconciliation.
 
-use ledger::Rejection;
+use ledger::{Feature, Rejection};
 use products::repayment::Bank;
 use runtime::Instant;
 use tonic::{Code, Request, Response, Status};
@@ -131,20 +131,41 @@ impl Api {
     ) -> Result<v1::Posted, Status> {
         grant.check_operates().map_err(refused)?;
         let new = NewClearing::read(asked, grant.context(), &self.banks).map_err(refused)?;
-        let [make, clear] = self.clearing(new, caller.deadline).await?;
+        let (stop, [make, clear]) = self.clearing(new, caller.deadline).await?;
+        // This comes first, because the account may lack the money while a card can still pay its plan.
+        if let Some(stop) = stop {
+            self.stop_schedules(grant.attribute(stop), caller.deadline).await?;
+        }
         let made = self.writer.send(grant.attribute(make), caller.deadline).await;
         made.or_ignore(Rejection::OrderExists)?;
         Ok(self.writer.send(grant.attribute(clear), caller).await?)
     }
 
+    async fn stop_schedules(&self, stop: Intent, deadline: Instant) -> Result<(), Status> {
+        let rules = Feature::RestoredSchedules;
+        if !rules.is_on_at(self.reads.level(rules, &[], deadline).await?) {
+            return Ok(());
+        }
+        let stopped = self.writer.send(stop, deadline).await;
+        match stopped.rejection() {
+            // Such an account has no schedules.
+            Some(Rejection::OrderNotFound | Rejection::AccountErased) => Ok(()),
+            _ => Ok(stopped.map(drop)?),
+        }
+    }
+
     /// Finds the order that booked a payment to suspense. That order has ended, so the read cannot
     /// go stale.
-    async fn clearing(&self, new: NewClearing, deadline: Instant) -> Result<[Intent; 2], Status> {
+    async fn clearing(
+        &self,
+        new: NewClearing,
+        deadline: Instant,
+    ) -> Result<(Option<Intent>, [Intent; 2]), Status> {
         for &(tenant, id) in &new.bookings {
             match self.reads.order(tenant.into(), id, ReadOptions::fresh(deadline)).await {
-                Ok((booked, now, _)) => {
+                Ok((booked, now, position)) => {
                     if let Some(intents) = new.after(&booked, now) {
-                        return Ok(intents);
+                        return Ok((new.stop(position.index, now), intents));
                     }
                 }
                 Err(status) if status.code() == Code::NotFound => {}

@@ -412,10 +412,11 @@ impl<'a> Present<'a> {
         self.transfer
     }
 
-    /// Whether this cluster was restored from a backup after `time`.
+    /// When this cluster was restored from a backup. It is long ago if it never was, or if its level has no rules for that.
     #[must_use]
-    pub fn is_restored_since(self, time: Time) -> bool {
-        time < Time::of_restore(self.transfer.index, self.now)
+    pub fn restored(self) -> Time {
+        let has_rules = self.has(Feature::RestoredSchedules);
+        if has_rules { Time::of_restore(self.transfer.index, self.now) } else { Time(0) }
     }
 
     /// The value of a parent's newest child, if [`Product::reads`] named the parent for the caller's input.

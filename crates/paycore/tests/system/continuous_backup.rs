@@ -12,6 +12,7 @@ mod cluster_changes;
 mod day_offset;
 mod disks;
 mod drill;
+mod lost_payout;
 mod refusals;
 mod s3;
 mod seeded;

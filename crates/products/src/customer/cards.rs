@@ -40,6 +40,8 @@ pub enum CardAction {
     ShareReminder(CardId, Vec<AccountId>),
     /// Records what the bank reported with the card's token.
     SetFunding(CardId, CardFunding),
+    /// Stops the repayments that a payout may stand for, which a restore has lost. Only a gateway sends it, before it clears the payout.
+    LostPayout,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -92,6 +94,7 @@ pub(super) fn ask(
             body.set_card_funding(card, funding, now);
             return Ok(body.step());
         }
+        CardAction::LostPayout => return Ok(body.stop_for_lost_payout(present)),
         CardAction::SetPlan(plan) => {
             body.set_plan(&plan, order, present)?;
             plan.card

@@ -5,9 +5,10 @@
 //! card is unbound and bound again.
 
 use bincode::{Decode, Encode};
-use ledger::{Feature, Present, Report, Time};
+use ledger::{Present, Report, Time};
 
 use super::autopay::{Autopay, End, TRIES_MAX, TRY_AGAIN_MS};
+use super::restore::may_have_run;
 use super::{Body, CARDS_MAX, CardId};
 use crate::calendar::BusinessDate;
 use crate::event::EventKind;
@@ -37,12 +38,6 @@ pub(super) struct Attempt {
     began: Time,
     tries: u8,
     is_by_card: bool,
-}
-
-/// Whether the cluster that a restore replaced may have made the repayment that was due at this time. The bank
-/// would not recognise it under a new reference, so no card is used for it unasked.
-pub(crate) fn may_have_run(due: Time, present: Present<'_>) -> bool {
-    present.has(Feature::RestoredSchedules) && present.is_restored_since(due)
 }
 
 impl Attempt {

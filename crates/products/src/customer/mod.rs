@@ -21,6 +21,7 @@ mod owner;
 mod password;
 mod payment;
 mod reminder;
+mod restore;
 mod services;
 mod stored;
 pub mod wallet;
@@ -41,7 +42,6 @@ pub use cards::{
 };
 pub use counters::{Count, Counters};
 pub use cycle::DECLINES_MAX;
-pub(crate) use cycle::may_have_run;
 pub(crate) use findings::Findings;
 pub use handles::LOOKUPS_A_DAY_MAX;
 pub use identity::{CLASS_MAX, Identity};
@@ -53,6 +53,8 @@ pub use owner::{OWNER_ACCOUNTS_MAX, Owner};
 pub use password::{LOCKED_MS, Password, Proof, SHOWN_MS, TRIES_MAX as PASSWORD_TRIES_MAX};
 pub use payment::{Payment, Way};
 pub use reminder::REMIND_DAYS_MAX;
+pub use restore::may_be_lost;
+pub(crate) use restore::may_have_run;
 pub use services::{PREFERRED_SOURCES_MAX, ServiceAction};
 
 use crate::calendar::BusinessDate;

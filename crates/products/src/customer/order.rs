@@ -15,6 +15,7 @@ use super::identity::Identity;
 use super::owner::owner_of;
 use super::password::{self, Proof};
 use super::payment::{self, Payment, Way};
+use super::restore::held_until;
 use super::services::{self, ServiceAction};
 use super::wallet::{Payee, RequestDigest, Scope, WalletAction};
 use super::{Body, CARDS_MAX, Card, CardId, DAY_MAX, LABEL_BYTES_MAX, Owner, money};
@@ -538,15 +539,19 @@ fn ended(mut body: Body, note: &[u8], has_moved: bool, now: Time) -> Step {
 
 /// Runs a due autopay, planned repayment or reminder: requests the bill, or repays.
 fn on_deadline(mut body: Body, order: &Order, present: Present<'_>) -> Step {
+    if let Some(&mut autopay) = body.due(present.now) {
+        return run_autopay(body, autopay, order, present);
+    }
+    if let Some(step) = body.run_plan(order, present) {
+        return later(step, present.now);
+    }
+    let is_asking = body.ask_for_reminders(present.now);
+    body.step().with(is_asking.then_some(Effect::ExternalCall))
+}
+
+fn run_autopay(mut body: Body, before: Autopay, order: &Order, present: Present<'_>) -> Step {
     let (now, account) = (present.now, body.account);
-    let Some(autopay) = body.due(now) else {
-        if let Some(step) = body.run_plan(order, present) {
-            return later(step, now);
-        }
-        let is_asking = body.ask_for_reminders(now);
-        return body.step().with(is_asking.then_some(Effect::ExternalCall));
-    };
-    let (card, before) = (autopay.card, *autopay);
+    let card = before.card;
     let attempt = body.attempt(&before);
     let (waiting, planned) =
         (body.wait_for_plan(before, present), body.planned_part(&before, present));
@@ -579,10 +584,12 @@ fn on_deadline(mut body: Body, order: &Order, present: Present<'_>) -> Step {
             body.reminder_step(owed.and_then(|owed| owed.to(account)))
         }
         Some(_) if attempt.may_have_run(present) => {
-            *autopay = before.ended(End::Missed, now);
-            // Setting autopay again must not repay this month either.
-            body.repaid(card);
+            body.skip_cycle(&before, now);
             body.step().report(EventKind::AutopayMissed { card }.to(account))
+        }
+        Some(_) if let Some(until) = held_until(present).filter(|_| before.is_fixed()) => {
+            *autopay = before.postponed(until);
+            body.step()
         }
         Some(minor) => {
             *autopay = before.ended(End::Repaid, now);

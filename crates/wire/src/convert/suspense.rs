@@ -1,11 +1,12 @@
 //! Suspense: converts an operator's requests to clear or correct a bank payment to ledger commands.
 
 use ledger::{AccountId, Command, Key, Order, OrderId, Rejection, TenantId, Time};
+use products::customer::{self, CardAction};
 use products::repayment::{Action, Bank, Body, clearing, correction};
 
 use super::answers::Made;
 use super::context::TenantContext;
-use super::derive::{clearing_id, correction_ids, late_id, unasked_id};
+use super::derive::{clearing_id, correction_ids, customer_of, late_id, unasked_id};
 use super::fields::Fields;
 use super::names::{RepaymentId, key};
 use super::refusal::Refusal;
@@ -50,6 +51,17 @@ impl NewClearing {
         // belongs to.
         let bookings = [tenant, TenantId(0)].into_iter().flat_map(orders).collect();
         Ok(Self { bookings, key, tenant, bank, account, is_collected: asked.is_collected })
+    }
+
+    /// The request that keeps the account's plans and autopay from repeating the payment, if that went to a card and a restore may have lost it.
+    #[must_use]
+    pub fn stop(&self, index: u64, now: Time) -> Option<Intent> {
+        let is_lost = self.is_collected && customer::may_be_lost(Time::of_restore(index, now), now);
+        is_lost.then(|| {
+            let order = customer_of(self.tenant, self.account);
+            let action = customer::Action::Card(CardAction::LostPayout).encode();
+            intent(self.key, self.tenant, Command::Act { order, action })
+        })
     }
 
     /// The requests that create the clearing order and move the money. `None` unless `booked` put

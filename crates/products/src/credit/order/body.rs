@@ -52,6 +52,8 @@ pub struct Body {
     pub(super) accepted_cost: Option<u64>,
     /// When the line was last reviewed after a restore.
     pub(super) reviewed_at: Time,
+    /// Whether it has been in debt ever since that review.
+    pub(super) has_restored_debt: bool,
 }
 
 /// Whether a bill was paid on time.
@@ -85,6 +87,7 @@ impl Body {
             counted: 0,
             accepted_cost: None,
             reviewed_at: Time(0),
+            has_restored_debt: false,
         }
     }
 

@@ -112,6 +112,7 @@ impl<'a> Draft<'a> {
         self.body.count_earned(&outcome);
         let Outcome { line, entries, events, records } = outcome;
         self.body.line = line;
+        self.end_restored_debt();
         for entry in entries {
             self.journal.enter(entry, route);
         }

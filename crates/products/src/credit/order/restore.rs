@@ -3,10 +3,17 @@
 //! The lost cluster may have debited autopay's card for the line's debt, and the bank would not recognise a new reference.
 //! So the line is reviewed once: before its first request or message, or else when the day of the restore ends. If the
 //! wallet has not paid all its debt by then, autopay loses its card. The borrower can set the card again, but it never pays
-//! a bill that was due at the restore.
+//! a bill that was due at the restore. Until the line is out of debt, the wallet pays first, because a lost debit is cleared to it.
 
+use super::Body;
 use super::draft::Draft;
 use crate::credit::line::Line;
+
+impl Body {
+    fn has_debt(&self) -> bool {
+        !(self.line.owed().is_empty() && self.pending.is_empty())
+    }
+}
 
 impl Draft<'_> {
     /// The oldest open bill that was due at the restore, if autopay has a card.
@@ -20,11 +27,16 @@ impl Draft<'_> {
         let body = &mut self.body;
         if body.line.today().start().max(body.opened_at).max(body.reviewed_at) < self.restored {
             body.reviewed_at = self.now;
-            let has_debt = !(body.line.owed().is_empty() && body.pending.is_empty());
-            if has_debt && body.autopay_card.is_some() {
+            body.has_restored_debt = body.has_debt();
+            if body.has_restored_debt && body.autopay_card.is_some() {
                 self.drop_card();
             }
         }
+    }
+
+    pub(super) fn end_restored_debt(&mut self) {
+        let body = &mut self.body;
+        body.has_restored_debt = body.has_restored_debt && body.has_debt();
     }
 
     /// Runs before the line becomes `next`, in which nothing may mark a debt from before the restore.

@@ -27,6 +27,7 @@ impl Encode for Body {
             encode_numbered(5, &self.accepted_cost, encoder)?;
             encode_numbered(6, &self.line.later, encoder)?;
             encode_numbered(7, &self.reviewed_at, encoder)?;
+            encode_numbered(8, &self.has_restored_debt, encoder)?;
         }
         Ok(())
     }
@@ -55,6 +56,7 @@ impl<C> Decode<C> for Body {
             counted: 0,
             accepted_cost: None,
             reviewed_at: Time(0),
+            has_restored_debt: false,
         };
         if has_more(decoder) {
             body.line.decode_upgrade(decoder)?;
@@ -65,6 +67,7 @@ impl<C> Decode<C> for Body {
             body.accepted_cost = decode_numbered(5, decoder)?;
             body.line.later = decode_numbered(6, decoder)?;
             body.reviewed_at = decode_numbered(7, decoder)?;
+            body.has_restored_debt = decode_numbered(8, decoder)?;
         }
         Ok(body)
     }

@@ -12,7 +12,7 @@ use ledger::{Amount, Effect, Feature, Limit, Order, Present, Rejection, Report, 
 
 use super::{CardAction, NewPlan};
 use crate::customer::counters::Origin;
-use crate::customer::cycle::may_have_run;
+use crate::customer::restore::{held_until, may_have_run};
 use crate::customer::wallet::RequestDigest;
 use crate::customer::{
     Action, Autopay, Body, CardId, Part, TRIES_MAX, TRY_AGAIN_MS, Wanted, money,
@@ -58,7 +58,7 @@ pub enum EntryState {
     /// Its repayment waits for a bank.
     UnderWay,
     Repaid,
-    /// Every attempt was rejected, for example for lack of funds, or it fell due before a restore.
+    /// Every attempt was rejected, for example for lack of funds, or a restore has stopped it.
     Missed,
     /// A bank declined its repayment.
     Declined,
@@ -179,6 +179,10 @@ impl Body {
             entry.state = EntryState::Missed;
             return Some(self.step().report(self.missed(id)));
         }
+        if let Some(until) = held_until(present) {
+            entry.state = EntryState::Scheduled { next: until, tries: 0 };
+            return Some(self.step());
+        }
         let EntryId { card, amount, .. } = id;
         let wanted = Wanted { kind: Kind::Repayment, card, from, amount, currency: order.currency };
         // A rejected attempt must not count against any limit.
@@ -219,6 +223,18 @@ impl Body {
             entry.state = if is_repaid { EntryState::Repaid } else { EntryState::Declined };
         }
         self.missed(id).filter(|_| !is_repaid)
+    }
+
+    /// Ends every entry that has no repayment yet.
+    pub(in crate::customer) fn miss_planned(&mut self) -> Vec<Report> {
+        let mut missed = Vec::new();
+        for Plan { card, entries, .. } in &mut self.card_state.plans {
+            for entry in entries.iter_mut().filter(|entry| entry.next().is_some()) {
+                entry.state = EntryState::Missed;
+                missed.push(EntryId { card: *card, at: entry.at, amount: entry.amount });
+            }
+        }
+        missed.into_iter().filter_map(|id| self.missed(id)).collect()
     }
 
     fn missed(&self, EntryId { card, at, amount }: EntryId) -> Option<Report> {

@@ -320,7 +320,7 @@ fn what_fell_due_before_a_restore_is_reported_and_not_repaid_again() {
         let schedule = soon(run.world.at, Part::Fixed(minor(300)));
         run.act(&Action::Autopay(CardId(1), Some(schedule))).unwrap();
         run.world.restore_at(run.world.at.plus_ms(DAY_MS + skew_ms).0 * 1_000);
-        for ms in [DAY_MS + 1, 1, 1, DAY_MS] {
+        for ms in [DAY_MS + 1, 1, 1, 2 * DAY_MS] {
             run.pass(ms);
         }
         let autopays =
@@ -347,6 +347,35 @@ fn an_autopay_that_a_restore_has_skipped_does_not_repay_that_month_when_it_is_se
     assert_eq!(run.has(), OPENING);
     run.pass(31 * DAY_MS);
     assert_eq!(run.has(), OPENING - 300);
+}
+
+#[test]
+fn later_repayments_wait_for_the_banks_file_after_a_restore_and_stop_if_it_shows_a_lost_payout() {
+    for is_lost in [false, true] {
+        let mut run = Run::at_level(LEVEL_5);
+        run.plan(None, &[(2 * MINUTE_MS, 600), (9 * DAY_MS, 400)]).unwrap();
+        let schedule = soon(run.world.at.plus_ms(MINUTE_MS), Part::Fixed(minor(300)));
+        run.act(&Action::Autopay(CardId(1), Some(schedule))).unwrap();
+        run.world.restore_at(run.world.at.0 * 1_000);
+        let paid_after = |run: &mut Run, ms| {
+            for ms in [ms, 1, 1] {
+                run.pass(ms);
+            }
+            OPENING - run.has()
+        };
+        assert_eq!(paid_after(&mut run, DAY_MS), 0);
+        // A second payout costs no second month.
+        for _ in 0..2 * u8::from(is_lost) {
+            run.on_card(CardAction::LostPayout).unwrap();
+        }
+        let paid = if is_lost { 0 } else { 1_300 };
+        assert_eq!(paid_after(&mut run, 10 * DAY_MS), paid);
+        assert_eq!(run.missed_entries(), 2 * usize::from(is_lost));
+        assert_eq!(paid_after(&mut run, 22 * DAY_MS), paid + 300);
+        if is_lost {
+            record("lost-payout", LEVEL_5, [&run.world]);
+        }
+    }
 }
 
 #[test]

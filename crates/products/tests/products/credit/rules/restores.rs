@@ -104,6 +104,35 @@ fn a_read_shows_at_once_that_the_card_is_gone_and_it_can_be_set_again_on_the_sam
 }
 
 #[test]
+fn money_that_was_cleared_to_the_wallet_pays_before_a_card_that_is_set_again() {
+    for in_wallet in [100, 40] {
+        let mut case = Case { level: LEVEL_5, dice: Dice(1) };
+        let (mut me, price) = billed(&mut case, CARD);
+        let lacking = price - price * in_wallet / 100;
+        if lacking > 0 {
+            me.pay(me.wallets[0], me.shop, lacking);
+        }
+        me.restore_at(me.in_an_hour());
+        me.set_autopay(CARD);
+        let debited_when_due = |me: &mut Person| {
+            me.wait(days_to_due(me));
+            for _ in 0..2 {
+                me.wait_hours(6);
+                me.it.bank_says(Word::Paid);
+            }
+            assert_eq!(me.owed(me.it.line), 0);
+            me.it.scene.total(AccountKind::BankIn(BANK)).unsigned_abs()
+        };
+        assert_eq!(debited_when_due(&mut me), u128::from(lacking));
+
+        me.buy(30_000);
+        me.pay(me.shop, me.wallets[0], 30_000);
+        me.wait_for_bill();
+        assert_eq!(debited_when_due(&mut me), u128::from(lacking + 30_000));
+    }
+}
+
+#[test]
 fn a_line_without_debt_at_a_restore_keeps_its_card_after_a_purchase_on_that_day() {
     let mut case = Case { level: LEVEL_5, dice: Dice(1) };
     let mut me = case.person();

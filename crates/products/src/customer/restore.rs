@@ -1,0 +1,70 @@
+//! Plans and autopay after the cluster was restored from a backup.
+//!
+//! What fell due before the restore is missed. But the customer may also have moved a later repayment forward, or made it by
+//! hand, in the cluster that was lost. Only the bank's file shows that. So repayments of fixed amounts wait until the operator
+//! has had that file, and clearing a lost payout against a customer stops that customer's. Autopay of a bill asks the bank anyway.
+
+use ledger::{Present, Step, Time};
+
+use super::Body;
+use super::autopay::{Autopay, End, Part};
+use crate::calendar::BusinessDate;
+use crate::event::EventKind;
+
+/// The file for the day of the restore comes on the next day, and the operator has the rest of that day.
+const HELD_DAYS: u32 = 2;
+
+/// Two bills, which is ample for clearing.
+const CLEARING_DAYS: u32 = 62;
+
+/// Whether the cluster that a restore replaced may have made the repayment that was due at this time. The bank
+/// would not recognise it under a new reference, so no card is used for it unasked.
+pub(crate) fn may_have_run(due: Time, present: Present<'_>) -> bool {
+    due < present.restored()
+}
+
+/// The start of a day after the restore, if it is still ahead.
+fn day_ahead(days: u32, restored: Time, now: Time) -> Option<Time> {
+    let start = BusinessDate::at(restored).plus_days(days).start();
+    (now < start).then_some(start)
+}
+
+/// The time until which repayments of fixed amounts wait, if they do.
+pub(super) fn held_until(present: Present<'_>) -> Option<Time> {
+    day_ahead(HELD_DAYS, present.restored(), present.now)
+}
+
+/// Whether a bank's payout that is cleared now may be one that the restore has lost.
+#[must_use]
+pub fn may_be_lost(restored: Time, now: Time) -> bool {
+    day_ahead(CLEARING_DAYS, restored, now).is_some()
+}
+
+impl Autopay {
+    pub(super) const fn is_fixed(&self) -> bool {
+        matches!(self.schedule.part, Part::Fixed(_))
+    }
+}
+
+impl Body {
+    /// The bank's file names no card, so the lost payout may stand for any plan entry, or for any fixed autopay's first
+    /// month after the restore.
+    pub(super) fn stop_for_lost_payout(mut self, present: Present<'_>) -> Step {
+        let mut reports = self.miss_planned();
+        let is_first = |it: &Autopay| it.last.is_none_or(|(at, _)| may_have_run(at, present));
+        for autopay in self.autopays.clone().iter().filter(|it| it.is_fixed() && is_first(it)) {
+            self.attempt(autopay);
+            self.skip_cycle(autopay, present.now);
+            reports.extend(EventKind::AutopayMissed { card: autopay.card }.to(self.account));
+        }
+        reports.into_iter().fold(self.step(), |step, report| step.report(Some(report)))
+    }
+
+    /// Ends a cycle as missed. Setting autopay again does not repay its month either.
+    pub(super) fn skip_cycle(&mut self, autopay: &Autopay, now: Time) {
+        if let Some(stored) = self.autopay(autopay.card) {
+            *stored = autopay.ended(End::Missed, now);
+        }
+        self.repaid(autopay.card);
+    }
+}
