@@ -58,7 +58,7 @@ pub(crate) fn of_customer(order: &Order, input: Input<'_>) -> Option<Privileged>
     } else if let customer::Action::Wallet(WalletAction::RevokeKey(id)) = action {
         (AuditAction::ApiKey, format!("device key {id} revoked"))
     } else if action == customer::Action::Card(customer::CardAction::LostPayout) {
-        (AuditAction::Suspense, "stopped plans and fixed autopay for a lost payout".to_owned())
+        (AuditAction::Suspense, "stopped plans and autopay for a lost payout".to_owned())
     } else {
         return None;
     };

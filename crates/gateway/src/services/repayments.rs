@@ -1,6 +1,6 @@
 //! The `Repayments` service: card repayments, top-ups, withdrawals and bank reconciliation.
 
-use ledger::{Feature, Rejection};
+use ledger::{Feature, OrderId, Rejection, TenantId};
 use products::repayment::Bank;
 use runtime::Instant;
 use tonic::{Code, Request, Response, Status};
@@ -132,18 +132,28 @@ impl Api {
         grant.check_operates().map_err(refused)?;
         let new = NewClearing::read(asked, grant.context(), &self.banks).map_err(refused)?;
         let (stop, [make, clear]) = self.clearing(new, caller.deadline).await?;
-        // This comes first, because the account may lack the money while a card can still pay its plan.
-        if let Some(stop) = stop {
-            self.stop_schedules(grant.attribute(stop), caller.deadline).await?;
-        }
+        let case = (make.request.tenant, OrderId::from_u128(make.request.command.subject()));
         let made = self.writer.send(grant.attribute(make), caller.deadline).await;
         made.or_ignore(Rejection::OrderExists)?;
+        // This comes before the money, which a protected or empty wallet may not give yet.
+        if let Some(stop) = stop {
+            self.stop_schedules(grant.attribute(stop), case, caller.deadline).await?;
+        }
         Ok(self.writer.send(grant.attribute(clear), caller).await?)
     }
 
-    async fn stop_schedules(&self, stop: Intent, deadline: Instant) -> Result<(), Status> {
+    /// Does nothing if the case has been cleared, perhaps against another account.
+    async fn stop_schedules(
+        &self,
+        stop: Intent,
+        (tenant, case): (TenantId, OrderId),
+        deadline: Instant,
+    ) -> Result<(), Status> {
         let rules = Feature::RestoredSchedules;
-        if !rules.is_on_at(self.reads.level(rules, &[], deadline).await?) {
+        let (case, ..) =
+            self.reads.order(tenant.into(), case, ReadOptions::fresh(deadline)).await?;
+        if case.ended_at.is_some() || !rules.is_on_at(self.reads.level(rules, &[], deadline).await?)
+        {
             return Ok(());
         }
         let stopped = self.writer.send(stop, deadline).await;

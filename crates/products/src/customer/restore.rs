@@ -2,7 +2,7 @@
 //!
 //! What fell due before the restore is missed. But the customer may also have moved a later repayment forward, or made it by
 //! hand, in the cluster that was lost. Only the bank's file shows that. So repayments of fixed amounts wait until the operator
-//! has had that file, and clearing a lost payout against a customer stops that customer's. Autopay of a bill asks the bank anyway.
+//! has had that file, and clearing a lost payout against a customer stops that customer's. Autopay of a whole bill asks the bank anyway.
 
 use ledger::{Present, Step, Time};
 
@@ -44,15 +44,24 @@ impl Autopay {
     pub(super) const fn is_fixed(&self) -> bool {
         matches!(self.schedule.part, Part::Fixed(_))
     }
+
+    /// Whether the next repayment is the first after the restore, and the lost cluster may have made it early. If the restore
+    /// has skipped a repayment, a lost payout stands for that one, unless the next one's month had begun too.
+    fn may_repeat(&self, restored: Time) -> bool {
+        let first = self.schedule.after(restored);
+        let month = |time| BusinessDate::at(time).month();
+        let has_skipped = self.last.is_some_and(|(at, _)| at >= restored);
+        matches!(self.schedule.part, Part::Fixed(_) | Part::Minimum)
+            && self.next < self.schedule.after(first)
+            && (!has_skipped || month(first) == month(restored))
+    }
 }
 
 impl Body {
-    /// The bank's file names no card, so the lost payout may stand for any plan entry, or for any fixed autopay's first
-    /// month after the restore.
+    /// The bank's file names no card, so the lost payout may stand for any plan entry, or for any card's next autopay.
     pub(super) fn stop_for_lost_payout(mut self, present: Present<'_>) -> Step {
         let mut reports = self.miss_planned();
-        let is_first = |it: &Autopay| it.last.is_none_or(|(at, _)| may_have_run(at, present));
-        for autopay in self.autopays.clone().iter().filter(|it| it.is_fixed() && is_first(it)) {
+        for autopay in self.autopays.clone().iter().filter(|it| it.may_repeat(present.restored())) {
             self.attempt(autopay);
             self.skip_cycle(autopay, present.now);
             reports.extend(EventKind::AutopayMissed { card: autopay.card }.to(self.account));

@@ -227,11 +227,13 @@ impl Draft<'_> {
 
     /// Asks the card, or else the wallet. Returns whether that made an activity.
     fn attempt(&mut self, id: ActivityId, bill: u32, owed: u64, card: Option<CardId>) -> bool {
+        let is_wallets_turn = card.is_some() && self.may_hold_cleared_debit();
         // The next try takes the rest from the card.
-        if card.is_some() && self.body.has_restored_debt && self.collect_from(None, id, owed) > 0 {
+        if is_wallets_turn && self.collect_from(None, id, owed) > 0 {
             return true;
         }
         if card.is_some()
+            && !is_wallets_turn
             && self.bill_that_may_be_paid().is_none()
             && self.collect_from(card, id, owed) > 0
         {

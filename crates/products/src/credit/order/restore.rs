@@ -23,6 +23,12 @@ impl Draft<'_> {
         bills.find(|it| it.unpaid > 0 && it.due.start() < self.restored).map(|it| it.number)
     }
 
+    /// Whether the wallet may hold what the lost cluster took from the card, also if a freeze keeps that from autopay.
+    pub(super) fn may_hold_cleared_debit(&self) -> bool {
+        self.body.has_restored_debt
+            && (self.spendable() > 0 || self.body.autopay.is_wallet_frozen())
+    }
+
     pub(super) fn review_restore(&mut self) {
         let body = &mut self.body;
         if body.line.today().start().max(body.opened_at).max(body.reviewed_at) < self.restored {

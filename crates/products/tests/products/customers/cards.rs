@@ -379,6 +379,23 @@ fn later_repayments_wait_for_the_banks_file_after_a_restore_and_stop_if_it_shows
 }
 
 #[test]
+fn a_lost_payout_stops_the_next_autopay_after_a_missed_one_only_if_its_month_had_begun() {
+    for (is_next_month, paid) in [(false, 300), (true, 0)] {
+        let mut run = Run::at_level(LEVEL_5);
+        let schedule =
+            Schedule { day: 20, minute: 0, part: Part::Fixed(minor(300)), or_card: None };
+        run.act(&Action::Autopay(CardId(1), Some(schedule))).unwrap();
+        let missed = schedule.after(run.world.at);
+        let restored = missed.plus_ms(if is_next_month { 14 * DAY_MS } else { DAY_MS });
+        run.world.restore_at(restored.0 * 1_000);
+        run.pass(restored.0 - run.world.at.0 + 1);
+        run.on_card(CardAction::LostPayout).unwrap();
+        run.pass(schedule.after(missed).0 - run.world.at.0 + 1);
+        assert_eq!(OPENING - run.has(), paid);
+    }
+}
+
+#[test]
 fn an_autopay_that_was_open_at_a_backup_is_not_tried_again_after_the_restore() {
     for (level, repayments) in [(LEVEL_4, 2), (LEVEL_5, 1)] {
         let mut run = Run::at_level(level);

@@ -24,7 +24,7 @@ impl Person {
         self.on(self.it.line, &Action::SetAutopay { autopay: Autopay::Full, card }).unwrap();
     }
 
-    fn freeze(&mut self, authority: Authority) {
+    pub(super) fn freeze(&mut self, authority: Authority) {
         let (account, scope) = (self.wallets[0].account, FreezeScope::All);
         self.ask(Command::Freeze { account, scope, authority }).unwrap();
     }

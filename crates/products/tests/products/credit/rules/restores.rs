@@ -1,7 +1,7 @@
 //! After a restore, no card pays unasked for a debt that the lost cluster may have taken from it.
 
 use ledger::feature::{LEVEL_4, LEVEL_5};
-use ledger::{AccountKind, Time};
+use ledger::{AccountKind, Authority, Time};
 use products::bank::Word;
 use products::credit::order::Action;
 use products::customer::{self, ServiceAction};
@@ -130,6 +130,17 @@ fn money_that_was_cleared_to_the_wallet_pays_before_a_card_that_is_set_again() {
         me.wait_for_bill();
         assert_eq!(debited_when_due(&mut me), u128::from(lacking + 30_000));
     }
+}
+
+#[test]
+fn the_card_does_not_pay_in_place_of_cleared_money_that_is_frozen() {
+    let (mut me, price) = billed(&mut Case { level: LEVEL_5, dice: Dice(1) }, CARD);
+    me.restore_at(me.in_an_hour());
+    me.set_autopay(CARD);
+    me.freeze(Authority::Risk);
+    me.wait(days_to_due(&me));
+    me.wait_hours(6);
+    assert_eq!((me.it.body().pending().count(), me.owed(me.it.line)), (0, price));
 }
 
 #[test]
