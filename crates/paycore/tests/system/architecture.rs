@@ -97,8 +97,12 @@ fn crates_depend_in_one_direction() {
 
 #[test]
 fn forbidden_dependencies_are_absent() {
-    let metadata =
-        MetadataCommand::new().exec().expect("cargo metadata runs where cargo test does");
+    // Only for WebAssembly, getrandom leads to tokio.
+    let host = ["--filter-platform", "host-tuple"].map(String::from);
+    let metadata = MetadataCommand::new()
+        .other_options(host)
+        .exec()
+        .expect("cargo metadata runs where cargo test does");
     let resolve = metadata.resolve.as_ref().expect("the graph is resolved");
     let name_of: BTreeMap<_, _> =
         metadata.packages.iter().map(|package| (&package.id, short(&package.name))).collect();
