@@ -176,9 +176,15 @@ impl Fixture {
         if self.manifest.prepared.is_some() {
             Prepared::assert_in_backup(&checked);
         }
-        cluster.json(&format!(
-            "cluster restore {backup} --topology cluster.toml --node 1 --data {DATA}"
-        ));
+        let restore =
+            format!("cluster restore {backup} --topology cluster.toml --node 1 --data {DATA}");
+        // Every fixture has cards, which an id without a time would charge again.
+        let (code, _, err) = cluster.run(&format!("{restore} --restore-id {}", "5a".repeat(16)));
+        assert!(
+            code == 64 && err.contains("would repeat card payments"),
+            "exit code {code}: {err}"
+        );
+        cluster.json(&restore);
     }
 }
 

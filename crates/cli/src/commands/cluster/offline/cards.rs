@@ -8,21 +8,23 @@ use ledger::{AccountKind, Books, Feature, Order, Shards, Time};
 const RULES: Feature = Feature::RestoredSchedules;
 
 /// The raise that a backup needs, because it has cards and its level lacks the rules that spare them.
+/// Those rules need the time of the restore, so an id without one is refused.
 pub(super) fn spare(
     folders: &[Folder],
     shards: Shards,
     id: RestoreId,
     invocation: &Invocation,
 ) -> Result<Option<Raise>, Failure> {
-    let Some(made_ms) = id.made_ms() else {
-        invocation.screen.warn(format_args!(
-            "this restore id has no time, so the cluster cannot tell which card payments the old one may have made, and repeats them. Restore the first node without --restore-id"
-        ));
-        return Ok(None);
-    };
-    if folders.iter().all(|it| RULES.is_on_at(it.level())) || !has_cards(folders, shards)? {
+    let has_rules = folders.iter().all(|it| RULES.is_on_at(it.level()));
+    if (has_rules && id.made_ms().is_some()) || !has_cards(folders, shards)? {
         return Ok(None);
     }
+    let Some(made_ms) = id.made_ms() else {
+        return Err(Failure::usage(
+            "--restore-id: this id does not record the time of the restore, so the cluster would repeat card payments that the old one has made",
+        )
+        .with_hint("empty every node's directory, and restore the first node without --restore-id"));
+    };
     let level = RULES.level();
     invocation.screen.warn(format_args!(
         "the cluster will start at feature level {level}, because at the backup's level it would repeat card payments. Restore and run every node and gateway with this release, and take the upgrade steps that follow a raise"
