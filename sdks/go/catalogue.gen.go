@@ -472,7 +472,7 @@ const (
 	CodeDiskFull = "DISK_FULL"
 	// The idempotency key reads as a UUIDv7 more than 10 minutes ahead of the cluster clock. Retry later with the same key. Operators: if the cluster clock is behind, as after more than seven days of downtime, run `paycore cluster accept-clock`. Otherwise raise the feature level to 5, which accepts keys of any time.
 	CodeKeyFromFuture = "KEY_FROM_FUTURE"
-	// Retry later with the same idempotency key. The shard of the payee, or of a new charge's merchant, has a backlog of cross-shard messages.
+	// Retry later with the same idempotency key. The shard of the payee, or of a new charge's merchant, has a backlog of cross-shard messages. If one gateway of an older release keeps getting this, upgrade it.
 	CodePeerBehind = "PEER_BEHIND"
 	// Retry later with the same idempotency key. Operators: the shard has had no update from the meta group for an hour; check that the meta group has a leader.
 	CodeTablesStale = "TABLES_STALE"

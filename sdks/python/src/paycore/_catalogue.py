@@ -326,7 +326,7 @@ class ErrorCode(StrEnum):
     PAYMENT_DECLINED = "PAYMENT_DECLINED"
     """Pay from another source, with a new idempotency key."""
     PEER_BEHIND = "PEER_BEHIND"
-    """Retry later with the same idempotency key. The shard of the payee, or of a new charge's merchant, has a backlog of cross-shard messages."""
+    """Retry later with the same idempotency key. The shard of the payee, or of a new charge's merchant, has a backlog of cross-shard messages. If one gateway of an older release keeps getting this, upgrade it."""
     PERIOD_CLOSED = "PERIOD_CLOSED"
     """Use a later value date, or reopen the period. Then use a new idempotency key."""
     PERIOD_NOT_OVER = "PERIOD_NOT_OVER"

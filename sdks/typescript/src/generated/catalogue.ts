@@ -363,7 +363,7 @@ export const ErrorCode = {
   PAYEE_NOT_MERCHANT: "PAYEE_NOT_MERCHANT",
   /** Pay from another source, with a new idempotency key. */
   PAYMENT_DECLINED: "PAYMENT_DECLINED",
-  /** Retry later with the same idempotency key. The shard of the payee, or of a new charge's merchant, has a backlog of cross-shard messages. */
+  /** Retry later with the same idempotency key. The shard of the payee, or of a new charge's merchant, has a backlog of cross-shard messages. If one gateway of an older release keeps getting this, upgrade it. */
   PEER_BEHIND: "PEER_BEHIND",
   /** Use a later value date, or reopen the period. Then use a new idempotency key. */
   PERIOD_CLOSED: "PERIOD_CLOSED",
