@@ -32,7 +32,7 @@ public_key = base64.urlsafe_b64encode(public).decode().rstrip("=")
 key = client.create_device_key(wallet, {"password": "246810", "public_key": public_key})
 before = client.get_account(wallet)["posted"]["amount"]
 for _ in range(2):
-    pay_signed(wallet, shop, key, lambda message: secret.sign(message, ec.ECDSA(hashes.SHA256())))
+    pay_signed("2002", wallet, shop, key, lambda message: secret.sign(message, ec.ECDSA(hashes.SHA256())))
 print("paid", before - client.get_account(wallet)["posted"]["amount"])
 """
 SIGN_TYPESCRIPT = """
@@ -41,7 +41,7 @@ const point = btoa(String.fromCharCode(...new Uint8Array(await crypto.subtle.exp
 const [wallet, shop] = [await client.getAccount("acc_mei"), await client.getAccount("acc_shop")];
 const public_key = point.replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
 const key = await client.createDeviceKey(wallet.name, { password: "246810", public_key });
-for (const _ of [1, 2]) await paySigned(wallet.name, shop.name, key, pair.privateKey);
+for (const _ of [1, 2]) await paySigned("2002", wallet.name, shop.name, key, pair.privateKey);
 console.log(`paid ${wallet.posted.amount - (await client.getAccount(wallet.name)).posted.amount}`);
 """
 
