@@ -28,7 +28,7 @@ impl Api {
         let (grant, caller) = self.authorize_write(&call)?;
         let mut call = call.into_inner().read(grant.context()).map_err(refused)?;
         let is_privileged = match &mut call.action {
-            Action::ForceClose | Action::Cancel | Action::Dismiss => {
+            Action::ForceClose | Action::Cancel | Action::Dismiss | Action::PayCase(_) => {
                 grant.check_operates().map_err(refused)?;
                 true
             }

@@ -131,7 +131,7 @@ impl Api {
     ) -> Result<v1::Posted, Status> {
         grant.check_operates().map_err(refused)?;
         let new = NewClearing::read(asked, grant.context(), &self.banks).map_err(refused)?;
-        let (stop, [make, clear]) = self.clearing(new, caller.deadline).await?;
+        let (stop, [make, clear]) = self.clearing(&new, caller.deadline).await?;
         let case = (make.request.tenant, OrderId::from_u128(make.request.command.subject()));
         let made = self.writer.send(grant.attribute(make), caller.deadline).await;
         made.or_ignore(Rejection::OrderExists)?;
@@ -139,7 +139,19 @@ impl Api {
         if let Some(stop) = stop {
             self.stop_schedules(grant.attribute(stop), case, caller.deadline).await?;
         }
-        Ok(self.writer.send(grant.attribute(clear), caller).await?)
+        let cleared = self.writer.send(grant.attribute(clear), caller.clone()).await;
+        if let Some(pay) = new.by_closure(case.1)
+            && cleared.is_rejected(Rejection::AccountClosed)
+            && self.is_on(Feature::LastingOwners, caller.deadline).await?
+        {
+            let paid = self.writer.send(grant.attribute(pay), caller).await;
+            return Ok(paid.or_missing(Rejection::AccountClosed)?);
+        }
+        Ok(cleared?)
+    }
+
+    async fn is_on(&self, feature: Feature, deadline: Instant) -> Result<bool, Status> {
+        Ok(feature.is_on_at(self.reads.level(feature, &[], deadline).await?))
     }
 
     /// Does nothing if the case has been cleared, perhaps against another account.
@@ -149,11 +161,9 @@ impl Api {
         (tenant, case): (TenantId, OrderId),
         deadline: Instant,
     ) -> Result<(), Status> {
-        let rules = Feature::RestoredSchedules;
         let (case, ..) =
             self.reads.order(tenant.into(), case, ReadOptions::fresh(deadline)).await?;
-        if case.ended_at.is_some() || !rules.is_on_at(self.reads.level(rules, &[], deadline).await?)
-        {
+        if case.ended_at.is_some() || !self.is_on(Feature::RestoredSchedules, deadline).await? {
             return Ok(());
         }
         let stopped = self.writer.send(stop, deadline).await;
@@ -168,14 +178,14 @@ impl Api {
     /// go stale.
     async fn clearing(
         &self,
-        new: NewClearing,
+        new: &NewClearing,
         deadline: Instant,
     ) -> Result<(Option<Intent>, [Intent; 2]), Status> {
         for &(tenant, id) in &new.bookings {
             match self.reads.order(tenant.into(), id, ReadOptions::fresh(deadline)).await {
                 Ok((booked, now, position)) => {
                     if let Some(intents) = new.after(&booked, now) {
-                        return Ok((new.stop(position.index, now), intents));
+                        return Ok((new.stop(&booked, position.index, now), intents));
                     }
                 }
                 Err(status) if status.code() == Code::NotFound => {}

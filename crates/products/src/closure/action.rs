@@ -78,6 +78,8 @@ pub enum Action {
     Dismiss,
     /// Erases the closed wallet's personal data. It names the wallet as [`Self::Close`] does.
     Erase(AccountId),
+    /// The operator collects, from the unclaimed money, a payout of this wallet that is in suspense. It names the clearing order.
+    PayCase(OrderId),
 }
 
 impl Terms {
@@ -104,7 +106,8 @@ impl Action {
             | Self::Object(_)
             | Self::Cancel
             | Self::Dismiss
-            | Self::Erase(_) => None,
+            | Self::Erase(_)
+            | Self::PayCase(_) => None,
         }
     }
 }

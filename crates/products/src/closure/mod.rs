@@ -16,7 +16,8 @@
 //! - A wallet is closed only if nothing but its balance blocks it. Debt is never dropped.
 //! - An open wallet has the closing freeze exactly while its closure has a notice.
 //! - Money leaves a closure only as a withdrawal to the owner's own card, under the wallet's rules,
-//!   as a refund to the card that had paid, or to a lender who had returned a repayment that then bounced.
+//!   as a refund to the card that had paid, to a lender who had returned a repayment that then bounced,
+//!   or to suspense for a payout that the bank has made and the ledger had not booked.
 
 mod action;
 mod body;

@@ -86,12 +86,12 @@ impl Product for Closures {
     }
 
     fn level(&self, input: Input<'_>) -> u32 {
-        if let Input::Action(action) = input
-            && let Ok(Action::Erase(_)) = codec::get_hot(action)
-        {
-            return Feature::Erasure.level();
+        let Input::Action(action) = input else { return Feature::Closures.level() };
+        match codec::get_hot(action) {
+            Ok(Action::Erase(_)) => Feature::Erasure.level(),
+            Ok(Action::PayCase(_)) => Feature::LastingOwners.level(),
+            _ => Feature::Closures.level(),
         }
-        Feature::Closures.level()
     }
 
     fn closes(&self, input: &[u8]) -> Option<AccountId> {
@@ -133,6 +133,9 @@ impl Product for Closures {
             Action::Claim { is_approved: true, .. } => {
                 (AuditAction::Suspense, "paid a claim on the closed wallet")
             }
+            Action::PayCase(_) => {
+                (AuditAction::Suspense, "collected a payout from the closed wallet's money")
+            }
             Action::Claim { .. }
             | Action::Close { .. }
             | Action::SetDormancy(_)
@@ -151,6 +154,7 @@ impl<'a> Closure<'a> {
     fn act(self, action: Action) -> Result<Step, Rejection> {
         match action {
             Action::Claim { payout, is_approved } => self.claim(payout, is_approved),
+            Action::PayCase(case) => self.pay_case(case),
             Action::Erase(account) if account == self.wallet.id => self.erase(),
             Action::Erase(_) => Err(Rejection::InvalidCommand),
             _ if self.wallet.closed => Err(Rejection::AccountClosed),

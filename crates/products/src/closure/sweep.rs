@@ -2,7 +2,7 @@
 
 use ledger::{
     AccountId, AccountKind, Amount, Authority, Blocker, Blockers, Clearing, Closing, Draw, Effect,
-    Feature, Making, Movement, Posted, Rejection, Step,
+    Feature, Making, Movement, OrderId, Posted, Rejection, Step,
 };
 
 use super::action::{Action, CardPayout, ClosureEvent, Wallet, encode};
@@ -67,10 +67,42 @@ impl Closure<'_> {
             .report(EventKind::AccountClosed.to(payer)))
     }
 
-    /// A freeze also blocks claims on the swept money. After a forced close, the operator's
-    /// approval overrides any freeze except a court's.
     pub(super) fn claim(self, payout: CardPayout, is_approved: bool) -> Result<Step, Rejection> {
-        let (available, requested) = (self.order.balance, payout.amount.minor());
+        self.check_payable(payout.amount, is_approved)?;
+        if self.has_late_debt() {
+            return Err(Rejection::AccountInUse { blockers: Blockers::DEBT });
+        }
+        let payer = self.order.id.payee();
+        self.pay(payer, payout)
+    }
+
+    /// Covers a payout that is in suspense, so that its money cannot be claimed again. A wallet's payouts and their
+    /// cases are in its slot, so a case of another slot is another customer's.
+    pub(super) fn pay_case(self, case: OrderId) -> Result<Step, Rejection> {
+        if case.slot() != self.wallet.id.slot() {
+            return Err(Rejection::AccountClosed);
+        }
+        let case = self.present.open_order(case).ok_or(Rejection::OrderNotPayable)?;
+        if case.currency != self.order.currency {
+            return Err(Rejection::CurrencyMismatch);
+        }
+        let amount = repayment::uncollected(case).ok_or(Rejection::OrderNotPayable)?;
+        self.check_payable(amount, true)?;
+        // An order cannot pay another, so the money passes through suspense, from which the case takes it in this entry.
+        let passes = Clearing { debit: None, credit: Some(AccountKind::Suspense), amount };
+        let wallet = Wallet { tenant: self.order.tenant, account: self.wallet.id };
+        Ok(self
+            .body
+            .closed()
+            .post(Movement::clear([passes]))
+            .with(Effect::Tell(case.id, encode(&self.wallet.id)))
+            .with(customer::closed::review(wallet, self.present)))
+    }
+
+    /// A freeze also blocks the swept money. After a forced close, the operator's approval
+    /// overrides any freeze except a court's.
+    fn check_payable(&self, amount: Amount, is_approved: bool) -> Result<(), Rejection> {
+        let (available, requested) = (self.order.balance, amount.minor());
         if available < requested {
             return Err(Rejection::Insufficient { available, requested });
         }
@@ -79,14 +111,7 @@ impl Closure<'_> {
         } else {
             self.is_stopped()
         };
-        if is_stopped {
-            return Err(Rejection::AccountFrozen);
-        }
-        if self.has_late_debt() {
-            return Err(Rejection::AccountInUse { blockers: Blockers::DEBT });
-        }
-        let payer = self.order.id.payee();
-        self.pay(payer, payout)
+        if is_stopped { Err(Rejection::AccountFrozen) } else { Ok(()) }
     }
 
     /// A debt would have kept the wallet open, so one that has come back keeps its money here.

@@ -35,7 +35,7 @@ pub(super) struct Cycle {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub(super) struct Attempt {
     card: CardId,
-    began: Time,
+    pub(super) began: Time,
     tries: u8,
     is_by_card: bool,
 }

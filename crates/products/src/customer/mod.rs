@@ -54,7 +54,7 @@ pub use password::{LOCKED_MS, Password, Proof, SHOWN_MS, TRIES_MAX as PASSWORD_T
 pub use payment::{Payment, Way};
 pub use reminder::REMIND_DAYS_MAX;
 pub use restore::may_be_lost;
-pub(crate) use restore::may_have_run;
+pub(crate) use restore::{awaits_bank_file, may_have_run};
 pub use services::{PREFERRED_SOURCES_MAX, ServiceAction};
 
 use crate::calendar::BusinessDate;
@@ -158,6 +158,8 @@ pub struct Body {
     /// The bill links whose mandate a new password has ended, until they get another.
     ended_mandates: Vec<crate::household::LinkId>,
     device_keys: Vec<wallet::DeviceKey>,
+    /// The time of the latest restore that has lost a payout to one of the cards, or 0.
+    payout_lost_at: Time,
 }
 
 impl Body {
@@ -188,6 +190,7 @@ impl Body {
             household: None,
             ended_mandates: Vec::new(),
             device_keys: Vec::new(),
+            payout_lost_at: Time(0),
         }
     }
 

@@ -553,6 +553,8 @@ fn run_autopay(mut body: Body, before: Autopay, order: &Order, present: Present<
     let (now, account) = (present.now, body.account);
     let card = before.card;
     let attempt = body.attempt(&before);
+    let is_repeat =
+        attempt.may_have_run(present) || before.may_repeat(attempt.began, body.payout_lost_at);
     let (waiting, planned) =
         (body.wait_for_plan(before, present), body.planned_part(&before, present));
     let autopay = body.autopay(card).expect("the due autopay still exists");
@@ -583,7 +585,7 @@ fn run_autopay(mut body: Body, before: Autopay, order: &Order, present: Present<
             });
             body.reminder_step(owed.and_then(|owed| owed.to(account)))
         }
-        Some(_) if attempt.may_have_run(present) => {
+        Some(_) if is_repeat => {
             body.skip_cycle(&before, now);
             body.step().report(EventKind::AutopayMissed { card }.to(account))
         }

@@ -34,6 +34,11 @@ pub(super) fn held_until(present: Present<'_>) -> Option<Time> {
     day_ahead(HELD_DAYS, present.restored(), present.now)
 }
 
+/// Whether the operator may not have had the bank's file for the day of the restore yet.
+pub(crate) fn awaits_bank_file(restored: Time, now: Time) -> bool {
+    day_ahead(HELD_DAYS, restored, now).is_some()
+}
+
 /// Whether a bank's payout that is cleared now may be one that the restore has lost.
 #[must_use]
 pub fn may_be_lost(restored: Time, now: Time) -> bool {
@@ -45,23 +50,22 @@ impl Autopay {
         matches!(self.schedule.part, Part::Fixed(_))
     }
 
-    /// Whether the next repayment is the first after the restore, and the lost cluster may have made it early. If the restore
-    /// has skipped a repayment, a lost payout stands for that one, unless the next one's month had begun too.
-    fn may_repeat(&self, restored: Time) -> bool {
-        let first = self.schedule.after(restored);
-        let month = |time| BusinessDate::at(time).month();
-        let has_skipped = self.last.is_some_and(|(at, _)| at >= restored);
-        matches!(self.schedule.part, Part::Fixed(_) | Part::Minimum)
-            && self.next < self.schedule.after(first)
-            && (!has_skipped || month(first) == month(restored))
+    /// Whether a payout that the restore at `lost_at` has lost may have been this autopay's cycle. A card is repaid
+    /// automatically once a month, and the lost cluster never reached a later month than that of the restore.
+    pub(super) fn may_repeat(&self, began: Time, lost_at: Time) -> bool {
+        lost_at > Time(0)
+            && matches!(self.schedule.part, Part::Fixed(_) | Part::Minimum)
+            && began < BusinessDate::at(lost_at).month().next().day(1).start()
     }
 }
 
 impl Body {
-    /// The bank's file names no card, so the lost payout may stand for any plan entry, or for any card's next autopay.
+    /// The bank's file names no card, so the lost payout may stand for any plan entry, or for any card's autopay. That
+    /// may also be one that the customer had set after the backup, and has yet to set again.
     pub(super) fn stop_for_lost_payout(mut self, present: Present<'_>) -> Step {
-        let mut reports = self.miss_planned();
-        for autopay in self.autopays.clone().iter().filter(|it| it.may_repeat(present.restored())) {
+        let (mut reports, lost_at) = (self.miss_planned(), present.restored());
+        self.payout_lost_at = lost_at;
+        for autopay in self.autopays.clone().iter().filter(|it| it.may_repeat(it.next, lost_at)) {
             self.attempt(autopay);
             self.skip_cycle(autopay, present.now);
             reports.extend(EventKind::AutopayMissed { card: autopay.card }.to(self.account));

@@ -20,4 +20,5 @@ pub use order::{
     WINDOW_MS_MAX, bank_call, is_ignored, late,
 };
 pub use settlement::{SETTLE_DAYS_MAX, settlement};
+pub(crate) use suspense::uncollected;
 pub use suspense::{clearing, correction};

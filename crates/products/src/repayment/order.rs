@@ -403,6 +403,9 @@ fn go(order: &Order, trigger: Trigger<'_>, present: Present<'_>) -> Result<Step,
             Ok(paid(body, false, now.plus_ms(1)))
         }
         Trigger::Received { .. } | Trigger::Undelivered { .. } => Err(Rejection::InvalidCommand),
+        Trigger::Told(said) if suspense::uncollected(order).is_some() => {
+            suspense::paid_by_closure(order, said, now)
+        }
         Trigger::Told(said) => refunds::arrived(Body::of(order), said, now),
     }
 }
@@ -668,7 +671,7 @@ fn on_deadline(order: &Order, present: Present<'_>) -> Step {
     let (body, now) = (Body::of(order), present.now);
     let Some(course) = body.course else {
         if body.terms.kind == Kind::Clearing {
-            return suspense::collected(&body.terms);
+            return suspense::collected(order, &body.terms);
         }
         if body.terms.kind == Kind::Unlisted {
             return suspense::unlisted(&body.terms);

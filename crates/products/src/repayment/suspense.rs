@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! an unrequested card debit           released to an account
-//! a late or unrequested payout        collected from an account, by a transfer to this order
+//! a late or unrequested payout        collected from an account, by a transfer to this order, or from a closed wallet's closure
 //! the bank debited less than booked   collected
 //! the bank paid out less than booked  released
 //! ```
@@ -125,6 +125,14 @@ pub(super) fn release(order: &Order, receiver: AccountId, now: Time) -> Result<S
     Ok(body.step(now).post(payout.agreed_at(Time(0)).strict()).report(event).end())
 }
 
+/// The amount of a payout that an open order is waiting to collect.
+pub(crate) fn uncollected(order: &Order) -> Option<Amount> {
+    let terms = (order.kind() == AccountKind::Repayment).then(|| Body::of(order).terms)?;
+    // A clearing has no deadline until it has its money.
+    let is_waiting = terms.kind == Kind::Clearing && terms.to.is_some() && order.due.is_none();
+    is_waiting.then_some(terms.amount)
+}
+
 /// Accepts a transfer that covers a bank's payout. The order becomes due at once, so it is booked
 /// in the same entry.
 pub(super) fn collect(
@@ -134,15 +142,23 @@ pub(super) fn collect(
     now: Time,
 ) -> Result<Step, Rejection> {
     let mut body = Body::of(order);
-    if body.terms.to.is_none() || order.balance > 0 || amount != body.terms.amount {
+    if uncollected(order) != Some(amount) {
         return Err(Rejection::OrderNotPayable);
     }
     body.terms.account = payer;
     Ok(body.step(now))
 }
 
-pub(super) fn collected(&Terms { account, amount, .. }: &Terms) -> Step {
-    let clears = [Clearing { debit: None, credit: Some(AccountKind::Late), amount }];
+/// Hears from a closure that it has put the whole amount into suspense. The message is its wallet.
+pub(super) fn paid_by_closure(order: &Order, said: &[u8], now: Time) -> Result<Step, Rejection> {
+    let mut body = Body::of(order);
+    body.terms.account = codec::get_hot(said).map_err(|_| Rejection::InvalidCommand)?;
+    Ok(body.step(now))
+}
+
+pub(super) fn collected(order: &Order, &Terms { account, amount, .. }: &Terms) -> Step {
+    let debit = (order.balance == 0).then_some(AccountKind::Suspense);
+    let clears = [Clearing { debit, credit: Some(AccountKind::Late), amount }];
     let event = EventKind::SuspenseCollected { amount }.to(account);
     Step::END.post(Movement::clear(clears)).report(event)
 }

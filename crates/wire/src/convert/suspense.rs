@@ -1,6 +1,7 @@
 //! Suspense: converts an operator's requests to clear or correct a bank payment to ledger commands.
 
 use ledger::{AccountId, Command, Key, Order, OrderId, Rejection, TenantId, Time};
+use products::closure;
 use products::customer::{self, CardAction};
 use products::repayment::{Action, Bank, Body, clearing, correction};
 
@@ -55,13 +56,29 @@ impl NewClearing {
 
     /// The request that keeps the account's plans and autopay from repeating the payment, if that went to a card and a restore may have lost it.
     #[must_use]
-    pub fn stop(&self, index: u64, now: Time) -> Option<Intent> {
-        let is_lost = self.is_collected && customer::may_be_lost(Time::of_restore(index, now), now);
+    pub fn stop(&self, booked: &Order, index: u64, now: Time) -> Option<Intent> {
+        // A lost payout has a reference that paycore made. A stray one has the bank's own.
+        let terms = Body::of(booked).terms;
+        let lost =
+            bank_reference(booked.id, &terms).and_then(|it| repayment_with_reference(it, false));
+        let is_lost = self.is_collected
+            && lost.is_some()
+            && customer::may_be_lost(Time::of_restore(index, now), now);
         is_lost.then(|| {
             let order = customer_of(self.tenant, self.account);
             let action = customer::Action::Card(CardAction::LostPayout).encode();
             intent(self.key, self.tenant, Command::Act { order, action })
         })
+    }
+
+    /// The request that collects a payout from a closed wallet's unclaimed money.
+    #[must_use]
+    pub fn by_closure(&self, case: OrderId) -> Option<Intent> {
+        let Self { key, tenant, account, is_collected, .. } = *self;
+        let order = closure::Wallet { tenant, account }.closure();
+        let act = Command::Act { order, action: closure::Action::PayCase(case).encode() };
+        let made = Some(Made::Repayment(case.into()));
+        is_collected.then(|| Intent { made, ..intent(key, tenant, act) })
     }
 
     /// The requests that create the clearing order and move the money. `None` unless `booked` put

@@ -9,27 +9,40 @@ use jiff::{SignedDuration, Timestamp};
 use super::{absolute, one_node, restore};
 use crate::support::bank::Bank;
 use crate::support::sim::BankSim;
-use crate::support::{Cluster, free};
+use crate::support::{Builder, Cluster, free, until};
 
-/// Opens a tenant's wallet, with a card and a plan.
-fn plan_repayment(cluster: &Cluster, wallet: &str) {
+fn with_bank(address: &str) -> Builder {
+    one_node().secret("bank.secret").config(&format!(
+        "[[banks]]\nname = 'sim'\nnumber = 1\naddress = '{address}'\nsecret = 'bank.secret'\n"
+    ))
+}
+
+/// Opens a tenant's wallet with 100.00 and a card.
+fn open(cluster: &Cluster, wallet: &str) {
     cluster.json(&format!("account open --currency CNY --alias {wallet} --opening 100 --tenant 7"));
     let mut command = cluster.command(&format!("card bind {wallet} sim --label visa --tenant 7"));
     let mut child = command.stdin(Stdio::piped()).stdout(Stdio::null()).spawn().unwrap();
     child.stdin.take().unwrap().write_all(b"4111111111111111\n").unwrap();
     assert!(child.wait().unwrap().success());
-    let date = (Timestamp::now() + SignedDuration::from_hours(9 * 24)).strftime("%F");
-    cluster.json(&format!("card plan {wallet} visa {date}=30.00 --tenant 7"));
 }
 
-/// Clears a payout against Lin's wallet, and returns whether the plan will still be paid.
-fn is_planned_after_clearing(cluster: &Cluster) -> bool {
+/// Runs a command that pays a card, and returns the payment's reference at the bank.
+fn pay_out(cluster: &Cluster, words: &str) -> String {
+    let answer = cluster.json(&format!("{words} --currency CNY --tenant 7")).to_string();
+    let name = &answer[answer.find("rep_").unwrap_or_else(|| panic!("{answer}"))..];
+    name.split('"').next().unwrap().to_owned()
+}
+
+/// Books a payout of 30.00 to suspense, as reconciling does.
+fn write_down(cluster: &Cluster, reference: &str) {
     let bank = Bank::open(&cluster.endpoint);
     let money = Money { amount: Amount::from_minor(3_000).unwrap(), currency: Currency::CNY };
-    bank.runtime.block_on(bank.client.write_down_payment(("sim", "lost"), money, false)).unwrap();
-    cluster.json("repayment clear sim lost acc_lin --collect --tenant 7");
-    assert_eq!(cluster.json("balance acc_lin --tenant 7")["balance"]["amount"], 7_000);
-    is_planned(cluster, "acc_lin")
+    let booked = bank.client.write_down_payment(("sim", reference), money, false);
+    bank.runtime.block_on(booked).unwrap();
+}
+
+fn collect(reference: &str, wallet: &str) -> String {
+    format!("repayment clear sim {reference} {wallet} --collect --tenant 7")
 }
 
 fn is_planned(cluster: &Cluster, wallet: &str) -> bool {
@@ -37,21 +50,54 @@ fn is_planned(cluster: &Cluster, wallet: &str) -> bool {
 }
 
 #[test]
-fn clearing_a_payout_stops_the_customers_plan_only_after_a_restore() {
+fn clearing_stops_the_customers_plan_only_for_a_payout_that_a_restore_has_lost() {
     let address = free();
-    let section = format!(
-        "[[banks]]\nname = 'sim'\nnumber = 1\naddress = '{address}'\nsecret = 'bank.secret'\n"
-    );
-    let builder = || one_node().secret("bank.secret").config(&section);
-    let old = builder().start();
+    let old = with_bank(&address).start();
     let _bank = BankSim::start(&old, &address, "");
-    plan_repayment(&old, "acc_lin");
-    plan_repayment(&old, "acc_wang");
+    let date = (Timestamp::now() + SignedDuration::from_hours(9 * 24)).strftime("%F");
+    for wallet in ["acc_lin", "acc_wang"] {
+        open(&old, wallet);
+        old.json(&format!("card plan {wallet} visa {date}=30.00 --tenant 7"));
+    }
     old.json("cluster backup backup --topology cluster.toml");
-    assert!(is_planned_after_clearing(&old));
+    let lost = pay_out(&old, "repayment send acc_lin visa 30.00");
 
-    let (new, _) = restore(builder(), &absolute(&old, "backup"), "");
-    assert!(!is_planned_after_clearing(&new));
-    assert_eq!(new.run("repayment clear sim lost acc_wang --collect --tenant 7").0, 3);
+    let (new, _) = restore(with_bank(&address), &absolute(&old, "backup"), "");
+    for (reference, left, is_kept) in [("stray", 7_000, true), (&lost, 4_000, false)] {
+        write_down(&new, reference);
+        new.json(&collect(reference, "acc_lin"));
+        assert_eq!(new.json("balance acc_lin --tenant 7")["balance"]["amount"], left);
+        assert_eq!(is_planned(&new, "acc_lin"), is_kept);
+    }
+    assert_eq!(new.run(&collect(&lost, "acc_wang")).0, 3);
     assert!(is_planned(&new, "acc_wang"));
+}
+
+#[test]
+fn a_lost_claim_is_collected_from_the_closed_wallets_money_once() {
+    let address = free();
+    let old = with_bank(&address).start();
+    let _bank = BankSim::start(&old, &address, "");
+    open(&old, "acc_lin");
+    old.json("closure sweep acc_lin --tenant 7");
+    old.json("cluster backup backup --topology cluster.toml");
+    let claim = |amount: &str| format!("closure claim acc_lin --card visa --amount {amount}");
+    let lost = pay_out(&old, &claim("30.00"));
+
+    let (new, _) = restore(with_bank(&address), &absolute(&old, "backup"), "");
+    write_down(&new, &lost);
+    let refusal = |words: &str| new.refused(words).1;
+    new.json("account freeze acc_lin --scope debit --authority judicial --tenant 7");
+    assert!(refusal(&collect(&lost, "acc_lin")).contains("ACCOUNT_FROZEN"));
+    new.json("account unfreeze acc_lin --authority judicial --tenant 7");
+    for _ in 0..2 {
+        new.json(&format!("{} --idempotency-key case", collect(&lost, "acc_lin")));
+    }
+    assert!(refusal(&collect(&lost, "acc_lin")).contains("ORDER_NOT_PAYABLE"));
+    let cases = || new.json("repayment suspense")["suspense"].as_array().unwrap().len();
+    until("the case is cleared", || (cases() == 0).then_some(()));
+    let too_much = format!("{} --currency CNY --tenant 7", claim("70.01"));
+    assert!(refusal(&too_much).contains("INSUFFICIENT"));
+    pay_out(&new, &claim("70.00"));
+    new.json("audit");
 }

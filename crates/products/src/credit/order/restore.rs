@@ -4,10 +4,12 @@
 //! So the line is reviewed once: before its first request or message, or else when the day of the restore ends. If the
 //! wallet has not paid all its debt by then, autopay loses its card. The borrower can set the card again, but it never pays
 //! a bill that was due at the restore. Until the line is out of debt, the wallet pays first, because a lost debit is cleared to it.
+//! That needs the bank's file, so a card that is set again also waits until the operator has had the file.
 
 use super::Body;
 use super::draft::Draft;
 use crate::credit::line::Line;
+use crate::customer::awaits_bank_file;
 
 impl Body {
     fn has_debt(&self) -> bool {
@@ -23,10 +25,12 @@ impl Draft<'_> {
         bills.find(|it| it.unpaid > 0 && it.due.start() < self.restored).map(|it| it.number)
     }
 
-    /// Whether the wallet may hold what the lost cluster took from the card, also if a freeze keeps that from autopay.
+    /// Whether the wallet may hold what the lost cluster took from the card, or may yet get it, also if a freeze keeps that from autopay.
     pub(super) fn may_hold_cleared_debit(&self) -> bool {
         self.body.has_restored_debt
-            && (self.spendable() > 0 || self.body.autopay.is_wallet_frozen())
+            && (self.spendable() > 0
+                || self.body.autopay.is_wallet_frozen()
+                || awaits_bank_file(self.restored, self.now))
     }
 
     pub(super) fn review_restore(&mut self) {

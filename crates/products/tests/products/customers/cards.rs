@@ -379,6 +379,23 @@ fn later_repayments_wait_for_the_banks_file_after_a_restore_and_stop_if_it_shows
 }
 
 #[test]
+fn an_autopay_that_is_set_after_a_lost_payout_was_cleared_skips_only_the_month_of_the_restore() {
+    let mut run = Run::at_level(LEVEL_5);
+    let schedule = Schedule { day: 20, minute: 0, part: Part::Fixed(minor(300)), or_card: None };
+    let due = schedule.after(run.world.at.plus_ms(10 * DAY_MS));
+    let restored = due.minus_ms(5 * DAY_MS);
+    run.world.restore_at(restored.0 * 1_000);
+    run.pass(restored.0 - run.world.at.0 + 1);
+    run.on_card(CardAction::LostPayout).unwrap();
+    run.act(&Action::Autopay(CardId(1), Some(schedule))).unwrap();
+    run.pass(6 * DAY_MS);
+    let missed = run.count_events(0, |event| matches!(event, EventKind::AutopayMissed { .. }));
+    assert_eq!((run.has(), missed), (OPENING, 1));
+    run.pass(31 * DAY_MS);
+    assert_eq!(run.has(), OPENING - 300);
+}
+
+#[test]
 fn a_lost_payout_stops_the_next_autopay_after_a_missed_one_only_if_its_month_had_begun() {
     for (is_next_month, paid) in [(false, 300), (true, 0)] {
         let mut run = Run::at_level(LEVEL_5);

@@ -94,6 +94,27 @@ fn a_debt_that_was_not_due_at_a_restore_is_taken_from_the_card_only_if_it_is_set
 }
 
 #[test]
+fn a_card_that_is_set_again_waits_until_the_operator_has_had_the_banks_file() {
+    for is_cleared in [false, true] {
+        let (mut me, price) = billed(&mut Case { level: LEVEL_5, dice: Dice(1) }, CARD);
+        me.pay(me.wallets[0], me.shop, price);
+        me.restore_at(me.it.shown().bills().last().unwrap().due.start().minus_ms(3_600_000));
+        me.set_autopay(CARD);
+        me.wait_hours(12);
+        assert_eq!(me.it.body().pending().count(), 0);
+        if is_cleared {
+            me.pay(me.shop, me.wallets[0], price);
+        }
+        for _ in 0..8 {
+            me.wait_hours(6);
+            me.it.bank_says(Word::Paid);
+        }
+        assert_eq!(me.it.scene.total(AccountKind::BankIn(BANK)) == 0, is_cleared);
+        assert!(me.owed(me.it.line) < price);
+    }
+}
+
+#[test]
 fn a_read_shows_at_once_that_the_card_is_gone_and_it_can_be_set_again_on_the_same_day() {
     let (mut me, _) = billed(&mut Case { level: LEVEL_5, dice: Dice(1) }, CARD);
     me.restore_at(me.in_an_hour());
