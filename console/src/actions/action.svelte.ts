@@ -74,12 +74,6 @@ export function amountOf(text: string, currency: string): Money {
   );
 }
 
-/** Not a UUIDv7, whose time a cluster with a test clock could refuse. */
-export function newKey(): string {
-  const bytes = crypto.getRandomValues(new Uint8Array(12));
-  return `web-${Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('')}`;
-}
-
 export const quote = (word: string) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
 
 export type Flags = Record<string, string | string[] | number | boolean | undefined>;

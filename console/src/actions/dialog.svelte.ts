@@ -2,10 +2,11 @@
 // also after the dialog was closed or the page reloaded. After a final error, the next attempt gets a new key. An action with a lock
 // takes the first key of its sequence that the ledger has not used.
 
+import { newKey } from '../api/clock';
 import { Problem, type Write, credentials, post, writes } from '../api/http';
 import { changes } from '../state/changes.svelte';
 import { t } from '../state/preferences.svelte';
-import { type Action, InputError, NextStep, type Outcome, Report, newKey, quote } from './action.svelte';
+import { type Action, InputError, NextStep, type Outcome, Report, quote } from './action.svelte';
 import { type Entry, journal } from './journal';
 
 /** The gateway gives these without asking the ledger, so they say nothing about an earlier attempt. */

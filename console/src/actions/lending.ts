@@ -1,5 +1,6 @@
 // A lender's decisions on a case.
 
+import { randomHex } from '../api/clock';
 import { type Case, readCase } from '../api/cases';
 import { idOf, post } from '../api/http';
 import { stringify } from '../api/json';
@@ -7,7 +8,7 @@ import type { CreditApplication, CreditLine, Money, Schedule } from '../api/reso
 import { aliases } from '../state/aliases.svelte';
 import { t } from '../state/preferences.svelte';
 import { decimal, money } from '../text/money';
-import { type Action, type Field, type Flags, InputError, amountOf, newKey, paycore } from './action.svelte';
+import { type Action, type Field, type Flags, InputError, amountOf, paycore } from './action.svelte';
 
 /** The API's limit on the reason of a case. */
 const REASON_BYTES = 200;
@@ -47,7 +48,7 @@ function decision<Name extends string = never>(seen: Case, { fields, command, re
   };
 }
 
-const decisionId = (): Field => ({ label: t('Decision id', '决策编号'), value: newKey().slice(0, 12) });
+const decisionId = (): Field => ({ label: t('Decision id', '决策编号'), value: `web-${randomHex(8)}` });
 
 const grant = (seen: Case, { limit: proposed }: CreditApplication) =>
   decision(seen, {

@@ -1,16 +1,17 @@
+import { randomHex } from '../api/clock';
 import { idOf, post } from '../api/http';
 import type { Incident, Money, Posted, Service, ServiceOrder } from '../api/resources';
 import { aliases } from '../state/aliases.svelte';
 import { t } from '../state/preferences.svelte';
 import { decimal, money } from '../text/money';
-import { Report, action, amountOf, newKey, paycore } from './action.svelte';
+import { Report, action, amountOf, paycore } from './action.svelte';
 
 export const createOrder = (services: Service[]) =>
   action({
     title: t('Create a service order', '创建服务订单'),
     fields: {
       service: { label: t('Service', '服务'), choices: services.map(({ name, title, code }) => [idOf(name), title || code]) },
-      number: { label: t('Order number', '商户订单号'), value: newKey().slice(0, 12) },
+      number: { label: t('Order number', '商户订单号'), value: `web-${randomHex(8)}` },
       fund: { label: t('Deposit or estimate', '押金或预估金额'), kind: 'amount', value: '99.00' },
     },
     command: ({ service, number, fund }, key) => paycore('service-order create', [service, number, fund], {}, key),

@@ -1,5 +1,6 @@
 // Who is signed in. The API key is kept for this tab only, and is sent only to the gateway.
 
+import { syncClock } from '../api/clock';
 import { Problem, credentials, get } from '../api/http';
 import type { Caller } from '../api/resources';
 import { adoptOffset } from '../text/time';
@@ -20,6 +21,7 @@ class Session {
     try {
       this.caller = await get<Caller>('caller');
       adoptOffset(this.caller.day_offset);
+      syncClock();
       this.problem = undefined;
       sessionStorage.setItem('apiKey', apiKey);
       sessionStorage.setItem('tenant', tenant);

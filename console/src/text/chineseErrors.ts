@@ -18,6 +18,7 @@ export const ERRORS: Record<string, string> = {
   NOT_REVERSIBLE: '该流水不能冲正，请另行转账。',
   TRANSFER_TOO_OLD: '转账已超过 400 天，不能冲正。',
   KEY_REUSED: '该幂等键已用于另一个请求。',
+  KEY_TOO_OLD: '使用该幂等键的请求可能已经执行，请先核对账户和银行卡账单。',
   INVALID_COMMAND: '请求中有超出范围的值。',
   NAME_TAKEN: '该名称已被占用，请换一个。',
   RECORD_NOT_FOUND: '没有这个名称的记录。',

@@ -1,5 +1,6 @@
 // Writes that are repeated under one idempotency key until the gateway gives a final answer.
 
+import { newKey } from '../../src/api/clock';
 import { Problem, type Signed, post } from '../../src/api/http';
 import { changes } from '../../src/state/changes.svelte';
 import { session } from '../state/session.svelte';
@@ -7,9 +8,6 @@ import type { Posted } from './resources';
 
 /** The pauses between attempts. They add up to about half a minute, which outlasts an election or a gateway's restart. */
 const PAUSES_MS = [500, 1000, 1000, 2000, 2000, 3000, 3000, 5000, 5000, 5000];
-
-/** Not a UUIDv7, because a phone's clock may be wrong. */
-export const newKey = () => Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) => byte.toString(16).padStart(2, '0')).join('');
 
 /** `onRetry` hears of each failure that is followed by another attempt. The last failure is thrown. */
 export async function write<T = Posted>(path: string, body: object = {}, key: string | Signed = newKey(), onRetry?: (problem: Problem) => void): Promise<T> {

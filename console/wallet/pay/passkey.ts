@@ -3,11 +3,12 @@
 // The browser keeps only the passkey's id, and the ledger's list says whether it counts. So a key that was removed, that a new password
 // has ended, or whose enrolment failed is never asked for.
 
-import { type Signed, get } from '../../src/api/http';
+import { logTime } from '../../src/api/clock';
+import type { Signed } from '../../src/api/http';
 import { stringify } from '../../src/api/json';
 import { t } from '../../src/state/preferences.svelte';
 import { displayName } from '../api/payees';
-import type { Clock, DeviceKey } from '../api/resources';
+import type { DeviceKey } from '../api/resources';
 import { session } from '../state/session.svelte';
 import { Mistake } from '../text/problems';
 import type { Entry } from './journal';
@@ -60,18 +61,6 @@ export async function createKey(): Promise<object> {
   if (!made || !key) throw new Mistake(t('This device did not make a passkey. Your password still works.', '未能在本机创建通行密钥，仍可使用支付密码。'));
   localStorage.setItem(own, made.id);
   return { public_key: encode(key), credential_id: made.id, label: session.credential?.label };
-}
-
-/** How far the ledger's clock is ahead of the phone's. A test clock jumps, so its lead is not kept. */
-let leadMs: number | undefined;
-
-export const forgetClock = () => (leadMs = undefined);
-
-async function logTime(): Promise<number> {
-  if (leadMs !== undefined) return Date.now() + leadMs;
-  const { time, is_test_clock } = await get<Clock>('clock');
-  if (!is_test_clock) leadMs = Date.parse(time) - Date.now();
-  return Date.parse(time);
 }
 
 /** Signs a request byte for byte, as `post` will send it. Undefined if the customer or the device declines. */

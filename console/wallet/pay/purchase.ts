@@ -2,7 +2,7 @@
 
 import { t } from '../../src/state/preferences.svelte';
 import type { Money, Payee } from '../api/resources';
-import { newKey } from '../api/write';
+import { newKey } from '../../src/api/clock';
 import { session } from '../state/session.svelte';
 import { Mistake } from '../text/problems';
 import { checkAllowed, checkBalance, checkCardCap } from './checks';

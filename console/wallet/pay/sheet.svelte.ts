@@ -4,17 +4,18 @@
 // and the account starts no other payment until the ledger has answered. A refused signature leaves the key free, so the password
 // then sends the same request under it.
 
+import { newKey, syncClock } from '../../src/api/clock';
 import { Problem, idOf } from '../../src/api/http';
 import { t } from '../../src/state/preferences.svelte';
 import type { DeviceKey, Posted } from '../api/resources';
-import { newKey, write } from '../api/write';
+import { write } from '../api/write';
 import { replace } from '../state/route.svelte';
 import { session } from '../state/session.svelte';
 import { caught } from '../text/problems';
 import { type Confirmation, isSignable } from './confirmation';
 import { type Entry, journal } from './journal';
 import { offer } from './offer.svelte';
-import { forgetClock, forgetOwnKey, sign } from './passkey';
+import { forgetOwnKey, sign } from './passkey';
 
 /** These refuse the caller before the ledger is asked, so they say nothing about an earlier attempt. */
 const REFUSALS = ['UNAUTHENTICATED', 'PERMISSION_DENIED'];
@@ -170,7 +171,7 @@ class Sheet {
   }
 
   #fallBack(entry: Entry, error: Problem) {
-    forgetClock();
+    syncClock();
     if (error.code === 'DEVICE_KEY_NOT_FOUND') forgetOwnKey();
     this.shown = { ...entry, signed: undefined } as Entry;
     this.choose(true, BAD_SIGNATURES.includes(error.code) ? caught(error) : t('Passkeys do not work at present. Enter your password.', '通行密钥暂不可用，请输入支付密码。'));

@@ -5,7 +5,7 @@
   import { Query } from '../../src/state/query.svelte';
   import type { Caller, Payee } from '../api/resources';
   import { readSettings } from '../api/settings';
-  import { newKey } from '../api/write';
+  import { newKey } from '../../src/api/clock';
   import { route } from '../state/route.svelte';
   import { session } from '../state/session.svelte';
   import { caught } from '../text/problems';

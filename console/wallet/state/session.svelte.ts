@@ -1,5 +1,6 @@
 // The customer session. Its token is in local storage, so that a checkout link finds it in a new tab.
 
+import { syncClock } from '../../src/api/clock';
 import { Problem, credentials, get } from '../../src/api/http';
 import { adoptOffset } from '../../src/text/time';
 import type { Account, Caller, Credential } from '../api/resources';
@@ -36,6 +37,7 @@ class Session {
       const { credential, is_demo, day_offset, support_url = '' } = await get<Caller>('caller');
       adoptOffset(day_offset);
       if (!credential) return this.forget('ended');
+      syncClock();
       const { posted } = await get<Account>(credential.account);
       if (credentials.apiKey !== token) return;
       [this.credential, this.currency, this.isDemo, this.supportUrl, this.state] = [credential, posted.currency, is_demo, support_url, 'open'];

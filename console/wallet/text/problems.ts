@@ -23,6 +23,7 @@ const TEXTS: Record<string, [english: string, chinese: string]> = {
   SIGNATURE_EXPIRED: ['Your confirmation has expired, and was not used. Enter your password.', '确认已过期，未被使用，请输入支付密码。'],
   DEVICE_KEY_NOT_FOUND: ['This passkey was removed. Your password still works.', '该通行密钥已被移除，仍可使用支付密码。'],
   TOO_MANY_DEVICE_KEYS: ['You can have 5 passkeys. Remove one first, under Me.', '最多开通 5 个通行密钥，请先在“我的”中移除一个。'],
+  KEY_TOO_OLD: ['This payment may have been made already. Check your card’s statement before you pay again.', '这笔付款可能已经完成，再次付款前请先核对银行卡账单。'],
   ACCOUNT_NOT_FOUND: NO_PAYEE,
   ALIAS_NOT_FOUND: NO_PAYEE,
   HANDLE_NOT_FOUND: ['Nobody has this phone number or handle. Check it with the payee.', '未找到该手机号或用户名，请与收款方核对。'],

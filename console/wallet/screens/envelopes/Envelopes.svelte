@@ -5,7 +5,7 @@
   import { query } from '../../../src/state/query.svelte';
   import { money } from '../../../src/text/money';
   import type { Envelope, Money, Page } from '../../api/resources';
-  import { newKey } from '../../api/write';
+  import { newKey } from '../../../src/api/clock';
   import Sources from '../../pay/Sources.svelte';
   import { checkAllowed, checkBalance, checkCardCap } from '../../pay/checks';
   import { type Source, amountOf, fee, from, to } from '../../pay/facts';
