@@ -316,7 +316,7 @@ features! {
         FraudBounces,
         /// A card's autopay repays the part of a bill that the card's plan pays too.
         PlansBeforeAutopay,
-        /// A restored cluster uses cards for repayments, debts and envelope refunds from before the restore, which the lost one may have paid.
+        /// A restored cluster uses cards for requests, repayments, debts and refunds that the lost one may have paid.
         RestoredSchedules,
         /// A card's late payment repays a line again, although autopay has taken that money from the wallet.
         ReplacedRepayments,

@@ -1,16 +1,17 @@
 //! The registry of products, and the events that belong to no step.
 
 use ledger::{
-    AccountId, AccountKind, Amount, Command, EventRules, Guard, Hold, HoldChange, Input, Order,
-    OrderId, OrderKind, Payout, Posted, Posting, Product, Products, Report, SubKind, TransferId,
+    AccountId, AccountKind, Amount, Command, EventRules, Guard, Hold, HoldChange, Input, Key,
+    Order, OrderId, OrderKind, Payout, Posted, Posting, Present, Product, Products, Rejection,
+    Report, SubKind, TransferId,
 };
 
 use crate::event::EventKind;
 use crate::service_order::ServiceOrders;
 use crate::service_order::authorization::Authorizations;
 use crate::{
-    bookmark, credit, customer, endpoint, envelope, feature, merchant, offer, repayment, risk,
-    score, service,
+    bookmark, credit, customer, endpoint, envelope, feature, merchant, offer, repayment, restore,
+    risk, score, service,
 };
 
 /// The rules that a node passes to its ledgers.
@@ -28,6 +29,16 @@ impl Products for Business {
 
     fn owner(&self, order: &Order) -> Option<AccountId> {
         crate::privileged::owner(order)
+    }
+
+    fn check_restored_key(
+        &self,
+        order: OrderId,
+        action: &[u8],
+        key: Key,
+        present: Present<'_>,
+    ) -> Result<(), Rejection> {
+        restore::check_key(order, action, key, present)
     }
 
     fn product(&self, kind: OrderKind) -> Option<&dyn Product> {

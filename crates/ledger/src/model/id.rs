@@ -29,14 +29,19 @@ impl Time {
         Self(self.0.saturating_sub(ms))
     }
 
-    /// When a log with this index was restored from a backup, or a time in 1970 if it never was. A restored log continues at
+    /// When a log with this index was restored from a backup, or 0 if it never was. A restored log continues at
     /// the time of the restore in microseconds, and no other log comes near such an index. The restoring host's clock may be
     /// fast, but an index that lies over a day ahead comes from a restore id without a time.
     #[must_use]
     pub fn of_restore(index: u64, now: Self) -> Self {
         const SKEW_MS_MAX: u64 = 24 * 60 * 60 * 1_000;
+        const YEAR_2001: Time = Time(1_000_000_000_000);
         let restored = Self(index / 1_000);
-        if restored <= now.plus_ms(SKEW_MS_MAX) { restored } else { Self(0) }
+        if YEAR_2001 <= restored && restored <= now.plus_ms(SKEW_MS_MAX) {
+            restored
+        } else {
+            Self(0)
+        }
     }
 }
 

@@ -16,6 +16,7 @@ use crate::model::amount::{Amount, Currency};
 use crate::model::credential::CredentialKind;
 use crate::model::freeze::FreezeScope;
 use crate::model::id::{AccountId, OrderId, TenantId, Time, TransferId};
+use crate::model::key::Key;
 use crate::model::order_kind::OrderKind;
 use crate::model::transaction_state::TransactionState;
 use crate::orders::movement::Payout;
@@ -186,6 +187,21 @@ pub trait Products: EventRules + Debug + Send + Sync {
     /// The account under which the API and the audit log show an order that has no public id.
     fn owner(&self, _order: &Order) -> Option<AccountId> {
         None
+    }
+
+    /// Checks the key of a new action in a cluster that was [restored](Present::restored). It comes before every other rule,
+    /// because any other rejection would tell the caller that the request has moved no money.
+    ///
+    /// # Errors
+    /// [`Rejection::KeyTooOld`] if the action could repeat what the lost cluster has done outside the ledger.
+    fn check_restored_key(
+        &self,
+        _order: OrderId,
+        _action: &[u8],
+        _key: Key,
+        _present: Present<'_>,
+    ) -> Result<(), Rejection> {
+        Ok(())
     }
 
     /// The product of an order. The one for unclaimed money is built in.
@@ -412,7 +428,7 @@ impl<'a> Present<'a> {
         self.transfer
     }
 
-    /// When this cluster was restored from a backup. It is long ago if it never was, or if its level has no rules for that.
+    /// When this cluster was restored from a backup. It is 0 if it never was, or if its level has no rules for that.
     #[must_use]
     pub fn restored(self) -> Time {
         let has_rules = self.has(Feature::RestoredSchedules);

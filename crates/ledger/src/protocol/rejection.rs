@@ -128,9 +128,9 @@ generate::rejections! {
         KeyReused,
         #[code("KEY_TOO_OLD", 21, PRECONDITION)]
         #[error("keys made before {} ms may have been forgotten", .cut_off.0)]
-        #[action("Check the account's statement to see whether the request was applied before you resend it with a new idempotency key.")]
+        #[action("An earlier request with this key may have moved money. Check the account's statement, and also the card's if the cluster was restored from a backup. If it was not paid, send it with a new UUIDv7. Until the day after a restore ends, a request that names a card needs such a key.")]
         KeyTooOld {
-            /// Keys created before this time are forgotten.
+            /// Keys created before this time are forgotten, or were lost by a restore.
             cut_off: Time,
         },
         // Only old logs have this outcome. Newer ones have `AccountInUse`.

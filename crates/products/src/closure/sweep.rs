@@ -10,6 +10,7 @@ use super::order::Closure;
 use crate::customer::wallet::{RequestDigest, record_id};
 use crate::event::EventKind;
 use crate::repayment::BankCard;
+use crate::restore::held_until;
 use crate::{customer, repayment};
 
 impl Closure<'_> {
@@ -135,10 +136,11 @@ impl Closure<'_> {
         self.is_for_risk() || self.wallet.freezes.stops_debit()
     }
 
-    /// Sends a late refund on to the card that had paid. Whatever stops a claim keeps it here.
+    /// Sends a late refund on to the card that had paid. Whatever stops a claim keeps it here, and so does a recent restore.
     pub(super) fn refund_card(self, refund: Amount, card: BankCard) -> Step {
         let amount = Amount::from_minor(refund.minor().min(self.order.balance)).ok();
-        let Some(amount) = amount.filter(|_| !self.is_stopped() && !self.has_late_debt()) else {
+        let stays = self.is_stopped() || self.has_late_debt() || held_until(self.present).is_some();
+        let Some(amount) = amount.filter(|_| !stays) else {
             return Step::unchanged(self.order);
         };
         let paid = Draw { payer: self.order.id.payee(), amount };

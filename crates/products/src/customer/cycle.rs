@@ -8,10 +8,10 @@ use bincode::{Decode, Encode};
 use ledger::{Present, Report, Time};
 
 use super::autopay::{Autopay, End, TRIES_MAX, TRY_AGAIN_MS};
-use super::restore::may_have_run;
 use super::{Body, CARDS_MAX, CardId};
 use crate::calendar::BusinessDate;
 use crate::event::EventKind;
+use crate::restore::may_have_run;
 
 /// Maximum declined repayments in a cycle. It is low because a bank may still pay each of them
 /// after declining it.

@@ -53,8 +53,6 @@ pub use owner::{OWNER_ACCOUNTS_MAX, Owner};
 pub use password::{LOCKED_MS, Password, Proof, SHOWN_MS, TRIES_MAX as PASSWORD_TRIES_MAX};
 pub use payment::{Payment, Way};
 pub use reminder::REMIND_DAYS_MAX;
-pub use restore::may_be_lost;
-pub(crate) use restore::{awaits_bank_file, may_have_run};
 pub use services::{PREFERRED_SOURCES_MAX, ServiceAction};
 
 use crate::calendar::BusinessDate;

@@ -15,13 +15,13 @@ use super::identity::Identity;
 use super::owner::owner_of;
 use super::password::{self, Proof};
 use super::payment::{self, Payment, Way};
-use super::restore::held_until;
 use super::services::{self, ServiceAction};
 use super::wallet::{Payee, RequestDigest, Scope, WalletAction};
 use super::{Body, CARDS_MAX, Card, CardId, DAY_MAX, LABEL_BYTES_MAX, Owner, money};
 use crate::event::EventKind;
 use crate::feature;
 use crate::repayment::{self, CARD_BYTES_MAX, Ended, Kind, WINDOW_MS_MAX};
+use crate::restore::held_until;
 use crate::score::BirthDate;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]

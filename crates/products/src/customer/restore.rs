@@ -11,40 +11,6 @@ use super::autopay::{Autopay, End, Part};
 use crate::calendar::BusinessDate;
 use crate::event::EventKind;
 
-/// The file for the day of the restore comes on the next day, and the operator has the rest of that day.
-const HELD_DAYS: u32 = 2;
-
-/// Two bills, which is ample for clearing.
-const CLEARING_DAYS: u32 = 62;
-
-/// Whether the cluster that a restore replaced may have made the repayment that was due at this time. The bank
-/// would not recognise it under a new reference, so no card is used for it unasked.
-pub(crate) fn may_have_run(due: Time, present: Present<'_>) -> bool {
-    due < present.restored()
-}
-
-/// The start of a day after the restore, if it is still ahead.
-fn day_ahead(days: u32, restored: Time, now: Time) -> Option<Time> {
-    let start = BusinessDate::at(restored).plus_days(days).start();
-    (now < start).then_some(start)
-}
-
-/// The time until which repayments of fixed amounts wait, if they do.
-pub(super) fn held_until(present: Present<'_>) -> Option<Time> {
-    day_ahead(HELD_DAYS, present.restored(), present.now)
-}
-
-/// Whether the operator may not have had the bank's file for the day of the restore yet.
-pub(crate) fn awaits_bank_file(restored: Time, now: Time) -> bool {
-    day_ahead(HELD_DAYS, restored, now).is_some()
-}
-
-/// Whether a bank's payout that is cleared now may be one that the restore has lost.
-#[must_use]
-pub fn may_be_lost(restored: Time, now: Time) -> bool {
-    day_ahead(CLEARING_DAYS, restored, now).is_some()
-}
-
 impl Autopay {
     pub(super) const fn is_fixed(&self) -> bool {
         matches!(self.schedule.part, Part::Fixed(_))

@@ -690,7 +690,11 @@ fn on_deadline(order: &Order, present: Present<'_>) -> Step {
         && let Ok(amount) = Amount::from_minor(order.balance)
     {
         let refunded = Body { course: Some(course.paid(false)), ..body };
-        return refunds::return_to_card(Draw { payer: order.id.payee(), amount }, &refunded, now);
+        return refunds::return_to_card(
+            Draw { payer: order.id.payee(), amount },
+            &refunded,
+            present,
+        );
     }
     if let Some(step) = continue_card_payment(&body, course, present) {
         return step;

@@ -8,21 +8,21 @@
 //! stays in the account. The refund of a closed wallet is in its closure, which is asked to forward it.
 //! One that a full account cannot take becomes unclaimed funds, and is not sent to the card.
 //!
-//! The remainder of an envelope that was paid before a restore stays in the account too. Nobody
-//! requests that refund, so the lost cluster may have made it already.
+//! After a restore, the lost cluster may have refunded a payment from the backup already. So an envelope's remainder, which
+//! nobody requests, stays in the account too. A charge's refund stays until the bank's file is cleared, since a merchant may repeat it.
 
 use bincode::{Decode, Encode};
 use ledger::{
-    AccountKind, Amount, Draw, Effect, Feature, Making, OrderId, Present, RefundWatch, Rejection,
-    Step, Time, codec,
+    AccountKind, Amount, Draw, Effect, Feature, Making, Movement, OrderId, Payout, Present,
+    RefundWatch, Rejection, Step, Time, codec,
 };
 
 use super::course::State;
 use super::order::{Body, DAY_MS, Terms, tell_customer};
 use crate::closure::Wallet;
-use crate::customer::may_have_run;
 use crate::envelope::OPEN_MS;
 use crate::merchant::REFUND_DAYS;
+use crate::restore::{held_until, may_have_run};
 use crate::service_order::{charge_of, is_service_order};
 
 /// How long a payment outlasts its payee's refund period. The last day ends at midnight, and the
@@ -85,9 +85,8 @@ pub(super) fn on_deadline(mut body: Body, present: Present<'_>) -> Option<Step> 
         let due = if owed.is_some() { now.plus_ms(1) } else { body.until };
         return Some(body.step(due).with(tell_customer(&body, true)));
     }
-    let paid_at = body.until.minus_ms(GRACE_MS).minus_ms(for_ms);
-    let may_be_refunded =
-        of.kind() == Some(AccountKind::Envelope) && may_have_run(paid_at, present);
+    let may_be_refunded = may_have_run(body.course?.made_at(), present)
+        && (of.kind() == Some(AccountKind::Envelope) || held_until(present).is_some());
     let forwards =
         owed.filter(|_| !may_be_refunded).map(|amount| forward(&body.terms, amount, present));
     Some(wait(body, now).with(forwards))
@@ -106,8 +105,14 @@ fn forward(payment: &Terms, amount: Amount, present: Present<'_>) -> Effect {
 }
 
 /// Ends a payment that a freeze has stopped, and refunds the card out of the payment's own balance.
-pub(super) fn return_to_card(balance: Draw, body: &Body, now: Time) -> Step {
-    body.step(now).with(card_refund(&body.terms, balance)).with(tell_customer(body, false)).end()
+pub(super) fn return_to_card(balance: Draw, body: &Body, present: Present<'_>) -> Step {
+    let refund = if body.course.is_some_and(|course| may_have_run(course.made_at(), present)) {
+        let (receiver, amount) = (body.terms.account, balance.amount);
+        Effect::Post(Movement::refund([Payout { receiver, amount }]))
+    } else {
+        card_refund(&body.terms, balance)
+    };
+    body.step(present.now).with(refund).with(tell_customer(body, false)).end()
 }
 
 /// The order that sends money back to the card of a payment.

@@ -6,10 +6,12 @@
 //!
 //! If the order was confirmed before a restore, only the wallet pays unasked. The lost cluster may have completed the order
 //! and debited a card, and the bank would not recognise a new reference. Credit would reach a card through its autopay.
+//! An order that is confirmed soon after a restore may repeat a lost one under its number. So its cards come after the wallet,
+//! to which a lost debit is cleared. The customer record declines every card until then, and no order falls overdue meanwhile.
 
 use ledger::{
-    AccountId, AccountKind, Amount, Draw, Effect, Feature, Making, Plant, Purpose, Rejection, Time,
-    TransferId,
+    AccountId, AccountKind, Amount, Draw, Effect, Feature, Making, Plant, Present, Purpose,
+    Rejection, Time, TransferId,
 };
 
 use super::body::{PaidBy, Stage};
@@ -20,8 +22,8 @@ use super::plan::Collection;
 use super::terms::{Action, Source, Terms};
 use super::transition::{Ruling, Transition};
 use crate::credit::order as credit;
-use crate::customer::may_have_run;
 use crate::rate::Rate;
+use crate::restore::{awaits_bank_file, held_until, may_have_run};
 use crate::service::Outcome;
 use crate::{merchant, score, tables};
 
@@ -69,12 +71,12 @@ impl Transition<'_> {
 
     /// Tries the next source. If none is left, the attempt fails for the reason given.
     pub(super) fn ask_next_source(&mut self, why: Rejection) -> Ruling {
-        let may_be_paid = self.body.confirmed.is_some_and(|(_, at)| may_have_run(at, self.present));
+        let (present, confirmed_at) = (self.present, self.body.confirmed.map(|(_, at)| at));
         let Stage::Collecting { asked, rest, request } = &mut self.body.stage else {
             return Err(Rejection::InvalidCommand);
         };
-        if may_be_paid && request.is_none() {
-            rest.retain(|source| *source == Source::Wallet);
+        if let (Some(at), None) = (confirmed_at, request) {
+            spare_cards(rest, at, present);
         }
         *asked = (!rest.is_empty()).then(|| rest.remove(0));
         match *asked {
@@ -102,10 +104,15 @@ impl Transition<'_> {
             self.collection()?.attempts = attempts.saturating_sub(1);
         } else {
             self.report(Change::CollectionFailed(attempts));
-            if attempts == 1 {
+            let held_until = held_until(self.present);
+            if attempts == 1 && held_until.is_none() {
                 self.tell_service(Outcome::CollectionFailed);
             }
-            self.collection()?.plan_attempt(now);
+            let collection = self.collection()?;
+            collection.plan_attempt(now);
+            if let Some(until) = held_until {
+                collection.next_attempt = collection.next_attempt.min(until);
+            }
         }
         self.body.stage = Stage::Unpaid;
         self.climb_ladder()
@@ -118,7 +125,9 @@ impl Transition<'_> {
             return Time(u64::MAX);
         }
         let waiting = self.body.collection.filter(|_| self.present.has(Feature::ReliableAutopay));
-        waiting.map_or(Time(0), Collection::first_retry)
+        waiting
+            .map_or(Time(0), Collection::first_retry)
+            .max(held_until(self.present).unwrap_or_default())
     }
 
     /// Reports the ladder steps whose day has come. They wait while an attempt is open or due,
@@ -193,5 +202,14 @@ impl Transition<'_> {
         self.body.paid_by = Some(by);
         self.end(Stage::Done, Change::Paid(by));
         Ok(())
+    }
+}
+
+/// Keeps an attempt that the customer did not request from repeating a debit that a restore has lost.
+fn spare_cards(sources: &mut Vec<Source>, confirmed_at: Time, present: Present<'_>) {
+    if may_have_run(confirmed_at, present) {
+        sources.retain(|source| *source == Source::Wallet);
+    } else if awaits_bank_file(present.restored(), confirmed_at) {
+        sources.sort_by_key(|source| matches!(source, Source::Card(_)));
     }
 }

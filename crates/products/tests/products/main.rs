@@ -29,6 +29,7 @@ mod payments;
 mod references;
 mod repayments;
 mod replay;
+mod restored_keys;
 mod restrictions;
 mod schedules;
 mod scores;

@@ -273,3 +273,51 @@ fn an_order_that_was_confirmed_before_a_restore_debits_a_card_only_by_hand() {
         assert_eq!(debited(&mut shop, 1), i128::from(total));
     }
 }
+
+#[test]
+fn an_order_that_is_created_again_after_a_restore_waits_for_the_banks_file_and_then_prefers_the_wallet()
+ {
+    use ledger::AccountKind;
+    use ledger::feature::{LEVEL_4, LEVEL_5};
+    use products::BusinessDate;
+    use products::bank::Word;
+    for (is_cleared, by_card) in [(true, 0), (false, 900)] {
+        let mut shop = Shop::new(Layout::CrossShard);
+        shop.scene.raise_level_to(LEVEL_4);
+        shop.scene.raise_level_to(LEVEL_5);
+        shop.open_score(700);
+        shop.bind_card();
+        let prefer = customer::ServiceAction::Prefer(vec![Source::Card(CARD)]);
+        shop.tell_customer(&customer::Action::Service(prefer)).unwrap();
+        let pay = |debit, credit, units| Command::Transfer {
+            debit,
+            credit,
+            amount: minor(units),
+            currency: Currency::CNY,
+        };
+        shop.ask(pay(shop.customer, shop.merchant, crate::scene::OPENING)).unwrap();
+        for world in &mut shop.scene.groups {
+            world.ledger.skip_to(world.at.0 * 1_000);
+        }
+        let file_cleared = BusinessDate::at(shop.now()).plus_days(2).start();
+        shop.scene.pass(1_000);
+
+        let terms = Terms { kind: RiskFundKind::EstimatedCost, ..shop.terms("P-1", 900) };
+        shop.create(&terms).unwrap();
+        shop.act(&Action::Confirm(shop.customer)).unwrap();
+        shop.act(&Action::Complete { lines: lines(900), total: 900 }).unwrap();
+        shop.scene.pass(file_cleared.0 - shop.now().0 - 1_000);
+        shop.scene.bank_says(Word::Paid);
+        assert_eq!(shop.state(), ServiceOrderState::Completed);
+        if is_cleared {
+            shop.ask(pay(shop.merchant, shop.customer, 900)).unwrap();
+        }
+        shop.scene.pass(1_000);
+        shop.settle();
+        shop.scene.bank_says(Word::Paid);
+        shop.settle();
+        assert_eq!(shop.scene.total(AccountKind::BankIn(BANK)).abs(), by_card);
+        assert_eq!((shop.state(), shop.wallet()), (ServiceOrderState::Done, 0));
+        assert_eq!(shop.body().collection.unwrap().overdue_day, 0);
+    }
+}

@@ -63,7 +63,7 @@ impl NewClearing {
             bank_reference(booked.id, &terms).and_then(|it| repayment_with_reference(it, false));
         let is_lost = self.is_collected
             && lost.is_some()
-            && customer::may_be_lost(Time::of_restore(index, now), now);
+            && products::may_be_lost(Time::of_restore(index, now), now);
         is_lost.then(|| {
             let order = customer_of(self.tenant, self.account);
             let action = customer::Action::Card(CardAction::LostPayout).encode();

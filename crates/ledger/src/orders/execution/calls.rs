@@ -6,7 +6,7 @@ use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
 use crate::model::account_kind::AccountKind;
 use crate::model::amount::Currency;
-use crate::model::id::OrderId;
+use crate::model::id::{OrderId, Time};
 use crate::orders::order::Order;
 use crate::orders::product::{Input, Present, Products, Trigger};
 use crate::orders::step::{Effect, Step};
@@ -124,13 +124,16 @@ impl Ledger {
     pub(crate) fn run_action(
         &mut self,
         position: u16,
-        Request { tenant, command, .. }: &Request,
+        Request { key, tenant, command }: &Request,
         id: OrderId,
         action: &[u8],
         fetched: &Fetched,
     ) -> Result<Option<Dispatch>, Rejection> {
         if self.pay_share(position, *tenant, id, action, None).is_some() {
             return Ok(None);
+        }
+        if self.present().restored() > Time(0) {
+            self.products.check_restored_key(id, action, *key, self.present())?;
         }
         let order = self.any_order(&id, fetched).filter(|order| order.tenant == *tenant);
         let order = order.ok_or(Rejection::OrderNotFound)?.clone();

@@ -1,4 +1,4 @@
-//! Clearing a payout that a restore has lost.
+//! Retrying and clearing a payout that a restore has lost.
 
 use std::io::Write as _;
 use std::process::Stdio;
@@ -71,6 +71,28 @@ fn clearing_stops_the_customers_plan_only_for_a_payout_that_a_restore_has_lost()
     }
     assert_eq!(new.run(&collect(&lost, "acc_wang")).0, 3);
     assert!(is_planned(&new, "acc_wang"));
+}
+
+#[test]
+fn a_retry_of_a_lost_payout_is_rejected() {
+    let address = free();
+    let old = with_bank(&address).start();
+    let _bank = BankSim::start(&old, &address, "");
+    open(&old, "acc_lin");
+    old.json("cluster backup backup --topology cluster.toml");
+    let send = |key: &str| format!("repayment send acc_lin visa 30.00 --idempotency-key {key}");
+    let keys = [client::new_key(), "invoice-1".to_owned()];
+    for key in &keys {
+        pay_out(&old, &send(key));
+    }
+
+    let (new, _) = restore(with_bank(&address), &absolute(&old, "backup"), "");
+    for key in &keys {
+        let (_, error) = new.refused(&format!("{} --currency CNY --tenant 7", send(key)));
+        assert!(error.contains("KEY_TOO_OLD"), "{error}");
+    }
+    pay_out(&new, &send(&client::new_key()));
+    assert_eq!(new.json("balance acc_lin --tenant 7")["balance"]["amount"], 7_000);
 }
 
 #[test]

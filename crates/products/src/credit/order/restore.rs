@@ -9,7 +9,7 @@
 use super::Body;
 use super::draft::Draft;
 use crate::credit::line::Line;
-use crate::customer::awaits_bank_file;
+use crate::restore::awaits_bank_file;
 
 impl Body {
     fn has_debt(&self) -> bool {

@@ -12,13 +12,13 @@ use ledger::{Amount, Effect, Feature, Limit, Order, Present, Rejection, Report, 
 
 use super::{CardAction, NewPlan};
 use crate::customer::counters::Origin;
-use crate::customer::restore::{held_until, may_have_run};
 use crate::customer::wallet::RequestDigest;
 use crate::customer::{
     Action, Autopay, Body, CardId, Part, TRIES_MAX, TRY_AGAIN_MS, Wanted, money,
 };
 use crate::event::EventKind;
 use crate::repayment::Kind;
+use crate::restore::{held_until, may_have_run};
 use crate::tables::Cards;
 
 /// Maximum entries of a plan: a year of monthly repayments.

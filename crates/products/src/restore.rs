@@ -1,0 +1,103 @@
+//! What the products know after their cluster was restored from a backup.
+//!
+//! The lost cluster may have used a card after the backup. A bank knows a payment by its reference, which comes from the
+//! position in the log, so it would not recognise a repeat. Only its file for the day of the restore shows what was lost.
+//! The restored cluster therefore uses a card only for what it knows to be new, and lets the rest wait for that file.
+//!
+//! | What could repeat a payment | Rule |
+//! | --- | --- |
+//! | A request that names a card | [`check_key`] |
+//! | A card's plan or autopay | `customer/restore.rs` |
+//! | A credit line's autopay | `credit/order/restore.rs` |
+//! | The collection of a service order | `service_order/collection.rs` |
+//! | A refund to the card that had paid | `repayment/refunds.rs` |
+
+use ledger::{AccountKind, KEY_SKEW_MS, Key, OrderId, Present, Rejection, Time, codec};
+
+use crate::calendar::BusinessDate;
+use crate::credit::order::{self as credit, Servicing};
+use crate::service_order::{self, Source};
+use crate::{closure, customer};
+
+/// The file for the day of the restore comes on the next day, and the operator has the rest of that day.
+const HELD_DAYS: u32 = 2;
+
+/// Two bills, which is ample for clearing.
+const CLEARING_DAYS: u32 = 62;
+
+/// Whether the lost cluster may have made the payment that was due at this time.
+pub(crate) fn may_have_run(due: Time, present: Present<'_>) -> bool {
+    due < present.restored()
+}
+
+/// The start of a day after the restore, if it is still ahead.
+fn day_ahead(days: u32, restored: Time, now: Time) -> Option<Time> {
+    let start = BusinessDate::at(restored).plus_days(days).start();
+    (now < start).then_some(start)
+}
+
+/// The time until which cards wait for the bank's file, if they do.
+pub(crate) fn held_until(present: Present<'_>) -> Option<Time> {
+    day_ahead(HELD_DAYS, present.restored(), present.now)
+}
+
+/// Whether, at this time, the operator may not have had the bank's file for the day of the restore.
+pub(crate) fn awaits_bank_file(restored: Time, at: Time) -> bool {
+    day_ahead(HELD_DAYS, restored, at).is_some()
+}
+
+/// Whether a bank's payout that is cleared now may be one that the restore has lost.
+#[must_use]
+pub fn may_be_lost(restored: Time, now: Time) -> bool {
+    day_ahead(CLEARING_DAYS, restored, now).is_some()
+}
+
+/// Rejects an action that names a card, if the lost cluster may have answered its key.
+///
+/// A UUIDv7 tells whether it was made after the restore. Any other key, or one from a clock that is far ahead, is rejected
+/// until the lost payments are on the books. The rejection is stored, so the key stays rejected after that.
+pub(crate) fn check_key(
+    order: OrderId,
+    action: &[u8],
+    key: Key,
+    present: Present<'_>,
+) -> Result<(), Rejection> {
+    let cut_off = present.restored();
+    let made = key.time().filter(|made| *made <= present.now.plus_ms(KEY_SKEW_MS));
+    let may_be_known = made.map_or_else(|| held_until(present).is_some(), |made| made < cut_off);
+    if may_be_known && names_card(order, action) {
+        return Err(Rejection::KeyTooOld { cut_off });
+    }
+    Ok(())
+}
+
+/// Whether an action asks for a bank payment. A repayment to an unbound card is no action, and needs no check: its
+/// reference comes from its key.
+fn names_card(order: OrderId, action: &[u8]) -> bool {
+    if order.kind() == Some(AccountKind::Customer) {
+        use customer::Action::{Move, Pay, Repay};
+        matches!(
+            codec::get_hot(action),
+            Ok(Move(_) | Repay(..) | Pay(customer::Payment { from: Some(_), .. }))
+        )
+    } else if credit::is_line(order) {
+        use credit::Action::{Draw, Prepay, Repay, Service, Settle};
+        matches!(
+            credit::Action::read(action),
+            Some((
+                Draw { card: Some(_), .. }
+                    | Repay { card: Some(_), .. }
+                    | Settle { card: Some(_), .. }
+                    | Prepay { card: Some(_), .. }
+                    | Service(Servicing::PayOff { card: Some(_), .. }),
+                _
+            ))
+        )
+    } else if closure::is_closure(order) {
+        codec::get_hot(action).is_ok_and(|action: closure::Action| action.payout().is_some())
+    } else {
+        use service_order::Action;
+        service_order::is_service_order(order)
+            && matches!(Action::read(action), Ok(Action::Pay(Source::Card(_))))
+    }
+}
