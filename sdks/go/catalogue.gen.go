@@ -46,7 +46,7 @@ const (
 	CodeTransferTooOld = "TRANSFER_TOO_OLD"
 	// Use a new key for a new request. This idempotency key was already used with different fields.
 	CodeKeyReused = "KEY_REUSED"
-	// An earlier request with this key may have moved money. Check the account's statement, and also the card's if the cluster was restored from a backup. If it was not paid, send it with a new UUIDv7. Until the day after a restore ends, a request that names a card needs such a key.
+	// An earlier request with this key may have moved money. Check the account's statement, and also the card's if the cluster was restored from a backup. If it was not paid, send it with a new UUIDv7 from a correct clock. After a restore, a request that names a card may need such a key even if it is new.
 	CodeKeyTooOld = "KEY_TOO_OLD"
 	// Clear what blocks closing the account, then retry with a new idempotency key. Only replays of old outcomes have this code; new requests get ACCOUNT_IN_USE.
 	CodeCloseBlocked = "CLOSE_BLOCKED"

@@ -34,11 +34,11 @@ impl Products for Business {
     fn check_restored_key(
         &self,
         order: OrderId,
-        action: &[u8],
+        input: Input<'_>,
         key: Key,
         present: Present<'_>,
     ) -> Result<(), Rejection> {
-        restore::check_key(order, action, key, present)
+        restore::check_key(order, input, key, present)
     }
 
     fn product(&self, kind: OrderKind) -> Option<&dyn Product> {

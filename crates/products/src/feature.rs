@@ -190,7 +190,9 @@ impl Leveled for customer::Action {
             | Self::IdentifyAs(..)
             | Self::Repay(..) => LEVEL_FIRST,
             Self::Card(customer::CardAction::SetFunding(..)) => Feature::CardFunding.level(),
-            Self::Card(customer::CardAction::LostPayout) => Feature::RestoredSchedules.level(),
+            Self::Card(customer::CardAction::LostPayout | customer::CardAction::LostDebit(_)) => {
+                Feature::RestoredSchedules.level()
+            }
             Self::Card(..) => Feature::CardPlans.level(),
             Self::Attest(..) => Feature::CreditSafeguards.level(),
             Self::Own(_) => Feature::Owners.level(),

@@ -9,15 +9,17 @@
 //! | A request that names a card | [`check_key`] |
 //! | A card's plan or autopay | `customer/restore.rs` |
 //! | A credit line's autopay | `credit/order/restore.rs` |
-//! | The collection of a service order | `service_order/collection.rs` |
+//! | The collection of a service order | `service_order/collection.rs`, `customer/services.rs` |
 //! | A refund to the card that had paid | `repayment/refunds.rs` |
 
-use ledger::{AccountKind, KEY_SKEW_MS, Key, OrderId, Present, Rejection, Time, codec};
+use ledger::{AccountKind, Input, KEY_SKEW_MS, Key, OrderId, Present, Rejection, Time, codec};
 
 use crate::calendar::BusinessDate;
 use crate::credit::order::{self as credit, Servicing};
+use crate::customer::wallet::record_id;
+use crate::repayment::{self, Kind};
 use crate::service_order::{self, Source};
-use crate::{closure, customer};
+use crate::{closure, customer, privileged};
 
 /// The file for the day of the restore comes on the next day, and the operator has the rest of that day.
 const HELD_DAYS: u32 = 2;
@@ -46,34 +48,61 @@ pub(crate) fn awaits_bank_file(restored: Time, at: Time) -> bool {
     day_ahead(HELD_DAYS, restored, at).is_some()
 }
 
-/// Whether a bank's payout that is cleared now may be one that the restore has lost.
+/// Whether a bank's payment that is cleared now may be one that the restore has lost.
 #[must_use]
 pub fn may_be_lost(restored: Time, now: Time) -> bool {
     day_ahead(CLEARING_DAYS, restored, now).is_some()
 }
 
-/// Rejects an action that names a card, if the lost cluster may have answered its key.
+/// Rejects a request that names a card, if the lost cluster may have answered its key.
 ///
-/// A UUIDv7 tells whether it was made after the restore. Any other key, or one from a clock that is far ahead, is rejected
-/// until the lost payments are on the books. The rejection is stored, so the key stays rejected after that.
+/// A UUIDv7 tells whether it was made after the restore. Any other key, or one from a clock that is far ahead, is rejected for
+/// every customer until the lost payments can be cleared, and from then on for the customers who had one. The rejection is
+/// stored, so such a key stays rejected.
 pub(crate) fn check_key(
     order: OrderId,
-    action: &[u8],
+    input: Input<'_>,
     key: Key,
     present: Present<'_>,
 ) -> Result<(), Rejection> {
-    let cut_off = present.restored();
-    let made = key.time().filter(|made| *made <= present.now.plus_ms(KEY_SKEW_MS));
-    let may_be_known = made.map_or_else(|| held_until(present).is_some(), |made| made < cut_off);
-    if may_be_known && names_card(order, action) {
-        return Err(Rejection::KeyTooOld { cut_off });
-    }
-    Ok(())
+    let (cut_off, now) = (present.restored(), present.now);
+    let is_rejected = match key.time().filter(|made| *made <= now.plus_ms(KEY_SKEW_MS)) {
+        Some(made) => made < cut_off && names_card(order, input),
+        None => {
+            may_be_lost(cut_off, now)
+                && names_card(order, input)
+                && (held_until(present).is_some()
+                    || has_lost_payment(order, input, present) == Some(true))
+        }
+    };
+    if is_rejected { Err(Rejection::KeyTooOld { cut_off }) } else { Ok(()) }
 }
 
-/// Whether an action asks for a bank payment. A repayment to an unbound card is no action, and needs no check: its
-/// reference comes from its key.
-fn names_card(order: OrderId, action: &[u8]) -> bool {
+/// Whether a lost payment was cleared against the request's wallet. A service order leaves that to the customer record.
+fn has_lost_payment(order: OrderId, input: Input<'_>, present: Present<'_>) -> Option<bool> {
+    let wallet = match input {
+        Input::Terms(terms) => codec::get_hot::<repayment::Terms>(terms).ok()?.account,
+        Input::Action(_) => privileged::owner(present.open_order(order)?)?,
+    };
+    let record = present.open_order(record_id(present.account(wallet)?.tenant, wallet))?;
+    Some(customer::Body::of(record).has_lost_payment(present.now))
+}
+
+/// Whether a request asks for a bank payment.
+fn names_card(order: OrderId, input: Input<'_>) -> bool {
+    match input {
+        Input::Terms(terms) => {
+            order.kind() == Some(AccountKind::Repayment)
+                && matches!(
+                    codec::get_hot(terms),
+                    Ok(repayment::Terms { kind: Kind::Repayment, .. })
+                )
+        }
+        Input::Action(action) => action_names_card(order, action),
+    }
+}
+
+fn action_names_card(order: OrderId, action: &[u8]) -> bool {
     if order.kind() == Some(AccountKind::Customer) {
         use customer::Action::{Move, Pay, Repay};
         matches!(

@@ -137,7 +137,7 @@ impl Api {
         made.or_ignore(Rejection::OrderExists)?;
         // This comes before the money, which a protected or empty wallet may not give yet.
         if let Some(stop) = stop {
-            self.stop_schedules(grant.attribute(stop), case, caller.deadline).await?;
+            self.stop_repeats(stop.map(|it| grant.attribute(it)), case, caller.deadline).await?;
         }
         let cleared = self.writer.send(grant.attribute(clear), caller.clone()).await;
         if let Some(pay) = new.by_closure(case.1)
@@ -155,9 +155,9 @@ impl Api {
     }
 
     /// Does nothing if the case has been cleared, perhaps against another account.
-    async fn stop_schedules(
+    async fn stop_repeats(
         &self,
-        stop: Intent,
+        [make, stop]: [Intent; 2],
         (tenant, case): (TenantId, OrderId),
         deadline: Instant,
     ) -> Result<(), Status> {
@@ -166,9 +166,14 @@ impl Api {
         if case.ended_at.is_some() || !self.is_on(Feature::RestoredSchedules, deadline).await? {
             return Ok(());
         }
+        // The record may exist, or the account may not be able to have one.
+        let made = self.writer.send(make, deadline).await;
+        if made.rejection().is_none() {
+            made?;
+        }
         let stopped = self.writer.send(stop, deadline).await;
         match stopped.rejection() {
-            // Such an account has no schedules.
+            // Such an account has no cards.
             Some(Rejection::OrderNotFound | Rejection::AccountErased) => Ok(()),
             _ => Ok(stopped.map(drop)?),
         }
@@ -180,7 +185,7 @@ impl Api {
         &self,
         new: &NewClearing,
         deadline: Instant,
-    ) -> Result<(Option<Intent>, [Intent; 2]), Status> {
+    ) -> Result<(Option<[Intent; 2]>, [Intent; 2]), Status> {
         for &(tenant, id) in &new.bookings {
             match self.reads.order(tenant.into(), id, ReadOptions::fresh(deadline)).await {
                 Ok((booked, now, position)) => {

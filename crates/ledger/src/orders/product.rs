@@ -189,15 +189,15 @@ pub trait Products: EventRules + Debug + Send + Sync {
         None
     }
 
-    /// Checks the key of a new action in a cluster that was [restored](Present::restored). It comes before every other rule,
+    /// Checks the key of a new request in a cluster that was [restored](Present::restored). It comes before every other rule,
     /// because any other rejection would tell the caller that the request has moved no money.
     ///
     /// # Errors
-    /// [`Rejection::KeyTooOld`] if the action could repeat what the lost cluster has done outside the ledger.
+    /// [`Rejection::KeyTooOld`] if the request could repeat what the lost cluster has done outside the ledger.
     fn check_restored_key(
         &self,
         _order: OrderId,
-        _action: &[u8],
+        _input: Input<'_>,
         _key: Key,
         _present: Present<'_>,
     ) -> Result<(), Rejection> {

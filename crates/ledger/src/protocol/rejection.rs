@@ -127,8 +127,8 @@ generate::rejections! {
         #[action("Use a new key for a new request. This idempotency key was already used with different fields.")]
         KeyReused,
         #[code("KEY_TOO_OLD", 21, PRECONDITION)]
-        #[error("keys made before {} ms may have been forgotten", .cut_off.0)]
-        #[action("An earlier request with this key may have moved money. Check the account's statement, and also the card's if the cluster was restored from a backup. If it was not paid, send it with a new UUIDv7. Until the day after a restore ends, a request that names a card needs such a key.")]
+        #[error("an earlier use of the key may have been forgotten, since it is not a UUIDv7 from after {} ms", .cut_off.0)]
+        #[action("An earlier request with this key may have moved money. Check the account's statement, and also the card's if the cluster was restored from a backup. If it was not paid, send it with a new UUIDv7 from a correct clock. After a restore, a request that names a card may need such a key even if it is new.")]
         KeyTooOld {
             /// Keys created before this time are forgotten, or were lost by a restore.
             cut_off: Time,

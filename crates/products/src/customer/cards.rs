@@ -42,6 +42,8 @@ pub enum CardAction {
     SetFunding(CardId, CardFunding),
     /// Stops the repayments that a payout may stand for, which a restore has lost. Only a gateway sends it, before it clears the payout.
     LostPayout,
+    /// Notes that a restore has lost a debit of a card. Only a gateway sends it, before it clears the debit.
+    LostDebit(Amount),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -95,6 +97,7 @@ pub(super) fn ask(
             return Ok(body.step());
         }
         CardAction::LostPayout => return Ok(body.stop_for_lost_payout(present)),
+        CardAction::LostDebit(amount) => return Ok(body.note_lost_debit(amount, present)),
         CardAction::SetPlan(plan) => {
             body.set_plan(&plan, order, present)?;
             plan.card

@@ -158,6 +158,8 @@ pub struct Body {
     device_keys: Vec<wallet::DeviceKey>,
     /// The time of the latest restore that has lost a payout to one of the cards, or 0.
     payout_lost_at: Time,
+    /// The amounts of the debits that recent restores have lost, each with the time of its restore.
+    lost_debits: Vec<(Time, ledger::Amount)>,
 }
 
 impl Body {
@@ -189,6 +191,7 @@ impl Body {
             ended_mandates: Vec::new(),
             device_keys: Vec::new(),
             payout_lost_at: Time(0),
+            lost_debits: Vec::new(),
         }
     }
 

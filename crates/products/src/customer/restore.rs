@@ -1,15 +1,20 @@
-//! Plans and autopay after the cluster was restored from a backup.
+//! A customer's cards after the cluster was restored from a backup.
 //!
 //! What fell due before the restore is missed. But the customer may also have moved a later repayment forward, or made it by
 //! hand, in the cluster that was lost. Only the bank's file shows that. So repayments of fixed amounts wait until the operator
 //! has had that file, and clearing a lost payout against a customer stops that customer's. Autopay of a whole bill asks the bank anyway.
+//! The record remembers a lost payment that was cleared against it, so that a late retry does not use the card again.
 
-use ledger::{Present, Step, Time};
+use ledger::{Amount, Present, Step, Time};
 
 use super::Body;
 use super::autopay::{Autopay, End, Part};
 use crate::calendar::BusinessDate;
 use crate::event::EventKind;
+use crate::restore::may_be_lost;
+
+/// The most amounts of lost debits that a record keeps. With so many, any amount may be one.
+const LOST_DEBITS_MAX: usize = 32;
 
 impl Autopay {
     pub(super) const fn is_fixed(&self) -> bool {
@@ -26,6 +31,28 @@ impl Autopay {
 }
 
 impl Body {
+    /// Whether a payment that a recent restore has lost was cleared against this customer.
+    pub(crate) fn has_lost_payment(&self, now: Time) -> bool {
+        may_be_lost(self.payout_lost_at, now) || self.lost_debits(now).next().is_some()
+    }
+
+    /// Whether a recent restore has lost a debit of this amount.
+    pub(super) fn has_lost_debit(&self, amount: Amount, now: Time) -> bool {
+        let is_full = self.lost_debits.len() >= LOST_DEBITS_MAX;
+        self.lost_debits(now).any(|lost| lost == amount || is_full)
+    }
+
+    fn lost_debits(&self, now: Time) -> impl Iterator<Item = Amount> {
+        self.lost_debits.iter().filter(move |(at, _)| may_be_lost(*at, now)).map(|(_, it)| *it)
+    }
+
+    pub(super) fn note_lost_debit(mut self, amount: Amount, present: Present<'_>) -> Step {
+        self.lost_debits.retain(|&(at, lost)| lost != amount && may_be_lost(at, present.now));
+        self.lost_debits.truncate(LOST_DEBITS_MAX.saturating_sub(1));
+        self.lost_debits.push((present.restored(), amount));
+        self.step()
+    }
+
     /// The bank's file names no card, so the lost payout may stand for any plan entry, or for any card's autopay. That
     /// may also be one that the customer had set after the backup, and has yet to set again.
     pub(super) fn stop_for_lost_payout(mut self, present: Present<'_>) -> Step {

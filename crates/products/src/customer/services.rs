@@ -136,7 +136,9 @@ pub(super) fn receive(
         | ToCustomer::PayDebt { amount, card, number }
         | ToCustomer::Collect { amount, card, number } => {
             // The lost cluster may have had this order under the same number, or this very message.
-            if card.is_some() && held_until(present).is_some() {
+            if card.is_some()
+                && (held_until(present).is_some() || body.has_lost_debit(amount, present.now))
+            {
                 return Err(Rejection::PaymentDeclined);
             }
             let limits = if matches!(message, ToCustomer::Collect { .. }) {

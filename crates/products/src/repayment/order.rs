@@ -379,7 +379,7 @@ fn go(order: &Order, trigger: Trigger<'_>, present: Present<'_>) -> Result<Step,
             match codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)? {
                 Action::Hear(side, word) => hear(order, side, word, present),
                 Action::NotPaid(side) => resolve_not_paid(order, side, present),
-                Action::Release(receiver) => suspense::release(order, receiver, now),
+                Action::Release(receiver) => suspense::release(order, receiver, present),
                 Action::HearFrom(bank, side, word) => {
                     let terms = Body::of(order).terms;
                     let is_its = terms.card(side).is_some_and(|card| card.bank == bank);

@@ -8,8 +8,8 @@
 //! stays in the account. The refund of a closed wallet is in its closure, which is asked to forward it.
 //! One that a full account cannot take becomes unclaimed funds, and is not sent to the card.
 //!
-//! After a restore, the lost cluster may have refunded a payment from the backup already. So an envelope's remainder, which
-//! nobody requests, stays in the account too. A charge's refund stays until the bank's file is cleared, since a merchant may repeat it.
+//! The refunds of a payment from before a restore stay in the account too. The lost cluster may have sent them to the card
+//! already, and a merchant may repeat a refund at any time.
 
 use bincode::{Decode, Encode};
 use ledger::{
@@ -22,7 +22,7 @@ use super::order::{Body, DAY_MS, Terms, tell_customer};
 use crate::closure::Wallet;
 use crate::envelope::OPEN_MS;
 use crate::merchant::REFUND_DAYS;
-use crate::restore::{held_until, may_have_run};
+use crate::restore::may_have_run;
 use crate::service_order::{charge_of, is_service_order};
 
 /// How long a payment outlasts its payee's refund period. The last day ends at midnight, and the
@@ -74,7 +74,7 @@ pub(super) fn arrived(mut body: Body, said: &[u8], now: Time) -> Result<Step, Re
 /// The step of a completed payment at its deadline. `None` if its payee never refunds.
 pub(super) fn on_deadline(mut body: Body, present: Present<'_>) -> Option<Step> {
     let now = present.now;
-    let (of, for_ms) = refunder(&body.terms)?;
+    let (_, for_ms) = refunder(&body.terms)?;
     let Refunds { is_told, arrived, handled } = body.refunds;
     let owed = Amount::from_minor(arrived.saturating_sub(handled)).ok();
     if !is_told {
@@ -85,8 +85,7 @@ pub(super) fn on_deadline(mut body: Body, present: Present<'_>) -> Option<Step> 
         let due = if owed.is_some() { now.plus_ms(1) } else { body.until };
         return Some(body.step(due).with(tell_customer(&body, true)));
     }
-    let may_be_refunded = may_have_run(body.course?.made_at(), present)
-        && (of.kind() == Some(AccountKind::Envelope) || held_until(present).is_some());
+    let may_be_refunded = may_have_run(body.course?.made_at(), present);
     let forwards =
         owed.filter(|_| !may_be_refunded).map(|amount| forward(&body.terms, amount, present));
     Some(wait(body, now).with(forwards))

@@ -12,8 +12,8 @@
 //! under different idempotency keys.
 
 use ledger::{
-    AccountId, AccountKind, Amount, Clearing, Movement, Order, OrderId, Payout, RETENTION_MS,
-    Rejection, Step, Time, codec,
+    AccountId, AccountKind, Amount, Clearing, Feature, Movement, Order, OrderId, Payout, Present,
+    RETENTION_MS, Rejection, Step, Time, codec,
 };
 
 use super::course::Bank;
@@ -105,7 +105,11 @@ pub(super) fn make(terms: Terms, now: Time) -> Result<Step, Rejection> {
 }
 
 /// Releases money in suspense to an account.
-pub(super) fn release(order: &Order, receiver: AccountId, now: Time) -> Result<Step, Rejection> {
+pub(super) fn release(
+    order: &Order,
+    receiver: AccountId,
+    present: Present<'_>,
+) -> Result<Step, Rejection> {
     let mut body = Body::of(order);
     let Terms { kind, amount, ref from, .. } = body.terms;
     if kind != Kind::Clearing || from.is_none() || order.ended_at.is_some() {
@@ -115,14 +119,20 @@ pub(super) fn release(order: &Order, receiver: AccountId, now: Time) -> Result<S
         return Err(Rejection::AccountNotFound);
     }
     body.terms.account = receiver;
-    let payout = Movement::pay([Payout { receiver, amount }]).after_clearing([Clearing {
+    // A closed wallet takes only refunds, into its closure. A wallet's own lost debits are in its slot.
+    let is_for_closure = present.has(Feature::LateRefunds)
+        && receiver.slot() == order.id.slot()
+        && present.account(receiver).is_some_and(|it| it.closed);
+    let payout = [Payout { receiver, amount }];
+    let payout = if is_for_closure { Movement::refund(payout) } else { Movement::pay(payout) };
+    let payout = payout.after_clearing([Clearing {
         debit: Some(AccountKind::Suspense),
         credit: None,
         amount,
     }]);
     let event = EventKind::SuspenseReleased { amount }.to(receiver);
     // Only the operator can release, and to any tenant. Time zero predates every isolation rule.
-    Ok(body.step(now).post(payout.agreed_at(Time(0)).strict()).report(event).end())
+    Ok(body.step(present.now).post(payout.agreed_at(Time(0)).strict()).report(event).end())
 }
 
 /// The amount of a payout that an open order is waiting to collect.

@@ -6,12 +6,12 @@
 //!
 //! If the order was confirmed before a restore, only the wallet pays unasked. The lost cluster may have completed the order
 //! and debited a card, and the bank would not recognise a new reference. Credit would reach a card through its autopay.
-//! An order that is confirmed soon after a restore may repeat a lost one under its number. So its cards come after the wallet,
-//! to which a lost debit is cleared. The customer record declines every card until then, and no order falls overdue meanwhile.
+//! A later order may repeat a lost one under its number. So the customer record declines every card until the bank's file can
+//! be cleared, and no order falls overdue meanwhile. After that it declines the amounts of its own lost debits.
 
 use ledger::{
-    AccountId, AccountKind, Amount, Draw, Effect, Feature, Making, Plant, Present, Purpose,
-    Rejection, Time, TransferId,
+    AccountId, AccountKind, Amount, Draw, Effect, Feature, Making, Plant, Purpose, Rejection, Time,
+    TransferId,
 };
 
 use super::body::{PaidBy, Stage};
@@ -23,7 +23,7 @@ use super::terms::{Action, Source, Terms};
 use super::transition::{Ruling, Transition};
 use crate::credit::order as credit;
 use crate::rate::Rate;
-use crate::restore::{awaits_bank_file, held_until, may_have_run};
+use crate::restore::{held_until, may_have_run};
 use crate::service::Outcome;
 use crate::{merchant, score, tables};
 
@@ -71,12 +71,12 @@ impl Transition<'_> {
 
     /// Tries the next source. If none is left, the attempt fails for the reason given.
     pub(super) fn ask_next_source(&mut self, why: Rejection) -> Ruling {
-        let (present, confirmed_at) = (self.present, self.body.confirmed.map(|(_, at)| at));
+        let may_be_paid = self.body.confirmed.is_some_and(|(_, at)| may_have_run(at, self.present));
         let Stage::Collecting { asked, rest, request } = &mut self.body.stage else {
             return Err(Rejection::InvalidCommand);
         };
-        if let (Some(at), None) = (confirmed_at, request) {
-            spare_cards(rest, at, present);
+        if may_be_paid && request.is_none() {
+            rest.retain(|source| *source == Source::Wallet);
         }
         *asked = (!rest.is_empty()).then(|| rest.remove(0));
         match *asked {
@@ -202,14 +202,5 @@ impl Transition<'_> {
         self.body.paid_by = Some(by);
         self.end(Stage::Done, Change::Paid(by));
         Ok(())
-    }
-}
-
-/// Keeps an attempt that the customer did not request from repeating a debit that a restore has lost.
-fn spare_cards(sources: &mut Vec<Source>, confirmed_at: Time, present: Present<'_>) {
-    if may_have_run(confirmed_at, present) {
-        sources.retain(|source| *source == Source::Wallet);
-    } else if awaits_bank_file(present.restored(), confirmed_at) {
-        sources.sort_by_key(|source| matches!(source, Source::Card(_)));
     }
 }

@@ -430,13 +430,12 @@ fn the_rest_of_an_envelope_from_before_a_restore_stays_in_the_account() {
 
 impl Run {
     /// Restores the cluster an hour later, at a level that has rules for it.
-    fn restore(&mut self) -> ledger::Time {
+    fn restore(&mut self) {
         self.rest(3_600_000);
         for world in &mut self.cluster.shards {
             world.ledger.start_at_level(ledger::feature::LEVEL_5).unwrap();
             world.ledger.skip_to(world.at.0 * 1_000);
         }
-        self.cluster.shards[0].at
     }
 }
 
@@ -446,9 +445,9 @@ fn a_refund_that_may_repeat_a_lost_one_stays_in_the_account() {
     run.restore();
     run.refund(charge, 100);
     assert_eq!(run.refunds_end(Word::Paid), (100, 0));
-    run.rest(2 * DAY_MS);
+    run.rest(100 * DAY_MS);
     run.refund(charge, 200);
-    assert_eq!(run.refunds_end(Word::Paid), (100, 200));
+    assert_eq!(run.refunds_end(Word::Paid), (300, 0));
 }
 
 #[test]

@@ -8,14 +8,14 @@
 
 use ledger::feature::{LEVEL_4, LEVEL_5};
 use ledger::{
-    AccountId, Books, Command, Currency, KEY_SKEW_MS, Key, OrderId, Rejection, Request, Shards,
-    TenantId, Time,
+    AccountId, AccountKind, Books, Command, Currency, KEY_SKEW_MS, Key, OrderId, Rejection,
+    Request, Shards, TenantId, Time,
 };
 use products::closure::{self, CardPayout, Wallet};
 use products::credit::line::{Allocation, Prepayment};
 use products::credit::order::{self as credit, Servicing};
-use products::customer::{self, CardId, Payment, Portion, Wanted, Way};
-use products::repayment::Kind;
+use products::customer::{self, CardAction, CardId, Payment, Portion, Wanted, Way};
+use products::repayment::{self, BankCard, Kind};
 use products::service_order::{self, Source};
 use products::{Business, BusinessDate, tables};
 
@@ -99,6 +99,7 @@ fn only_a_key_from_after_the_restore_may_name_a_card() {
         assert_eq!(too_old(&mut world, Some(CARD), made, 0), expected, "{made:?}");
         assert_eq!(too_old(&mut world, None, made, 100), 0, "{made:?}");
     }
+    crate::replay::level_5::record("restored-keys", LEVEL_5, [&world]);
     assert_eq!(too_old(&mut restored(LEVEL_4).0, Some(CARD), None, 0), 0);
 }
 
@@ -114,4 +115,37 @@ fn new_text_keys_work_again_when_the_day_after_the_restore_ends() {
     assert_eq!(too_old(&mut world, Some(CARD), None, 0), all, "a rejected key stays rejected");
     assert_eq!(too_old(&mut world, Some(CARD), None, 100), 0);
     assert_eq!(too_old(&mut world, Some(CARD), Some(at.minus_ms(1)), 0), all);
+}
+
+#[test]
+fn text_keys_stay_rejected_for_a_customer_who_had_a_lost_payment() {
+    let (currency, record) = (Currency::CNY, customer::wallet::record_id(TENANT, WALLET));
+    let of_record = actions(Some(CARD)).iter().filter(|(order, _)| *order == record).count();
+    for lost in [CardAction::LostPayout, CardAction::LostDebit(minor(1))] {
+        let (mut world, at) = restored(LEVEL_5);
+        let terms = customer::Terms { account: WALLET }.encode();
+        for command in [
+            Command::Open { account: WALLET, currency, kind: AccountKind::Wallet, opening: None },
+            Command::Make { order: record, currency, terms, seed: [0; 32] },
+            Command::Act { order: record, action: customer::Action::Card(lost).encode() },
+        ] {
+            let request = Request { key: key(None, 1_000), tenant: TENANT, command };
+            assert!(world.apply(vec![request]).iter().all(|it| it.outcome.is_ok()));
+        }
+        world.at = BusinessDate::at(at).plus_days(61).start();
+        assert_eq!(too_old(&mut world, Some(CARD), None, 0), of_record);
+        let order = OrderId::new(AccountKind::Repayment, 1 << 16, WALLET.slot());
+        let to = Some(BankCard { bank: 1, card: "token".into(), window_ms: 60_000 });
+        let (kind, amount, from, payee, counted) = (Kind::Repayment, minor(100), None, None, None);
+        let terms =
+            repayment::Terms { kind, account: WALLET, amount, fee: 0, from, to, payee, counted }
+                .encode();
+        let command = Command::Make { order, currency, terms, seed: [0; 32] };
+        let unbound = world.apply(vec![Request { key: key(None, 0), tenant: TENANT, command }]);
+        assert!(unbound.iter().all(|it| matches!(it.outcome, Err(Rejection::KeyTooOld { .. }))));
+        let now = Some(world.at);
+        assert_eq!(too_old(&mut world, Some(CARD), now, 0), 0);
+        world.at = BusinessDate::at(at).plus_days(62).start();
+        assert_eq!(too_old(&mut world, Some(CARD), None, 100), 0);
+    }
 }

@@ -275,13 +275,13 @@ fn an_order_that_was_confirmed_before_a_restore_debits_a_card_only_by_hand() {
 }
 
 #[test]
-fn an_order_that_is_created_again_after_a_restore_waits_for_the_banks_file_and_then_prefers_the_wallet()
+fn an_order_that_is_created_again_after_a_restore_waits_for_the_banks_file_and_repeats_no_lost_debit()
  {
     use ledger::AccountKind;
     use ledger::feature::{LEVEL_4, LEVEL_5};
     use products::BusinessDate;
     use products::bank::Word;
-    for (is_cleared, by_card) in [(true, 0), (false, 900)] {
+    for (lost, by_card) in [(900, 0), (901, 900)] {
         let mut shop = Shop::new(Layout::CrossShard);
         shop.scene.raise_level_to(LEVEL_4);
         shop.scene.raise_level_to(LEVEL_5);
@@ -297,7 +297,7 @@ fn an_order_that_is_created_again_after_a_restore_waits_for_the_banks_file_and_t
         };
         shop.ask(pay(shop.customer, shop.merchant, crate::scene::OPENING)).unwrap();
         for world in &mut shop.scene.groups {
-            world.ledger.skip_to(world.at.0 * 1_000);
+            world.restore_at(world.at.0 * 1_000);
         }
         let file_cleared = BusinessDate::at(shop.now()).plus_days(2).start();
         shop.scene.pass(1_000);
@@ -309,15 +309,21 @@ fn an_order_that_is_created_again_after_a_restore_waits_for_the_banks_file_and_t
         shop.scene.pass(file_cleared.0 - shop.now().0 - 1_000);
         shop.scene.bank_says(Word::Paid);
         assert_eq!(shop.state(), ServiceOrderState::Completed);
-        if is_cleared {
-            shop.ask(pay(shop.merchant, shop.customer, 900)).unwrap();
-        }
+        let noted = customer::CardAction::LostDebit(minor(lost));
+        shop.tell_customer(&customer::Action::Card(noted)).unwrap();
+        shop.ask(pay(shop.merchant, shop.customer, lost)).unwrap();
         shop.scene.pass(1_000);
         shop.settle();
         shop.scene.bank_says(Word::Paid);
         shop.settle();
         assert_eq!(shop.scene.total(AccountKind::BankIn(BANK)).abs(), by_card);
-        assert_eq!((shop.state(), shop.wallet()), (ServiceOrderState::Done, 0));
+        assert_eq!(
+            (shop.state(), shop.wallet()),
+            (ServiceOrderState::Done, i128::from(lost) - 900 + by_card)
+        );
         assert_eq!(shop.body().collection.unwrap().overdue_day, 0);
+        if by_card == 0 {
+            crate::replay::level_5::record("restored-service", LEVEL_2, &shop.scene.groups);
+        }
     }
 }

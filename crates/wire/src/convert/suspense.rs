@@ -7,6 +7,7 @@ use products::repayment::{Action, Bank, Body, clearing, correction};
 
 use super::answers::Made;
 use super::context::TenantContext;
+use super::customers::customer_intent;
 use super::derive::{clearing_id, correction_ids, customer_of, late_id, unasked_id};
 use super::fields::Fields;
 use super::names::{RepaymentId, key};
@@ -54,20 +55,25 @@ impl NewClearing {
         Ok(Self { bookings, key, tenant, bank, account, is_collected: asked.is_collected })
     }
 
-    /// The request that keeps the account's plans and autopay from repeating the payment, if that went to a card and a restore may have lost it.
+    /// The requests that keep the account's schedules and retries from repeating the payment, if a restore may have lost it.
+    /// The first creates the customer record, which may have been lost too.
     #[must_use]
-    pub fn stop(&self, booked: &Order, index: u64, now: Time) -> Option<Intent> {
-        // A lost payout has a reference that paycore made. A stray one has the bank's own.
+    pub fn stop(&self, booked: &Order, index: u64, now: Time) -> Option<[Intent; 2]> {
+        // A lost payment has a reference that paycore made. A stray one has the bank's own.
         let terms = Body::of(booked).terms;
-        let lost =
-            bank_reference(booked.id, &terms).and_then(|it| repayment_with_reference(it, false));
-        let is_lost = self.is_collected
-            && lost.is_some()
-            && products::may_be_lost(Time::of_restore(index, now), now);
+        let lost = bank_reference(booked.id, &terms)
+            .and_then(|it| repayment_with_reference(it, !self.is_collected));
+        let is_lost = lost.is_some() && products::may_be_lost(Time::of_restore(index, now), now);
         is_lost.then(|| {
             let order = customer_of(self.tenant, self.account);
-            let action = customer::Action::Card(CardAction::LostPayout).encode();
-            intent(self.key, self.tenant, Command::Act { order, action })
+            let lost = if self.is_collected {
+                CardAction::LostPayout
+            } else {
+                CardAction::LostDebit(terms.amount)
+            };
+            let action = customer::Action::Card(lost).encode();
+            let make = customer_intent(self.key, self.tenant, self.account, booked.currency);
+            [make, intent(self.key, self.tenant, Command::Act { order, action })]
         })
     }
 

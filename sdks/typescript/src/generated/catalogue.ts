@@ -251,7 +251,7 @@ export const ErrorCode = {
   KEY_FROM_FUTURE: "KEY_FROM_FUTURE",
   /** Use a new key for a new request. This idempotency key was already used with different fields. */
   KEY_REUSED: "KEY_REUSED",
-  /** An earlier request with this key may have moved money. Check the account's statement, and also the card's if the cluster was restored from a backup. If it was not paid, send it with a new UUIDv7. Until the day after a restore ends, a request that names a card needs such a key. */
+  /** An earlier request with this key may have moved money. Check the account's statement, and also the card's if the cluster was restored from a backup. If it was not paid, send it with a new UUIDv7 from a correct clock. After a restore, a request that names a card may need such a key even if it is new. */
   KEY_TOO_OLD: "KEY_TOO_OLD",
   /** Use a transaction, or `CreateTransferReversal` for a reversal. In a multi-leg transfer, all debited accounts must be co-located (opened with the same `owner`), and `ReverseTransfer` needs every leg on one shard. */
   LEGS_TOO_FAR: "LEGS_TOO_FAR",

@@ -7,6 +7,7 @@ use crate::ledger::Ledger;
 use crate::model::account_kind::AccountKind;
 use crate::model::amount::Currency;
 use crate::model::id::{OrderId, Time};
+use crate::model::key::Key;
 use crate::orders::order::Order;
 use crate::orders::product::{Input, Present, Products, Trigger};
 use crate::orders::step::{Effect, Step};
@@ -90,10 +91,19 @@ impl Ledger {
         self.reads(id, input).into_iter().filter_map(read).collect()
     }
 
+    #[inline]
+    fn check_restored_key(&self, id: OrderId, input: Input<'_>, key: Key) -> Result<(), Rejection> {
+        let present = self.present();
+        if present.restored() == Time(0) {
+            return Ok(());
+        }
+        self.products.check_restored_key(id, input, key, present)
+    }
+
     pub(crate) fn make_order(
         &mut self,
         position: u16,
-        &Request { tenant, ref command, .. }: &Request,
+        &Request { key, tenant, ref command }: &Request,
         NewOrder { id, currency, terms, seed }: NewOrder<'_>,
         fetched: &Fetched,
     ) -> Result<Option<Dispatch>, Rejection> {
@@ -101,6 +111,7 @@ impl Ledger {
         if !is_products || !self.is_here(&id.payee()) {
             return Err(Rejection::InvalidCommand);
         }
+        self.check_restored_key(id, Input::Terms(terms), key)?;
         assets::check_order(id, currency)?;
         let children = &self.read_children(id, Input::Terms(terms), fetched);
         let credential = self.credential_of(command);
@@ -132,9 +143,7 @@ impl Ledger {
         if self.pay_share(position, *tenant, id, action, None).is_some() {
             return Ok(None);
         }
-        if self.present().restored() > Time(0) {
-            self.products.check_restored_key(id, action, *key, self.present())?;
-        }
+        self.check_restored_key(id, Input::Action(action), *key)?;
         let order = self.any_order(&id, fetched).filter(|order| order.tenant == *tenant);
         let order = order.ok_or(Rejection::OrderNotFound)?.clone();
         let step = self.decide_action(position, &order, action, Some(command), fetched)?;

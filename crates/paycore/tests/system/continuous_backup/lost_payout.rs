@@ -28,16 +28,21 @@ fn open(cluster: &Cluster, wallet: &str) {
 
 /// Runs a command that pays a card, and returns the payment's reference at the bank.
 fn pay_out(cluster: &Cluster, words: &str) -> String {
-    let answer = cluster.json(&format!("{words} --currency CNY --tenant 7")).to_string();
+    repayment_of(cluster, &format!("{words} --currency CNY"))
+}
+
+fn repayment_of(cluster: &Cluster, words: &str) -> String {
+    let answer = cluster.json(&format!("{words} --tenant 7")).to_string();
     let name = &answer[answer.find("rep_").unwrap_or_else(|| panic!("{answer}"))..];
     name.split('"').next().unwrap().to_owned()
 }
 
-/// Books a payout of 30.00 to suspense, as reconciling does.
+/// Books a payment of 30.00 to suspense, as reconciling does.
 fn write_down(cluster: &Cluster, reference: &str) {
     let bank = Bank::open(&cluster.endpoint);
     let money = Money { amount: Amount::from_minor(3_000).unwrap(), currency: Currency::CNY };
-    let booked = bank.client.write_down_payment(("sim", reference), money, false);
+    let booked =
+        bank.client.write_down_payment(("sim", reference), money, reference.starts_with("from_"));
     bank.runtime.block_on(booked).unwrap();
 }
 
@@ -91,8 +96,31 @@ fn a_retry_of_a_lost_payout_is_rejected() {
         let (_, error) = new.refused(&format!("{} --currency CNY --tenant 7", send(key)));
         assert!(error.contains("KEY_TOO_OLD"), "{error}");
     }
+    let unbound = "repayment send acc_lin sim/token 30.00 --currency CNY --tenant 7";
+    let (_, error) = new.refused(&format!("{unbound} --idempotency-key {}", keys[0]));
+    assert!(error.contains("KEY_TOO_OLD"), "{error}");
     pay_out(&new, &send(&client::new_key()));
     assert_eq!(new.json("balance acc_lin --tenant 7")["balance"]["amount"], 7_000);
+}
+
+#[test]
+fn a_lost_top_up_is_cleared_to_a_wallet_that_has_closed_since() {
+    let address = free();
+    let old = with_bank(&address).start();
+    let _bank = BankSim::start(&old, &address, "");
+    open(&old, "acc_lin");
+    old.json("cluster backup backup --topology cluster.toml");
+    let lost = format!("from_{}", repayment_of(&old, "card top-up acc_lin visa 30.00"));
+
+    let (new, _) = restore(with_bank(&address), &absolute(&old, "backup"), "");
+    new.json("closure sweep acc_lin --tenant 7");
+    write_down(&new, &lost);
+    new.json(&format!("repayment clear sim {lost} acc_lin --tenant 7"));
+    let closure = || new.json("closure show acc_lin --tenant 7").to_string();
+    until("the closure has both amounts", || closure().contains("13000").then_some(()));
+    assert!(new.json("audit log --tenant 7").to_string().contains("noted a lost debit"));
+    pay_out(&new, "closure claim acc_lin --card visa --amount 130.00");
+    new.json("audit");
 }
 
 #[test]

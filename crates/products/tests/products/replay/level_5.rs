@@ -19,7 +19,7 @@
 //! | `kept-credit` | `KeptCredits` |
 //! | `fraud-bounce` | `FraudBounces` |
 //! | `plan-before-autopay` | `PlansBeforeAutopay` |
-//! | `restored-schedules`, `lost-payout` | `RestoredSchedules` |
+//! | `restored-schedules`, `lost-payout`, `restored-keys`, `restored-service` | `RestoredSchedules` |
 //! | `replaced-repayment` | `ReplacedRepayments` |
 //!
 //! `golden/group-level-5.txt` is the log of a group of three shards, with `DirectAnnotations` and
