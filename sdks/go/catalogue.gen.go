@@ -234,7 +234,7 @@ const (
 	CodeScoreRefused = "SCORE_REFUSED"
 	// Finish or cancel one of the customer's orders first.
 	CodeTooManyServiceOrders = "TOO_MANY_SERVICE_ORDERS"
-	// Pay from another source, with a new idempotency key.
+	// Pay from another source, with a new idempotency key. The bank may have declined, or the cluster spares cards after a restore.
 	CodePaymentDeclined = "PAYMENT_DECLINED"
 	// Use pay-later or cash-loan, or publish the table credit.NAME and wait until it takes effect.
 	CodeCreditProductNotFound = "CREDIT_PRODUCT_NOT_FOUND"

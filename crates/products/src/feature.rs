@@ -190,7 +190,7 @@ impl Leveled for customer::Action {
             | Self::IdentifyAs(..)
             | Self::Repay(..) => LEVEL_FIRST,
             Self::Card(customer::CardAction::SetFunding(..)) => Feature::CardFunding.level(),
-            Self::Card(customer::CardAction::LostPayout | customer::CardAction::LostDebit(_)) => {
+            Self::Card(customer::CardAction::LostPayout | customer::CardAction::LostDebit) => {
                 Feature::RestoredSchedules.level()
             }
             Self::Card(..) => Feature::CardPlans.level(),

@@ -59,7 +59,7 @@ pub(crate) fn of_customer(order: &Order, input: Input<'_>) -> Option<Privileged>
         (AuditAction::ApiKey, format!("device key {id} revoked"))
     } else if action == customer::Action::Card(customer::CardAction::LostPayout) {
         (AuditAction::Suspense, "stopped plans and autopay for a lost payout".to_owned())
-    } else if let customer::Action::Card(customer::CardAction::LostDebit(_)) = action {
+    } else if action == customer::Action::Card(customer::CardAction::LostDebit) {
         (AuditAction::Suspense, "noted a lost debit of a card".to_owned())
     } else {
         return None;

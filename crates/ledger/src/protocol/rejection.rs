@@ -640,7 +640,7 @@ generate::rejections! {
         TooManyServiceOrders,
         #[code("PAYMENT_DECLINED", 292, PRECONDITION)]
         #[error("the payment of the service order was declined")]
-        #[action("Pay from another source, with a new idempotency key.")]
+        #[action("Pay from another source, with a new idempotency key. The bank may have declined, or the cluster spares cards after a restore.")]
         PaymentDeclined,
         #[code("CREDIT_PRODUCT_NOT_FOUND", 200, NOT_FOUND)]
         #[error("no such credit product is in force")]

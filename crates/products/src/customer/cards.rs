@@ -43,7 +43,7 @@ pub enum CardAction {
     /// Stops the repayments that a payout may stand for, which a restore has lost. Only a gateway sends it, before it clears the payout.
     LostPayout,
     /// Notes that a restore has lost a debit of a card. Only a gateway sends it, before it clears the debit.
-    LostDebit(Amount),
+    LostDebit,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -97,7 +97,9 @@ pub(super) fn ask(
             return Ok(body.step());
         }
         CardAction::LostPayout => return Ok(body.stop_for_lost_payout(present)),
-        CardAction::LostDebit(amount) => return Ok(body.note_lost_debit(amount, present)),
+        CardAction::LostDebit => {
+            return Ok(Body { debit_lost_at: present.restored(), ..body }.step());
+        }
         CardAction::SetPlan(plan) => {
             body.set_plan(&plan, order, present)?;
             plan.card

@@ -158,8 +158,8 @@ pub struct Body {
     device_keys: Vec<wallet::DeviceKey>,
     /// The time of the latest restore that has lost a payout to one of the cards, or 0.
     payout_lost_at: Time,
-    /// The amounts of the debits that recent restores have lost, each with the time of its restore.
-    lost_debits: Vec<(Time, ledger::Amount)>,
+    /// The same for a debit of one of the cards.
+    debit_lost_at: Time,
 }
 
 impl Body {
@@ -191,7 +191,7 @@ impl Body {
             ended_mandates: Vec::new(),
             device_keys: Vec::new(),
             payout_lost_at: Time(0),
-            lost_debits: Vec::new(),
+            debit_lost_at: Time(0),
         }
     }
 

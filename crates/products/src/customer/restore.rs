@@ -5,16 +5,13 @@
 //! has had that file, and clearing a lost payout against a customer stops that customer's. Autopay of a whole bill asks the bank anyway.
 //! The record remembers a lost payment that was cleared against it, so that a late retry does not use the card again.
 
-use ledger::{Amount, Present, Step, Time};
+use ledger::{Account, Amount, Present, Step, Time};
 
 use super::Body;
 use super::autopay::{Autopay, End, Part};
 use crate::calendar::BusinessDate;
 use crate::event::EventKind;
-use crate::restore::may_be_lost;
-
-/// The most amounts of lost debits that a record keeps. With so many, any amount may be one.
-const LOST_DEBITS_MAX: usize = 32;
+use crate::restore::{held_until, may_be_lost};
 
 impl Autopay {
     pub(super) const fn is_fixed(&self) -> bool {
@@ -33,24 +30,17 @@ impl Autopay {
 impl Body {
     /// Whether a payment that a recent restore has lost was cleared against this customer.
     pub(crate) fn has_lost_payment(&self, now: Time) -> bool {
-        may_be_lost(self.payout_lost_at, now) || self.lost_debits(now).next().is_some()
+        may_be_lost(self.payout_lost_at.max(self.debit_lost_at), now)
     }
 
-    /// Whether a recent restore has lost a debit of this amount.
-    pub(super) fn has_lost_debit(&self, amount: Amount, now: Time) -> bool {
-        let is_full = self.lost_debits.len() >= LOST_DEBITS_MAX;
-        self.lost_debits(now).any(|lost| lost == amount || is_full)
-    }
-
-    fn lost_debits(&self, now: Time) -> impl Iterator<Item = Amount> {
-        self.lost_debits.iter().filter(move |(at, _)| may_be_lost(*at, now)).map(|(_, it)| *it)
-    }
-
-    pub(super) fn note_lost_debit(mut self, amount: Amount, present: Present<'_>) -> Step {
-        self.lost_debits.retain(|&(at, lost)| lost != amount && may_be_lost(at, present.now));
-        self.lost_debits.truncate(LOST_DEBITS_MAX.saturating_sub(1));
-        self.lost_debits.push((present.restored(), amount));
-        self.step()
+    /// Whether a service order must not debit a card. The lost cluster may have had that order under the same number, or this very
+    /// message. Once a lost debit is cleared to the wallet, the wallet pays if it can. If the customer has spent that money, the
+    /// card pays as for any order: declining it would put a new order into default.
+    pub(super) fn spares_cards(&self, amount: Amount, present: Present<'_>) -> bool {
+        let can_pay = |wallet: &Account| wallet.available() >= amount.minor();
+        held_until(present).is_some()
+            || (may_be_lost(self.debit_lost_at, present.now)
+                && present.account(self.account).is_some_and(can_pay))
     }
 
     /// The bank's file names no card, so the lost payout may stand for any plan entry, or for any card's autopay. That

@@ -13,7 +13,6 @@ use super::wallet::RequestDigest;
 use super::{Action, Body, money};
 use crate::event::EventKind;
 use crate::merchant::is_trade_no;
-use crate::restore::held_until;
 use crate::service_order::authorization::{Bounds, Parties};
 use crate::service_order::{
     Grant, Reply, Source, Ticket, ToAuthorization, ToCustomer, authorization_id,
@@ -135,10 +134,7 @@ pub(super) fn receive(
         ToCustomer::Pay { amount, card, number }
         | ToCustomer::PayDebt { amount, card, number }
         | ToCustomer::Collect { amount, card, number } => {
-            // The lost cluster may have had this order under the same number, or this very message.
-            if card.is_some()
-                && (held_until(present).is_some() || body.has_lost_debit(amount, present.now))
-            {
+            if card.is_some() && body.spares_cards(amount, present) {
                 return Err(Rejection::PaymentDeclined);
             }
             let limits = if matches!(message, ToCustomer::Collect { .. }) {

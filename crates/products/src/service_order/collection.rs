@@ -7,7 +7,7 @@
 //! If the order was confirmed before a restore, only the wallet pays unasked. The lost cluster may have completed the order
 //! and debited a card, and the bank would not recognise a new reference. Credit would reach a card through its autopay.
 //! A later order may repeat a lost one under its number. So the customer record declines every card until the bank's file can
-//! be cleared, and no order falls overdue meanwhile. After that it declines the amounts of its own lost debits.
+//! be cleared, and no order falls overdue meanwhile.
 
 use ledger::{
     AccountId, AccountKind, Amount, Draw, Effect, Feature, Making, Plant, Purpose, Rejection, Time,

@@ -121,7 +121,7 @@ fn new_text_keys_work_again_when_the_day_after_the_restore_ends() {
 fn text_keys_stay_rejected_for_a_customer_who_had_a_lost_payment() {
     let (currency, record) = (Currency::CNY, customer::wallet::record_id(TENANT, WALLET));
     let of_record = actions(Some(CARD)).iter().filter(|(order, _)| *order == record).count();
-    for lost in [CardAction::LostPayout, CardAction::LostDebit(minor(1))] {
+    for lost in [CardAction::LostPayout, CardAction::LostDebit] {
         let (mut world, at) = restored(LEVEL_5);
         let terms = customer::Terms { account: WALLET }.encode();
         for command in [
@@ -148,4 +148,15 @@ fn text_keys_stay_rejected_for_a_customer_who_had_a_lost_payment() {
         world.at = BusinessDate::at(at).plus_days(62).start();
         assert_eq!(too_old(&mut world, Some(CARD), None, 100), 0);
     }
+}
+
+#[test]
+fn a_restore_just_before_midnight_waits_for_the_next_days_file_too() {
+    let (mut world, at) = restored(LEVEL_5);
+    let midnight = BusinessDate::at(at).plus_days(9).start();
+    world.restore_at(midnight.minus_ms(HOUR_MS / 2).0 * 1_000);
+    world.at = midnight.plus_ms(48 * HOUR_MS - 1);
+    assert_eq!(too_old(&mut world, Some(CARD), None, 0), actions(Some(CARD)).len());
+    world.at = world.at.plus_ms(1);
+    assert_eq!(too_old(&mut world, Some(CARD), None, 100), 0);
 }

@@ -275,13 +275,13 @@ fn an_order_that_was_confirmed_before_a_restore_debits_a_card_only_by_hand() {
 }
 
 #[test]
-fn an_order_that_is_created_again_after_a_restore_waits_for_the_banks_file_and_repeats_no_lost_debit()
+fn an_order_that_is_created_again_after_a_restore_waits_for_the_banks_file_and_then_spends_the_cleared_money_first()
  {
     use ledger::AccountKind;
     use ledger::feature::{LEVEL_4, LEVEL_5};
     use products::BusinessDate;
     use products::bank::Word;
-    for (lost, by_card) in [(900, 0), (901, 900)] {
+    for (cleared, by_card) in [(900, 0), (899, 900)] {
         let mut shop = Shop::new(Layout::CrossShard);
         shop.scene.raise_level_to(LEVEL_4);
         shop.scene.raise_level_to(LEVEL_5);
@@ -309,9 +309,9 @@ fn an_order_that_is_created_again_after_a_restore_waits_for_the_banks_file_and_r
         shop.scene.pass(file_cleared.0 - shop.now().0 - 1_000);
         shop.scene.bank_says(Word::Paid);
         assert_eq!(shop.state(), ServiceOrderState::Completed);
-        let noted = customer::CardAction::LostDebit(minor(lost));
+        let noted = customer::CardAction::LostDebit;
         shop.tell_customer(&customer::Action::Card(noted)).unwrap();
-        shop.ask(pay(shop.merchant, shop.customer, lost)).unwrap();
+        shop.ask(pay(shop.merchant, shop.customer, cleared)).unwrap();
         shop.scene.pass(1_000);
         shop.settle();
         shop.scene.bank_says(Word::Paid);
@@ -319,7 +319,7 @@ fn an_order_that_is_created_again_after_a_restore_waits_for_the_banks_file_and_r
         assert_eq!(shop.scene.total(AccountKind::BankIn(BANK)).abs(), by_card);
         assert_eq!(
             (shop.state(), shop.wallet()),
-            (ServiceOrderState::Done, i128::from(lost) - 900 + by_card)
+            (ServiceOrderState::Done, i128::from(cleared) - 900 + by_card)
         );
         assert_eq!(shop.body().collection.unwrap().overdue_day, 0);
         if by_card == 0 {

@@ -66,11 +66,8 @@ impl NewClearing {
         let is_lost = lost.is_some() && products::may_be_lost(Time::of_restore(index, now), now);
         is_lost.then(|| {
             let order = customer_of(self.tenant, self.account);
-            let lost = if self.is_collected {
-                CardAction::LostPayout
-            } else {
-                CardAction::LostDebit(terms.amount)
-            };
+            let lost =
+                if self.is_collected { CardAction::LostPayout } else { CardAction::LostDebit };
             let action = customer::Action::Card(lost).encode();
             let make = customer_intent(self.key, self.tenant, self.account, booked.currency);
             [make, intent(self.key, self.tenant, Command::Act { order, action })]

@@ -324,7 +324,7 @@ class ErrorCode(StrEnum):
     PAYEE_NOT_MERCHANT = "PAYEE_NOT_MERCHANT"
     """Pay from the wallet, or draw the amount first. A shop needs an ordinary account, or one with buckets."""
     PAYMENT_DECLINED = "PAYMENT_DECLINED"
-    """Pay from another source, with a new idempotency key."""
+    """Pay from another source, with a new idempotency key. The bank may have declined, or the cluster spares cards after a restore."""
     PEER_BEHIND = "PEER_BEHIND"
     """Retry later with the same idempotency key. The shard of the payee, or of a new charge's merchant, has a backlog of cross-shard messages. If one gateway of an older release keeps getting this, upgrade it."""
     PERIOD_CLOSED = "PERIOD_CLOSED"

@@ -361,7 +361,7 @@ export const ErrorCode = {
   PASSWORD_WRONG: "PASSWORD_WRONG",
   /** Pay from the wallet, or draw the amount first. A shop needs an ordinary account, or one with buckets. */
   PAYEE_NOT_MERCHANT: "PAYEE_NOT_MERCHANT",
-  /** Pay from another source, with a new idempotency key. */
+  /** Pay from another source, with a new idempotency key. The bank may have declined, or the cluster spares cards after a restore. */
   PAYMENT_DECLINED: "PAYMENT_DECLINED",
   /** Retry later with the same idempotency key. The shard of the payee, or of a new charge's merchant, has a backlog of cross-shard messages. If one gateway of an older release keeps getting this, upgrade it. */
   PEER_BEHIND: "PEER_BEHIND",
