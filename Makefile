@@ -16,7 +16,7 @@ SIMULATED = --features sim/run --config profile.test.package.sim.opt-level=1 \
 NEXT_LEVEL = RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/.ci/next-level
 
 # The released commits. Upgrades from each must always work.
-RELEASED = 314703a 05af7ef7 38957c62 3783fde9
+RELEASED = 314703a 05af7ef7 38957c62 3783fde9 84c29237
 
 # Ignored tests that `make ignored` never runs: those with targets of their own, recorders, a long measurement, those that need a release, and one that another test starts.
 NOT_IN_CI = operations::steps:: upgrade:: stored::record:: store::sled:: slow_link:: modelled::released::

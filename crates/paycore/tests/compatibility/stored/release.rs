@@ -20,6 +20,7 @@ impl Release {
     pub(crate) const V0_3: Self = Self { level: 3, shards: 4, archive: "cluster-level-3.tar.gz" };
     /// Commit 3783fde9.
     pub(crate) const V0_4: Self = Self { level: 4, shards: 4, archive: "cluster-level-4.tar.gz" };
+    /// Commit 84c29237.
     pub(crate) const V0_5: Self = Self { level: 5, shards: 4, archive: "cluster-level-5.tar.gz" };
     pub(crate) const ALL: [Self; 5] = [Self::V0_1, Self::V0_2, Self::V0_3, Self::V0_4, Self::V0_5];
 
