@@ -33,8 +33,9 @@ fn a_released_gateway_never_takes_the_whole_of_an_up_to_leg() {
 #[test]
 #[ignore = "needs PAYCORE_RELEASED, a released binary; run by make upgrade"]
 fn after_the_raise_a_released_gateway_pays_only_what_it_cannot_pay_twice() {
+    let release = Release::from_environment();
     let builder = Cluster::builder().program(&released_binary()).template("dev-1.toml");
-    let mut cluster = builder.shards(Release::from_environment().shards).start();
+    let mut cluster = builder.shards(release.shards).start();
     cluster.introduced();
     cluster.json("account open --currency CNY --opening 100 --alias acc_payer");
     cluster.json("account open --currency CNY --alias acc_payee");
@@ -48,8 +49,12 @@ fn after_the_raise_a_released_gateway_pays_only_what_it_cannot_pay_twice() {
     let raise = format!("cluster raise-level {} --topology cluster.toml --yes", ledger::LEVEL_MAX);
     until("the level is raised", || (cluster.run(&raise).0 == 0).then_some(()));
     let (code, _, err) = cluster.run(&format!("{} --timeout 2s", send("after")));
-    assert!(code == 75 && err.contains("PEER_BEHIND"), "{code}: {err}");
-    assert!(cluster.log_of("n1").contains("a gateway of an earlier release"));
+    if ledger::Feature::OtherScopes.is_on_at(u32::try_from(release.level).unwrap()) {
+        assert_eq!(code, 0, "{err}");
+    } else {
+        assert!(code == 75 && err.contains("PEER_BEHIND"), "{code}: {err}");
+        assert!(cluster.log_of("n1").contains("a gateway of an earlier release"));
+    }
     cluster.json("transfer acc_payer acc_payee 60 --currency CNY");
 
     assert!(cluster.stop_gateway().success());
