@@ -22,8 +22,15 @@ pub const LEVEL_4: u32 = 4;
 /// The level of release 0.5.0. For codecs and tests: a rule names a [`Feature`].
 pub const LEVEL_5: u32 = 5;
 
+/// The level of release 0.6.0. For codecs and tests: a rule names a [`Feature`].
+pub const LEVEL_6: u32 = 6;
+
+/// The lowest level at which a cluster serves. Older data replays, and raises itself to this level
+/// first. So only apply, and what runs before that raise, may ask for a feature up to the floor.
+pub const LEVEL_FLOOR: u32 = LEVEL_5;
+
 /// The newest level of an ordinary build.
-const LEVEL_NEWEST: u32 = LEVEL_5;
+const LEVEL_NEWEST: u32 = LEVEL_6;
 
 /// The level of the `next_level` test build, which stands in for a future release.
 #[cfg(next_level)]
@@ -320,6 +327,11 @@ features! {
         RestoredSchedules,
         /// A card's late payment repays a line again, although autopay has taken that money from the wallet.
         ReplacedRepayments,
+    }
+
+    LEVEL_6 {
+        /// Tenants' settings decide which rules apply has for consent, credit and closed wallets.
+        UniformRules,
     }
 
     LEVEL_NEXT {
