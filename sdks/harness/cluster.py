@@ -5,7 +5,6 @@ import os
 import secrets
 import socket
 import subprocess
-import tarfile
 import tempfile
 import time
 import urllib.request
@@ -20,15 +19,12 @@ PATIENCE = 90.0
 POLL_INTERVAL = 0.05
 
 TOPOLOGY = """
+name = "sdk"
+shards = 2
 tls = { plaintext = true }
 callbacks = { secret = "callbacks.secret", private = true }
 store = { free_bytes_min = 0, free_percent_min = 0 }
 """
-
-RELEASED = Path(__file__).resolve().parents[2] / "crates/paycore/tests/compatibility/released"
-# What the stored clusters were created with. `stored/deployment.rs`, beside them, has the same.
-RELEASED_SECRETS = {"bank": "b1", "passwords": "a2", "callbacks": "c3"}
-RELEASED_BANKS = ["paying", "declining", *(f"offline-{number}" for number in range(1, 5))]
 
 
 def until[T](what: str, condition: Callable[[], T | None]) -> T:
@@ -95,24 +91,16 @@ class Cluster(Processes):
         addresses = iter(_free_addresses(nodes + 2 * gateways))
         self._gateways = [(next(addresses), next(addresses)) for _ in range(gateways)]
         self.urls = [f"http://{http}" for _, http in self._gateways]
-        self.grpc_urls = [f"http://{grpc}" for grpc, _ in self._gateways]
-        topology = [TOPOLOGY, self._prepare()]
+        (self.home / "callbacks.secret").touch(0o600)
+        (self.home / "callbacks.secret").write_text(secrets.token_hex(32))
+        topology = [TOPOLOGY]
         topology += [f'[[nodes]]\nid = {node}\ngrpc = "{next(addresses)}"' for node in self._nodes]
         topology += [f'[[gateways]]\ngrpc = "{grpc}"\nhttp = "{http}"' for grpc, http in self._gateways]
         (self.home / "cluster.toml").write_text("\n".join(topology))
         self.operator_key = self.output("keys new --tenant 0 --scope admin --name root --file keys.toml")
         self._environment["PAYCORE_API_KEY"] = self.operator_key
-        self._environment["PAYCORE__CLIENT__ENDPOINT"] = self.grpc_urls[-1]
+        self._environment["PAYCORE__CLIENT__ENDPOINT"] = f"http://{self._gateways[-1][0]}"
         self._environment["PAYCORE__CLIENT__TIMEOUT_MS"] = "60000"
-
-    def _prepare(self) -> str:
-        """Writes the files that the cluster starts from, and returns its own part of the topology."""
-        self._write_secret("callbacks", secrets.token_hex(32))
-        return 'name = "sdk"\nshards = 2'
-
-    def _write_secret(self, name: str, secret: str) -> None:
-        (self.home / f"{name}.secret").touch(0o600)
-        (self.home / f"{name}.secret").write_text(secret)
 
     def __enter__(self) -> Self:
         with ExitStack() as on_error:
@@ -121,12 +109,9 @@ class Cluster(Processes):
                 self.start(f"node-{node}", f"node --topology cluster.toml --id {node} --data n{node}")
             for number in range(1, len(self.urls) + 1):
                 self.start(f"gateway-{number}", f"gateway --topology cluster.toml --number {number} --keys keys.toml")
-            self._await_service()
+            until("every gateway reaches every shard", self._is_ready)
             on_error.pop_all()
         return self
-
-    def _await_service(self) -> None:
-        until("every gateway reaches every shard", self._is_ready)
 
     def output(self, command: str) -> str:
         """Runs a CLI command as the operator, through the last gateway. It must succeed."""
@@ -156,36 +141,6 @@ class Cluster(Processes):
     def _is_ready(self) -> bool:
         self.check_alive()
         return self.accepts(self.operator_key)
-
-
-class RaisedCluster(Cluster):
-    """The one-node cluster that a release created, raised to the newest level. Its banks do not run."""
-
-    def __init__(self, level: int) -> None:
-        self._level = level
-        super().__init__(nodes=1, gateways=1)
-
-    def _prepare(self) -> str:
-        with tarfile.open(RELEASED / f"cluster-level-{self._level}.tar.gz") as archive:
-            archive.extractall(self.home, [member for member in archive if member.name.startswith("n1")])
-        for name, digits in RELEASED_SECRETS.items():
-            self._write_secret(name, digits * 32)
-        addresses = _free_addresses(len(RELEASED_BANKS))
-        banks = [
-            f'[[banks]]\nname = "{name}"\nnumber = {number}\naddress = "{address}"\nsecret = "bank.secret"'
-            for number, (name, address) in enumerate(zip(RELEASED_BANKS, addresses, strict=True), 1)
-        ]
-        return "\n".join(['name = "dev-1"\nshards = 4\npasswords = { secret = "passwords.secret" }', *banks])
-
-    def _await_service(self) -> None:
-        super()._await_service()
-        until("the cluster sees the jump of the clock", lambda: "accept-clock" in self._operate("status"))
-        self._operate("accept-clock --yes")
-        newest = json.loads(self._operate("status -o json"))["nodes"][0]["level_max"]
-        self._operate(f"raise-level {newest} --yes")
-
-    def _operate(self, command: str) -> str:
-        return self.output(f"cluster {command} --topology cluster.toml")
 
 
 def _free_addresses(count: int) -> list[str]:

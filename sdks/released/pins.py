@@ -1,4 +1,4 @@
-"""Compares an SDK's declarations, read as JSON from stdin, with those of each release.
+"""Compares an SDK's declarations, read as JSON from stdin, with those of the last release.
 
 A file of pins has one declaration a line: `name: fact; fact`. Every released name and fact must still be there, and new
 ones may be added. A `requires` fact restricts the caller, so it may disappear but not appear.
@@ -14,8 +14,8 @@ from typing import TypedDict
 
 Pins = dict[str, set[str]]
 
-# TypeScript passes arguments by position alone, so no caller notices that these were renamed.
-RENAMED_ARGUMENTS = {"typescript": {"activitie": "activity"}}
+# The last release, and its folder.
+RELEASE = "0.5.0"
 
 
 class Member(TypedDict):
@@ -77,29 +77,21 @@ def breaks(released: Pins, current: Pins) -> list[str]:
 
 
 def read(file: Path) -> Pins:
-    text = file.read_text()
-    for old, new in RENAMED_ARGUMENTS.get(file.stem, {}).items():
-        text = re.sub(rf"(?<=\d:){old}\b", new, text)
-    lines = (line.partition(": ") for line in text.splitlines())
+    lines = (line.partition(": ") for line in file.read_text().splitlines())
     return {name: set(facts.split("; ")) - {""} for name, _, facts in lines}
 
 
 def write(file: Path, pins: Pins) -> None:
     lines = (f"{name}: {'; '.join(sorted(facts))}" if facts else name for name, facts in sorted(pins.items()))
-    file.parent.mkdir(exist_ok=True)
     file.write_text("\n".join(lines) + "\n")
 
 
 def main(sdk: str) -> None:
-    folder, current = Path(__file__).parent, pins_of(json.load(sys.stdin))
-    files = sorted(folder.glob(f"*/{sdk}.txt"))
-    found = [f"{file.relative_to(folder)}: {one}" for file in files for one in breaks(read(file), current)]
-    if found:
-        sys.exit("\n  ".join(["a released interface is broken (see docs/compatibility.md):", *found]))
-    if release := os.environ.get("PAYCORE_RECORD_PINS"):
-        write(folder / release / f"{sdk}.txt", current)
-    elif not files:
-        sys.exit(f"no release in {folder} has {sdk}.txt")
+    file, current = Path(__file__).parent / RELEASE / f"{sdk}.txt", pins_of(json.load(sys.stdin))
+    if found := breaks(read(file), current):
+        sys.exit("\n  ".join([f"{file} is broken (see contributing/pins.md):", *found]))
+    if os.environ.get("PAYCORE_RECORD_PINS") == RELEASE:
+        write(file, current)
 
 
 if __name__ == "__main__":

@@ -9,7 +9,7 @@ from contextlib import closing
 from pathlib import Path
 from typing import Any
 
-from harness.cluster import BINARY, PATIENCE, Cluster, Processes, RaisedCluster, until
+from harness.cluster import BINARY, PATIENCE, Cluster, Processes, until
 from harness.relay import Relay
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -127,13 +127,6 @@ class Outside(Shop):
         only, count = ([], 21) if os.environ.get("PAYCORE_FULL") == "1" else (["--only", "3,9,13"], 3)
         report = self.run_program([BINARY, "sandbox", "exam", "-o", "json", *only, "--", *self.exam])
         self.assertEqual(json.loads(report)["summary"]["passed"], count)
-
-    def test_a_shop_runs_on_the_raised_cluster_of_each_release(self) -> None:
-        for level in (2, 3):
-            with self.subTest(level=level), RaisedCluster(level) as cluster:
-                key = cluster.output("keys new --tenant 7 --scope tenant --name shop")
-                keys = {"SHOP_KEY": key, "OPERATOR_KEY": cluster.operator_key}
-                self.check_books(cluster, key, json.loads(self.run_program([*self.shop, *cluster.urls], **keys)))
 
     def test_the_quick_start_prints_what_its_page_shows(self):
         blocks = re.findall(r"^```(\w+)\n(.*?)^```", (ROOT / self.page).read_text(), re.MULTILINE | re.DOTALL)

@@ -35,7 +35,7 @@ const WITHOUT_JSON: [&str; 10] = [
 const CANNOT_SUCCEED: &str = "directory raise-level";
 
 /// Read at run time, so that a recording sees the commands that it has just pinned.
-static COMMANDS: LazyLock<String> = LazyLock::new(|| pins::read(pins::newest(), "cli.txt"));
+static COMMANDS: LazyLock<String> = LazyLock::new(|| pins::read("cli.txt"));
 
 /// The released commands that can be run, without the program's name.
 fn released_commands() -> impl Iterator<Item = &'static str> {
@@ -48,7 +48,7 @@ fn released_commands() -> impl Iterator<Item = &'static str> {
 #[test]
 fn every_released_command_has_its_json_pinned() {
     let files = ["archive", "payments", "operations", "products", "setup"]
-        .map(|part| pins::read(pins::newest(), &format!("json-{part}.txt")));
+        .map(|part| pins::read(&format!("json-{part}.txt")));
     let pinned =
         files.iter().flat_map(|file| file.lines()).filter_map(|line| line.split_once(" ."));
     let exempt = WITHOUT_JSON.into_iter().chain([CANNOT_SUCCEED]);

@@ -1,4 +1,4 @@
-//! The two release promises: programs written against a release keep working, and its data keeps opening.
+//! The two release promises: a program that follows the last release's manual keeps working, and the data of every release opens.
 
 #![allow(
     clippy::unwrap_used,

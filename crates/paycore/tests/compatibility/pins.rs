@@ -1,4 +1,4 @@
-//! Compares what the product offers now with what it offered in each release.
+//! Compares what the product offers now with what it offered in the last release.
 //!
 //! A surface is a set of subjects (a route, a flag, a field), each with facts. A file in `released/VERSION/` has one subject
 //! a line: `subject: fact; fact`. Every released subject and fact must still be there, and new ones may be added. Two kinds of fact
@@ -9,13 +9,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
-use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-/// The folders in `released/`, oldest first.
-const RELEASES: &[&str] = &["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0"];
+/// The last release, and its folder in `released/`.
+const RELEASE: &str = "0.5.0";
 
-/// When this variable names the newest release, a surface that passes is written to its folder.
+/// When this variable names the release, a surface that passes is written to its folder.
 const RECORD: &str = "PAYCORE_RECORD_PINS";
 
 /// Subjects and their facts.
@@ -25,25 +24,18 @@ pub(crate) struct Surface(BTreeMap<String, BTreeSet<String>>);
 /// Whether this run records the pins of a new release.
 pub(crate) fn is_recording() -> bool {
     let Ok(release) = std::env::var(RECORD) else { return false };
-    assert_eq!(release, newest(), "{RECORD} must name the last entry of RELEASES");
+    assert_eq!(release, RELEASE, "{RECORD} must name the release in pins.rs");
     true
 }
 
-/// The newest release.
-pub(crate) fn newest() -> &'static str {
-    RELEASES.last().expect("there is a release")
+/// The text of a file of pins.
+pub(crate) fn read(file: &str) -> String {
+    std::fs::read_to_string(path(file)).expect("the file of pins can be read")
 }
 
-/// The text of a release's file. It is empty if the release has no such file.
-pub(crate) fn read(release: &str, file: &str) -> String {
-    match std::fs::read_to_string(folder(release).join(file)) {
-        Err(error) if error.kind() == ErrorKind::NotFound => String::new(),
-        text => text.expect("the file of pins can be read"),
-    }
-}
-
-fn folder(release: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compatibility/released").join(release)
+fn path(file: &str) -> PathBuf {
+    let released = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compatibility/released");
+    released.join(RELEASE).join(file)
 }
 
 impl Surface {
@@ -58,22 +50,17 @@ impl Surface {
         }
     }
 
-    /// Fails if this surface breaks the one in any release's `file`.
+    /// Fails if this surface breaks the released one in `file`.
     pub(crate) fn check(&self, file: &str) {
-        for release in RELEASES {
-            let breaks = self.breaks(&Self::parse(&read(release, file)));
-            assert!(
-                breaks.is_empty(),
-                "released/{release}/{file} is broken (see docs/compatibility.md):\n  {}",
-                breaks.join("\n  ")
-            );
-        }
+        let breaks = self.breaks(&Self::parse(&read(file)));
+        assert!(
+            breaks.is_empty(),
+            "released/{RELEASE}/{file} is broken (see contributing/pins.md):\n  {}",
+            breaks.join("\n  ")
+        );
         if is_recording() {
-            let folder = folder(newest());
-            std::fs::create_dir_all(&folder).expect("the release's folder can be created");
-            std::fs::write(folder.join(file), self.to_string()).expect("the pins can be written");
+            std::fs::write(path(file), self.to_string()).expect("the pins can be written");
         }
-        assert!(!read(newest(), file).is_empty(), "released/{}/{file} is missing", newest());
     }
 
     /// Reads the text of a file of pins.

@@ -1,6 +1,4 @@
-//! A program written against the first release of the Rust SDK, run against a real cluster.
-//!
-//! It must keep working unchanged. `crates/client/tests` pins the rest of the API at compile time.
+//! A program that uses the Rust SDK as the manual describes it, run against a real cluster.
 #![allow(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
 
 use std::time::Duration;
@@ -103,7 +101,7 @@ pub(crate) fn run_program(cluster: &Cluster, api_key: Option<&str>) {
 }
 
 #[test]
-fn a_program_for_the_first_sdk_release_still_runs() {
+fn a_program_for_the_released_sdk_runs() {
     let cluster = Cluster::builder().shards(2).start();
     cluster.introduced();
     run_program(&cluster, None);

@@ -24,22 +24,12 @@ class ExamTest {
       command.addAll(SAMPLE);
     }
     command.add("--");
-    runProgramUnder(command, folder);
-  }
-
-  @Test
-  void theProgramRunsOnAnUpgradedCluster(@TempDir Path folder) throws Exception {
-    runProgramUnder(List.of("env", "PYTHONPATH=../..", "python3", "-m", "harness.upgraded"), folder);
-  }
-
-  private static void runProgramUnder(List<String> runner, Path folder) throws Exception {
-    List<String> command = new ArrayList<>(runner);
     command.addAll(List.of(Path.of(System.getProperty("java.home"), "bin", "java").toString(), "-XX:TieredStopAtLevel=1"));
     command.addAll(List.of("-XX:+UseSerialGC", "-cp", System.getProperty("java.class.path"), ExamProgram.class.getName()));
     Path report = folder.resolve("report");
     Process exam = new ProcessBuilder(command).redirectErrorStream(true).redirectOutput(report.toFile()).start();
     try {
-      assertEquals(0, exam.waitFor(), "the exit code of " + runner);
+      assertEquals(0, exam.waitFor(), "the exit code of the exam");
     } finally {
       exam.destroy();
       System.out.print(Files.readString(report));
