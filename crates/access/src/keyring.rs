@@ -12,6 +12,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use ledger::directory::{ApiKeyRecord, Name, Record};
 use ledger::{Directory, TenantId};
+use strum::{EnumIter, IntoEnumIterator as _, IntoStaticStr};
 use wire::proto::v1;
 
 use crate::api_key::{ApiKey, KeyMac};
@@ -28,7 +29,8 @@ const NAME_BYTES_MAX: usize = 64;
 /// The tenant whose keys may act for any other tenant.
 const OPERATOR: TenantId = TenantId(0);
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, EnumIter, IntoStaticStr)]
+#[strum(serialize_all = "snake_case", const_into_str)]
 pub enum Scope {
     /// Read its tenant's accounts, holds and outcomes.
     Read,
@@ -41,16 +43,9 @@ pub enum Scope {
 }
 
 impl Scope {
-    pub const ALL: [Self; 4] = [Self::Read, Self::Lender, Self::Tenant, Self::Admin];
-
     #[must_use]
     pub const fn name(self) -> &'static str {
-        match self {
-            Self::Read => "read",
-            Self::Lender => "lender",
-            Self::Tenant => "tenant",
-            Self::Admin => "admin",
-        }
+        self.into_str()
     }
 }
 
@@ -58,8 +53,9 @@ impl FromStr for Scope {
     type Err = KeyringError;
 
     fn from_str(name: &str) -> Result<Self, KeyringError> {
-        let mut all = Self::ALL.into_iter();
-        all.find(|scope| scope.name() == name).ok_or_else(|| KeyringError::Scope(name.to_owned()))
+        Self::iter()
+            .find(|scope| scope.name() == name)
+            .ok_or_else(|| KeyringError::Scope(name.to_owned()))
     }
 }
 

@@ -20,6 +20,7 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use strum::{EnumIter, IntoEnumIterator as _, IntoStaticStr};
 use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio_rustls::TlsAcceptor;
@@ -45,7 +46,8 @@ pub fn provider() -> Arc<CryptoProvider> {
     Arc::new(ring::default_provider())
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, EnumIter, IntoStaticStr)]
+#[strum(serialize_all = "snake_case", const_into_str)]
 pub enum Role {
     Node,
     Gateway,
@@ -54,17 +56,10 @@ pub enum Role {
 }
 
 impl Role {
-    pub const ALL: [Self; 3] = [Self::Node, Self::Gateway, Self::Client];
-
     /// The subject alternative name that grants this role in a cluster.
     #[must_use]
     pub fn name_in(self, cluster: &str) -> String {
-        let role = match self {
-            Self::Node => "node",
-            Self::Gateway => "gateway",
-            Self::Client => "client",
-        };
-        format!("{role}.{cluster}.paycore")
+        format!("{}.{cluster}.paycore", self.into_str())
     }
 }
 
@@ -362,7 +357,7 @@ impl Acceptor {
 
 fn role_of(leaf: &CertificateDer<'_>, cluster: &str) -> Option<Role> {
     let leaf = ParsedCertificate::try_from(leaf).ok()?;
-    Role::ALL.into_iter().find(|role| {
+    Role::iter().find(|role| {
         let name = ServerName::try_from(role.name_in(cluster));
         name.is_ok_and(|name| verify_server_name(&leaf, &name).is_ok())
     })

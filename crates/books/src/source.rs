@@ -10,6 +10,7 @@ use ledger::{
     Time, codec,
 };
 use products::BusinessDate;
+use strum::VariantArray as _;
 
 use crate::format::{Balance, Opening};
 use crate::hash::Hash;
@@ -172,7 +173,7 @@ impl Cursor {
         limit: u16,
     ) -> Read<Vec<(Sequence, AuditRecord)>, S> {
         let window = Window { after: self.audit, before, direction: Direction::OldestFirst, limit };
-        let rows = audit_records(source, &AuditAction::ALL, window).await?.rows;
+        let rows = audit_records(source, AuditAction::VARIANTS, window).await?.rows;
         self.audit = rows.last().map_or(self.audit, |(place, _)| *place);
         Ok(rows)
     }

@@ -40,6 +40,8 @@ mod planted;
 
 use std::fmt;
 
+use strum::{EnumIter, IntoEnumIterator as _, IntoStaticStr};
+
 #[cfg(not(feature = "planted"))]
 pub(crate) use absent::{MembershipTracker, Shift};
 #[cfg(not(feature = "planted"))]
@@ -55,7 +57,8 @@ pub(crate) use planted::{MembershipTracker, Shift};
 pub use planted::{Traffic, arm, loses_payment};
 
 /// One of the three messages of a cross-shard transfer.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, EnumIter, IntoStaticStr)]
+#[strum(serialize_all = "snake_case", const_into_str)]
 pub enum Part {
     /// The client's request to the payer's shard.
     Request,
@@ -66,7 +69,8 @@ pub enum Part {
 }
 
 /// How far a message has progressed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, EnumIter, IntoStaticStr)]
+#[strum(serialize_all = "snake_case", const_into_str)]
 pub enum Moment {
     /// The cross-shard batch is built but not sent.
     Written,
@@ -94,8 +98,6 @@ pub struct Step {
 }
 
 impl Part {
-    const ALL: [Self; 3] = [Self::Request, Self::Payment, Self::Answer];
-
     /// A client's request skips the moments that concern cross-shard batches.
     const fn passes(self, moment: Moment) -> bool {
         match moment {
@@ -109,48 +111,20 @@ impl Part {
     }
 }
 
-impl Moment {
-    const ALL: [Self; 8] = [
-        Self::Written,
-        Self::Taken,
-        Self::Proposed,
-        Self::Logged,
-        Self::Committed,
-        Self::Applied,
-        Self::Told,
-        Self::Heard,
-    ];
-}
-
 impl Step {
     /// Every step, in the order in which a transfer passes them.
     pub fn all() -> impl Iterator<Item = Self> {
         let of = |part: Part| {
-            let moments = Moment::ALL.into_iter().filter(move |moment| part.passes(*moment));
+            let moments = Moment::iter().filter(move |moment| part.passes(*moment));
             moments.map(move |moment| Self { part, moment })
         };
-        Part::ALL.into_iter().flat_map(of)
+        Part::iter().flat_map(of)
     }
 }
 
 impl fmt::Display for Step {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let part = match self.part {
-            Part::Request => "request",
-            Part::Payment => "payment",
-            Part::Answer => "answer",
-        };
-        let moment = match self.moment {
-            Moment::Written => "written",
-            Moment::Taken => "taken",
-            Moment::Proposed => "proposed",
-            Moment::Logged => "logged",
-            Moment::Committed => "committed",
-            Moment::Applied => "applied",
-            Moment::Told => "told",
-            Moment::Heard => "heard",
-        };
-        write!(f, "{part}.{moment}")
+        write!(f, "{}.{}", self.part.into_str(), self.moment.into_str())
     }
 }
 

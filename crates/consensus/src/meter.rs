@@ -7,6 +7,7 @@ use std::fmt;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use metrics::{Counter, Gauge, Histogram, Recorder, counter, gauge, histogram};
+use strum::IntoEnumIterator as _;
 
 use crate::stall::{Cause, STALL_MIN};
 
@@ -99,7 +100,7 @@ impl Meter {
             recorder: None,
         });
         // A series that starts at zero lets `increase` see the first stall.
-        for cause in Cause::ALL {
+        for cause in Cause::iter() {
             drop(stalls(&recorder, cause));
         }
         Self { recorder: Some(recorder), ..handles }

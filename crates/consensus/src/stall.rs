@@ -4,6 +4,7 @@
 
 use std::time::{Duration, Instant};
 
+use strum::{EnumIter, IntoStaticStr};
 use tokio::sync::watch;
 
 use crate::meter::Meter;
@@ -16,7 +17,8 @@ pub(crate) const STALL_MIN: Duration = Duration::from_millis(250);
 const PROBE_EVERY: Duration = Duration::from_millis(100);
 
 /// What payments waited for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, EnumIter, IntoStaticStr)]
+#[strum(serialize_all = "snake_case", const_into_str)]
 pub(crate) enum Cause {
     /// A write and sync of the log.
     Sync,
@@ -35,27 +37,9 @@ pub(crate) enum Cause {
 }
 
 impl Cause {
-    pub(crate) const ALL: [Self; 7] = [
-        Self::Sync,
-        Self::Spill,
-        Self::Checkpoint,
-        Self::Fetch,
-        Self::Apply,
-        Self::Busy,
-        Self::Scheduler,
-    ];
-
     /// Its label in logs and metrics.
     pub(crate) const fn name(self) -> &'static str {
-        match self {
-            Self::Sync => "sync",
-            Self::Spill => "spill",
-            Self::Checkpoint => "checkpoint",
-            Self::Fetch => "fetch",
-            Self::Apply => "apply",
-            Self::Busy => "busy",
-            Self::Scheduler => "scheduler",
-        }
+        self.into_str()
     }
 }
 

@@ -37,6 +37,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::Stream;
+use strum::{EnumIter, FromRepr};
 use tokio::sync::mpsc;
 
 pub(crate) use link::{CallError, Link};
@@ -87,27 +88,21 @@ const PROBE_EVERY: Duration = Duration::from_millis(300);
 const PROBE_SELDOM: Duration = Duration::from_secs(2);
 
 /// One of the streams between two nodes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, EnumIter, FromRepr)]
+#[repr(u32)]
 pub(crate) enum Lane {
     /// Log entries.
-    Bulk,
+    Bulk = 1,
     /// Votes, Raft heartbeats and node heartbeats.
-    Control,
+    Control = 2,
     /// Pages and volumes.
-    Snapshot,
-    CrossShard,
+    Snapshot = 3,
+    CrossShard = 4,
 }
 
 impl Lane {
-    pub(crate) const ALL: [Self; 4] = [Self::Bulk, Self::Control, Self::Snapshot, Self::CrossShard];
-
     const fn number(self) -> u32 {
-        match self {
-            Self::Bulk => 1,
-            Self::Control => 2,
-            Self::Snapshot => 3,
-            Self::CrossShard => 4,
-        }
+        self as u32
     }
 
     /// The dialler's keepalive interval on this lane.
@@ -117,110 +112,57 @@ impl Lane {
             _ => PROBE_SELDOM,
         }
     }
-
-    fn from_number(number: u32) -> Option<Self> {
-        Self::ALL.into_iter().find(|lane| lane.number() == number)
-    }
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, EnumIter, FromRepr)]
+#[repr(u32)]
 pub(crate) enum Kind {
     /// A reply. Its content depends on the request.
-    Answer,
+    Answer = 1,
     /// A reply that carries a [`PeerRefusal`].
-    Refusal,
+    Refusal = 2,
     /// Entries within a session. Replies come in order, and the session ends with the first
     /// rejected request.
-    Append,
+    Append = 3,
     /// A Raft heartbeat, which also confirms reads. It has no entries and no session.
-    Heartbeat,
-    Vote,
+    Heartbeat = 4,
+    Vote = 5,
     /// Asks whether the receiver would grant its vote.
-    PreVote,
+    PreVote = 6,
     /// The leader transfers leadership to the receiver.
-    Transfer,
+    Transfer = 7,
     /// Clock, acknowledgements and digests, several times a second.
-    NodeHeartbeat,
+    NodeHeartbeat = 8,
     /// Asks for the sender's promises, as the receiver witnessed them.
-    Recall,
+    Recall = 9,
     /// Offers a snapshot. The reply is the first range needed.
-    Offer,
+    Offer = 10,
     /// A piece of a snapshot.
-    Piece,
+    Piece = 11,
     /// The snapshot is complete: verify and install it.
-    Install,
-    CrossShard,
+    Install = 12,
+    CrossShard = 13,
     /// A rebuilding replica requests a checkpoint that reaches its log's purge point.
-    Want,
+    Want = 14,
     /// Offers groups that the sender leads to a less busy node.
-    OfferLead,
+    OfferLead = 15,
     /// An operator chose the receiver as the leader.
-    PinLead,
+    PinLead = 16,
     /// Asks how far the receiver has applied a group's log.
-    AppliedIndex,
+    AppliedIndex = 17,
     /// A cross-shard batch for a node that the sender cannot reach.
-    Detour,
+    Detour = 18,
     /// The sender requests leadership, because a gateway reaches it but not the leader.
-    AskForLead,
+    AskForLead = 19,
     /// Asks whether the receiver can read an archive object.
-    ProbeObject,
+    ProbeObject = 20,
     /// Several cross-shard batches, each of which gets a reply.
-    Bundle,
+    Bundle = 21,
 }
 
 impl Kind {
-    const ALL: [Self; 21] = [
-        Self::Answer,
-        Self::Refusal,
-        Self::Append,
-        Self::Heartbeat,
-        Self::Vote,
-        Self::PreVote,
-        Self::Transfer,
-        Self::NodeHeartbeat,
-        Self::Recall,
-        Self::Offer,
-        Self::Piece,
-        Self::Install,
-        Self::CrossShard,
-        Self::Want,
-        Self::OfferLead,
-        Self::PinLead,
-        Self::AppliedIndex,
-        Self::Detour,
-        Self::AskForLead,
-        Self::ProbeObject,
-        Self::Bundle,
-    ];
-
     const fn number(self) -> u32 {
-        match self {
-            Self::Answer => 1,
-            Self::Refusal => 2,
-            Self::Append => 3,
-            Self::Heartbeat => 4,
-            Self::Vote => 5,
-            Self::PreVote => 6,
-            Self::Transfer => 7,
-            Self::NodeHeartbeat => 8,
-            Self::Recall => 9,
-            Self::Offer => 10,
-            Self::Piece => 11,
-            Self::Install => 12,
-            Self::CrossShard => 13,
-            Self::Want => 14,
-            Self::OfferLead => 15,
-            Self::PinLead => 16,
-            Self::AppliedIndex => 17,
-            Self::Detour => 18,
-            Self::AskForLead => 19,
-            Self::ProbeObject => 20,
-            Self::Bundle => 21,
-        }
-    }
-
-    pub(crate) fn from_number(number: u32) -> Option<Self> {
-        Self::ALL.into_iter().find(|kind| kind.number() == number)
+        self as u32
     }
 }
 
@@ -252,35 +194,25 @@ impl Message {
     }
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error, FromRepr)]
+#[repr(u8)]
 pub(crate) enum PeerRefusal {
     /// The peer has not started, has no replica of the group, or is stopping.
     #[error("the group is not running on the peer")]
-    NotRunning,
+    NotRunning = 1,
     #[error("the peer cannot decode the request")]
-    Unreadable,
+    Unreadable = 2,
     /// The peer cannot accept the snapshot's piece. Send the offer again.
     #[error("the peer did not expect this piece of the snapshot")]
-    OutOfStep,
+    OutOfStep = 3,
     /// The peer must not lead.
     #[error("the node is drained")]
-    Drained,
+    Drained = 4,
 }
 
 impl PeerRefusal {
-    const ALL: [Self; 4] = [Self::NotRunning, Self::Unreadable, Self::OutOfStep, Self::Drained];
-
     const fn number(self) -> u8 {
-        match self {
-            Self::NotRunning => 1,
-            Self::Unreadable => 2,
-            Self::OutOfStep => 3,
-            Self::Drained => 4,
-        }
-    }
-
-    fn from_number(number: u8) -> Option<Self> {
-        Self::ALL.into_iter().find(|refusal| refusal.number() == number)
+        self as u8
     }
 }
 

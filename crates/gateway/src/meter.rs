@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use group_commit::Priority;
 use metrics::{Counter, Histogram, Recorder, counter, histogram};
+use strum::{EnumCount, IntoStaticStr, VariantArray};
 use tokio::sync::watch;
 
 use crate::budget::Budget;
@@ -59,7 +60,8 @@ const SECONDS: &[f64] = &[
 pub const BUCKETS: &[(&str, &[f64])] = &[(CALL, SECONDS), (WAIT, SECONDS), (FRAME, SECONDS)];
 
 /// The `outcome` label of a request.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, EnumCount, VariantArray, IntoStaticStr)]
+#[strum(serialize_all = "snake_case", const_into_str)]
 pub(crate) enum Told {
     /// The ledger applied it.
     Posted,
@@ -74,17 +76,10 @@ pub(crate) enum Told {
 }
 
 impl Told {
-    const ALL: [Self; 5] =
-        [Self::Posted, Self::Rejected, Self::Refused, Self::Failed, Self::Unknown];
+    const ALL: [Self; Self::COUNT] = *Self::VARIANTS.as_array().expect("one of each");
 
     const fn name(self) -> &'static str {
-        match self {
-            Self::Posted => "posted",
-            Self::Rejected => "rejected",
-            Self::Refused => "refused",
-            Self::Failed => "failed",
-            Self::Unknown => "unknown",
-        }
+        self.into_str()
     }
 }
 
@@ -98,7 +93,7 @@ pub(crate) enum CallKind {
 }
 
 pub struct Meter {
-    requests: [Counter; 5],
+    requests: [Counter; Told::COUNT],
     call: Histogram,
     session: Histogram,
     waits: [Histogram; Priority::COUNT],

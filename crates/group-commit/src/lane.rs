@@ -1,7 +1,12 @@
 //! Lanes: who waits in a queue, by priority and by tenant.
 
+use strum::{IntoStaticStr, VariantArray};
+
 /// The fixed order in which waiting work is served, most urgent first.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, VariantArray, IntoStaticStr,
+)]
+#[strum(serialize_all = "snake_case", const_into_str)]
 pub enum Priority {
     /// Whatever finishes money that is already moving, and controls such as freezes.
     Finishing,
@@ -17,20 +22,13 @@ pub enum Priority {
 }
 
 impl Priority {
-    pub const COUNT: usize = 5;
-    pub const ALL: [Self; Self::COUNT] =
-        [Self::Finishing, Self::Merchant, Self::Payment, Self::Bulk, Self::View];
+    pub const COUNT: usize = Self::VARIANTS.len();
+    pub const ALL: [Self; Self::COUNT] = *Self::VARIANTS.as_array().expect("one of each");
 
     /// Its name in metrics and in the cluster's status.
     #[must_use]
     pub const fn name(self) -> &'static str {
-        match self {
-            Self::Finishing => "finishing",
-            Self::Merchant => "merchant",
-            Self::Payment => "payment",
-            Self::Bulk => "bulk",
-            Self::View => "view",
-        }
+        self.into_str()
     }
 
     /// Its number in a frame. 0 is left for a gateway that sends none.

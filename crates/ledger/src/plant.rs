@@ -9,7 +9,10 @@ use std::str::FromStr;
 #[cfg(feature = "planted")]
 use std::sync::OnceLock;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+use strum::{EnumIter, IntoEnumIterator as _, IntoStaticStr};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, EnumIter, IntoStaticStr)]
+#[strum(serialize_all = "kebab-case", const_into_str)]
 pub enum Plant {
     /// The log never syncs.
     SkipSync,
@@ -123,122 +126,10 @@ pub enum Plant {
 }
 
 impl Plant {
-    pub const ALL: [Self; 54] = [
-        Self::SkipSync,
-        Self::AcknowledgeUnwritten,
-        Self::VoteUnwritten,
-        Self::CutCorruptMiddle,
-        Self::TrustAnyDisk,
-        Self::DropOutcomes,
-        Self::ForgetRejections,
-        Self::SkewedKeys,
-        Self::CursorApart,
-        Self::ApplyTwice,
-        Self::SkipGap,
-        Self::LoseRefusal,
-        Self::ForgetUnread,
-        Self::PlainRead,
-        Self::StaleWaiter,
-        Self::HoldOffByOne,
-        Self::DeadlineByTimer,
-        Self::WallClock,
-        Self::RecallAfresh,
-        Self::ForgetFlight,
-        Self::AnswerInTurn,
-        Self::ExpireFlight,
-        Self::TrustResent,
-        Self::SecondShare,
-        Self::RefuseUsedKey,
-        Self::ForgetReceivers,
-        Self::SilenceIsNo,
-        Self::EndlessRefunds,
-        Self::CollectTwice,
-        Self::ModifyInFlight,
-        Self::SyncInFlight,
-        Self::FreezeDespiteAppeal,
-        Self::LateAcknowledgement,
-        Self::StaleCreditDate,
-        Self::BillReturnedPurchase,
-        Self::LendAfterClosing,
-        Self::LeaveChargeOpen,
-        Self::StaleView,
-        Self::EndlessLease,
-        Self::ForgetLeases,
-        Self::ServeSealed,
-        Self::MixCheckpoints,
-        Self::ForgetChannels,
-        Self::RetireEarly,
-        Self::LeaveSealToLeader,
-        Self::PrepareWithoutHold,
-        Self::CloseWhilePrepared,
-        Self::AbortAlone,
-        Self::TrustUpload,
-        Self::SkipUnreadable,
-        Self::MissOriginal,
-        Self::LateSignature,
-        Self::LastingSignature,
-        Self::KeepDeviceKeys,
-    ];
-
     /// Its name in `PAYCORE_PLANT`.
     #[must_use]
     pub const fn name(self) -> &'static str {
-        match self {
-            Self::SkipSync => "skip-sync",
-            Self::AcknowledgeUnwritten => "acknowledge-unwritten",
-            Self::VoteUnwritten => "vote-unwritten",
-            Self::CutCorruptMiddle => "cut-corrupt-middle",
-            Self::TrustAnyDisk => "trust-any-disk",
-            Self::DropOutcomes => "drop-outcomes",
-            Self::ForgetRejections => "forget-rejections",
-            Self::SkewedKeys => "skewed-keys",
-            Self::CursorApart => "cursor-apart",
-            Self::ApplyTwice => "apply-twice",
-            Self::SkipGap => "skip-gap",
-            Self::LoseRefusal => "lose-refusal",
-            Self::ForgetUnread => "forget-unread",
-            Self::PlainRead => "plain-read",
-            Self::StaleWaiter => "stale-waiter",
-            Self::HoldOffByOne => "hold-off-by-one",
-            Self::DeadlineByTimer => "deadline-by-timer",
-            Self::WallClock => "wall-clock",
-            Self::RecallAfresh => "recall-afresh",
-            Self::ForgetFlight => "forget-flight",
-            Self::AnswerInTurn => "answer-in-turn",
-            Self::ExpireFlight => "expire-flight",
-            Self::TrustResent => "trust-resent",
-            Self::SecondShare => "second-share",
-            Self::RefuseUsedKey => "refuse-used-key",
-            Self::ForgetReceivers => "forget-receivers",
-            Self::SilenceIsNo => "silence-is-no",
-            Self::EndlessRefunds => "endless-refunds",
-            Self::CollectTwice => "collect-twice",
-            Self::ModifyInFlight => "modify-in-flight",
-            Self::SyncInFlight => "sync-in-flight",
-            Self::FreezeDespiteAppeal => "freeze-despite-appeal",
-            Self::LateAcknowledgement => "late-acknowledgement",
-            Self::StaleCreditDate => "stale-credit-date",
-            Self::BillReturnedPurchase => "bill-returned-purchase",
-            Self::LendAfterClosing => "lend-after-closing",
-            Self::LeaveChargeOpen => "leave-charge-open",
-            Self::StaleView => "stale-view",
-            Self::EndlessLease => "endless-lease",
-            Self::ForgetLeases => "forget-leases",
-            Self::ServeSealed => "serve-sealed",
-            Self::MixCheckpoints => "mix-checkpoints",
-            Self::ForgetChannels => "forget-channels",
-            Self::RetireEarly => "retire-early",
-            Self::LeaveSealToLeader => "leave-seal-to-leader",
-            Self::PrepareWithoutHold => "prepare-without-hold",
-            Self::CloseWhilePrepared => "close-while-prepared",
-            Self::AbortAlone => "abort-alone",
-            Self::TrustUpload => "trust-upload",
-            Self::SkipUnreadable => "skip-unreadable",
-            Self::MissOriginal => "miss-original",
-            Self::LateSignature => "late-signature",
-            Self::LastingSignature => "lasting-signature",
-            Self::KeepDeviceKeys => "keep-device-keys",
-        }
+        self.into_str()
     }
 
     #[cfg(feature = "planted")]
@@ -286,8 +177,7 @@ impl FromStr for Plant {
     type Err = NoSuchPlant;
 
     fn from_str(name: &str) -> Result<Self, NoSuchPlant> {
-        let mut all = Self::ALL.into_iter();
-        all.find(|plant| plant.name() == name).ok_or_else(|| NoSuchPlant(name.to_owned()))
+        Self::iter().find(|plant| plant.name() == name).ok_or_else(|| NoSuchPlant(name.to_owned()))
     }
 }
 
@@ -310,7 +200,7 @@ mod tests {
 
     #[test]
     fn every_bug_has_a_name_of_its_own_and_none_is_on() {
-        for plant in Plant::ALL {
+        for plant in Plant::iter() {
             assert_eq!(plant.name().parse(), Ok(plant));
             assert!(!plant.is_on());
         }

@@ -232,6 +232,7 @@ impl Error {
 #[cfg(test)]
 mod tests {
     use ledger::{Blocker, Time};
+    use strum::IntoEnumIterator as _;
     use wire::convert::{Refusal, outcome};
     use wire::{Failure, Reply, status};
 
@@ -245,7 +246,7 @@ mod tests {
     /// A gRPC status and a batch outcome convert to the same error.
     #[test]
     fn single_and_batch_calls_give_the_same_error() {
-        for failure in Failure::ALL {
+        for failure in Failure::iter() {
             let one = Error::of_status(&status::failure(failure, None));
             assert_eq!(one.is_unknown(), failure.is_unknown(), "{failure:?}");
             assert_eq!(one.is_retryable(), failure.entry().retryable, "{failure:?}");
@@ -277,7 +278,7 @@ mod tests {
             Rejection::Insufficient { available: 3_000, requested: 9_900 },
             Rejection::HoldExceeded { remaining: 1, requested: u64::MAX },
             Rejection::KeyTooOld { cut_off: Time(17) },
-            Rejection::AccountInUse { blockers: Blocker::ALL.into_iter().collect() },
+            Rejection::AccountInUse { blockers: Blocker::iter().collect() },
         ] {
             let replayed = Error::of_status(&status::rejection(&rejection.into(), true));
             assert_eq!(replayed.rejection(), Some(rejection));
@@ -287,7 +288,7 @@ mod tests {
 
     #[test]
     fn an_unknown_outcome_stays_unknown_after_a_failed_retry() {
-        for failure in Failure::ALL {
+        for failure in Failure::iter() {
             let error = Error::of_status(&status::failure(failure, None)).after_unknown();
             assert!(error.is_unknown(), "{failure:?}");
         }

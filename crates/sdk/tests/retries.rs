@@ -17,6 +17,7 @@ use paycore_client::{
     AccountId, Client, Currency, Dial, Error, Freshness, Money, ReadRequest, Rejection, Request,
     Session,
 };
+use strum::IntoEnumIterator as _;
 use support::{Say, Script};
 use tokio::sync::mpsc;
 use tonic::Status;
@@ -217,7 +218,7 @@ async fn a_broken_session_resumes_with_the_same_keys() {
 /// applied.
 #[tokio::test]
 async fn a_frame_that_was_lost_once_stays_unknown() {
-    for failure in Failure::ALL {
+    for failure in Failure::iter() {
         let says = [Say::Cut, Say::Failed(failure)];
         let (script, client) = play(says, PATIENT).await;
         let results = client.session().send(&requests(1)).await.unwrap().await;

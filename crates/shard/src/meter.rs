@@ -24,6 +24,7 @@ use hashbrown::HashMap;
 use ledger::Operation;
 use metrics::{Counter, Histogram, Recorder, counter, histogram};
 use products::endpoint::Recorded;
+use strum::{EnumCount, IntoStaticStr, VariantArray};
 
 use crate::account::Activity;
 use crate::tally::{Cell, Tally};
@@ -77,7 +78,8 @@ pub const BUCKETS: &[(&str, &[f64])] = &[
     (BATCH, &[1.0, 2.0, 4.0, 8.0, 16.0, 32.0, 64.0, 128.0, 256.0, 512.0, 1_024.0, 2_048.0]),
 ];
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, EnumCount, VariantArray, IntoStaticStr)]
+#[strum(serialize_all = "snake_case", const_into_str)]
 pub(crate) enum Stage {
     Queue,
     Propose,
@@ -87,7 +89,7 @@ pub(crate) enum Stage {
 }
 
 impl Stage {
-    const ALL: [Self; 5] = [Self::Queue, Self::Propose, Self::Commit, Self::Apply, Self::Reply];
+    const ALL: [Self; Self::COUNT] = *Self::VARIANTS.as_array().expect("one of each");
 
     /// Whether requests of this kind have this stage.
     const fn is_passed_by(self, kind: Operation) -> bool {
@@ -98,13 +100,7 @@ impl Stage {
     }
 
     pub(crate) const fn name(self) -> &'static str {
-        match self {
-            Self::Queue => "queue",
-            Self::Propose => "propose",
-            Self::Commit => "commit",
-            Self::Apply => "apply",
-            Self::Reply => "reply",
-        }
+        self.into_str()
     }
 }
 
@@ -137,7 +133,7 @@ pub struct Meter {
     recorder: Arc<dyn Recorder + Send + Sync>,
     /// Created on first use, because most kinds never have most outcomes.
     operations: HashMap<(Option<Operation>, &'static str), Counter>,
-    stages: HashMap<Operation, [Histogram; 5]>,
+    stages: HashMap<Operation, [Histogram; Stage::COUNT]>,
     hits: Counter,
     conflicts: Counter,
     batch: Histogram,

@@ -9,6 +9,8 @@ use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
+use strum::IntoEnumIterator as _;
+
 use crate::faults::{Fault, Part};
 use crate::lasting::Lasting;
 use crate::machine::Calendar;
@@ -204,7 +206,10 @@ fn separate_credit(work: &mut BTreeMap<Work, u64>, has_credit: bool) {
 }
 
 fn faults_of(part: Part) -> Vec<Fault> {
-    Fault::ALL.into_iter().filter(|fault| fault.is_drawn_with() == part).collect()
+    let mut faults: Vec<_> = Fault::iter().filter(|fault| fault.is_drawn_with() == part).collect();
+    // What a seed draws depends on this order.
+    faults.sort_by_key(|fault| !fault.is_of_the_network());
+    faults
 }
 
 const GATEWAYS_MAX: u64 = 3;
@@ -280,12 +285,12 @@ impl FromStr for Draw {
         let mut work = BTreeMap::new();
         for part in field("work")?.split(',').filter(|part| !part.is_empty()) {
             let (name, weight) = part.split_once(':').ok_or_else(bad)?;
-            let kind = Work::ALL.into_iter().find(|kind| kind.name() == name).ok_or_else(bad)?;
+            let kind = Work::iter().find(|kind| kind.name() == name).ok_or_else(bad)?;
             work.insert(kind, weight.parse().map_err(|_| bad())?);
         }
         let mut faults = BTreeSet::new();
         for name in field("faults")?.split(',').filter(|name| !name.is_empty()) {
-            faults.insert(Fault::ALL.into_iter().find(|one| one.name() == name).ok_or_else(bad)?);
+            faults.insert(Fault::iter().find(|one| one.name() == name).ok_or_else(bad)?);
         }
         let (nodes, replicas) = (number("nodes")?, number("replicas")?);
         let is_sound = (3..=7).contains(&nodes) && (1..=nodes).contains(&replicas);
@@ -381,7 +386,7 @@ mod tests {
     #[test]
     fn every_kind_is_drawn() {
         let drawn: Vec<Draw> = (51..=250).map(Draw::of).collect();
-        for fault in Fault::ALL {
+        for fault in Fault::iter() {
             let with = drawn.iter().filter(|draw| draw.faults.contains(&fault)).count();
             assert!((40..=180).contains(&with), "{fault} in {with} of 200");
         }

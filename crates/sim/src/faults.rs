@@ -4,8 +4,11 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use strum::{EnumIter, IntoStaticStr};
+
 /// A kind of fault. Each run enables some of them.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, EnumIter, IntoStaticStr)]
+#[strum(serialize_all = "kebab-case", const_into_str)]
 pub enum Fault {
     /// A process is killed.
     Kill,
@@ -82,45 +85,6 @@ pub enum Fault {
 }
 
 impl Fault {
-    pub const ALL: [Self; 36] = [
-        Self::CutOff,
-        Self::Split,
-        Self::OneWay,
-        Self::Storm,
-        Self::Break,
-        Self::SlowDisk,
-        Self::GatewayCut,
-        Self::SessionBreak,
-        Self::SlowLink,
-        Self::Kill,
-        Self::Power,
-        Self::Blackout,
-        Self::Pause,
-        Self::FailedWrite,
-        Self::FailedSync,
-        Self::FailedCheckpoint,
-        Self::FullDisk,
-        Self::Flip,
-        Self::RottenCheckpoint,
-        Self::StaleDisk,
-        Self::LostDisk,
-        Self::LostEnd,
-        Self::Jump,
-        Self::Drift,
-        Self::Join,
-        Self::Move,
-        Self::Leave,
-        Self::Lead,
-        Self::GatewayKill,
-        Self::GatewayPause,
-        Self::GatewayDrain,
-        Self::Regroup,
-        Self::RegroupRace,
-        Self::RegroupCrash,
-        Self::RegroupMissed,
-        Self::TornCheckpoint,
-    ];
-
     /// Whether the fault ends with the replacement of a node. No replica may start moving
     /// meanwhile.
     pub(crate) const fn costs_a_node(self) -> bool {
@@ -190,44 +154,7 @@ impl Fault {
     /// Its name in a draw's line and in reports.
     #[must_use]
     pub const fn name(self) -> &'static str {
-        match self {
-            Self::Kill => "kill",
-            Self::Power => "power",
-            Self::Blackout => "blackout",
-            Self::Pause => "pause",
-            Self::CutOff => "cut-off",
-            Self::Split => "split",
-            Self::OneWay => "one-way",
-            Self::Storm => "storm",
-            Self::Break => "break",
-            Self::SlowDisk => "slow-disk",
-            Self::FailedWrite => "failed-write",
-            Self::FailedSync => "failed-sync",
-            Self::FailedCheckpoint => "failed-checkpoint",
-            Self::FullDisk => "full-disk",
-            Self::Flip => "flip",
-            Self::RottenCheckpoint => "rotten-checkpoint",
-            Self::StaleDisk => "stale-disk",
-            Self::LostDisk => "lost-disk",
-            Self::LostEnd => "lost-end",
-            Self::Jump => "jump",
-            Self::Drift => "drift",
-            Self::Join => "join",
-            Self::Move => "move",
-            Self::Leave => "leave",
-            Self::Lead => "lead",
-            Self::GatewayCut => "gateway-cut",
-            Self::GatewayKill => "gateway-kill",
-            Self::GatewayPause => "gateway-pause",
-            Self::SessionBreak => "session-break",
-            Self::GatewayDrain => "gateway-drain",
-            Self::SlowLink => "slow-link",
-            Self::Regroup => "regroup",
-            Self::RegroupRace => "regroup-race",
-            Self::RegroupCrash => "regroup-crash",
-            Self::RegroupMissed => "regroup-missed",
-            Self::TornCheckpoint => "torn-checkpoint",
-        }
+        self.into_str()
     }
 }
 

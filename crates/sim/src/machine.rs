@@ -12,6 +12,7 @@ use runtime::simulated;
 use storage::log::sim_disk::{Keep, Operation};
 use storage::log::{DiskId, LogError, LogWriter, Options, SimDisk, Wal, WriterOptions};
 use storage::store::{Fault, FileStore, Lost, SimFiles};
+use strum::VariantArray as _;
 use tokio::sync::{Notify, watch};
 
 use crate::nights;
@@ -253,7 +254,7 @@ impl Machine {
     pub(crate) fn crash(&mut self, with_power: bool) -> usize {
         let before = size(&self.log);
         if with_power {
-            let keep = self.rng.pick(&Keep::ALL).unwrap_or(Keep::Nothing);
+            let keep = self.rng.pick(Keep::VARIANTS).unwrap_or(Keep::Nothing);
             self.log = self.log.power_on(keep);
             let lost = match self.rng.below(4) {
                 0 => Lost::All,

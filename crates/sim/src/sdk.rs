@@ -7,6 +7,7 @@ use futures::future::join_all;
 use futures::stream::BoxStream;
 use ledger::{Answer, Command, Request};
 use runtime::simulated;
+use strum::IntoEnumIterator as _;
 use tokio::sync::mpsc;
 use tonic::Status;
 use wire::proto::v1::SessionRequest;
@@ -132,7 +133,7 @@ fn reply(result: Result<Posted, Error>) -> Reply {
         Err(error) => match (rejection(&error), &error) {
             (Some(rejection), Error::Rejected { replayed, .. }) => (Err(rejection), *replayed),
             _ => {
-                let failure = Failure::ALL.into_iter().find(|one| error.code() == Some(one.code()));
+                let failure = Failure::iter().find(|one| error.code() == Some(one.code()));
                 return Reply::Failure(failure.unwrap_or(Failure::InvalidRecord));
             }
         },

@@ -3,10 +3,13 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use strum::{EnumIter, IntoEnumIterator as _, IntoStaticStr};
+
 use crate::rng::Rng;
 
 /// A workload. Each run chooses a weight for each.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, EnumIter, IntoStaticStr)]
+#[strum(serialize_all = "kebab-case", const_into_str)]
 pub enum Work {
     /// Transfers between random accounts, sometimes with two copies of one request (W1).
     Transfer,
@@ -96,105 +99,15 @@ pub enum Work {
 }
 
 impl Work {
-    pub const ALL: [Self; 43] = [
-        Self::Transfer,
-        Self::Hot,
-        Self::Storm,
-        Self::Hold,
-        Self::Read,
-        Self::Multi,
-        Self::Reverse,
-        Self::Envelope,
-        Self::Charge,
-        Self::Repayment,
-        Self::Payment,
-        Self::Offer,
-        Self::Denial,
-        Self::Autopay,
-        Self::Endpoint,
-        Self::TopUp,
-        Self::Withdrawal,
-        Self::CardRepayment,
-        Self::Directed,
-        Self::StaticCode,
-        Self::Fee,
-        Self::Late,
-        Self::Suspense,
-        Self::Settlement,
-        Self::Freeze,
-        Self::Payroll,
-        Self::PaymentCode,
-        Self::Password,
-        Self::Reminder,
-        Self::Settings,
-        Self::Expiry,
-        Self::CardEnvelope,
-        Self::Unclaimed,
-        Self::Owner,
-        Self::Risk,
-        Self::BillAutopay,
-        Self::Annotation,
-        Self::ServiceOrder,
-        Self::Appeal,
-        Self::Credit,
-        Self::Transaction,
-        Self::Flexible,
-        Self::Session,
-    ];
-
     /// Its name in a draw's line and in reports.
     #[must_use]
     pub const fn name(self) -> &'static str {
-        match self {
-            Self::Transfer => "transfer",
-            Self::Hot => "hot",
-            Self::Storm => "storm",
-            Self::Hold => "hold",
-            Self::Read => "read",
-            Self::Multi => "multi",
-            Self::Reverse => "reverse",
-            Self::Envelope => "envelope",
-            Self::Charge => "charge",
-            Self::Repayment => "repayment",
-            Self::Payment => "payment",
-            Self::Offer => "offer",
-            Self::Denial => "denial",
-            Self::Autopay => "autopay",
-            Self::Endpoint => "endpoint",
-            Self::TopUp => "top-up",
-            Self::Withdrawal => "withdrawal",
-            Self::CardRepayment => "card-repayment",
-            Self::Directed => "directed",
-            Self::StaticCode => "static-code",
-            Self::Fee => "fee",
-            Self::Late => "late",
-            Self::Suspense => "suspense",
-            Self::Settlement => "settlement",
-            Self::Freeze => "freeze",
-            Self::Payroll => "payroll",
-            Self::PaymentCode => "payment-code",
-            Self::Password => "password",
-            Self::Reminder => "reminder",
-            Self::Settings => "settings",
-            Self::Expiry => "expiry",
-            Self::CardEnvelope => "card-envelope",
-            Self::Unclaimed => "unclaimed",
-            Self::Owner => "owner",
-            Self::Risk => "risk",
-            Self::BillAutopay => "bill-autopay",
-            Self::Annotation => "annotation",
-            Self::ServiceOrder => "service-order",
-            Self::Appeal => "appeal",
-            Self::Credit => "credit",
-            Self::Transaction => "transaction",
-            Self::Flexible => "flexible",
-            Self::Session => "session",
-        }
+        self.into_str()
     }
 
     /// The workloads that a seed can choose.
     pub(crate) fn drawn() -> impl Iterator<Item = Self> {
-        Self::ALL.into_iter().filter(|kind| *kind < Self::Transaction)
+        Self::iter().filter(|kind| *kind < Self::Transaction)
     }
 
     /// Whether its weight comes from a separate random stream, so that adding it did not change

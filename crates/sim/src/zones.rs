@@ -11,11 +11,14 @@ use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
+use strum::{EnumIter, IntoEnumIterator as _, IntoStaticStr};
+
 use crate::draw::Draw;
 use crate::gateways;
 use crate::rng::Rng;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, EnumIter, IntoStaticStr)]
+#[strum(serialize_all = "snake_case", const_into_str)]
 pub(crate) enum Zone {
     East,
     West,
@@ -23,15 +26,10 @@ pub(crate) enum Zone {
 }
 
 impl Zone {
-    pub(crate) const ALL: [Self; 3] = [Self::East, Self::West, Self::Remote];
     pub(crate) const LEADING: [Self; 2] = [Self::East, Self::West];
 
     pub(crate) const fn name(self) -> &'static str {
-        match self {
-            Self::East => "east",
-            Self::West => "west",
-            Self::Remote => "remote",
-        }
+        self.into_str()
     }
 
     pub(crate) const fn nodes(self) -> &'static [u64] {
@@ -48,7 +46,7 @@ impl Zone {
 
     /// The zone of a node or a gateway. Clients are in none, and near all.
     pub(crate) fn of(id: u64) -> Option<Self> {
-        Self::ALL.into_iter().find(|zone| zone.nodes().contains(&id) || zone.gateway() == id)
+        Self::iter().find(|zone| zone.nodes().contains(&id) || zone.gateway() == id)
     }
 
     /// What its gateway is told of the nodes: its own zone first, and then the other leader zone.

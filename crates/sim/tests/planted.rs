@@ -11,6 +11,7 @@ use std::process::Command;
 use std::sync::Mutex;
 
 use ledger::Plant;
+use strum::IntoEnumIterator as _;
 
 /// Each bug, and a seed that catches it. If that seed no longer does, the test tries others and
 /// prints the first that does.
@@ -134,7 +135,7 @@ const SEEDS_MAX: u64 = 100;
 #[test]
 fn no_bug_is_left_out() {
     let all: BTreeSet<Plant> = CAUGHT.iter().map(|(plant, _)| *plant).collect();
-    assert_eq!(all, Plant::ALL.into());
+    assert_eq!(all, Plant::iter().collect());
 }
 
 #[test]

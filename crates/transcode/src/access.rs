@@ -4,6 +4,7 @@ use std::collections::{HashMap, HashSet};
 use std::sync::LazyLock;
 
 use prost_reflect::{DynamicMessage, MethodDescriptor, ReflectMessage, Value};
+use strum::{EnumIter, IntoEnumIterator as _};
 use wire::proto::v1::AccessRule;
 
 use crate::descriptors::{POOL, methods};
@@ -12,7 +13,7 @@ use crate::field::{Field, Form, fields};
 /// The rules of each method, by its full name.
 static RULES: LazyLock<HashMap<String, Vec<(Audience, AccessRule)>>> = LazyLock::new(|| {
     let rules = |method: MethodDescriptor| {
-        let open = Audience::ALL.into_iter().filter_map(|it| Some((it, it.read_rule(&method)?)));
+        let open = Audience::iter().filter_map(|it| Some((it, it.read_rule(&method)?)));
         (method.full_name().to_owned(), open.collect())
     };
     methods().map(rules).collect()
@@ -34,7 +35,7 @@ fn hides(field: &'static Field, seen: &mut HashSet<&'static str>) -> bool {
 }
 
 /// The holder of a restricted credential.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, EnumIter)]
 pub enum Audience {
     Customer,
     Merchant,
@@ -43,8 +44,6 @@ pub enum Audience {
 }
 
 impl Audience {
-    pub const ALL: [Self; 3] = [Self::Customer, Self::Merchant, Self::CheckoutLink];
-
     /// The rule that opens a method to this audience. `None` if it is closed.
     #[must_use]
     pub fn rule(self, method: &MethodDescriptor) -> Option<&'static AccessRule> {
@@ -122,7 +121,7 @@ pub fn field_name(message: &DynamicMessage, field: &str) -> &'static str {
 
 /// A sentence for a method's description, if a restricted credential can call it.
 pub(crate) fn describe(method: &MethodDescriptor) -> String {
-    let open = Audience::ALL.into_iter().filter(|audience| audience.rule(method).is_some());
+    let open = Audience::iter().filter(|audience| audience.rule(method).is_some());
     let open: Vec<_> = open.map(|it| format!("a {}", it.option().replace('_', " "))).collect();
     if open.is_empty() { String::new() } else { format!(" Open to {}.", open.join(", and to ")) }
 }

@@ -4,6 +4,7 @@ use std::fmt::Write;
 
 use ledger::{Attribution, AuditAction, AuditEntry, AuditRecord, Key, Request, Sequence, codec};
 use sha2::{Digest, Sha256};
+use strum::VariantArray as _;
 use tonic::metadata::AsciiMetadataValue;
 
 use crate::convert::{Refusal, invalid, timestamp};
@@ -104,7 +105,7 @@ pub fn record_raise(level: u32, by: Attribution) -> Request {
 
 /// The actions that a list request selects. An unknown action is refused.
 pub fn actions(asked: &v1::ListAuditRecordsRequest) -> Result<Vec<AuditAction>, Refusal> {
-    let mut actions = AuditAction::ALL.to_vec();
+    let mut actions = AuditAction::VARIANTS.to_vec();
     actions.retain(|action| asked.action == 0 || asked.action == *action as i32);
     if actions.is_empty() {
         return Err(Refusal::field("action", invalid::choice(asked.action, "a listed action")));
@@ -144,7 +145,7 @@ mod tests {
 
     #[test]
     fn the_api_numbers_actions_as_the_ledger_does() {
-        for action in AuditAction::ALL {
+        for &action in AuditAction::VARIANTS {
             let public = v1::AuditAction::try_from(action as i32).unwrap().as_str_name();
             assert_eq!(public.to_lowercase(), format!("audit_action_{}", action.name()));
         }

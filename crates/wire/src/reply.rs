@@ -223,7 +223,7 @@ impl Words {
                 Some(Reply::Answer(Answer { outcome, replayed }))
             }
             FAILED if (replayed, b, x, y) == (false, 0, 0, 0) => {
-                Failure::from_number(u8::try_from(a).ok()?).map(Reply::Failure)
+                Failure::from_repr(u8::try_from(a).ok()?).map(Reply::Failure)
             }
             _ => None,
         }

@@ -13,6 +13,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ledger::Rejection;
+use strum::IntoEnumIterator as _;
 use tonic::{Code, Status};
 use tonic_types::{ErrorDetails, StatusExt};
 
@@ -239,7 +240,7 @@ impl DecodedStatus {
     #[must_use]
     pub fn failure(&self) -> Option<Failure> {
         let Self::Coded { entry, .. } = self else { return None };
-        Failure::ALL.into_iter().find(|failure| failure.code() == entry.code)
+        Failure::iter().find(|failure| failure.code() == entry.code)
     }
 }
 

@@ -365,11 +365,13 @@ pub(super) fn read_currency(code: &str) -> Result<Currency, Failure> {
 
 #[cfg(test)]
 mod tests {
+    use strum::IntoEnumIterator as _;
+
     use super::*;
 
     #[test]
     fn a_refused_close_has_a_hint_for_each_blocker() {
-        let names = Blocker::ALL.map(Blocker::name).join(",");
+        let names = Blocker::iter().map(Blocker::name).collect::<Vec<_>>().join(",");
         let refused = client::Error::Rejected {
             code: "ACCOUNT_IN_USE".to_owned(),
             message: String::new(),
@@ -378,6 +380,6 @@ mod tests {
         };
         let failure = told(refused, None);
         let ways: Vec<_> = failure.hint().unwrap().split("; ").collect();
-        assert_eq!(ways, Blocker::ALL.map(remedy_for));
+        assert_eq!(ways, Blocker::iter().map(remedy_for).collect::<Vec<_>>());
     }
 }

@@ -9,6 +9,7 @@ use client::{Account, ChannelMoney, Client, Found, Hold, Overdraft, Piece, Summa
 use futures::StreamExt;
 use ledger::Currency;
 use serde::Serialize;
+use strum::{EnumIter, IntoEnumIterator as _, IntoStaticStr};
 
 use super::audit;
 use super::context::{CliContext, read_currency};
@@ -79,7 +80,8 @@ async fn read_all(
 }
 
 /// The lists of an export, in output order.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, EnumIter, IntoStaticStr)]
+#[strum(serialize_all = "snake_case", const_into_str)]
 enum List {
     Accounts,
     Holds,
@@ -87,14 +89,8 @@ enum List {
 }
 
 impl List {
-    const ALL: [Self; 3] = [Self::Accounts, Self::Holds, Self::Channels];
-
     const fn name(self) -> &'static str {
-        match self {
-            Self::Accounts => "accounts",
-            Self::Holds => "holds",
-            Self::Channels => "channels",
-        }
+        self.into_str()
     }
 }
 
@@ -140,7 +136,7 @@ impl Writer<'_> {
         }
         let is_done = |known: &List| self.list.is_some_and(|(open, _)| *known <= open);
         let mut text = String::from(if self.list.is_some() { "]" } else { "{" });
-        let missing = List::ALL.into_iter().filter(|known| !is_done(known));
+        let missing = List::iter().filter(|known| !is_done(known));
         let missing: Vec<List> = missing.filter(|known| *known <= list).collect();
         for (place, known) in missing.iter().enumerate() {
             if self.list.is_some() || place > 0 {

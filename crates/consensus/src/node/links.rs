@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use strum::IntoEnumIterator as _;
 use tokio::sync::watch;
 
 use super::Site;
@@ -59,7 +60,7 @@ pub(super) async fn follow(site: Arc<Site>, mut going_down: watch::Receiver<bool
 fn begin(site: &Site, peer: u64) -> watch::Sender<bool> {
     let stop = watch::Sender::new(false);
     let link = site.peers.link(peer);
-    for lane in Lane::ALL {
+    for lane in Lane::iter() {
         let roster = Arc::clone(&site.peers.roster);
         runtime::spawn(site.roads.keep_up(Arc::clone(&link), lane, roster, stop.subscribe()));
     }

@@ -126,10 +126,10 @@ impl Asked {
     /// Waits for the reply, and returns its `head`.
     pub(crate) async fn answer(&mut self) -> Result<Bytes, CallError> {
         let answer = (&mut self.answer).await.map_err(|_| CallError::Broken)?;
-        match Kind::from_number(answer.kind) {
+        match Kind::from_repr(answer.kind) {
             Some(Kind::Answer) => Ok(answer.head),
             Some(Kind::Refusal) => {
-                let refusal = answer.head.first().copied().and_then(PeerRefusal::from_number);
+                let refusal = answer.head.first().copied().and_then(PeerRefusal::from_repr);
                 Err(refusal.map_or(CallError::Unreadable, CallError::Refused))
             }
             _ => Err(CallError::Unreadable),

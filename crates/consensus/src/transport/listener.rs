@@ -76,7 +76,7 @@ impl Listener {
                     &question.acked,
                 );
             }
-            if Kind::from_number(question.kind) == Some(Kind::Append) {
+            if Kind::from_repr(question.kind) == Some(Kind::Append) {
                 self.sessions.take(&self.responder, node, question, &self.answers).await;
                 continue;
             }
@@ -99,7 +99,7 @@ async fn answer(
     answers: &mpsc::Sender<Message>,
 ) {
     let (group, request) = (question.group, question.request);
-    let answer = match Kind::from_number(question.kind) {
+    let answer = match Kind::from_repr(question.kind) {
         Some(Kind::Bundle) => return bundle::answer(responder, question, answers).await,
         Some(kind) => {
             let group = GroupId::from_bits(group);

@@ -93,7 +93,7 @@ impl Peer for PeerService {
                 | TurnedAway::OtherCluster => Status::failed_precondition(away.to_string()),
             }
         })?;
-        let lane = Lane::from_number(greeting.lane)
+        let lane = Lane::from_repr(greeting.lane)
             .ok_or_else(|| Status::invalid_argument("no such lane"))?;
 
         let (answers, outbound) = mpsc::channel(QUEUE_MESSAGES_MAX);

@@ -241,7 +241,7 @@ impl Network for SimNetwork {
 async fn take_calls(responder: Arc<Responder>, mut calls: mpsc::Receiver<Call>) {
     while let Some(Call { greeting, mut questions, answers, greeted }) = calls.recv().await {
         let admitted = responder.roster.admit_dialler(&greeting);
-        let lane = Lane::from_number(greeting.lane);
+        let lane = Lane::from_repr(greeting.lane);
         let (Ok(disk), Some(lane), false) = (admitted, lane, *responder.going_down.borrow()) else {
             // A node that is shutting down, or does not know the lane, sends no reply.
             if let Err(away) = admitted {

@@ -1,6 +1,7 @@
 #![allow(clippy::arithmetic_side_effects, reason = "tests with small numbers")]
 
 use futures::StreamExt;
+use strum::IntoEnumIterator as _;
 
 use super::*;
 
@@ -30,16 +31,11 @@ async fn queued_messages_share_a_parcel_up_to_its_bound() {
 
 #[test]
 fn numbers_are_stable_and_unique() {
-    for (kind, number) in Kind::ALL.into_iter().zip(1..) {
-        assert_eq!((kind.number(), Kind::from_number(number)), (number, Some(kind)));
+    for (kind, number) in Kind::iter().zip(1..) {
+        assert_eq!((kind.number(), Kind::from_repr(number)), (number, Some(kind)));
     }
-    assert_eq!(Kind::from_number(0), None);
-    for lane in Lane::ALL {
-        assert_eq!(Lane::from_number(lane.number()), Some(lane));
-    }
-    for refusal in PeerRefusal::ALL {
-        assert_eq!(PeerRefusal::from_number(refusal.number()), Some(refusal));
-    }
+    assert_eq!(Kind::from_repr(0), None);
+    assert!(Lane::iter().map(Lane::number).eq(1..=4));
 }
 
 #[tokio::test]
@@ -106,7 +102,7 @@ async fn an_install_request_is_repeated_until_it_is_answered() {
         let _lost = outbound.recv().await.unwrap();
         let _its_answer_is_lost = outbound.recv().await.unwrap();
         let third = outbound.recv().await.unwrap();
-        assert_eq!(Kind::from_number(third.kind), Some(Kind::Install));
+        assert_eq!(Kind::from_repr(third.kind), Some(Kind::Install));
         waiting.resolve(Message::answer(3, third.request, Ok(crate::raft::codec::encode(&vote))));
     };
     let first = transfer();

@@ -2,6 +2,7 @@
 
 use ledger::{CredentialKind, Operation, Order, OrderId, Rejection, ScopedKey, Slot};
 use runtime::Instant;
+use strum::IntoEnumIterator as _;
 use tonic::{Code, Status};
 use wire::Reply;
 use wire::convert::{self, Refusal, TenantContext};
@@ -127,7 +128,7 @@ impl Reads {
         sender: Sender,
         deadline: Instant,
     ) -> Result<bool, Status> {
-        for kind in CredentialKind::ALL {
+        for kind in CredentialKind::iter() {
             if sender.credential != Some(kind) && self.is_known(&key.mark(kind), deadline).await? {
                 return Ok(true);
             }

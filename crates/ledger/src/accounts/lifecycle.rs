@@ -1,5 +1,7 @@
 //! Opening, freezing and closing accounts.
 
+use strum::IntoEnumIterator as _;
+
 use crate::accounts::account::Account;
 use crate::accounts::buckets::Buckets;
 use crate::feature::Feature;
@@ -148,7 +150,7 @@ impl Ledger {
     /// those that the account has paid. An order that is due still counts until its timer has run.
     pub(crate) fn blockers(&self, account: &Account) -> Blockers {
         let awaits = |kind| self.orders.await_account(account, kind);
-        let found = Blocker::ALL.into_iter().filter(|blocker| match blocker {
+        let found = Blocker::iter().filter(|blocker| match blocker {
             Blocker::Balance => account.posted != 0,
             Blocker::Holds => account.held != 0 || account.holds != 0,
             Blocker::Payments => {

@@ -3,6 +3,8 @@
 //! Messages are applied in channel order. A message's money, cursor and answer change in one entry
 //! (A6).
 
+use strum::IntoEnumIterator as _;
+
 use crate::accounts::account::Account;
 use crate::accounts::protection::DebitId;
 use crate::accounts::transfer::Draft;
@@ -424,7 +426,6 @@ fn refusal(rejection: Rejection) -> Refusal {
     if rejection == Rejection::PayeeNotMerchant {
         return Refusal::OrderNotPayable;
     }
-    let all = Refusal::ALL.into_iter();
-    let mut same = all.filter(|refusal| refusal.rejection().widen() == rejection);
+    let mut same = Refusal::iter().filter(|refusal| refusal.rejection().widen() == rejection);
     same.next().expect("a payee is refused for one of these reasons")
 }

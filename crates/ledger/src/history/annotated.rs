@@ -11,6 +11,7 @@
 //! Spans spare a statement of plain transfers one look-up for each line.
 
 use bincode::{Decode, Encode};
+use strum::EnumIter;
 
 use crate::codec;
 use crate::history::children::{ChildScan, Direction};
@@ -131,7 +132,7 @@ impl StoredAnnotation {
 }
 
 /// The kinds of object that can be found by their metadata.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode, EnumIter)]
 pub enum ObjectType {
     /// Has an index entry for each time it gained a pair, and may have lost the pair since.
     Account,
@@ -144,9 +145,6 @@ pub enum ObjectType {
 }
 
 impl ObjectType {
-    pub const ALL: [Self; 6] =
-        [Self::Account, Self::Transfer, Self::Hold, Self::Charge, Self::Refund, Self::Envelope];
-
     pub(crate) fn of_order(order: OrderId) -> Option<Self> {
         let kind = order.kind()?;
         let charge = (kind == AccountKind::Charge).then_some(Self::Charge);

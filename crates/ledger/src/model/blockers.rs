@@ -3,9 +3,11 @@
 use std::fmt;
 
 use bincode::{Decode, Encode};
+use strum::{EnumIter, IntoEnumIterator as _, IntoStaticStr};
 
 /// A reason why an account cannot be closed: it has money, or may still receive some.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, EnumIter, IntoStaticStr)]
+#[strum(serialize_all = "snake_case", const_into_str)]
 pub enum Blocker {
     Balance,
     Holds,
@@ -27,33 +29,10 @@ pub enum Blocker {
 }
 
 impl Blocker {
-    /// Every variant, in bit order.
-    pub const ALL: [Self; 9] = [
-        Self::Balance,
-        Self::Holds,
-        Self::Payments,
-        Self::Charges,
-        Self::Repayments,
-        Self::Offers,
-        Self::Unclaimed,
-        Self::Buckets,
-        Self::Sent,
-    ];
-
     /// Its name in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
-        match self {
-            Self::Balance => "balance",
-            Self::Holds => "holds",
-            Self::Payments => "payments",
-            Self::Charges => "charges",
-            Self::Repayments => "repayments",
-            Self::Offers => "offers",
-            Self::Unclaimed => "unclaimed",
-            Self::Buckets => "buckets",
-            Self::Sent => "sent",
-        }
+        self.into_str()
     }
 
     /// Bits are stored, so new ones go at the end (A10).
@@ -126,8 +105,8 @@ impl Blockers {
 
     /// Every blocker as a set of one, with its name.
     pub fn each() -> impl Iterator<Item = (Self, &'static str)> {
-        let released = Blocker::ALL.map(|blocker| (Self(blocker.bit()), blocker.name()));
-        released.into_iter().chain(Self::ADDED.map(|(one, name, _)| (one, name)))
+        let released = Blocker::iter().map(|blocker| (Self(blocker.bit()), blocker.name()));
+        released.chain(Self::ADDED.map(|(one, name, _)| (one, name)))
     }
 
     pub fn names(self) -> impl Iterator<Item = &'static str> {
@@ -141,7 +120,7 @@ impl Blockers {
 
     /// Its members that are a [`Blocker`], in the order of their bits.
     pub fn iter(self) -> impl Iterator<Item = Blocker> {
-        Blocker::ALL.into_iter().filter(move |blocker| self.0 & blocker.bit() != 0)
+        Blocker::iter().filter(move |blocker| self.0 & blocker.bit() != 0)
     }
 
     #[must_use]
@@ -171,9 +150,9 @@ mod tests {
 
     #[test]
     fn each_has_a_bit_of_its_own() {
-        let bits = Blocker::ALL.map(|blocker| Blockers::from_iter([blocker]).bits());
-        assert_eq!(bits, [1, 2, 4, 8, 16, 32, 64, 128, 256]);
-        let all: Blockers = Blocker::ALL.into_iter().collect();
-        assert!(all.iter().eq(Blocker::ALL));
+        let bits = Blocker::iter().map(|blocker| Blockers::from_iter([blocker]).bits());
+        assert!(bits.eq([1, 2, 4, 8, 16, 32, 64, 128, 256]));
+        let all: Blockers = Blocker::iter().collect();
+        assert!(all.iter().eq(Blocker::iter()));
     }
 }

@@ -7,11 +7,12 @@
 //! Both differ from their key in the version or variant bits of a UUID, which are fixed in every key that a caller can send.
 
 use bincode::{Decode, Encode};
+use strum::EnumIter;
 
 use crate::model::key::{ScopedKey, VARIANT_SHIFT, VERSION_SHIFT};
 
 /// A credential that is bound to one account.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode, EnumIter)]
 pub enum CredentialKind {
     /// The owner of a protected wallet.
     Session,
@@ -20,8 +21,6 @@ pub enum CredentialKind {
 }
 
 impl CredentialKind {
-    pub const ALL: [Self; 2] = [Self::Session, Self::MerchantKey];
-
     const fn bits(self) -> u128 {
         match self {
             Self::Session => 1,
@@ -47,6 +46,7 @@ impl ScopedKey {
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
+    use strum::IntoEnumIterator as _;
 
     use super::*;
     use crate::model::id::TenantId;
@@ -63,7 +63,7 @@ mod tests {
             let spares = callers.map(|caller| own.spare(caller));
             for used in spares.into_iter().chain([own]) {
                 assert_eq!(used.key.time(), key.time());
-                all.extend(CredentialKind::ALL.map(|kind| used.mark(kind).key));
+                all.extend(CredentialKind::iter().map(|kind| used.mark(kind).key));
                 all.extend(key.time().map(|_| used.untimed().key));
             }
             all.extend(spares.map(|spare| spare.key));

@@ -7,6 +7,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use bincode::{Decode, Encode};
+use strum::IntoEnumIterator as _;
 
 use crate::model::account_kind::AccountKind;
 use crate::model::order_kind::{OrderKind, SubKind};
@@ -175,7 +176,7 @@ impl OrderId {
     #[must_use]
     pub fn product(self) -> Option<OrderKind> {
         let is_it = |kind: &OrderKind| Self::of_kind(*kind, self.0, self.slot()) == self;
-        let sub = || SubKind::ALL.into_iter().map(OrderKind::Sub).find(is_it);
+        let sub = || SubKind::iter().map(OrderKind::Sub).find(is_it);
         self.kind().map(OrderKind::Main).or_else(sub)
     }
 

@@ -3,9 +3,24 @@
 use std::fmt;
 
 use bincode::{Decode, Encode};
+use strum::{EnumIter, IntoStaticStr};
 
 /// The limit that was reached: of all that apply, the one with the least remaining.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
+#[derive(
+    Clone,
+    Copy,
+    Debug,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Hash,
+    Encode,
+    Decode,
+    EnumIter,
+    IntoStaticStr,
+)]
+#[strum(serialize_all = "snake_case", const_into_str)]
 pub enum Limit {
     /// The limit for one order.
     Single,
@@ -23,30 +38,10 @@ pub enum Limit {
 }
 
 impl Limit {
-    pub const ALL: [Self; 8] = [
-        Self::Single,
-        Self::Day,
-        Self::Month,
-        Self::Year,
-        Self::User,
-        Self::StaticQr,
-        Self::Code,
-        Self::Ever,
-    ];
-
     /// Its name in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
-        match self {
-            Self::Single => "single",
-            Self::Day => "day",
-            Self::Month => "month",
-            Self::Year => "year",
-            Self::User => "user",
-            Self::StaticQr => "static_qr",
-            Self::Code => "code",
-            Self::Ever => "ever",
-        }
+        self.into_str()
     }
 }
 

@@ -4,6 +4,8 @@
 //! That leaves room for few products, so one number means that the next eight bits hold a
 //! *sub-kind*.
 
+use strum::EnumIter;
+
 use crate::model::account_kind::AccountKind;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -15,7 +17,7 @@ pub enum OrderKind {
 }
 
 /// A product that may share its control account with others. The numbers are stored in ids.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, EnumIter)]
 #[repr(u8)]
 pub enum SubKind {
     /// A write-once text.
@@ -39,22 +41,6 @@ pub enum SubKind {
     Service = 50,
     /// One customer's use of a service.
     ServiceUser = 51,
-}
-
-impl SubKind {
-    pub const ALL: [Self; 11] = [
-        Self::Bookmark,
-        Self::Closure,
-        Self::Score,
-        Self::ServiceOrder,
-        Self::ServiceAuthorization,
-        Self::Service,
-        Self::ServiceUser,
-        Self::CreditLine,
-        Self::CreditApplication,
-        Self::PurchaseRefund,
-        Self::Handle,
-    ];
 }
 
 impl OrderKind {
@@ -95,12 +81,14 @@ impl From<SubKind> for OrderKind {
 
 #[cfg(test)]
 mod tests {
+    use strum::IntoEnumIterator as _;
+
     use super::*;
     use crate::{OrderId, Slot};
 
     #[test]
     fn an_id_keeps_its_sub_kind_and_is_never_taken_for_a_main_kind() {
-        for (sub, bits) in SubKind::ALL.into_iter().flat_map(|sub| [(sub, 0), (sub, u128::MAX)]) {
+        for (sub, bits) in SubKind::iter().flat_map(|sub| [(sub, 0), (sub, u128::MAX)]) {
             let id = OrderId::of_kind(sub.into(), bits, Slot::of(5));
             assert_eq!((id.product(), id.kind(), id.slot()), (Some(sub.into()), None, Slot::of(5)));
             assert_eq!(OrderId::of_payee(id.payee()), Some(id));

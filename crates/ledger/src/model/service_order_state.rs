@@ -1,9 +1,11 @@
 //! The states of a service order. They are here because a rejection names them.
 
 use bincode::{Decode, Encode};
+use strum::{EnumIter, IntoStaticStr};
 
 /// The state of a service order. The last three are final.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode, EnumIter, IntoStaticStr)]
+#[strum(serialize_all = "snake_case", const_into_str)]
 pub enum ServiceOrderState {
     /// Awaiting confirmation.
     Created,
@@ -20,19 +22,9 @@ pub enum ServiceOrderState {
 }
 
 impl ServiceOrderState {
-    pub const ALL: [Self; 6] =
-        [Self::Created, Self::Confirmed, Self::Completed, Self::Done, Self::Revoked, Self::Expired];
-
     /// Its public name.
     #[must_use]
     pub const fn name(self) -> &'static str {
-        match self {
-            Self::Created => "created",
-            Self::Confirmed => "confirmed",
-            Self::Completed => "completed",
-            Self::Done => "done",
-            Self::Revoked => "revoked",
-            Self::Expired => "expired",
-        }
+        self.into_str()
     }
 }

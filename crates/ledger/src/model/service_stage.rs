@@ -3,10 +3,26 @@
 use std::fmt;
 
 use bincode::{Decode, Encode};
+use strum::{EnumIter, IntoStaticStr, VariantArray};
 
 /// A stage of onboarding. The stages up to [`Self::Live`] compare in the order in which they are passed.
 /// The numbers are stored, and are those of the public API.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
+#[derive(
+    Clone,
+    Copy,
+    Debug,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Hash,
+    Encode,
+    Decode,
+    EnumIter,
+    VariantArray,
+    IntoStaticStr,
+)]
+#[strum(serialize_all = "snake_case", const_into_str)]
 pub enum ServiceStage {
     /// Waiting for a review.
     Applied = 1,
@@ -29,32 +45,10 @@ pub enum ServiceStage {
 }
 
 impl ServiceStage {
-    pub const ALL: [Self; 9] = [
-        Self::Applied,
-        Self::Auditing,
-        Self::ToBeSigned,
-        Self::Sandbox,
-        Self::Gray,
-        Self::Live,
-        Self::Suspended,
-        Self::Rejected,
-        Self::Offboarded,
-    ];
-
     /// Its public name.
     #[must_use]
     pub const fn name(self) -> &'static str {
-        match self {
-            Self::Applied => "applied",
-            Self::Auditing => "auditing",
-            Self::ToBeSigned => "to_be_signed",
-            Self::Sandbox => "sandbox",
-            Self::Gray => "gray",
-            Self::Live => "live",
-            Self::Suspended => "suspended",
-            Self::Rejected => "rejected",
-            Self::Offboarded => "offboarded",
-        }
+        self.into_str()
     }
 
     #[must_use]

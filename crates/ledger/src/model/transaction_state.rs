@@ -3,9 +3,11 @@
 use std::fmt;
 
 use bincode::{Decode, Encode};
+use strum::{EnumIter, IntoStaticStr};
 
 /// The state of a transaction. All but the first are final.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode, EnumIter, IntoStaticStr)]
+#[strum(serialize_all = "snake_case", const_into_str)]
 pub enum TransactionState {
     /// Its debits are held.
     Held,
@@ -17,17 +19,10 @@ pub enum TransactionState {
 }
 
 impl TransactionState {
-    pub const ALL: [Self; 4] = [Self::Held, Self::Posted, Self::Voided, Self::Expired];
-
     /// Its public name.
     #[must_use]
     pub const fn name(self) -> &'static str {
-        match self {
-            Self::Held => "held",
-            Self::Posted => "posted",
-            Self::Voided => "voided",
-            Self::Expired => "expired",
-        }
+        self.into_str()
     }
 }
 

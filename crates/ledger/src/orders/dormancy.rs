@@ -18,6 +18,7 @@ mod deadlines;
 use std::collections::BTreeSet;
 
 use bincode::{Decode, Encode};
+use strum::IntoEnumIterator as _;
 
 use self::deadlines::Deadline;
 pub(crate) use self::deadlines::Deadlines;
@@ -187,7 +188,7 @@ impl Ledger {
         });
         messages.chain(requests).flat_map(move |(tenant, account)| {
             let finder = move |kind: SubKind| self.products.product(kind.into())?.of_account();
-            let finders = SubKind::ALL.into_iter().filter_map(finder);
+            let finders = SubKind::iter().filter_map(finder);
             finders.flat_map(move |find| find(&self.directory, tenant, account))
         })
     }

@@ -1,6 +1,7 @@
 //! What enters the audit log: privileged actions, their actors, and the seals of days.
 
 use bincode::{Decode, Encode};
+use strum::{EnumIter, VariantArray};
 
 use crate::model::date::Date;
 use crate::model::id::{AccountId, TenantId};
@@ -13,7 +14,7 @@ use crate::protocol::message::privacy::Secret;
 pub(crate) const AUDIT_RECORDS: Family = Family(65);
 
 /// The kind of a privileged action. The numbers are stored, and are those of the public API.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode, EnumIter, VariantArray)]
 pub enum AuditAction {
     /// An account was opened with money.
     OpeningBalance = 1,
@@ -50,25 +51,6 @@ pub enum AuditAction {
 }
 
 impl AuditAction {
-    pub const ALL: [Self; 16] = [
-        Self::OpeningBalance,
-        Self::Freeze,
-        Self::PasswordReset,
-        Self::ApiKey,
-        Self::Table,
-        Self::Tenant,
-        Self::Suspense,
-        Self::Bank,
-        Self::Membership,
-        Self::Level,
-        Self::Clock,
-        Self::Service,
-        Self::Credit,
-        Self::OperatorWrite,
-        Self::Treasury,
-        Self::Erasure,
-    ];
-
     /// Its public name. It is hashed into the books, and so never changes.
     #[must_use]
     pub const fn name(self) -> &'static str {

@@ -13,6 +13,7 @@ use ledger::{
     Operation, OrderId, Payment, Posted, Refusal, Rejection, Request, Slot, TenantId, Time,
     TransferId,
 };
+use strum::{IntoEnumIterator as _, VariantArray as _};
 
 use crate::hex;
 use crate::world::{BOOKS, World, account};
@@ -181,7 +182,7 @@ fn pay() -> Message {
 }
 
 fn settled() -> Message {
-    let refused = (4..).zip(Refusal::ALL.into_iter().take(5)).collect();
+    let refused = (4..).zip(Refusal::iter().take(5)).collect();
     Message::Settled { from: 3, to: 0x0102_0304, refused }
 }
 
@@ -337,7 +338,7 @@ pub(crate) fn small_enums() -> [(&'static str, Vec<u8>); 25] {
         [JournalKind::Opening, JournalKind::Transfer, JournalKind::Post, JournalKind::Reversal];
     let kinds = [AccountKind::Wallet, AccountKind::Opening];
     let shared = [AccountKind::DueTo(3), AccountKind::DueFrom(0x0102), AccountKind::Suspense];
-    let (refusals, later_refusals) = Refusal::ALL.split_at(5);
+    let (refusals, later_refusals) = Refusal::VARIANTS.split_at(5);
     let states = [HoldState::Active, HoldState::Posted, HoldState::Voided, HoldState::Expired];
     [
         ("account-kind", all(&kinds)),

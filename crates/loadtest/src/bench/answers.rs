@@ -206,6 +206,7 @@ pub(super) fn read_transfer(name: &str) -> Option<TransferNumber> {
 #[cfg(test)]
 mod tests {
     use ledger::{Answer, Posted, Rejection, Time};
+    use strum::IntoEnumIterator as _;
     use wire::{Failure, Reply};
 
     use super::*;
@@ -235,7 +236,7 @@ mod tests {
             let status = wire::status::rejection(&rejection, replayed);
             assert_eq!(AttemptResult::status(&status), rejected);
         }
-        for failure in Failure::ALL {
+        for failure in Failure::iter() {
             let expected = AttemptResult::Failed {
                 code: failure.code().to_owned(),
                 unknown: failure.is_unknown(),

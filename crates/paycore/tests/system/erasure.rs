@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use ledger::{AccountId, ObjectType, Shards, TenantId, metadata_index};
+use strum::IntoEnumIterator as _;
 
 use crate::script::{Script, Step, lines};
 use crate::support::payments::account_on_each;
@@ -70,7 +71,7 @@ fn hashes(table: &str, script: &Script) -> Vec<(String, u128)> {
                     metadata_index(TenantId(0), kind, &key, &value).owner,
                 )
             };
-            hashes.extend(ObjectType::ALL.map(hash));
+            hashes.extend(ObjectType::iter().map(hash));
         }
     }
     hashes

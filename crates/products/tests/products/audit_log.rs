@@ -16,6 +16,7 @@ use ledger::{
 use products::bank::Word;
 use products::customer::{Action, Proof};
 use products::repayment::Kind;
+use strum::IntoEnumIterator as _;
 
 use super::operations::{self as op, Step};
 use super::scene::{Layout, OPERATOR, Scene};
@@ -30,7 +31,7 @@ fn records(scene: &Scene, action: AuditAction) -> Vec<AuditRecord> {
 }
 
 fn log(scene: &Scene) -> Vec<String> {
-    let all = AuditAction::ALL.into_iter().flat_map(|action| records(scene, action));
+    let all = AuditAction::iter().flat_map(|action| records(scene, action));
     all.map(|it| format!("{} {} {}", it.what.action.name(), it.tenant.0, it.what.detail)).collect()
 }
 

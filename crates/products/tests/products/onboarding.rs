@@ -17,6 +17,7 @@ use products::service::{
     Action, Admission, Admit, Body, BreakerSettings, GrayRelease, Message, Outcome, SandboxRun,
     ServiceEvent, Settings, Stage, record_id,
 };
+use strum::IntoEnumIterator as _;
 
 use self::shard::{Shard, service, terms};
 use crate::mutants::Mutants;
@@ -183,7 +184,7 @@ fn action(name: &str, args: &mut ArgumentConsumer) -> Action {
         "promote" => Action::Promote,
         "waive" => {
             let to: String = key(args, "to").unwrap();
-            Action::Waive { to: Stage::ALL.into_iter().find(|stage| stage.name() == to).unwrap() }
+            Action::Waive { to: Stage::iter().find(|stage| stage.name() == to).unwrap() }
         }
         "suspend" => Action::Suspend("complaints".into()),
         "resume" => Action::Resume,

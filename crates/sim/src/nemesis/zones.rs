@@ -7,6 +7,7 @@ use consensus::simulated::FaultProfile;
 use futures::future::join;
 use ledger::GroupId;
 use runtime::simulated;
+use strum::IntoEnumIterator as _;
 
 use super::Nemesis;
 use super::lasting::PROBES_FAIL_AFTER;
@@ -35,7 +36,7 @@ enum Outage {
 impl Nemesis {
     /// Returns the longest time from a healing until all leaders were home.
     pub(crate) async fn fail_zones(mut self, draw: &Draw) -> Duration {
-        let (mut zones, mut longest) = (Zone::ALL.to_vec(), Duration::ZERO);
+        let (mut zones, mut longest) = (Zone::iter().collect::<Vec<_>>(), Duration::ZERO);
         while let Some(zone) = self.rng.pick(&zones) {
             zones.retain(|other| *other != zone);
             simulated::sleep(CATCH_UP).await;

@@ -17,9 +17,10 @@ use std::{
 
 use super::disk::{Disk, DiskFile};
 use state::{Contents, Fate, State, Unsynced};
+use strum::{EnumIter, VariantArray};
 
 /// Which unsynced writes and names survive a power cut.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, EnumIter, VariantArray)]
 pub enum Keep {
     Nothing,
     All,
@@ -27,10 +28,6 @@ pub enum Keep {
     Torn,
     /// A random subset of their sectors.
     Reordered,
-}
-
-impl Keep {
-    pub const ALL: [Self; 4] = [Self::Nothing, Self::All, Self::Torn, Self::Reordered];
 }
 
 #[derive(Clone)]

@@ -1,6 +1,8 @@
 use std::collections::BTreeSet;
 use std::fmt::Write;
 
+use strum::IntoEnumIterator as _;
+
 use super::*;
 use crate::admin_error::AdminError;
 use crate::convert::Refusal;
@@ -48,7 +50,7 @@ fn every_code_has_an_enum_variant() {
         assert_eq!(entry.kind, Kind::Rejection, "{}", entry.code);
         said.insert(entry.code);
     }
-    for failure in Failure::ALL {
+    for failure in Failure::iter() {
         let entry = find(failure.code()).unwrap_or_else(|| panic!("{} is missing", failure.code()));
         let kind = match failure {
             Failure::OutcomeUnknown => Kind::Unknown,

@@ -5,6 +5,7 @@ use ledger::{
 use proptest::prelude::*;
 use prost::Message;
 use prost_types::Duration;
+use strum::IntoEnumIterator as _;
 
 use super::*;
 use crate::proto::{cluster, v1};
@@ -327,7 +328,7 @@ fn an_outcome_is_one_of_three_things() {
         panic!("not rejected");
     };
     assert_eq!((no.code.as_str(), no.metadata["available"].as_str()), ("INSUFFICIENT", "3"));
-    for failure in crate::Failure::ALL {
+    for failure in crate::Failure::iter() {
         let Some(v1::outcome::Result::Failed(failed)) =
             outcome(&Reply::Failure(failure), None).result
         else {

@@ -9,6 +9,7 @@ use ledger::{
     Annotation, Key, Reversed, Shards, TenantId, TransactionAction, TransactionLeg,
     TransactionMode, TransactionRecord, TransactionState, TransferId,
 };
+use strum::IntoEnumIterator as _;
 
 pub use self::leg_order::{LegSet, forward, forwarded_to, forwarding_id};
 pub use self::legs::first_empty_share;
@@ -165,7 +166,7 @@ const fn public_state(state: TransactionState) -> v1::TransactionState {
 
 /// Parses the state filter of a list of transactions, if there is one.
 pub fn transaction_state(number: i32) -> Result<Option<TransactionState>, Refusal> {
-    let state = TransactionState::ALL.into_iter().find(|it| i32::from(public_state(*it)) == number);
+    let state = TransactionState::iter().find(|it| i32::from(public_state(*it)) == number);
     if state.is_none() && number != 0 {
         return Err(Refusal::field(
             "state",

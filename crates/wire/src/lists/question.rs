@@ -7,6 +7,7 @@ use ledger::{
     AccountId, ObjectType, OrderId, Parent, Sequence, TenantId, Time, codec, metadata_index,
 };
 use prost::Message;
+use strum::IntoEnumIterator as _;
 
 use crate::convert::lending::LineWork;
 use crate::proto::cluster::ListRows;
@@ -77,9 +78,8 @@ impl List {
             return vec![self.clone()];
         };
         let (tenant, MetadataFilter { key, value, index }) = (list.selection.tenant, pair);
-        let kind = ObjectType::ALL
-            .into_iter()
-            .find(|kind| metadata_index(tenant, *kind, key, value) == *index);
+        let kind =
+            ObjectType::iter().find(|kind| metadata_index(tenant, *kind, key, value) == *index);
         let form = |index| {
             Self::Objects(ObjectList {
                 metadata: Some(MetadataFilter { index, ..pair.clone() }),

@@ -6,6 +6,7 @@ use products::credit::application;
 use products::credit::order::{LINES, list_state};
 use products::{lists, score, service};
 use prost::Message;
+use strum::IntoEnumIterator as _;
 
 use super::filters::metadata_pair;
 use super::question::{EventList, List, MetadataFilter, ObjectList};
@@ -73,9 +74,11 @@ impl ListRequest for v1::ListServiceOrdersRequest {
     type Row = v1::ServiceOrder;
 
     fn read(&self, context: TenantContext<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
-        let states = ledger::ServiceOrderState::ALL.map(|state| {
-            (crate::convert::service_order_state(state), lists::service_order_state(state))
-        });
+        let states: Vec<_> = ledger::ServiceOrderState::iter()
+            .map(|state| {
+                (crate::convert::service_order_state(state), lists::service_order_state(state))
+            })
+            .collect();
         let list =
             plain_objects(context, lists::SERVICE_ORDERS, (self.state, &states), &self.account)?;
         Ok((List::Objects(list), self.query.as_ref()))
@@ -174,7 +177,7 @@ impl ListRequest for v1::ListServicesRequest {
     fn read(&self, context: TenantContext<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
         let is_wanted = |stage: &service::Stage| self.stage == 0 || *stage as i32 == self.stage;
         let states: Vec<_> =
-            service::Stage::ALL.into_iter().filter(is_wanted).map(service::list_state).collect();
+            service::Stage::iter().filter(is_wanted).map(service::list_state).collect();
         if states.is_empty() {
             return Err(Refusal::field("stage", invalid::choice(self.stage, "a stage, or none")));
         }

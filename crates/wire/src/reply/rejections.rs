@@ -4,6 +4,7 @@ use ledger::{
     Blockers, LegCause, Limit, Refusal, Rejection, ServiceOrderState, ServiceStage, Time,
     TransactionState, ValueDate,
 };
+use strum::IntoEnumIterator as _;
 
 /// A field of a rejection, which a reply carries as one 64-bit word.
 trait Operand: Sized {
@@ -61,28 +62,27 @@ impl Operand for ValueDate {
 
 impl Operand for Refusal {
     fn to_word(&self) -> u64 {
-        Self::ALL.iter().zip(0..).find(|(refusal, _)| *refusal == self).map_or(0, |(_, word)| word)
+        *self as u64
     }
 
     fn from_word(word: u64) -> Self {
         // An unknown number decodes to a placeholder. `from_words` detects that by encoding it
         // again.
-        let known = usize::try_from(word).ok().and_then(|word| Self::ALL.get(word));
-        known.copied().unwrap_or(Self::AccountNotFound)
+        Self::iter().find(|refusal| refusal.to_word() == word).unwrap_or(Self::AccountNotFound)
     }
 }
 
-/// Implements [`Operand`] for enums: the word is the index in `ALL`, and the text is the name.
+/// Implements [`Operand`] for enums: the word is the variant's index, and the text is the name.
 macro_rules! named_operands {
     ($($name:ident),*) => {$(
         impl Operand for $name {
             fn to_word(&self) -> u64 {
-                Self::ALL.iter().zip(0..).find(|(one, _)| *one == self).map_or(0, |(_, word)| word)
+                Self::iter().zip(0..).find(|(one, _)| one == self).map_or(0, |(_, word)| word)
             }
 
             fn from_word(word: u64) -> Self {
-                let [first, ..] = Self::ALL;
-                Self::ALL.into_iter().find(|one| one.to_word() == word).unwrap_or(first)
+                let first = Self::iter().next().expect("it has variants");
+                Self::iter().find(|one| one.to_word() == word).unwrap_or(first)
             }
 
             fn to_text(&self) -> String {
@@ -90,7 +90,7 @@ macro_rules! named_operands {
             }
 
             fn from_text(text: &str) -> Option<Self> {
-                Self::ALL.into_iter().find(|one| one.name() == text)
+                Self::iter().find(|one| one.name() == text)
             }
         }
     )*};

@@ -1,5 +1,6 @@
 use ledger::{Answer, Blocker, Posted, Rejection, Time, TransferId};
 use proptest::prelude::*;
+use strum::IntoEnumIterator as _;
 
 use super::*;
 
@@ -41,7 +42,7 @@ fn the_bytes_of_replies_are_pinned() {
     let given =
         Reply::of(Answer { outcome: Ok(Posted { transfer, at }), replayed: true }, 0x3132_3334);
     check(given, "0301 0201 0403 3433 1817161514131211 2827262524233231");
-    for (number, failure) in (0_u8..).zip(Failure::ALL) {
+    for (number, failure) in (0_u8..).zip(Failure::iter()) {
         let golden = format!("0200 {number:02x}00 0000 0000 0000000000000000 0000000000000000");
         check(Reply::Failure(failure), &golden);
     }

@@ -6,6 +6,7 @@ use ledger::{
 use proptest::prelude::*;
 use prost::Message;
 use prost::encoding::WireType;
+use strum::IntoEnumIterator as _;
 use uuid::Uuid;
 
 use super::{Frame, Outcomes, Read, Request};
@@ -188,7 +189,7 @@ proptest! {
         let account = Made::Account(AccountId::from_u128(5));
         let made = some.iter().map(|reply| (*reply, Some(account)));
         let late = [false, true].map(|replayed| Reply::Answer(Answer { outcome: Err(Rejection::EnvelopeEmpty), replayed }));
-        let failures = Failure::ALL.map(Reply::Failure);
+        let failures: Vec<_> = Failure::iter().map(Reply::Failure).collect();
         let plain = late.iter().chain(&some).chain([&no]).chain(&late).chain(&failures).chain(&late);
         let shares = some.iter().zip([1, 300, u32::MAX]).map(|(it, share)| Reply::of(it.answer().unwrap(), share));
         let all: Vec<_> = plain.copied().chain(shares).map(|reply| (reply, None)).chain(made).collect();

@@ -1,4 +1,5 @@
 use ledger::Time;
+use strum::IntoEnumIterator as _;
 use tonic_types::pb;
 
 use super::*;
@@ -8,7 +9,7 @@ use prost::Message;
 
 fn statuses() -> Vec<(&'static str, Status)> {
     let rejections = every_rejection().map(|said| (said.code(), rejection(&said, false)));
-    let failures = Failure::ALL.into_iter().map(|said| (said.code(), failure(said, None)));
+    let failures = Failure::iter().map(|said| (said.code(), failure(said, None)));
     let refusals = Refusal::every().into_iter().map(|said| (said.code(), refusal(&said)));
     let admin_errors = AdminError::every().into_iter().map(|said| (said.code(), admin_error(said)));
     rejections.chain(failures).chain(refusals).chain(admin_errors).collect()
@@ -49,7 +50,7 @@ fn what_is_written_is_read_back() {
         assert_eq!(retry_after, entry.retry_after_ms.map(Duration::from_millis), "{code}");
         assert_eq!(DecodedStatus::read(&status).is_unknown(), code == "OUTCOME_UNKNOWN", "{code}");
     }
-    for known in Failure::ALL {
+    for known in Failure::iter() {
         assert_eq!(DecodedStatus::read(&failure(known, None)).failure(), Some(known));
     }
 }

@@ -6,6 +6,7 @@ use app::{Invocation, block_on};
 use clap::builder::PossibleValuesParser;
 use client::AuditFilter;
 use ledger::{AuditAction, TenantId};
+use strum::IntoEnumIterator as _;
 use wire::convert::read_time;
 use wire::proto::v1;
 
@@ -19,7 +20,7 @@ use crate::commands::list::flags::ListFlags;
 #[command(after_help = "Example:\n  paycore audit log --action freeze")]
 pub(super) struct Log {
     /// List only actions of this kind
-    #[arg(long, value_name = "ACTION", value_parser = PossibleValuesParser::new(AuditAction::ALL.map(AuditAction::name)))]
+    #[arg(long, value_name = "ACTION", value_parser = PossibleValuesParser::new(AuditAction::iter().map(AuditAction::name)))]
     action: Option<String>,
     /// List only actions on this subject, such as an account or keys/NAME
     #[arg(long, value_name = "SUBJECT")]

@@ -6,6 +6,7 @@ use app::options::KeyArg;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use client::{ServiceMode, ServiceStage};
 use ledger::ServiceStage as Stage;
+use strum::VariantArray as _;
 
 use crate::commands::list::flags::ListFlags;
 
@@ -102,7 +103,7 @@ pub(super) enum Command {
         #[arg(long, value_name = "ACCOUNT")]
         account: Option<String>,
         /// List only services in this stage
-        #[arg(long, value_name = "STAGE", value_parser = stages(&Stage::ALL))]
+        #[arg(long, value_name = "STAGE", value_parser = stages(Stage::VARIANTS))]
         stage: Option<ServiceStage>,
         #[command(flatten)]
         page: ListFlags,

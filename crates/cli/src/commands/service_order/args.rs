@@ -5,6 +5,7 @@ use std::time::Duration;
 use app::options::KeyArg;
 use app::output::duration;
 use clap::{Subcommand, ValueEnum};
+use strum::IntoEnumIterator as _;
 
 use crate::commands::list::flags::ListFlags;
 use crate::commands::password::Password;
@@ -88,7 +89,7 @@ pub(super) enum Command {
     )]
     List {
         /// List only orders in this state
-        #[arg(long, value_parser = ledger::ServiceOrderState::ALL.map(ledger::ServiceOrderState::name))]
+        #[arg(long, value_parser = clap::builder::PossibleValuesParser::new(ledger::ServiceOrderState::iter().map(ledger::ServiceOrderState::name)))]
         state: Option<String>,
         #[command(flatten)]
         list: List,

@@ -1,6 +1,7 @@
 use std::time::Duration;
 
 use ledger::{AccountId, Command, Key, Posted, TenantId, Time, TransferId};
+use strum::IntoEnumIterator as _;
 use tokio::sync::oneshot;
 
 use super::*;
@@ -70,7 +71,7 @@ async fn final_replies_are_settled_and_the_rest_is_resent() {
 
 #[tokio::test(start_paused = true)]
 async fn after_a_lost_stream_only_the_ledger_may_reject() {
-    for failure in Failure::ALL {
+    for failure in Failure::iter() {
         let (mut frame, finished) = frame(1, in_ms(100));
         frame.lose();
         frame.hear(&[Some(Reply::Failure(failure))], Instant::now());

@@ -3,12 +3,15 @@
 use std::fmt;
 
 use bincode::{Decode, Encode};
+use strum::{EnumIter, VariantArray};
 
 use crate::protocol::rejection::{Rejection, ReleasedRejection};
 
 /// Why the payee's shard refused a payment. The enum is encoded, so new variants go at the end
 /// (A10).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode, EnumIter, VariantArray,
+)]
 pub enum Refusal {
     /// There is no such account.
     AccountNotFound,
@@ -25,16 +28,6 @@ pub enum Refusal {
 }
 
 impl Refusal {
-    /// Every variant, in encoding order.
-    pub const ALL: [Self; 6] = [
-        Self::AccountNotFound,
-        Self::AccountClosed,
-        Self::AccountFrozen,
-        Self::CurrencyMismatch,
-        Self::BalanceLimit,
-        Self::OrderNotPayable,
-    ];
-
     /// The rejection that a same-shard payee would have caused.
     #[must_use]
     pub const fn rejection(self) -> ReleasedRejection {

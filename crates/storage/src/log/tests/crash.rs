@@ -1,5 +1,7 @@
 //! Injects a power cut, a process kill or an IO error at every disk operation.
 
+use strum::IntoEnumIterator as _;
+
 use super::{ID, Model, Run, SECTOR, SMALL, SimDisk, Step, Wal, open, script};
 use crate::log::{
     LogError,
@@ -31,7 +33,7 @@ fn operations_of(steps: &[Step]) -> u64 {
 
 /// Each way to lose power, with its seeds.
 fn losses() -> impl Iterator<Item = (Keep, u64)> {
-    Keep::ALL.into_iter().flat_map(|keep| {
+    Keep::iter().flat_map(|keep| {
         let seeds = if matches!(keep, Keep::Nothing | Keep::All) { 1 } else { SEEDS };
         (0..seeds).map(move |seed| (keep, seed))
     })

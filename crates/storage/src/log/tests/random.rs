@@ -1,6 +1,7 @@
 //! Random scripts, against the model, with and without a loss of power.
 
 use proptest::{collection::vec, prelude::*};
+use strum::VariantArray as _;
 
 use super::{Model, Run, SECTOR, SimDisk, Step, open};
 use crate::log::sim_disk::Keep;
@@ -48,7 +49,7 @@ proptest! {
         let mut run = Run::new(disk.clone());
         let _ = run.steps(&steps);
         run.wal = None;
-        let (wal, _) = open(&disk.power_on(Keep::ALL[keep])).expect("it was torn, not corrupt");
+        let (wal, _) = open(&disk.power_on(Keep::VARIANTS[keep])).expect("it was torn, not corrupt");
         let holds = Model::of(&wal);
         prop_assert!(
             [run.acknowledged.trimmed(), run.attempted.trimmed()].contains(&holds),

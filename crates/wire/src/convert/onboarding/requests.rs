@@ -7,6 +7,7 @@ use products::service::{
     Action, BreakerSettings, GrayRelease, Mode, Policy, SCENARIOS, SandboxRun, Settings, Stage,
     TESTERS_MAX, THRESHOLD_MAX, Terms, is_text, record_id,
 };
+use strum::IntoEnumIterator as _;
 
 use super::names::{check_code, named_service};
 use crate::convert::fields::Fields;
@@ -160,7 +161,7 @@ fn breaker(fields: &mut Fields<'_>, asked: v1::BreakerSettings) -> BreakerSettin
 
 fn waive(asked: &v1::WaiveServiceGatesRequest, fields: &mut Fields<'_>) -> Option<Action> {
     const EXPECTED: &str = "sandbox, gray or live";
-    let why = match Stage::ALL.into_iter().find(|stage| *stage as i32 == asked.to) {
+    let why = match Stage::iter().find(|stage| *stage as i32 == asked.to) {
         Some(to @ (Stage::Sandbox | Stage::Gray | Stage::Live)) => {
             return Some(Action::Waive { to });
         }

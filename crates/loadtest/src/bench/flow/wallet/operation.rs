@@ -1,6 +1,8 @@
 //! The operations of the `wallet` workload, and the money that each must move. The rules are
 //! implemented independently of the products, so that a bug there is detected.
 
+use strum::{IntoStaticStr, VariantArray};
+
 use crate::verify::Wanted;
 
 /// A payroll needs a payer and three payees.
@@ -13,7 +15,8 @@ pub(in crate::bench) const MERCHANT_FEE_PPM: u32 = 6_000;
 const CARD_FEE_PPM: u32 = 1_000;
 const CARD_FEE_MIN: u64 = 10;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, VariantArray, IntoStaticStr)]
+#[strum(serialize_all = "snake_case", const_into_str)]
 pub(super) enum Kind {
     TopUp,
     Withdrawal,
@@ -35,35 +38,9 @@ pub(super) enum Kind {
 }
 
 impl Kind {
-    const ALL: [Self; 11] = [
-        Self::TopUp,
-        Self::Withdrawal,
-        Self::Repayment,
-        Self::RepaymentByCard,
-        Self::CardPayment,
-        Self::Online,
-        Self::StaticCode,
-        Self::DynamicCode,
-        Self::PaymentCode,
-        Self::Sharing,
-        Self::Payroll,
-    ];
-
     /// The name in the run's summary.
     pub(super) const fn name(self) -> &'static str {
-        match self {
-            Self::TopUp => "top_up",
-            Self::Withdrawal => "withdrawal",
-            Self::Repayment => "repayment",
-            Self::RepaymentByCard => "repayment_by_card",
-            Self::CardPayment => "card_payment",
-            Self::Online => "online",
-            Self::StaticCode => "static_code",
-            Self::DynamicCode => "dynamic_code",
-            Self::PaymentCode => "payment_code",
-            Self::Sharing => "sharing",
-            Self::Payroll => "payroll",
-        }
+        self.into_str()
     }
 
     /// Whether a card is debited first.
@@ -118,9 +95,11 @@ impl Operation {
     /// Derives the operation from a generated transfer. `accounts` must be at least
     /// [`ACCOUNTS_MIN`].
     pub(super) fn of(Wanted { debit, credit, amount }: Wanted, accounts: u32) -> Self {
-        let which = usize::try_from(amount).ok().and_then(|it| it.checked_rem(Kind::ALL.len()));
-        let kind =
-            *which.and_then(|which| Kind::ALL.get(which)).expect("the remainder is a valid index");
+        let which =
+            usize::try_from(amount).ok().and_then(|it| it.checked_rem(Kind::VARIANTS.len()));
+        let kind = *which
+            .and_then(|which| Kind::VARIANTS.get(which))
+            .expect("the remainder is a valid index");
         let mut round = (credit..accounts).chain(0..credit).filter(|other| *other != debit);
         let others = [(); 3].map(|()| round.next().unwrap_or(credit));
         let times = if kind.is_to_card() || kind == Kind::TopUp { 20 } else { 1 };
@@ -232,7 +211,7 @@ mod tests {
             |amount| Operation::of(Wanted { debit: 0, credit: 3, amount }, ACCOUNTS_MIN);
         assert_eq!(
             [11, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10].map(|amount| operation(amount).kind),
-            Kind::ALL
+            Kind::VARIANTS
         );
         assert_eq!(operation(12).others, [3, 1, 2]);
     }
