@@ -9,6 +9,8 @@ use tonic_prost_build::FileDescriptorSet;
 mod additions;
 #[path = "build/catalogue.rs"]
 mod catalogue;
+#[path = "build/schemas.rs"]
+mod schemas;
 
 /// The public package, which reflection exposes, and the cluster's internal one, which it does not.
 const PACKAGES: [(&str, &str); 2] =
@@ -32,16 +34,15 @@ const ERASED_CLIENT: (&str, &str) = (
 const ERASED_SERVER: (&str, &str) =
     ("grpc.unary(method, req)", "grpc.unary(crate::erased::Method::of(method), req)");
 
-/// Rewrites the unary calls in a generated file. If tonic generates different code, the build still
-/// works but compiles more slowly.
+/// Rewrites the unary calls in a generated file. The build fails if tonic generates different code, because a server would then
+/// accept unknown fields.
 fn erase_unary_calls(generated: &Path, calls: &[(&str, &str)]) -> io::Result<()> {
     let mut code = fs::read_to_string(generated)?;
     for (typed, erased) in calls {
-        if !code.contains(typed) {
-            println!(
-                "cargo::warning=tonic did not generate `{typed}`; update the ERASED constants in build.rs"
-            );
-        }
+        assert!(
+            code.contains(typed),
+            "tonic did not generate `{typed}`; update the ERASED constants"
+        );
         code = code.replace(typed, erased);
     }
     fs::write(generated, code)
@@ -95,6 +96,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
             fs::write(out.join("methods.rs"), methods(&public))?;
             let list = fs::read_to_string("proto/additions.txt")?;
             fs::write(out.join("additions.rs"), additions::finders(&public, &list))?;
+            fs::write(out.join("schemas.rs"), schemas::generate(&compiler.descriptor_pool()))?;
         }
         let mut config = tonic_prost_build::Config::new();
         // Type names let the code look up a message's descriptor.
@@ -122,6 +124,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .codec_path("crate::codec::SmallCodec")
         .extern_path(".paycore.v1", "crate::proto::v1")
         .extern_path(".paycore.v1.SessionRequest", "crate::session::Frame")
+        .extern_path(".paycore.v1.SubmitBatchRequest", "crate::session::SubmitBatchRequest")
         .extern_path(".paycore.v1.SessionResponse", "crate::session::Outcomes")
         .extern_path(".paycore.v1.SubmitBatchResponse", "crate::Encoded")
         .extern_path(".paycore.v1.Envelope", "crate::EnvelopeView")

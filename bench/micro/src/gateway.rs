@@ -9,6 +9,7 @@ use wire::Reply;
 use wire::convert::{ToIntent, account_name};
 use wire::proto::v1;
 use wire::session::{Frame, Outcomes};
+use wire::strict::Incoming;
 
 use crate::callgrind::{count, end_part};
 use crate::work::{NOW, TRANSFERS_PER_BATCH, records, transfers};
@@ -30,7 +31,7 @@ pub(crate) fn read_and_answer() {
 }
 
 fn read(frame: &[u8]) -> Vec<u8> {
-    let frame = Frame::decode(frame).expect("it was encoded just now");
+    let frame = Frame::read(frame).expect("it was encoded just now");
     let mut records = Vec::new();
     for wanted in &frame.requests {
         let intent = wanted.to_intent(TenantId(1)).expect("a sound request");

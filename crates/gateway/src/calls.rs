@@ -8,12 +8,13 @@ use std::sync::LazyLock;
 use futures::future::{BoxFuture, OptionFuture, ready};
 use futures::{FutureExt, StreamExt, stream};
 use group_commit::{Lane, Priority};
-use prost::Message;
 use tonic::Status;
 use wire::convert::{Refusal, invalid};
 use wire::proto::v1;
 use wire::proto::v1::request::Command;
+use wire::session::Request;
 use wire::status::GatewayLimit;
+use wire::strict::{Incoming, Unreadable};
 use wire::{Failure, Unary, status};
 
 use crate::api::Api;
@@ -80,7 +81,8 @@ impl Calls {
 
 impl OwnCall {
     #[inline]
-    pub fn of(request: &mut v1::Request) -> Option<Self> {
+    pub(crate) fn of(request: &mut Request) -> Option<Self> {
+        let Request::Message(request) = request else { return None };
         let is_call =
             |it: &mut Command| matches!(it, Command::CreateEnvelope(_) | Command::Signed(_));
         request.command.take_if(is_call).map(Self::Item)
@@ -107,12 +109,10 @@ impl OwnCall {
     /// If a batch does not take the method, or the bytes are not its request.
     pub fn command(method: &str, request: &[u8]) -> Result<Command, Refusal> {
         let command = match method {
-            v1::TransferRequest::PATH => Message::decode(request).map(Command::Transfer),
-            v1::MultiTransferRequest::PATH => Message::decode(request).map(Command::MultiTransfer),
-            v1::PlaceHoldRequest::PATH => Message::decode(request).map(Command::PlaceHold),
-            v1::CreateEnvelopeRequest::PATH => {
-                Message::decode(request).map(Command::CreateEnvelope)
-            }
+            v1::TransferRequest::PATH => Incoming::read(request).map(Command::Transfer),
+            v1::MultiTransferRequest::PATH => Incoming::read(request).map(Command::MultiTransfer),
+            v1::PlaceHoldRequest::PATH => Incoming::read(request).map(Command::PlaceHold),
+            v1::CreateEnvelopeRequest::PATH => Incoming::read(request).map(Command::CreateEnvelope),
             other => {
                 let expected = "a transfer, a multi-leg transfer, a hold or an envelope, or make a single call";
                 return Err(Refusal::field(
@@ -121,8 +121,11 @@ impl OwnCall {
                 ));
             }
         };
-        command.map_err(|why| {
-            Refusal::field("request", format!("is not a request of the method: {why}"))
+        command.map_err(|why| match why {
+            Unreadable::Malformed(why) => {
+                Refusal::field("request", format!("is not a request of the method: {why}"))
+            }
+            Unreadable::Unknown(unknown) => unknown.refusal(),
         })
     }
 }

@@ -10,7 +10,7 @@ use futures::{Stream, StreamExt};
 use group_commit::{Lane, Priority};
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 use tokio_stream::wrappers::UnboundedReceiverStream;
-use tonic::Status;
+use tonic::{Code, Status};
 use wire::convert::{Intent, Refusal, ToIntent};
 use wire::proto::gateway::payments_server::SERVICE_NAME;
 use wire::session::{Frame, Outcomes, Request};
@@ -125,11 +125,18 @@ impl Reader {
                 () = self.told.closed() => return,
                 _ = draining.wait_for(|draining| *draining) => return,
             };
-            let Some(Ok(frame)) = frame else { return };
+            let frame = match frame {
+                Some(Ok(frame)) => frame,
+                // The decoder has refused a frame with an unknown field.
+                Some(Err(status)) if status.code() == Code::InvalidArgument => {
+                    return self.refuse(status).await;
+                }
+                Some(Err(_)) | None => return,
+            };
             let size = check_batch_with_reads(frame.requests.len(), frame.reads.len());
             let grant = match size.and_then(|()| self.renewed()) {
                 Ok(grant) => grant,
-                Err(refusal) => return self.refuse(&refusal).await,
+                Err(refusal) => return self.refuse(status::refusal(&refusal)).await,
             };
             if self.take(frame, grant).await.is_none() {
                 return;
@@ -171,9 +178,7 @@ impl Reader {
             signature: None,
         };
         let (id, answers) = (head.id, self.told.clone());
-        let calls = Calls::take(&mut requests, |request| {
-            if let Request::Message(message) = request { OwnCall::of(message) } else { None }
-        });
+        let calls = Calls::take(&mut requests, OwnCall::of);
         if reads.is_empty() && calls.is_empty() {
             self.route(requests, &grant, caller, Way::Session { id, answers, room }).await;
             return Some(());
@@ -241,13 +246,13 @@ impl Reader {
     }
 
     /// Ends the session with an error, after everything in flight is answered.
-    async fn refuse(&self, refusal: &Refusal) {
+    async fn refuse(&self, refusal: Status) {
         tokio::select! {
             biased;
             _ = self.room.acquire_many(REQUESTS_IN_FLIGHT_MAX) => {}
             () = self.told.closed() => {}
         }
         // The send fails only if the caller has disconnected.
-        let _ = self.told.send(Err(status::refusal(refusal)));
+        let _ = self.told.send(Err(refusal));
     }
 }

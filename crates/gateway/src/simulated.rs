@@ -13,6 +13,8 @@ use tokio::sync::watch;
 use tonic::Status;
 use wire::Reply;
 use wire::proto::v1::{SessionRequest, SessionResponse};
+use wire::session::Frame;
+use wire::strict::Incoming;
 
 use crate::api::Api;
 use crate::auth::SignedCall;
@@ -61,7 +63,7 @@ impl Edge {
         sessions.retain(|session| !session.is_closed());
         sessions.push(drain);
         drop(sessions);
-        let frames = frames.map(|frame| frame.map(|frame| over_the_wire(&frame)));
+        let frames = frames.map(|frame| Ok(Frame::read(&frame?.encode_to_vec())?));
         let answers = session::open(&self.api, grant, None, frames, draining);
         answers.map(|answer| answer.map(|answer| over_the_wire(&answer))).boxed()
     }

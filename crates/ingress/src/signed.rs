@@ -9,7 +9,6 @@ use bytes::Bytes;
 use futures::future::ready;
 use gateway::refused;
 use http_body_util::{BodyExt, Full, Limited};
-use prost::Message;
 use tonic::Status;
 use tonic::body::Body;
 use tonic::codegen::Service;
@@ -17,6 +16,7 @@ use tonic::codegen::http::{HeaderMap, Request, Response, Uri};
 use wire::Encoded;
 use wire::convert::{Refusal, invalid};
 use wire::proto::v1;
+use wire::strict::{Incoming, Unreadable};
 
 use crate::dispatch::Services;
 use crate::in_process::{frame, message_of, unframe};
@@ -41,9 +41,14 @@ impl Services {
         let (mut head, body) = self.authenticated(call).await?.into_parts();
         let too_large = |_| refused(Refusal::BodyTooLarge(REQUEST_BYTES_MAX));
         let body = Limited::new(body, REQUEST_BYTES_MAX).collect().await.map_err(too_large)?;
-        let v1::SignedRequest { method, request, signature } = unframe(&body.to_bytes())
-            .and_then(|bytes| Message::decode(bytes).ok())
-            .ok_or_else(|| Status::invalid_argument("send one uncompressed request message"))?;
+        let signed = match unframe(&body.to_bytes()).map(|bytes| Incoming::read(&bytes)) {
+            Some(Ok(signed)) => signed,
+            Some(Err(Unreadable::Unknown(unknown))) => return Err(refused(unknown.refusal())),
+            Some(Err(Unreadable::Malformed(_))) | None => {
+                return Err(Status::invalid_argument("send one uncompressed request message"));
+            }
+        };
+        let v1::SignedRequest { method, request, signature } = signed;
         let Some(uri) = method.parse::<Uri>().ok().filter(|_| WRITES.contains(&method)) else {
             let expected = "the path of a method that takes an idempotency key";
             return Err(refused(Refusal::field(

@@ -135,6 +135,22 @@ async fn an_unknown_attempt_makes_the_whole_call_unknown() {
     assert!(client.send(&request()).await.unwrap_err().is_unknown());
 }
 
+/// A gateway that knows the field may have applied the first attempt.
+#[tokio::test]
+async fn an_older_gateways_refusal_leaves_an_unknown_outcome_unknown() {
+    for (first, is_unknown) in [(Say::Cut, true), (Say::Failed(Failure::Overloaded), false)] {
+        let says = [first, Say::UnknownField];
+        let (_, client) = play(says.clone(), PATIENT).await;
+        assert_eq!(client.send(&request()).await.unwrap_err().is_unknown(), is_unknown);
+        let (_, client) = play(says, PATIENT).await;
+        let results = client.send_batch(&requests(1)).await;
+        assert_eq!(results[0].as_ref().unwrap_err().is_unknown(), is_unknown);
+    }
+    let (_, client) = play([Say::Cut, Say::UnknownField], PATIENT).await;
+    let results = client.session().send(&requests(1)).await.unwrap().await;
+    assert!(results[0].as_ref().unwrap_err().is_unknown());
+}
+
 #[tokio::test]
 async fn without_a_server_nothing_happened() {
     let nobody = "http://127.0.0.1:1";

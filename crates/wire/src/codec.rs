@@ -2,9 +2,13 @@
 
 use std::marker::PhantomData;
 
+use bytes::Buf;
 use prost::Message;
-use tonic::codec::{BufferSettings, Codec};
-use tonic_prost::{ProstCodec, ProstDecoder, ProstEncoder};
+use tonic::Status;
+use tonic::codec::{BufferSettings, Codec, DecodeBuf, Decoder};
+use tonic_prost::ProstEncoder;
+
+use crate::strict::Incoming;
 
 /// The initial size of each of a call's two buffers: room for a transfer. With tonic's default of 8
 /// KiB, a few hundred open calls evict everything else from the CPU caches.
@@ -13,7 +17,7 @@ const BUFFER_BYTES: usize = 256;
 /// A stream's messages are buffered up to this size before they are sent, as in tonic's default.
 const GATHER_BYTES: usize = 32 << 10;
 
-/// A [`ProstCodec`] with small initial buffers. It encodes `T` and decodes `U`.
+/// A gateway's codec, with small initial buffers. It encodes `T` and decodes `U`.
 #[derive(Debug)]
 pub(crate) struct SmallCodec<T, U>(PhantomData<(T, U)>);
 
@@ -26,18 +30,37 @@ impl<T, U> Default for SmallCodec<T, U> {
 impl<T, U> Codec for SmallCodec<T, U>
 where
     T: Message + Send + 'static,
-    U: Message + Default + Send + 'static,
+    U: Incoming + Send + 'static,
 {
     type Encode = T;
     type Decode = U;
     type Encoder = ProstEncoder<T>;
-    type Decoder = ProstDecoder<U>;
+    type Decoder = RequestDecoder<U>;
 
     fn encoder(&mut self) -> Self::Encoder {
-        ProstCodec::<T, U>::raw_encoder(BufferSettings::new(BUFFER_BYTES, GATHER_BYTES))
+        ProstEncoder::new(BufferSettings::new(BUFFER_BYTES, GATHER_BYTES))
     }
 
     fn decoder(&mut self) -> Self::Decoder {
-        ProstCodec::<T, U>::raw_decoder(BufferSettings::new(BUFFER_BYTES, GATHER_BYTES))
+        RequestDecoder(PhantomData)
+    }
+}
+
+#[derive(Debug)]
+pub(crate) struct RequestDecoder<U>(PhantomData<U>);
+
+impl<U: Incoming> Decoder for RequestDecoder<U> {
+    type Item = U;
+    type Error = Status;
+
+    fn decode(&mut self, buffer: &mut DecodeBuf<'_>) -> Result<Option<U>, Status> {
+        let length = buffer.remaining();
+        let request = U::read(buffer.chunk().get(..length).expect("tonic's buffer is contiguous"));
+        buffer.advance(length);
+        Ok(Some(request?))
+    }
+
+    fn buffer_settings(&self) -> BufferSettings {
+        BufferSettings::new(BUFFER_BYTES, GATHER_BYTES)
     }
 }

@@ -13,6 +13,7 @@ use tonic::{Request, Response, Status};
 
 use crate::additions::FindAdditions;
 use crate::proto::v1;
+use crate::strict::{Described, Incoming, UnknownItems};
 
 /// The request type of a public unary method, which identifies that method. The build script
 /// implements this trait from the protos.
@@ -98,16 +99,19 @@ pub(crate) struct Method(Box<dyn FnMut(Request<Encoded>) -> BoxFuture<'static, R
 impl Method {
     pub(crate) fn of<T, S>(mut method: S) -> Self
     where
-        T: Message + Default,
+        T: Described,
         S: UnaryService<T, Response: Message, Future: Send + 'static> + Send + 'static,
     {
         Self(Box::new(move |request| {
-            let (metadata, extensions, encoded) = request.into_parts();
-            match encoded.read() {
+            let (metadata, mut extensions, Encoded(bytes)) = request.into_parts();
+            match T::read(&bytes) {
                 Ok(message) => {
+                    if let Some(items) = T::SCHEMA.and_then(|it| UnknownItems::find(it, &bytes)) {
+                        extensions.insert(items);
+                    }
                     encode_reply(method.call(Request::from_parts(metadata, extensions, message)))
                 }
-                Err(status) => Box::pin(ready(Err(status))),
+                Err(why) => Box::pin(ready(Err(why.into()))),
             }
         }))
     }

@@ -8,6 +8,7 @@
 //!   transfers, claims and reads.
 //! - [`reply`] is the fixed layout of a shard's response to a frame, with 24 bytes for each record.
 //! - [`catalogue`] lists every error code, and [`Failure`] explains an attempt without an outcome.
+//! - [`strict`] refuses a write with a field or an enum value that this release does not know.
 //! - [`additions`] finds what an older gateway would drop from a request.
 //! - [`status`] converts all errors to and from gRPC statuses.
 //!
@@ -35,6 +36,7 @@ pub mod signature;
 pub mod split;
 pub mod spreadsheet;
 pub mod status;
+pub mod strict;
 pub mod transfers;
 pub mod trial_balance;
 

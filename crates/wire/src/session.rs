@@ -1,4 +1,4 @@
-//! The gateway's fast path for session frames.
+//! The gateway's fast path for session frames and batches.
 //!
 //! On the wire these types are identical to [`SessionRequest`](crate::proto::v1::SessionRequest)
 //! and [`SessionResponse`](crate::proto::v1::SessionResponse). But a plain transfer, claim or read is decoded
@@ -12,7 +12,7 @@ mod reads;
 #[cfg(test)]
 mod tests;
 
-pub use frame::{Frame, Request};
+pub use frame::{Frame, Request, SubmitBatchRequest};
 pub use outcomes::Outcomes;
 pub use reads::{Query, Read, ReadResult, batch_response};
 

@@ -14,7 +14,8 @@ use prost::Message;
 use wire::convert::{self, Refusal, ToIntent};
 use wire::proto::v1::{self, request::Command};
 use wire::reply::{self, REPLY_BYTES};
-use wire::session::Frame;
+use wire::session::{Frame, Request};
+use wire::strict::{Incoming, Unreadable};
 use wire::{Failure, Reply};
 
 /// Inputs for each decoder.
@@ -127,7 +128,7 @@ fn asked_of_others() -> [Command; 6] {
     ]
 }
 
-/// The fast path decodes a frame exactly as the generated types do.
+/// The fast path decodes a frame as the generated types do, but for what they would skip.
 #[test]
 fn frames() {
     let wanted = |command| v1::Request { command: Some(command) };
@@ -138,14 +139,17 @@ fn frames() {
     let mut read = 0_usize;
     for _ in 0..INPUTS {
         let bytes = mutants.next();
-        let short = Frame::decode(&bytes[..]);
-        let long = v1::SessionRequest::decode(&bytes[..]);
-        assert_eq!(short.as_ref().err(), long.as_ref().err());
-        let (Ok(short), Ok(long)) = (short, long) else { continue };
+        let (short, long) = match (Frame::read(&bytes), v1::SessionRequest::decode(&bytes[..])) {
+            (Ok(short), Ok(long)) => (short, long),
+            (Err(_), Err(_)) | (Err(Unreadable::Unknown(_)), Ok(_)) => continue,
+            (short, long) => panic!("{short:?}, but {long:?}"),
+        };
         read += 1;
         assert_eq!(short.requests.len(), long.requests.len());
         for (short, long) in short.requests.iter().zip(&long.requests) {
-            assert_eq!(short.to_intent(TenantId(7)), long.to_intent(TenantId(7)));
+            if !matches!(short, Request::Unknown(_)) {
+                assert_eq!(short.to_intent(TenantId(7)), long.to_intent(TenantId(7)));
+            }
         }
     }
     assert!(read > INPUTS / 20, "{read} of {INPUTS} were read");

@@ -13,6 +13,7 @@ use prost::Message;
 use wire::convert::{self, account_name, envelope_name};
 use wire::proto::v1;
 use wire::session::{Frame, Outcomes, ReadResult};
+use wire::strict::Incoming;
 use wire::{EnvelopeView, Reply};
 
 use super::{answer, read, uuid_text};
@@ -102,7 +103,7 @@ fn cached_views(view: &EnvelopeView) {
     let frame = v1::SessionRequest { reads: reads.collect(), ..Default::default() }.encode_to_vec();
     for _ in 0..BATCHES {
         black_box(count(|| {
-            let frame = Frame::decode(&*frame).expect("it was encoded just now");
+            let frame = Frame::read(&frame).expect("it was encoded just now");
             let results = frame.reads.iter().map(|read| {
                 black_box(read.to_query(TENANT.into()).expect("a sound read"));
                 ReadResult::View(view.clone())

@@ -6,7 +6,7 @@ use futures::future::join;
 use tonic::{Request, Response, Status, Streaming};
 use wire::proto::gateway::payments_server::Payments;
 use wire::proto::v1;
-use wire::session::{Frame, READS_HEADER, Read, batch_response};
+use wire::session::{Frame, READS_HEADER, Request as Item, SubmitBatchRequest, batch_response};
 use wire::{Encoded, Failure};
 
 use crate::api::{Api, check_batch_with_reads, refused, respond};
@@ -105,23 +105,21 @@ impl Payments for Api {
 
     async fn submit_batch(
         &self,
-        call: Request<v1::SubmitBatchRequest>,
+        call: Request<SubmitBatchRequest>,
     ) -> Result<Response<Encoded>, Status> {
         let only_reads = call.get_ref().requests.is_empty() && !call.get_ref().reads.is_empty();
         let grant =
             if only_reads { self.authenticate(&call) } else { self.authorize_batch(&call) }?;
         let caller = self.caller(&grant, &call);
         let (deadline, _traced) = (caller.deadline, caller.trace.clone());
-        let v1::SubmitBatchRequest { mut requests, reads } = call.into_inner();
+        let SubmitBatchRequest { mut requests, reads } = call.into_inner();
         check_batch_with_reads(requests.len(), reads.len()).map_err(refused)?;
         let calls = Calls::take(&mut requests, OwnCall::of);
-        let transactions =
-            Transactions::among(requests.iter().map(v1::Request::transaction), &grant);
+        let transactions = Transactions::among(requests.iter().map(Item::transaction), &grant);
         let intents = read_all(&grant, requests).collect();
         let batch = self.writer.write_batch(intents, Some(transactions), caller.clone());
         let (outcomes, calls) = join(batch, self.carry_out(calls, &grant, &caller)).await;
         let outcomes = Calls::merge(outcomes?, calls);
-        let reads: Vec<_> = reads.into_iter().map(Read::Message).collect();
         let read = self.reads.many(&grant, &reads, deadline).await;
         Ok(Response::new(batch_response(outcomes, &read.results)))
     }

@@ -14,6 +14,7 @@ use wire::proto::v1;
 use wire::proto::v1::credit_operation::Request as Operation;
 use wire::proto::v1::credit_server::Credit;
 use wire::status;
+use wire::strict::UnknownItems;
 
 use self::reads::Reader;
 use crate::api::{Api, check_batch, refused, respond};
@@ -194,15 +195,17 @@ impl Credit for Api {
 
     async fn submit_credit_batch(
         &self,
-        call: Request<v1::SubmitCreditBatchRequest>,
+        mut call: Request<v1::SubmitCreditBatchRequest>,
     ) -> Reply<v1::SubmitCreditBatchResponse> {
         let grant = self.authorize_lending_batch(&call)?;
         let caller = self.caller(&grant, &call);
+        let unknown = UnknownItems::take(&mut call, |batch| &mut batch.operations);
         let operations = call.into_inner().operations;
         check_batch(operations.len()).map_err(refused)?;
         self.link_batch(&grant, &operations, caller.deadline).await?;
-        let outcomes =
+        let mut outcomes =
             self.writer.write_batch(read_all(&grant, operations).collect(), None, caller).await?;
+        unknown.explain(&mut outcomes);
         Ok(Response::new(v1::SubmitCreditBatchResponse { outcomes }))
     }
 

@@ -14,6 +14,7 @@ use wire::limits::BATCH_ACCOUNTS_MAX;
 use wire::proto::v1;
 use wire::proto::v1::outcome::Result as Outcome;
 use wire::proto::v1::scores_server::Scores;
+use wire::strict::UnknownItems;
 
 use crate::api::{Api, refused, respond};
 use crate::auth::Grant;
@@ -53,10 +54,11 @@ impl Scores for Api {
 
     async fn batch_open_scores(
         &self,
-        call: Request<v1::BatchOpenScoresRequest>,
+        mut call: Request<v1::BatchOpenScoresRequest>,
     ) -> Result<Response<v1::BatchOpenScoresResponse>, Status> {
         let grant = self.authorize_batch(&call)?;
         let caller = self.caller(&grant, &call);
+        let unknown = UnknownItems::take(&mut call, |batch| &mut batch.requests);
         let (requests, deadline) = (&call.get_ref().requests, caller.deadline);
         if !(1..=BATCH_ACCOUNTS_MAX).contains(&requests.len()) {
             let why =
@@ -67,7 +69,8 @@ impl Scores for Api {
         let new: Vec<_> = requests.iter().map(|asked| NewScore { asked, today }).collect();
         let intents: Vec<_> = read_all(&grant, new).collect();
         self.link_named_owners(&grant, requests.iter().map(|it| &it.account), deadline).await?;
-        let outcomes = self.writer.write_batch(intents, None, caller).await?;
+        let mut outcomes = self.writer.write_batch(intents, None, caller).await?;
+        unknown.explain(&mut outcomes);
         let open = requests.iter().zip(&outcomes).filter(|(_, outcome)| is_open(outcome));
         let open: Vec<_> = open.map(|(asked, _)| asked.account.clone()).collect();
         if !open.is_empty() {

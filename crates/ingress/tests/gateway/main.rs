@@ -41,5 +41,6 @@ mod statements;
 mod support;
 mod threads;
 mod trade_numbers;
+mod unknown_fields;
 mod validation;
 mod wallets;

@@ -27,6 +27,8 @@ pub enum Say {
     Posted,
     Rejected(Rejection),
     Failed(Failure),
+    /// The gateway does not know a field of the request.
+    UnknownField,
     /// A status without an error code, as from a proxy.
     Foreign,
     /// The session's stream ends.
@@ -96,6 +98,7 @@ impl Script {
                 Say::Posted => Reply::Answer(Answer { outcome: Ok(posted()), replayed: false }),
                 Say::Rejected(no) => Reply::Answer(Answer { outcome: Err(no), replayed: false }),
                 Say::Failed(failure) => Reply::Failure(failure),
+                Say::UnknownField => return Some(v1::Outcome::from(&unknown_field())),
                 Say::Foreign | Say::Cut | Say::Nothing => return None,
             };
             Some(convert::outcome(&reply, None))
@@ -120,6 +123,10 @@ pub fn posted() -> Posted {
     Posted { transfer: TransferId { shard: 0, index: 7, position: 3 }, at: Time(1_000) }
 }
 
+fn unknown_field() -> Status {
+    status::refusal(&convert::Refusal::field("999", "this gateway does not know field 999"))
+}
+
 fn foreign() -> Status {
     Status::unavailable("a proxy gave up")
 }
@@ -138,6 +145,7 @@ impl Payments for Script {
             Say::Posted => Ok(Response::new(convert::posted(&posted(), false, None))),
             Say::Rejected(no) => Err(status::rejection(&no, false)),
             Say::Failed(failure) => Err(status::failure(failure, None)),
+            Say::UnknownField => Err(unknown_field()),
             Say::Foreign | Say::Cut => Err(foreign()),
             Say::Nothing => std::future::pending().await,
         }

@@ -13,6 +13,7 @@ use wire::proto::gateway::payments_server::Payments;
 use wire::proto::v1::read::Query;
 use wire::proto::v1::read_result::Result as Answer;
 use wire::proto::v1::{self, EnvelopeState};
+use wire::session::{Read, SubmitBatchRequest};
 
 use super::Client;
 use crate::oracle::Floor;
@@ -98,7 +99,7 @@ async fn read_batch(
         Some((shard, session.oracle.floor(shard)))
     };
     let floors = [None, before(order.slot()), before(account.slot())];
-    let batch = v1::SubmitBatchRequest { requests: Vec::new(), reads: reads.into() };
+    let batch = SubmitBatchRequest { requests: Vec::new(), reads: reads.map(Read::Message).into() };
     let answer = session.call(batch, |api, call| api.submit_batch(call)).await;
     let answer: v1::SubmitBatchResponse =
         answer.expect("a batch is never rejected").read().expect("a gateway encoded it");

@@ -1,15 +1,17 @@
-//! Decodes a session's frames of requests.
+//! Decodes a session's frames of requests, and batches.
 
-use bytes::{Buf, BufMut};
 use ledger::{AccountId, Amount, Command, Currency, Key, OrderId};
 use products::envelope::Action;
-use prost::encoding::{DecodeContext, WireType, decode_varint};
+use prost::encoding::{
+    DecodeContext, WireType, check_wire_type, decode_key, decode_varint, message, skip_field,
+};
 use prost::{DecodeError, Message};
 
 use super::plain::{self, last, part};
 use super::reads::{Query, Read};
 use crate::convert::{self, Intent, Refusal, TenantContext, ToIntent};
 use crate::proto::v1;
+use crate::strict::{Incoming, Unknown, Unreadable, schemas, take_value};
 
 /// A `SessionRequest`.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -20,12 +22,21 @@ pub struct Frame {
     pub reads: Vec<Read>,
 }
 
+/// A batch. It has the name of its message, because the audit log and traces find a call's method by that.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct SubmitBatchRequest {
+    pub requests: Vec<Request>,
+    pub reads: Vec<Read>,
+}
+
 #[derive(Clone, Debug, PartialEq)]
 pub enum Request {
     Transfer(Transfer),
     Claim(Claim),
     /// Any other request, as the generated type.
     Message(Box<v1::Request>),
+    /// One that must be refused, whatever else it says.
+    Unknown(Box<Unknown>),
 }
 
 /// A *plain* transfer: in CNY, between accounts given by id, with no optional field.
@@ -79,6 +90,7 @@ impl ToIntent for Request {
                 (key, Command::Act { order, action: Action::Open { receiver }.encode() })
             }
             Self::Message(ref message) => return message.to_intent(context),
+            Self::Unknown(ref unknown) => return Err(unknown.refusal()),
         };
         Ok(convert::intent(key, context.into().tenant, command))
     }
@@ -87,10 +99,6 @@ impl ToIntent for Request {
 mod tags {
     use super::plain::tag;
 
-    /// The number of `SessionRequest.requests`
-    pub(super) const REQUESTS: u32 = 2;
-    /// The number of `SessionRequest.reads`
-    pub(super) const READS: u32 = 5;
     /// `Request.transfer`
     pub(super) const TRANSFER: u8 = tag(1);
     /// `Request.claim_envelope`
@@ -144,49 +152,96 @@ impl Claim {
     }
 }
 
-impl Frame {
-    /// Consumes the next field if it is a plain request or read.
-    fn take_plain(&mut self, tag: u32, buffer: &mut impl Buf) -> Option<()> {
-        match tag {
-            tags::REQUESTS => match plain::take(buffer, Transfer::read) {
-                Some(transfer) => self.requests.push(Request::Transfer(transfer)),
-                None => self.requests.push(Request::Claim(plain::take(buffer, Claim::read)?)),
-            },
-            tags::READS => self.reads.push(Read::Plain(plain::take(buffer, Query::read)?)),
-            _ => return None,
-        }
-        Some(())
+impl Request {
+    /// Consumes a request that is not plain.
+    #[inline(never)]
+    fn take_message(wire_type: WireType, bytes: &mut &[u8]) -> Result<Self, DecodeError> {
+        let (mut field, mut request) = (*bytes, Box::<v1::Request>::default());
+        message::merge(wire_type, &mut *request, bytes, DecodeContext::default())?;
+        let value = take_value(wire_type, &mut field).expect("it was decoded just now");
+        Ok(match schemas::paycore_v1_Request.check(value) {
+            Ok(()) => Self::Message(request),
+            Err(unknown) => Self::Unknown(Box::new(unknown)),
+        })
     }
 }
 
-/// A frame cannot be encoded again, because it keeps only the hash of a text key.
-impl Message for Frame {
-    fn merge_field(
-        &mut self,
-        tag: u32,
-        wire_type: WireType,
-        buffer: &mut impl Buf,
-        context: DecodeContext,
-    ) -> Result<(), DecodeError> {
-        if wire_type == WireType::LengthDelimited && self.take_plain(tag, buffer).is_some() {
-            return Ok(());
+#[derive(Clone, Copy)]
+struct FieldNumbers {
+    requests: u32,
+    reads: u32,
+}
+
+impl SubmitBatchRequest {
+    /// Decodes a message that has the lists of a batch under these numbers. `other` gets each of its other fields, with its key.
+    fn read_lists(
+        mut bytes: &[u8],
+        FieldNumbers { requests, reads }: FieldNumbers,
+        other: &mut dyn FnMut(&[u8]) -> Result<(), Unreadable>,
+    ) -> Result<Self, Unreadable> {
+        let mut batch = Self::default();
+        while !bytes.is_empty() {
+            let before = bytes;
+            let (number, wire_type) = decode_key(&mut bytes)?;
+            if number == requests {
+                batch.take_request(wire_type, &mut bytes)?;
+            } else if number == reads {
+                batch.take_read(wire_type, &mut bytes)?;
+            } else {
+                skip_field(wire_type, number, &mut bytes, DecodeContext::default())?;
+                let (field, _) = before.split_at(before.len().saturating_sub(bytes.len()));
+                other(field)?;
+            }
         }
-        self.head.merge_field(tag, wire_type, buffer, context)?;
-        let other = self.head.requests.pop().map(|request| Request::Message(Box::new(request)));
-        self.requests.extend(other);
-        self.reads.extend(self.head.reads.pop().map(Read::Message));
+        Ok(batch)
+    }
+
+    #[inline]
+    fn take_request(&mut self, wire_type: WireType, bytes: &mut &[u8]) -> Result<(), DecodeError> {
+        check_wire_type(WireType::LengthDelimited, wire_type)?;
+        if let Some(transfer) = plain::take(bytes, Transfer::read) {
+            self.requests.push(Request::Transfer(transfer));
+        } else if let Some(claim) = plain::take(bytes, Claim::read) {
+            self.requests.push(Request::Claim(claim));
+        } else {
+            self.requests.push(Request::take_message(wire_type, bytes)?);
+        }
         Ok(())
     }
 
-    fn encode_raw(&self, _: &mut impl BufMut) {
-        unreachable!("a gateway only decodes frames")
+    #[inline]
+    fn take_read(&mut self, wire_type: WireType, bytes: &mut &[u8]) -> Result<(), DecodeError> {
+        check_wire_type(WireType::LengthDelimited, wire_type)?;
+        if let Some(query) = plain::take(bytes, Query::read) {
+            self.reads.push(Read::Plain(query));
+        } else {
+            let mut read = v1::Read::default();
+            message::merge(wire_type, &mut read, bytes, DecodeContext::default())?;
+            self.reads.push(Read::Message(read));
+        }
+        Ok(())
     }
+}
 
-    fn encoded_len(&self) -> usize {
-        unreachable!("a gateway only decodes frames")
+impl Incoming for SubmitBatchRequest {
+    fn read(bytes: &[u8]) -> Result<Self, Unreadable> {
+        Self::read_lists(bytes, FieldNumbers { requests: 1, reads: 2 }, &mut |field| {
+            Ok(schemas::paycore_v1_SubmitBatchRequest.check(field)?)
+        })
     }
+}
 
-    fn clear(&mut self) {
-        *self = Self::default();
+impl Incoming for Frame {
+    fn read(bytes: &[u8]) -> Result<Self, Unreadable> {
+        let mut head = v1::SessionRequest::default();
+        let SubmitBatchRequest { requests, reads } = SubmitBatchRequest::read_lists(
+            bytes,
+            FieldNumbers { requests: 2, reads: 5 },
+            &mut |field| {
+                head.merge(field)?;
+                Ok(schemas::paycore_v1_SessionRequest.check(field)?)
+            },
+        )?;
+        Ok(Self { head, requests, reads })
     }
 }

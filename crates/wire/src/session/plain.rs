@@ -1,21 +1,17 @@
 //! Takes apart *plain* messages: valid ones whose fields appear once each and in order, as encoders
 //! write them. Anything else is left to the generated types.
 
-use bytes::Buf;
-
 /// The tag of the length-delimited field with this number, which is below 16.
 pub(super) const fn tag(number: u8) -> u8 {
     number << 3 | 2
 }
 
-/// Consumes the next message if `read` accepts it. The buffer must be at the message's length.
-pub(super) fn take<T>(buffer: &mut impl Buf, read: impl FnOnce(&[u8]) -> Option<T>) -> Option<T> {
-    let all = buffer.chunk();
-    let (length, rest) = short_length(all)?;
+/// Consumes the next message if `read` accepts it. The bytes must begin with the message's length.
+pub(super) fn take<T>(bytes: &mut &[u8], read: impl FnOnce(&[u8]) -> Option<T>) -> Option<T> {
+    let (length, rest) = short_length(bytes)?;
     let (message, after) = rest.split_at_checked(length)?;
     let plain = read(message)?;
-    let taken = all.len().saturating_sub(after.len());
-    buffer.advance(taken);
+    *bytes = after;
     Some(plain)
 }
 

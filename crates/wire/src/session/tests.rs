@@ -13,6 +13,7 @@ use super::{Frame, Outcomes, Read, Request};
 use crate::convert::{self, Made, ToIntent, account_name};
 use crate::proto::v1;
 use crate::proto::v1::read::Query;
+use crate::strict::{Incoming, Unreadable};
 use crate::{Failure, Reply};
 
 const TENANT: TenantId = TenantId(7);
@@ -37,15 +38,17 @@ fn frame(transfers: impl IntoIterator<Item = v1::TransferRequest>) -> v1::Sessio
 /// Decodes the bytes both ways and compares the results. Returns whether each request took the fast
 /// path.
 fn check(bytes: &[u8]) -> Vec<bool> {
-    let read = Frame::decode(bytes);
-    let message = v1::SessionRequest::decode(bytes);
-    assert_eq!(read.as_ref().err(), message.as_ref().err());
-    let (Ok(read), Ok(message)) = (read, message) else { return Vec::new() };
-    let intents = |wanted: &[Request]| -> Vec<_> {
-        wanted.iter().map(|wanted| wanted.to_intent(TENANT)).collect()
+    let (read, message) = match (Frame::read(bytes), v1::SessionRequest::decode(bytes)) {
+        (Ok(read), Ok(message)) => (read, message),
+        (Err(_), Err(_)) | (Err(Unreadable::Unknown(_)), Ok(_)) => return Vec::new(),
+        (read, message) => panic!("{read:?}, but {message:?}"),
     };
-    let meant: Vec<_> = message.requests.iter().map(|wanted| wanted.to_intent(TENANT)).collect();
-    assert_eq!(intents(&read.requests), meant);
+    assert_eq!(read.requests.len(), message.requests.len());
+    for (read, message) in read.requests.iter().zip(&message.requests) {
+        if !matches!(read, Request::Unknown(_)) {
+            assert_eq!(read.to_intent(TENANT), message.to_intent(TENANT));
+        }
+    }
     let query = |read: &Read| read.to_query(TENANT.into());
     let meant: Vec<_> = message.reads.iter().map(|it| query(&Read::Message(it.clone()))).collect();
     assert_eq!(read.reads.iter().map(query).collect::<Vec<_>>(), meant);
@@ -53,7 +56,10 @@ fn check(bytes: &[u8]) -> Vec<bool> {
         read.head,
         v1::SessionRequest { requests: Vec::new(), reads: Vec::new(), ..message }
     );
-    let requests = read.requests.iter().map(|wanted| !matches!(wanted, Request::Message(_)));
+    let requests = read
+        .requests
+        .iter()
+        .map(|wanted| matches!(wanted, Request::Transfer(_) | Request::Claim(_)));
     requests.chain(read.reads.iter().map(|read| matches!(read, Read::Plain(_)))).collect()
 }
 
