@@ -17,6 +17,7 @@ mod lost_cursors;
 mod many;
 mod order_names;
 mod outcomes;
+mod renumbering;
 mod repayment_kinds;
 mod repayments;
 mod replicas;
@@ -27,7 +28,7 @@ mod transfers;
 mod trial_balance;
 mod value_dates;
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures::FutureExt;
@@ -98,6 +99,8 @@ pub struct Reads {
     envelope_views: Arc<EnvelopeViews>,
     batcher: Arc<Batcher>,
     pub(crate) pair_tags: PairTags,
+    /// Kept, so that reversals go on while the meta group is unavailable.
+    renumbering_recorded_from: OnceLock<Time>,
 }
 
 /// One read, with its freshness and deadline.
@@ -119,7 +122,16 @@ impl Reads {
     ) -> Self {
         let batcher = Batcher::new(Arc::clone(&nodes));
         let replicas = Replicas::new(Arc::clone(&nodes), topology, known.clone());
-        Self { router, nodes, replicas, known, envelope_views, batcher, pair_tags }
+        Self {
+            router,
+            nodes,
+            replicas,
+            known,
+            envelope_views,
+            batcher,
+            pair_tags,
+            renumbering_recorded_from: OnceLock::new(),
+        }
     }
 
     /// The directory, for its tables. Fails until the directory has been read, so that no response

@@ -210,7 +210,6 @@ impl Setup {
             meter,
             reads: Arc::clone(&reads),
             router: Arc::clone(&router),
-            is_directory_read: follower.is_read(),
         });
         let writer = Arc::new(Writer::new(Arc::clone(&router), Arc::clone(&reads), risk));
         Arc::new_cyclic(|this| Api {

@@ -241,7 +241,7 @@ features! {
 
         /// A wallet has no phone number or handle by which payers find it.
         Handles,
-        /// Tenants have no setting `retire-closed-wallets`: a closed wallet keeps its sessions and cards.
+        /// A closed wallet keeps its sessions and cards.
         RetiredWallets,
         /// Unbinding a card forgets that it was marked as another person's.
         LastingCardMarks,
@@ -267,7 +267,7 @@ features! {
         LocalEnvelopes,
         /// A line keeps no facts of what was late or paid, so ending a case undoes neither.
         CreditFacts,
-        /// Tenants have no setting `credit-safeguards`, and none of its refusals.
+        /// Credit and scores need no attested age or real history, and credit can pay a personal wallet.
         CreditSafeguards,
     }
 
@@ -284,7 +284,7 @@ features! {
         MarkedPayments,
         /// Only the first payer of a held transaction gets its events.
         HeldPayerEvents,
-        /// A post or a reversal may name a renumbered leg by its index alone, and there is no setting `strict-leg-indexes`.
+        /// It is not recorded which of a transaction's legs were renumbered.
         RenumberedLegs,
         /// A refund to a closed wallet is rejected, or waits for the operator.
         LateRefunds,
@@ -330,7 +330,7 @@ features! {
     }
 
     LEVEL_6 {
-        /// Tenants' settings decide which rules apply has for consent, credit and closed wallets.
+        /// A tenant keeps its stored settings for consent, credit safeguards and closed wallets, and one from before the caps may lend without one.
         UniformRules,
     }
 

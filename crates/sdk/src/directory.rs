@@ -25,7 +25,7 @@ pub enum AliasState {
 }
 
 impl Client {
-    /// Creates or updates a tenant's label and rate limit, or switches one of its settings. Operators only.
+    /// Creates or updates a tenant's label and rate limit. Operators only.
     ///
     /// # Errors
     /// A rejection, refusal or failure. After [`Error::Unknown`], send the same request again.

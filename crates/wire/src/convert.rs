@@ -88,7 +88,7 @@ pub use derive::{
     derived_hold, derived_offer, derived_repayment, endpoint_of, late_id, owner_slot,
     settlement_id, unasked_id,
 };
-pub use directory::{api_key_intent, directory, read_bound, read_time, scope, setting_name, table};
+pub use directory::{api_key_intent, directory, read_bound, read_time, scope, table};
 pub use endpoints::{NewEndpoint, endpoint, event_id, new_endpoint};
 pub use envelopes::{EnvelopeShard, envelope, envelope_id, new_envelope};
 pub use events::{EventPage, event};

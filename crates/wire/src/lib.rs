@@ -10,6 +10,7 @@
 //! - [`catalogue`] lists every error code, and [`Failure`] explains an attempt without an outcome.
 //! - [`strict`] refuses a write with a field or an enum value that this release does not know.
 //! - [`additions`] finds what an older gateway would drop from a request.
+//! - [`raise`] has the questions that the operator must answer before a raise of the feature level.
 //! - [`status`] converts all errors to and from gRPC statuses.
 //!
 //! This crate does no IO, and does not authenticate callers.
@@ -30,6 +31,7 @@ mod fixed_settings;
 pub mod limits;
 pub mod lists;
 pub mod proto;
+pub mod raise;
 pub mod reply;
 pub mod session;
 pub mod signature;

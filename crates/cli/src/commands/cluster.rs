@@ -36,6 +36,7 @@ use std::time::Duration;
 use clap::Subcommand;
 use jiff::Timestamp;
 
+use super::directory::Answers;
 use crate::backup::store::{is_store, locate, recipients};
 use admin_client::AdminClient;
 use app::config::Topology;
@@ -300,16 +301,21 @@ enum Command {
         #[arg(long)]
         stay: bool,
         #[command(flatten)]
+        answers: Answers,
+        #[command(flatten)]
         rolling: Rolling,
     },
     /// Raise the feature level permanently
     ///
-    /// Every node must run a release that supports the level.
-    #[command(after_help = "Example:\n  paycore cluster raise-level 5 --yes")]
+    /// Every node must run a release that supports the level. The raise is refused while one of its questions is open, and
+    /// lists them. `--yes` answers none.
+    #[command(after_help = "Example:\n  paycore cluster raise-level 6 --yes")]
     RaiseLevel {
         /// Target feature level
         #[arg(value_name = "LEVEL", value_parser = clap::value_parser!(u32).range(1..))]
         level: u32,
+        #[command(flatten)]
+        answers: Answers,
         #[command(flatten)]
         change: Change,
     },
@@ -651,12 +657,14 @@ async fn dispatch(command: &Command, mut operator: Operator, cluster: &str) -> R
             let due = Due::Since(since.unwrap_or_else(Timestamp::now));
             operator.restart(&rolling.roll(nodes, due), rolling.change.yes).await
         }
-        Command::Upgrade { level, stay, rolling } => {
+        Command::Upgrade { level, stay, answers, rolling } => {
             let roll = rolling.roll(&[], Due::Below(*level));
-            operator.upgrade(*level, *stay, &roll, rolling.change.yes).await
+            operator.upgrade(*level, *stay, &answers.accept, &roll, rolling.change.yes).await
         }
         Command::AcceptClock { change } => operator.accept_clock(change.yes).await,
-        Command::RaiseLevel { level, change } => operator.raise_level(*level, change.yes).await,
+        Command::RaiseLevel { level, answers, change } => {
+            operator.raise_level(*level, &answers.accept, change.yes).await
+        }
         #[cfg(next_level)]
         Command::ExtendHold { hold, time, tenant, .. } => {
             operator.extend_hold(*hold, *time, *tenant).await

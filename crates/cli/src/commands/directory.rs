@@ -26,17 +26,28 @@ enum Command {
     /// Show nodes, shards, tenants, keys and tables
     #[command(after_help = "Example:\n  paycore directory show")]
     Show,
-    /// Raise the feature level by one, or from 2 to 4, permanently
+    /// Raise the feature level by one, permanently
     ///
-    /// Every node must run a release that supports the level.
-    #[command(after_help = "Example:\n  paycore directory raise-level 5")]
+    /// Every node must run a release that supports the level. The raise is refused while one of its questions is open, and
+    /// lists them.
+    #[command(after_help = "Example:\n  paycore directory raise-level 6")]
     RaiseLevel {
         /// Target feature level
         #[arg(value_name = "LEVEL")]
         level: u32,
         #[command(flatten)]
+        answers: Answers,
+        #[command(flatten)]
         key: KeyArg,
     },
+}
+
+/// The answers that travel with a raise of the feature level.
+#[derive(Clone, Debug, clap::Args)]
+pub(super) struct Answers {
+    /// Answer a question of the raise, such as `bound-consent:7`; repeat it, or separate answers with commas
+    #[arg(long, value_name = "ANSWER", value_delimiter = ',')]
+    pub(super) accept: Vec<String>,
 }
 
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
@@ -46,10 +57,10 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
             let known = context.connect().await?.directory().await?;
             context.screen().show(&Known::new(&known))
         }),
-        Command::RaiseLevel { level, key, .. } => {
-            let level = *level;
+        Command::RaiseLevel { level, answers, key } => {
+            let (level, accept) = (*level, answers.accept.clone());
             let ask = |client: Client, idempotency_key| async move {
-                client.raise_level(v1::RaiseLevelRequest { idempotency_key, level }).await
+                client.raise_level(v1::RaiseLevelRequest { idempotency_key, level, accept }).await
             };
             context.change(key, ask)
         }

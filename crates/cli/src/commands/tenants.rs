@@ -1,4 +1,4 @@
-//! `paycore tenants`: tenant names, rate limits, settings and isolation.
+//! `paycore tenants`: tenant names, rate limits and isolation.
 
 use clap::Subcommand;
 use client::Client;
@@ -11,7 +11,7 @@ use app::exit::Failure;
 use app::options::KeyArg;
 use app::output::{Paint, Show};
 
-/// Manage tenant names, rate limits, settings and isolation
+/// Manage tenant names, rate limits and isolation
 ///
 /// Needs an admin key. `paycore directory show` lists the tenants.
 #[derive(Debug, clap::Args)]
@@ -27,11 +27,6 @@ enum Command {
         after_help = "Example:\n  paycore tenants put 7 --label shop --requests-per-second 1000 --burst 2000"
     )]
     Put(Put),
-    /// Switch one of a tenant's settings on or off
-    ///
-    /// `paycore tenants show` lists the settings.
-    #[command(after_help = "Example:\n  paycore tenants set 7 unbound-consent off")]
-    Set(Set),
     /// Allow payments between two tenants, in both directions
     #[command(after_help = "Example:\n  paycore tenants allow 7 8")]
     Allow(Pair),
@@ -42,13 +37,13 @@ enum Command {
     Disallow(Pair),
     /// Stop payments between tenants, except for the allowed pairs
     ///
-    /// A new cluster starts isolated. An upgraded cluster stays open until you run this.
+    /// A new cluster starts isolated. One that began at level 1 stays open until you run this.
     #[command(after_help = "Example:\n  paycore tenants isolate")]
     Isolate(Change),
     /// Let all tenants pay each other
     #[command(after_help = "Example:\n  paycore tenants open")]
     Open(Change),
-    /// Show whether tenants are isolated, the allowed pairs, and the settings
+    /// Show whether tenants are isolated, and the allowed pairs
     #[command(after_help = "Example:\n  paycore tenants show")]
     Show,
 }
@@ -67,21 +62,6 @@ struct Put {
     /// Maximum burst of requests [default: the rate limit]
     #[arg(long, value_name = "N", requires = "requests_per_second", value_parser = clap::value_parser!(u32).range(1..))]
     burst: Option<u32>,
-    #[command(flatten)]
-    change: Change,
-}
-
-#[derive(Debug, clap::Args)]
-struct Set {
-    /// The tenant's number; 0 is the operator
-    #[arg(value_name = "N")]
-    number: u32,
-    /// The setting's name
-    #[arg(value_name = "SETTING")]
-    setting: String,
-    /// The new value
-    #[arg(value_name = "VALUE", value_parser = ["on", "off"])]
-    value: String,
     #[command(flatten)]
     change: Change,
 }
@@ -114,15 +94,7 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
             });
             let tenant = Some(v1::Tenant { tenant: *number, label: label.clone(), rate });
             context.change(&change.key, |client: Client, idempotency_key| async move {
-                let request = v1::PutTenantRequest { idempotency_key, tenant, setting: None };
-                client.put_tenant(request).await
-            })
-        }
-        Command::Set(Set { number, setting, value, change }) => {
-            let (name, is_on) = (setting.clone(), value == "on");
-            let setting = Some(v1::TenantSetting { tenant: *number, name, is_on });
-            context.change(&change.key, |client: Client, idempotency_key| async move {
-                let request = v1::PutTenantRequest { idempotency_key, tenant: None, setting };
+                let request = v1::PutTenantRequest { idempotency_key, tenant };
                 client.put_tenant(request).await
             })
         }
@@ -147,7 +119,6 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
             context.screen().show(&Tenants {
                 isolated: known.are_tenants_isolated,
                 allowed_pairs: pairs.collect(),
-                settings: known.settings.iter().map(SettingView::from).collect(),
             })
         }),
     }
@@ -157,35 +128,6 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
 struct Tenants {
     isolated: bool,
     allowed_pairs: Vec<[u32; 2]>,
-    settings: Vec<SettingView>,
-}
-
-#[derive(Serialize)]
-struct SettingView {
-    name: String,
-    description: String,
-    on: bool,
-    except_tenants: Vec<u32>,
-}
-
-impl From<&v1::DirectorySetting> for SettingView {
-    fn from(setting: &v1::DirectorySetting) -> Self {
-        let v1::DirectorySetting { name, description, is_on, except_tenants } = setting.clone();
-        Self { name, description, on: is_on, except_tenants }
-    }
-}
-
-impl SettingView {
-    fn text(&self) -> String {
-        let (usual, opposite) = if self.on { ("on", "off") } else { ("off", "on") };
-        let tenants: Vec<_> = self.except_tenants.iter().map(u32::to_string).collect();
-        let state = if tenants.is_empty() {
-            format!("{usual} for all tenants")
-        } else {
-            format!("{opposite} for tenants {}; {usual} for the others", tenants.join(", "))
-        };
-        format!("\n{}: {state}\n  {}", self.name, self.description)
-    }
 }
 
 impl Show for Tenants {
@@ -197,7 +139,6 @@ impl Show for Tenants {
         };
         let pairs =
             self.allowed_pairs.iter().map(|[one, other]| format!("\nallowed: {one} and {other}"));
-        let settings = self.settings.iter().map(SettingView::text);
-        std::iter::once(paint.bold(state)).chain(pairs).chain(settings).collect()
+        std::iter::once(paint.bold(state)).chain(pairs).collect()
     }
 }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use access::keyring::Scope;
 use access::{Token, TokenKind};
-use ledger::{AccountId, CredentialKind, Feature, Setting, Time};
+use ledger::{AccountId, CredentialKind, Feature, Time};
 use products::customer::CardId;
 use products::customer::access::CredentialId;
 use runtime::Instant;
@@ -68,10 +68,7 @@ impl Api {
         }
         let grant = self.access.restricted(Restriction { token });
         // Only a valid session counts, so that a revoked one cannot use up its owner's share.
-        if let (TokenKind::Session, Some(bucket)) = (token.kind, &grant.bucket)
-            && let Some(directory) = &grant.directory
-            && directory.is_on(Setting::WalletRateShare, token.tenant)
-        {
+        if let (TokenKind::Session, Some(bucket)) = (token.kind, &grant.bucket) {
             let too_fast = |wait| status::exceeded(GatewayLimit::WalletRate, Some(wait));
             bucket.take_from_share(AccountId::from_u128(token.subject)).map_err(too_fast)?;
         }

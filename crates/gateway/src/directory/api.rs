@@ -209,17 +209,7 @@ impl Directory for DirectoryApi {
         &self,
         call: Request<v1::PutTenantRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        let grant = self.operator(&call)?;
-        let Some(setting) = &call.get_ref().setting else {
-            return self.change(&grant, &call).await;
-        };
-        let name = wire::convert::setting_name(setting).map_err(refused)?;
-        let deadline = deadline::of_call(call.metadata());
-        if let Name::Setting(_, setting) = name {
-            self.api.reads.require(setting.feature(), deadline).await?;
-        }
-        let posted = self.change(&grant, &call).await?;
-        self.api.await_shards(&name, deadline).await.map(|()| posted)
+        self.change(&self.operator(&call)?, &call).await
     }
 
     async fn set_tenant_isolation(
@@ -369,15 +359,12 @@ impl Directory for DirectoryApi {
         call: Request<v1::RaiseLevelRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, deadline) = (self.operator(&call)?, deadline::of_call(call.metadata()));
-        let is_audited = self.api.reads.has(Feature::AuditLog, &[], deadline).await?;
-        let raised = self.change(&grant, &call).await?;
-        if !is_audited {
-            let record = wire::audit_log::record_raise(call.get_ref().level, grant.attribution());
-            if let Err(why) = self.api.record(record, deadline).await {
-                tracing::error!(%why, "the actor of the raise could not be recorded");
-            }
-        }
-        Ok(raised)
+        let v1::RaiseLevelRequest { level, accept, .. } = call.get_ref();
+        self.api.follower.look(deadline).await?;
+        let checked = wire::raise::check(&self.api.follower.known(), *level, accept);
+        let unlisted = || status::failure(wire::Failure::PeerBehind, None);
+        checked.ok_or_else(unlisted)?.map_err(refused)?;
+        self.change(&grant, &call).await
     }
 }
 

@@ -30,7 +30,6 @@ use products::credit::order as credit;
 use products::{customer, merchant};
 use runtime::Instant;
 use serde::{Deserialize, Serialize};
-use tokio::sync::watch;
 use wire::Failure;
 use wire::convert::{Intent, counter_name};
 
@@ -340,7 +339,6 @@ pub(crate) struct RiskCheck {
     pub(crate) meter: Arc<Meter>,
     pub(crate) reads: Arc<Reads>,
     pub(crate) router: Arc<Router>,
-    pub(crate) is_directory_read: watch::Receiver<bool>,
 }
 
 /// A request, and its payments.

@@ -130,7 +130,7 @@ async fn the_directory_is_the_operators_but_for_a_tenants_own_aliases() {
     let show = || with_key(&shop, v1::GetDirectoryRequest {});
     assert_eq!(refused(directory.get_directory(show()).await), denied);
     let tenant = Some(v1::Tenant { tenant: 7, ..Default::default() });
-    let put = v1::PutTenantRequest { idempotency_key: "t".into(), tenant, setting: None };
+    let put = v1::PutTenantRequest { idempotency_key: "t".into(), tenant };
     assert_eq!(refused(directory.put_tenant(with_key(&shop, put)).await), denied);
     let key = v1::CreateApiKeyRequest::default();
     assert_eq!(refused(directory.create_api_key(with_key(&shop, key)).await), denied);
@@ -147,7 +147,7 @@ async fn the_directory_is_the_operators_but_for_a_tenants_own_aliases() {
     let (bearer, mut http) = (format!("Bearer {shop}"), Http::connect(&guarded.cluster.http).await);
     let table = http.get("/v1/tables/fees", &[("Authorization", bearer.as_str())]).await;
     assert_eq!(table.code(), denied);
-    let level = v1::RaiseLevelRequest { idempotency_key: "l".into(), level: 2 };
+    let level = v1::RaiseLevelRequest { idempotency_key: "l".into(), level: 2, accept: Vec::new() };
     assert_eq!(refused(directory.raise_level(with_key(&shop, level)).await), denied);
 
     let account = format!("acc_{:032x}", 1);
@@ -244,7 +244,7 @@ async fn tables_are_published_ahead_and_shown_by_their_time() {
     directory.withdraw_table(withdraw).await.unwrap();
     let found = directory.get_table(get(Some(at(9)))).await.unwrap().into_inner();
     assert_eq!(found.content, "{\"rate\": 1}");
-    let level = v1::RaiseLevelRequest { idempotency_key: "l".into(), level: 2 };
+    let level = v1::RaiseLevelRequest { idempotency_key: "l".into(), level: 2, accept: Vec::new() };
     assert_eq!(
         refused(directory.raise_level(level).await),
         "LEVEL_NOT_READY",
@@ -283,8 +283,7 @@ async fn a_tenants_rate_holds_as_soon_as_it_is_put() {
     let shop = guarded.made("shop", 7, v1::ApiKeyScope::Tenant).await;
     let rate = Some(v1::RequestRate { requests_per_second: 1, burst: 2 });
     let tenant = v1::Tenant { tenant: 7, label: "shop".into(), rate };
-    let put =
-        v1::PutTenantRequest { idempotency_key: "t".into(), tenant: Some(tenant), setting: None };
+    let put = v1::PutTenantRequest { idempotency_key: "t".into(), tenant: Some(tenant) };
     guarded.directory().put_tenant(guarded.asked(put)).await.unwrap();
     let mut payments = guarded.cluster.client.clone();
     let mut limited = false;

@@ -93,12 +93,8 @@ impl Ledger {
         self.list_account(&account.id);
         self.send_freeze_at_close(account.id);
         self.end_limit(account);
-        if self.directory.is_on(Setting::RetireClosedWallets, account.tenant)
-            && let Some(guard) = self.products.guard()
-            && let Some(record) =
-                self.orders.get(&guard.record(account.tenant, account.id)).cloned()
-        {
-            self.send_message(&record, record.id, MessageKind::Sent, &[]);
+        if self.directory.is_on(Setting::RetireClosedWallets, account.tenant) {
+            self.retire_wallet(account);
         }
         let product = self.products.product(SubKind::CreditLine.into());
         let Some(find) = product.and_then(|product| product.of_account()) else { return };
@@ -106,6 +102,31 @@ impl Ledger {
             if let Some(line) = self.orders.get(&id).cloned() {
                 self.send_message(&line, id, MessageKind::Sent, &[]);
             }
+        }
+    }
+
+    /// Retires the wallets that were closed while their tenant's setting let them keep sessions and cards.
+    pub(crate) fn retire_earlier_wallets(&mut self) {
+        let was_kept = |account: &Account| {
+            account.closed
+                && self.directory.was_exempt(Setting::RetireClosedWallets, account.tenant)
+        };
+        let accounts = self.accounts.values().map(|stored| stored.account);
+        let mut closed: Vec<_> = accounts.filter(was_kept).collect();
+        // The table's order differs between replicas.
+        closed.sort_unstable_by_key(|account| account.id);
+        for account in &closed {
+            self.retire_wallet(account);
+        }
+    }
+
+    /// The record gives nothing up while money is still to be paid out.
+    fn retire_wallet(&mut self, account: &Account) {
+        if let Some(guard) = self.products.guard()
+            && let Some(record) =
+                self.orders.get(&guard.record(account.tenant, account.id)).cloned()
+        {
+            self.send_message(&record, record.id, MessageKind::Sent, &[]);
         }
     }
 

@@ -35,7 +35,7 @@ impl Ledger {
         self.books.shard == self.books.shards.meta()
     }
 
-    /// Writes a record. A tenant may write its own aliases, assets and settings, and the operator
+    /// Writes a record. A tenant may write its own aliases, assets and defaults, and the operator
     /// may write any.
     pub(crate) fn direct(
         &mut self,
@@ -98,7 +98,9 @@ impl Ledger {
             Name::ProtectedByDefault(_) if !self.has(Feature::ProtectedWallets) => {
                 Err(Rejection::InvalidCommand)
             }
-            Name::Setting(_, setting) if !self.has(setting.feature()) => {
+            Name::Setting(_, setting)
+                if !self.has(setting.feature()) || self.has(Feature::UniformRules) =>
+            {
                 Err(Rejection::InvalidCommand)
             }
             Name::LendingCap(..) if !self.has(Feature::LendingCaps) => {

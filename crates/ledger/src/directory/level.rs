@@ -6,6 +6,7 @@
 
 use std::sync::Arc;
 
+use super::settings::COUNTED_FOR;
 use crate::feature::{self, Feature, LEVEL_FIRST, LEVEL_MAX};
 use crate::ledger::Ledger;
 use crate::model::id::{OrderId, Time};
@@ -14,7 +15,6 @@ use crate::protocol::audit::AuditEntry;
 use crate::protocol::batch::Command;
 use crate::protocol::directory::{Name, Record};
 use crate::protocol::rejection::Rejection;
-use crate::protocol::setting::Setting;
 
 /// A feature level that this release does not know. It would misread everything decided since the
 /// level was raised.
@@ -51,8 +51,11 @@ impl Ledger {
         if is_new(Feature::ClosedAccountFreezes) {
             self.send_earlier_freezes(|account| account.closed);
         }
-        if Setting::ALL.iter().any(|setting| is_new(setting.feature())) {
+        if COUNTED_FOR.into_iter().any(is_new) {
             self.answer_census();
+        }
+        if is_new(Feature::UniformRules) {
+            self.retire_earlier_wallets();
         }
     }
 

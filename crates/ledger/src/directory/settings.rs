@@ -1,4 +1,4 @@
-//! Tenants' settings, and the census of the tenants that existed when a raise brought new settings.
+//! Tenants' stored [settings](Setting), and the census of the tenants that existed when a raise brought new ones.
 //!
 //! A tenant needs no record, so only the shards know them all. At the raise, the meta group lists
 //! the tenants that it knows, and each shard then reports those of its accounts. Until the last
@@ -20,40 +20,53 @@ use crate::protocol::setting::Setting;
 /// The record that exists while the census is open.
 const CENSUS: Name = Name::EarlierTenant(None);
 
+/// The features whose raise takes a census.
+pub(super) const COUNTED_FOR: [Feature; 2] = [Feature::TenantSettings, Feature::RenumberedLegs];
+
 impl Directory {
-    /// Whether a setting is on for a tenant. Each is off below the level that brings it.
+    /// Whether a setting is on for a tenant. Each is off below the level that brings it, and has its
+    /// safe value for every tenant from [`Feature::UniformRules`] on.
     #[must_use]
     pub fn is_on(&self, setting: Setting, tenant: TenantId) -> bool {
+        if self.has(Feature::UniformRules) {
+            return setting.safe_value();
+        }
         if let Some(Record::Switch(is_on)) = self.get(&Name::Setting(tenant, setting)) {
             return *is_on;
         }
-        let raised_from = self.raised_from(&Name::EarlierTenant(Some(tenant)));
-        self.default_of(setting, raised_from)
+        let is_safe = !self.predates(tenant, setting.safe_since());
+        self.has(setting.feature()) && is_safe == setting.safe_value()
     }
 
-    /// Whether a setting is on for the tenants that have no record, and the tenants that differ.
+    /// Whether a tenant may have had a setting's unsafe value at some time.
+    pub(crate) fn was_exempt(&self, setting: Setting, tenant: TenantId) -> bool {
+        self.get(&Name::Setting(tenant, setting)).is_some()
+            || self.predates(tenant, setting.safe_since())
+    }
+
+    /// The tenants that have a stored setting, or existed at a census. All others have the safe values.
+    /// `None` until the last census is over.
     #[must_use]
-    pub fn setting(&self, setting: Setting) -> (bool, BTreeSet<TenantId>) {
-        let is_on = self.default_of(setting, None);
-        let recorded = self.changes(0).filter_map(|(_, name, _)| {
+    pub fn tenants_with_settings(&self) -> Option<BTreeSet<TenantId>> {
+        let is_counting = self.get(&CENSUS).is_some() && !self.is_full();
+        if is_counting || !COUNTED_FOR.iter().all(|feature| self.has(*feature)) {
+            return None;
+        }
+        let tenants = self.changes(0).filter_map(|(_, name, _)| {
             if let Name::Setting(tenant, _) | Name::EarlierTenant(Some(tenant)) = name {
                 Some(*tenant)
             } else {
                 None
             }
         });
-        (is_on, recorded.filter(|tenant| self.is_on(setting, *tenant) != is_on).collect())
+        Some(tenants.collect())
     }
 
     /// Whether a tenant existed when the cluster was raised from a level without a feature.
-    pub(crate) fn predates(&self, tenant: TenantId, feature: Feature) -> bool {
+    #[must_use]
+    pub fn predates(&self, tenant: TenantId, feature: Feature) -> bool {
         let own = self.raised_from(&Name::EarlierTenant(Some(tenant)));
         own.or_else(|| self.raised_from(&CENSUS)).is_some_and(|level| !feature.is_on_at(level))
-    }
-
-    fn default_of(&self, setting: Setting, raised_from: Option<u32>) -> bool {
-        self.has(setting.feature())
-            && setting.is_on_by_default(raised_from.or_else(|| self.raised_from(&CENSUS)))
     }
 
     fn raised_from(&self, name: &Name) -> Option<u32> {
@@ -66,8 +79,8 @@ impl Ledger {
     /// shard has the level without it.
     pub(super) fn open_census(&mut self, name: &Name, record: &Record) {
         let (Name::Level, Record::Level(level)) = (name, record) else { return };
-        let is_new = |it: &Setting| !self.has(it.feature()) && it.feature().is_on_at(*level);
-        if !Setting::ALL.iter().any(is_new) {
+        let is_new = |feature: Feature| !self.has(feature) && feature.is_on_at(*level);
+        if !COUNTED_FOR.into_iter().any(is_new) {
             return;
         }
         // The census of the last raise may still be open, and its tenants are older.

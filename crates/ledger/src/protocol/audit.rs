@@ -96,6 +96,14 @@ pub struct Privileged {
     pub detail: String,
 }
 
+impl Privileged {
+    /// The meta group's record of a raise of the feature level.
+    #[must_use]
+    pub fn raise(level: u32) -> Self {
+        AuditAction::Level.on("cluster", format!("raised to {level}"))
+    }
+}
+
 /// Who asked for an action, and why.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Encode, Decode)]
 pub struct Attribution {

@@ -53,7 +53,7 @@ pub enum Name {
     MerchantFee(TenantId, AccountId),
     /// The last day that a tenant has closed to back-dating. The tenant sets it.
     ClosedThrough(TenantId),
-    /// The operator's choice for a tenant, in place of the setting's default.
+    /// The operator's choice for a tenant, in place of the setting's default. Ignored once rules are uniform.
     Setting(TenantId, Setting),
     /// A tenant that existed before settings did, with the level that the cluster was raised from.
     /// `None` stands for every tenant until all are listed. No command writes it.

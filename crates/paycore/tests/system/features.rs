@@ -43,12 +43,13 @@ fn compares_levels(line: &str) -> bool {
     let is_level = |operand: &str| {
         words(operand).any(|it| matches!(it, "level" | "level_max") || it.starts_with("LEVEL_"))
     };
+    let is_numbered =
+        |word: &str| word.strip_prefix("LEVEL_").is_some_and(|it| it.parse::<u32>().is_ok());
     let tokens: Vec<_> = line.split(' ').collect();
     let is_ordered = tokens.windows(3).any(|three| {
         matches!(three, [left, "<" | "<=" | ">" | ">=", right] if is_level(left) || is_level(right))
     });
-    is_ordered
-        || words(line).any(|word| matches!(word, "LEVEL_2" | "LEVEL_3" | "LEVEL_4" | "LEVEL_5"))
+    is_ordered || words(line).any(|word| is_numbered(word))
 }
 
 #[test]

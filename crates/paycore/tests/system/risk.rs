@@ -195,10 +195,4 @@ fn credit_is_judged_when_it_is_spent_or_repaid_from_a_card() {
     by_card("settle me 1", "RISK_CHALLENGED");
     by_card("prepay me 1 300", "RISK_CHALLENGED");
     by_card("autopay me full", "RISK_DENIED");
-
-    cluster.json("tenants set 0 judge-debt-payments off");
-    support::until("the gateway has the setting", || {
-        let (_, _, error) = cluster.run("credit pay-off me --card card_0000000000000001");
-        error.contains("CARD_NOT_FOUND").then_some(())
-    });
 }

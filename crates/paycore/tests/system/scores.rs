@@ -36,33 +36,31 @@ fn wallet(cluster: &Cluster) -> AccountId {
 #[test]
 fn an_opening_counts_the_last_six_months_once() {
     let cluster = cluster();
-    // Safeguards would count none of these small payments.
-    cluster.json("tenants set 0 credit-safeguards off");
     let (sdk, http) = (Bank::open(&cluster.endpoint), &cluster.http);
     let [single, batched, idle, shop] = [(); 4].map(|()| wallet(&cluster));
-    let pay = |from, to, times| {
-        let fen = Money::minor(1, Currency::CNY).unwrap();
+    let pay = |from, to, minor, times| {
+        let amount = Money::minor(minor, Currency::CNY).unwrap();
         let all: Vec<_> = (0..times)
             .map(|_| {
-                Request::transfer(from, to, fen).with_key(format!("pay-{}", client::new_key()))
+                Request::transfer(from, to, amount).with_key(format!("pay-{}", client::new_key()))
             })
             .collect();
         assert!(sdk.answers(&all.iter().collect::<Vec<_>>()).iter().all(Result::is_ok));
     };
     let seen =
         |account| get(http, &format!("accounts/{account}/score"))["evidence"]["payments"].clone();
-    pay(single, shop, 7);
+    pay(single, shop, 100, 7);
     cluster.json("clock advance 1d");
-    pay(single, shop, 12);
-    // These credits push the payments to the statement's second page.
-    pay(shop, single, 1_000);
-    pay(batched, shop, 3);
+    pay(single, shop, 100, 2);
+    // These credits push the payments to the statement's second page, and are too small to cancel one.
+    pay(shop, single, 1, 1_000);
+    pay(batched, shop, 100, 3);
     cluster.json("clock advance --to 2027-07-11T12:00:00+08:00");
 
     let open =
         || post(http, &format!("accounts/{single}/score:open"), &json!({ "birth_date": BORN }));
     assert_eq!(open().0, 200);
-    pay(single, shop, 2);
+    pay(single, shop, 100, 1);
     assert_eq!(open().1["code"], "SCORE_EXISTS");
     let batch = [(idle, BORN), (shop, "2020-01-01"), (batched, BORN), (shop, "2030-01-01")];
     let batch = batch.map(|(account, born)| NewScore::new(account, born).with_key(born));
@@ -72,9 +70,9 @@ fn an_opening_counts_the_last_six_months_once() {
             results.iter().map(|it| it.as_ref().err().map(|why| why.code().unwrap())).collect();
         assert_eq!(codes, [None, Some("GUARDIAN_CONSENT_NEEDED"), None, Some("INVALID_FIELD")]);
     }
-    assert_eq!([single, batched, idle].map(seen), [12, 3, 0]);
+    assert_eq!([single, batched, idle].map(seen), [2, 3, 0]);
     cluster.json("clock advance 1d");
-    assert_eq!([single, batched].map(seen), [2, 0]);
+    assert_eq!([single, batched].map(seen), [1, 0]);
 
     let history = format!("accounts/{single}/score/history?limit=2");
     let first = get(http, &history);
@@ -82,7 +80,7 @@ fn an_opening_counts_the_last_six_months_once() {
     let last = get(http, &format!("{history}&cursor={cursor}"));
     let rows = [&first, &last].into_iter().flat_map(|page| page["data"].as_array().unwrap());
     let curve: Value = rows.map(|row| json!([row["reason"], row["score"]])).collect();
-    assert_eq!(curve, json!([["daily_update", 541], ["earlier_payments", 551], ["opened", 540]]));
+    assert_eq!(curve, json!([["daily_update", 540], ["earlier_payments", 541], ["opened", 540]]));
     assert_eq!(last["has_more"], false);
     let foreign = get(http, &format!("accounts/{idle}/score/history?cursor={cursor}"));
     assert_eq!(foreign["code"], "PAGE_TOKEN_INVALID");

@@ -4,7 +4,7 @@
 use ledger::directory::{
     ApiKeyRecord, NAME_BYTES_MAX, Name, Record, TABLE_BYTES_MAX, TenantRecord, is_name,
 };
-use ledger::{AccountId, Command, Directory, Key, Request, Setting, TenantId, Time};
+use ledger::{AccountId, Command, Directory, Key, Request, TenantId, Time};
 use products::tables;
 use prost_types::Timestamp;
 
@@ -33,12 +33,6 @@ const OPERATOR: TenantId = TenantId(0);
 impl ToIntent for v1::PutTenantRequest {
     fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
         let key = key(&self.idempotency_key)?;
-        if let Some(wanted) = &self.setting {
-            if self.tenant.is_some() {
-                return Err(Refusal::field("setting", "is sent with `tenant`; send each alone"));
-            }
-            return Ok(direct(key, OPERATOR, setting_name(wanted)?, Record::Switch(wanted.is_on)));
-        }
         let mut fields = Fields::of(context);
         let wanted = self.tenant.clone().unwrap_or_default();
         if wanted.tenant == 0 {
@@ -56,19 +50,6 @@ impl ToIntent for v1::PutTenantRequest {
         let record = TenantRecord { label: wanted.label, rate };
         Ok(direct(key, OPERATOR, Name::Tenant(TenantId(wanted.tenant)), Record::Tenant(record)))
     }
-}
-
-/// The directory's name for a tenant's setting.
-///
-/// # Errors
-/// [`Refusal::InvalidField`] if there is no such setting.
-pub fn setting_name(wanted: &v1::TenantSetting) -> Result<Name, Refusal> {
-    let Some(setting) = Setting::named(&wanted.name) else {
-        let names: Vec<_> = Setting::ALL.iter().map(|setting| setting.name()).collect();
-        let wrong = invalid::text(&wanted.name, "is not a setting", names.join(" or "));
-        return Err(Refusal::field("setting.name", wrong));
-    };
-    Ok(Name::Setting(TenantId(wanted.tenant), setting))
 }
 
 fn permission(key: Key, name: Name, is_allowed: bool) -> Intent {
@@ -316,24 +297,12 @@ pub fn directory(directory: &Directory) -> v1::GetDirectoryResponse {
         tell_time: Some(timestamp(directory.told())),
         ..Default::default()
     };
-    let settings = Setting::ALL.iter().filter(|it| directory.has(it.feature()));
-    all.settings = settings.map(|it| show_setting(directory, *it)).collect();
     let mut changes: Vec<_> = directory.changes(0).collect();
     changes.sort_unstable_by_key(|(_, name, _)| *name);
     for (version, name, record) in changes {
         show(&mut all, directory, version, name, record);
     }
     all
-}
-
-fn show_setting(directory: &Directory, setting: Setting) -> v1::DirectorySetting {
-    let (is_on, except) = directory.setting(setting);
-    v1::DirectorySetting {
-        name: setting.name().to_owned(),
-        description: setting.description().to_owned(),
-        is_on,
-        except_tenants: except.into_iter().map(|tenant| tenant.0).collect(),
-    }
 }
 
 fn show(

@@ -19,8 +19,11 @@ pub struct FieldViolation {
 /// again.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
-    #[error("{}", describe(.0))]
+    #[error("{}", describe(.0, "; "))]
     InvalidField(Vec<FieldViolation>),
+    /// The open questions of a raise. The request lacks their answers, so it has the code `INVALID_FIELD`.
+    #[error("the level was not raised, because these questions are open:\n{}", describe(.0, "\n"))]
+    Unanswered(Vec<FieldViolation>),
     #[error("the request needs an idempotency key")]
     MissingKey,
     #[error("the batch has {0} requests; send 1 to 8192, of at most 4 MiB in total")]
@@ -139,7 +142,7 @@ impl Refusal {
     #[must_use]
     pub const fn code(&self) -> &'static str {
         match self {
-            Self::InvalidField(_) => "INVALID_FIELD",
+            Self::InvalidField(_) | Self::Unanswered(_) => "INVALID_FIELD",
             Self::MissingKey => "MISSING_KEY",
             Self::BatchTooLarge(_) => "BATCH_TOO_LARGE",
             Self::PageTokenInvalid => "PAGE_TOKEN_INVALID",
@@ -172,7 +175,7 @@ impl Refusal {
     #[must_use]
     pub fn violations(&self) -> Vec<FieldViolation> {
         match self {
-            Self::InvalidField(violations) => violations.clone(),
+            Self::InvalidField(violations) | Self::Unanswered(violations) => violations.clone(),
             Self::MissingKey => vec![FieldViolation {
                 field: Cow::Borrowed("idempotency_key"),
                 description: Cow::Borrowed("missing; use 1 to 255 bytes, preferably a UUIDv7"),
@@ -217,8 +220,8 @@ impl Refusal {
     }
 }
 
-fn describe(violations: &[FieldViolation]) -> String {
+fn describe(violations: &[FieldViolation], separator: &str) -> String {
     let said: Vec<_> =
         violations.iter().map(|wrong| format!("{}: {}", wrong.field, wrong.description)).collect();
-    said.join("; ")
+    said.join(separator)
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use ledger::batch::put_record;
-use ledger::{AccountId, Answer, Command, Request, Shards, TenantId, Time};
+use ledger::{AccountId, Answer, Command, Directory, Request, Shards, TenantId, Time};
 use tonic::Streaming;
 use tonic::metadata::AsciiMetadataValue;
 use tonic::service::Interceptor;
@@ -13,14 +13,16 @@ use tonic::transport::{Channel, ClientTlsConfig, Endpoint};
 use wire::Reply;
 use wire::audit_log::{REASON, reason_header};
 use wire::command_lock::COMMAND_ID;
+use wire::limits::PAGE_SIZE_MAX;
 use wire::proto::cluster::cluster_client::ClusterClient;
 use wire::proto::cluster::shard_client::ShardClient;
 use wire::proto::cluster::{
-    AcceptClockRequest, AddLearnerRequest, ChangeReply, ChangeVotersRequest, DayHash, Frame,
-    GetNodeRequest, GiveUpArchiveObjectRequest, ListArchiveObjectsRequest, ListDayHashesRequest,
-    LockCommandsRequest, NodeStatus, ReadStateRequest, RecordRaiseRequest, RegroupRequest,
-    RemoveLearnerRequest, RestartNodeRequest, RetireNodeRequest, SetDrainedRequest, StatePiece,
-    TransferLeaderRequest,
+    AcceptClockRequest, AddLearnerRequest, ChangeReply, ChangeVotersRequest, DayHash,
+    DirectoryQuestion, Frame, GetNodeRequest, GiveUpArchiveObjectRequest,
+    ListArchiveObjectsRequest, ListDayHashesRequest, LockCommandsRequest, NodeStatus, ReadRequest,
+    ReadStateRequest, RecordRaiseRequest, RegroupRequest, RemoveLearnerRequest, RestartNodeRequest,
+    RetireNodeRequest, SetDrainedRequest, StatePiece, TransferLeaderRequest, read_reply,
+    read_request,
 };
 use wire::status::DecodedStatus;
 
@@ -313,6 +315,34 @@ impl AdminClient {
     pub(super) async fn restart(&self, address: &str, run: u64) -> Result<bool, Failure> {
         let mut client = self.connect(address, CHANGE_MAX).await?;
         said(client.restart_node(RestartNodeRequest { run }).await)
+    }
+
+    /// Reads the directory from the meta group's leader.
+    pub(super) async fn directory(&self, address: &str, meta: u16) -> Result<Directory, Failure> {
+        let unreadable = || Failure::internal(format!("{address}: its directory cannot be read"));
+        let mut client = ShardClient::new(self.channel(address, Some(CHANGE_MAX)).await?);
+        let mut directory = Directory::default();
+        loop {
+            let page = DirectoryQuestion { after: directory.version(), limit: PAGE_SIZE_MAX };
+            let request = ReadRequest {
+                shard: meta.into(),
+                timeout_ms: u32::try_from(DECIDE_MAX.as_millis()).unwrap_or(u32::MAX),
+                question: Some(read_request::Question::Directory(page)),
+                ..ReadRequest::default()
+            };
+            let reply = client.read(request).await.map_err(|why| failure(&why))?.into_inner();
+            let Some(read_reply::Answer::Directory(page)) = reply.answer else {
+                return Err(unreadable());
+            };
+            for change in &page.changes {
+                let (name, version, record) =
+                    ledger::codec::get_cold(change).map_err(|_| unreadable())?;
+                directory.take(name, version, record);
+            }
+            if page.changes.is_empty() || directory.version() >= page.version {
+                return Ok(directory);
+            }
+        }
     }
 
     /// Submits one request to a shard's leader, over the session stream that gateways use.

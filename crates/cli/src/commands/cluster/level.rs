@@ -1,7 +1,7 @@
 //! Rolls out a release, and raises the cluster's feature level.
 
 use ledger::directory::{Name, Record};
-use ledger::{AccountId, Command, Feature, Request, Setting, TenantId, feature};
+use ledger::{AccountId, Command, Request, TenantId};
 
 use super::confirm::confirm;
 use super::drive::Operator;
@@ -18,6 +18,7 @@ impl Operator {
         &mut self,
         level: u32,
         stay: bool,
+        accept: &[String],
         roll: &Roll,
         yes: bool,
     ) -> Result<(), Failure> {
@@ -30,72 +31,78 @@ impl Operator {
         let mut steps = self.roll(&roll, &what, yes).await?;
         if !stay {
             let agreed = yes || !steps.is_empty();
-            steps.extend(self.raise(level, agreed).await?);
+            steps.extend(self.raise(level, accept, agreed).await?);
         }
         self.finish(&steps)
     }
 
-    pub(super) async fn raise_level(&mut self, level: u32, yes: bool) -> Result<(), Failure> {
-        let steps = self.raise(level, yes).await?;
-        self.finish(&steps)
+    pub(super) async fn raise_level(
+        &mut self,
+        level: u32,
+        accept: &[String],
+        yes: bool,
+    ) -> Result<(), Failure> {
+        let step = self.raise(level, accept, yes).await?;
+        self.finish(step.as_slice())
     }
 
-    async fn raise(&mut self, level: u32, yes: bool) -> Result<Vec<String>, Failure> {
+    /// Returns what was done, which is nothing if the level is in force already.
+    async fn raise(
+        &mut self,
+        level: u32,
+        accept: &[String],
+        yes: bool,
+    ) -> Result<Option<String>, Failure> {
         let view = self.led().await?;
         is_known(&view, level)?;
-        let now = in_force(&view);
-        let next = |from: &u32| (*from < level).then(|| feature::step(*from, level));
-        let steps: Vec<u32> = std::iter::successors(next(&now), next).collect();
-        let told = steps.iter().map(|level| format!("raise the feature level to {level}"));
-        let told: Vec<String> = told.collect();
-        if steps.is_empty() {
-            return Ok(told);
+        if in_force(&view) >= level {
+            return Ok(None);
         }
-        self.name_settings(now, level);
+        let now = self.check_answers(level, accept).await?;
+        let next = now.saturating_add(1);
+        if level > next {
+            let what = format!("the feature level is {now}, and rises by one at a time");
+            return Err(Failure::usage(what).with_hint(format!("raise it to {next} first")));
+        }
         let what = format!("raise the feature level from {now} to {level}, with no way back");
         confirm(&self.screen, &what, &level.to_string(), yes)?;
-        for (level, step) in steps.iter().zip(&told) {
-            self.raise_one(*level, step).await?;
-            self.say_done(step);
-        }
-        Ok(told)
+        let step = format!("raise the feature level to {level}");
+        self.raise_one(level, &step).await?;
+        self.say_done(&step);
+        Ok(Some(step))
     }
 
-    /// Says what a raise means for the programs of existing tenants.
-    fn name_settings(&self, from: u32, to: u32) {
-        let brings = |feature: Feature| feature.is_on_at(to) && !feature.is_on_at(from);
-        if brings(Feature::LendingCaps) {
-            self.screen.say(format_args!(
-                "Existing tenants go on lending without a cap until you set one with \
-                 `paycore treasury cap --lending`. New tenants lend nothing until then. \
-                 An existing loan counts from its next bill at the latest, so for a month \
-                 `treasury caps` can show less in use than `credit portfolio`."
-            ));
-        }
-        if brings(Feature::RenumberedLegs) {
-            self.screen.say(format_args!(
-                "If a leg of a transaction comes to nothing, the later ones move up, and an index from the \
-                 request then names another payee. Switch `strict-leg-indexes` on for each existing tenant, \
-                 unless its programs take every index from the transaction as they read it."
-            ));
-        }
-        let settings: Vec<_> = Setting::ALL.iter().filter(|it| brings(it.feature())).collect();
-        if !settings.is_empty() {
-            self.screen.say(format_args!("Settings, which `paycore tenants set` changes:"));
-            for setting in settings {
-                let [existing, new] = [Some(from), None]
-                    .map(|from| if setting.is_on_by_default(from) { "on" } else { "off" });
-                let (name, description) = (setting.name(), setting.description());
-                self.screen.say(format_args!(
-                    "  {name}: {existing} for existing tenants, {new} for new ones. {description}"
-                ));
+    /// Fails with the open questions of a raise, or returns the level in force.
+    async fn check_answers(&mut self, level: u32, accept: &[String]) -> Result<u32, Failure> {
+        let mut perhaps_until = None;
+        loop {
+            let (meta, leader) = self.meta_leader().await?;
+            let directory = match self.admin.directory(&leader, meta).await {
+                Ok(directory) => directory,
+                Err(failure) => {
+                    self.later(&"read the directory", failure, &mut perhaps_until).await?;
+                    continue;
+                }
+            };
+            match wire::raise::check(&directory, level, accept) {
+                Some(Ok(())) => return Ok(directory.level()),
+                Some(Err(refusal)) => {
+                    return Err(Failure::coded(refusal.code(), refusal.to_string()));
+                }
+                None => self.pause("the shards have not listed their tenants").await?,
             }
-        } else if brings(Feature::BoundConsent) {
-            self.screen.warn(format_args!(
-                "level {to} rejects programs that give consent with a password check; \
-                 a raise straight to level {} keeps them working",
-                Feature::TenantSettings.level()
-            ));
+        }
+    }
+
+    /// Waits until the meta group has a leader, and returns the group and the leader's address.
+    async fn meta_leader(&mut self) -> Result<(u16, String), Failure> {
+        loop {
+            let view = self.look_around().await?;
+            let address = |meta| Some(&view.nodes.get(&view.shards.get(&meta)?.leader?)?.address);
+            if let Some(found) = view.meta.and_then(|meta| Some((meta, address(meta)?.clone()))) {
+                return Ok(found);
+            }
+            self.pause("the meta group has no leader").await?;
         }
     }
 
@@ -122,12 +129,7 @@ impl Operator {
                 self.pause("a node has not applied the new level").await?;
                 continue;
             }
-            let leader = view.meta.and_then(|meta| Some((meta, view.shards.get(&meta)?.leader?)));
-            let leader = leader.and_then(|(meta, leader)| Some((meta, view.nodes.get(&leader)?)));
-            let Some((meta, leader)) = leader else {
-                self.pause("the meta group has no leader").await?;
-                continue;
-            };
+            let (meta, leader) = self.meta_leader().await?;
             let command = Command::Direct {
                 books: AccountId::from_u128(0),
                 name: Name::Level,
@@ -135,16 +137,10 @@ impl Operator {
             };
             // A rejection is final for its key, so each attempt needs a new key.
             let request = Request { key: wire::convert::untimed_key(), tenant: OPERATOR, command };
-            asked = Some(leader.address.clone());
-            if let Err(failure) = self.admin.decide(&leader.address, meta, &request).await {
-                // The step from 2 to 4 is invalid until every node has reported its new release.
-                let failure = if failure.code() == Some("INVALID_COMMAND") {
-                    Failure::coded("LEVEL_NOT_READY", "a node has not reported its release")
-                } else {
-                    failure
-                };
+            if let Err(failure) = self.admin.decide(&leader, meta, &request).await {
                 self.later(&step, failure, &mut perhaps_until).await?;
             }
+            asked = Some(leader);
         }
     }
 }

@@ -1,9 +1,7 @@
 //! Requests that pay a debt without stating the amount. The gateway reads the line or the service
 //! order, so that the engine learns what will be debited.
-//!
-//! Release 0.3.0 did not ask the engine about them, so [`Setting::JudgeDebtPayments`] decides.
 
-use ledger::{Command, Feature, Order, OrderId, Setting, TenantId, Time};
+use ledger::{Command, Feature, Order, OrderId, TenantId, Time};
 use products::credit::line::{Account, Autopay, Operation};
 use products::credit::order::{self as credit, Servicing};
 use products::service_order::{self, Source};
@@ -64,16 +62,13 @@ impl Kind {
 }
 
 impl RiskCheck {
-    /// What to ask the engine. `None` if the setting is off, or the order has no payer.
+    /// What to ask the engine. `None` if the order has no payer.
     pub(super) async fn debt_part(
         &self,
         payment: DebtPayment,
         deadline: Instant,
     ) -> Result<Option<Part>, Status> {
         let DebtPayment { tenant, order: id, kind } = payment;
-        if !self.judges_debts(tenant, id, deadline).await? {
-            return Ok(None);
-        }
         let order = match self.reads.order(tenant.into(), id, ReadOptions::fresh(deadline)).await {
             Ok((order, ..)) => order,
             Err(status) if status.code() == Code::NotFound => return Ok(None),
@@ -95,19 +90,6 @@ impl RiskCheck {
             }),
             Kind::ServiceOrder(source) => service_payment(&order, source),
         })
-    }
-
-    /// A gateway that has not read the tenant's setting yet asks the engine, if the level allows it.
-    async fn judges_debts(
-        &self,
-        tenant: TenantId,
-        order: OrderId,
-        deadline: Instant,
-    ) -> Result<bool, Status> {
-        if *self.is_directory_read.borrow() {
-            return Ok(self.reads.known(tenant.into())?.is_on(Setting::JudgeDebtPayments, tenant));
-        }
-        self.reads.has(Feature::JudgedDebtPayments, &[order.slot()], deadline).await
     }
 }
 

@@ -6,12 +6,13 @@
 //! | A share of a split came to nothing | The same record. The ledger never sees the share, so the gateway attaches its index. |
 //! | A retry listed the legs in another order | The same record. The gateway attaches index 0 to the retry. |
 //! | A post in part left out a leg | The transaction's `held_legs` |
+//! | Any of the first three, below [`Feature::RenumberedLegs`] | Nowhere, so every leg of such a transaction needs its accounts. |
 //!
 //! The gateway refuses, because the shard that reverses a single leg may have none of these records. That also leaves the key
 //! unused, so the corrected request can have it.
 
 use futures::future::try_join;
-use ledger::{Command, Feature, Setting, Slot, TransactionAction};
+use ledger::{Command, Feature, Slot, TransactionAction};
 use runtime::Instant;
 use tonic::Status;
 use wire::convert::{BareIndexes, Intent, TenantContext};
@@ -43,7 +44,7 @@ impl Reads {
         Intent { request, .. }: &Intent,
         deadline: Instant,
     ) -> Result<(), WriteError> {
-        let Command::Transaction { action, subject } = request.command.bare() else {
+        let Command::Transaction { action, .. } = request.command.bare() else {
             return Ok(());
         };
         let Some(id) = action.target().filter(|_| !indexes.is_empty()) else { return Ok(()) };
@@ -52,12 +53,17 @@ impl Reads {
         let (renumbered_from, records) = Box::pin(reads).await?;
         // A post counts the legs as they were held, even if it comes after another.
         let is_post = matches!(**action, TransactionAction::PostPart(..));
-        let checked = indexes.check(renumbered_from, records.get(&id).filter(|_| !is_post));
+        let record = records.get(&id);
+        let mut checked = indexes.check(renumbered_from, record.filter(|_| !is_post));
+        if let Some(record) = record
+            && self.known(context)?.predates(request.tenant, Feature::RenumberedLegs)
+            && record.created_at < Box::pin(self.renumbering_recorded_from(deadline)).await?
+        {
+            checked = checked.and_then(|()| indexes.check_unrecorded());
+        }
         // A key keeps the outcome that it has (A4).
-        let is_refused = checked.is_err()
-            && self.has(Feature::RenumberedLegs, &[Slot::of(*subject)], deadline).await?
-            && self.known(context)?.is_on(Setting::StrictLegIndexes, request.tenant)
-            && !self.is_known(&request.scoped_key(), deadline).await?;
+        let is_refused =
+            checked.is_err() && !self.is_known(&request.scoped_key(), deadline).await?;
         if is_refused { Ok(checked?) } else { Ok(()) }
     }
 }

@@ -164,7 +164,7 @@ fn directory_change(name: &Name, record: &Record) -> Option<(TenantId, Privilege
         }
         Name::Level => {
             let Record::Level(level) = record else { return None };
-            (CLUSTER, AuditAction::Level.on("cluster", format!("raised to {level}")))
+            (CLUSTER, Privileged::raise(*level))
         }
     })
 }

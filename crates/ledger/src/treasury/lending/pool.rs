@@ -18,11 +18,12 @@ impl Directory {
     }
 
     /// A tenant's lending cap in minor units, or `None` if it lends without one. A tenant from
-    /// before the caps does so until it gets its first, in any currency.
+    /// before the caps does so until it gets its first, in any currency, or until rules are uniform.
     #[must_use]
     pub fn lending_cap(&self, tenant: TenantId, currency: Currency) -> Option<u64> {
         self.number(&Name::LendingCap(tenant, currency)).or_else(|| {
-            let is_exempt = self.predates(tenant, Feature::LendingCaps)
+            let is_exempt = !self.has(Feature::UniformRules)
+                && self.predates(tenant, Feature::LendingCaps)
                 && self.currencies(Name::LendingCap, tenant).next().is_none();
             (self.counts_lending(tenant) && !is_exempt).then_some(0)
         })

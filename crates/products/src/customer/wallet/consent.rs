@@ -6,8 +6,8 @@
 //!
 //! A device's signature is the consent to its own request. Only a request to another shard's order sends it ahead in the same way.
 //!
-//! With the setting `unbound-consent`, an API key may send a password check first instead. A request
-//! that brings its own password is still bound, so that password never serves another request.
+//! Until rules are uniform, a tenant's stored `unbound-consent` means that an API key may send a password check
+//! first instead. A request that brings its own password is still bound, so that password never serves another request.
 
 use bincode::{Decode, Encode};
 use ledger::{Feature, OrderId, Present, Rejection, Time};

@@ -77,6 +77,16 @@ impl BareIndexes {
         );
         Err(Refusal::field(format!("legs[{place}].leg"), why))
     }
+
+    /// Refuses every index, for a transaction from before renumberings were recorded.
+    pub fn check_unrecorded(&self) -> Result<(), Refusal> {
+        let Some((place, index)) = self.0.first() else { return Ok(()) };
+        let why = format!(
+            "{index} is ambiguous, because the transaction dates from before renumbered legs were recorded; \
+             read the transaction, and send the leg's index there with its `debit_account` and `credit_account`"
+        );
+        Err(Refusal::field(format!("legs[{place}].leg"), why))
+    }
 }
 
 pub(super) fn read_portion(

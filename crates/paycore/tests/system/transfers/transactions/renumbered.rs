@@ -4,7 +4,7 @@ use client::{Currency, Request};
 use serde_json::{Value, json};
 
 use super::{Http, cny, column};
-use crate::support::{Cluster, until};
+use crate::support::Cluster;
 use crate::transfers::{Tenant, account};
 
 pub(super) fn check(cluster: &Cluster) {
@@ -50,23 +50,15 @@ pub(super) fn check(cluster: &Cluster) {
     }
     for (key, other) in [("one payer", &to_shop), ("two payers", &leg(&shop, &buyer, false))] {
         let made = create(key, json!({"legs": [other, to_courier]}));
+        let path = format!("{made}:reverse");
+        assert_eq!(http.post(&path, "early", &bare(1)).0, 201);
         assert_eq!(create(key, json!({"legs": [to_courier, other]})), made);
-        assert_refused(&format!("{made}:reverse"), &bare(0), "is ambiguous");
+        assert_refused(&path, &bare(0), "is ambiguous");
+        assert_eq!(http.post(&path, "early", &bare(1)).1["replayed"], true);
     }
     assert_refused(&format!("{held}:post"), &bare(1), "is ambiguous");
     let (_, _, told) = cluster.run(&format!("transaction post {held} --leg 1:0.02"));
     assert!(told.contains("INDEX:AMOUNT:DEBIT:CREDIT"), "{told}");
     let posted = cluster.json(&format!("transaction post {held} --leg 1:0.02:{buyer}:{courier}"));
     assert_eq!(posted["transaction"]["legs"][0]["credit_account"], format!("accounts/{courier}"));
-
-    let path = format!("{swept}:reverse");
-    cluster.json("tenants set 0 strict-leg-indexes off");
-    until("a bare index is taken", || (http.post(&path, "bare", &bare(1)).0 == 201).then_some(()));
-    cluster.json("tenants set 0 strict-leg-indexes on");
-    let (beyond, mut keys) = (json!({"legs": [{"leg": 1, "amount": cny(99)}]}), 0_u32..);
-    until("a bare index is refused", || {
-        let key = format!("beyond-{}", keys.next()?);
-        (http.post(&path, &key, &beyond).1["code"] == "INVALID_FIELD").then_some(())
-    });
-    assert_eq!(http.post(&path, "bare", &bare(1)).1["replayed"], true);
 }

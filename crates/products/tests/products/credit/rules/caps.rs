@@ -1,7 +1,7 @@
 //! A tenant lends the operator's money only up to its cap, and every grant is audited.
 
 use ledger::directory::{LEVEL_3, Name, Record};
-use ledger::feature::LEVEL_4;
+use ledger::feature::{LEVEL_4, LEVEL_5, LEVEL_6};
 use ledger::{
     AccountKind, AuditAction, AuditRecord, ChildScan, Command, Currency, Direction, Key, Outcome,
     Rejection, ScopedKey, Setting, TenantId, codec,
@@ -315,6 +315,19 @@ fn an_earlier_tenant_lends_until_its_first_cap_and_its_old_loans_count() {
     it.assert_room(0);
     it.set_cap(CAP);
     it.assert_room(20_000);
+}
+
+#[test]
+fn an_earlier_tenant_without_a_cap_lends_nothing_once_rules_are_uniform() {
+    let mut it = Borrower::of(Scene::new(LEVEL_3, Layout::SameShard, 1));
+    it.add_borrower(OTHERS[0]);
+    it.scene.raise_level_to(LEVEL_4);
+    it.scene.raise_level_to(LEVEL_5);
+    it.ask_as(OTHERS[0], &draw(10_000, None)).unwrap();
+    it.scene.raise_level_to(LEVEL_6);
+    it.assert_room(0);
+    it.set_cap(CAP);
+    it.assert_room(CAP - 10_000);
 }
 
 #[test]

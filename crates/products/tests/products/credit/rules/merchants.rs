@@ -1,6 +1,7 @@
 //! Credit pays merchants only, because what a friend receives comes back as cash.
 
 use ledger::directory::{Name, Record};
+use ledger::feature::{LEVEL_5, LEVEL_6};
 use ledger::{Buckets, Setting};
 use products::credit::order::Action;
 use products::customer::wallet::WalletAction;
@@ -8,10 +9,11 @@ use products::customer::{self, Identity, ServiceAction};
 use products::service_order::{PaidBy, Source};
 
 use super::super::purchase;
-use super::is_corrected_at_level_4;
 use super::person::Person;
+use super::{Case, is_corrected_at_level_4};
 use crate::cluster::person;
 use crate::operations as op;
+use crate::sample::Dice;
 use crate::scene::Party;
 
 /// Pays an account, its charge and its service order with credit. Returns the first two
@@ -64,4 +66,17 @@ fn credit_pays_no_personal_wallet_on_any_shard() {
         assert_eq!(pay_every_way(&mut me, Party { account: person(7), ..shop }), on_credit);
         Ok(())
     });
+}
+
+#[test]
+fn a_tenant_without_safeguards_gets_them_once_rules_are_uniform() {
+    let mut me = Case { level: LEVEL_5, dice: Dice(1) }.person();
+    let friend = Party { account: person(6), ..me.shop };
+    open(&mut me, friend, true);
+    let setting = Name::Setting(friend.tenant, Setting::CreditSafeguards);
+    me.it.scene.direct(setting, Record::Switch(false)).unwrap();
+    let pay = Action::Pay(purchase(friend.account, 500));
+    me.on(me.it.line, &pay).unwrap();
+    me.it.scene.raise_level_to(LEVEL_6);
+    assert_eq!(me.on(me.it.line, &pay).unwrap_err().code(), "PAYEE_NOT_MERCHANT");
 }

@@ -1,0 +1,204 @@
+//! The questions that only the operator can answer before a raise of the feature level.
+//!
+//! A question is open as long as the directory shows its cause. The operator either removes the
+//! cause with an ordinary command, or accepts the consequence in the request for the raise.
+//!
+//! They are checked before the raise is proposed, and not in apply. A refused raise must leave no
+//! log entry: after a rollback, the earlier release would replay that entry as a raise.
+
+use std::collections::BTreeSet;
+
+use ledger::directory::Name;
+use ledger::{Currency, Directory, Feature, Setting, TenantId};
+
+use crate::convert::{FieldViolation, Refusal};
+
+/// The field of the request that has the answers.
+const ACCEPT: &str = "accept";
+
+/// Lists the open questions of one kind, given the tenants that may have rules of their own.
+type Ask = fn(&Directory, &BTreeSet<TenantId>) -> Vec<Question>;
+
+/// Each kind of question, with the feature whose raise asks it.
+const QUESTIONS: [(Feature, Ask); 3] = [
+    (Feature::UniformRules, lending_caps),
+    (Feature::UniformRules, tenant_pairs),
+    (Feature::UniformRules, unbound_consent),
+];
+
+#[derive(Debug)]
+struct Question {
+    /// The word that accepts the consequence.
+    answer: String,
+    /// The cause, and the choices. The last one is to accept, so the flag completes the sentence.
+    text: String,
+}
+
+/// Checks that every question of a raise to `level` is answered. `None` while the cluster is still
+/// listing its tenants after an earlier raise, so that the questions are not known yet.
+#[must_use]
+pub fn check(directory: &Directory, level: u32, accept: &[String]) -> Option<Result<(), Refusal>> {
+    let is_new = |feature: Feature| feature.is_on_at(level) && !directory.has(feature);
+    let kinds: Vec<_> = QUESTIONS.iter().filter(|(feature, _)| is_new(*feature)).collect();
+    // A retry of a raise that has taken effect still carries its answers.
+    if kinds.is_empty() {
+        return Some(Ok(()));
+    }
+    let tenants = directory.tenants_with_settings()?;
+    let questions: Vec<_> = kinds.iter().flat_map(|(_, ask)| ask(directory, &tenants)).collect();
+    Some(check_answers(&questions, accept))
+}
+
+fn check_answers(questions: &[Question], accept: &[String]) -> Result<(), Refusal> {
+    let asked: BTreeSet<_> = questions.iter().map(|question| &question.answer).collect();
+    let given: BTreeSet<_> = accept.iter().collect();
+    if let Some(stray) = given.difference(&asked).next() {
+        return Err(Refusal::field(ACCEPT, format!("{stray:?} answers no open question; omit it")));
+    }
+    let open = questions.iter().filter(|question| !given.contains(&question.answer));
+    let open = open.map(|Question { answer, text }| FieldViolation {
+        field: ACCEPT.into(),
+        description: format!("{text} `--accept {answer}`").into(),
+    });
+    let open: Vec<_> = open.collect();
+    if open.is_empty() { Ok(()) } else { Err(Refusal::Unanswered(open)) }
+}
+
+/// A tenant without reported use is asked too: an old loan counts only from its next bill, and an
+/// unused credit line never does.
+fn lending_caps(directory: &Directory, tenants: &BTreeSet<TenantId>) -> Vec<Question> {
+    // The first cap in any currency ends the exemption in all.
+    let is_uncapped = |tenant: TenantId| {
+        directory.counts_lending(tenant) && directory.lending_cap(tenant, Currency::CNY).is_none()
+    };
+    let ask = |tenant: TenantId| {
+        let mut currencies: Vec<_> = directory.lending_currencies(tenant).collect();
+        if currencies.is_empty() {
+            currencies.push(Currency::CNY);
+        }
+        let TenantId(number) = tenant;
+        let command =
+            |it| format!("`paycore treasury cap {number} AMOUNT --currency {it} --lending`");
+        let commands = currencies.into_iter().map(command).collect::<Vec<_>>().join(" and ");
+        Question {
+            answer: format!("no-lending:{number}"),
+            text: format!(
+                "tenant {number} may lend without a cap; set one with {commands}, or let it lend nothing with"
+            ),
+        }
+    };
+    tenants.iter().copied().filter(|tenant| is_uncapped(*tenant)).map(ask).collect()
+}
+
+/// Only a cluster from level 1 is open without a record. There, `tenants open` changes nothing and
+/// so leaves none.
+fn tenant_pairs(directory: &Directory, _: &BTreeSet<TenantId>) -> Vec<Question> {
+    let is_undecided = !directory.isolates_tenants() && directory.get(&Name::AllTenants).is_none();
+    let question = is_undecided.then(|| Question {
+        answer: "open-tenants".to_owned(),
+        text: "all tenants may pay each other; run `paycore tenants allow A B` for each pair that \
+               should, and then `paycore tenants isolate`, or keep it so with"
+            .to_owned(),
+    });
+    question.into_iter().collect()
+}
+
+fn unbound_consent(directory: &Directory, tenants: &BTreeSet<TenantId>) -> Vec<Question> {
+    let relying = tenants.iter().filter(|it| directory.is_on(Setting::UnboundConsent, **it));
+    let ask = |TenantId(number): &TenantId| Question {
+        answer: format!("bound-consent:{number}"),
+        text: format!(
+            "tenant {number} may give a customer's consent with a password check, which the raise ends; \
+             once its programs send the password in the request and name the credit line, confirm with"
+        ),
+    };
+    relying.map(ask).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use ledger::directory::Record;
+    use ledger::feature::{LEVEL_4, LEVEL_5, LEVEL_6};
+
+    use super::*;
+
+    const SHOP: TenantId = TenantId(7);
+
+    fn set(directory: &mut Directory, name: Name, record: Record) {
+        directory.take(name, directory.version().saturating_add(1), record);
+    }
+
+    /// A cluster at level 5 whose tenants 0 and 7 date from its first level.
+    fn begun_at(level: u32) -> Directory {
+        let mut directory = Directory::default();
+        if Feature::TenantIsolation.is_on_at(level) {
+            set(&mut directory, Name::AllTenants, Record::AllowedUntil(ledger::Time(0)));
+        }
+        for tenant in [TenantId(0), SHOP].into_iter().filter(|_| level != LEVEL_5) {
+            set(&mut directory, Name::EarlierTenant(Some(tenant)), Record::Level(level));
+        }
+        set(&mut directory, Name::Level, Record::Level(LEVEL_5));
+        directory
+    }
+
+    /// The answers that a raise to level 6 still waits for.
+    fn missing(directory: &Directory, accept: &[&str]) -> Vec<String> {
+        let accept: Vec<_> = accept.iter().map(|it| (*it).to_owned()).collect();
+        let refusal = check(directory, LEVEL_6, &accept).unwrap().err();
+        let answer = |it: FieldViolation| {
+            it.description.rsplit("--accept ").next().unwrap().trim_end_matches('`').to_owned()
+        };
+        refusal.iter().flat_map(Refusal::violations).map(answer).collect()
+    }
+
+    #[test]
+    fn only_what_is_undecided_is_asked() {
+        let all = ["no-lending:7", "open-tenants", "bound-consent:0", "bound-consent:7"];
+        assert_eq!(missing(&begun_at(1), &[]), all);
+        assert_eq!(missing(&begun_at(2), &[]), [all[0], all[2], all[3]]);
+        assert_eq!(missing(&begun_at(3), &[]), [all[0]]);
+        for level in [LEVEL_4, LEVEL_5] {
+            let mut directory = begun_at(level);
+            set(&mut directory, Name::AllTenants, Record::Allowed);
+            assert_eq!(missing(&directory, &[]), [""; 0]);
+            set(&mut directory, Name::Setting(SHOP, Setting::UnboundConsent), Record::Switch(true));
+            assert_eq!(missing(&directory, &[]), [all[3]]);
+        }
+    }
+
+    #[test]
+    fn a_command_answers_as_well_as_the_request() {
+        let mut directory = begun_at(1);
+        set(&mut directory, Name::LendingCap(SHOP, Currency::CNY), Record::Number(0));
+        set(&mut directory, Name::AllTenants, Record::AllowedUntil(ledger::Time(9)));
+        assert_eq!(missing(&directory, &["bound-consent:0"]), ["bound-consent:7"]);
+        assert_eq!(missing(&directory, &["bound-consent:0", "bound-consent:7"]), [""; 0]);
+    }
+
+    #[test]
+    fn each_currency_in_use_gets_its_command() {
+        let mut directory = begun_at(3);
+        let dollars = Currency::from_code("USD").unwrap();
+        set(&mut directory, Name::LendingUsed(SHOP, dollars), Record::Number(5));
+        let refusal = check(&directory, LEVEL_6, &[]).unwrap().unwrap_err().to_string();
+        assert!(refusal.contains("cap 7 AMOUNT --currency USD --lending"), "{refusal}");
+    }
+
+    #[test]
+    fn a_stray_answer_is_refused_unless_the_raise_is_over() {
+        let (mut directory, accept) = (begun_at(LEVEL_5), ["no-lending:7".to_owned()]);
+        let refusal = check(&directory, LEVEL_6, &accept).unwrap().unwrap_err().to_string();
+        assert!(refusal.contains("answers no open question"), "{refusal}");
+        set(&mut directory, Name::Level, Record::Level(LEVEL_6));
+        assert_eq!(check(&directory, LEVEL_6, &accept), Some(Ok(())));
+    }
+
+    #[test]
+    fn the_questions_wait_for_the_census() {
+        let mut directory = begun_at(LEVEL_4);
+        set(&mut directory, Name::EarlierTenant(None), Record::Level(LEVEL_4));
+        assert_eq!(check(&directory, LEVEL_6, &[]), None);
+        set(&mut directory, Name::EarlierTenant(None), Record::Gone);
+        assert_eq!(check(&directory, LEVEL_6, &[]), Some(Ok(())));
+    }
+}
