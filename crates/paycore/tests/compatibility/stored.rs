@@ -23,6 +23,7 @@ mod fixture;
 mod prepared;
 pub(crate) mod products;
 mod programs;
+mod questions;
 mod record;
 pub(crate) mod recording;
 pub(crate) mod release;
