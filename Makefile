@@ -188,7 +188,7 @@ dist:
 
 # Every crate that can be published, as a .crate file. VERIFY=1 also builds each from its file.
 packages:
-	CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false cargo package --workspace --exclude client --exclude sim --exclude jepsen-tests --exclude micro \
+	CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false cargo package --workspace --exclude sim --exclude jepsen-tests --exclude micro \
 		--allow-dirty $(if $(VERIFY),,--no-verify)
 
 # Every jepsen workload under every family of faults: ten seconds each, or a minute each.

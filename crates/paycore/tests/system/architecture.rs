@@ -5,12 +5,9 @@ use std::path::{Path, PathBuf};
 
 use cargo_metadata::{DependencyKind, MetadataCommand};
 
-/// What this file calls the package `client`, the released name of the SDK.
-const ALIAS: &str = "client (alias)";
-
 /// A package's name in the tables, which leave out the common prefix.
 fn short(package: &str) -> &str {
-    if package == "client" { ALIAS } else { package.trim_start_matches("paycore-") }
+    package.trim_start_matches("paycore-")
 }
 
 /// Each crate, and the workspace crates it may use.
@@ -27,7 +24,6 @@ const ALLOWED: &[(&str, &str)] = &[
     ("consensus", "ledger runtime storage"),
     ("shard", "books consensus group-commit ledger products runtime wire"),
     ("client", "ledger runtime wire"),
-    (ALIAS, "client"),
     ("access", "ledger wire"),
     ("gateway", "access books group-commit ledger products runtime transcode wire"),
     ("ingress", "access gateway ledger products runtime transcode wire"),
