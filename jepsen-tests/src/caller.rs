@@ -369,23 +369,10 @@ async fn read_all(client: &Client, book: &RefCell<Book>) -> Result<ReadAllResult
 
 /// The money that an account has, or the negative of what it has put into the ledger.
 const fn money_in(account: &Account) -> i64 {
-    match account.kind {
-        AccountKind::Wallet
-        | AccountKind::Suspense
-        | AccountKind::Envelope
-        | AccountKind::Unclaimed
-        | AccountKind::Offer
-        | AccountKind::Repayment
-        | AccountKind::BankOut(_)
-        | AccountKind::Charge
-        | AccountKind::Fees
-        | AccountKind::Customer
-        | AccountKind::Endpoint => account.posted,
-        AccountKind::Opening
-        | AccountKind::Late
-        | AccountKind::BankIn(_)
-        | AccountKind::Reserve(_) => account.posted.saturating_neg(),
-        AccountKind::DueTo(_) | AccountKind::DueFrom(_) => 0,
+    match (account.kind, account.kind.side()) {
+        (AccountKind::DueTo(_) | AccountKind::DueFrom(_), _) => 0,
+        (_, client::Side::Credit) => account.posted,
+        (_, client::Side::Debit) => account.posted.saturating_neg(),
     }
 }
 

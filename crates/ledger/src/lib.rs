@@ -112,7 +112,7 @@ pub use history::journal::{
     BookedJournal, BookedLeg, BookedSide, JournalBlock, Posting, RefusedLeg, ReturnedLeg,
 };
 pub use ledger::{Books, Ledger, TIMERS_PER_BATCH_MAX, Totals};
-pub use model::account_kind::{AccountKind, ReleasedAccountKind, Side};
+pub use model::account_kind::{AccountKind, Side};
 pub use model::amount::{AMOUNT_MAX, Amount, Currency};
 pub use model::annotation::{
     Annotation, AnnotationError, BATCH_KEY, MEMO_BYTES_MAX, METADATA_BYTES_MAX, METADATA_PAIRS_MAX,
@@ -126,7 +126,7 @@ pub use model::event::{
 pub use model::freeze::{Authority, FreezeScope};
 pub use model::groups::GroupId;
 pub use model::id::{AccountId, HoldId, IdError, OrderId, TenantId, Time, TransferId};
-pub use model::key::{KEY_SKEW_MS, Key, Operation, RETENTION_MS, ReleasedOperation, ScopedKey};
+pub use model::key::{KEY_SKEW_MS, Key, Operation, RETENTION_MS, ScopedKey};
 pub use model::limit::Limit;
 pub use model::order_kind::{OrderKind, SubKind};
 pub use model::peer_set::PeerSet;
@@ -161,8 +161,8 @@ pub use protocol::message::{
     Annotated, BucketFreeze, Message, Numbered, OrderMessage, StoredAnnotation,
 };
 pub use protocol::outcome::{Answer, Decided, Outcome, Posted, RequestResult, Revocation};
+pub use protocol::rejection::Rejection;
 pub use protocol::rejection::cause::{LegCause, Refusal};
-pub use protocol::rejection::{Rejection, ReleasedRejection};
 pub use protocol::setting::Setting;
 pub use protocol::transaction::{
     FORCED_LEGS_MAX, Portion, Reversal, TransactionAction, TransactionLeg, TransactionMode,

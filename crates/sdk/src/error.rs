@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ledger::ReleasedRejection as Rejection;
+use ledger::Rejection;
 use tonic::Status;
 use wire::catalogue::{self, Kind};
 use wire::convert::FieldViolation;
@@ -126,16 +126,14 @@ impl Error {
         }
     }
 
-    /// The typed rejection, if [`Rejection`] has a variant for it. For newer codes, use
-    /// [`Self::code`] and the metadata.
+    /// The typed rejection. For a code of a later release, use [`Self::code`] and the metadata.
     #[must_use]
     pub fn rejection(&self) -> Option<Rejection> {
         let Self::Rejected { code, metadata, .. } = self else { return None };
         wire::reply::rejection(code, |name| {
             let (_, value) = metadata.iter().find(|(known, _)| known == name)?;
             Some(value.as_str())
-        })?
-        .released()
+        })
     }
 
     /// The legs of a multi-leg transfer that came back. The others stay paid, so resend only these.
@@ -257,10 +255,7 @@ mod tests {
             let one = Error::of_status(&status::rejection(&rejection, false));
             let answer = ledger::Answer { outcome: Err(rejection), replayed: false };
             assert_eq!(of_many(Reply::Answer(answer)), one, "{rejection:?}");
-            assert_eq!(
-                (one.rejection(), one.code()),
-                (rejection.released(), Some(rejection.code()))
-            );
+            assert_eq!((one.rejection(), one.code()), (Some(rejection), Some(rejection.code())));
             assert!(!one.is_retryable() && !one.is_unknown());
         }
         for refusal in Refusal::every() {
@@ -280,7 +275,7 @@ mod tests {
             Rejection::KeyTooOld { cut_off: Time(17) },
             Rejection::AccountInUse { blockers: Blocker::iter().collect() },
         ] {
-            let replayed = Error::of_status(&status::rejection(&rejection.into(), true));
+            let replayed = Error::of_status(&status::rejection(&rejection, true));
             assert_eq!(replayed.rejection(), Some(rejection));
             assert!(matches!(replayed, Error::Rejected { replayed: true, .. }));
         }

@@ -124,10 +124,9 @@ pub use events::{
 };
 pub use key::new_key;
 pub use ledger::{
-    AccountId, Amount, Authority, Blocker, Blockers, Currency, DayOffset, EventFilter, EventId,
-    FreezeScope, HoldId, HoldState, IdError, Leg, ReleasedAccountKind as AccountKind,
-    ReleasedOperation as Operation, ReleasedRejection as Rejection, Side, TenantId, Time,
-    TransferId, ValueDate, ValueDateError,
+    AccountId, AccountKind, Amount, Authority, Blocker, Blockers, Currency, DayOffset, EventFilter,
+    EventId, FreezeScope, HoldId, HoldState, IdError, Leg, Operation, Rejection, Side, TenantId,
+    Time, TransferId, ValueDate, ValueDateError,
 };
 pub use list_query::{ListPage, ListQuery};
 pub use lists::ListFilter;

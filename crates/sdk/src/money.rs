@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use ledger::{Amount, Currency, ReleasedRejection as Rejection};
+use ledger::{Amount, Currency, Rejection};
 use rust_decimal::Decimal;
 use wire::proto::v1;
 

@@ -1,7 +1,7 @@
 //! Reading accounts, holds, statements and the outcomes of requests.
 
 use futures::{Stream, TryStreamExt, stream};
-use ledger::{AccountId, HoldId, ReleasedOperation as Operation};
+use ledger::{AccountId, HoldId, Operation};
 use wire::convert::{
     ChargeId, EnvelopeId, OfferId, account_name, charge_name, envelope_name, hold_name, offer_name,
 };
@@ -227,5 +227,7 @@ const fn asked(operation: Operation) -> v1::Operation {
         | Operation::Make
         | Operation::Challenge
         | Operation::Review => v1::Operation::Unspecified,
+        #[cfg(next_level)]
+        Operation::Extend => v1::Operation::Unspecified,
     }
 }

@@ -3,8 +3,8 @@
 //! Balances are `i64` minor units, because some accounts can be negative.
 
 use ledger::{
-    AccountId, Amount, Authority, Currency, FreezeScope, HoldId, HoldState,
-    ReleasedAccountKind as AccountKind, Side, Time, TransferId,
+    AccountId, AccountKind, Amount, Authority, Currency, FreezeScope, HoldId, HoldState, Side,
+    Time, TransferId,
 };
 use wire::convert::{account_id, hold_id, read_counter};
 use wire::proto::v1;
@@ -37,7 +37,7 @@ pub struct Freeze {
 pub struct Account {
     /// The id.
     pub id: AccountId,
-    /// The kind of account.
+    /// The kind that the API lists. A kind that it does not list, such as a receivable, has the nearest one on the same side.
     pub kind: AccountKind,
     /// The currency.
     pub currency: Currency,

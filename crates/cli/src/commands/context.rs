@@ -5,7 +5,7 @@ use std::io::{BufRead, IsTerminal, Read};
 use std::time::{Duration, Instant};
 
 use client::{Account, AccountId, Client, Freshness, Money, Posted, Request, Subject};
-use ledger::{Blocker, Blockers, Currency, ReleasedRejection as Rejection};
+use ledger::{Blocker, Blockers, Currency, Rejection};
 use serde::Serialize;
 
 use super::resolver::Resolver;

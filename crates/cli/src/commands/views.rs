@@ -3,9 +3,7 @@
 use std::time::Duration;
 
 use client::{Account, AccountId, Freeze, Hold, Leg, Overdraft, OverdraftKind};
-use ledger::{
-    Authority, Currency, FreezeScope, HoldState, ReleasedAccountKind as AccountKind, Side,
-};
+use ledger::{AccountKind, Authority, Currency, FreezeScope, HoldState, Side};
 use serde::Serialize;
 
 use super::context::{CliContext, Sent};
@@ -257,22 +255,18 @@ impl AccountView {
                 Some(OverdraftKind::External) => "external",
                 Some(_) => "overdraft",
             },
-            AccountKind::Opening => "opening",
             AccountKind::DueTo(_) => "due to a shard",
             AccountKind::DueFrom(_) => "due from a shard",
-            AccountKind::Suspense => "suspense",
             AccountKind::Envelope => "envelopes",
-            AccountKind::Unclaimed => "unclaimed",
             AccountKind::Offer => "offers",
             AccountKind::Repayment => "repayments",
             AccountKind::BankOut(_) => "due to a bank",
             AccountKind::Late => "paid too late",
             AccountKind::Charge => "charges",
-            AccountKind::Fees => "fees",
             AccountKind::Customer => "customers",
             AccountKind::BankIn(_) => "due from a bank",
             AccountKind::Endpoint => "endpoints",
-            AccountKind::Reserve(_) => "reserve",
+            other => other.name(),
         };
         Self {
             account: account.id.to_string(),

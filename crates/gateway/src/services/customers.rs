@@ -127,7 +127,7 @@ impl Api {
         let asked = v1::GetAccountRequest { name: account.to_owned(), stale_ok: false };
         let account = self.reads.account(grant.context(), &asked, caller.deadline).await?;
         let code = account.posted.map(|money| money.currency_code).unwrap_or_default();
-        Currency::from_code(&code).map_err(|why| status::rejection(&why.into(), false))
+        Currency::from_code(&code).map_err(|why| status::rejection(&why, false))
     }
 
     pub(super) fn card_banks(&self) -> Result<Arc<dyn CardBanks>, Status> {

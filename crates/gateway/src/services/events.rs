@@ -177,8 +177,7 @@ impl Api {
         let account = v1::GetAccountRequest { name, stale_ok: false };
         let account = self.reads.account(grant.context(), &account, caller.deadline).await?;
         let code = account.posted.map(|money| money.currency_code).unwrap_or_default();
-        let currency =
-            Currency::from_code(&code).map_err(|why| status::rejection(&why.into(), false))?;
+        let currency = Currency::from_code(&code).map_err(|why| status::rejection(&why, false))?;
         let index = account.position.map_or(0, |position| position.index);
         let [make, set] = new.after(currency, index);
         self.writer.write(Ok(make), caller.deadline).await.or_ignore(Rejection::OrderExists)?;

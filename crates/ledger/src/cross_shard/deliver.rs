@@ -119,7 +119,7 @@ impl Ledger {
             OrderId::of_payee(payment.debit).filter(|_| payment.financing.is_none())
         {
             let payout = Payout { receiver: payment.credit, amount: payment.amount };
-            self.report_not_received(order, payout, why.rejection().widen());
+            self.report_not_received(order, payout, why.rejection());
         }
         Some(why)
     }
@@ -292,7 +292,7 @@ impl Ledger {
             let due = due.moved(Side::Debit, amount).expect("a due account has no bound");
             let due = draft.put(due);
             let order = OrderId::of_payee(debit).filter(|_| payment.financing.is_none());
-            unclaimed.extend(order.map(|order| (order, *payment, refusal.rejection().widen())));
+            unclaimed.extend(order.map(|order| (order, *payment, refusal.rejection())));
             let payer = draft.account(&debit).and_then(|payer| back_to(&payer, payment));
             let payee = payer.unwrap_or_else(|_| {
                 let kind = match (order, payment.financing) {
@@ -348,7 +348,7 @@ impl Ledger {
         }
         if let Some((order, note)) = done.spent_by.as_deref() {
             self.orders.unpin(*order);
-            let refused = done.why.map(|why| why.rejection().widen());
+            let refused = done.why.map(|why| why.rejection());
             self.notify_order(order, Trigger::Spent { note, refused });
         }
         self.keep_final(done, outcome);
@@ -426,6 +426,6 @@ fn refusal(rejection: Rejection) -> Refusal {
     if rejection == Rejection::PayeeNotMerchant {
         return Refusal::OrderNotPayable;
     }
-    let mut same = Refusal::iter().filter(|refusal| refusal.rejection().widen() == rejection);
+    let mut same = Refusal::iter().filter(|refusal| refusal.rejection() == rejection);
     same.next().expect("a payee is refused for one of these reasons")
 }

@@ -4,7 +4,6 @@ use bincode::{Decode, Encode};
 
 use crate::model::amount::Currency;
 use crate::model::id::{AccountId, TenantId};
-use crate::model::released::growing_enum;
 use crate::model::slots::{SLOT_BITS, Slot};
 
 /// An account's normal side: the side that increases its balance.
@@ -22,88 +21,84 @@ const SYSTEM_MARK: u128 = 0x5359_5354_454d_8000;
 
 const SYSTEM_MARK_SHIFT: u32 = 64;
 
-growing_enum! {
-    /// The kind of an account. The enum is encoded, so new variants go at the end (A10).
-    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
-    pub enum AccountKind, released as ReleasedAccountKind {
-        /// A customer's money (WAL 零钱). Credit-normal, and never below zero.
-        Wallet,
-        /// The counterpart of opening balances, one per shard and currency. Debit-normal and
-        /// unbounded.
-        Opening,
-        /// What this shard owes a peer shard (XDT 应付他片). Credit-normal and unbounded.
-        DueTo(u16),
-        /// What a peer shard owes this one (XDF 应收他片). Debit-normal and unbounded.
-        DueFrom(u16),
-        /// Returned money whose payer can no longer be credited (SUS 挂账). Credit-normal and
-        /// unbounded.
-        Suspense,
-        /// The control account of red envelopes (ENV 红包).
-        Envelope,
-        /// The control account of payouts that their receivers could not accept (UNC 待领).
-        Unclaimed,
-        /// The control account of offers that await acceptance (TRH 待收款).
-        Offer,
-        /// The control account of card repayments in transit to banks (RPT 还款在途).
-        Repayment,
-        /// What this shard owes a bank for its payouts (BKO 银行应付). Credit-normal and unbounded.
-        BankOut(u16),
-        /// Receivables for bank payments made after the payer was refunded (SUS 挂账). Debit-normal
-        /// and unbounded.
-        Late,
-        /// The control account of charges that are paid but not settled (MPN 未结算).
-        Charge,
-        /// This shard's fee income (IFE 手续费收入). Credit-normal and unbounded.
-        Fees,
-        /// The control account of customer records, which never hold money.
-        Customer,
-        /// What a bank owes this shard for its collections (BKI 银行应收). Debit-normal and unbounded.
-        BankIn(u16),
-        /// The control account of webhook endpoints, which never hold money.
-        Endpoint,
-        /// Settled funds at one bank, inflows less outflows (NOS 备付金). Debit-normal. It excludes
-        /// opening balances, so it is unbounded.
-        Reserve(u16),
-    }
-    added {
-        /// The control account of credit lines.
-        CreditLine,
-        /// The control account of service orders' deposits (押金).
-        ServiceOrder,
-        /// Principal that borrowers owe (贷款本金). See [`crate::Receivables`].
-        PrincipalReceivable,
-        /// Posted interest that borrowers owe (应收利息).
-        InterestReceivable,
-        /// Fees and penalties that borrowers owe (应收费用).
-        FeeReceivable,
-        /// Income from interest (利息收入).
-        InterestIncome,
-        /// Income from penalties and late fees (罚息收入).
-        PenaltyIncome,
-        /// Debt that was written off, less what was recovered (核销).
-        Expense,
-        /// The lender's funding of the principal (资金方).
-        LenderFunding,
-        /// The operator's funding of losses that income does not cover (自有资金).
-        OwnFunds,
-        /// The part of the reserve that comes from lender funding and own funds.
-        FundingReserve,
-        /// Refunds and repayments that no credit line has applied yet, less payouts that none has booked yet.
-        CreditClearing,
-        /// A tenant's account that may go below zero, down to its limit.
-        Overdraft,
-        /// Like `Overdraft`, but mirrors outside money: a bank account, or the issuer of an asset.
-        External,
-        /// The sum of the negative balances of `Overdraft` and `External` accounts. It is a total
-        /// in a cut, and no account has this kind.
-        Overdrawn,
-        /// A shard's part of the income that was paid out.
-        DistributedIncome,
-        /// The counterpart of `DistributedIncome`.
-        IncomePayable,
-        /// All payouts of income. Only the first shard has it.
-        IncomePaid,
-    }
+/// The kind of an account. The enum is encoded, so new variants go at the end (A10).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
+pub enum AccountKind {
+    /// A customer's money (WAL 零钱). Credit-normal, and never below zero.
+    Wallet,
+    /// The counterpart of opening balances, one per shard and currency. Debit-normal and
+    /// unbounded.
+    Opening,
+    /// What this shard owes a peer shard (XDT 应付他片). Credit-normal and unbounded.
+    DueTo(u16),
+    /// What a peer shard owes this one (XDF 应收他片). Debit-normal and unbounded.
+    DueFrom(u16),
+    /// Returned money whose payer can no longer be credited (SUS 挂账). Credit-normal and
+    /// unbounded.
+    Suspense,
+    /// The control account of red envelopes (ENV 红包).
+    Envelope,
+    /// The control account of payouts that their receivers could not accept (UNC 待领).
+    Unclaimed,
+    /// The control account of offers that await acceptance (TRH 待收款).
+    Offer,
+    /// The control account of card repayments in transit to banks (RPT 还款在途).
+    Repayment,
+    /// What this shard owes a bank for its payouts (BKO 银行应付). Credit-normal and unbounded.
+    BankOut(u16),
+    /// Receivables for bank payments made after the payer was refunded (SUS 挂账). Debit-normal
+    /// and unbounded.
+    Late,
+    /// The control account of charges that are paid but not settled (MPN 未结算).
+    Charge,
+    /// This shard's fee income (IFE 手续费收入). Credit-normal and unbounded.
+    Fees,
+    /// The control account of customer records, which never hold money.
+    Customer,
+    /// What a bank owes this shard for its collections (BKI 银行应收). Debit-normal and unbounded.
+    BankIn(u16),
+    /// The control account of webhook endpoints, which never hold money.
+    Endpoint,
+    /// Settled funds at one bank, inflows less outflows (NOS 备付金). Debit-normal. It excludes
+    /// opening balances, so it is unbounded.
+    Reserve(u16),
+    /// The control account of credit lines.
+    CreditLine,
+    /// The control account of service orders' deposits (押金).
+    ServiceOrder,
+    /// Principal that borrowers owe (贷款本金). See [`crate::Receivables`].
+    PrincipalReceivable,
+    /// Posted interest that borrowers owe (应收利息).
+    InterestReceivable,
+    /// Fees and penalties that borrowers owe (应收费用).
+    FeeReceivable,
+    /// Income from interest (利息收入).
+    InterestIncome,
+    /// Income from penalties and late fees (罚息收入).
+    PenaltyIncome,
+    /// Debt that was written off, less what was recovered (核销).
+    Expense,
+    /// The lender's funding of the principal (资金方).
+    LenderFunding,
+    /// The operator's funding of losses that income does not cover (自有资金).
+    OwnFunds,
+    /// The part of the reserve that comes from lender funding and own funds.
+    FundingReserve,
+    /// Refunds and repayments that no credit line has applied yet, less payouts that none has booked yet.
+    CreditClearing,
+    /// A tenant's account that may go below zero, down to its limit.
+    Overdraft,
+    /// Like `Overdraft`, but mirrors outside money: a bank account, or the issuer of an asset.
+    External,
+    /// The sum of the negative balances of `Overdraft` and `External` accounts. It is a total
+    /// in a cut, and no account has this kind.
+    Overdrawn,
+    /// A shard's part of the income that was paid out.
+    DistributedIncome,
+    /// The counterpart of `DistributedIncome`.
+    IncomePayable,
+    /// All payouts of income. Only the first shard has it.
+    IncomePaid,
 }
 
 impl AccountKind {

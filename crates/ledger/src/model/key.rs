@@ -12,7 +12,6 @@ use bincode::{Decode, Encode};
 
 use crate::model::date::DAY_MS;
 use crate::model::id::{TenantId, Time};
-use crate::model::released::growing_enum;
 
 /// How far a UUIDv7 key's timestamp may be ahead of log time: 10 minutes. A key further ahead is
 /// [early](crate::Feature::EarlyKeys).
@@ -69,44 +68,40 @@ impl std::fmt::Debug for Key {
     }
 }
 
-growing_enum! {
-    /// The kind of a request, which is part of its key's scope. The same key may thus be used for a
-    /// transfer and for a hold.
-    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
-    pub enum Operation, released as ReleasedOperation {
-        Open,
-        Freeze,
-        Unfreeze,
-        Close,
-        /// A transfer with one or more legs.
-        Transfer,
-        Hold,
-        Post,
-        Void,
-        Reverse,
-        /// Advancing the retention cut-off.
-        ForgetKeys,
-        /// Delivering a message from another shard. It has no key.
-        Deliver,
-        /// Starting a consistent cut.
-        Cut,
-        /// Writing into the directory.
-        Direct,
-        /// Reporting to the directory. It has no key.
-        Report,
-        /// Creating an order.
-        Make,
-        /// Acting on an order, or setting an account's metadata.
-        Act,
-        /// Recording that a payment waits for the payer's identity check.
-        Challenge,
-        /// Recording that a payment waits for a risk review.
-        Review,
-    }
-    added {
-        #[cfg(next_level)]
-        Extend,
-    }
+/// The kind of a request, which is part of its key's scope. The same key may thus be used for a
+/// transfer and for a hold.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
+pub enum Operation {
+    Open,
+    Freeze,
+    Unfreeze,
+    Close,
+    /// A transfer with one or more legs.
+    Transfer,
+    Hold,
+    Post,
+    Void,
+    Reverse,
+    /// Advancing the retention cut-off.
+    ForgetKeys,
+    /// Delivering a message from another shard. It has no key.
+    Deliver,
+    /// Starting a consistent cut.
+    Cut,
+    /// Writing into the directory.
+    Direct,
+    /// Reporting to the directory. It has no key.
+    Report,
+    /// Creating an order.
+    Make,
+    /// Acting on an order, or setting an account's metadata.
+    Act,
+    /// Recording that a payment waits for the payer's identity check.
+    Challenge,
+    /// Recording that a payment waits for a risk review.
+    Review,
+    #[cfg(next_level)]
+    Extend,
 }
 
 impl Operation {

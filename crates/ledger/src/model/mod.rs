@@ -22,7 +22,6 @@ pub(crate) mod limit;
 pub(crate) mod order_kind;
 pub(crate) mod peer_set;
 pub(crate) mod posting;
-pub(crate) mod released;
 pub(crate) mod service_order_state;
 pub(crate) mod service_stage;
 pub(crate) mod slots;

@@ -1,10 +1,10 @@
 //! The catalogue of rejections. A rejection is deterministic, replicated, remembered under the key, and final.
 //!
-//! Each is written here once. The enum, the SDK's copy, the reply encoding and the error reference all come from this list.
+//! Each is written here once. The enum, the reply encoding and the error reference all come from this list.
 //!
 //! | Part | Meaning |
 //! | --- | --- |
-//! | position | Its number in stored outcomes. A new rejection goes last in `added` |
+//! | position | Its number in stored outcomes. A new rejection goes last |
 //! | `code` | The public code, any unused number for a shard's replies, and a status class of `wire::catalogue`. None ever changes |
 //! | `error` | The message |
 //! | `action` | What the caller should do |
@@ -31,7 +31,8 @@ generate::rejections! {
     ///
     /// Outcomes store this enum, so new variants go at the end (A10).
     #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode, thiserror::Error, Hash)]
-    pub enum Rejection, released as ReleasedRejection {
+    #[non_exhaustive]
+    pub enum Rejection {
         #[code("INVALID_AMOUNT", 0, INVALID)]
         #[error("the amount must be 1 to 10^15 whole minor units")]
         #[action("Send a whole number of minor units from 1 to 10^15.")]
@@ -339,8 +340,6 @@ generate::rejections! {
         #[error("this request needs the payment password, in its own `password` field if it has one")]
         #[action("Send it again with a new idempotency key, and with the password in its password field (--password). If it has no such field, check the password first: a check is good for one request within five minutes. Close a protected wallet with SweepWallet (paycore closure sweep).")]
         PasswordNeeded,
-    }
-    added {
         #[code("AUTHORIZATION_NEEDED", 145, PRECONDITION)]
         #[error("the wallet is protected, and has no authorization for this payee, amount and any credit terms")]
         #[action("Authorize this payee and amount (CreateAuthorization, or paycore wallet authorize), then send the payment with a new idempotency key. For a payment with credit, also name the line and the instalments.")]
@@ -1048,13 +1047,5 @@ impl Rejection {
             self,
             Self::SignatureInvalid | Self::SignatureExpired { .. } | Self::DeviceKeyNotFound
         )
-    }
-}
-
-impl ReleasedRejection {
-    /// The public error code. It never changes.
-    #[must_use]
-    pub const fn code(&self) -> &'static str {
-        self.widen().code()
     }
 }

@@ -21,7 +21,7 @@ pub(super) async fn publish(gateway: &str) -> Result<(), Failure> {
     let request = PublishTableRequest { idempotency_key, table: Some(table) };
     let published = Client::connect_lazy(format!("http://{gateway}"))?.publish_table(request).await;
     let Err(error) = published else { return Ok(()) };
-    match error.rejection().map(Rejection::from) {
+    match error.rejection() {
         Some(Rejection::TableTooSoon { .. } | Rejection::KeyReused) => Ok(()),
         _ => Err(error.into()),
     }

@@ -157,12 +157,13 @@ pub fn account(account: &Account, position: v1::Position) -> Result<v1::Account,
         };
         Some(v1::Freeze { authority: shown.into(), scope: scope.into() })
     });
-    let exact_kind = if account.kind.released().is_none() { account.kind.name() } else { "" };
+    let (listed, is_exact) = listed_kind(account.kind);
+    let exact_kind = if is_exact { "" } else { account.kind.name() };
     let state = if account.closed { v1::AccountState::Closed } else { v1::AccountState::Open };
     Ok(v1::Account {
         is_protected: account.protected,
         name: account_name(account.id),
-        kind: listed_kind(account.kind).into(),
+        kind: listed.into(),
         exact_kind: exact_kind.to_owned(),
         state: state.into(),
         posted: Some(money(currency, account.posted)?),
@@ -190,43 +191,41 @@ pub fn limited_account(
     Ok(shown)
 }
 
-/// Released clients reject a kind that they do not know, so a newer kind is sent as the nearest one on the same side.
-const fn listed_kind(kind: AccountKind) -> v1::AccountKind {
+/// The API's kind, and whether it is the account's own. A kind that the API does not list is sent as the nearest one on the same side.
+const fn listed_kind(kind: AccountKind) -> (v1::AccountKind, bool) {
     match kind {
-        AccountKind::Wallet | AccountKind::Overdraft | AccountKind::External => {
-            v1::AccountKind::Wallet
-        }
-        AccountKind::Opening => v1::AccountKind::Opening,
-        AccountKind::DueTo(_) => v1::AccountKind::DueTo,
-        AccountKind::DueFrom(_) => v1::AccountKind::DueFrom,
-        AccountKind::Suspense
-        | AccountKind::LenderFunding
+        AccountKind::Wallet => (v1::AccountKind::Wallet, true),
+        AccountKind::Opening => (v1::AccountKind::Opening, true),
+        AccountKind::DueTo(_) => (v1::AccountKind::DueTo, true),
+        AccountKind::DueFrom(_) => (v1::AccountKind::DueFrom, true),
+        AccountKind::Suspense => (v1::AccountKind::Suspense, true),
+        AccountKind::Envelope => (v1::AccountKind::Envelope, true),
+        AccountKind::Unclaimed => (v1::AccountKind::Unclaimed, true),
+        AccountKind::Offer => (v1::AccountKind::Offer, true),
+        AccountKind::Repayment => (v1::AccountKind::Repayment, true),
+        AccountKind::BankOut(_) => (v1::AccountKind::BankOut, true),
+        AccountKind::Late => (v1::AccountKind::Late, true),
+        AccountKind::Charge => (v1::AccountKind::Charge, true),
+        AccountKind::Fees => (v1::AccountKind::Fees, true),
+        AccountKind::Customer => (v1::AccountKind::Customer, true),
+        AccountKind::BankIn(_) => (v1::AccountKind::BankIn, true),
+        AccountKind::Endpoint => (v1::AccountKind::Endpoint, true),
+        AccountKind::Reserve(_) => (v1::AccountKind::Reserve, true),
+        AccountKind::Overdraft | AccountKind::External => (v1::AccountKind::Wallet, false),
+        AccountKind::LenderFunding
         | AccountKind::OwnFunds
         | AccountKind::IncomePayable
-        | AccountKind::CreditClearing => v1::AccountKind::Suspense,
-        AccountKind::Envelope => v1::AccountKind::Envelope,
-        AccountKind::Unclaimed => v1::AccountKind::Unclaimed,
-        AccountKind::Offer => v1::AccountKind::Offer,
-        AccountKind::Repayment => v1::AccountKind::Repayment,
-        AccountKind::BankOut(_) => v1::AccountKind::BankOut,
-        AccountKind::Late
-        | AccountKind::PrincipalReceivable
+        | AccountKind::CreditClearing => (v1::AccountKind::Suspense, false),
+        AccountKind::PrincipalReceivable
         | AccountKind::InterestReceivable
         | AccountKind::FeeReceivable
         | AccountKind::Overdrawn
         | AccountKind::DistributedIncome
         | AccountKind::IncomePaid
-        | AccountKind::Expense => v1::AccountKind::Late,
-        AccountKind::Charge | AccountKind::CreditLine | AccountKind::ServiceOrder => {
-            v1::AccountKind::Charge
-        }
-        AccountKind::Fees | AccountKind::InterestIncome | AccountKind::PenaltyIncome => {
-            v1::AccountKind::Fees
-        }
-        AccountKind::Customer => v1::AccountKind::Customer,
-        AccountKind::BankIn(_) => v1::AccountKind::BankIn,
-        AccountKind::Endpoint => v1::AccountKind::Endpoint,
-        AccountKind::Reserve(_) | AccountKind::FundingReserve => v1::AccountKind::Reserve,
+        | AccountKind::Expense => (v1::AccountKind::Late, false),
+        AccountKind::CreditLine | AccountKind::ServiceOrder => (v1::AccountKind::Charge, false),
+        AccountKind::InterestIncome | AccountKind::PenaltyIncome => (v1::AccountKind::Fees, false),
+        AccountKind::FundingReserve => (v1::AccountKind::Reserve, false),
     }
 }
 

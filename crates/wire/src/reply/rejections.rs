@@ -143,7 +143,7 @@ impl Operand for Blockers {
 }
 
 /// Generates both the encoder and the decoder from the ledger's list of rejections, so that they
-/// cannot disagree.
+/// cannot disagree. The wildcards match nothing, but the enum is not exhaustive.
 macro_rules! numbered {
     ($($_public:tt $number:literal $name:ident $({ $x:ident $(, $y:ident)? })?;)*) => {
         /// Every number in use.
@@ -158,6 +158,7 @@ macro_rules! numbered {
                     $(first = $x.to_word(); $(second = $y.to_word();)?)?
                     ($number, first, second)
                 })*
+                other => (other.number(), 0, 0),
             }
         }
 
@@ -173,6 +174,7 @@ macro_rules! numbered {
                         None$(.or(Some((stringify!($y), $y.to_text()))))?,
                     ];)?
                 })*
+                _ => {}
             }
             let side = if let Rejection::LegRejected { cause, .. } = rejection {
                 Some(("side", cause.side().to_owned()))
@@ -193,6 +195,7 @@ macro_rules! numbered {
                     $x: Operand::from_text(said(stringify!($x))?)?
                     $(, $y: Operand::from_text(said(stringify!($y))?)?)?
                 })?,)*
+                _ => return None,
             })
         }
 

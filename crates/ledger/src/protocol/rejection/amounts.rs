@@ -5,28 +5,28 @@ use rust_decimal::Decimal;
 use rust_decimal::prelude::ToPrimitive;
 
 use crate::model::amount::{Amount, Currency};
-use crate::protocol::rejection::ReleasedRejection;
+use crate::protocol::rejection::Rejection;
 
 impl Amount {
     /// Reads whole minor units.
     ///
     /// # Errors
-    /// [`ReleasedRejection::InvalidAmount`] outside 1 … [`crate::AMOUNT_MAX`].
-    pub fn from_minor(minor: u64) -> Result<Self, ReleasedRejection> {
-        Self::checked(minor).ok_or(ReleasedRejection::InvalidAmount)
+    /// [`Rejection::InvalidAmount`] outside 1 … [`crate::AMOUNT_MAX`].
+    pub fn from_minor(minor: u64) -> Result<Self, Rejection> {
+        Self::checked(minor).ok_or(Rejection::InvalidAmount)
     }
 
     /// An amount from a decimal in major units. It is never rounded.
     ///
     /// # Errors
-    /// [`ReleasedRejection::InvalidAmount`] when it is not positive, too large, or finer than the
+    /// [`Rejection::InvalidAmount`] when it is not positive, too large, or finer than the
     /// currency's minor unit.
-    pub fn from_decimal(written: Decimal, currency: Currency) -> Result<Self, ReleasedRejection> {
+    pub fn from_decimal(written: Decimal, currency: Currency) -> Result<Self, Rejection> {
         let minor = written
             .checked_mul(Decimal::from(currency.minor_units()))
             .filter(Decimal::is_integer)
             .and_then(|minor| minor.to_u64())
-            .ok_or(ReleasedRejection::InvalidAmount)?;
+            .ok_or(Rejection::InvalidAmount)?;
         Self::from_minor(minor)
     }
 }
@@ -35,17 +35,17 @@ impl Currency {
     /// Reads a code in capitals: a currency's, such as `CNY`, or an asset's with its scale, such as `PTS/0`.
     ///
     /// # Errors
-    /// [`ReleasedRejection::UnknownCurrency`] when ISO 4217 has no such code, or it has no minor unit (gold, test codes).
-    pub fn from_code(code: &str) -> Result<Self, ReleasedRejection> {
-        Self::by_code(code).ok_or(ReleasedRejection::UnknownCurrency)
+    /// [`Rejection::UnknownCurrency`] when ISO 4217 has no such code, or it has no minor unit (gold, test codes).
+    pub fn from_code(code: &str) -> Result<Self, Rejection> {
+        Self::by_code(code).ok_or(Rejection::UnknownCurrency)
     }
 
     /// Reads a [`Self::number`].
     ///
     /// # Errors
-    /// [`ReleasedRejection::UnknownCurrency`] as for [`Self::from_code`].
-    pub fn from_number(number: u16) -> Result<Self, ReleasedRejection> {
-        Self::by_number(number).ok_or(ReleasedRejection::UnknownCurrency)
+    /// [`Rejection::UnknownCurrency`] as for [`Self::from_code`].
+    pub fn from_number(number: u16) -> Result<Self, Rejection> {
+        Self::by_number(number).ok_or(Rejection::UnknownCurrency)
     }
 }
 
@@ -54,7 +54,7 @@ mod tests {
     use super::*;
     use crate::AMOUNT_MAX;
 
-    fn written(text: &str, currency: &str) -> Result<u64, ReleasedRejection> {
+    fn written(text: &str, currency: &str) -> Result<u64, Rejection> {
         let currency = Currency::from_code(currency)?;
         Amount::from_decimal(text.parse().expect("a decimal"), currency).map(Amount::minor)
     }
@@ -78,14 +78,10 @@ mod tests {
             ("1.0000000000000000000000000001", "CNY"),
             ("0.0000000000000000000000000001", "CNY"),
         ] {
-            assert_eq!(
-                written(text, currency),
-                Err(ReleasedRejection::InvalidAmount),
-                "{text} {currency}"
-            );
+            assert_eq!(written(text, currency), Err(Rejection::InvalidAmount), "{text} {currency}");
         }
-        assert_eq!(written("1", "XAU"), Err(ReleasedRejection::UnknownCurrency));
-        assert_eq!(written("1", "cny"), Err(ReleasedRejection::UnknownCurrency));
+        assert_eq!(written("1", "XAU"), Err(Rejection::UnknownCurrency));
+        assert_eq!(written("1", "cny"), Err(Rejection::UnknownCurrency));
     }
 
     #[test]

@@ -5,7 +5,7 @@ use std::fmt;
 use bincode::{Decode, Encode};
 use strum::{EnumIter, VariantArray};
 
-use crate::protocol::rejection::{Rejection, ReleasedRejection};
+use crate::protocol::rejection::Rejection;
 
 /// Why the payee's shard refused a payment. The enum is encoded, so new variants go at the end
 /// (A10).
@@ -30,14 +30,14 @@ pub enum Refusal {
 impl Refusal {
     /// The rejection that a same-shard payee would have caused.
     #[must_use]
-    pub const fn rejection(self) -> ReleasedRejection {
+    pub const fn rejection(self) -> Rejection {
         match self {
-            Self::AccountNotFound => ReleasedRejection::AccountNotFound,
-            Self::AccountClosed => ReleasedRejection::AccountClosed,
-            Self::AccountFrozen => ReleasedRejection::AccountFrozen,
-            Self::CurrencyMismatch => ReleasedRejection::CurrencyMismatch,
-            Self::BalanceLimit => ReleasedRejection::BalanceLimit,
-            Self::OrderNotPayable => ReleasedRejection::OrderNotPayable,
+            Self::AccountNotFound => Rejection::AccountNotFound,
+            Self::AccountClosed => Rejection::AccountClosed,
+            Self::AccountFrozen => Rejection::AccountFrozen,
+            Self::CurrencyMismatch => Rejection::CurrencyMismatch,
+            Self::BalanceLimit => Rejection::BalanceLimit,
+            Self::OrderNotPayable => Rejection::OrderNotPayable,
         }
     }
 }

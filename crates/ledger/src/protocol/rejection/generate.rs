@@ -1,34 +1,32 @@
 //! Turns the catalogue of rejections into code.
 
-/// Declares the enum, its released copy, its `code` method, and `with_rejections!` for the crates above.
+/// Declares the enum, its `code` method, and `with_rejections!` for the crates above.
 macro_rules! rejections {
     (
         $(#[$($attribute:tt)*])*
-        pub enum $name:ident, released as $released:ident $($($added:ident)? {$(
+        pub enum $name:ident {$(
             #[code($code:literal, $number:literal, $class:ident)]
             #[$($error:tt)*]
             #[action($action:literal)]
             $variant:ident $({ $($(#[$($field_doc:tt)*])* $field:ident: $type:ident,)* })?,
-        )*})*
+        )*}
     ) => {
-        $crate::model::released::growing_enum! {
-            $(#[$($attribute)*])*
-            pub enum $name, released as $released $($($added)? {$(
-                #[doc = $action]
-                #[$($error)*]
-                $variant $({ $($(#[$($field_doc)*])* $field: $type,)* })?,
-            )*})*
-        }
+        $(#[$($attribute)*])*
+        pub enum $name {$(
+            #[doc = $action]
+            #[$($error)*]
+            $variant $({ $($(#[$($field_doc)*])* $field: $type,)* })?,
+        )*}
 
         impl $name {
             /// Every rejection's number and code.
-            pub const CODES: &[(u16, &str)] = &[$($(($number, $code),)*)*];
+            pub const CODES: &[(u16, &str)] = &[$(($number, $code),)*];
 
             /// Its number in a shard's replies. It never changes.
             #[must_use]
             pub const fn number(&self) -> u16 {
                 match self {
-                    $($(Self::$variant { .. } => $number,)*)*
+                    $(Self::$variant { .. } => $number,)*
                 }
             }
 
@@ -36,7 +34,7 @@ macro_rules! rejections {
             #[must_use]
             pub const fn code(&self) -> &'static str {
                 match self {
-                    $($(Self::$variant { .. } => $code,)*)*
+                    $(Self::$variant { .. } => $code,)*
                 }
             }
         }
@@ -46,7 +44,7 @@ macro_rules! rejections {
         macro_rules! with_rejections {
             ($callback:ident) => {
                 $callback! {
-                    $($(($code, $class, $action) $number $variant $({ $($field),* })?;)*)*
+                    $(($code, $class, $action) $number $variant $({ $($field),* })?;)*
                 }
             };
         }
