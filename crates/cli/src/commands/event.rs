@@ -1,4 +1,4 @@
-//! `paycore event`: lists and streams events. It also keeps the released names of the webhook commands.
+//! `paycore event`: lists and streams events. It also has other names for the webhook commands.
 
 use std::time::Duration;
 

@@ -33,13 +33,10 @@ enum Command {
     /// Each event is posted with a Standard Webhooks signature, and retried for about a day until the receiver returns 2xx.
     /// A new endpoint receives events from now on. A stopped one also receives those that it missed. All earlier settings
     /// are replaced, including the header.
-    #[command(
-        alias = "send",
-        after_help = "Example:\n  paycore webhook set acc_shop https://shop.example/paycore"
-    )]
+    #[command(after_help = "Example:\n  paycore webhook set acc_shop https://shop.example/paycore")]
     Set(Set),
     /// Show the endpoint, its latest deliveries and why any failed
-    #[command(alias = "endpoint", after_help = "Example:\n  paycore webhook show acc_shop")]
+    #[command(after_help = "Example:\n  paycore webhook show acc_shop")]
     Show(Read),
     /// Show the signing secret and the encryption key
     #[command(after_help = "Example:\n  paycore webhook secret acc_shop")]
