@@ -11,36 +11,18 @@ use xxhash_rust::xxh3::xxh3_64;
 use crate::config::{NodeConfig, rank};
 use crate::raft::codec;
 
-/// The most nodes that releases before 0.3.0 allow.
-const RELEASED_NODES_MAX: usize = 9;
-
 /// The voters of each group. The first of them creates the group, and is its first leader.
 type Placement = BTreeMap<GroupId, Vec<u64>>;
 
 /// The voters of a group in a new cluster. The first of them creates the group.
 pub(crate) fn voters(group: GroupId, config: &NodeConfig) -> Vec<u64> {
-    let mut placement = if is_released(config) { in_turn(config) } else { by_load(config) };
-    placement.remove(&group).unwrap_or_default()
+    by_load(config).remove(&group).unwrap_or_default()
 }
 
 /// A hash of the placement. Nodes create a cluster only if their fingerprints match. Otherwise two
 /// of them could each create the same group.
 pub(crate) fn fingerprint(config: &NodeConfig) -> u64 {
-    if is_released(config) { 0 } else { xxh3_64(&codec::encode(&by_load(config))) }
-}
-
-/// Whether an older release can run this topology. It must then compute the same placement.
-fn is_released(config: &NodeConfig) -> bool {
-    config.zones.is_empty()
-        && config.peers.len() <= RELEASED_NODES_MAX
-        && config.groups.is_none_or(|groups| groups >= config.shards.count())
-}
-
-fn in_turn(config: &NodeConfig) -> Placement {
-    let count = config.replicas.max(1).min(config.peers.len());
-    let from = |first| config.peers.keys().cycle().skip(first).take(count).copied().collect();
-    let groups = config.shards.first_groups(config.groups).into_iter().enumerate();
-    groups.map(|(rank, group)| (group, from(rank))).collect()
+    xxh3_64(&codec::encode(&by_load(config)))
 }
 
 /// A node, and the replicas assigned to it so far.
@@ -161,19 +143,16 @@ mod tests {
 
     #[test]
     fn other_zones_give_another_fingerprint() {
-        assert_eq!(fingerprint(&config(9, 3)), 0);
         assert_ne!(fingerprint(&zoned("aabbcc", 3, 2)), fingerprint(&zoned("abcabc", 3, 2)));
     }
 
     #[test]
-    fn shards_are_dealt_in_turn() {
-        assert_eq!(voters(0, &config(3, 3)), [1, 2, 3]);
-        assert_eq!(voters(1, &config(3, 3)), [2, 3, 1]);
-        assert_eq!(voters(4, &config(5, 3)), [5, 1, 2]);
+    fn without_zones_the_nodes_share_the_shards_evenly() {
+        assert_eq!([0, 1, 2].map(|shard| voters(shard, &config(3, 3))[0]), [1, 2, 3]);
         assert_eq!(voters(7, &config(1, 3)), [1]);
         for node in 1..=5 {
-            let of = (0..15).filter(|shard| voters(*shard, &config(5, 3)).contains(&node)).count();
-            assert_eq!(of, 9, "15 shards of three replicas on five nodes");
+            let of = (0..=16).filter(|shard| voters(*shard, &config(5, 3)).contains(&node)).count();
+            assert!((10..=11).contains(&of), "node {node} has {of} of 51 replicas");
         }
     }
 }

@@ -32,7 +32,7 @@ use crate::node::{Ground, OpenError, enclosing_data_dir, shard_count};
 use crate::offload::Offload;
 use crate::peers::register::Register;
 use crate::peers::roster::{Known, Roster};
-use crate::placement::voters;
+use crate::placement::{fingerprint, voters};
 use crate::raft::log_store::LogStore;
 use crate::raft::{LogId, Member, Membership, codec, log_id};
 use crate::shard::image;
@@ -291,15 +291,16 @@ impl Beginning<'_> {
         log_id(0, self.id.start_index(backup_index))
     }
 
-    /// The disk id of a restored node. Nodes that were restored into different groups or levels must
-    /// refuse each other too, or a shard could have two owners or two states.
+    /// The disk id of a restored node. Nodes that were restored into different groups, placements or
+    /// levels must refuse each other too, or a shard could have two owners or two states.
     fn disk(&self, node: u64) -> DiskId {
         let groups = self
             .groups()
             .filter(|group| group.epoch() > 0)
             .map(|group| u128::from(group.to_bits()));
         let level = self.raised.as_ref().map(|(raise, _)| u128::from(raise.feature.level()));
-        self.id.disk(node, self.folders.iter().map(Folder::digest).chain(groups).chain(level))
+        let layout = groups.chain(level).chain([fingerprint(self.config).into()]);
+        self.id.disk(node, self.folders.iter().map(Folder::digest).chain(layout))
     }
 
     fn member(&self, node: u64) -> Member {
