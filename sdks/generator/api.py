@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from typing import Any, Literal
 
-from .overrides import NAMES, NESTED_IDS, OLD_NAMES, REQUIRED_BODIES, SAFETY
+from .overrides import NAMES, NESTED_IDS, REQUIRED_BODIES, SAFETY
 
 Json = dict[str, Any]
 
@@ -71,8 +71,6 @@ class Api:
         return {"openapi": "3.1.0", "info": info, "paths": {}, "components": {"schemas": schemas}}
 
     def _methods(self, name: str, verb: str, route: str, operation: Json) -> Iterator[Method]:
-        for new, old in OLD_NAMES.items():
-            route = route.replace(f"{{{old}}}", f"{{{new}}}")
         parameters = [self._resolve(parameter) for parameter in operation.get("parameters", [])]
         headers = {parameter["name"].lower() for parameter in parameters if parameter["in"] == "header"}
         query = [parameter for parameter in parameters if parameter["in"] == "query"]

@@ -1,6 +1,6 @@
 """What the OpenAPI document does not say well. An operation that is not listed here needs nothing."""
 
-# The first release's operation ids cannot change, and many make sense only under their tag. A client has no tags.
+# Many operation ids make sense only under their tag. A client has no tags.
 NAMES = {
     "accept": "accept_offer",
     "autopay": "set_autopay",
@@ -61,9 +61,6 @@ SAFETY = {
     # Each row's key is derived from the batch's name and the row's id.
     "submit_payroll": "batch",
 }
-
-# Path parameters that were released under a misspelt name, by their right one. Python still accepts the old keyword.
-OLD_NAMES = {"activity": "activitie"}
 
 # The path parameters of resources whose names include their parents' ids, as `accounts/acc_…/cards/card_…` does.
 NESTED_IDS = {

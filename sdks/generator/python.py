@@ -8,7 +8,6 @@ import textwrap
 
 from .api import NOTICE, Api, Method
 from .catalogue import Catalogue
-from .overrides import OLD_NAMES
 
 # A later target makes each alias a `type` statement, which breaks callers that list its values with `typing.get_args`.
 MODELS = (
@@ -20,11 +19,10 @@ MODELS = (
 OPERATIONS = '''# {notice}
 # mypy: disable-error-code="no-any-return"
 from collections.abc import {prefix}Generator, {prefix}Iterator
-from typing import Any, Unpack, overload
+from typing import Any, Unpack
 
 from . import models as m
 from ._call import Options, StreamOptions, WriteOptions
-from ._renamed import renamed
 from ._request import Request
 from ._sse import Message
 from .{transport} import {prefix}Transport
@@ -118,20 +116,10 @@ def _method(method: Method, is_async: bool) -> str:
     parameters.append(f"**options: Unpack[{options}]")
     signature = f"{define} {_identifier(method.name)}({', '.join(parameters)}) -> {returned}:"
     return (
-        f"\n{_old_names(signature, ids)}    {signature}\n"
+        f"\n    {signature}\n"
         f"        {_docstring(method.summary + '.')}\n"
         f"        return {wait}self._transport.{method.kind}(Request({', '.join(request)}), options{resumes})\n"
     )
-
-
-def _old_names(signature: str, ids: list[str]) -> str:
-    """What precedes a method with a renamed id: an overload for each spelling, and the decorator that accepts both."""
-    renames = [(OLD_NAMES[name], name) for name in ids if name in OLD_NAMES]
-    if not renames:
-        return ""
-    spellings = [signature, *(signature.replace(f" {new}: ", f" {old}: ") for old, new in renames)]
-    overloads = "".join(f"    @overload\n    {spelling} ...\n" for spelling in spellings)
-    return overloads + "".join(f'    @renamed("{old}", "{new}")\n' for old, new in renames)
 
 
 def _docstring(text: str) -> str:

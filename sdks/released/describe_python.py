@@ -5,7 +5,7 @@ import json
 import re
 from collections.abc import Callable, Iterator
 from enum import Enum
-from typing import Any, Literal, TypeVar, Union, Unpack, get_args, get_origin, get_overloads, is_typeddict
+from typing import Any, Literal, TypeVar, Union, Unpack, get_args, get_origin, is_typeddict
 
 import paycore
 
@@ -28,21 +28,6 @@ def type_text(annotation: object) -> str:
 
 
 def describe_function(name: str, function: Callable[..., object]) -> Declarations:
-    """A function has the parameters of all its overloads, and requires those that each of them requires."""
-    overloads = []
-    for overload in get_overloads(function) or [function]:
-        *types, (_, declaration) = describe_signature(name, overload)
-        yield from types
-        overloads.append(declaration["parameters"])
-    parameters = [
-        Member(name=one["name"], type=one["type"], required=one["required"] and all(one in it for it in overloads))
-        for overload_parameters in overloads
-        for one in overload_parameters
-    ]
-    yield name, {"parameters": parameters, "returns": declaration["returns"]}
-
-
-def describe_signature(name: str, function: Callable[..., object]) -> Declarations:
     """The private types of the parameters, and then the function."""
     signature = inspect.signature(function)
     parameters = []

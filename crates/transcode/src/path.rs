@@ -35,6 +35,7 @@ impl Template {
                 let name = match prefix.trim_matches('/').trim_end_matches('s') {
                     _ if segments.is_empty() => "id".to_owned(),
                     "" => name.to_owned(),
+                    "activitie" => "activity".to_owned(),
                     singular => singular.replace(['-', '/'], "_"),
                 };
                 path.extend([prefix, "{", &name, "}"]);

@@ -356,23 +356,6 @@ class ClientTest(unittest.TestCase):
         for name in ["acc_a", card, "accounts/../credit-lines/pay-later"]:
             self.assertRaisesRegex(ValueError, "is not an id", client.get_credit_line, name)
 
-    def test_activity_is_also_accepted_in_its_released_spelling(self):
-        client, requests = self.script(reply(200, {}))
-        path, ids = "/v1/accounts/acc_a/credit-lines/pay-later/activities/7", ("acc_a", "pay-later")
-        for method, suffix, rest in [
-            (client.get_credit_activity, "", {}),
-            (client.bounce_credit_repayment, ":bounce", {}),
-            (client.dispute_credit_purchase, ":dispute", {"body": {"reason": "late"}}),
-            (client.decide_credit_dispute, ":decide-dispute", {"body": {"is_upheld": True, "reason": "late"}}),
-        ]:
-            requests.clear()
-            method(*ids, "7", **rest)
-            method(*ids, activity="7", **rest)
-            method(*ids, activitie="7", **rest)
-            self.assertRaisesRegex(TypeError, "pass only activity", method, *ids, activity="7", activitie="8", **rest)
-            self.assertRaises(TypeError, method, *ids, "7", activitie="8", **rest)
-            self.assertEqual([request.path for request in requests], [path + suffix] * 3)
-
     def test_a_bad_argument_fails_before_anything_is_sent(self):
         client, requests = self.script(POSTED)
         for field, call in [
