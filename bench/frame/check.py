@@ -195,9 +195,6 @@ class Tables(unittest.TestCase):
         with self.assertRaises(SystemExit):
             rows.chosen(["nothing"])
 
-    def test_an_earlier_release_runs_the_same_shards_without_groups(self):
-        self.assertEqual(ours.without([*rows.SHARDED, "--batch", "1"], {"--groups"}), ["--shards", "16", "--batch", "1"])
-
     def test_our_flags_are_known(self):
         flags, _ = ours.parse_flags(sample("help.txt"))
         for row in rows.ROWS:

@@ -36,19 +36,12 @@ def arguments_for(arguments, binary=BINARY):
     if f"- {arguments[0]}:" not in done.stdout:
         raise Unable(f"this paycore has no workload {arguments[0]}")
     known, doors = parse_flags(done.stdout)
-    if binary == RELEASED:
-        arguments = without(arguments, {"--groups", "--view-api"} - known)
     for name, value in zip(arguments, [*arguments[1:], ""]):
         if name.startswith("--") and name not in known:
             raise Unable(f"this paycore has no {name}")
         if name == "--door" and value not in doors:
             raise Unable(f"this paycore has no --door {value}")
     return arguments
-
-
-def without(arguments: list[str], flags: set[str]) -> list[str]:
-    """Drops flags that an earlier release lacks. There each shard is its own group, or each view a single call."""
-    return [word for before, word in zip(["", *arguments], arguments) if not flags & {before, word}]
 
 
 def parse_summary(summary, counts_shares: bool = False):

@@ -9,11 +9,9 @@ groups:
         annotations:
           summary: "shard {{ $labels.shard }}: debits and credits in {{ $labels.currency }} differ by {{ $value }} minor units"
           action: "A bug or data corruption has created or lost money. Stop the gateways, leave every node's data untouched, and compare the replicas' digests."
-      # Each replica's group, for the rules below. Nodes before 0.3.0 export none, and have a group for each shard.
+      # Each replica's group, for the rules below.
       - record: paycore:shard_group:info
-        expr: >-
-          group by (job, instance, shard, group) (paycore_shard_group_info
-          or on (job, instance, shard) label_replace(paycore_raft_term, "group", "$1", "shard", "(.*)"))
+        expr: group by (job, instance, shard, group) (paycore_shard_group_info)
       - alert: PaycoreReplicasDiverged
         expr: max by (job, group) (paycore_replicas_diverged * on (job, instance, shard) group_left (group) paycore:shard_group:info) == 1
         labels: {severity: critical, shard: "{{ $labels.group }}"}

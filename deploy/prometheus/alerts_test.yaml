@@ -171,6 +171,7 @@ tests:
       - {series: 'paycore_process_max_fds{job="paycore",instance="n1"}', values: '1000x45'}
       - {series: 'paycore_raft_replication_lag{job="paycore",instance="n1",shard="0",peer="2"}', values: '20000x45'}
       - {series: 'paycore_raft_replication_lag{job="paycore",instance="n2",shard="0",peer="2"}', values: '0x45'}
+      - {series: 'paycore_shard_group_info{job="paycore",instance="n1",shard="0",group="0"}', values: '1x45'}
       - {series: 'paycore_raft_term{job="paycore",instance="n1",shard="0"}', values: '1+1x45'}
       - {series: 'paycore_raft_leader{job="paycore",instance="n1",shard="0"}', values: '1x45'}
       - {series: 'paycore_fsync_duration_seconds_bucket{job="paycore",instance="n1",le="0.1"}', values: '0+10x45'}

@@ -35,13 +35,12 @@ pub(super) async fn find_owned(
 ) -> Result<Accounts, Failure> {
     let mut found: Accounts =
         history.owned(&derived).await?.into_iter().map(|id| (id, id)).collect();
-    if let Some(tenant) = history.tenant().await? {
-        let missing = derived.into_iter().filter(|id| !found.contains_key(id));
-        let (named, own): (Vec<_>, Vec<_>) =
-            missing.map(|id| (id, tenant_account_id(id, tenant))).unzip();
-        let owned = history.owned(&own).await?;
-        found.extend(named.into_iter().zip(own).filter(|(_, id)| owned.contains(id)));
-    }
+    let tenant = history.tenant().await?;
+    let missing = derived.into_iter().filter(|id| !found.contains_key(id));
+    let (named, own): (Vec<_>, Vec<_>) =
+        missing.map(|id| (id, tenant_account_id(id, tenant))).unzip();
+    let owned = history.owned(&own).await?;
+    found.extend(named.into_iter().zip(own).filter(|(_, id)| owned.contains(id)));
     Ok(found)
 }
 
@@ -126,7 +125,7 @@ pub(super) async fn open(
         let settled = settle(sink, std::mem::take(&mut tasks), patience).await;
         let taken: Vec<_> = settled.iter().filter_map(taken_id).collect();
         let owned = history.owned(&taken).await?;
-        let tenant = if owned.len() < taken.len() { history.tenant().await? } else { None };
+        let tenant = if owned.len() < taken.len() { Some(history.tenant().await?) } else { None };
         for result in settled {
             let is_foreign = taken_id(&result).is_some_and(|id| !owned.contains(&id));
             let (TaskKind::Open { named, account, currency, opening }, true) =
@@ -140,7 +139,7 @@ pub(super) async fn open(
                     "ACCOUNT_EXISTS",
                     format!("{account} belongs to another tenant; nothing was paid"),
                 )
-                .with_hint("upgrade the gateway, or choose another namespace in the map")
+                .with_hint("choose another namespace in the map")
             })?;
             let account = tenant_account_id(named, tenant);
             tasks.push(Task::new(

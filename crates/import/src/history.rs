@@ -83,8 +83,8 @@ pub trait History {
     /// Writes a bookmark, unless it exists.
     async fn write(&self, name: &str, content: &str) -> Result<Written, Failure>;
 
-    /// The tenant's number. A gateway of the first release does not report it.
-    async fn tenant(&self) -> Result<Option<u32>, Failure>;
+    /// The tenant's number.
+    async fn tenant(&self) -> Result<u32, Failure>;
 }
 
 pub struct ClusterHistory<'a>(pub &'a Client);
@@ -100,10 +100,6 @@ impl History for ClusterHistory<'_> {
     }
 
     async fn annotation(&self, transfer: TransferId) -> Result<Annotation, Failure> {
-        // A gateway of the first release has neither memos nor this read.
-        if self.tenant().await?.is_none() {
-            return Ok(Annotation::default());
-        }
         match retry(|| self.0.get_transfer(transfer)).await {
             Ok(mut paid) => {
                 paid.metadata.retain(|key, _| key == REFERENCE_KEY);
@@ -172,12 +168,9 @@ impl History for ClusterHistory<'_> {
     }
 
     async fn bookmark(&self, name: &str) -> Result<Option<Bookmark>, Failure> {
-        Ok(unless("LEVEL_TOO_LOW", retry(|| self.0.bookmark(name)).await)?.and_then(|bookmark| {
-            Some(Bookmark {
-                content: bookmark.content?,
-                at: wire::convert::read_time(&bookmark.create_time?)?,
-            })
-        }))
+        let found = retry(|| self.0.bookmark(name)).await?;
+        let at = found.create_time.as_ref().and_then(wire::convert::read_time);
+        Ok(found.content.zip(at).map(|(content, at)| Bookmark { content, at }))
     }
 
     async fn write(&self, name: &str, content: &str) -> Result<Written, Failure> {
@@ -189,16 +182,8 @@ impl History for ClusterHistory<'_> {
         }
     }
 
-    async fn tenant(&self) -> Result<Option<u32>, Failure> {
-        Ok(unless("LEVEL_TOO_LOW", retry(|| self.0.bookmark("import/")).await)?
-            .map(|bookmark| bookmark.tenant))
-    }
-}
-
-fn unless<T>(code: &str, result: Result<T, Error>) -> Result<Option<T>, Failure> {
-    match result {
-        Err(why) if why.code() == Some(code) => Ok(None),
-        other => Ok(Some(other?)),
+    async fn tenant(&self) -> Result<u32, Failure> {
+        Ok(retry(|| self.0.bookmark("import/")).await?.tenant)
     }
 }
 

@@ -323,7 +323,7 @@ impl Charge {
 pub struct ChargeDetails {
     /// Its terms and its state.
     pub charge: Charge,
-    /// When it was created, in log time. `None` from an older gateway that does not report it.
+    /// When it was created, in log time.
     pub created_at: Option<Time>,
     /// When it was paid, in log time. `None` if it is unpaid, or was paid at feature level 1.
     pub paid_at: Option<Time>,

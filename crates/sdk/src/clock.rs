@@ -2,16 +2,12 @@
 
 use std::time::Duration;
 
-use futures::TryFutureExt;
 use ledger::{DayOffset, Time};
-use tonic::{Response, Status};
 use wire::convert::timestamp;
 use wire::proto::v1;
 use wire::proto::v1::advance_clock_request::Target;
 
-use crate::call::Call;
 use crate::client::Client;
-use crate::compatibility::is_too_old;
 use crate::error::Error;
 use crate::posted::time;
 
@@ -46,18 +42,7 @@ impl Client {
     /// # Errors
     /// When the gateway does not answer.
     pub async fn day_offset(&self) -> Result<DayOffset, Error> {
-        // Earlier gateways lack the field or the call, and have no other offset.
-        let attempt = |request| {
-            self.unary(request).or_else(async |status: Status| {
-                if is_too_old(&status) {
-                    Ok(Response::new(v1::CallerInfo::default()))
-                } else {
-                    Err(status)
-                }
-            })
-        };
-        match self.read_with(Call::of(&v1::GetCallerRequest {}), attempt).await?.day_offset.as_str()
-        {
+        match self.read(v1::GetCallerRequest {}).await?.day_offset.as_str() {
             "" => Ok(DayOffset::DEFAULT),
             text => text.parse().map_err(|_| Error::Unreadable("day_offset")),
         }

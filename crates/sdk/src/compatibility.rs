@@ -144,7 +144,7 @@ impl Destination {
     }
 }
 
-pub(crate) fn is_too_old(status: &Status) -> bool {
+fn is_too_old(status: &Status) -> bool {
     Error::of_status(status).code() == Some(Refusal::GatewayTooOld(String::new()).code())
 }
 

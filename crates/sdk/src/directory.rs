@@ -18,7 +18,7 @@ use crate::posted::Posted;
 pub enum AliasState {
     /// It names this account.
     Account(AccountId),
-    /// It has been deleted. Gateways before 0.3.0 report this as [`Self::Unknown`].
+    /// It has been deleted.
     Deleted,
     /// It has never existed.
     Unknown,

@@ -157,7 +157,7 @@ impl Client {
     /// Reads a page of the tenant's accounts.
     ///
     /// # Errors
-    /// `PAGE_TOKEN_INVALID` for another list's cursor, `LEVEL_TOO_LOW`, or a failure of the call.
+    /// `PAGE_TOKEN_INVALID` for another list's cursor, or a failure of the call.
     pub async fn list_accounts(
         &self,
         filter: &ListFilter<Account>,

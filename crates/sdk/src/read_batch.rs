@@ -93,13 +93,6 @@ pub(crate) fn check_count(reads: usize) -> Result<(), Error> {
     Err(refused(format!("has {reads} items; send 1 to {BATCH_READS_MAX}")))
 }
 
-/// Explains the error of a gateway that does not know reads, and so sees an empty batch.
-pub(crate) fn unsupported(error: &Error) -> Option<Error> {
-    (error.code() == Some(Refusal::BatchTooLarge(0).code())).then(|| {
-        refused("not supported by this gateway; upgrade it, or use single calls".to_owned())
-    })
-}
-
 fn refused(why: String) -> Error {
     Error::of_status(&status::refusal(&Refusal::field("reads", why)))
 }

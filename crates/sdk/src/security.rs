@@ -12,7 +12,7 @@ impl Client {
     /// Reads an account's freezes, password state, limits, cards, authorizations and last 20 risk decisions.
     ///
     /// # Errors
-    /// `ACCOUNT_NOT_FOUND`, `LEVEL_TOO_LOW` below feature level 2, or another [`Error`] if the call fails.
+    /// `ACCOUNT_NOT_FOUND`, or another [`Error`] if the call fails.
     pub async fn security_status(&self, account: AccountId) -> Result<SecurityStatus, Error> {
         self.read(GetSecurityStatusRequest { account: account_name(account) }).await
     }

@@ -31,7 +31,7 @@ use crate::compatibility::{Destination, Verdict};
 use crate::dial::Dial;
 use crate::error::Error;
 use crate::posted::Posted;
-use crate::read_batch::{ReadRequest, ReadResult, check_count, unsupported};
+use crate::read_batch::{ReadRequest, ReadResult, check_count};
 use crate::request::Request;
 use crate::retry::Pauses;
 
@@ -322,15 +322,6 @@ impl Driver {
         }
     }
 
-    /// An older gateway that could not be asked ends the stream at a frame of reads. Resending those frames would starve the writes.
-    fn fail_unsupported_reads(&mut self, status: &Status) {
-        let Some(error) = unsupported(&Error::of_status(status)) else { return };
-        for (_, frame) in self.unanswered.extract_if(.., |_, frame| !frame.message.reads.is_empty())
-        {
-            frame.fail(error.clone());
-        }
-    }
-
     /// Sends the unanswered frames and then new ones, until the stream ends.
     async fn run_stream(
         &mut self,
@@ -357,11 +348,7 @@ impl Driver {
                 biased;
                 answer = answers.next() => match answer {
                     Some(Ok(answer)) => self.answer(answer),
-                    Some(Err(status)) => {
-                        self.fail_unsupported_reads(&status);
-                        return Ended::Broken;
-                    }
-                    None => return Ended::Broken,
+                    Some(Err(_)) | None => return Ended::Broken,
                 },
                 Some(verdict) = OptionFuture::from(check.as_mut()) => {
                     check = None;

@@ -2,13 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use futures::TryFutureExt;
 use ledger::{AccountId, Time, TransferId, ValueDate};
 use wire::convert::{account_name, read_counter, transaction_id, transfer_name};
 use wire::proto::v1;
 
-use crate::bookmarks::explain;
-use crate::call::Call;
 use crate::client::Client;
 use crate::error::Error;
 use crate::list_query::{ListPage, ListQuery};
@@ -107,7 +104,7 @@ impl Client {
     /// Reads a transfer.
     ///
     /// # Errors
-    /// `TRANSFER_NOT_FOUND` unless an account or an order of the tenant has a part in it, and `LEVEL_TOO_LOW` below feature level 2.
+    /// `TRANSFER_NOT_FOUND` unless an account or an order of the tenant has a part in it.
     pub async fn get_transfer(&self, id: TransferId) -> Result<Transfer, Error> {
         let answer = self.read(v1::GetTransferRequest { name: transfer_name(id) }).await?;
         Transfer::read(&answer).ok_or(Error::Unreadable("transfer"))
@@ -132,12 +129,12 @@ impl Client {
     /// Reads a page of the tenant's postings on one shard, in the compact form that `paycore export` uses.
     ///
     /// # Errors
-    /// `CURSOR_LOST` if the shard lacks the posting to continue after, and `LEVEL_TOO_LOW` below feature level 4.
+    /// `CURSOR_LOST` if the shard lacks the posting to continue after.
     pub async fn export_postings(
         &self,
         request: v1::ExportPostingsRequest,
     ) -> Result<v1::ExportPostingsResponse, Error> {
-        self.read_with(Call::of(&request), |request| self.unary(request).map_err(explain)).await
+        self.read(request).await
     }
 }
 

@@ -14,8 +14,7 @@ use std::time::{Duration, Instant};
 use futures::TryStreamExt;
 use futures::stream::Pending;
 use paycore_client::{
-    AccountId, Client, Currency, Dial, Error, Freshness, Money, ReadRequest, Rejection, Request,
-    Session,
+    AccountId, Client, Currency, Dial, Error, Freshness, Money, Rejection, Request, Session,
 };
 use strum::IntoEnumIterator as _;
 use support::{Say, Script};
@@ -259,17 +258,6 @@ async fn a_sessions_frame_is_unknown_when_its_time_is_up() {
     assert!(results.iter().all(|result| result.as_ref().unwrap_err().is_unknown()));
     assert_eq!(results.len(), 2);
     assert!(begun.elapsed() < PATIENT / 2, "{:?}", begun.elapsed());
-}
-
-#[tokio::test]
-async fn reads_that_an_older_gateway_refuses_do_not_stop_a_sessions_writes() {
-    let (_, client) = play([], PATIENT).await;
-    let session = client.session();
-    let read = ReadRequest::Account(AccountId::from_u128(1), Freshness::StaleOk);
-    let read = session.read(&[read]).await.unwrap();
-    session.send(&requests(1)).await.unwrap().await.remove(0).unwrap();
-    let error = read.await.remove(0).unwrap_err();
-    assert!(error.to_string().contains("not supported by this gateway"), "{error}");
 }
 
 /// A transport that never opens a stream.

@@ -89,8 +89,8 @@ struct HistoryStatus {
 #[derive(Debug, Deserialize)]
 pub(crate) struct ShardStatus {
     pub(crate) shard: u16,
-    /// The first shard of its group. Earlier releases do not report it.
-    group: Option<u16>,
+    /// The first shard of its group.
+    group: u16,
     pub(crate) leader: Option<u64>,
     pub(crate) replicas: Vec<ReplicaStatus>,
 }
@@ -280,12 +280,13 @@ impl Cluster {
         let paycore = launcher::child_of_this_thread(paycore);
         let mut command = self.processes.server(paycore, role, self.topology());
         command.env("PAYCORE_CLOCK_FILE", self.clock_file(role));
+        let threads = format!("--threads={}", self.plan.threads);
         match role {
             Role::Node(id) => command
-                .args(self.threads_flag("node"))
+                .arg(threads)
                 .args((id > self.plan.nodes).then_some("--join"))
                 .args(self.behind.get(&role).map(|behind| format!("--listen={behind}"))),
-            Role::Gateway(_) => command.arg("--open").args(self.threads_flag("gateway")),
+            Role::Gateway(_) => command.arg("--open").arg(threads),
             Role::Bank => {
                 let address = self.address(role).unwrap_or_default();
                 let seed = self.plan.bank.unwrap_or_default();
@@ -293,12 +294,6 @@ impl Cluster {
             }
         };
         command
-    }
-
-    /// Earlier releases have one thread, and no such flag.
-    fn threads_flag(&self, command: &str) -> Option<String> {
-        let help = run(&[&text(&self.plan.binary), command, "--help"]).ok()?;
-        help.contains("--threads").then(|| format!("--threads={}", self.plan.threads))
     }
 
     /// Starts all processes, and waits until every shard has a leader and every gateway responds.
@@ -388,7 +383,7 @@ impl Cluster {
     pub(crate) async fn group_count(&self) -> anyhow::Result<u16> {
         let status = self.status().await?;
         let shards = status.shards.iter().filter(|at| at.shard < self.plan.shards);
-        let groups: BTreeSet<u16> = shards.map(|at| at.group.unwrap_or(at.shard)).collect();
+        let groups: BTreeSet<u16> = shards.map(|at| at.group).collect();
         Ok(u16::try_from(groups.len())?)
     }
 

@@ -40,16 +40,10 @@ impl Cluster for Sdk {
     async fn send(&self, key: &str, command: Command) -> Result<Outcome, Failure> {
         let (request, subject, operation) = self.request(&command)?;
         let result = self.client.send(&request.with_key(key)).await;
-        match (result.as_ref().err().and_then(Error::code), command) {
-            (Some("KEY_REUSED"), _) => {
-                self.outcome(self.client.outcome(subject, operation, key).await, true)
-            }
-            // Below feature level 5 a post takes no value date, and counts today.
-            (Some("LEVEL_TOO_LOW" | "GATEWAY_TOO_OLD"), Command::Post { hold, date: Some(_) }) => {
-                self.send(key, Command::Post { hold, date: None }).await
-            }
-            _ => self.outcome(result, false),
+        if result.as_ref().is_err_and(|why| why.code() == Some("KEY_REUSED")) {
+            return self.outcome(self.client.outcome(subject, operation, key).await, true);
         }
+        self.outcome(result, false)
     }
 
     async fn hold(&self, id: &str) -> Result<Hold, Failure> {

@@ -203,8 +203,8 @@ impl History for Bank {
         Ok(if is_same { Written::Stored } else { Written::Conflict })
     }
 
-    async fn tenant(&self) -> Result<Option<u32>, Failure> {
-        Ok(Some(0))
+    async fn tenant(&self) -> Result<u32, Failure> {
+        Ok(0)
     }
 }
 

@@ -17,7 +17,7 @@ use tokio::sync::Notify;
 
 use self::beside::{Beside, Running};
 use super::accounts;
-use super::args::{Api, ViewApi, Workload, flag};
+use super::args::{Api, Workload, flag};
 use super::baseline::Baseline;
 use super::books;
 use super::chaos;
@@ -416,12 +416,6 @@ impl Stage<'_> {
         payers: Option<Rc<Payers>>,
     ) -> anyhow::Result<(Option<Sender>, Envelopes)> {
         let Some(rush) = intents.rush else { return Ok((None, Envelopes::none())) };
-        if rush.views > 0 && self.plan.view_api == ViewApi::Session {
-            Reader::to(gate)?.balances(&[intents.account(0)]).await.map_err(|why| {
-                Failure::usage(format!("--view-api session: a batch of reads failed: {why}"))
-                    .with_hint("a gateway before 0.4.0 needs --view-api unary")
-            })?;
-        }
         let sender = Sender::to(gate, intents, rush, self.plan.count_max(), payers)?;
         let envelopes = sender.first().await.context("sending the first envelopes")?;
         Ok((Some(sender), envelopes))

@@ -349,7 +349,7 @@ pub(super) async fn balances(
     expected: &[i64],
 ) -> Vec<Option<i64>> {
     let ids: Vec<_> = (0..).take(expected.len()).map(|account| intents.account(account)).collect();
-    // What a batch does not confirm is read again alone. A gateway before 0.4.0 confirms nothing.
+    // What a batch does not confirm is read again alone.
     let batches = ids.chunks(BATCH_READS_MAX).map(|ids| async move {
         let mut found = reader.balances(ids).await.unwrap_or_default();
         found.resize(ids.len(), None);

@@ -205,8 +205,4 @@ async fn a_missing_method_is_refused_at_once() {
     let client = Client::connect(&endpoint).await.unwrap();
     let opened = client.personal_data(AccountId::from_u128(1)).await.map(drop);
     assert_too_old(opened, &["`PersonalData.DownloadPersonalData`", &endpoint]);
-
-    let (_, endpoint) = Script::play_without("Bookmarks").await;
-    let error = Client::connect(endpoint).await.unwrap().bookmark("a").await.unwrap_err();
-    assert_eq!(error.code(), Some("LEVEL_TOO_LOW"));
 }

@@ -169,12 +169,6 @@ impl Payments for Script {
         let (answers, stream) = mpsc::unbounded_channel();
         tokio::spawn(async move {
             while let Ok(Some(frame)) = frames.message().await {
-                // Like a gateway that does not know reads.
-                if frame.requests.is_empty() {
-                    let empty = wire::convert::Refusal::BatchTooLarge(0);
-                    drop(answers.send(Err(wire::status::refusal(&empty))));
-                    return;
-                }
                 let Some(outcomes) = script.outcomes(&frame.requests) else {
                     drop(answers.send(Err(foreign())));
                     return;

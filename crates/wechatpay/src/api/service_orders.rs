@@ -143,18 +143,11 @@ pub(crate) async fn sync(call: Call) -> Result<Reply> {
     let paid_at = input.require("/detail/paid_time", paid_at)?;
     let found = named(&call, path).await?;
     let name = found.order.name.clone();
-    // The time matters only once the order is overdue, and needs feature level 4.
+    // The time matters only once the order is overdue.
     let is_overdue = found.order.collection.as_ref().is_some_and(|it| it.overdue_day > 0);
     let paid_time = is_overdue.then(|| timestamp(paid_at));
-    let mut request = v1::SyncServiceOrderRequest { idempotency_key: new_key(), name, paid_time };
-    let mut sent = merchant.client.service_order_call(&request).await;
-    if sent
-        .as_ref()
-        .is_err_and(|why| matches!(why.code(), Some("LEVEL_TOO_LOW" | "GATEWAY_TOO_OLD")))
-    {
-        request.paid_time = None;
-        sent = merchant.client.service_order_call(&request).await;
-    }
+    let request = v1::SyncServiceOrderRequest { idempotency_key: new_key(), name, paid_time };
+    let sent = merchant.client.service_order_call(&request).await;
     if sent.is_ok() || found.is_paid_elsewhere() {
         merchant.record(&found.paid_time_record(), &paid_at.0).await?;
     }

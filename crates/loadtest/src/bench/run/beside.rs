@@ -61,7 +61,7 @@ impl Stage<'_> {
         intents: Intents,
     ) -> anyhow::Result<Option<Feed>> {
         let feed = OptionFuture::from(self.plan.is_eve().then(|| Feed::divide(gate, intents)));
-        feed.await.transpose().context("dividing the feed, which needs a gateway of 0.5.0")
+        feed.await.transpose().context("dividing the feed")
     }
 }
 

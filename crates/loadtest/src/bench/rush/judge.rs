@@ -95,7 +95,7 @@ pub(in crate::bench) fn reported(
     expected
 }
 
-/// What the batch does not answer is read again alone. A gateway before 0.4.0 answers nothing.
+/// What the batch does not answer is read again alone.
 async fn read_batch(reader: &Reader, ids: &[EnvelopeId]) -> Vec<anyhow::Result<v1::Envelope>> {
     let mut found = reader.envelopes(ids).await.unwrap_or_default();
     found.resize(ids.len(), None);
