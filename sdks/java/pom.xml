@@ -4,7 +4,7 @@
 
   <groupId>paycore</groupId>
   <artifactId>paycore-parent</artifactId>
-  <version>0.5.0</version>
+  <version>0.6.0</version>
   <packaging>pom</packaging>
   <description>The Java SDK of paycore</description>
 

@@ -5,7 +5,7 @@
   <parent>
     <groupId>paycore</groupId>
     <artifactId>paycore-parent</artifactId>
-    <version>0.5.0</version>
+    <version>0.6.0</version>
   </parent>
   <artifactId>paycore-api</artifactId>
   <description>The messages and stubs of paycore.v1, generated during the build</description>

@@ -15,7 +15,7 @@
     <dependency>
       <groupId>paycore</groupId>
       <artifactId>paycore-sdk</artifactId>
-      <version>0.5.0</version>
+      <version>0.6.0</version>
     </dependency>
   </dependencies>
 

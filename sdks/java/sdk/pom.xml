@@ -5,7 +5,7 @@
   <parent>
     <groupId>paycore</groupId>
     <artifactId>paycore-parent</artifactId>
-    <version>0.5.0</version>
+    <version>0.6.0</version>
   </parent>
   <artifactId>paycore-sdk</artifactId>
   <description>A client of paycore, with idempotency keys, retries, failover and shared frames</description>

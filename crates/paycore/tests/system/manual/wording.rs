@@ -7,7 +7,8 @@ use super::page::{self, HELP, Page, assert_none, root, without_code};
 use crate::support::get;
 
 /// The commits of the release promises.
-const RELEASED: [&str; 6] = ["314703a", "05af7ef", "38957c6", "3783fde", "f174793", "84c2923"];
+const RELEASED: [&str; 7] =
+    ["314703a", "05af7ef", "38957c6", "3783fde", "f174793", "84c2923", "0adb042"];
 
 /// How many words before and after an avoided word may show that it has its ordinary sense.
 const CONTEXT_WORDS: usize = 6;
