@@ -1,5 +1,4 @@
 // Exam pays the orders on standard input, each exactly once. It is the Go program for `paycore sandbox exam`.
-// It was written for release 0.5.0, and must keep running unchanged.
 package main
 
 import (

@@ -19,8 +19,7 @@ import paycore.v1.PaymentsGrpc;
 import paycore.v1.PaymentsOuterClass.TransferRequest;
 
 /**
- * A program for {@code paycore sandbox exam}. It pays the orders on its standard input, all at once. It was written for release 0.5.0,
- * and must keep running unchanged.
+ * A program for {@code paycore sandbox exam}. It pays the orders on its standard input, all at once.
  */
 public final class ExamProgram {
   private ExamProgram() {}

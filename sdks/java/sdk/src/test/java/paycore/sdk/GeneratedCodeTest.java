@@ -24,7 +24,7 @@ class GeneratedCodeTest {
 
   /** A changed option, a moved message, or a new one with the name of its file would rename a user's classes. */
   @Test
-  void theClassesOfEveryReleaseKeepTheirNames() {
+  void theClassesOfTheLastReleaseKeepTheirNames() {
     List<String> released = Tables.rows("/released-classes.txt");
     assertFalse(released.isEmpty());
     Stream<String> missing = released.stream().filter(name -> getClass().getResource("/" + name.replace('.', '/') + ".class") == null);
