@@ -152,7 +152,7 @@ impl Route {
         body: &[u8],
     ) -> Result<Decoded, Refusal> {
         let (mut message, amounts) = body::read(self.method.input(), &self.body, body)?;
-        if self.verb == Verb::Get && !self.rule.ignores_query {
+        if self.verb == Verb::Get {
             query::read(&mut message, &self.query, query)?;
         }
         for (segment, value) in self.template.segments.iter().zip(path) {
