@@ -5,7 +5,7 @@ use std::io::{BufRead, IsTerminal, Read};
 use std::time::{Duration, Instant};
 
 use client::{Account, AccountId, Client, Freshness, Money, Posted, Request, Subject};
-use ledger::{Blocker, Blockers, Currency, Rejection};
+use ledger::{Blocker, Currency, Rejection};
 use serde::Serialize;
 
 use super::resolver::Resolver;
@@ -279,17 +279,16 @@ const fn remedy_for(blocker: Blocker) -> &'static str {
         Blocker::Buckets => {
             "freeze it instead, since an account with buckets cannot close (`paycore account freeze`)"
         }
+        Blocker::Debt => "repay its credit (`paycore credit repay`)",
+        Blocker::ServiceOrders => "have its service orders paid or cancelled",
+        Blocker::CourtOrder => "wait until the court lifts its freeze",
+        Blocker::Payout => "wait for the bank's final result of its payout",
         Blocker::Sent => "wait up to a day for its envelopes and offers to be claimed or returned",
         Blocker::Unclaimed => {
             "unfreeze it, then wait up to a day for its unclaimed funds (`paycore account unfreeze`)"
         }
     }
 }
-
-const NEWER_WAYS_OUT: [(Blockers, &str); 2] = [
-    (Blockers::DEBT, "repay its credit (`paycore credit repay`)"),
-    (Blockers::SERVICE_ORDERS, "have its service orders paid or cancelled"),
-];
 
 /// Converts an SDK error for display, with minor units formatted as money.
 pub(super) fn told(error: client::Error, currency: Option<Currency>) -> Failure {
@@ -307,9 +306,7 @@ pub(super) fn told(error: client::Error, currency: Option<Currency>) -> Failure 
         return failure.saying(format!("the bank may still pay until {}", time(until)));
     }
     if let Some(Rejection::AccountInUse { blockers }) = rejection {
-        let newer = NEWER_WAYS_OUT.into_iter().filter(|(blocker, _)| blockers.contains(*blocker));
-        let ways: Vec<_> =
-            blockers.iter().map(remedy_for).chain(newer.map(|(_, way)| way)).collect();
+        let ways: Vec<_> = blockers.iter().map(remedy_for).collect();
         return failure.with_hint(ways.join("; "));
     }
     failure.in_currency(currency)

@@ -164,13 +164,11 @@ impl Ledger {
             Blocker::Unclaimed => awaits(AccountKind::Unclaimed),
             Blocker::Buckets => account.id.buckets() != Buckets::ONE,
             Blocker::Sent => self.sent.has_any(&account.id),
+            Blocker::Debt => awaits(AccountKind::CreditLine),
+            Blocker::ServiceOrders => awaits(AccountKind::ServiceOrder),
+            Blocker::CourtOrder | Blocker::Payout => false,
         });
-        let added = [
-            (AccountKind::CreditLine, Blockers::DEBT),
-            (AccountKind::ServiceOrder, Blockers::SERVICE_ORDERS),
-        ];
-        let added = added.into_iter().filter(|(kind, _)| awaits(*kind));
-        added.map(|(_, blocker)| blocker).fold(found.collect(), Blockers::union)
+        found.collect()
     }
 
     /// Records that an account has paid an order on any shard, if the product tracks its payers.

@@ -26,6 +26,13 @@ pub enum Blocker {
     Buckets,
     /// Envelopes or offers that it has paid are still open, and may be refunded.
     Sent,
+    /// It owes on a credit line.
+    Debt,
+    ServiceOrders,
+    /// A court's freeze. It blocks only a forced close or an erasure.
+    CourtOrder,
+    /// A closed wallet's payout that a bank may still decline. It blocks only an erasure.
+    Payout,
 }
 
 impl Blocker {
@@ -47,6 +54,10 @@ impl Blocker {
             Self::Unclaimed => 1 << 6,
             Self::Buckets => 1 << 7,
             Self::Sent => 1 << 8,
+            Self::Debt => 1 << 9,
+            Self::ServiceOrders => 1 << 10,
+            Self::CourtOrder => 1 << 11,
+            Self::Payout => 1 << 12,
         }
     }
 }
@@ -64,6 +75,10 @@ impl fmt::Display for Blocker {
             Self::Unclaimed => "unclaimed funds",
             Self::Buckets => "buckets",
             Self::Sent => "envelopes or offers that it has sent",
+            Self::Debt => "unpaid credit",
+            Self::ServiceOrders => "open service orders",
+            Self::CourtOrder => "a judicial freeze",
+            Self::Payout => "a payout under way",
         })
     }
 }
@@ -72,21 +87,9 @@ impl fmt::Display for Blocker {
 pub struct Blockers(u16);
 
 impl Blockers {
-    /// Unpaid credit. [`Blocker`] is a closed enum of the SDK, so newer blockers are constants.
-    pub const DEBT: Self = Self(1 << 9);
-    pub const SERVICE_ORDERS: Self = Self(1 << 10);
-    /// A court's freeze. It blocks only a forced close or an erasure.
-    pub const COURT_ORDER: Self = Self(1 << 11);
-    /// A closed wallet's payout that a bank may still decline. It blocks only an erasure.
-    pub const PAYOUT: Self = Self(1 << 12);
-
-    /// The newer blockers, each with its name and description.
-    const ADDED: [(Self, &'static str, &'static str); 4] = [
-        (Self::DEBT, "debt", "unpaid credit"),
-        (Self::SERVICE_ORDERS, "service_orders", "open service orders"),
-        (Self::COURT_ORDER, "court_order", "a judicial freeze"),
-        (Self::PAYOUT, "payout", "a payout under way"),
-    ];
+    pub const DEBT: Self = Self(Blocker::Debt.bit());
+    pub const COURT_ORDER: Self = Self(Blocker::CourtOrder.bit());
+    pub const PAYOUT: Self = Self(Blocker::Payout.bit());
 
     #[must_use]
     pub const fn union(self, other: Self) -> Self {
@@ -105,12 +108,11 @@ impl Blockers {
 
     /// Every blocker as a set of one, with its name.
     pub fn each() -> impl Iterator<Item = (Self, &'static str)> {
-        let released = Blocker::iter().map(|blocker| (Self(blocker.bit()), blocker.name()));
-        released.chain(Self::ADDED.map(|(one, name, _)| (one, name)))
+        Blocker::iter().map(|blocker| (Self(blocker.bit()), blocker.name()))
     }
 
     pub fn names(self) -> impl Iterator<Item = &'static str> {
-        Self::each().filter(move |(one, _)| self.contains(*one)).map(|(_, name)| name)
+        self.iter().map(Blocker::name)
     }
 
     #[must_use]
@@ -118,7 +120,7 @@ impl Blockers {
         self.0 == 0
     }
 
-    /// Its members that are a [`Blocker`], in the order of their bits.
+    /// Its members, in the order of their bits.
     pub fn iter(self) -> impl Iterator<Item = Blocker> {
         Blocker::iter().filter(move |blocker| self.0 & blocker.bit() != 0)
     }
@@ -137,9 +139,7 @@ impl FromIterator<Blocker> for Blockers {
 
 impl fmt::Display for Blockers {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let added = Self::ADDED.into_iter().filter(|(one, ..)| self.contains(*one));
-        let released = self.iter().map(|blocker| blocker.to_string());
-        let all: Vec<_> = released.chain(added.map(|(.., text)| text.to_owned())).collect();
+        let all: Vec<_> = self.iter().map(|blocker| blocker.to_string()).collect();
         f.write_str(&all.join(", "))
     }
 }
@@ -151,7 +151,7 @@ mod tests {
     #[test]
     fn each_has_a_bit_of_its_own() {
         let bits = Blocker::iter().map(|blocker| Blockers::from_iter([blocker]).bits());
-        assert!(bits.eq([1, 2, 4, 8, 16, 32, 64, 128, 256]));
+        assert!(bits.eq([1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024, 2048, 4096]));
         let all: Blockers = Blocker::iter().collect();
         assert!(all.iter().eq(Blocker::iter()));
     }
