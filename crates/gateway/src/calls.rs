@@ -112,7 +112,9 @@ impl OwnCall {
             v1::TransferRequest::PATH => Incoming::read(request).map(Command::Transfer),
             v1::MultiTransferRequest::PATH => Incoming::read(request).map(Command::MultiTransfer),
             v1::PlaceHoldRequest::PATH => Incoming::read(request).map(Command::PlaceHold),
-            v1::CreateEnvelopeRequest::PATH => Incoming::read(request).map(Command::CreateEnvelope),
+            v1::CreateEnvelopeRequest::PATH => {
+                Incoming::read(request).map(Box::new).map(Command::CreateEnvelope)
+            }
             other => {
                 let expected = "a transfer, a multi-leg transfer, a hold or an envelope, or make a single call";
                 return Err(Refusal::field(

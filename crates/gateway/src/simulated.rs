@@ -63,7 +63,7 @@ impl Edge {
         sessions.retain(|session| !session.is_closed());
         sessions.push(drain);
         drop(sessions);
-        let frames = frames.map(|frame| Ok(Frame::read(&frame?.encode_to_vec())?));
+        let frames = frames.map(|frame| Ok::<_, Status>(Frame::read(&frame?.encode_to_vec())?));
         let answers = session::open(&self.api, grant, None, frames, draining);
         answers.map(|answer| answer.map(|answer| over_the_wire(&answer))).boxed()
     }

@@ -26,7 +26,7 @@ fn field(number: u32, value: &[u8]) -> Vec<u8> {
 }
 
 fn with(message: &impl Message, field: &[u8]) -> Vec<u8> {
-    [&message.encode_to_vec(), field].concat()
+    [message.encode_to_vec().as_slice(), field].concat()
 }
 
 /// A field that no message has.

@@ -27,7 +27,7 @@ fn an_unknown_field_of_any_wire_type_is_found() {
         &[9 << 3 | 5, 0, 0, 0, 0],
     ];
     for unknown in nine {
-        for bytes in [[&known, unknown].concat(), [unknown, &known].concat()] {
+        for bytes in [[&known[..], unknown].concat(), [unknown, &known[..]].concat()] {
             assert_eq!(path::<v1::TransferRequest>(&bytes).as_deref(), Some("9"));
         }
     }
