@@ -1,14 +1,14 @@
 //! Small input files, read whole: settings, topologies, maps, JSON documents and secrets.
 //!
-//! Every read has a size limit. Text is UTF-8 or UTF-16, with or without a byte order mark.
+//! Every read has a size limit. Text is UTF-8, or UTF-16 with a byte order mark.
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, ErrorKind, Read};
 use std::path::Path;
 
-use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
-use encoding_rs_io::DecodeReaderBytesBuilder;
 use serde::de::DeserializeOwned;
+
+use crate::text;
 
 /// Maximum size of a file that people write. The largest, a context file with 10,000 aliases, takes a quarter of it.
 pub const DOCUMENT_BYTES_MAX: u64 = 4 << 20;
@@ -18,9 +18,6 @@ pub const GENERATED_BYTES_MAX: u64 = 256 << 20;
 
 /// Maximum size of a data file that a benchmark keeps for `verify`: two billion outcomes.
 pub const RUN_DATA_BYTES_MAX: u64 = 16 << 30;
-
-/// Bytes at the start of a file that are examined to recognise UTF-16.
-pub const HEAD_BYTES: usize = 4 << 10;
 
 /// Reads a file or a pipe. Fails if it is larger than `bytes_max`.
 pub fn read_bytes(path: &Path, bytes_max: u64) -> io::Result<Vec<u8>> {
@@ -46,37 +43,17 @@ pub fn check_size(bytes: u64, bytes_max: u64) -> io::Result<()> {
 
 /// Reads a text file of at most [`DOCUMENT_BYTES_MAX`] bytes.
 pub fn read_text(path: &Path) -> io::Result<String> {
-    decode(&read_bytes(path, DOCUMENT_BYTES_MAX)?)
+    read_text_within(path, DOCUMENT_BYTES_MAX)
 }
 
 /// Reads a text file of at most [`GENERATED_BYTES_MAX`] bytes.
 pub fn read_generated(path: &Path) -> io::Result<String> {
-    decode(&read_bytes(path, GENERATED_BYTES_MAX)?)
+    read_text_within(path, GENERATED_BYTES_MAX)
 }
 
-/// Decodes UTF-8 or UTF-16, and drops the byte order mark. An error gives the line and column of
-/// the first invalid character.
-pub fn decode(bytes: &[u8]) -> io::Result<String> {
-    let (text, encoding, is_malformed) = unicode_form(bytes).unwrap_or(UTF_8).decode(bytes);
-    if is_malformed {
-        let (line, column) = position(&text, text.find(char::REPLACEMENT_CHARACTER).unwrap_or(0));
-        let name = encoding.name();
-        let why = format!("line {line}, column {column} is not {name}; save the file as UTF-8");
-        return Err(io::Error::new(ErrorKind::InvalidData, why));
-    }
-    Ok(text.into_owned())
-}
-
-/// The encoding given by the byte order mark. Without one, UTF-16 is detected by the zero bytes of
-/// its ASCII characters.
-pub fn unicode_form(bytes: &[u8]) -> Option<&'static Encoding> {
-    if let Some((encoding, _)) = Encoding::for_bom(bytes) {
-        return Some(encoding);
-    }
-    let (units, _) = bytes.get(..HEAD_BYTES).unwrap_or(bytes).as_chunks::<2>();
-    let little = units.iter().filter(|unit| matches!(unit, [1..=255, 0])).count();
-    let big = units.iter().filter(|unit| matches!(unit, [0, 1..=255])).count();
-    (little.max(big) > units.len() / 5).then_some(if little > big { UTF_16LE } else { UTF_16BE })
+/// Reads a text file of at most `bytes_max` bytes.
+pub fn read_text_within(path: &Path, bytes_max: u64) -> io::Result<String> {
+    io::read_to_string(text::decode(read_bytes(path, bytes_max)?.as_slice(), None))
 }
 
 /// The line and column of a byte offset, both counted from 1.
@@ -96,17 +73,10 @@ pub fn parse_json<T: DeserializeOwned>(path: &Path, text: &str) -> Result<T, Str
     })
 }
 
-/// The lines of a UTF-8 or UTF-16 stream of any length. Malformed bytes become U+FFFD.
-///
-/// # Errors
-/// When the stream cannot be read, or a line is longer than [`DOCUMENT_BYTES_MAX`].
-pub fn lines(mut input: impl Read) -> io::Result<impl Iterator<Item = io::Result<String>>> {
-    let mut head = Vec::new();
-    input.by_ref().take(HEAD_BYTES as u64).read_to_end(&mut head)?;
-    let mut decoder = DecodeReaderBytesBuilder::new();
-    decoder.encoding(unicode_form(&head).or(Some(UTF_8)));
-    let mut text = BufReader::new(decoder.build(io::Cursor::new(head).chain(input)));
-    Ok((1..u64::MAX).map_while(move |number| {
+/// The lines of a text of any length. One that is longer than [`DOCUMENT_BYTES_MAX`] is an error.
+pub fn lines(input: impl Read) -> impl Iterator<Item = io::Result<String>> {
+    let mut text = text::decode(BufReader::new(input), None);
+    (1..u64::MAX).map_while(move |number| {
         let mut line = String::new();
         match text.by_ref().take(DOCUMENT_BYTES_MAX).read_line(&mut line) {
             Ok(0) => None,
@@ -116,5 +86,5 @@ pub fn lines(mut input: impl Read) -> io::Result<impl Iterator<Item = io::Result
             }
             read => Some(read.map(|_| line)),
         }
-    }))
+    })
 }

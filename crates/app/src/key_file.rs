@@ -120,9 +120,7 @@ pub fn add(path: &Path, new: NewKey) -> Result<ApiKey, Failure> {
 
 /// The file's text; `None` when there is no such file.
 fn read(path: &Path) -> Result<Option<String>, String> {
-    match crate::input::read_bytes(path, FILE_BYTES_MAX)
-        .and_then(|bytes| crate::input::decode(&bytes))
-    {
+    match crate::input::read_text_within(path, FILE_BYTES_MAX) {
         Ok(text) => Ok(Some(text)),
         Err(why) if why.kind() == ErrorKind::NotFound => Ok(None),
         Err(why) => Err(why.to_string()),

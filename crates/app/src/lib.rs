@@ -21,6 +21,7 @@ pub mod replace_file;
 pub mod settings_file;
 pub mod signals;
 pub mod stamp;
+pub mod text;
 mod time;
 
 pub use invocation::{Invocation, bare_screen, block_on};

@@ -37,6 +37,8 @@ pub(super) struct Plan {
     pub(super) sum: u128,
     /// How the file was read, for the summary.
     pub(super) detected: String,
+    /// The encoding, if another one could give other names or identities.
+    pub(super) assumed_encoding: Option<&'static str>,
 }
 
 /// An account as the file names it.
@@ -75,6 +77,7 @@ impl Plan {
             accounts: BTreeMap::new(),
             sum: 0,
             detected: String::new(),
+            assumed_encoding: None,
         })
     }
 

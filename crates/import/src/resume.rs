@@ -82,6 +82,7 @@ impl Import {
         let is_unchanged = recorded.as_ref() == Some(&fingerprint);
         let has_changed = recorded.is_some() && !is_unchanged;
         self.check_aliases(history, &mut run, &existing, has_changed).await?;
+        self.check_encoding(history, &run, has_changed).await?;
         let is_begun = may_be_unrecorded && run.is_begun(history, self.periods, true).await?;
         if is_begun && !self.map.has_identity() {
             self.screen.warn(format_args!("this import began at feature level 1: {UNPROTECTED}"));
@@ -106,6 +107,7 @@ impl Import {
             self.check_unrecorded(history, &mut run).await?;
         }
         self.record_keying(history, &run, is_accepted).await?;
+        self.record_encoding(history, &run).await?;
         self.record(history, &mut run, &fingerprint, is_unchanged).await?;
         Ok(run)
     }

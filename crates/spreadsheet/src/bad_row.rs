@@ -14,7 +14,7 @@ pub enum BadRow {
     TooLong(usize),
     #[error("a quote is not closed")]
     OpenQuote,
-    #[error("{0} has invalid bytes; name the file's encoding with --encoding")]
+    #[error("{0} has a damaged character (U+FFFD); enter it again")]
     Undecodable(ColumnName),
     #[error("{column} is missing: the row ends after column {}", letters(*found))]
     Missing { column: ColumnName, found: usize },

@@ -4,12 +4,12 @@
 //! finds the end of each row first: a quoted cell may span lines only if it is closed properly and holds no whole row.
 
 use std::collections::VecDeque;
-use std::io::{self, BufRead, BufReader};
+use std::io::{self, BufRead};
 
 use app::exit::Failure;
+use app::text;
 use clap::ValueEnum;
 use encoding_rs::Encoding;
-use encoding_rs_io::DecodeReaderBytesBuilder;
 
 use crate::bad_row::BadRow;
 use crate::options::Delimiter;
@@ -22,6 +22,8 @@ const ROW_BREAKS_MAX: usize = 256;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Dialect {
     pub(crate) encoding: &'static Encoding,
+    /// Whether a byte order mark names the encoding.
+    pub(crate) is_marked: bool,
     pub(crate) delimiter: Delimiter,
     pub(crate) has_quotes: bool,
 }
@@ -30,8 +32,7 @@ fn decoded<'a>(
     source: &'a Source<'_>,
     encoding: &'static Encoding,
 ) -> Result<Box<dyn BufRead + 'a>, Failure> {
-    let mut builder = DecodeReaderBytesBuilder::new();
-    Ok(Box::new(BufReader::new(builder.encoding(Some(encoding)).build(source.stream()?))))
+    Ok(Box::new(text::decode(source.stream()?, Some(encoding))))
 }
 
 /// The delimiter that a first line such as `sep=;` declares.
@@ -40,7 +41,7 @@ pub(crate) fn declared(
     encoding: &'static Encoding,
 ) -> Result<Option<Delimiter>, Failure> {
     let first =
-        read_line(&mut decoded(source, encoding)?).map_err(|why| Failure::io(source, &why))?;
+        read_line(&mut decoded(source, encoding)?).map_err(|why| text::failure(source, &why))?;
     Ok(first.and_then(|line| declared_in(&line)))
 }
 
@@ -55,7 +56,7 @@ pub(crate) fn read(
     dialect: Dialect,
     visit: Visitor<'_>,
 ) -> Result<(), Failure> {
-    let failed = |why: io::Error| Failure::io(source, &why);
+    let failed = |why: io::Error| text::failure(source, &why);
     let mut lines = decoded(source, dialect.encoding)?;
     // A spreadsheet does not show the `sep=` line, so it has no row number.
     let first = read_line(&mut lines).map_err(failed)?.filter(|line| declared_in(line).is_none());

@@ -1,6 +1,6 @@
 //! The one reader for tables: CSV and .xlsx files as people save them.
 //!
-//! [`Table`] detects the encoding, the delimiter or sheet, and the header, and then streams rows. [`Table::payments`] adds what
+//! [`Table`] detects the delimiter or sheet and the header, and then streams rows. [`Table::payments`] adds what
 //! files of payments share: amounts, the decimal mark and a totals row.
 //!
 //! Invariants:
@@ -12,7 +12,6 @@ mod amount;
 mod bad_row;
 mod cells;
 mod delimited;
-mod encoding;
 mod markup;
 mod number_format;
 mod options;

@@ -1,7 +1,7 @@
 //! How to read a table: the user's flags, and the layout that the command expects.
 
 use clap::ValueEnum;
-use encoding_rs::Encoding;
+use encoding_rs::{Encoding, GB18030, GBK};
 use serde::Deserialize;
 
 /// Flags that settle what cannot be detected.
@@ -9,7 +9,7 @@ use serde::Deserialize;
 #[command(next_help_heading = "File format")]
 #[group(skip)]
 pub struct Options {
-    /// Text encoding, such as utf-8, gb18030, utf-16le or windows-1252 [default: detected]
+    /// Encoding of text without a byte order mark, such as gb18030 for Chinese Excel [default: utf-8]
     #[arg(long, value_name = "NAME", value_parser = parse_encoding)]
     pub encoding: Option<&'static Encoding>,
     /// Character between fields [default: detected]
@@ -31,6 +31,8 @@ pub struct Options {
 
 pub fn parse_encoding(label: &str) -> Result<&'static Encoding, &'static str> {
     Encoding::for_label_no_replacement(label.as_bytes())
+        // The two are read alike, so a run may begin with one name and end with the other.
+        .map(|encoding| if encoding == GBK { GB18030 } else { encoding })
         .ok_or("unknown encoding; try utf-8, gb18030, utf-16le, big5 or windows-1252")
 }
 

@@ -9,7 +9,7 @@ use rust_decimal::Decimal;
 use crate::amount::{AmountReader, Readings, is_digits};
 use crate::bad_row::{BadRow, ColumnName, shown};
 use crate::options::{DecimalMark, Delimiter, HiddenRows, TotalsRow};
-use crate::reader::{Format, NAME_THE_ENCODING, Table};
+use crate::reader::{Format, Table};
 use crate::record::{Record, is_scientific};
 use crate::totals::{Largest, Subtotals, is_label, mentions_a_total, names_a_total};
 
@@ -163,7 +163,6 @@ impl<'a> Survey<'a> {
                 return Ok(ControlFlow::Continue(()));
             }
             let Readings { point, comma } = survey.readings(&record);
-            survey.check_encoding(&record, point.or(comma).is_some())?;
             match (point, comma) {
                 (Some(_), None) => has_point = true,
                 (None, Some(_)) => has_comma = true,
@@ -253,21 +252,6 @@ impl<'a> Survey<'a> {
             ));
         }
         Ok(())
-    }
-
-    /// An uncertain encoding matters only in the cells that decide a payment.
-    fn check_encoding(&self, record: &Record, has_amount: bool) -> Result<(), Failure> {
-        if self.table.is_encoding_certain || self.label(record).is_some() {
-            return Ok(());
-        }
-        let mut used =
-            self.columns.names.iter().chain((!has_amount).then_some(&self.columns.amount));
-        let Some(column) = used.find(|column| !record.cell(column.index()).is_ascii()) else {
-            return Ok(());
-        };
-        let found = shown(record.cell(column.index()));
-        let cause = format!("the encoding cannot be determined, so {column} may not be `{found}`");
-        Err(self.table.source.error_at(record.row, cause, NAME_THE_ENCODING))
     }
 
     fn readings(&self, record: &Record) -> Readings {

@@ -1,15 +1,15 @@
 //! Detects a table's format by trying each possible delimiter or sheet on the first rows.
 
 use std::fmt;
-use std::io::BufRead;
+use std::io::{self, BufRead};
 use std::ops::ControlFlow;
 
 use app::config::nearest;
 use app::exit::Failure;
-use app::input::{HEAD_BYTES, unicode_form};
+use app::text;
 use calamine::Dimensions;
 use clap::ValueEnum;
-use encoding_rs::Encoding;
+use encoding_rs::{Encoding, GB18030, UTF_8};
 
 use crate::bad_row::{ColumnName, shown};
 use crate::delimited::{self, Dialect};
@@ -17,13 +17,10 @@ use crate::markup::Markup;
 use crate::options::{Delimiter, Layout, Options};
 use crate::record::{Record, Visitor, fold};
 use crate::source::Source;
-use crate::{encoding, workbook};
+use crate::workbook;
 
 /// Rows that are searched for the header, not counting blank ones.
 const SAMPLE_ROWS: usize = 100;
-
-pub(crate) const NAME_THE_ENCODING: &str =
-    "name it with --encoding: gb18030 for Chinese Excel, windows-1252 for Western Excel, or utf-8";
 
 /// A table whose format is known. It displays as what was detected.
 #[derive(Debug)]
@@ -31,7 +28,6 @@ pub struct Table<'a> {
     pub(crate) source: &'a Source<'a>,
     pub(crate) options: &'a Options,
     pub(crate) format: Format,
-    pub(crate) is_encoding_certain: bool,
     header: Option<Record>,
     /// The other visible sheets that are not empty, unless the user chose this one.
     unread_sheets: Vec<String>,
@@ -144,7 +140,7 @@ impl<'a> Table<'a> {
         options: &'a Options,
         layout: &Layout,
     ) -> Result<Self, Failure> {
-        let (formats, is_encoding_certain) = formats(source, options, layout)?;
+        let formats = formats(source, options, layout)?;
         let fits = formats.into_iter().map(|format| Fit::of(source, format, layout));
         let mut fits = fits.collect::<Result<Vec<_>, _>>()?;
         let filled = fits.iter().filter(|fit| fit.header.is_some());
@@ -169,7 +165,7 @@ impl<'a> Table<'a> {
             *markup = workbook::markup(source, name)?;
             unread_sheets.retain(|other| other != name);
         }
-        Ok(Self { source, options, format, is_encoding_certain, header, unread_sheets })
+        Ok(Self { source, options, format, header, unread_sheets })
     }
 
     /// A warning that names the sheets that are left out, which may continue the table.
@@ -181,6 +177,25 @@ impl<'a> Table<'a> {
             self.source,
             names.join("`, `")
         ))
+    }
+
+    /// The encoding, if it comes from `--encoding` or its default. Another run may then read the same bytes as other text.
+    pub fn assumed_encoding(&self) -> Option<&'static Encoding> {
+        match self.format {
+            Format::Text(Dialect { encoding, is_marked: false, .. }) => Some(encoding),
+            Format::Text(_) | Format::Sheet(..) => None,
+        }
+    }
+
+    /// What else an id was if an earlier run read the file as UTF-8 or GB18030. Short text can be valid in both: the GB18030
+    /// bytes of 谢强 are the UTF-8 bytes of `лǿ`. A row that was paid under such an id must not be paid again.
+    pub fn other_readings(&self, id: &str) -> Vec<String> {
+        let Some(encoding) = self.assumed_encoding().filter(|_| !id.is_ascii()) else {
+            return Vec::new();
+        };
+        let (bytes, ..) = encoding.encode(id);
+        let read = |other| io::read_to_string(text::decode(&*bytes, Some(other))).ok();
+        [UTF_8, GB18030].into_iter().filter(|other| *other != encoding).filter_map(read).collect()
     }
 
     /// The titles of the columns. Empty for a table without a header.
@@ -275,15 +290,19 @@ fn undecided(source: &Source<'_>, fits: &[Fit]) -> Failure {
     )
 }
 
-/// The formats that the file may have, and whether its encoding is certain.
+/// The formats that the file may have.
 fn formats(
     source: &Source<'_>,
     options: &Options,
     layout: &Layout,
-) -> Result<(Vec<Format>, bool), Failure> {
-    let failed = |why| Failure::io(source, &why);
-    let head: Vec<u8> =
-        source.stream()?.fill_buf().map_err(failed)?.iter().copied().take(HEAD_BYTES).collect();
+) -> Result<Vec<Format>, Failure> {
+    let head = source
+        .stream()?
+        .fill_buf()
+        .map_err(|why| Failure::io(source, &why))?
+        .first_chunk::<4>()
+        .copied()
+        .unwrap_or_default();
     if head.starts_with(b"\xd0\xcf\x11\xe0") {
         let cause = "this is an old .xls workbook, or one with a password";
         return Err(source.error(cause, "save it as .xlsx or CSV, without a password"));
@@ -297,19 +316,15 @@ fn formats(
                 return Err(source.error(format!("there is no sheet `{wanted}`"), remedy));
             }
         }
-        return Ok((
-            sheets.into_iter().map(|name| Format::Sheet(name, Vec::new())).collect(),
-            true,
-        ));
+        return Ok(sheets.into_iter().map(|name| Format::Sheet(name, Vec::new())).collect());
     }
     let marked = Encoding::for_bom(&head).map(|(encoding, _)| encoding);
-    let (encoding, is_certain) = match marked.or(options.encoding).or_else(|| unicode_form(&head)) {
-        Some(encoding) => (encoding, true),
-        None => encoding::detect(source.stream()?).map_err(failed)?,
-    };
+    let (encoding, is_marked) = (marked.or(options.encoding).unwrap_or(UTF_8), marked.is_some());
     let named = options.delimiter.or(delimited::declared(source, encoding)?);
     let delimiters = if named.is_some() { named.as_slice() } else { Delimiter::value_variants() };
     let has_quotes = layout.has_quotes;
-    let text = |&delimiter: &Delimiter| Format::Text(Dialect { encoding, delimiter, has_quotes });
-    Ok((delimiters.iter().map(text).collect(), is_certain))
+    let text = |&delimiter: &Delimiter| {
+        Format::Text(Dialect { encoding, is_marked, delimiter, has_quotes })
+    };
+    Ok(delimiters.iter().map(text).collect())
 }

@@ -47,7 +47,7 @@ impl Record {
     /// A cell that must be filled.
     ///
     /// # Errors
-    /// When it is missing or empty, or has bytes that could not be decoded.
+    /// When it is missing or empty, or an earlier conversion has damaged a character.
     pub fn text(&self, column: &ColumnName) -> Result<&str, BadRow> {
         match self.cells.get(column.index()) {
             _ if self.is_uncalculated(column) => Err(BadRow::Uncalculated(column.clone())),

@@ -1,10 +1,12 @@
 //! Decodes a file, and recognises its format by its content.
 
+use std::io;
 use std::path::Path;
 
 use app::exit::Failure;
-use app::input;
-use encoding_rs::{Encoding, GB18030, UTF_8, WINDOWS_1252};
+use app::{input, text};
+use encoding_rs::Encoding;
+use quick_xml::events::Event;
 
 use super::fields::Fault;
 use super::pain002::{self, StatusReport};
@@ -28,7 +30,7 @@ pub enum Content {
 }
 
 impl BankFile {
-    /// `encoding` applies only to a file that is not Unicode.
+    /// `encoding` applies to a file that does not name its own.
     pub fn read(path: &Path, encoding: Option<&'static Encoding>) -> Result<Self, Failure> {
         let name = path.display().to_string();
         let bytes =
@@ -58,7 +60,7 @@ pub(super) fn parse(
         return Err(Failure::coded("INVALID_FIELD", format!("{name} is a ZIP archive"))
             .with_hint("nothing was booked; unpack it, and give the files that it contains"));
     }
-    let text = decode(bytes, encoding).map_err(refuse)?;
+    let text = decode(name, bytes, encoding)?;
     let content = if text.trim_start().starts_with('<') {
         read_xml(&text)
     } else if mt940::is_in(&text) {
@@ -100,32 +102,24 @@ fn read_xml(text: &str) -> Result<Content, Fault> {
 }
 
 /// The text, with LF as its line end.
-fn decode(bytes: &[u8], named: Option<&'static Encoding>) -> Result<String, Fault> {
-    let unicode = input::unicode_form(bytes).or_else(|| str::from_utf8(bytes).ok().map(|_| UTF_8));
-    let encoding = unicode.or(named).unwrap_or_else(|| legacy_encoding(bytes));
-    let (text, _, is_malformed) = encoding.decode(bytes);
+fn decode(name: &str, bytes: &[u8], named: Option<&'static Encoding>) -> Result<String, Failure> {
+    let declared = declared_encoding(bytes);
+    let text = io::read_to_string(text::decode(bytes, declared.or(named))).map_err(|why| {
+        let failure = text::failure(name, &why);
+        match declared {
+            Some(_) => failure.with_hint("correct the encoding in the XML declaration"),
+            None => failure,
+        }
+    })?;
     let text = text.replace("\r\r\n", "\n").replace("\r\n", "\n").replace('\r', "\n");
-    if is_malformed {
-        let good = text.lines().take_while(|line| !line.contains(char::REPLACEMENT_CHARACTER));
-        let cause =
-            format!("the text is not {}; name its encoding with --encoding", encoding.name());
-        return Err(Fault::at(good.count() as u64 + 1, cause));
-    }
     // Joined files have byte order marks inside, and DOS programs end a file with Ctrl-Z.
     Ok(text.trim_end_matches(['\u{1a}', '\0']).replace('\u{feff}', ""))
 }
 
-fn legacy_encoding(bytes: &[u8]) -> &'static Encoding {
-    let head = bytes.get(..input::HEAD_BYTES).unwrap_or(bytes);
-    let (chinese, ..) = GB18030.decode(head);
-    if chinese.trim_start().starts_with('<') {
-        let label = chinese.split_once("encoding").and_then(|(_, it)| it.split(['"', '\'']).nth(1));
-        label.and_then(|label| Encoding::for_label(label.as_bytes())).unwrap_or(UTF_8)
-    } else if chinese.contains(trade_bill::TIME) {
-        GB18030
-    } else if String::from_utf8_lossy(head).contains(trade_bill::TIME) {
-        UTF_8
-    } else {
-        WINDOWS_1252
-    }
+fn declared_encoding(bytes: &[u8]) -> Option<&'static Encoding> {
+    let mut reader = quick_xml::Reader::from_reader(bytes.trim_ascii_start());
+    let Ok(Event::Decl(declaration)) = reader.read_event() else { return None };
+    let label = declaration.encoding()?.ok()?;
+    // A declaration that could be read as ASCII is not in UTF-16, whatever it says.
+    Encoding::for_label_no_replacement(label.as_bytes()).map(Encoding::output_encoding)
 }

@@ -24,7 +24,9 @@ const NOTIFICATION: &str = r#"<?xml version="1.0" encoding="UTF-8"?>
 
 /// Also checks that other line ends and encodings give the same result.
 fn read(text: &str) -> Result<Content, String> {
-    let read = |bytes: &[u8]| parse("f", bytes, None).map_err(|why| why.message().to_owned());
+    let read_as =
+        |bytes: &[u8], named| parse("f", bytes, named).map_err(|why| why.message().to_owned());
+    let read = |bytes: &[u8]| read_as(bytes, None);
     let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n");
     let legacy = if text.contains('交') { GB18030 } else { WINDOWS_1252 };
     let (expected, marked) = (read(text.as_bytes()), format!("\u{feff}{text}"));
@@ -33,11 +35,12 @@ fn read(text: &str) -> Result<Content, String> {
         text.replace('\n', "\r").into_bytes(),
         marked.encode_utf16().flat_map(u16::to_le_bytes).collect(),
         marked.encode_utf16().flat_map(u16::to_be_bytes).collect(),
-        legacy.encode(&text.replace("UTF-8", "ISO-8859-1")).0.into_owned(),
         marked.into_bytes(),
     ] {
         assert_eq!(read(&variant), expected);
     }
+    let declared = text.replace("UTF-8", "ISO-8859-1");
+    assert_eq!(read_as(&legacy.encode(&declared).0, Some(legacy)), expected);
     expected
 }
 
@@ -58,6 +61,28 @@ fn each_format_gives_signed_entries() {
         ["2026-01-02", "B1", "Café", "GUTSCHRIFT SVWZ+Miete für 12:20:00"]
     );
     assert_eq!(statement(NOTIFICATION).entries[0].parts[0].text, "Café & Co");
+}
+
+#[test]
+fn a_declaration_outranks_the_flag_and_nothing_is_guessed() {
+    let western = |text: &str| WINDOWS_1252.encode(text).0.into_owned();
+    let expected = read(NOTIFICATION).ok();
+    for bytes in [
+        NOTIFICATION.into(),
+        format!("\r\n{NOTIFICATION}").replace("UTF-8", "utf-16").into_bytes(),
+        western(&NOTIFICATION.replace("UTF-8", "ISO-8859-1")),
+    ] {
+        assert_eq!(parse("f", &bytes, Some(GB18030)).ok(), expected);
+    }
+    for (bytes, line, remedy) in [
+        (western(MT940), 6, "--encoding windows-1252"),
+        (GB18030.encode(BILL).0.into_owned(), 1, "--encoding gb18030"),
+        (western(NOTIFICATION), 4, "XML declaration"),
+    ] {
+        let refused = parse("f", &bytes, None).unwrap_err();
+        assert_eq!(refused.message(), format!("f, line {line}: the text is not UTF-8"));
+        assert!(refused.hint().unwrap().contains(remedy), "{refused}");
+    }
 }
 
 #[test]

@@ -26,7 +26,7 @@ const TOTALS: [(&str, &str); 6] = [
 /// The header, and the rows below it.
 pub(super) fn rows(name: &str, text: &str) -> Result<Vec<Record>, Failure> {
     let source = Source::in_memory(name, text.as_bytes());
-    let options = Options { encoding: Some(encoding_rs::UTF_8), ..Options::default() };
+    let options = Options::default();
     let table = Table::open(&source, &options, &Layout::titled(&[TIME, "微信订单号"]))?;
     let mut rows = vec![Record::new(1, table.titles().to_vec())];
     table.rows(|record| {

@@ -10,10 +10,11 @@ use super::{ids, references};
 use crate::cluster::{Command, Hold, Outcome};
 use crate::mirror::{ATTEMPTS_MAX, Mirror, damaged};
 
-/// The payout that has the row's id, in any spelling. Fails if it pays something else.
+/// The payout that has the row's id, in any spelling or encoding. Fails if it pays something else.
 pub(super) async fn find(mirror: &Mirror, row: &Row) -> Result<Option<Payout>, Failure> {
     let (id, own) = (&row.terms.id, row.reference.clone());
-    let others = ids::other_spellings(id).into_iter().map(|it| references::of_payout(mirror, &it));
+    let others = ids::other_spellings(id).into_iter().chain(row.other_readings.clone());
+    let others = others.map(|it| references::of_payout(mirror, &it));
     let mut conflict = None;
     for reference in [own].into_iter().chain(others) {
         let Some(payout) = Payout::find(mirror, &reference).await? else { continue };

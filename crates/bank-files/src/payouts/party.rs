@@ -111,7 +111,7 @@ pub(super) fn check_text(field: &str, text: &str, chars_max: usize) -> Result<()
         return Err(format!("{field} `{}` has more than {chars_max} characters", shown(text)));
     }
     if text.contains(['\u{fffd}', '\u{fffe}', '\u{ffff}']) {
-        return Err(format!("{field} `{}` has a damaged character; use --encoding", shown(text)));
+        return Err(format!("{field} `{}` has a damaged character; enter it again", shown(text)));
     }
     Ok(())
 }

@@ -33,6 +33,8 @@ pub(super) struct Row {
     pub(super) number: u64,
     pub(super) payer: AccountId,
     pub(super) reference: String,
+    /// The ids that other encodings make of its bytes.
+    pub(super) other_readings: Vec<String>,
     pub(super) terms: Terms,
     pub(super) details: Details,
 }
@@ -84,6 +86,8 @@ pub fn read_payouts(
             )));
         }
         check_text("id", &id, 64).map_err(refuse)?;
+        let other_readings =
+            table.other_readings(&id).iter().map(|it| ids::normal(&tidy(it))).collect();
         let id = ids::normal(&id);
         if let Some(first) = numbers.insert(id.clone(), record.row) {
             return Err(refuse(format!("row {first} has the id `{}` too", shown(&id))));
@@ -93,7 +97,7 @@ pub fn read_payouts(
         let payer = resolve(&payer).map_err(|why| locate(&source.to_string(), record.row, why))?;
         let reference = references::of_payout(mirror, &id);
         let terms = Terms::new(id, payer.to_string(), amount);
-        rows.push(Row { number: record.row, payer, reference, terms, details });
+        rows.push(Row { number: record.row, payer, reference, other_readings, terms, details });
         Ok(())
     })?;
     if rows.is_empty() {

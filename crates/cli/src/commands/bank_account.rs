@@ -40,7 +40,7 @@ struct Files {
     /// camt.052, camt.053, camt.054, MT940, pain.002 or WeChat Pay trade bill; up to 64 MiB each
     #[arg(value_name = "FILE", required = true)]
     files: Vec<PathBuf>,
-    /// Encoding of files that are not Unicode, such as windows-1250 [default: detected]
+    /// Encoding of files without a byte order mark or XML declaration, such as windows-1252 or gb18030 [default: utf-8]
     #[arg(long, value_name = "NAME", value_parser = spreadsheet::parse_encoding)]
     encoding: Option<&'static Encoding>,
 }

@@ -2,7 +2,6 @@
 
 pub(super) mod views;
 
-use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
@@ -15,9 +14,6 @@ use super::views::Done;
 use app::Invocation;
 use app::exit::Failure;
 use app::options::KeyArg;
-
-/// How much of a header file is read. The gateway refuses a header long before this.
-const HEADER_FILE_BYTES_MAX: u64 = 32 << 10;
 
 /// Deliver an account's events as webhooks
 #[derive(Debug, clap::Args)]
@@ -147,10 +143,7 @@ pub(super) fn set(args: &Set, context: &CliContext<'_>) -> Result<(), Failure> {
 }
 
 fn read_header(path: &Path) -> Result<String, Failure> {
-    let text = std::fs::File::open(path)
-        .and_then(|file| std::io::read_to_string(file.take(HEADER_FILE_BYTES_MAX)))
-        .map_err(|why| Failure::io(path.display(), &why))?;
-    Ok(text.trim_start_matches('\u{feff}').to_owned())
+    app::input::read_text(path).map_err(|why| Failure::io(path.display(), &why))
 }
 
 pub(super) fn stop(args: &Change, context: &CliContext<'_>) -> Result<(), Failure> {

@@ -18,16 +18,16 @@ const BAD: &[(&[u8], &str, &str, &str)] = &[
     (b"2,2,s 1,5.00", "ACCOUNT_SHAPE", "3", "column C (`payee`) is `s 1`, not letters and digits"),
     (b"2,2\x1b3,s1,5.00", "ACCOUNT_SHAPE", "2", "column B (`payer`) is `2\\u001b3`, not digits"),
     (
-        b"2,\xff2,s1,5.00",
+        "2,\u{fffd}2,s1,5.00".as_bytes(),
         "NOT_UTF8",
         "2",
-        "column B (`payer`) has invalid bytes; name the file's encoding with --encoding",
+        "column B (`payer`) has a damaged character (U+FFFD); enter it again",
     ),
     (
-        b"2,2,s1,\xc3",
+        "2,2,s1,\u{fffd}".as_bytes(),
         "NOT_UTF8",
         "4",
-        "column D (`amount`) has invalid bytes; name the file's encoding with --encoding",
+        "column D (`amount`) has a damaged character (U+FFFD); enter it again",
     ),
     (b"2,2,s1,-5.00", "NEGATIVE_AMOUNT", "4", "column D (`amount`) is negative"),
     (

@@ -42,7 +42,7 @@ impl Verify {
             Box::new(File::open(&self.file).map_err(unreadable)?)
         };
         let mut verifier = Verifier::new(&self.trusted_hash);
-        for line in app::input::lines(input).map_err(unreadable)? {
+        for line in app::input::lines(input) {
             verifier.line(&line.map_err(unreadable)?).map_err(invalid)?;
         }
         let (from, to) = verifier.range().unwrap_or_default();

@@ -136,6 +136,12 @@ async fn check(
 ) -> Result<Vec<Loan>, Failure> {
     let checks = stream::iter(loans).map(async |loan| {
         let request = ImportLoanRequest { validate_only: true, ..loan.request.clone() };
+        for loan_id in loan.other_ids.clone() {
+            let answer = send(client, ImportLoanRequest { loan_id, ..request.clone() }).await;
+            if !matches!(answer, Ok(Err(_) | Ok(ImportedLoan { already_imported: false, .. }))) {
+                return (answer, loan);
+            }
+        }
         (send(client, request).await, loan)
     });
     let (mut checks, mut new) = (checks.buffered(CALLS_AT_ONCE), Vec::new());

@@ -30,6 +30,8 @@ const OPTIONAL: [&str; 6] = ["rate", "day_count", "bill_day", "arrears", "penalt
 pub(super) struct Loan {
     pub(super) row: u64,
     pub(super) request: ImportLoanRequest,
+    /// The ids that other encodings make of its bytes.
+    pub(super) other_ids: Vec<String>,
     /// The approximate start of its first unpaid period.
     pub(super) unpaid_from: Option<BusinessDate>,
 }
@@ -99,6 +101,8 @@ pub(super) fn read(
                 return Ok(());
             }
         };
+        let written = record.text(&columns.required[0]).unwrap_or_default();
+        loan.other_ids = table.other_readings(written).iter().map(|id| plain(id)).collect();
         let ImportLoanRequest { loan_id, account: wallet, .. } = &mut loan.request;
         let first = *rows_by_id.entry(loan_id.clone()).or_insert(loan.row);
         if first != loan.row {
@@ -159,7 +163,7 @@ impl<'a> Columns<'a> {
             validate_only: false,
         };
         let unpaid_from = date.plus_months(paid_periods.cast_signed());
-        Ok(Loan { row: record.row, request, unpaid_from })
+        Ok(Loan { other_ids: Vec::new(), row: record.row, request, unpaid_from })
     }
 
     fn filled(&self, record: &Record) -> [Option<&ColumnName>; 6] {

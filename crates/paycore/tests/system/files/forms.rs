@@ -11,7 +11,7 @@ use super::saved::{gb18030, utf16, workbook};
 use super::{IMPORT, Workspace};
 use crate::support::sample;
 
-/// On its own, the first row is ambiguous twice: its name in GB18030 is valid UTF-8, and its amount can be `2,500`.
+/// On its own, the first row is ambiguous: its amount can be `2,500`.
 const ROWS: [(&str, u64); 5] =
     [("谢强", 250_000), ("陈静", 123_456_789), ("O'Neil, Zoé", 7), ("mei", 1_990), ("mei", 1_990)];
 
@@ -30,11 +30,12 @@ fn every_form_of_a_table_gives_the_clean_result_or_names_the_cause() {
         let mut form = Form::new(seed);
         let rows = &ROWS[..form.pick(&[1, 5, 5])];
         home.write("in.csv", form.file(rows));
-        let (code, out, err) = home.0.run(&format!("{IMPORT} --skip-paid -o json"));
+        let (code, out, err) =
+            home.0.run(&format!("{IMPORT} --skip-paid --encoding {} -o json", form.encoding));
         if code != 0 {
             // Damaged rows and a workbook's numbers say nothing about the decimal mark of text.
             let is_ambiguous = (rows.len() == 1 || form.is_damaged || form.is_workbook)
-                && (err.contains("--decimal") || err.contains("--encoding"));
+                && err.contains("--decimal");
             let is_named = is_ambiguous || form.is_damaged && err.contains("EXTRA_FIELDS");
             assert!(code == 2 && is_named && err.contains("in.csv, row "), "seed {seed}: {err}");
             continue;
@@ -53,6 +54,7 @@ struct Form {
     marks: (&'static str, &'static str),
     /// Whether a value with the delimiter in it was left without quotes.
     is_damaged: bool,
+    encoding: &'static str,
 }
 
 impl Form {
@@ -60,7 +62,13 @@ impl Form {
         let mut rng = StdRng::seed_from_u64(seed);
         let marks = [("", "."), (",", "."), ("'", "."), ("", ","), (".", ","), ("\u{a0}", ",")];
         let marks = *marks.choose(&mut rng).unwrap();
-        Self { is_workbook: rng.random_ratio(1, 5), rng, marks, is_damaged: false }
+        Self {
+            is_workbook: rng.random_ratio(1, 5),
+            rng,
+            marks,
+            is_damaged: false,
+            encoding: "utf-8",
+        }
     }
 
     fn pick<T: Copy>(&mut self, options: &[T]) -> T {
@@ -147,10 +155,11 @@ impl Form {
         }
         let text = lines.join(end) + self.pick(&["", end]);
         let marked = format!("{}{text}", self.pick(&["", "\u{feff}"]));
-        match self.rng.random_range(0..4) {
-            0 => marked.into_bytes(),
-            1 => utf16(&marked),
-            2 => marked.encode_utf16().flat_map(u16::to_be_bytes).collect(),
+        self.encoding = self.pick(&["utf-8", "utf-16le", "utf-16be", "gb18030"]);
+        match self.encoding {
+            "utf-8" => marked.into_bytes(),
+            "utf-16le" => utf16(&marked),
+            "utf-16be" => marked.encode_utf16().flat_map(u16::to_be_bytes).collect(),
             _ => gb18030(&text),
         }
     }

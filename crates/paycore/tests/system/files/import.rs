@@ -67,7 +67,6 @@ fn a_doubtful_file_stops_with_its_row_and_the_remedy() {
         ("t,a,1.50\nt,b,\"2,50\"", ["row 3", "decimal mark is a point"]),
         ("t,a,$5", ["row 2", "not an amount in CNY"]),
         ("t,a,(5.00)", ["row 2", "negative"]),
-        ("t,谢强,5", ["row 2", "--encoding"]),
         ("t,ann,1\n\nt,Ann,2", ["row 4", "`ann` in row 2"]),
         ("t,a,1\nt,b,2\nt,总计,3", ["the sum of the others", "--totals-row"]),
         ("t,a,1\nt,b,2\nt,c,4\nt,all,7", ["row 5", "the sum of the others"]),
@@ -88,7 +87,7 @@ fn a_doubtful_file_stops_with_its_row_and_the_remedy() {
         ("t,#N/A,1", ["column B", "formula"]),
         ("t,\",1\nt,\",2", ["row 2", "quote"]),
     ] {
-        home.write("in.csv", gb18030(&format!("from,to,amount\n{rows}\n")));
+        home.write("in.csv", format!("from,to,amount\n{rows}\n"));
         home.fails(IMPORT, 2, &parts);
     }
     home.write("in.csv", "from,to,amount\nt,a,10\nt,b,2O\nt,c,30\nt,all,60\n");
@@ -99,9 +98,26 @@ fn a_doubtful_file_stops_with_its_row_and_the_remedy() {
     assert_eq!(home.import(""), [300, 0]);
     home.write("in.csv", "from,to,amount\nt,a,1\nt,b,2\nt,c,4\nt,d,7\nt,e,3\nt,f,5\nt,g,9\n");
     assert_eq!(home.import(""), [3_100, 0]);
-    home.write("in.csv", gb18030("from;to;amount\nt;谢强;2,500\n"));
-    assert_eq!(home.import("--encoding gbk --decimal point"), [250_000, 0]);
-    home.fails(&format!("{IMPORT} --encoding utf-8 --decimal point"), 2, &["read other payments"]);
+    home.write("in.csv", "from;to;amount\nt;a;2,500\n");
+    assert_eq!(home.import("--decimal point"), [250_000, 0]);
+    home.fails(&format!("{IMPORT} --decimal comma"), 2, &["read other payments"]);
+}
+
+#[test]
+fn a_file_is_read_in_the_encoding_that_is_named_and_then_in_no_other() {
+    let home = Workspace::start();
+    home.write("in.csv", gb18030("from,to,amount\nt,ann,1\nt,陈静,5\n"));
+    let refusal = ["in.csv, line 3: the text is not UTF-8", "--encoding gb18030"];
+    home.fails(&format!("{IMPORT} --on-error continue"), 2, &refusal);
+    assert_eq!(home.import("--encoding gb18030"), [600, 0]);
+
+    // These bytes are valid UTF-8 too.
+    home.write("in.csv", gb18030("from,to,amount\nt,谢强,7\n"));
+    assert_eq!(home.import("--encoding gbk --pay-again may"), [700, 0]);
+    for flags in ["", "--skip-paid", "--pay-again may"] {
+        home.fails(&format!("{IMPORT} {flags}"), 2, &["pass --encoding gb18030"]);
+    }
+    assert_eq!(home.import("--encoding gb18030 --pay-again may"), [0, 700]);
 }
 
 #[test]

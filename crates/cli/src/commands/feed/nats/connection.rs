@@ -97,9 +97,9 @@ impl Servers {
 
 /// Appends a newline, which the credentials parser needs and secret stores often strip.
 fn read(flag: &str, path: &Path) -> Result<String, Failure> {
-    let bytes = std::fs::read(path)
+    let text = app::input::read_text(path)
         .map_err(|why| Failure::io(format_args!("cannot read {flag} {}", path.display()), &why))?;
-    Ok(format!("{}\n", String::from_utf8_lossy(&bytes)))
+    Ok(text + "\n")
 }
 
 fn parse_urls(text: &str) -> Result<Vec<Url>, Failure> {
