@@ -5,6 +5,7 @@
 
 use std::fmt;
 
+use hex::FromHex;
 use hmac::{Hmac, KeyInit, Mac as _};
 use rand::TryRng;
 use rand::rngs::{SysError, SysRng};
@@ -33,13 +34,13 @@ impl ApiKey {
     /// Parses the output of [`Self::reveal`].
     #[must_use]
     pub fn read(text: &str) -> Option<Self> {
-        read_hex(text.strip_prefix(PREFIX)?).map(Self)
+        FromHex::from_hex(text.strip_prefix(PREFIX)?).ok().map(Self)
     }
 
     /// The key as shown to its owner: `pk_` and 64 hexadecimal digits.
     #[must_use]
     pub fn reveal(&self) -> String {
-        format!("{PREFIX}{}", hex(&self.0))
+        format!("{PREFIX}{}", hex::encode(self.0))
     }
 
     #[must_use]
@@ -58,19 +59,19 @@ impl MacKey {
     /// Reads 64 hexadecimal digits.
     #[must_use]
     pub fn read(text: &str) -> Option<Self> {
-        read_hex(text).map(Self)
+        FromHex::from_hex(text).ok().map(Self)
     }
 
     /// The secret as 64 hexadecimal digits.
     #[must_use]
     pub fn reveal(&self) -> String {
-        hex(&self.0)
+        hex::encode(self.0)
     }
 
     /// Sixteen hexadecimal digits that identify this secret without revealing it.
     #[must_use]
     pub fn fingerprint(&self) -> String {
-        hex(&self.derive(b"secret fingerprint", b"")).chars().take(16).collect()
+        hex::encode(self.derive(b"secret fingerprint", b"")).chars().take(16).collect()
     }
 
     /// Derives a key for another purpose. The derived key reveals nothing about this secret.
@@ -99,7 +100,7 @@ impl KeyMac {
     /// Reads 64 hexadecimal digits.
     #[must_use]
     pub fn read(text: &str) -> Option<Self> {
-        read_hex(text).map(Self)
+        FromHex::from_hex(text).ok().map(Self)
     }
 
     pub const fn bytes(&self) -> &[u8; 32] {
@@ -113,7 +114,7 @@ impl KeyMac {
     /// The MAC as 64 hexadecimal digits.
     #[must_use]
     pub fn text(&self) -> String {
-        hex(&self.0)
+        hex::encode(self.0)
     }
 }
 
@@ -133,24 +134,6 @@ fn random() -> Result<[u8; 32], SysError> {
     let mut bytes = [0; 32];
     SysRng.try_fill_bytes(&mut bytes)?;
     Ok(bytes)
-}
-
-fn hex(bytes: &[u8; 32]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-}
-
-fn read_hex(text: &str) -> Option<[u8; 32]> {
-    let (pairs, odd) = text.as_bytes().as_chunks::<2>();
-    let pairs: &[[u8; 2]; 32] = pairs.try_into().ok().filter(|_| odd.is_empty())?;
-    let mut bytes = [0; 32];
-    for (byte, [high, low]) in bytes.iter_mut().zip(pairs) {
-        *byte = digit(*high)? << 4 | digit(*low)?;
-    }
-    Some(bytes)
-}
-
-fn digit(ascii: u8) -> Option<u8> {
-    char::from(ascii).to_digit(16).and_then(|digit| u8::try_from(digit).ok())
 }
 
 #[cfg(test)]

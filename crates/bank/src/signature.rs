@@ -82,21 +82,21 @@ impl Secret {
 
     fn accepts(&self, lines: &[&[u8]], shown: &str) -> bool {
         let mut secrets = std::iter::once(&self.own).chain(&self.also_accepted);
-        unhex(shown).is_some_and(|shown| {
+        hex::decode(shown).is_ok_and(|shown| {
             secrets.any(|secret| mac_under(secret, lines).verify_slice(&shown).is_ok())
         })
     }
 
     /// A keyed hash of `of`, which reveals nothing without the secret.
     pub(super) fn name(&self, of: &[u8]) -> String {
-        hex(&self.mac(&[b"name", of]).finalize().into_bytes()).chars().take(24).collect()
+        hex::encode(self.mac(&[b"name", of]).finalize().into_bytes()).chars().take(24).collect()
     }
 
     /// Returns a request's `Authorization` header and its nonce.
     pub(super) fn authorize(&self, (method, path): (&str, &str), body: &[u8]) -> (String, String) {
         let (time, nonce) = (now_s().to_string(), Uuid::now_v7().simple().to_string());
         let lines = [method.as_bytes(), path.as_bytes(), time.as_bytes(), nonce.as_bytes(), body];
-        let mac = hex(&self.mac(&lines).finalize().into_bytes());
+        let mac = hex::encode(self.mac(&lines).finalize().into_bytes());
         (format!("{SCHEME}{time}.{nonce}.{mac}"), nonce)
     }
 
@@ -117,7 +117,7 @@ impl Secret {
 
     pub(super) fn sign(&self, nonce: &str, status: u16, body: &[u8]) -> String {
         let status = status.to_string();
-        hex(&self.mac(&[nonce.as_bytes(), status.as_bytes(), body]).finalize().into_bytes())
+        hex::encode(self.mac(&[nonce.as_bytes(), status.as_bytes(), body]).finalize().into_bytes())
     }
 
     /// Verifies a response's signature against the request's nonce.
@@ -142,16 +142,6 @@ fn now_s() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs())
 }
 
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-}
-
-fn unhex(text: &str) -> Option<Vec<u8>> {
-    let (pairs, rest) = text.as_bytes().as_chunks::<2>();
-    let read = |pair: &[u8; 2]| u8::from_str_radix(std::str::from_utf8(pair).ok()?, 16).ok();
-    if rest.is_empty() { pairs.iter().map(read).collect() } else { None }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -168,7 +158,7 @@ mod tests {
         // The same request, signed with a stale timestamp.
         let time = now_s().saturating_sub(APART_S_MAX * 2).to_string();
         let lines = [at.0, at.1, &time, "once", "{}"].map(str::as_bytes);
-        let mac = hex(&ours.mac(&lines).finalize().into_bytes());
+        let mac = hex::encode(ours.mac(&lines).finalize().into_bytes());
         assert_eq!(ours.check(&format!("{SCHEME}{time}.once.{mac}"), at, b"{}"), None);
 
         let answer = ours.sign(&nonce, 200, b"paid");

@@ -12,7 +12,7 @@ use products::BusinessDate;
 use crate::format::{Audit, Closing, FORMAT, Header, Journal, Numbering, Record};
 use crate::hash::{Hash, encoded};
 use crate::source::{Cursor, Read, ReadError, Source, balances, day_end, ended, seal_from, seals};
-use crate::text::{Text, from_hex, to_hex};
+use crate::text::Text;
 
 /// Journal blocks in one step: about 1,000 transfers, or half a megabyte of text.
 const STEP_BLOCKS: u16 = if cfg!(test) { 2 } else { 16 };
@@ -58,7 +58,8 @@ impl Export {
     /// Continues from [`Self::token`]. `None` if the token is invalid for this number of shards.
     #[must_use]
     pub fn resume(token: &str, shards: Shards) -> Option<Self> {
-        let export: Self = codec::get_cold(from_hex(token)?.split_last_chunk::<8>()?.0).ok()?;
+        let export: Self =
+            codec::get_cold(hex::decode(token).ok()?.split_last_chunk::<8>()?.0).ok()?;
         (export.shards == shards.count() && export.token()? == token).then_some(export)
     }
 
@@ -67,7 +68,7 @@ impl Export {
     pub fn token(&self) -> Option<String> {
         let mut bytes = encoded(self);
         bytes.extend(Hash::of(&bytes).prefix::<8>());
-        self.shard().map(|_| to_hex(&bytes))
+        self.shard().map(|_| hex::encode(bytes))
     }
 
     /// The group that the next step reads. `None` after the last line.

@@ -11,7 +11,7 @@ use products::BusinessDate;
 use serde::{Deserialize, Serialize};
 
 use crate::hash::Hash;
-use crate::text::{Text, to_hex};
+use crate::text::Text;
 
 /// The format's name and version. It is also the first input of each day's hash.
 pub(crate) const FORMAT: &str = "paycore-books/1";
@@ -160,7 +160,7 @@ impl Numbering {
         serde_json::to_writer(&mut bytes, &record).expect("a record is valid JSON");
         self.check = Hash::of(&bytes).prefix();
         self.count = self.count.saturating_add(1);
-        Line { n: self.count, record, check: to_hex(&self.check) }
+        Line { n: self.count, record, check: hex::encode(self.check) }
     }
 
     pub(crate) fn write(&mut self, record: Record) -> String {

@@ -13,7 +13,6 @@ use ledger::{Time, codec};
 use ring::digest::{Context, Digest, SHA256, digest};
 
 use crate::format::{Audit, Balance, FORMAT, Opening};
-use crate::text::{from_hex, to_hex};
 
 /// A SHA-256 hash. The default, all zeros, starts a chain.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
@@ -37,7 +36,7 @@ impl From<Digest> for Hash {
 
 impl fmt::Display for Hash {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&to_hex(&self.0))
+        f.write_str(&hex::encode(self.0))
     }
 }
 
@@ -45,8 +44,7 @@ impl FromStr for Hash {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let bytes = from_hex(text).and_then(|bytes| bytes.try_into().ok());
-        bytes.map(Self).ok_or("a hash has 64 hexadecimal digits")
+        hex::FromHex::from_hex(text).map(Self).map_err(|_| "a hash has 64 hexadecimal digits")
     }
 }
 

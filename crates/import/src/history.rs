@@ -208,6 +208,5 @@ pub async fn all<T>(
 
 /// A hash as 64 digits, for keys and bookmark names. It is too long to be taken for a UUID.
 pub fn hex(hash: Sha256) -> String {
-    let digits = hash.finalize().into_iter().flat_map(|byte| [byte >> 4, byte & 0xf]);
-    digits.filter_map(|digit| char::from_digit(digit.into(), 16)).collect()
+    hex::encode(hash.finalize())
 }

@@ -7,6 +7,7 @@
 //! columns with such a special byte.
 
 use ledger::{AccountId, Slot};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use sha2::{Digest, Sha256};
 use spreadsheet::{BadRow, ColumnName, Record};
 
@@ -72,7 +73,9 @@ impl Template {
         for part in &self.parts {
             match part {
                 Part::Text(literal) => text.push_str(literal),
-                Part::Value(column) => escape(&spell(column.text(record)?), &mut text),
+                Part::Value(column) => {
+                    text.extend(utf8_percent_encode(&spell(column.text(record)?), ESCAPED))
+                }
             }
         }
         Ok(text)
@@ -117,25 +120,12 @@ impl Template {
     }
 }
 
-/// Percent-encodes a value, so that it cannot contain a separator.
-fn escape(value: &str, text: &mut String) {
-    for byte in value.bytes() {
-        if is_plain(byte) {
-            text.push(char::from(byte));
-        } else {
-            text.push_str(&format!("%{byte:02X}"));
-        }
-    }
-}
-
-/// Bytes that are not escaped.
-const fn is_plain(byte: u8) -> bool {
-    byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'-' | b'.')
-}
+/// Values are percent-encoded, so that they cannot contain a separator. Account ids derive from the result.
+const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'_').remove(b'-').remove(b'.');
 
 /// Bytes that can occur in an escaped value. Any other byte is a separator.
 const fn may_be_in_value(byte: u8) -> bool {
-    is_plain(byte) || byte == b'%'
+    byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'-' | b'.' | b'%')
 }
 
 /// Derives an account's id within a namespace. All accounts of one owner share a slot.

@@ -8,8 +8,6 @@ use rcgen::{CertificateParams, DnType, KeyPair, SerialNumber, date_time_ymd};
 use ring::digest::{SHA256, digest};
 use serde_json::{Value, json};
 
-use crate::format::hex;
-
 /// The certificate is valid from the start of one year to the start of the other, in UTC. Only a new key replaces it.
 const EFFECTIVE_YEAR: i32 = 2020;
 const EXPIRY_YEAR: i32 = 2100;
@@ -37,7 +35,7 @@ impl Certificate {
         params.not_before = date_time_ymd(EFFECTIVE_YEAR, 1, 1);
         params.not_after = date_time_ymd(EXPIRY_YEAR, 1, 1);
         params.distinguished_name.push(DnType::CommonName, "paycore listener");
-        Ok(Self { serial_no: hex(&serial).to_uppercase(), pem: params.self_signed(&key)?.pem() })
+        Ok(Self { serial_no: hex::encode_upper(serial), pem: params.self_signed(&key)?.pem() })
     }
 
     /// Its entry in `/v3/certificates`.

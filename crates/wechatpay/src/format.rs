@@ -67,15 +67,11 @@ pub(crate) fn notification_id(event: &str) -> String {
 
 /// SHA-256, as 64 digits.
 pub(crate) fn hash(text: &str) -> String {
-    hex(digest(&SHA256, text.as_bytes()).as_ref())
+    hex::encode(digest(&SHA256, text.as_bytes()))
 }
 
 pub(crate) fn yuan(fen: i128) -> String {
     Currency::CNY.display(fen).to_string()
-}
-
-pub(crate) fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 /// The format omits a field that is not set.

@@ -19,7 +19,6 @@ use rsa::{PrivateKey, PublicKey};
 use serde_json::{Value, json};
 
 use crate::certificate::Certificate;
-use crate::format::hex;
 
 /// The key size that the signature scheme prescribes.
 const RSA_BITS: usize = 2_048;
@@ -27,7 +26,7 @@ const RSA_BITS: usize = 2_048;
 /// 32 random hexadecimal digits, for a nonce or an APIv3 key.
 #[must_use]
 pub fn random_token() -> String {
-    hex(&random::<16>())
+    hex::encode(random::<16>())
 }
 
 fn random<const N: usize>() -> [u8; N] {

@@ -1,8 +1,7 @@
 //! The audit log on the wire: actors, reasons and records.
 
-use std::fmt::Write;
-
 use ledger::{Attribution, AuditAction, AuditEntry, AuditRecord, Key, Request, Sequence, codec};
+use percent_encoding::{AsciiSet, CONTROLS, percent_decode, utf8_percent_encode};
 use sha2::{Digest, Sha256};
 use strum::VariantArray as _;
 use tonic::metadata::AsciiMetadataValue;
@@ -34,7 +33,7 @@ pub fn actor(key: Option<&str>, certificate: Option<Fingerprint>) -> String {
     match (key, certificate) {
         (Some(name), _) => format!("key:{name}"),
         (None, Some(Fingerprint(bytes))) => {
-            format!("certificate:{}", bytes.map(|byte| format!("{byte:02x}")).concat())
+            format!("certificate:{}", hex::encode(bytes))
         }
         (None, None) => "anonymous".to_owned(),
     }
@@ -43,14 +42,8 @@ pub fn actor(key: Option<&str>, certificate: Option<Fingerprint>) -> String {
 /// Encodes a reason as a header value, with the limits of [`read_reason`]. Metadata is ASCII, so
 /// other bytes are percent-encoded.
 pub fn reason_header(reason: &str) -> Result<AsciiMetadataValue, Refusal> {
-    let mut header = String::new();
-    for byte in reason.bytes() {
-        if byte.is_ascii_graphic() && byte != b'%' {
-            header.push(byte.into());
-        } else {
-            let _infallible = write!(header, "%{byte:02X}");
-        }
-    }
+    const ESCAPED: &AsciiSet = &CONTROLS.add(b' ').add(b'%');
+    let header = utf8_percent_encode(reason, ESCAPED).to_string();
     read_reason(header.as_bytes())?;
     header.parse().map_err(|_| Refusal::field(REASON, "is not a valid header value"))
 }
@@ -59,13 +52,8 @@ pub fn reason_header(reason: &str) -> Result<AsciiMetadataValue, Refusal> {
 ///
 /// # Errors
 /// [`Refusal::InvalidField`] unless it is one line of at most [`REASON_BYTES_MAX`] bytes.
-pub fn read_reason(mut header: &[u8]) -> Result<String, Refusal> {
-    let mut bytes = Vec::with_capacity(header.len());
-    while let Some((&first, rest)) = header.split_first() {
-        let (byte, rest) = unescape(header).unwrap_or((first, rest));
-        bytes.push(byte);
-        header = rest;
-    }
+pub fn read_reason(header: &[u8]) -> Result<String, Refusal> {
+    let bytes = percent_decode(header).collect();
     let wrong = |why: &str| Refusal::field(REASON, why.to_owned());
     let reason =
         String::from_utf8(bytes).map_err(|_| wrong("is not UTF-8; write a percent sign as %25"))?;
@@ -76,12 +64,6 @@ pub fn read_reason(mut header: &[u8]) -> Result<String, Refusal> {
         return Err(wrong(&invalid::text(&reason, "has a control character", "one line of text")));
     }
     Ok(reason)
-}
-
-fn unescape(bytes: &[u8]) -> Option<(u8, &[u8])> {
-    let [b'%', high, low, rest @ ..] = bytes else { return None };
-    let digit = |byte: &u8| char::from(*byte).to_digit(16);
-    Some((u8::try_from(digit(high)? << 4 | digit(low)?).ok()?, rest))
 }
 
 /// The request that records a one-time action on the cluster. Sending it again adds no second

@@ -216,15 +216,7 @@ fn seal(manifest: &Manifest) -> Result<String, Failure> {
 }
 
 fn sealed(covered: &str) -> String {
-    format!("{covered}{SEAL}{}{END}", hex(&Sha256::digest(covered)))
-}
-
-pub(crate) fn hex(bytes: &[u8]) -> String {
-    bytes.iter().fold(String::new(), |mut text, byte| {
-        use std::fmt::Write as _;
-        let _ = write!(text, "{byte:02x}");
-        text
-    })
+    format!("{covered}{SEAL}{}{END}", hex::encode(Sha256::digest(covered)))
 }
 
 /// Formats a log time as RFC 3339.
@@ -242,13 +234,13 @@ mod tests {
     use super::*;
 
     fn manifest() -> Manifest {
-        let file = File { name: "meta/pages".to_owned(), bytes: 7, sha256: hex(&[7; 32]) };
+        let file = File { name: "meta/pages".to_owned(), bytes: 7, sha256: hex::encode([7; 32]) };
         let group = Group {
             group: 1,
             folder: group_folder(1, 1),
             index: 9,
             log_time_ms: 1,
-            digest: hex(&[3; 16]),
+            digest: hex::encode([3; 16]),
             records: 1,
             cold_records: 0,
             files: vec![file],

@@ -18,8 +18,6 @@ mod proof;
 pub(crate) mod store;
 mod work;
 
-pub(crate) use manifest::{
-    Group, LEFT_OUT_NAME, Manifest, begin, group_folder, hex, read, time_text,
-};
+pub(crate) use manifest::{Group, LEFT_OUT_NAME, Manifest, begin, group_folder, read, time_text};
 pub(crate) use proof::{Problem, Proof, audit, check, complete, shards_of};
 pub(crate) use work::{is_work, work_in};

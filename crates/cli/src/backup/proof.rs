@@ -12,7 +12,7 @@ use serde::Serialize;
 use sha2::{Digest, Sha256};
 use storage::store::StoreError;
 
-use super::manifest::{File, Group, LEFT_OUT_NAME, Manifest, Sum, group_folder, hex};
+use super::manifest::{File, Group, LEFT_OUT_NAME, Manifest, Sum, group_folder};
 use app::exit::Failure;
 
 const READ_LEN: usize = 1 << 20;
@@ -170,7 +170,7 @@ impl<'a> Found<'a> {
             folder: folder.to_owned(),
             index: opened.index(),
             log_time_ms,
-            digest: hex(&opened.digest().to_be_bytes()),
+            digest: hex::encode(opened.digest().to_be_bytes()),
             records: opened.records(),
             cold_records: opened.cold_records(),
             files,
@@ -294,7 +294,7 @@ fn digest(path: &Path) -> Result<(u64, String), Wrong> {
         loop {
             let read = file.read(&mut buffer)?;
             if read == 0 {
-                return io::Result::Ok((bytes, hex(&hash.finalize())));
+                return io::Result::Ok((bytes, hex::encode(hash.finalize())));
             }
             hash.update(buffer.get(..read).unwrap_or_default());
             bytes = bytes.saturating_add(read as u64);

@@ -304,7 +304,7 @@ fn written(source: Source, columns: &str) -> Parts {
             }
             Ok(None) => {
                 let hash = std::mem::take(&mut writer.hash).finalize();
-                let sha256 = hash.iter().map(|byte| format!("{byte:02x}")).collect();
+                let sha256 = hex::encode(hash);
                 let last = v1::BillPart { csv: String::new(), rows: writer.rows, sha256 };
                 Some((Ok(last), writer))
             }

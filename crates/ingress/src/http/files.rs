@@ -45,11 +45,10 @@ const FILES: [(&str, &str, &[u8]); 8] = [
 /// must revalidate them.
 static DERIVED: LazyLock<[(String, Vec<u8>); FILES.len()]> = LazyLock::new(|| {
     FILES.map(|(_, _, content)| {
-        let digest = Sha256::digest(content);
-        let hex: Vec<_> = digest.iter().take(16).map(|byte| format!("{byte:02x}")).collect();
+        let tag = hex::encode(Sha256::digest(content).split_at(16).0);
         let mut gzip = GzEncoder::new(Vec::new(), Compression::default());
         let gzip = gzip.write_all(content).and_then(|()| gzip.finish());
-        (hex.concat(), gzip.expect("writing to memory cannot fail"))
+        (tag, gzip.expect("writing to memory cannot fail"))
     })
 });
 

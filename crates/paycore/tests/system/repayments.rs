@@ -418,7 +418,7 @@ fn serve_file(address: &str, file: Arc<Mutex<String>>) {
             let (nonce, body) = (shown.split('.').nth(1).unwrap_or(""), file.lock().unwrap());
             let mac = Hmac::<sha2::Sha256>::new_from_slice(b"known to the two of them").unwrap();
             let mac = mac.chain_update(format!("{nonce}\n200\n{body}\n")).finalize().into_bytes();
-            let mac: String = mac.iter().map(|byte| format!("{byte:02x}")).collect();
+            let mac = hex::encode(mac);
             let head = "HTTP/1.1 200 OK\r\nconnection: close";
             drop(write!(stream, "{head}\r\npaycore-signature: {mac}\r\n\r\n{body}"));
         }

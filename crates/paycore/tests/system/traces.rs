@@ -36,15 +36,11 @@ fn id(trace: u8) -> String {
     format!("4bf92f3577b34da6a3ce929d0e0e47{trace:02x}")
 }
 
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-}
-
 impl Collector {
     /// A trace's spans by name. Each name must occur once.
     fn trace(&self, trace: u8) -> BTreeMap<String, (String, Span)> {
         let seen = self.0.lock().unwrap();
-        let spans = seen.iter().filter(|(_, span)| hex(&span.trace_id) == id(trace));
+        let spans = seen.iter().filter(|(_, span)| hex::encode(&span.trace_id) == id(trace));
         let mut by_name = BTreeMap::new();
         for (role, span) in spans {
             let twice = by_name.insert(span.name.clone(), (role.clone(), span.clone()));
@@ -71,14 +67,14 @@ impl Collector {
         for (role, name, parent) in expected {
             let (by, span) = spans.get(name).unwrap_or_else(|| panic!("no {name} of {call}"));
             assert_eq!(by, role, "{name}");
-            let parent_id = hex(&span.parent_span_id);
+            let parent_id = hex::encode(&span.parent_span_id);
             assert!(span.start_time_unix_nano <= span.end_time_unix_nano, "{name}");
             let Some(parent) = parent else {
                 assert_eq!(parent_id, CALLER, "{name}");
                 continue;
             };
             let parent = &spans[parent].1;
-            assert_eq!(parent_id, hex(&parent.span_id), "{name}");
+            assert_eq!(parent_id, hex::encode(&parent.span_id), "{name}");
             // Both clocks are this machine's, and read at different moments.
             let slack = 1_000_000;
             assert!(span.start_time_unix_nano + slack >= parent.start_time_unix_nano, "{name}");
@@ -90,7 +86,7 @@ impl Collector {
     fn alone(&self, trace: u8, call: &str) -> Span {
         let spans = self.trace(trace);
         assert_eq!(spans.keys().collect::<Vec<_>>(), [call]);
-        assert_eq!(hex(&spans[call].1.parent_span_id), CALLER);
+        assert_eq!(hex::encode(&spans[call].1.parent_span_id), CALLER);
         spans[call].1.clone()
     }
 }
@@ -213,7 +209,8 @@ fn by_http(address: &str) -> Told {
 
 /// Checks those calls' spans, and that the responses name them.
 fn check_http(collector: &Collector, told: &Told) {
-    let name = |trace: u8, span: &Span| format!("00-{}-{}-01", id(trace), hex(&span.span_id));
+    let name =
+        |trace: u8, span: &Span| format!("00-{}-{}-01", id(trace), hex::encode(&span.span_id));
     collector.check_change(4, "POST /v1/accounts");
     let span = &collector.trace(4)["POST /v1/accounts"].1;
     assert_eq!(told.change, name(4, span));
@@ -281,7 +278,8 @@ fn the_slowest_of_a_run_name_traces_that_a_collector_has() {
     let (slowest, seen) = (summary["slowest"].as_array().unwrap(), collector.0.lock().unwrap());
     assert_eq!(slowest.len(), 10);
     for slow in slowest {
-        let is_its = |span: &Span| span.name == "apply" && slow["trace"] == hex(&span.trace_id);
+        let is_its =
+            |span: &Span| span.name == "apply" && slow["trace"] == hex::encode(&span.trace_id);
         assert!(seen.iter().any(|(_, span)| is_its(span)), "{slow}");
     }
     assert!(read("config.toml").contains("\ncount = 60\n"));

@@ -17,7 +17,6 @@ use super::funds;
 use super::trade::{self, Selection};
 use crate::call::{Call, Reply};
 use crate::error::{ApiError, Code, Result};
-use crate::format::hex;
 use crate::listener::Merchant;
 
 /// SDKs recognize downloads by this path.
@@ -68,7 +67,7 @@ async fn request(Call { listener, merchant, input, .. }: &Call, kind: Kind) -> R
     let token = URL_SAFE_NO_PAD.encode(token.to_string());
     Ok(Reply::Json(json!({
         "hash_type": "SHA1",
-        "hash_value": hex(digest(&SHA1_FOR_LEGACY_USE_ONLY, &bill).as_ref()),
+        "hash_value": hex::encode(digest(&SHA1_FOR_LEGACY_USE_ONLY, &bill)),
         "download_url": format!("{}{DOWNLOAD_PATH}?token={token}", listener.url),
     })))
 }

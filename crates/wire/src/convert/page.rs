@@ -39,34 +39,22 @@ impl PageToken {
             return String::new();
         }
         let check = check(self.account, &self.cursor);
-        let bytes = [VERSION].into_iter().chain(check).chain(self.cursor.iter().copied());
-        bytes.map(|byte| format!("{byte:02x}")).collect()
+        hex::encode([[VERSION].as_slice(), &check, &self.cursor].concat())
     }
 }
 
 fn read_cursor(text: &str, account: AccountId) -> Option<Vec<u8>> {
-    let bytes = read_hex(text)?;
+    // Refuse upper case, so that each token has one spelling.
+    if text.len() / 2 > CURSOR_BYTES_MAX || text.bytes().any(|digit| digit.is_ascii_uppercase()) {
+        return None;
+    }
+    let bytes = hex::decode(text).ok()?;
     let (VERSION, rest) = bytes.split_first().map(|(version, rest)| (*version, rest))? else {
         return None;
     };
     let (said, cursor) = rest.split_first_chunk::<CHECK_BYTES>()?;
     let whole = !cursor.is_empty() && *said == check(account, cursor);
     whole.then(|| cursor.to_vec())
-}
-
-fn read_hex(text: &str) -> Option<Vec<u8>> {
-    let (pairs, odd) = text.as_bytes().as_chunks::<2>();
-    let too_long = pairs.len() > CURSOR_BYTES_MAX;
-    if too_long || !odd.is_empty() {
-        return None;
-    }
-    pairs.iter().map(|[high, low]| Some(digit(*high)? << 4 | digit(*low)?)).collect()
-}
-
-fn digit(ascii: u8) -> Option<u8> {
-    let digit = char::from(ascii).to_digit(16)?;
-    // Refuse upper case, so that each token has one spelling.
-    (!ascii.is_ascii_uppercase()).then_some(u8::try_from(digit).ok()?)
 }
 
 fn check(account: AccountId, cursor: &[u8]) -> [u8; CHECK_BYTES] {

@@ -286,12 +286,12 @@ pub(super) fn restore(
     let groups = restored.into_iter().map(|restored| Group {
         group: restored.group,
         index: restored.index,
-        digest: backup::hex(&restored.digest.to_be_bytes()),
+        digest: hex::encode(restored.digest.to_be_bytes()),
     });
     invocation.screen.show(&Ready {
         node: order.node,
         data: order.data.to_path_buf(),
-        birth: backup::hex(&birth.0),
+        birth: hex::encode(birth.0),
         cut: manifest.cut,
         groups: groups.collect(),
         drill: settings.is_drill(),
@@ -392,7 +392,7 @@ fn folders(dir: &Path, manifest: &Manifest) -> Result<Vec<Folder>, Failure> {
         let damaged = |what: String| Failure::coded("BACKUP_DAMAGED", what);
         let folder =
             Folder::open(&dir.join(&named.folder)).map_err(|why| damaged(why.to_string()))?;
-        let digest = backup::hex(&folder.digest().to_be_bytes());
+        let digest = hex::encode(folder.digest().to_be_bytes());
         if (folder.index(), &digest) != (named.index, &named.digest) {
             return Err(damaged(format!(
                 "{}: its state does not match the manifest",

@@ -153,12 +153,7 @@ impl NodeLine {
         let status: Option<&NodeStatus> = seen.status.as_ref();
         let bytes = |bytes: fn(&NodeStatus) -> u64| status.map(bytes).filter(|bytes| *bytes > 0);
         let alarm = status.map(|status| status.clock_alarm.clone());
-        let disk = status.map(|status| {
-            status.disk.iter().fold(String::new(), |mut text, byte| {
-                let _ = write!(text, "{byte:02x}");
-                text
-            })
-        });
+        let disk = status.map(|status| hex::encode(&status.disk));
         Self {
             node,
             address: seen.address.clone(),

@@ -81,7 +81,7 @@ fn download(site: &Site) -> (String, CertificateDer<'static>) {
     let serial = signer(&response, &certificate);
     assert_eq!(body["data"][0]["serial_no"], serial);
     // The certificate has the serial as a DER integer of 20 bytes.
-    let digits: String = certificate.iter().map(|byte| format!("{byte:02X}")).collect();
+    let digits = hex::encode_upper(&certificate);
     assert!(digits.contains(&format!("0214{serial}")), "{digits}");
     (serial, certificate)
 }

@@ -10,7 +10,6 @@ use wire::proto::cluster::{NodeStatus, ReadLogRequest};
 
 use super::super::admin_client::{AdminClient, BackupClient};
 use super::super::view::View;
-use crate::backup::hex;
 
 /// The nodes' status is read after every failure, and otherwise this often.
 const LOOK_EVERY: Duration = Duration::from_secs(60);
@@ -80,7 +79,7 @@ impl<'a> Nodes<'a> {
     }
 
     pub(super) fn disks(&self) -> BTreeSet<String> {
-        self.statuses().map(|status| hex(&status.disk)).collect()
+        self.statuses().map(|status| hex::encode(&status.disk)).collect()
     }
 
     /// The last entry that each group's leader has applied, if all have leaders and none is sealed.
