@@ -561,19 +561,8 @@ fn fault_name(text: &str) -> Result<String, String> {
 }
 
 /// Parses `30s`, `2m`, `500ms` or `1h`.
-fn duration(text: &str) -> Result<Duration, String> {
-    let digits = text.trim_end_matches(|letter: char| letter.is_ascii_alphabetic());
-    let number: u64 =
-        digits.parse().map_err(|_| format!("`{text}` is not a duration; write 30s or 2m"))?;
-    let unit = text.get(digits.len()..).unwrap_or_default();
-    let ms = match unit {
-        "ms" => 1,
-        "s" => 1_000,
-        "m" => 60_000,
-        "h" => 3_600_000,
-        other => return Err(format!("unknown unit `{other}`; use ms, s, m or h")),
-    };
-    Ok(Duration::from_millis(number.saturating_mul(ms)))
+fn duration(text: &str) -> Result<Duration, jiff::Error> {
+    text.parse::<jiff::SignedDuration>()?.try_into()
 }
 
 #[cfg(test)]
@@ -590,7 +579,7 @@ mod tests {
         let Command::Run(run) = Cli::try_parse_from(line).unwrap().command else { panic!() };
         assert_eq!((run.workload.len(), run.fault.len()), (2, 2));
         assert!(Cli::try_parse_from(["jepsen", "run", "--rate", "0"]).is_err());
-        assert_eq!(duration("1500ms"), Ok(Duration::from_millis(1_500)));
+        assert_eq!(duration("1500ms").unwrap(), Duration::from_millis(1_500));
         for wrong in ["", "s", "1", "1y"] {
             assert!(duration(wrong).is_err(), "{wrong}");
         }

@@ -76,17 +76,8 @@ impl Flags {
     }
 }
 
-fn duration(text: &str) -> Result<Duration, String> {
-    let (number, unit) = text.split_at(text.len().saturating_sub(1));
-    let seconds = match unit {
-        "s" => 1,
-        "m" => 60,
-        "h" => 3_600,
-        _ => return Err("expected a number followed by s, m or h".to_owned()),
-    };
-    let number: u64 =
-        number.parse().map_err(|_| "expected a number followed by s, m or h".to_owned())?;
-    Ok(Duration::from_secs(number.saturating_mul(seconds)))
+fn duration(text: &str) -> Result<Duration, jiff::Error> {
+    text.parse::<jiff::SignedDuration>()?.try_into()
 }
 
 /// Prints a line. A closed pipe must not turn the verdict into a panic.

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use jiff::{Span, SpanRelativeTo};
 use ledger::{Currency, Time};
 
 /// Currencies that are printed with a symbol. All others are printed with their code.
@@ -26,24 +27,17 @@ pub fn time(time: Time) -> String {
     stamp.map_or_else(|| format!("{} ms", time.0), |stamp| format!("{stamp:.3}"))
 }
 
-/// Parses a positive whole number with a unit: `250ms`, `10s`, `5m`, `1h`, `3d`.
+/// Parses a positive duration of whole milliseconds, such as `250ms`, `10s`, `1h30m` or `3d`. A day has 24 hours.
 pub fn duration(text: &str) -> Result<Duration, String> {
-    let unit_at = text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len());
-    let (number, unit) = text.split_at(unit_at);
-    let unit_ms: u64 = match unit {
-        "ms" => 1,
-        "s" => 1_000,
-        "m" => 60_000,
-        "h" => 3_600_000,
-        "d" => 86_400_000,
-        _ => return Err(no_duration()),
-    };
-    let ms = number.parse::<u64>().ok().and_then(|number| number.checked_mul(unit_ms));
-    ms.filter(|ms| *ms > 0).map(Duration::from_millis).ok_or_else(no_duration)
-}
-
-fn no_duration() -> String {
-    "write a whole number above 0 and a unit, such as 250ms, 10s, 5m, 1h or 3d".to_owned()
+    // `1,440m` would be read as 1.44 minutes.
+    let span = text.parse::<Span>().ok().filter(|_| !text.contains(','));
+    let signed = span.and_then(|it| it.to_duration(SpanRelativeTo::days_are_24_hours()).ok());
+    signed
+        .and_then(|it| Duration::try_from(it).ok())
+        .filter(|it| !it.is_zero() && it.subsec_nanos().is_multiple_of(1_000_000))
+        .ok_or_else(|| {
+            "write a whole number above 0 and a unit, such as 250ms, 10s, 5m, 1h or 3d".to_owned()
+        })
 }
 
 #[cfg(test)]
@@ -70,8 +64,14 @@ mod tests {
     #[test]
     fn durations_have_a_unit() {
         assert_eq!(duration("250ms"), Ok(Duration::from_millis(250)));
-        assert_eq!(duration("5m"), Ok(Duration::from_secs(300)));
-        for bad in ["", "5", "s", "1.5s", "-1s", "5 s", "5y", "0s", "99999999999999999999s"] {
+        for (text, seconds) in
+            [("010s", 10), ("5m", 300), ("1h30m", 5_400), ("48h", 172_800), ("366d", 31_622_400)]
+        {
+            assert_eq!(duration(text), Ok(Duration::from_secs(seconds)), "{text}");
+        }
+        for bad in
+            ["", "5", "s", "1,440m", "-1s", "1us", "1mo", "5y", "0s", "99999999999999999999s"]
+        {
             assert!(duration(bad).is_err(), "{bad}");
         }
     }
