@@ -4,6 +4,7 @@ use std::cell::Cell;
 use std::time::Duration;
 
 use app::output::Screen;
+use backon::{BackoffBuilder, ExponentialBuilder};
 use tokio::time::Instant;
 use wire::catalogue;
 
@@ -12,8 +13,10 @@ use super::sink::{NoOutcome, PaymentSink, Task, Verdict};
 /// The timeout of one attempt. It covers an election and the backlog after it.
 const ATTEMPT: Duration = Duration::from_secs(10);
 
-/// The initial backoff. It doubles after each attempt.
-const PAUSE_FIRST: Duration = Duration::from_millis(50);
+const PAUSES: ExponentialBuilder = ExponentialBuilder::new()
+    .with_min_delay(Duration::from_millis(50))
+    .with_max_delay(PAUSE_MAX)
+    .without_max_times();
 
 /// The maximum backoff: about one election.
 const PAUSE_MAX: Duration = Duration::from_secs(2);
@@ -86,8 +89,9 @@ pub(super) async fn settle(
     let mut settled = Vec::with_capacity(orders.len());
     let mut waiting: Vec<(Task, Option<NoOutcome>)> =
         orders.into_iter().map(|order| (order, None)).collect();
-    let (mut pause, began) = (PAUSE_FIRST, Instant::now());
-    while let Some(left) = patience.left().filter(|_| !waiting.is_empty()) {
+    let began = Instant::now();
+    for pause in PAUSES.build() {
+        let Some(left) = patience.left().filter(|_| !waiting.is_empty()) else { break };
         let (orders, before): (Vec<Task>, Vec<Option<NoOutcome>>) = waiting.drain(..).unzip();
         let verdicts = sink.submit(&orders, ATTEMPT.min(left)).await;
         assert_eq!(verdicts.len(), orders.len(), "a verdict for each order");
@@ -114,7 +118,6 @@ pub(super) async fn settle(
             patience.warn(cause, left);
         }
         tokio::time::sleep(rest.min(left)).await;
-        pause = pause.saturating_mul(2).min(PAUSE_MAX);
     }
     settled.extend(
         waiting.into_iter().map(|(order, unheard)| {

@@ -5,6 +5,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use backon::{BackoffBuilder, ExponentialBuilder};
 use futures::future::BoxFuture;
 use runtime::{Instant, sleep};
 use tokio::sync::Semaphore;
@@ -20,8 +21,10 @@ use crate::reads::needs_archive;
 /// For each of a gateway's workers. Further steps are left to their callers.
 const WAITING_MAX: usize = 4_096;
 
-const PAUSE_MIN: Duration = Duration::from_secs(1);
-const PAUSE_MAX: Duration = Duration::from_secs(30);
+const PAUSES: ExponentialBuilder = ExponentialBuilder::new()
+    .with_min_delay(Duration::from_secs(1))
+    .with_max_delay(Duration::from_secs(30))
+    .without_max_times();
 const WAIT_MAX: Duration = Duration::from_secs(24 * 60 * 60);
 
 pub(crate) fn room() -> Arc<Semaphore> {
@@ -42,10 +45,9 @@ impl Api {
         if let Ok(room) = Arc::clone(&self.waiting_steps).try_acquire_owned() {
             let (api, began) = (self.this.clone(), Instant::now());
             runtime::spawn(async move {
-                let (mut pause, _room) = (PAUSE_MIN, room);
-                while began.elapsed() < WAIT_MAX {
+                let _room = room;
+                for pause in PAUSES.build().take_while(|_| began.elapsed() < WAIT_MAX) {
                     sleep(pause).await;
-                    pause = pause.saturating_mul(2).min(PAUSE_MAX);
                     let Some(api) = api.upgrade() else { return };
                     let attempt = step(&api, deadline::within(DEADLINE_DEFAULT));
                     if !attempt

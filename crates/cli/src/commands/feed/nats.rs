@@ -10,6 +10,7 @@ mod publisher;
 use std::time::Duration;
 
 use app::exit::Failure;
+use backon::{BackoffBuilder, ExponentialBuilder};
 use serde_json::json;
 use wire::lists::FeedPart;
 
@@ -20,8 +21,11 @@ use super::{Selection, event_types};
 use crate::commands::api_view::View;
 use crate::commands::context::CliContext;
 
-/// The pause after an error doubles from the first value to the second.
-const PAUSE_MIN: Duration = Duration::from_millis(200);
+/// The pauses after errors. They start again once something has been published.
+const PAUSES: ExponentialBuilder = ExponentialBuilder::new()
+    .with_min_delay(Duration::from_millis(200))
+    .with_max_delay(PAUSE_MAX)
+    .without_max_times();
 const PAUSE_MAX: Duration = Duration::from_secs(10);
 
 /// Publish the tenant's events to NATS JetStream until interrupted
@@ -74,7 +78,7 @@ pub(super) async fn run(args: &Args, context: &CliContext<'_>) -> Result<(), Fai
     event_types::warn_of_unknown(&args.selection.types, screen);
     let client = context.connect().await?;
     let mut nats = Connection::open(&args.servers).await?;
-    let (mut pause, mut has_started) = (PAUSE_MIN, false);
+    let (mut pauses, mut has_started) = (PAUSES.build(), false);
     loop {
         let result: Result<(), Interruption> = Box::pin(async {
             let mut publisher = Publisher::open(args, nats.jetstream(&args.servers).await?).await?;
@@ -83,20 +87,20 @@ pub(super) async fn run(args: &Args, context: &CliContext<'_>) -> Result<(), Fai
             }
             let result = publisher.run(&client, screen).await;
             if publisher.has_worked {
-                pause = PAUSE_MIN;
+                pauses = PAUSES.build();
             }
             result
         })
         .await;
         nats.check_permissions()?;
+        let pause = pauses.next().unwrap_or(PAUSE_MAX);
         match result {
             Err(Interruption::Temporary(why)) if has_started => {
-                screen.warn(format_args!("{why}; resuming in {pause:?}"));
+                screen.warn(format_args!("{why}; resuming in {pause:.1?}"));
             }
             result => return result.map_err(Failure::from),
         }
         tokio::time::sleep(pause).await;
-        pause = pause.saturating_mul(2).min(PAUSE_MAX);
     }
 }
 
