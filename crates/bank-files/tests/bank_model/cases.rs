@@ -85,6 +85,26 @@ fn status(order: &str, code: &str, reason: &str) -> String {
 }
 
 #[test]
+fn a_payout_is_made_once_in_whichever_encoding_its_id_is_read() {
+    let mut account = Account::new();
+    assert_eq!(account.pay("谢强,5", false).len(), 1);
+    // The id's GB18030 bytes, read as UTF-8.
+    assert_eq!(account.pay("лǿ,5", false).len(), 0);
+    assert_eq!(account.memory.held(), 500);
+}
+
+#[test]
+fn a_statement_is_booked_once_in_whichever_encoding_it_is_read() {
+    let mut account = Account::new();
+    let entries = [(1, "NTRFNONREF", "Miete für C-10"), (1, "NTRFNONREF", "Grüße von C-88")];
+    let text = account.statement(9, &entries);
+    account.read(&text, &[]);
+    let misread = encoding_rs::WINDOWS_1252.decode(text.as_bytes()).0;
+    account.read(&misread, &[]);
+    assert_eq!(account.booked(), "c-10 1, c-88 1");
+}
+
+#[test]
 fn a_rule_reads_the_senders_whole_words() {
     let mut account = Account::new();
     let entries = [
