@@ -74,7 +74,7 @@ impl Template {
             match part {
                 Part::Text(literal) => text.push_str(literal),
                 Part::Value(column) => {
-                    text.extend(utf8_percent_encode(&spell(column.text(record)?), ESCAPED))
+                    text.extend(utf8_percent_encode(&spell(column.text(record)?), ESCAPED));
                 }
             }
         }

@@ -14,6 +14,7 @@ use app::output::{Color, Format, Screen, Streams};
 mod bad_rows;
 mod bank;
 mod berka;
+mod encodings;
 
 use bank::{Bank, Mood};
 
