@@ -107,7 +107,7 @@ fn leader_state(criterion: &mut Criterion) {
         arrived: Instant::now(),
         in_parts: true,
         lane: group_commit::Lane::default(),
-        is_of_earlier_gateway: false,
+        refusal: None,
     };
     let mut leader_state: LeaderState =
         LeaderState::open(1, Shards::new(1).expect("one shard"), GroupId::single(0));

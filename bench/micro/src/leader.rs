@@ -62,7 +62,7 @@ fn late_claims(leader: &mut LeaderState, ledger: &Ledger) {
         arrived: Instant::now(),
         in_parts: true,
         lane: Default::default(),
-        is_of_earlier_gateway: false,
+        refusal: None,
     };
     let empty = Reply::Answer(Answer { outcome: Err(Rejection::EnvelopeEmpty), replayed: false });
     let replies = wire::reply::encode((0..frame.count).map(|_| &empty));

@@ -167,7 +167,7 @@ async fn record(answers: Vec<Answer>, news: impl Fn(&NodeStatus) -> Option<News>
             settings: settings.into_iter().collect(),
             accepted: accepted.into_iter().collect(),
         };
-        // The first release keeps no record, and fails the call.
+        // A node that misses them is offered them again.
         Some(async move { drop(timeout(ANSWER_MAX, client.record_settings(request)).await) })
     });
     join_all(calls.collect::<Vec<_>>()).await;

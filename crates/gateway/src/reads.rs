@@ -33,8 +33,8 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use ledger::{
-    Account, AccountId, AccountKind, Annotation, Cut, Directory, Event, EventId, EventPlace,
-    Feature, Hold, HoldId, LimitedAccount, Order, OrderId, Rejection, Slot, TenantId, Time,
+    Account, AccountId, AccountKind, Annotation, Cut, Directory, Event, EventId, EventPlace, Hold,
+    HoldId, LimitedAccount, Order, OrderId, Rejection, Slot, TenantId, Time,
 };
 use products::customer::{Body, Card, CardId};
 use runtime::{Instant, sleep, timeout, timeout_at};
@@ -636,8 +636,7 @@ impl Reads {
             }),
             other => matches!(other, Question::Account(_) | Question::Credentials(_)),
         };
-        (is_small && self.is_proven(Feature::ReadBatches))
-            .then(|| Class { group: ask.link.group(), stale_ok: ask.stale_ok })
+        is_small.then(|| Class { group: ask.link.group(), stale_ok: ask.stale_ok })
     }
 
     /// Retries a read until a node answers or the deadline passes.
@@ -731,6 +730,7 @@ impl Reads {
     ) -> Result<ReadReply, Miss> {
         let patience = left.min(ASK_MAX);
         let request = ReadRequest {
+            level: ledger::LEVEL_MAX,
             shard: ask.link.shard().into(),
             stale_ok: ask.stale_ok,
             timeout_ms: u32::try_from(patience.as_millis()).unwrap_or(u32::MAX),
@@ -757,6 +757,7 @@ impl Reads {
             Some(
                 failure @ (Failure::Overloaded
                 | Failure::Draining
+                | Failure::Upgrading
                 | Failure::DeadlinePassed
                 | Failure::OutcomeUnknown),
             ) => Err(Miss::Failed(failure)),
@@ -772,6 +773,7 @@ impl Reads {
                 | Failure::RiskChallenged
                 | Failure::ListsNotReady
                 | Failure::ArchiveUnavailable
+                | Failure::GatewayTooOld
                 | Failure::RiskHeld
                 | Failure::InvalidRecord,
             ) => Err(Miss::Final(Box::new(status))),

@@ -4,23 +4,26 @@
 //! | --- | --- | --- |
 //! | Resolve | Reads what a transaction or a reversal leaves out | `transactions` |
 //! | Judge | Asks the risk engine | `risk` |
-//! | Fit | Gives a request the form of an older feature level | `earlier` |
 //! | Attribute | Attaches the operator's audit record, a device's signature and the tags of metadata, and names a restricted credential | `operator_write`, `signed`, `pipeline` |
 //! | Submit | Queues the request for its shard's leader, and waits for the reply | `router`, `call` |
 //! | Explain | Adds the reasons to a multi-leg transfer that was returned | `pipeline` |
-//! | Retry | Sends a request again if `KEY_REUSED` was not about it | `retries`, `other_scope` |
+//! | Retry | Sends a request again if `KEY_REUSED` was not about it | `retries`, `other_scope`, `old_keys` |
+//!
+//! A call that creates an order and pays it takes these stages for each request (`new_orders`, `new_charges`).
 //!
 //! The order decides which error wins. A request that a stage stops keeps its place, and later stages pass over it. Most requests
 //! need no stage before submitting, and are encoded straight into their frame.
 //!
 //! Invariants:
-//! - Only this module submits a write.
+//! - Only this module submits a write, or reacts to `KEY_REUSED`.
 //! - A write's result is a typed [`WriteError`] until a service answers its caller.
 //! - No retry lets one key move money twice: see `retries`.
 
 mod call;
-mod earlier;
 mod error;
+mod new_charges;
+mod new_orders;
+mod old_keys;
 mod operator_write;
 mod other_scope;
 mod pipeline;
@@ -37,7 +40,7 @@ pub use call::{Caller, Sender};
 pub(crate) use error::WriteResult;
 pub use error::{Halt, WriteError, Written};
 pub use operator_write::OperatorWrite;
-pub(crate) use other_scope::{Sign, payer};
+pub(crate) use other_scope::Sign;
 pub use pipeline::Writer;
 pub(crate) use retries::is_contested;
 pub(crate) use risk::RiskCheck;

@@ -167,10 +167,8 @@ pub(crate) fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
         let groups = ready_groups(&topology, &threads).await?;
         tariff::publish(gateway_address(&topology)).await?;
         open_accounts(&topology).await?;
-        let has_wallet = Box::pin(wallet::open(gateway_address(&topology))).await?;
-        if has_wallet {
-            Box::pin(services::open(gateway_address(&topology))).await?;
-        }
+        Box::pin(wallet::open(gateway_address(&topology))).await?;
+        Box::pin(services::open(gateway_address(&topology))).await?;
         // A bench does not need the sample customers, and their loans would appear in its audit.
         let customers = match args.bench {
             None => {
@@ -179,7 +177,7 @@ pub(crate) fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
             Some(_) => None,
         };
         show_pages(&invocation.screen, &topology, customers.as_ref())?;
-        show(args, invocation, &topology, &statuses, &groups, has_wallet)?;
+        show(args, invocation, &topology, &statuses, &groups)?;
         let mut listener = None;
         if let Some(socket) = wechat_socket {
             let start = wechat::Listener::start(&data, gateway_address(&topology), socket);
@@ -460,7 +458,13 @@ async fn connect(address: &str) -> Result<Channel, tonic::transport::Error> {
 async fn status(address: &str, group: u16) -> Option<ReplicaStatus> {
     let mut node = ShardClient::new(connect(address).await.ok()?);
     let question = Some(Question::Status(StatusQuestion::default()));
-    let ask = ReadRequest { shard: group.into(), stale_ok: true, timeout_ms: 1_000, question };
+    let ask = ReadRequest {
+        level: ledger::LEVEL_MAX,
+        shard: group.into(),
+        stale_ok: true,
+        timeout_ms: 1_000,
+        question,
+    };
     match node.read(ask).await.ok()?.into_inner().answer? {
         Answer::Status(status) => Some(status),
         Answer::Account(_)
@@ -566,7 +570,6 @@ fn show(
     topology: &Topology,
     statuses: &[ReplicaStatus],
     groups: &[GroupId],
-    has_wallet: bool,
 ) -> Result<(), Failure> {
     let screen = &invocation.screen;
     let http = http_address(topology);
@@ -604,10 +607,10 @@ fn show(
         None => "Data: temporary, removed on exit (--data DIR keeps it)".to_owned(),
     };
     screen.line(&format!("{data}\n"))?;
-    show_commands(screen, topology, has_wallet)
+    show_commands(screen, topology)
 }
 
-fn show_commands(screen: &Screen, topology: &Topology, has_wallet: bool) -> Result<(), Failure> {
+fn show_commands(screen: &Screen, topology: &Topology) -> Result<(), Failure> {
     screen.line("Try in a second terminal:\n")?;
     let program = program();
     let mut endpoint_flag = if gateway_address(topology) == "127.0.0.1:7100" {
@@ -621,10 +624,8 @@ fn show_commands(screen: &Screen, topology: &Topology, has_wallet: bool) -> Resu
     for line in COMMANDS {
         screen.line(&format!("  {program} {line}{endpoint_flag}"))?;
     }
-    if has_wallet {
-        wallet::show(screen, &program, &endpoint_flag)?;
-        services::show(screen, &program, &endpoint_flag)?;
-    }
+    wallet::show(screen, &program, &endpoint_flag)?;
+    services::show(screen, &program, &endpoint_flag)?;
     if topology.has_test_clock() {
         screen.line("\nThis demo has a test clock:\n")?;
         for line in ["clock show", "clock advance 40d"] {

@@ -40,13 +40,12 @@ impl ExternalCalls for Runner {
         lane: Lane,
         events: Vec<(EventId, Event)>,
         now: Time,
-        level: u32,
     ) -> BoxFuture<'static, Vec<ExternalResult>> {
         let Self { banks, sender } = self.clone();
         async move {
             match sender {
                 Some(sender) if order.kind() == AccountKind::Endpoint => {
-                    sender.send(order, lane, events, now, level).await
+                    sender.send(order, lane, events, now).await
                 }
                 Some(_) | None => banks.run(&order, now).await,
             }

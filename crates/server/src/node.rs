@@ -96,7 +96,7 @@ async fn serve_until(
     let own = (Arc::clone(&node), process);
     let operations = cluster_server(own, shards, replication, registrar.clone(), settings);
     let routes = Routes::new(InterceptedService::new(node.peer_service(), alone))
-        .add_service(shard_server(plan.id, handles.clone(), node.addresses()))
+        .add_service(shard_server(plan.id, shards, handles.clone(), node.addresses()))
         .add_service(InterceptedService::new(operations, show_certificate));
     let partition = plan.partition.as_ref();
     let port = Port::open(listener, &acceptor, &routes, partition, workers.runtimes());

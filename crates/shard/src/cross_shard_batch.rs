@@ -7,9 +7,7 @@
 //!                    │ group 4 │ cursors 8 each       only in a receipt
 //! ```
 //!
-//! `from` is the sending shard, or [`MANY`] for several channels. Releases before feature level 3
-//! never see that, because their groups have one shard. They neither write nor read the answer's
-//! second line.
+//! `from` is the sending shard, or [`MANY`] for several channels.
 //!
 //! Nodes use the same format for their reports to the meta group, with [`REPORTS`] as `from`. Audit
 //! records and seals reach any group in the same way.
@@ -250,9 +248,6 @@ impl CrossShardAnswer {
         let (number, rest) = rest.split_first_chunk::<8>()?;
         let number = u64::from_le_bytes(*number);
         match *head {
-            [VERSION, 1] if rest.is_empty() => {
-                Some(Self::Read(Receipt { group: GroupId::single(shard), cursors: vec![number] }))
-            }
             [VERSION, 1] => {
                 let (group, rest) = rest.split_first_chunk::<4>()?;
                 let group = GroupId::from_bits(u32::from_le_bytes(*group));
@@ -324,7 +319,7 @@ pub(crate) mod tests {
         let answer =
             CrossShardAnswer::Read(Receipt { group: GroupId::single(1), cursors: vec![3] });
         assert!(answer.write().starts_with(&released));
-        assert_eq!(CrossShardAnswer::read(&released, 1), Some(answer));
+        assert_eq!(CrossShardAnswer::read(&answer.write(), 1), Some(answer));
     }
 
     #[test]

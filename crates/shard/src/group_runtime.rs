@@ -11,11 +11,11 @@
 //! - At most one ledger is locked at a time.
 
 mod archive;
-mod backfill;
 mod batching;
 mod claims;
 mod entropy;
 mod external_calls;
+mod raise;
 mod relaying;
 mod revocations;
 mod sealing;
@@ -29,7 +29,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use bytes::Bytes;
-use consensus::failpoint::{Moment, Traffic};
+use consensus::failpoint::{Moment, Operation, Traffic};
 use consensus::{Applied, Group, Leadership, ProposeError, Refused, ShardEffects};
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -44,6 +44,7 @@ pub use self::external_calls::ExternalCalls;
 use crate::account::{AccountActor, AccountState, Activity};
 use crate::cross_shard_batch::Receipt;
 use crate::frames::Answered;
+use crate::gateway_level::Gateways;
 use crate::leader_state::{Effect, FrameIn, LeaderState, Reversal, SessionId, refuse};
 use crate::meter::{Meter, Passage, WebhookBacklog};
 use crate::outgoing::WholeBooks;
@@ -94,6 +95,10 @@ enum End {
         leader_term: u64,
         applied: Option<Applied>,
     },
+    Raised {
+        leader_term: u64,
+        applied: Option<Applied>,
+    },
     TimePassed {
         leader_term: u64,
         result: Result<Applied, ProposeError>,
@@ -127,6 +132,9 @@ pub struct GroupRuntime<A = AccountState> {
     leadership: Leadership,
     leader_terms: u64,
     leader_state: Option<LeaderState<A>>,
+    /// Set from the start of a leader term until the group serves.
+    raise: Option<raise::Raise>,
+    gateways: Gateways,
     /// Sorted, so that a simulation ends them in the same order each time.
     sessions: BTreeMap<SessionId, mpsc::Sender<FrameAnswer>>,
     incoming: BTreeMap<CrossShardBatchNo, relaying::Incoming>,
@@ -166,6 +174,8 @@ impl<A: AccountActor> GroupRuntime<A> {
             leadership: Leadership::default(),
             leader_terms: 0,
             leader_state: None,
+            raise: None,
+            gateways: Gateways::default(),
             sessions: BTreeMap::new(),
             incoming: BTreeMap::new(),
             batches_read: 0,
@@ -206,6 +216,8 @@ impl<A: AccountActor> GroupRuntime<A> {
         }
         self.leader_state = Some(leader_state);
         self.pace = Pace::default();
+        self.raise = Some(raise::Raise::default());
+        self.follow_level();
         for shard in group.shards() {
             let (now, unread) = self.shards.with_ledger(shard, |it| (it.now(), it.unread()));
             // The log may hold a jump or an advance of the clock that this node has not noticed yet.
@@ -221,6 +233,15 @@ impl<A: AccountActor> GroupRuntime<A> {
             self.shards[shard].entropy_due_ms = 0;
             self.propose_entropy(shard);
         }
+    }
+
+    fn follow_level(&mut self) {
+        let level = |shard| self.shards.with_ledger(shard, |it| it.directory().level());
+        let level = self.group.id().shards().map(level).max().unwrap_or_default();
+        if (1..level).contains(&std::mem::replace(&mut self.gateways.level, level)) {
+            Operation::RaiseApplied.reached();
+        }
+        self.continue_raise();
     }
 
     pub fn end(&mut self) -> Vec<Work> {
@@ -249,6 +270,7 @@ impl<A: AccountActor> GroupRuntime<A> {
             self.traces.begin((session, frame.id), frame.count, frame.traceparents);
         }
         let now_ms = self.now_ms();
+        let refusal = self.gateways.refusal(frame.level, now_ms);
         let frame = FrameIn {
             session,
             id: frame.id,
@@ -258,7 +280,7 @@ impl<A: AccountActor> GroupRuntime<A> {
             arrived: Instant::now(),
             in_parts: frame.in_parts,
             lane: Lane { priority: Priority::from_number(frame.priority), tenant: frame.tenant },
-            is_of_earlier_gateway: frame.priority == 0,
+            refusal: refusal.or_else(|| self.raise.as_ref().map(|_| Failure::Upgrading)),
         };
         if frame.lane.priority == Priority::Merchant {
             self.pace.note_merchant(now_ms);
@@ -293,8 +315,11 @@ impl<A: AccountActor> GroupRuntime<A> {
     /// Checks deadlines and timers. Call it about fifty times a second. A late tick delays an
     /// event, but never changes a decision.
     pub fn tick(&mut self) -> Vec<Work> {
-        let (now_ms, now) = (self.now_ms(), self.log_now());
         self.continue_sealing();
+        if self.leader_state.is_some() {
+            self.follow_level();
+        }
+        let (now_ms, now) = (self.now_ms(), self.log_now());
         let Some(leader_state) = self.leader_state.as_mut() else {
             return self.finish_step();
         };
@@ -304,10 +329,12 @@ impl<A: AccountActor> GroupRuntime<A> {
         self.perform(effects);
         self.relay.tick(now_ms);
         for shard in self.group.id().shards() {
-            self.continue_backfill(shard);
-            self.propose_archived(shard);
             self.propose_entropy(shard);
-            self.continue_webhook_sweep(shard, now_ms);
+            if self.raise.is_none() {
+                self.continue_backfill(shard);
+                self.propose_archived(shard);
+                self.continue_webhook_sweep(shard, now_ms);
+            }
         }
         if idle && !self.ticking && !self.draining {
             self.let_time_pass(now);
@@ -339,6 +366,7 @@ impl<A: AccountActor> GroupRuntime<A> {
             End::Backfilled { shard, leader_term, applied } => {
                 self.backfilled(shard, leader_term, applied.as_ref());
             }
+            End::Raised { leader_term, applied } => self.raised(leader_term, applied.as_ref()),
             End::TimePassed { leader_term, result } => self.time_passed(leader_term, result),
             End::ExternalCall(external_call) => self.external_call_ended(external_call),
             End::Hashed { shard, sealer, step } => self.hashed(shard, sealer, step),
@@ -364,7 +392,7 @@ impl<A: AccountActor> GroupRuntime<A> {
     }
 
     fn log_now(&self) -> Time {
-        self.group.clock().now()
+        self.held_time().unwrap_or_else(|| self.group.clock().now())
     }
 
     /// The leader state, if that leader term has not ended.
@@ -375,6 +403,7 @@ impl<A: AccountActor> GroupRuntime<A> {
     fn end_leader_term(&mut self) {
         // Dropping the incoming batches tells their senders to retry.
         self.incoming.clear();
+        self.raise = None;
         self.relay = Relay::default();
         for shard in self.group.id().shards() {
             self.shards[shard].external_calls.clear();
@@ -514,10 +543,9 @@ impl<A: AccountActor> GroupRuntime<A> {
         };
         let needs_stamp =
             |shard| self.group.clock().needs_stamp(self.shards.with_ledger(shard, Ledger::now));
-        if !(self.group.has_backlog()
-            || self.shards.any_ledger(is_due)
-            || self.group.id().shards().any(needs_stamp))
-        {
+        let is_late =
+            || self.shards.any_ledger(is_due) || self.group.id().shards().any(needs_stamp);
+        if !(self.group.has_backlog() || (self.held_time().is_none() && is_late())) {
             return;
         }
         self.ticking = true;

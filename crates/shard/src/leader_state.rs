@@ -23,7 +23,7 @@ use group_commit::{GroupCommit, Lane, Priority, Refused, Ticket, Weight};
 use ledger::batch::{get_record, records};
 use ledger::directory::TABLES_AGE_MS_MAX;
 use ledger::{
-    Answer, Decided, Feature, GroupId, KEY_SKEW_MS, Key, Operation, Outcome, Request,
+    Answer, Command, Decided, GroupId, KEY_SKEW_MS, Key, Operation, Outcome, Request,
     RequestResult, ScopedKey, Shards, Slot, Time,
 };
 use wire::{Failure, Reply};
@@ -44,7 +44,6 @@ use crate::run::{CrossShardBatchNo, Gathering, Load, Requests, Run};
 use crate::tally::Tally;
 
 mod claims;
-mod earlier_gateways;
 mod reversals;
 #[cfg(test)]
 mod tests;
@@ -77,8 +76,8 @@ pub struct FrameIn {
     /// Whether the gateway accepts partial answers.
     pub in_parts: bool,
     pub lane: Lane,
-    /// Whether its sender names no priority, as no gateway did before [`Feature::OtherScopes`].
-    pub is_of_earlier_gateway: bool,
+    /// The failure of its records, if the group does not serve yet or the gateway is too old.
+    pub refusal: Option<Failure>,
 }
 
 /// An action for the caller to perform.
@@ -101,7 +100,6 @@ pub struct LeaderState<A = AccountState> {
     /// clock is set back, so that a key is never more than ten minutes ahead of its entry.
     judged_at: Time,
     refuses_future_keys: bool,
-    has_warned_of_gateway: bool,
     group: GroupCommit<Run>,
     frames: Frames,
     accounts: Accounts<A>,
@@ -125,7 +123,6 @@ impl<A: AccountActor> LeaderState<A> {
             group_id,
             judged_at: Time(0),
             refuses_future_keys: true,
-            has_warned_of_gateway: false,
             group: GroupCommit::new(LIMITS),
             frames: Frames::default(),
             accounts: Accounts::default(),
@@ -411,9 +408,11 @@ impl<A: AccountActor> LeaderState<A> {
                     continue;
                 }
             };
-            if frame.is_of_earlier_gateway && self.refuses_earlier_gateway(&request, shard, books) {
-                // Every release passes this failure on at once, and its clients retry it under the same key.
-                self.reply(waiter, Some(key.operation), Failure::PeerBehind);
+            // A backup goes on through an upgrade, and a cut moves no money.
+            if let Some(failure) = frame.refusal
+                && !matches!(request.command, Command::StateCut { .. })
+            {
+                self.reply(waiter, Some(key.operation), failure);
                 continue;
             }
             let target = Target::of(&request).filter(|_| !self.is_from_future(key.key, now));
@@ -457,24 +456,6 @@ impl<A: AccountActor> LeaderState<A> {
             Admission::Refuse => self.reply(waiter, Some(key.operation), Failure::Overloaded),
         }
         None
-    }
-
-    #[cold]
-    fn refuses_earlier_gateway(
-        &mut self,
-        request: &Request,
-        shard: u16,
-        books: &impl GroupBooks,
-    ) -> bool {
-        let is_refused = Feature::OtherScopes.is_on_at(books.with_shard(shard, |it| it.level()))
-            && earlier_gateways::could_pay_again(&request.command);
-        if is_refused && !std::mem::replace(&mut self.has_warned_of_gateway, true) {
-            tracing::warn!(
-                shard,
-                "refusing payments from a gateway of an earlier release; upgrade it"
-            );
-        }
-        is_refused
     }
 
     fn is_from_future(&self, key: Key, now: Time) -> bool {
@@ -534,9 +515,7 @@ impl<A: AccountActor> LeaderState<A> {
             return Err(Failure::InvalidRecord);
         }
         // While the clock is behind, fresh keys show that their payments would be dated in the past.
-        if self.is_from_future(request.key, now)
-            && (!Feature::EarlyKeys.is_on_at(books.level()) || books.is_clock_behind())
-        {
+        if self.is_from_future(request.key, now) && books.is_clock_behind() {
             return Err(Failure::KeyFromFuture);
         }
         if outgoing::waits_for_messages(command, books) {

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use consensus::Replica;
-use ledger::{Feature, Operation, Revocation, ScopedKey};
+use ledger::{Operation, Revocation, ScopedKey};
 use runtime::Instant;
 use wire::Reply;
 use wire::limits::CREDENTIAL_LEASE_MS;
@@ -19,10 +19,6 @@ use crate::frames::Waiter;
 
 /// A lease, and a tenth more for clocks that run at different rates.
 const WAIT: Duration = Duration::from_millis(CREDENTIAL_LEASE_MS + CREDENTIAL_LEASE_MS / 10);
-
-pub(crate) fn are_granted(replica: &Replica) -> bool {
-    replica.with_ledger(|ledger| ledger.directory().has(Feature::CredentialLeases))
-}
 
 /// How long a lease may still run that has missed a revocation applied at this time.
 pub(crate) fn time_left(applied: Instant) -> Duration {
@@ -34,7 +30,6 @@ pub(crate) async fn outlast(replica: &Replica, key: &ScopedKey) {
     if Revocation::may_follow(key)
         && let Some(left) = replica.revocations().last_by(key.subject).map(time_left)
         && !left.is_zero()
-        && are_granted(replica)
     {
         runtime::sleep(left).await;
     }

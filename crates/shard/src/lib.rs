@@ -28,6 +28,7 @@ mod ended_envelopes;
 mod flow;
 mod frame_guard;
 mod frames;
+mod gateway_level;
 mod group_runtime;
 mod leader_state;
 mod leases;

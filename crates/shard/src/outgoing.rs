@@ -4,7 +4,6 @@
 use consensus::Replica;
 use group_commit::Priority;
 use hashbrown::HashMap;
-use ledger::Feature;
 use ledger::{
     AccountId, ColdName, Command, HoldId, Input, Ledger, MESSAGES_MAX, Order, OrderId, OrderKind,
     Rejection, Request, ScopedKey, Shards, Time, UNSETTLED_MAX,
@@ -275,9 +274,9 @@ pub(crate) fn away(command: &Command, place: (Shards, u16), books: &impl Books) 
         Command::Freeze { account, .. }
         | Command::Unfreeze { account, .. }
         | Command::OperatorFreeze { account, .. } => {
-            if Feature::ClosedAccountFreezes.is_on_at(books.level()) && books.is_closed(*account) {
+            if books.is_closed(*account) {
                 (0..place.0.count()).for_each(pays_shard);
-            } else if Feature::OrderFreezes.is_on_at(books.level()) {
+            } else {
                 account.all_buckets().for_each(|bucket| pays_shard(shard(&bucket)));
             }
         }

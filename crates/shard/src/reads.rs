@@ -35,6 +35,7 @@ use wire::{Failure, Reply};
 pub use self::batch::answer_any;
 pub(crate) use self::event_dates::event_dates;
 pub(crate) use self::lists::tenant_events;
+use crate::gateway_level;
 
 /// Answers a read from this node's replica. `leader` is the leader that the node knows of.
 ///
@@ -72,6 +73,9 @@ async fn read(
         && !matches!(question, Question::Status(_))
     {
         return Err(Failure::NoLeader);
+    }
+    if !matches!(question, Question::Status(_)) {
+        gateway_level::check_read(request.level, level)?;
     }
     let mut mentioned = Mentioned::by(&question)?;
     let answer = match question {
@@ -525,7 +529,7 @@ fn directory(replica: &Replica, question: &DirectoryQuestion) -> ReplyAnswer {
         ReplyAnswer::Directory(DirectoryPage {
             version: directory.version(),
             changes: changes.collect(),
-            aliases: directory.has(ledger::Feature::Erasure).then(|| directory.alias_count()),
+            aliases: Some(directory.alias_count()),
             told_ms: directory.told().0,
             heard: heard.collect(),
         })

@@ -3,11 +3,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Instant;
 
 use actix::Addr;
 use actix::prelude::SendError;
 use consensus::Replica;
 use futures::StreamExt;
+use ledger::directory::Name;
 use tokio::sync::{mpsc, watch};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
@@ -20,6 +22,7 @@ use wire::status::ARCHIVE_SLOW;
 use crate::actor::{Addresses, Begin, End, Execute, GroupActor};
 use crate::flow::{ANSWERS_MAX, Flow};
 use crate::frame_guard::FrameGuard;
+use crate::gateway_level::{self, OldGateway};
 use crate::leader_state::SessionId;
 use crate::meter::Depth;
 use crate::reads;
@@ -41,20 +44,31 @@ pub type Shards = watch::Receiver<BTreeMap<u32, ShardHandle>>;
 
 struct ShardService {
     node_id: u64,
+    meta: u32,
     shards: Shards,
     addresses: Addresses,
     sessions: AtomicU64,
+    old_gateway: Arc<OldGateway>,
 }
 
 #[must_use]
 pub fn shard_server(
     node_id: u64,
+    count: ledger::Shards,
     shards: Shards,
     addresses: Addresses,
 ) -> ShardServer<impl ShardRpc> {
-    ShardServer::new(ShardService { node_id, shards, addresses, sessions: AtomicU64::new(0) })
-        .max_decoding_message_size(wire::limits::MESSAGE_BYTES_MAX)
-        .max_encoding_message_size(wire::limits::MESSAGE_BYTES_MAX)
+    let (sessions, old_gateway) = Default::default();
+    ShardServer::new(ShardService {
+        node_id,
+        meta: count.meta().into(),
+        shards,
+        addresses,
+        sessions,
+        old_gateway,
+    })
+    .max_decoding_message_size(wire::limits::MESSAGE_BYTES_MAX)
+    .max_encoding_message_size(wire::limits::MESSAGE_BYTES_MAX)
 }
 
 /// A read ends this long before the gateway gives up on it, so that the gateway learns why.
@@ -71,8 +85,15 @@ impl ShardRpc for ShardService {
         let session = SessionId(self.sessions.fetch_add(1, Ordering::Relaxed));
         let (replies, outgoing) = mpsc::channel(OUTGOING_MAX);
         let (out, answers) = mpsc::channel(ANSWERS_MAX);
-        let shards = self.shards.clone();
-        let mut visit = GatewayStream { session, shards, out, begun: BTreeMap::new() };
+        let (shards, old_gateway) = (self.shards.clone(), Arc::clone(&self.old_gateway));
+        let mut visit = GatewayStream {
+            session,
+            shards,
+            meta: self.meta,
+            old_gateway,
+            out,
+            begun: BTreeMap::new(),
+        };
         tokio::spawn(async move {
             if let Err(status) = serve(&mut visit, request.into_inner(), answers, &replies).await {
                 // The stream may have ended already.
@@ -87,6 +108,9 @@ impl ShardRpc for ShardService {
 
     async fn read(&self, request: Request<ReadRequest>) -> Result<Response<ReadReply>, Status> {
         let question = request.into_inner();
+        if matches!(question.question, Some(Question::Directory(_))) {
+            self.old_gateway.note(question.level, Instant::now());
+        }
         let handles = self.shards.borrow().get(&question.shard).cloned();
         let handles = handles.ok_or_else(|| not_here(&self.shards, question.shard))?;
         let leader = || self.leader(&handles.replica);
@@ -139,13 +163,16 @@ impl ShardService {
 struct GatewayStream {
     session: SessionId,
     shards: Shards,
+    /// The shard number of the meta group.
+    meta: u32,
+    old_gateway: Arc<OldGateway>,
     out: mpsc::Sender<FrameAnswer>,
     begun: BTreeMap<u32, Addr<GroupActor>>,
 }
 
 impl GatewayStream {
     /// Passes a frame to the group of its shard. On success the frame will be answered.
-    async fn hand_on(&mut self, frame: Frame) -> Result<(), Status> {
+    async fn hand_on(&mut self, mut frame: Frame) -> Result<(), Status> {
         let (session, shard) = (self.session, frame.shard);
         let handles = self.shards.borrow().get(&shard).cloned();
         let ShardHandle { actor, depth, .. } =
@@ -156,8 +183,13 @@ impl GatewayStream {
             actor.send(begin).await.map_err(|_| not_here(&self.shards, shard))?;
             self.begun.insert(shard, actor.clone());
         }
-        depth.enter();
+        frame.level = gateway_level::of_frame(&frame, || self.is_raise_settled());
         let guard = FrameGuard::new(&frame, self.out.clone());
+        if shard == self.meta && self.old_gateway.is_left_behind_by(&frame, Instant::now()) {
+            guard.refuse(Failure::GatewayTooOld);
+            return Ok(());
+        }
+        depth.enter();
         match actor.try_send(Execute { session, frame, guard }) {
             Ok(()) => return Ok(()),
             Err(SendError::Full(unsent)) => unsent.guard.refuse(Failure::Overloaded),
@@ -165,6 +197,13 @@ impl GatewayStream {
         }
         depth.leave();
         Ok(())
+    }
+
+    /// Whether the meta group has no mark of a recent raise, as far as this node can tell.
+    fn is_raise_settled(&self) -> bool {
+        self.shards.borrow().get(&self.meta).is_none_or(|meta| {
+            meta.replica.with_ledger(|it| it.directory().get(&Name::EnvelopesMoved).is_none())
+        })
     }
 }
 

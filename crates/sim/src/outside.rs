@@ -25,7 +25,6 @@ impl ExternalCalls for Outside {
         lane: Lane,
         events: Vec<(EventId, Event)>,
         _now: Time,
-        _level: u32,
     ) -> BoxFuture<'static, Vec<ExternalResult>> {
         let Self { bank, receiver } = self.clone();
         async move {

@@ -414,6 +414,8 @@ impl Session {
             | Failure::RiskChallenged
             | Failure::ListsNotReady
             | Failure::ArchiveUnavailable
+            | Failure::Upgrading
+            | Failure::GatewayTooOld
             | Failure::RiskHeld => {
                 self.oracle.report_violation(format!("a client got {failure:?}"));
             }
@@ -438,8 +440,7 @@ impl Session {
             timeout_ms: PATIENCE_MS,
             count: u32::try_from(requests.len()).unwrap_or(u32::MAX),
             records: Bytes::from(records),
-            // That of single payments. A frame without one counts as an earlier gateway's.
-            priority: 3,
+            level: ledger::LEVEL_MAX,
             ..Frame::default()
         };
         let answer = self.exchange(frame, node, shard).await?;
@@ -492,6 +493,7 @@ impl Session {
         let replica = host.node.replica(shard)?;
         let (there, back) = self.ways(node);
         let request = ReadRequest {
+            level: ledger::LEVEL_MAX,
             shard: shard.into(),
             stale_ok: false,
             timeout_ms: PATIENCE_MS,

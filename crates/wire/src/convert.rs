@@ -100,7 +100,7 @@ pub use names::{
     repayment_name, service_order_name, transfer_name, untimed_key,
 };
 pub(crate) use names::{plain_account, plain_envelope, plain_key, put_transfer_name};
-pub use new_order::{NewOrder, turn};
+pub use new_order::NewOrder;
 pub use offers::{new_offer, offer, offer_id};
 pub use onboarding::{
     ServiceId, abnormal_order, named_service, service, service_by_code, service_name,

@@ -93,6 +93,14 @@ pub enum Failure {
     /// Retry later. The request needs archived history.
     #[error("the request needs old history, and the archive cannot be read")]
     ArchiveUnavailable = 17,
+    /// Retry later. The cluster serves once it has raised its old data.
+    #[error("the cluster is raising the data of an older release, and does not serve yet")]
+    Upgrading = 18,
+    /// An operator must upgrade the gateways, before or after a raise.
+    #[error(
+        "a running gateway does not know the feature level; restart every gateway with the new release"
+    )]
+    GatewayTooOld = 19,
 }
 
 impl Failure {
@@ -124,6 +132,8 @@ impl Failure {
             | Self::RiskChallenged
             | Self::ListsNotReady
             | Self::ArchiveUnavailable
+            | Self::Upgrading
+            | Self::GatewayTooOld
             | Self::RiskHeld => false,
         }
     }
@@ -153,7 +163,7 @@ mod tests {
             assert_eq!(failure.number(), number);
             assert_eq!(Failure::from_repr(number), Some(failure));
         }
-        assert_eq!(Failure::from_repr(18), None);
+        assert_eq!(Failure::from_repr(20), None);
         assert_eq!(Failure::from_repr(255), None);
     }
 

@@ -112,9 +112,7 @@ async fn first_initiator(
             let content = client.bookmark(&name).await?.content;
             content.and_then(|id| id.parse().ok()).ok_or(Error::Unreadable("bookmark"))
         }
-        // Feature level 1 has no bookmarks.
-        Err(why) if why.code() != Some("LEVEL_TOO_LOW") => Err(why),
-        Ok(_) | Err(_) => Ok(own),
+        created => created.map(|_| own),
     }
 }
 

@@ -67,7 +67,7 @@ pub enum RestoreError {
     TestClock,
     /// Groups of several shards need feature level 3.
     #[error(
-        "the backup is at feature level {0}, and `groups` needs level 3; restore it without that key, raise the level, and run `paycore cluster scale`"
+        "the backup is at feature level {0}, and `groups` needs level 3; restore the first node without --restore-id, which raises it"
     )]
     LevelTooLow(u32),
     #[error(transparent)]
@@ -116,7 +116,7 @@ pub fn restore_node(
     if let Some(level) = folders
         .last()
         .map(Folder::level)
-        .filter(|level| has_groups && !Feature::Scaling.is_on_at(*level))
+        .filter(|level| has_groups && raise.is_none() && !Feature::Scaling.is_on_at(*level))
     {
         return Err(RestoreError::LevelTooLow(level));
     }

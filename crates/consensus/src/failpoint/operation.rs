@@ -153,6 +153,8 @@ steps! {
     CommandAnswered = "command.answered",
     /// The command has finished one step, but has not begun the next.
     CommandDone = "command.done",
+    /// A leader has applied a step of a raise of the feature level.
+    RaiseApplied = "raise.applied",
 }
 
 impl fmt::Display for Operation {

@@ -13,7 +13,7 @@ use super::Site;
 use crate::group::Group;
 use crate::raft::codec;
 use crate::runtime;
-use crate::transport::{CallError, Kind, Lane, Message, PeerRefusal};
+use crate::transport::{CallError, Kind, Lane, Message};
 
 /// The maximum lag. Payments would pause for about this long.
 const BEHIND_MAX: Duration = Duration::from_millis(500);
@@ -34,12 +34,7 @@ impl Site {
         let (own, mut theirs) = (group.state.applied_index(), 0);
         let catching_up = async {
             loop {
-                match self.applied_by(group, node).await {
-                    Ok(applied) => theirs = applied,
-                    // Releases before 0.3.0 do not support this request.
-                    Err(CallError::Refused(PeerRefusal::Unreadable)) => return,
-                    Err(_) => {}
-                }
+                theirs = self.applied_by(group, node).await.unwrap_or(theirs);
                 if own.saturating_sub(theirs) <= ENTRIES_IN_FLIGHT {
                     return;
                 }

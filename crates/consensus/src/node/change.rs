@@ -28,7 +28,7 @@ use crate::group::Group;
 use crate::peers::roster::TurnedAway;
 use crate::raft::{DiskId, LogId, Member, Membership, Payload, Types};
 use crate::runtime;
-use crate::transport::{CallError, Kind, Lane, Message, PeerRefusal};
+use crate::transport::{Kind, Lane, Message};
 
 /// After this long, a change is reported as unknown. It needs two commits, each a round trip and a
 /// sync.
@@ -374,8 +374,7 @@ impl Site {
     async fn pin(&self, host: &Group, leader: u64) -> Result<(), ChangeError> {
         let question = Message::question(host.id(), Kind::PinLead, bytes::Bytes::new());
         match self.peers.link(leader).call(Lane::Control, question, LEAD_MAX).await {
-            // An older release does not support pinning, and never balances leaders.
-            Ok(_) | Err(CallError::Refused(PeerRefusal::Unreadable)) => Ok(()),
+            Ok(_) => Ok(()),
             Err(_) => Err(ChangeError::Unknown),
         }
     }
@@ -397,6 +396,7 @@ fn refused(node: u64, away: TurnedAway) -> ChangeError {
         | TurnedAway::OtherCertificate { .. }
         | TurnedAway::OtherClock
         | TurnedAway::OtherDayOffset
+        | TurnedAway::TooOld(_)
         | TurnedAway::OtherCluster => ChangeError::Stranger(node),
     }
 }

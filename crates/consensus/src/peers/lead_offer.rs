@@ -1,6 +1,4 @@
 //! The receiver's part of leader balancing: it decides whether to accept an offered leadership.
-//!
-//! Releases before 0.3.0 refuse the request, so balancing never moves a leader to them.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;

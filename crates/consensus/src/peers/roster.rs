@@ -17,7 +17,7 @@ use std::fmt::Debug;
 use std::sync::{PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use bytes::Bytes;
-use ledger::directory::LEVEL_FIRST;
+use ledger::feature::{LEVEL_FIRST, LEVEL_FLOOR};
 use ledger::{GroupId, LEVEL_MAX, Shards};
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
@@ -58,6 +58,11 @@ pub(crate) enum TurnedAway {
     OtherClock,
     #[error("the two nodes have different values of `day_offset`")]
     OtherDayOffset,
+    /// Its release would serve below the floor.
+    #[error(
+        "node {0} runs a release before 0.5.0: stop all nodes, and start them with the new release"
+    )]
+    TooOld(u64),
 }
 
 /// The persistent part of the roster.
@@ -386,13 +391,13 @@ impl Roster {
     }
 
     /// The highest feature level that all configured nodes support. A node that has not sent a
-    /// greeting, or whose greeting has no level, counts as supporting only the first.
+    /// greeting counts as supporting only the first.
     pub(crate) fn common_level(&self) -> u32 {
         let greetings = self.greetings.read().unwrap_or_else(PoisonError::into_inner);
         let others = self.configured().filter(|node| *node != self.node);
         let known = others
             .map(|node| greetings.get(&node).map_or(LEVEL_FIRST, |greeting| greeting.level_max));
-        known.fold(LEVEL_MAX, u32::min).max(LEVEL_FIRST)
+        known.fold(LEVEL_MAX, u32::min)
     }
 
     pub(crate) fn update_addresses(&self, mut addresses: BTreeMap<u64, String>) {
@@ -493,6 +498,9 @@ impl Roster {
         if greeting.protocol != PROTOCOL || greeting.shards != u32::from(self.shards.count()) {
             return Err(TurnedAway::OtherCluster);
         }
+        if greeting.level_max < LEVEL_FLOOR {
+            return Err(TurnedAway::TooOld(node));
+        }
         if greeting.has_test_clock != self.has_test_clock {
             return Err(TurnedAway::OtherClock);
         }
@@ -558,7 +566,9 @@ mod tests {
         };
         assert_eq!(greet(2, LEVEL_MAX + 1), LEVEL_FIRST, "node 3 is not known yet");
         assert_eq!(greet(3, LEVEL_MAX + 1), LEVEL_MAX);
-        assert_eq!(greet(3, 0), LEVEL_FIRST, "the first release names no level");
+        assert_eq!(greet(3, LEVEL_FLOOR), LEVEL_FLOOR);
+        let old = Greeting { level_max: LEVEL_FLOOR - 1, ..roster(3).greeting(1, LANE) };
+        assert_eq!(own.admit_dialler(&old), Err(TurnedAway::TooOld(3)));
     }
 
     #[test]

@@ -85,8 +85,8 @@ impl ShardLane {
         answer.map_err(failure)
     }
 
-    /// Like [`Self::send`], but shares a message with the other batches that are sent to that node just now. Every node must have
-    /// [`ledger::Feature::RelayBundles`]. Calls `on_message` if the batch begins a message to another node.
+    /// Like [`Self::send`], but shares a message with the other batches that are sent to that node just now.
+    /// Calls `on_message` if the batch begins a message to another node.
     pub async fn send_bundled(
         &self,
         to: u64,

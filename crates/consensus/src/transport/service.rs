@@ -90,6 +90,7 @@ impl Peer for PeerService {
                 | TurnedAway::UnknownNode(_)
                 | TurnedAway::OtherClock
                 | TurnedAway::OtherDayOffset
+                | TurnedAway::TooOld(_)
                 | TurnedAway::OtherCluster => Status::failed_precondition(away.to_string()),
             }
         })?;

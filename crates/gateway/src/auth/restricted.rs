@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use access::keyring::Scope;
 use access::{Token, TokenKind};
-use ledger::{AccountId, CredentialKind, Feature, Time};
+use ledger::{AccountId, CredentialKind, Time};
 use products::customer::CardId;
 use products::customer::access::CredentialId;
 use runtime::Instant;
@@ -97,10 +97,6 @@ impl Api {
         deadline: Instant,
     ) -> Result<bool, Status> {
         let account = AccountId::from_u128(token.subject);
-        if !self.reads.is_proven(Feature::CredentialLeases) {
-            let record = self.customer_record(token.tenant, account, deadline).await?;
-            return Ok(record.is_some_and(|it| it.credentials(now).any(|it| it.id.0 == token.id)));
-        }
         let answer = self.reads.credentials(token.tenant, account, miss.after, deadline).await?;
         if let Some(lease) = &answer.lease {
             self.leases.renew(token, miss, &answer.credentials, lease);

@@ -243,9 +243,6 @@ impl Directory for DirectoryApi {
         let key = wire::convert::untimed_key();
         let wanted = call.into_inner().api_key.unwrap_or_default();
         self.check_key_name("api_key.name", &wanted.name, "choose another name")?;
-        if wanted.scope() == v1::ApiKeyScope::Lender {
-            self.api.reads.require(Feature::Lending, deadline).await?;
-        }
         let intent = wire::convert::api_key_intent(&wanted, *mac.bytes(), key);
         self.api.writer.write(intent.map(|it| grant.attribute(it)), deadline).await?;
         self.api.see(deadline).await;
@@ -315,12 +312,6 @@ impl Directory for DirectoryApi {
                 "table.content",
                 format!("is not a JSON document: {why}"),
             )));
-        }
-        if let Some(table) = &call.get_ref().table
-            && products::tables::has_application_policy(&table.name, content)
-        {
-            let deadline = self.api.caller(&grant, &call).deadline;
-            self.api.reads.require(Feature::CreditApplications, deadline).await?;
         }
         // An initial table is in force at once, so every shard must have it before the call
         // returns.

@@ -358,6 +358,7 @@ impl Driver {
             in_parts: true,
             priority: frame.lane.priority.number(),
             tenant: frame.lane.tenant,
+            level: ledger::LEVEL_MAX,
         };
         self.meter.sent(if frame.sends > 0 { frame.len() } else { 0 });
         frame.sends = frame.sends.saturating_add(1);

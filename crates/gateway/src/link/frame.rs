@@ -82,9 +82,11 @@ const fn is_key_reused(reply: &Option<Reply>) -> bool {
 /// Whether a prompt retry with the same key may succeed.
 const fn is_transient(failure: Failure) -> bool {
     match failure {
-        Failure::NoLeader | Failure::Overloaded | Failure::Draining | Failure::OutcomeUnknown => {
-            true
-        }
+        Failure::NoLeader
+        | Failure::Overloaded
+        | Failure::Draining
+        | Failure::Upgrading
+        | Failure::OutcomeUnknown => true,
         // These last longer than a caller waits.
         Failure::DiskFull
         | Failure::KeyFromFuture
@@ -97,6 +99,7 @@ const fn is_transient(failure: Failure) -> bool {
         | Failure::RiskChallenged
         | Failure::ListsNotReady
         | Failure::ArchiveUnavailable
+        | Failure::GatewayTooOld
         | Failure::RiskHeld
         | Failure::DeadlinePassed
         | Failure::InvalidRecord => false,

@@ -145,7 +145,13 @@ async fn exchange(
 ) -> Vec<Result<ReadReply, Status>> {
     if let [ReadRequest { shard, stale_ok, .. }, _, ..] = *reads.as_slice() {
         let question = Some(Question::Batch(ReadBatch { reads: reads.clone() }));
-        match nodes.ask(node, ReadRequest { shard, stale_ok, timeout_ms, question }).await {
+        match nodes
+            .ask(
+                node,
+                ReadRequest { level: ledger::LEVEL_MAX, shard, stale_ok, timeout_ms, question },
+            )
+            .await
+        {
             Ok(ReadReply { answer: Some(Answer::Batch(batch)), .. })
                 if batch.replies.len() == reads.len() =>
             {

@@ -1,14 +1,14 @@
 //! The cluster's feature level, which a gateway never guesses.
 //!
-//! The level only rises, so the gateway's copy of the directory can prove that a level is in force, but never that it is
-//! not: the copy may be unread or old. In that case the gateway asks. Any group can answer, so payments do not wait for
-//! the meta group.
+//! Nodes serve only from the floor on, so a gateway asks only for features above it. The level only rises, so the gateway's copy of
+//! the directory can prove that a feature is in force, but never that it is not: the copy may be unread or old. In that case the
+//! gateway asks. Any group can answer, so payments do not wait for the meta group.
 
 use std::collections::BTreeSet;
 
 use futures::future::select_ok;
 use ledger::Slot;
-use ledger::feature::{Feature, LEVEL_FIRST};
+use ledger::feature::{Feature, LEVEL_FLOOR};
 use runtime::Instant;
 use tonic::Status;
 use wire::proto::cluster::DirectoryQuestion;
@@ -18,47 +18,36 @@ use wire::{Failure, status};
 use super::{Ask, Reads};
 
 impl Reads {
-    /// Whether a feature is known to be in force without asking. `false` does not mean that it is not.
-    pub(crate) fn is_proven(&self, feature: Feature) -> bool {
-        self.known.get().has(feature)
+    /// A level that is certainly in force. The cluster's may be higher.
+    pub(crate) fn known_level(&self) -> u32 {
+        self.known.get().level().max(LEVEL_FLOOR)
     }
 
-    /// Like [`Self::is_proven`], for [`ledger::Directory::has_only_local_envelopes`].
+    /// Whether [`ledger::Directory::has_only_local_envelopes`] is known to hold.
     pub(crate) fn has_only_local_envelopes(&self) -> bool {
         self.known.get().has_only_local_envelopes()
     }
 
-    /// A level that correctly tells whether `feature` is in force. Unless the feature is already
-    /// proven, this is the first answer from the meta group or the slots' shards.
-    pub(crate) async fn level(
-        &self,
-        feature: Feature,
-        slots: &[Slot],
-        deadline: Instant,
-    ) -> Result<u32, Status> {
-        let known = self.known.get().level();
-        if feature.is_on_at(known) {
-            return Ok(known);
-        }
-        let shards = self.router.shards();
-        let groups: BTreeSet<u16> =
-            slots.iter().map(|slot| shards.shard(*slot)).chain([shards.meta()]).collect();
-        let asks: Vec<_> =
-            groups.into_iter().map(|group| Box::pin(self.level_of(group, deadline))).collect();
-        Ok(select_ok(asks).await?.0)
-    }
-
+    /// Unless the feature is known to be in force, this is the first answer from the meta group or the slots' shards.
     pub(crate) async fn has(
         &self,
         feature: Feature,
         slots: &[Slot],
         deadline: Instant,
     ) -> Result<bool, Status> {
-        Ok(feature.is_on_at(self.level(feature, slots, deadline).await?))
+        if feature.is_on_at(self.known_level()) {
+            return Ok(true);
+        }
+        let shards = self.router.shards();
+        let groups: BTreeSet<u16> =
+            slots.iter().map(|slot| shards.shard(*slot)).chain([shards.meta()]).collect();
+        let asks: Vec<_> =
+            groups.into_iter().map(|group| Box::pin(self.level_of(group, deadline))).collect();
+        Ok(feature.is_on_at(select_ok(asks).await?.0))
     }
 
-    /// Fails with `LEVEL_TOO_LOW` unless a feature is in force.
-    pub(crate) async fn require(&self, feature: Feature, deadline: Instant) -> Result<(), Status> {
+    /// Fails with `LEVEL_TOO_LOW` unless a feature is in force. A leader of the last release would reject its requests for good.
+    pub async fn require(&self, feature: Feature, deadline: Instant) -> Result<(), Status> {
         if self.has(feature, &[], deadline).await? {
             return Ok(());
         }
@@ -66,12 +55,9 @@ impl Reads {
     }
 
     async fn level_of(&self, group: u16, deadline: Instant) -> Result<u32, Status> {
-        // Every reply carries the level. Nodes of every release answer this question, with an empty page.
+        // Every reply carries the level. This question has an empty page for its answer.
         let question = Question::Directory(DirectoryQuestion { after: u64::MAX, limit: 1 });
         let link = self.group_link(group);
-        let reply = self.ask(Ask { link, stale_ok: false, question, deadline }).await?;
-        let of_older_node =
-            if reply.level_2_since_ms.is_some() { Feature::Lists.level() } else { LEVEL_FIRST };
-        Ok(reply.level.max(of_older_node))
+        Ok(self.ask(Ask { link, stale_ok: false, question, deadline }).await?.level)
     }
 }

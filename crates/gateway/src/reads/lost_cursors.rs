@@ -10,11 +10,9 @@ use ledger::lists::Window;
 use ledger::{Direction, EventId, Sequence, Time};
 use runtime::Instant;
 use tonic::Status;
-use wire::Failure;
 use wire::convert::{self, Refusal, TenantContext};
 use wire::lists::{EventList, List};
 use wire::proto::v1;
-use wire::status::DecodedStatus;
 
 use super::{Reads, refused};
 
@@ -80,13 +78,7 @@ impl Reads {
         // The id of another account's event is valid, and stands for its time.
         let all = EventList { tenant: context.tenant, account: None, without_postings: false };
         let (list, position) = (List::Events(all), id.place.position(id.at));
-        let since = match self.lost_since(id.shard, &list, position, deadline).await {
-            // Level 1 has no list that could give a later time.
-            Err(status) if DecodedStatus::read(&status).failure() == Some(Failure::LevelTooLow) => {
-                Some(Time(0))
-            }
-            since => since?,
-        };
+        let since = self.lost_since(id.shard, &list, position, deadline).await?;
         since.map_or(Ok(()), |since| Err(refused(Refusal::CursorLost { since, until: id.at })))
     }
 

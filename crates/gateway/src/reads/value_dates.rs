@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use crate::reads::ReadOptions;
 use futures::future::try_join_all;
-use ledger::Feature;
 use ledger::{AccountId, Rejection, TenantId, Time, ValueDate};
 use runtime::{Instant, sleep};
 use tonic::Status;
@@ -62,13 +61,10 @@ impl Reads {
         last_day: ValueDate,
         deadline: Instant,
     ) -> Result<(), Status> {
-        if self.has(Feature::PaymentDates, &[], deadline).await? {
-            let last_day = convert::put_day(Some(last_day));
-            let period = PeriodQuestion { tenant: tenant.0, last_day };
-            let shards = 0..self.router.shards().count();
-            try_join_all(shards.map(|shard| self.await_settled_on(shard, period, deadline)))
-                .await?;
-        }
+        let last_day = convert::put_day(Some(last_day));
+        let period = PeriodQuestion { tenant: tenant.0, last_day };
+        let shards = 0..self.router.shards().count();
+        try_join_all(shards.map(|shard| self.await_settled_on(shard, period, deadline))).await?;
         Ok(())
     }
 
@@ -95,9 +91,6 @@ impl Reads {
         question: DatedQuestion,
         deadline: Instant,
     ) -> Result<(StatementPage, Annotations, v1::Position), Status> {
-        if !self.has(Feature::ValueDates, &[account.slot()], deadline).await? {
-            return Err(status::failure(wire::Failure::LevelTooLow, None));
-        }
         let (link, question) = (self.link(account.slot()), Question::Dated(question));
         let reply = self.ask(Ask { link, stale_ok: false, question, deadline }).await?;
         let position = convert::position(reply.index, Time(reply.time_ms));

@@ -9,7 +9,7 @@ use wire::proto::v1;
 use wire::session::{Frame, READS_HEADER, Request as Item, SubmitBatchRequest, batch_response};
 use wire::{Encoded, Failure};
 
-use crate::api::{Api, check_batch_with_reads, refused, respond};
+use crate::api::{Api, check_batch_with_reads, refused};
 use crate::calls::{Calls, OwnCall};
 use crate::session::{self, Answers, read_all};
 use crate::unread;
@@ -30,21 +30,7 @@ impl Payments for Api {
         &self,
         call: Request<v1::FreezeAccountRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        let (grant, caller) = self.authorize_write(&call)?;
-        let asked = call.get_ref();
-        // A freeze replaces the same authority's earlier one, so a session must not use it to
-        // narrow the scope. The ledger checks that too, but only from feature level 4 on.
-        if grant.token_kind().is_some() && asked.scope() != v1::FreezeScope::All {
-            let own = v1::GetAccountRequest { name: asked.name.clone(), stale_ok: false };
-            let account = self.reads.account(grant.context(), &own, caller.deadline).await?;
-            let is_wider = |freeze: &v1::Freeze| {
-                freeze.authority == asked.authority && freeze.scope() == v1::FreezeScope::All
-            };
-            if account.freezes.iter().any(is_wider) {
-                return Err(wire::status::rejection(&ledger::Rejection::AccountFrozen, false));
-            }
-        }
-        respond(self.writer.write(grant.read(asked), caller).await)
+        self.one(call).await
     }
 
     async fn unfreeze_account(

@@ -3,9 +3,8 @@
 use std::time::Duration;
 
 use books::{Export, Hash, ReadError, Source};
-use ledger::Feature;
 use ledger::lists::Window;
-use ledger::{Child, ChildScan, Rejection};
+use ledger::{Child, ChildScan};
 use products::BusinessDate;
 use runtime::{Instant, sleep};
 use tonic::{Request, Response, Status};
@@ -19,7 +18,7 @@ use wire::{Failure, audit_log, status};
 use crate::api::{Api, refused};
 use crate::auth::Grant;
 use crate::reads::Reads;
-use crate::write::{Caller, WriteResult};
+use crate::write::Caller;
 
 /// Records that a filter without an index examines in one read of a group.
 const FILTERED_RECORDS: u16 = 2_000;
@@ -67,14 +66,13 @@ impl Api {
         request: ledger::Request,
         deadline: Instant,
     ) -> Result<(), Status> {
-        let sent = self.writer.send(Intent { request, made: None, payer: None }, deadline).await;
-        Ok(sent.or_ignore(Rejection::KeyReused)?)
+        self.writer.write_once(Intent { request, made: None, payer: None }, deadline).await?;
+        Ok(())
     }
 
-    async fn auditor<T: Sync>(&self, call: &Request<T>) -> Result<(Grant, Caller), Status> {
+    fn auditor<T>(&self, call: &Request<T>) -> Result<(Grant, Caller), Status> {
         let (grant, caller) = self.authorize_read(call)?;
         grant.check_operates().map_err(refused)?;
-        self.reads.require(Feature::AuditLog, caller.deadline).await?;
         Ok((grant, caller))
     }
 
@@ -111,7 +109,7 @@ impl AuditLog for Api {
         &self,
         call: Request<v1::ListAuditRecordsRequest>,
     ) -> Result<Response<v1::ListAuditRecordsResponse>, Status> {
-        let (grant, Caller { deadline, trace: _traced, .. }) = self.auditor(&call).await?;
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.auditor(&call)?;
         let asked = call.get_ref();
         let actions = &audit_log::actions(asked).map_err(refused)?;
         let account = named_account("subject", &asked.subject, grant.context());
@@ -120,10 +118,9 @@ impl AuditLog for Api {
         let identity = ("audit", asked.action, tenant, subject, actor);
         let pager = Pager::new(asked.query.as_ref(), self.all_groups(), &identity);
         let is_filtered = tenant.is_some() || !subject.is_empty() || !actor.is_empty();
-        let decrypts = self.reads.has(Feature::Erasure, &[], deadline).await?;
         let fetch = |shard, window: Window| async move {
             let limit = if is_filtered { FILTERED_RECORDS } else { window.limit };
-            let group = Group { reads: &self.reads, shard, deadline, decrypts };
+            let group = Group { reads: &self.reads, shard, deadline, decrypts: true };
             let found = books::audit_records(&group, actions, Window { limit, ..window }).await;
             Ok(found.map_err(failed)?.filter_map(|place, record| {
                 let is_wanted = tenant.is_none_or(|tenant| tenant == record.tenant.0)
@@ -141,7 +138,7 @@ impl AuditLog for Api {
         &self,
         call: Request<v1::ListSealsRequest>,
     ) -> Result<Response<v1::ListSealsResponse>, Status> {
-        let (_, Caller { deadline, trace: _traced, .. }) = self.auditor(&call).await?;
+        let (_, Caller { deadline, trace: _traced, .. }) = self.auditor(&call)?;
         let pager = Pager::new(call.get_ref().query.as_ref(), self.all_groups(), &"seals");
         let fetch = |shard: u16, window| async move {
             let found = books::seals(
@@ -163,7 +160,7 @@ impl AuditLog for Api {
         &self,
         call: Request<v1::ExportBooksRequest>,
     ) -> Result<Response<v1::ExportBooksResponse>, Status> {
-        let (_, Caller { deadline, trace: _traced, .. }) = self.auditor(&call).await?;
+        let (_, Caller { deadline, trace: _traced, .. }) = self.auditor(&call)?;
         let (asked, shards) = (call.get_ref(), self.router.shards());
         let mut export = if asked.page_token.is_empty() {
             let today = BusinessDate::at(self.now(deadline).await?);

@@ -1,6 +1,5 @@
 //! Quotes the fee of a repayment or a withdrawal.
 
-use ledger::Feature;
 use ledger::{AMOUNT_MAX, Order};
 use products::customer::{Body, FeeQuote, Owner};
 use products::repayment::Kind;
@@ -34,7 +33,6 @@ impl Api {
             let why = invalid::number(asked.amount_minor, format!("0 to {AMOUNT_MAX}"));
             refused(Refusal::field("amount_minor", why))
         })?;
-        self.reads.require(Feature::Sessions, deadline).await?;
         let (account, _) = self.reads.account_by_id(grant.tenant, id, options).await?;
         let records = match self.reads.order(context, customer_of(grant.tenant, id), options).await
         {

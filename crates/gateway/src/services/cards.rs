@@ -5,7 +5,7 @@
 //! so a retry continues wherever the first attempt stopped.
 
 use access::MacKey;
-use ledger::{AccountId, Feature, Key, Rejection, TenantId, codec};
+use ledger::{AccountId, Key, Rejection, TenantId, codec};
 use products::customer::{BankVerdict, Body, Card, CardAction, CardFunding, CheckId};
 use runtime::Instant;
 use tonic::{Request, Response, Status};
@@ -59,17 +59,10 @@ impl Api {
         deadline: Instant,
     ) {
         let Some(funding) = funding else { return };
-        let record = async {
-            if self.reads.has(Feature::CardFunding, &[call.account.slot()], deadline).await? {
-                let action = CardAction::SetFunding(call.card, funding);
-                let key = convert::key(&format!("card funding {:x}", call.key.to_u128()));
-                self.writer
-                    .write(key.map(|key| CardCall { key, ..call }.intent(action)), deadline)
-                    .await?;
-            }
-            Ok::<_, Status>(())
-        };
-        if let Err(why) = record.await {
+        let action = CardAction::SetFunding(call.card, funding);
+        let key = convert::key(&format!("card funding {:x}", call.key.to_u128()));
+        let intent = key.map(|key| CardCall { key, ..call }.intent(action));
+        if let Err(why) = self.writer.write(intent, deadline).await.map_err(Status::from) {
             tracing::warn!(%why, "a card's funding could not be recorded");
         }
     }
@@ -96,13 +89,8 @@ impl Api {
         if self.reads.is_known(&scoped, deadline).await? {
             // The key already has an outcome, so these requests execute nothing. The one that
             // matches the original verdict replays it.
-            for verdict in [BankVerdict::Match, BankVerdict::Mismatch, BankVerdict::Expired] {
-                let replay = self.writer.write(Ok(checked(verdict)), deadline).await;
-                if !replay.is_rejected(Rejection::KeyReused) {
-                    return replay;
-                }
-            }
-            return Err(Rejection::KeyReused.into());
+            let verdicts = [BankVerdict::Match, BankVerdict::Mismatch, BankVerdict::Expired];
+            return self.writer.replay_one_of(verdicts.map(checked), deadline).await;
         }
         let body = Body::of(&order);
         let Some(pending) = body.verification(now).filter(|pending| pending.has_counted(id)) else {

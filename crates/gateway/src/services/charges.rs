@@ -1,6 +1,5 @@
 //! The `Charges` service.
 
-use ledger::Feature;
 use tonic::{Request, Response, Status};
 use wire::convert::{charge_by_number, charge_id, charge_name, new_charge, refund_id};
 use wire::proto::v1;
@@ -19,9 +18,6 @@ impl Api {
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
         let make = new_charge(asked, grant.context(), self.tariff).map_err(refused)?;
-        if !asked.bill_link.is_empty() {
-            Box::pin(self.reads.require(Feature::HouseholdBills, caller.deadline)).await?;
-        }
         self.check_merchant("merchant_account", &make, caller.deadline).await?;
         Ok(self.writer.write(Ok(make), caller).await?)
     }

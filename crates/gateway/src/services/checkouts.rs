@@ -1,7 +1,7 @@
 //! The `Checkouts` service, and the addresses at which a charge is paid.
 
 use access::{Token, TokenKind};
-use ledger::{Account, AccountId, Feature, Rejection, Setting, TenantId};
+use ledger::{Account, AccountId, Rejection, Setting, TenantId};
 use products::customer::Body;
 use products::customer::access::Profile;
 use products::handle::{Handle, holder};
@@ -155,7 +155,6 @@ impl Checkouts for Api {
         let (grant, caller) = self.authorize_write(&call)?;
         let asked = call.get_ref();
         let change = AccessChange::set_handle(asked, grant.context()).map_err(refused)?;
-        self.reads.require(Feature::Handles, caller.deadline).await?;
         self.change_access(&grant, &asked.idempotency_key, &change, caller).await.map(Response::new)
     }
 
@@ -165,7 +164,6 @@ impl Checkouts for Api {
     ) -> Result<Response<v1::Payee>, Status> {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
         let handle = credentials::handle(&call.get_ref().handle).map_err(refused)?;
-        self.reads.require(Feature::Handles, deadline).await?;
         // The ledger counts first, so concurrent lookups cannot exceed the budget.
         if let Some((wallet, _)) = grant.credential() {
             self.writer

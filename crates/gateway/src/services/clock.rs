@@ -6,7 +6,6 @@
 use std::time::Duration;
 
 use futures::future::try_join_all;
-use ledger::Feature;
 use ledger::{AuditAction, Time};
 use runtime::{Instant, sleep};
 use tonic::{Request, Response, Status};
@@ -56,7 +55,7 @@ impl Api {
             return Err(refused(Refusal::TestClockAbsent));
         }
         let target = advance_target(request, Time(clock.now_ms)).map_err(refused)?;
-        if target > Time(clock.now_ms) && self.reads.has(Feature::AuditLog, &[], deadline).await? {
+        if target > Time(clock.now_ms) {
             let detail = format!("advanced the test clock to {}", timestamp(target));
             self.record(record_once(AuditAction::Clock, detail, grant.attribution()), deadline)
                 .await?;

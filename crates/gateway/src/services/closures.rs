@@ -1,6 +1,6 @@
 //! The `Closures` service.
 
-use ledger::{Account, Blocker, Blockers, Feature, Rejection};
+use ledger::{Account, Blocker, Blockers, Rejection};
 use products::closure::{Action, Body, Wallet};
 use runtime::Instant;
 use tonic::{Request, Response, Status};
@@ -36,10 +36,7 @@ impl Api {
                 *is_approved = grant.check_operates().is_ok();
                 *is_approved
             }
-            Action::Erase(_) => {
-                self.reads.require(Feature::Erasure, caller.deadline).await?;
-                true
-            }
+            Action::Erase(_) => true,
             Action::Close { .. } | Action::SetDormancy(_) | Action::Object(_) => false,
         };
         let Wallet { tenant, account } = call.wallet;

@@ -222,7 +222,7 @@ fn shard(number: u32, meta: u32, statuses: &Statuses) -> v1::ClusterShard {
     }
 }
 
-/// Older releases report no group id. A single-shard group's id is the shard's number.
+/// A single-shard group's id is the shard's number.
 fn group(replica: &ReplicaState) -> GroupId {
     GroupId::from_bits(replica.group_id.unwrap_or(replica.shard))
 }

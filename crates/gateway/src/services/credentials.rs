@@ -1,7 +1,6 @@
 //! The `Credentials` service: issuing and revoking customer sessions and merchant keys.
 
 use access::{Token, TokenKind};
-use ledger::Feature;
 use ledger::{AccountId, Rejection, TenantId};
 use products::customer::Body;
 use products::customer::access::CredentialKind;
@@ -40,7 +39,6 @@ impl Api {
         change: &AccessChange,
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
-        self.reads.require(Feature::Sessions, caller.deadline).await?;
         self.ensure_customer(grant, key, change.account, &caller).await?;
         Ok(self.writer.write(Ok(grant.attribute(change.intent())), caller).await?)
     }

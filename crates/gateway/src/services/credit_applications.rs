@@ -2,7 +2,6 @@
 //!
 //! An application has two steps, because apply cannot read six months of a statement. A retry completes a missing second one.
 
-use ledger::Feature;
 use ledger::Rejection;
 use products::BusinessDate;
 use products::credit::application::{Body, State};
@@ -30,12 +29,11 @@ impl CreditApplications for Api {
     ) -> Reply<v1::Posted> {
         let ((grant, caller), asked) = (self.authorize_write(&call)?, call.get_ref());
         let deadline = caller.deadline;
-        self.reads.require(Feature::CreditApplications, deadline).await?;
         let currency = self.currency_of(&grant, &asked.account, &caller).await?;
         let today = BusinessDate::at(self.now(deadline).await?);
         let (id, mut make) =
             credit::new_application(asked, grant.context(), currency, today).map_err(refused)?;
-        self.writer.name_credential(&mut make, grant.sender(), deadline).await?;
+        grant.sender().mark(&mut make);
         self.link_owners(&grant, vec![id.account], deadline).await?;
         let posted = self.writer.write(grant.allow(make), caller).await?;
         self.second_step(deadline, move |api, deadline| {

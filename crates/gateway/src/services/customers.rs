@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use access::MacKey;
-use ledger::{Currency, Feature, Rejection, TenantId};
+use ledger::{Currency, Rejection, TenantId};
 use products::BusinessDate;
 use products::score::BirthDate;
 use runtime::{Instant, timeout_at};
@@ -229,7 +229,6 @@ impl Customers for Api {
         let (grant, caller) = self.authorize_write(&call)?;
         let asked = call.get_ref();
         if let Some(born) = BirthDate::parse(&asked.birth_date) {
-            self.reads.require(Feature::CreditSafeguards, caller.deadline).await?;
             let today = BusinessDate::at(self.now(caller.deadline).await?);
             if born.age(today).is_none() {
                 let why = convert::invalid::text(

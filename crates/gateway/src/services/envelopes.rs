@@ -1,19 +1,18 @@
 //! The `Envelopes` service.
 
 use group_commit::{Lane, Priority};
-use ledger::Rejection;
 use rand::TryRng;
 use rand::rngs::SysRng;
 use tonic::{Request, Response, Status};
 use wire::Failure;
-use wire::convert::{EnvelopeShard, NewOrder, named_account, new_envelope};
+use wire::convert::{EnvelopeShard, named_account, new_envelope};
 use wire::proto::gateway::envelopes_server::Envelopes;
 use wire::proto::v1;
 use wire::status::GatewayLimit;
 
 use crate::api::Api;
 use crate::auth::Grant;
-use crate::write::{Caller, WriteResult, Written, payer};
+use crate::write::{Caller, Written};
 
 impl Api {
     /// Refuses a send that its sender's link would shed, before its signature and the risk engine cost anything.
@@ -44,22 +43,7 @@ impl Api {
         if let Some(payer) = local.pay.payer.filter(|_| asked.is_within_limits) {
             Box::pin(self.ensure_customer(grant, &asked.idempotency_key, payer, &caller)).await?;
         }
-        let sent = self.writer.send_envelope(local, &on, caller.clone()).await;
-        // Just after a raise, a send may be in flight that relies on all its forms paying one envelope.
-        if !sent.is_rejected(Rejection::KeyReused) || !self.reads.has_only_local_envelopes() {
-            return sent;
-        }
-        // Boxed, so that other sends do not carry its state.
-        Box::pin(async {
-            let on = |shard| on(shard).map(NewOrder::into_spare);
-            let local = on(EnvelopeShard::OfSender)?;
-            let pay = &local.pay;
-            if !self.writer.may_use_spare_order(&pay.request, payer(pay), &caller).await? {
-                return sent;
-            }
-            self.writer.send_envelope(local, on, caller).await
-        })
-        .await
+        self.writer.send_envelope(local, on, caller).await
     }
 }
 

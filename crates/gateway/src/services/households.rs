@@ -1,8 +1,8 @@
 //! The `Households` service.
 
 use access::TokenKind;
+use ledger::Rejection;
 use ledger::directory::Name;
-use ledger::{Feature, Rejection};
 use products::customer::Body;
 use tonic::{Request, Response, Status};
 use wire::convert::households::{NewLink, household};
@@ -24,7 +24,6 @@ impl Households for Api {
         let (asked, deadline) = (call.get_ref(), caller.deadline);
         let intent = grant.read(asked).map_err(refused)?;
         let id = named_account("account", &asked.account, grant.context()).map_err(refused)?;
-        self.reads.require(Feature::HouseholdBills, deadline).await?;
         self.reads.account_by_id(grant.tenant, id, ReadOptions::fresh(deadline)).await?;
         let posted = self.change_directory(Ok(intent), caller).await?;
         self.await_shards(&Name::Biller(grant.tenant, id), deadline).await?;
@@ -37,7 +36,6 @@ impl Households for Api {
     ) -> Result<Response<v1::BillLink>, Status> {
         let (grant, caller) = self.authorize_write(&call)?;
         let new = NewLink::read(call.get_ref(), grant.context()).map_err(refused)?;
-        self.reads.require(Feature::HouseholdBills, caller.deadline).await?;
         self.ensure_customer(&grant, &call.get_ref().idempotency_key, new.wallet, &caller).await?;
         self.writer.write(Ok(grant.attribute(new.intent)), caller).await?;
         Ok(Response::new(new.created))
@@ -49,7 +47,6 @@ impl Households for Api {
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, caller) = self.authorize_write(&call)?;
         let intent = grant.read(call.get_ref()).map_err(refused)?;
-        self.reads.require(Feature::HouseholdBills, caller.deadline).await?;
         let removed = self.writer.write(Ok(intent), caller).await;
         respond(removed.or_missing(Rejection::BillLinkNotFound))
     }

@@ -1,6 +1,5 @@
 //! The `Lending` service.
 
-use ledger::Feature;
 use ledger::{ChildScan, Order, OrderId, Rejection, codec};
 use products::bookmark;
 use products::credit::line::ImportedLoan;
@@ -28,7 +27,6 @@ impl Lending for Api {
         call: Request<v1::GetPortfolioRequest>,
     ) -> Reply<v1::GetPortfolioResponse> {
         let (grant, caller) = self.authorize_read(&call)?;
-        self.reads.require(Feature::Lending, caller.deadline).await?;
         let now = self.now(caller.deadline).await?;
         let Page { rows, next_page_token, .. } =
             self.reads.list_at(now, grant.context(), call.get_ref(), caller.deadline).await?;
@@ -42,7 +40,6 @@ impl Lending for Api {
     ) -> Reply<v1::ListLendingWorkResponse> {
         let ((grant, caller), asked) = (self.authorize_read(&call)?, call.get_ref());
         let (context, query, deadline) = (grant.context(), asked.query.clone(), caller.deadline);
-        self.reads.require(Feature::Lending, deadline).await?;
         let now = self.now(deadline).await?;
         let work = match asked.kind() {
             LendingWorkKind::Unspecified => {
@@ -63,10 +60,7 @@ impl Lending for Api {
             LendingWorkKind::Overdue => LineWork::Overdue(asked.min_days_past_due),
             LendingWorkKind::Dispute => LineWork::Disputes,
             LendingWorkKind::Restructuring => LineWork::Restructuring,
-            LendingWorkKind::Recovery => {
-                self.reads.require(Feature::CreditFacts, deadline).await?;
-                LineWork::Recovery
-            }
+            LendingWorkKind::Recovery => LineWork::Recovery,
         };
         let page =
             self.reads.list_at(now, context, &LinesWithWork { work, query }, deadline).await?;
@@ -77,7 +71,6 @@ impl Lending for Api {
     async fn import_loan(&self, call: Request<v1::ImportLoanRequest>) -> Reply<v1::ImportedLoan> {
         let (grant, caller) = self.authorize_lender(&call)?;
         let loan = LoanImport::read(call.get_ref(), grant.context()).map_err(refused)?;
-        self.reads.require(Feature::Lending, caller.deadline).await?;
         let importer = Importer { api: self, grant, loan, deadline: caller.deadline };
         Box::pin(importer.run(call.get_ref().validate_only, caller)).await.map(Response::new)
     }

@@ -1,15 +1,13 @@
 //! The `Offers` service.
 
-use ledger::Rejection;
 use tonic::{Request, Response, Status};
-use wire::convert::{NewOrder, new_offer};
+use wire::convert::new_offer;
 use wire::proto::v1;
 use wire::proto::v1::offers_server::Offers;
 
 use crate::api::{Api, refused};
 use crate::auth::Grant;
-use crate::reads::read;
-use crate::write::{Caller, Sign, WriteResult, Written, payer};
+use crate::write::Caller;
 
 impl Api {
     /// Creates an offer, then pays it.
@@ -23,19 +21,7 @@ impl Api {
         if let Some(payer) = new.pay.payer.filter(|_| asked.is_within_limits) {
             self.ensure_customer(grant, &asked.idempotency_key, payer, &caller).await?;
         }
-        let sent = self.send_offer(new.clone(), caller.clone()).await;
-        if sent.is_rejected(Rejection::KeyReused)
-            && self.writer.may_use_spare_order(&new.pay.request, payer(&new.pay), &caller).await?
-        {
-            return Ok(Box::pin(self.send_offer(new.into_spare(), caller)).await?);
-        }
-        Ok(sent?)
-    }
-
-    async fn send_offer(&self, new: NewOrder, caller: Caller) -> Written {
-        let offer = read(new.id())?;
-        let (pay, _) = self.writer.make_for_payment(new, &caller).await?;
-        self.writer.pay_once(pay, || Sign::PaidOffer(offer), caller).await
+        Ok(self.writer.send_offer(new, caller).await?)
     }
 }
 

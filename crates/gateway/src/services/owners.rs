@@ -6,7 +6,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ledger::Feature;
 use ledger::{
     AccountId, AccountKind, ChildScan, Command, OrderId, OwnerRecord, Rejection, TenantId,
 };
@@ -87,10 +86,6 @@ impl Api {
         deadline: Instant,
     ) -> Result<BTreeMap<AccountId, OwnerRecord>, Status> {
         let mut owners = BTreeMap::new();
-        let slots: Vec<_> = accounts.iter().map(|it| it.slot()).collect();
-        if slots.is_empty() || !self.reads.has(Feature::Owners, &slots, deadline).await? {
-            return Ok(owners);
-        }
         let mut by_shard: BTreeMap<u16, BTreeSet<AccountId>> = BTreeMap::new();
         for account in accounts {
             by_shard.entry(self.router.shards().shard(account.slot())).or_default().insert(account);

@@ -2,7 +2,6 @@
 
 use std::ops::ControlFlow;
 
-use ledger::Feature;
 use ledger::{
     AccountId, AccountKind, Answer, Buckets, OrderId, Posted, Rejection, ScopedKey, TransferId,
 };
@@ -17,7 +16,7 @@ use crate::api::{Api, refused};
 use crate::auth::Grant;
 use crate::reads::ReadOptions;
 use crate::reads::{Reads, read};
-use crate::write::Caller;
+use crate::write::{Caller, WriteError};
 
 impl Api {
     /// Refunds all or part of a charge, on any shard.
@@ -30,7 +29,6 @@ impl Api {
         let new = NewRefund::read(asked, grant.context()).map_err(refused)?;
         let (charge, deadline) = (new.charge, caller.deadline);
         let merchant = self.claim_number(grant, &new, deadline).await?;
-        let had_records = self.reads.is_proven(Feature::ChargeDetails);
         let (refund, first) = self.writer.ask(new.into_intent(merchant), caller).await?;
         let key = refund.request.scoped_key();
         let last = self.fund(&refund, first, deadline).await?;
@@ -40,9 +38,8 @@ impl Api {
         // A refund that began at level 1 has no record. The money has moved, so a failed read is no error.
         let id = RefundId::new(charge, posted.transfer);
         let is_new = first.outcome.is_ok() && !replayed;
-        let is_recorded = merchant.is_some()
-            || (is_new && had_records)
-            || self.reads.refund_record(id, deadline).await.is_ok();
+        let is_recorded =
+            merchant.is_some() || is_new || self.reads.refund_record(id, deadline).await.is_ok();
         let resource = if is_recorded { convert::refund_name(id) } else { String::new() };
         Ok(v1::Posted { resource, ..convert::posted(&posted, replayed, None) })
     }
@@ -64,11 +61,11 @@ impl Api {
         let merchant = Body::of(&charge).terms.merchant;
         if merchant.buckets() != Buckets::ONE {
             let claim = new.claim(merchant).map_err(refused)?;
-            if let Err(why) = self.answer(claim, deadline).await?.outcome {
-                let why =
-                    if why == Rejection::KeyReused { Rejection::RefundNoConflict } else { why };
-                return Err(status::rejection(&why, false));
-            }
+            let claimed = self.writer.write_once(claim, deadline).await.map_err(|why| match why {
+                WriteError::Rejected { why, .. } => why.into(),
+                other => other,
+            });
+            claimed?.ok_or(WriteError::from(Rejection::RefundNoConflict))?;
         }
         Ok(Some(merchant))
     }

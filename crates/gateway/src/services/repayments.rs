@@ -1,6 +1,6 @@
 //! The `Repayments` service: card repayments, top-ups, withdrawals and bank reconciliation.
 
-use ledger::{Feature, OrderId, Rejection, TenantId};
+use ledger::{OrderId, Rejection, TenantId};
 use products::repayment::Bank;
 use runtime::Instant;
 use tonic::{Code, Request, Response, Status};
@@ -43,8 +43,7 @@ impl Api {
             Some(payer) => Sign::Created(vec![derived_repayment(tenant, key, payer)]),
             None => Sign::RepaidBoundCard,
         };
-        let (pay, _) = self.writer.make_for_payment(new, &caller).await?;
-        Ok(self.writer.pay_once(pay, sign, caller).await?)
+        Ok(self.writer.make_and_pay_once(new, sign, caller).await?)
     }
 
     /// Records a bank's result that the operator obtained manually.
@@ -142,16 +141,11 @@ impl Api {
         let cleared = self.writer.send(grant.attribute(clear), caller.clone()).await;
         if let Some(pay) = new.by_closure(case.1)
             && cleared.is_rejected(Rejection::AccountClosed)
-            && self.is_on(Feature::LastingOwners, caller.deadline).await?
         {
             let paid = self.writer.send(grant.attribute(pay), caller).await;
             return Ok(paid.or_missing(Rejection::AccountClosed)?);
         }
         Ok(cleared?)
-    }
-
-    async fn is_on(&self, feature: Feature, deadline: Instant) -> Result<bool, Status> {
-        Ok(feature.is_on_at(self.reads.level(feature, &[], deadline).await?))
     }
 
     /// Does nothing if the case has been cleared, perhaps against another account.
@@ -163,7 +157,7 @@ impl Api {
     ) -> Result<(), Status> {
         let (case, ..) =
             self.reads.order(tenant.into(), case, ReadOptions::fresh(deadline)).await?;
-        if case.ended_at.is_some() || !self.is_on(Feature::RestoredSchedules, deadline).await? {
+        if case.ended_at.is_some() {
             return Ok(());
         }
         // The record may exist, or the account may not be able to have one.

@@ -1,6 +1,6 @@
 //! The `Reports` service.
 
-use ledger::{Command, Feature, METADATA_BYTES_MAX, Time, ValueDate};
+use ledger::{Command, METADATA_BYTES_MAX, Time, ValueDate};
 use runtime::Instant;
 use tonic::{Request, Response, Status};
 use wire::convert::{Refusal, invalid, optional_date};
@@ -24,7 +24,6 @@ impl Reports for Api {
         let from = optional_date("from", &asked.from).map_err(refused)?;
         let to = optional_date("to", &asked.to).map_err(refused)?;
         let group_by = metadata_key(&asked.group_by).map_err(refused)?;
-        self.reads.require(Feature::TrialBalances, deadline).await?;
 
         let _turn = self.reporter.take_turn(tenant, deadline).await?;
         let scan = Scan {

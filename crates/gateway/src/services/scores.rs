@@ -38,7 +38,7 @@ impl Scores for Api {
         let (asked, deadline) = (call.get_ref(), caller.deadline);
         let today = BusinessDate::at(self.now(deadline).await?);
         let mut intent = grant.read(&NewScore { asked, today }).map_err(refused)?;
-        self.writer.name_credential(&mut intent, grant.sender(), deadline).await?;
+        grant.sender().mark(&mut intent);
         self.link_named_owners(&grant, [&asked.account], deadline).await?;
         let opened = self.writer.write(Ok(intent), caller).await;
         if opened.is_ok() || opened.is_rejected(Rejection::ScoreExists) {

@@ -3,16 +3,15 @@
 
 use std::cmp::Reverse;
 
-use ledger::Feature;
 use ledger::{Account, AccountId, ChildScan, Direction, RiskRecord};
 use products::customer::Body;
 use runtime::Instant;
 use tonic::{Code, Request, Response, Status};
+use wire::convert;
 use wire::convert::TenantContext;
 use wire::lists::ListRequest;
 use wire::proto::v1;
 use wire::proto::v1::security_server::Security;
-use wire::{Failure, convert, status};
 
 use crate::api::{Api, refused};
 use crate::reads::ReadOptions;
@@ -91,13 +90,10 @@ impl Security for Api {
         let (context, deadline) = (grant.context(), caller.deadline);
         let id =
             convert::named_account("account", &call.get_ref().account, context).map_err(refused)?;
-        if !self.follower.known().has(Feature::SecurityStatus) {
+        if !*self.follower.is_read().borrow() {
             self.follower.look(deadline).await?;
         }
         let directory = self.follower.known();
-        if !directory.has(Feature::SecurityStatus) {
-            return Err(status::failure(Failure::LevelTooLow, None));
-        }
         let (customer, options) =
             (convert::customer_of(context.tenant, id), ReadOptions::fresh(deadline));
         let (account, position) = self.reads.account_by_id(context.tenant, id, options).await?;

@@ -1,7 +1,7 @@
 //! The `ServiceOrders` service. Each write is one ledger request; the orders do the rest among themselves.
 
 use access::TokenKind;
-use ledger::{Command, Feature, Order, OrderId, Rejection, Time};
+use ledger::{Command, Order, OrderId, Rejection, Time};
 use products::customer;
 use products::service::{self, Admit};
 use products::service_order::{Terms, authorization, authorization_id};
@@ -202,7 +202,6 @@ impl ServiceOrders for Api {
     ) -> Answer<v1::Posted> {
         let (grant, caller) = self.authorize_write(&call)?;
         let intent = if grant.token_kind() == Some(TokenKind::Session) {
-            self.reads.require(Feature::ReturnRequests, caller.deadline).await?;
             convert::request_return(call.get_ref(), grant.context())
         } else {
             grant.read(call.get_ref())

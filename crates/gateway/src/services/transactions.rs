@@ -1,6 +1,6 @@
 //! The service for transactions and reversals.
 
-use ledger::{Feature, Rejection};
+use ledger::Rejection;
 use tonic::{Request, Response, Status};
 use wire::convert;
 use wire::proto::v1;
@@ -27,7 +27,6 @@ impl Transactions for Api {
         let (key, shards) = (convert::untimed_key(), self.router.shards());
         let (request, deadline) = (call.get_ref(), caller.deadline);
         let intent = convert::dry_run(request, key, grant.context(), shards).map_err(refused)?;
-        let intent = self.writer.resolver(&grant, deadline).in_force(intent).await?;
         let mut legs = intent.legs().to_vec();
         // It changes nothing, so it is not an operator's write.
         let tried = self.writer.write(Ok(intent), deadline).await?;
@@ -52,7 +51,7 @@ impl Transactions for Api {
         call: Request<v1::VoidTransactionRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, caller) = self.authorize_write(&call)?;
-        let intent = self.writer.resolver(&grant, caller.deadline).void(call.get_ref()).await?;
+        let intent = self.writer.resolver(&grant, caller.deadline).void(call.get_ref())?;
         respond(self.writer.write(Ok(intent), caller).await)
     }
 
@@ -83,7 +82,6 @@ impl Transactions for Api {
     ) -> Result<Response<v1::Transaction>, Status> {
         let (grant, caller) = self.authorize_read(&call)?;
         let id = convert::transaction_id(&call.get_ref().name).map_err(refused)?;
-        self.reads.require(Feature::Transactions, caller.deadline).await?;
         let found = self.reads.transfers(grant.tenant, caller.deadline).transaction(id).await?;
         let missing = || status::rejection(&Rejection::TransactionNotFound, false);
         found.map(Response::new).ok_or_else(missing)
@@ -94,7 +92,6 @@ impl Transactions for Api {
         call: Request<v1::ListTransactionsRequest>,
     ) -> Result<Response<v1::ListTransactionsResponse>, Status> {
         let (grant, caller) = self.authorize_read(&call)?;
-        self.reads.require(Feature::Transactions, caller.deadline).await?;
         let reader = self.reads.transfers(grant.tenant, caller.deadline);
         reader.list_transactions(grant.context(), call.get_ref()).await.map(Response::new)
     }

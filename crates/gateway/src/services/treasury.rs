@@ -1,6 +1,5 @@
 //! The `Treasury` service: overdraft limits, caps, assets, merchants' fee rates, and payouts of income.
 
-use ledger::Feature;
 use ledger::{AccountId, Command, collected_income};
 use runtime::Instant;
 use tonic::{Request, Response, Status};
@@ -29,7 +28,6 @@ impl Treasury for Api {
         let (grant, deadline) = self.authorize_operator(&call)?;
         let intent = grant.read(call.get_ref()).map_err(refused)?;
         if call.get_ref().lending_cap_minor.is_some() {
-            self.reads.require(Feature::LendingCaps, deadline).await?;
             return self.tell_shards(intent, deadline).await;
         }
         self.change_directory(Ok(intent), deadline).await.map(Response::new)
@@ -67,7 +65,6 @@ impl Treasury for Api {
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, deadline) = self.authorize_operator(&call)?;
         let mut intent = grant.read(call.get_ref()).map_err(refused)?;
-        self.reads.require(Feature::IncomePayouts, deadline).await?;
         // One cut at a time: a shard keeps only a few, so concurrent payouts would evict each
         // other's.
         let turn = self.turns.take(deadline).await;

@@ -1,6 +1,5 @@
 //! The `Wallets` service.
 
-use ledger::Feature;
 use ledger::Rejection;
 use ledger::directory::{Name, SUPPORT_URL_BYTES_MAX};
 use products::customer::Action;
@@ -69,25 +68,7 @@ impl Wallets for Api {
         if new.pays_unbound_card() && grant.check_operates().is_err() {
             return Err(refused(Refusal::PermissionDenied(Forbidden::UnboundCard)));
         }
-        if !new.orders.is_empty() {
-            self.reads.require(Feature::ProtectedWallets, caller.deadline).await?;
-        }
-        for make in new.orders.clone().into_iter().filter(|_| !caller.can_only_replay()) {
-            let mut made = self.writer.send(make.clone(), caller.deadline).await;
-            if made.is_rejected(Rejection::KeyReused)
-                && self
-                    .writer
-                    .may_use_spare_order(&make.request, new.owner.account, &caller)
-                    .await?
-                && let Some(spare) = new.use_spare_offer(&make)
-            {
-                made = self.writer.send(spare, caller.deadline).await;
-            }
-            made?;
-        }
-        let slots = [new.owner.account.slot()];
-        let has_local_envelope = new.pays_envelope()
-            && self.reads.has(Feature::LocalEnvelopes, &slots, caller.deadline).await?;
+        self.writer.make_authorized(&mut new, &caller).await?;
         let posted = if let Some(password) = new.password.clone() {
             let action = |proof| Action::Wallet(new.action(Some(proof)));
             self.ask_with_password(new.owner, password, action, caller).await?
@@ -97,9 +78,7 @@ impl Wallets for Api {
                 .await
                 .or_missing(Rejection::PasswordNotSet)?
         };
-        if has_local_envelope {
-            new.move_envelopes();
-        }
+        new.move_envelopes();
         Ok(Response::new(new.created(&posted)))
     }
 
@@ -109,9 +88,6 @@ impl Wallets for Api {
     ) -> Result<Response<v1::StandingAuthorization>, Status> {
         let (grant, caller) = self.authorize_write(&call)?;
         let new = NewStanding::read(call.get_ref(), grant.context()).map_err(refused)?;
-        if call.get_ref().scope() == v1::StandingScope::Bills {
-            self.reads.require(Feature::HouseholdBills, caller.deadline).await?;
-        }
         let action = |proof| Action::Wallet(new.action(proof));
         let posted =
             self.ask_with_password(new.owner, new.password.clone(), action, caller).await?;
@@ -137,7 +113,6 @@ impl Wallets for Api {
                 "is not a point of the curve P-256; send the device's own key",
             )));
         }
-        self.reads.require(Feature::DeviceKeys, caller.deadline).await?;
         self.enrol(&grant, &new, caller).await.map(Response::new)
     }
 
@@ -182,7 +157,6 @@ impl Wallets for Api {
         let deadline = caller.deadline;
         if let Some(url) = &call.get_ref().support_url {
             check_support_url(url).map_err(|why| refused(Refusal::field("support_url", why)))?;
-            self.reads.require(Feature::SupportUrls, deadline).await?;
             let posted = self.change_directory(grant.read(call.get_ref()), caller).await;
             return posted.map(Response::new);
         }

@@ -135,6 +135,13 @@ impl Sender {
     pub(crate) const fn new(credential: Option<CredentialKind>) -> Self {
         Self { credential, may_use_spare: true }
     }
+
+    /// Names its restricted credential in a request, if it has one.
+    pub(crate) fn mark(self, intent: &mut Intent) {
+        if self.credential.is_some() {
+            intent.request.attach(|it| it.credential = self.credential);
+        }
+    }
 }
 
 impl Caller {

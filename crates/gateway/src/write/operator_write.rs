@@ -3,24 +3,22 @@
 //! An [`OperatorWrite`] travels in the [`crate::Caller`], so a method needs no code for it. The request
 //! that is sent with the caller gets the record. Steps that only prepare it are sent with a bare deadline.
 
-use ledger::Feature;
 use ledger::codec::get_hot;
 use ledger::directory::{Name, Record};
 use ledger::{
     AccountId, AccountKind, Attribution, AuditAction, AuditEntry, AuditRecord, Command, OrderKind,
-    Slot, SubKind, TenantId,
+    SubKind, TenantId,
 };
 use products::{closure, customer, merchant};
 use runtime::Instant;
 use tonic::Status;
 use wire::convert::{Intent, counter_name, untimed_key};
 
-use super::error::{Halt, unread};
+use super::error::Halt;
 use super::pipeline::Form;
 use super::risk::{Part, parts};
 use crate::api::Api;
 use crate::auth::{Grant, is_privileged};
-use crate::reads::Reads;
 
 /// A call whose writes go into the audit log.
 #[derive(Clone, Debug)]
@@ -47,33 +45,20 @@ impl OperatorWrite {
     }
 
     /// Attaches its record to each request. In a batch the record also names the request's operation.
-    pub(super) async fn attach(
-        &self,
-        requests: &mut [Result<Intent, Halt>],
-        form: Form,
-        reads: &Reads,
-        deadline: Instant,
-    ) {
+    pub(super) fn attach(&self, requests: &mut [Result<Intent, Halt>], form: Form) {
         // The ledger records a privileged command by itself.
         let is_wanted =
             |intent: &Intent| form == Form::Batch || !is_privileged(intent.request.command.bare());
-        let slots: Vec<Slot> =
-            requests.iter().flatten().filter(|it| is_wanted(it)).map(slot).collect();
-        if slots.is_empty() {
+        if !requests.iter().flatten().any(is_wanted) {
             return;
         }
-        let is_recorded = reads.has(Feature::OperatorWrites, &slots, deadline).await;
-        let (is_recorded, method) = (is_recorded.map_err(|why| unread(&why)), self.method());
-        for request in requests {
-            let Ok(intent) = request else { continue };
-            match is_recorded {
-                Ok(true) if form == Form::Batch => {
-                    let operation = intent.request.command.operation();
-                    self.attach_as(format!("{method}/{operation:?}"), intent);
-                }
-                Ok(true) => self.attach_as(method.clone(), intent),
-                Ok(false) => {}
-                Err(failure) => *request = Err(Halt::Failed(failure)),
+        let method = self.method();
+        for intent in requests.iter_mut().flatten() {
+            if form == Form::Batch {
+                let operation = intent.request.command.operation();
+                self.attach_as(format!("{method}/{operation:?}"), intent);
+            } else {
+                self.attach_as(method.clone(), intent);
             }
         }
     }
@@ -85,9 +70,6 @@ impl OperatorWrite {
         account: AccountId,
         deadline: Instant,
     ) -> Result<(), Status> {
-        if !api.reads.has(Feature::OperatorWrites, &[account.slot()], deadline).await? {
-            return Ok(());
-        }
         let entry = AuditEntry::OperatorWrite(self.record(account.to_string(), self.method()));
         api.record(entry.request(untimed_key()), deadline).await
     }
@@ -114,10 +96,6 @@ impl OperatorWrite {
         let message = self.message_type.rsplit("::").next().unwrap_or_default();
         message.trim_end_matches("Request").to_owned()
     }
-}
-
-fn slot(intent: &Intent) -> Slot {
-    Slot::of(intent.request.command.subject())
 }
 
 fn subject(command: &Command) -> String {

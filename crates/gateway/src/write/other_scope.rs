@@ -1,13 +1,11 @@
 //! Makes a call pay once, although its source of funds decides the scope of its key.
 //!
 //! A payment from a balance is a transfer of its payer. One from a card, or within limits, is an action of the payer's customer
-//! record. With [`Feature::OtherScopes`], each names the other's key, and the ledger refuses it if that is in use. Only then does the
-//! gateway read whether that use was the same call. Below the feature it reads first, and attempts at the same time
-//! [take turns](Writer::take_turn).
+//! record. Each names the other's key, and the ledger refuses it if that is in use. Only then does the gateway read whether that use
+//! was the same call.
 
 use ledger::{
-    AccountId, AccountKind, Feature, Operation, OrderId, Rejection, Request, ScopedKey, Slot,
-    TenantId,
+    AccountId, AccountKind, Operation, OrderId, Rejection, Request, ScopedKey, Slot, TenantId,
 };
 use products::repayment;
 use runtime::Instant;
@@ -22,34 +20,23 @@ use crate::reads::ReadOptions;
 
 impl Writer {
     /// Sends a judged payment, unless the same call has used its key in the other scope. `sign` tells whether it was this call.
-    pub(crate) async fn pay_once(
+    pub(super) async fn pay_once(
         &self,
         mut pay: Intent,
         sign: impl FnOnce() -> Sign,
-        mut caller: Caller,
+        caller: Caller,
     ) -> Written {
         let (key, [transfer, action]) =
             (pay.request.scoped_key(), scopes(&pay.request, payer(&pay)));
         let other = if key == transfer { action } else { transfer };
-        let mut is_guarded = self.reads.is_proven(Feature::OtherScopes);
-        // All forms of a local envelope pay one order, which takes one payment.
-        let is_exclusive =
-            is_guarded || pay.request.command.attachments().is_some_and(|it| it.creation.is_some());
-        if !(is_exclusive && self.reads.has_only_local_envelopes()) {
-            caller = Box::pin(self.take_turn(&pay, other, caller)).await?;
-            let slots = [Slot::of(key.subject)];
-            is_guarded = self.reads.has(Feature::OtherScopes, &slots, caller.deadline).await?;
-        }
         // A denial cannot name the other key.
-        is_guarded &= !pay.request.command.is_denial();
+        let is_guarded = !pay.request.command.is_denial();
         if is_guarded {
             let mut guarded = pay.clone();
             guarded.request.attach(|it| it.other_key = Some(other));
-            match self.send(guarded, caller.clone()).await {
-                // The payer's shard may not have heard of the raise yet.
-                Err(WriteError::Failed(Failure::LevelTooLow)) => is_guarded = false,
-                written if written.is_rejected(Rejection::KeyReused) => {}
-                written => return written,
+            let written = self.send(guarded, caller.clone()).await;
+            if !written.is_rejected(Rejection::KeyReused) {
+                return written;
             }
         }
         // Boxed, so that other payments do not carry the state of these reads.
@@ -110,14 +97,10 @@ impl Writer {
             // A payment that is sent with its creation takes that along to a spare key.
             (Sign::Created(orders), _) => self.has_created(orders, [key, other], deadline).await?,
             (Sign::PaidOffer(offer), Some(Ok(posted))) => {
-                let slot = Slot::of(key.subject);
-                // Below that level a transfer cannot be read. Refusing is then the safe answer.
-                !reads.has(Feature::Journals, &[slot], deadline).await? || {
-                    let paid =
-                        reads.transfers(key.tenant, deadline).paid_orders(posted.transfer).await?;
-                    let alike = |it: &OrderId| OrderId::in_slot(it.to_u128(), offer.slot());
-                    paid.iter().map(alike).any(|it| it == *offer || it == offer.spare())
-                }
+                let paid =
+                    reads.transfers(key.tenant, deadline).paid_orders(posted.transfer).await?;
+                let alike = |it: &OrderId| OrderId::in_slot(it.to_u128(), offer.slot());
+                paid.iter().map(alike).any(|it| it == *offer || it == offer.spare())
             }
             (Sign::RepaidBoundCard, Some(Ok(posted))) => {
                 let made = posted.made(AccountKind::Repayment, Slot::of(key.subject));
@@ -176,7 +159,7 @@ pub(crate) enum Sign {
 }
 
 /// The account that a payment of either scope debits.
-pub(crate) fn payer(pay: &Intent) -> AccountId {
+pub(super) fn payer(pay: &Intent) -> AccountId {
     pay.payer.unwrap_or_else(|| AccountId::from_u128(pay.request.command.subject()))
 }
 

@@ -4,20 +4,20 @@ use std::iter::once;
 use std::sync::Arc;
 
 use group_commit::Priority;
-use ledger::{Answer, Command, Feature, Operation, Slot};
-use runtime::Instant;
+use ledger::{Answer, Command};
 use tokio::sync::oneshot;
 use tonic::Status;
 use wire::Failure;
-use wire::convert::{Intent, NewOrder, Refusal};
+use wire::convert::{Intent, Refusal};
 use wire::proto::v1;
 use wire::status::GatewayLimit;
 
-use super::call::{Caller, Finished, Sender, Way};
+use super::call::{Caller, Finished, Way};
 use super::error::{Halt, WriteError, Written};
 use super::retries::is_contested;
 use super::risk::RiskCheck;
 use super::router::Router;
+use super::signed;
 use super::transactions::Transactions;
 use crate::priority::GATHERED_MAX;
 use crate::reads::Reads;
@@ -143,29 +143,6 @@ impl Writer {
         self.router.send(deadline, requests.into_iter().map(intent))
     }
 
-    /// Creates an order, then pays it. The payment's risk check runs first, so a blocked payment
-    /// creates no order. A retry with the same key resumes after the last completed step. An unpaid
-    /// order expires at no cost.
-    pub(crate) async fn make_and_pay(&self, new: NewOrder, caller: Caller) -> Written {
-        let (pay, _) = self.make_for_payment(new, &caller).await?;
-        self.send(pay, caller).await
-    }
-
-    /// The first half of [`Self::make_and_pay`]. Returns the judged payment, and whether this call has created the order.
-    pub(crate) async fn make_for_payment(
-        &self,
-        NewOrder { make, pay }: NewOrder,
-        caller: &Caller,
-    ) -> Result<(Intent, bool), WriteError> {
-        let pay = self.judge(pay, caller).await?;
-        let is_new =
-            match make.filter(|_| !pay.request.command.is_denial() && !caller.can_only_replay()) {
-                Some(make) => !self.send(make, caller.deadline).await?.replayed,
-                None => false,
-            };
-        Ok((pay, is_new))
-    }
-
     /// Runs the risk check ahead of the other stages, and returns the request to [send](Self::send).
     pub(crate) async fn judge(&self, intent: Intent, caller: &Caller) -> Result<Intent, Halt> {
         let Some(risk) = &self.risk else { return Ok(intent) };
@@ -191,12 +168,11 @@ impl Writer {
         self.finish(self.router.send(caller, requests.into_iter())).await?.posted(order)
     }
 
-    /// Attaches the tags of a request's metadata, once every node can read them.
+    /// Attaches the tags of a request's metadata.
     #[inline]
     fn with_tags(&self, mut request: Result<Intent, Halt>) -> Result<Intent, Halt> {
         if let Ok(Intent { request, .. }) = &mut request
             && request.annotation().is_some_and(|it| !it.metadata().is_empty())
-            && self.reads.is_proven(Feature::KeyedMetadata)
         {
             self.reads.pair_tags.attach(request);
         }
@@ -207,7 +183,6 @@ impl Writer {
     #[inline]
     fn needs_preparing(&self, caller: &Caller, form: Form) -> bool {
         (self.risk.is_some() && form != Form::Judged)
-            || self.may_need_fitting()
             || caller.operator.is_some()
             || caller.signature.is_some()
             || caller.sender.is_some_and(|sender| sender.credential.is_some())
@@ -229,15 +204,18 @@ impl Writer {
         if let Some(risk) = self.risk.as_ref().filter(|_| form != Form::Judged) {
             Box::pin(risk.judge(requests, caller)).await;
         }
-        self.fit_to_level(requests, deadline).await;
         if let Some(operator) = &caller.operator {
-            Box::pin(operator.attach(requests, form, &self.reads, deadline)).await;
+            operator.attach(requests, form);
         }
         if let Some(signature) = caller.signature() {
-            self.attach_signature(requests, signature, deadline).await;
+            signed::attach(requests, signature);
         }
-        if let Some(sender) = caller.sender.filter(|sender| sender.credential.is_some()) {
-            Box::pin(self.mark_contested(requests, sender, deadline)).await;
+        if let Some(sender) = caller.sender {
+            // Another caller may want these keys too.
+            let intents = requests.iter_mut().flatten();
+            intents
+                .filter(|it| is_contested(it.request.command.operation()))
+                .for_each(|it| sender.mark(it));
         }
     }
 
@@ -260,42 +238,5 @@ impl Writer {
         if finished.has_reused_keys() {
             Box::pin(self.use_spare_keys(finished)).await;
         }
-    }
-
-    /// Names the credential in each request whose key another caller may want too.
-    async fn mark_contested(
-        &self,
-        requests: &mut [Result<Intent, Halt>],
-        sender: Sender,
-        deadline: Instant,
-    ) {
-        for request in requests {
-            if let Ok(intent) = request
-                && is_contested(intent.request.command.operation())
-                && let Err(status) = self.name_credential(intent, sender, deadline).await
-            {
-                *request = Err(Halt::unread(&status));
-            }
-        }
-    }
-
-    /// Names the sender's restricted credential in a request, if it has one and the level allows it.
-    pub(crate) async fn name_credential(
-        &self,
-        intent: &mut Intent,
-        sender: Sender,
-        deadline: Instant,
-    ) -> Result<(), Status> {
-        let command = &intent.request.command;
-        let feature = if command.is_denial() || command.operation() == Operation::Transfer {
-            Feature::MarkedPayments
-        } else {
-            Feature::RestrictedCredentials
-        };
-        let slots = [Slot::of(command.subject())];
-        if sender.credential.is_some() && self.reads.has(feature, &slots, deadline).await? {
-            intent.request.attach(|it| it.credential = sender.credential);
-        }
-        Ok(())
     }
 }

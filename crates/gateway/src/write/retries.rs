@@ -13,19 +13,13 @@
 //! payment gets a spare only if the key was rejected, since a tenant may be completing its customer's payment in another form. All
 //! callers share one spare for payments. For other requests each kind of caller has its own, whatever the key's outcome.
 //!
-//! **Spare orders.** The id of an envelope, an offer or a printed code's charge follows from the key. If a session's rejected payment
-//! has left such an order behind, a call with other terms creates its own under the [spare id](OrderId::spare).
-//!
 //! Invariant: every decision here rests on marks and outcomes, which are final. So each retry takes the path of the first attempt, and
 //! at most one of a key's payments moves money.
 
 use std::iter::once;
 
 use futures::{StreamExt, stream};
-use ledger::{
-    AccountId, AccountKind, Command, CredentialKind, Feature, Key, Operation, OrderId, Rejection,
-    Request,
-};
+use ledger::{AccountKind, Command, CredentialKind, Key, Operation, OrderId, Rejection};
 use products::credit::order::{self as credit, Servicing};
 use products::{merchant, service_order};
 use runtime::Instant;
@@ -34,8 +28,7 @@ use wire::convert::{self, Intent};
 use wire::proto::v1;
 
 use super::call::{Caller, Finished, Sender};
-use super::error::{Halt, WriteResult, Written};
-use super::other_scope::scopes;
+use super::error::{Halt, WriteError, WriteResult, Written};
 use super::pipeline::Writer;
 use super::risk::{DebtPayment, parts};
 use crate::auth::Grant;
@@ -141,17 +134,18 @@ impl Writer {
         if !sender.may_use_spare || !is_contested(key.operation) {
             return Ok(None);
         }
-        let own = key.spare(sender.credential);
-        // What counts as a payment has grown, and a retry must find the spare that an earlier release used.
-        if key.operation != Operation::Transfer && reads.is_known(&own, deadline).await? {
-            return Ok(Some(own.key));
+        if let Some(used) = reads.used_spare(key, sender, deadline).await? {
+            return Ok(Some(used));
         }
         if !is_payment(intent) {
             // Under each caller's own spare, one signature could give several authorizations.
             if attached.is_some_and(|it| it.signature.is_some()) {
                 return Ok(None);
             }
-            return Ok(reads.is_taken_by_another(&key, sender, deadline).await?.then_some(own.key));
+            return Ok(reads
+                .is_taken_by_another(&key, sender, deadline)
+                .await?
+                .then(|| key.spare(sender.credential).key));
         }
         if returns_goods(intent)
             && reads.is_known(&key.mark(CredentialKind::Session), deadline).await?
@@ -168,23 +162,28 @@ impl Writer {
         Ok(Some(reads.payment_key(key, sender, deadline).await?.key).filter(|it| *it != key.key))
     }
 
-    /// Whether another caller's payment was rejected under the key of `request`, in either scope of `payer`.
-    pub(crate) async fn may_use_spare_order(
+    /// Sends a request whose key stands for a claim or a record. `None` if a different request has had that key.
+    pub(crate) async fn write_once(
         &self,
-        request: &Request,
-        payer: AccountId,
-        caller: &Caller,
-    ) -> Result<bool, Status> {
-        let (reads, deadline) = (&self.reads, caller.deadline);
-        let sender = caller.sender.unwrap_or(Sender::API_KEY);
-        if reads.is_proven(Feature::MarkedPayments) {
-            for key in scopes(request, payer) {
-                if reads.payment_key(key, sender, deadline).await? != key {
-                    return Ok(true);
-                }
+        intent: Intent,
+        deadline: Instant,
+    ) -> Result<Option<v1::Posted>, WriteError> {
+        let written = self.send(intent, deadline).await;
+        if written.is_rejected(Rejection::KeyReused) { Ok(None) } else { written.map(Some) }
+    }
+
+    /// Replays the one of several requests that has used their common key.
+    pub(crate) async fn replay_one_of(
+        &self,
+        candidates: impl IntoIterator<Item = Intent>,
+        deadline: Instant,
+    ) -> Written {
+        for intent in candidates {
+            if let Some(posted) = self.write_once(intent, deadline).await? {
+                return Ok(posted);
             }
         }
-        Ok(false)
+        Err(Rejection::KeyReused.into())
     }
 
     /// Creates a transaction. A batch leaves out the retry in the first order, and answers `KEY_REUSED`.

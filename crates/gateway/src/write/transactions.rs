@@ -8,9 +8,8 @@ mod leg_order;
 
 use futures::future::BoxFuture;
 use futures::{StreamExt, stream};
-use ledger::{Feature, Rejection, Slot, TransactionAction};
+use ledger::{Rejection, TransactionAction};
 use runtime::Instant;
-use wire::Failure;
 use wire::convert::{self, BareIndexes, Intent, ReversalRequest};
 use wire::proto::v1;
 use wire::proto::v1::request::Command;
@@ -85,7 +84,7 @@ impl Resolver<'_> {
         match command {
             Command::CreateTransaction(request) => self.create(&request).await,
             Command::PostTransaction(request) => self.post(&request).await,
-            Command::VoidTransaction(request) => self.void(&request).await,
+            Command::VoidTransaction(request) => self.void(&request),
             Command::ReverseTransaction(request) => {
                 Box::pin(self.reverse(*request, Rejection::TransactionNotFound)).await
             }
@@ -98,7 +97,6 @@ impl Resolver<'_> {
         request: &v1::CreateTransactionRequest,
     ) -> Result<Intent, WriteError> {
         let intent = convert::new_transaction(request, self.grant.context(), self.router.shards())?;
-        let intent = self.in_force(intent).await?;
         let gap = convert::first_empty_share(request);
         let intent = self.reads.note_renumbering(gap, intent, self.deadline).await?;
         if has_several_payers(&intent, request.legs.len()) {
@@ -117,7 +115,6 @@ impl Resolver<'_> {
         let mut intent =
             convert::end_transaction(TransactionAction::Post, key, name, tenant, shards)?;
         if amount.is_some() || !legs.is_empty() {
-            self.require(Feature::FlexibleLegs, &intent).await?;
             let reader = self.reads.transfers(tenant, self.deadline);
             let held = reader.first_legs(convert::transaction_id(name)?).await?;
             let held = held.ok_or(Rejection::TransactionNotFound)?;
@@ -126,17 +123,13 @@ impl Resolver<'_> {
             let indexes = BareIndexes::of_post(request);
             self.reads.check_indexes(context, indexes, &intent, self.deadline).await?;
         }
-        self.in_force(intent).await
+        Ok(intent)
     }
 
-    pub(crate) async fn void(
-        &self,
-        request: &v1::VoidTransactionRequest,
-    ) -> Result<Intent, WriteError> {
+    pub(crate) fn void(&self, request: &v1::VoidTransactionRequest) -> Result<Intent, WriteError> {
         let v1::VoidTransactionRequest { idempotency_key: key, name } = request;
         let (tenant, shards) = (self.grant.tenant, self.router.shards());
-        let intent = convert::end_transaction(TransactionAction::Void, key, name, tenant, shards)?;
-        self.in_force(intent).await
+        Ok(convert::end_transaction(TransactionAction::Void, key, name, tenant, shards)?)
     }
 
     pub(crate) async fn reverse(
@@ -150,22 +143,6 @@ impl Resolver<'_> {
         let context = self.grant.context();
         let intent = request.intent(&original, context, self.router.shards())?;
         self.reads.check_indexes(context, request.bare_indexes(), &intent, self.deadline).await?;
-        self.in_force(intent).await
-    }
-
-    /// Checks the level before a request is sent, because a node of an earlier release could not read it.
-    pub(crate) async fn in_force(&self, intent: Intent) -> Result<Intent, WriteError> {
-        if let ledger::Command::Transaction { action, .. } = intent.request.command.bare() {
-            self.require(action.feature(), &intent).await?;
-        }
         Ok(intent)
-    }
-
-    async fn require(&self, feature: Feature, intent: &Intent) -> Result<(), WriteError> {
-        let slot = Slot::of(intent.request.command.subject());
-        if !self.reads.has(feature, &[slot], self.deadline).await? {
-            return Err(Failure::LevelTooLow.into());
-        }
-        Ok(())
     }
 }

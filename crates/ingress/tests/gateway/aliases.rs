@@ -63,7 +63,6 @@ async fn an_alias_belongs_to_its_tenant_and_a_read_key_cannot_change_it() {
 #[tokio::test]
 async fn an_alias_that_is_moved_and_erased_between_two_polls_stops_resolving() {
     let mut cluster = Cluster::start().await;
-    cluster.shared.meta.lock().unwrap().start_at_level(ledger::LEVEL_MAX).unwrap();
     let alias = json!({ "alias": "acc_till", "account": cluster.wallet("lin", 1).await });
     let mut http = Http::connect(&cluster.http).await;
     assert_eq!(http.post("/v1/aliases", "create", &alias).await.status, 201);

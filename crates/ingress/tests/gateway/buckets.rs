@@ -5,7 +5,6 @@ use client::{
     AccountId, ChargeId, ChargeRequest, Client, Currency, Error, Money, Operation, Posted, Request,
     Subject,
 };
-use ledger::directory::LEVEL_2;
 use products::merchant::DEPOSIT_MS;
 use serde_json::json;
 use wire::Failure;
@@ -109,6 +108,11 @@ async fn a_refund_that_stops_between_its_steps_is_made_once() {
 #[tokio::test]
 async fn refunds_resume_after_an_upgrade_and_after_their_deposit_has_gone_back() {
     let cluster = Cluster::start().await;
+    {
+        // The first refunds leave the keys that release 0.1.0 stored.
+        let mut ledger = cluster.shared.ledger.lock().unwrap();
+        *ledger = ledger::Ledger::new(ledger.books()).with_products(&products::Business);
+    }
     let (client, [shop, lin], charges) = paid(&cluster).await;
     let charge = charges.into_iter().find(|charge| charge.order().slot() != shop.slot()).unwrap();
     client.send_charge(&ChargeRequest::settle(charge)).await.unwrap();
@@ -122,7 +126,7 @@ async fn refunds_resume_after_an_upgrade_and_after_their_deposit_has_gone_back()
     assert_eq!(http.post(&path, "done-at-level-1", &body).await.status, 200);
     cluster.inject([Fault::None, full()]);
     assert_eq!(http.post(&path, "begun-at-level-1", &body).await.code(), "DISK_FULL");
-    cluster.shared.ledger.lock().unwrap().start_at_level(LEVEL_2).unwrap();
+    cluster.shared.ledger.lock().unwrap().start_at_level(ledger::LEVEL_MAX).unwrap();
 
     cluster.inject([Fault::None, Fault::None, full()]);
     assert_eq!(http.post(&path, "deposited", &body).await.code(), "DISK_FULL");

@@ -122,39 +122,33 @@ async fn an_ended_envelope_is_read_again_only_for_its_position() {
 }
 
 #[tokio::test]
-async fn reads_reach_nodes_together_once_the_level_allows_it() {
-    let level = ledger::Feature::ReadBatches.level();
-    for (level, batches) in [(level - 1, 0), (level, 1)] {
-        let mut cluster = Cluster::start_leaderless(|_| ()).await;
-        for group in [&cluster.shared.meta, &cluster.shared.ledger] {
-            group.lock().unwrap().start_at_level(level).unwrap();
-        }
-        cluster.elect(1);
-        cluster.wait_for(ServingStatus::Serving).await;
-        let (client, mut accounts) = (sdk(&cluster).await, Vec::new());
-        for opening in 1..=5 {
-            accounts.push(
-                account_id("name", &cluster.wallet(&opening.to_string(), opening).await).unwrap(),
+async fn reads_reach_nodes_together() {
+    let mut cluster = Cluster::start_leaderless(|_| ()).await;
+    cluster.elect(1);
+    cluster.wait_for(ServingStatus::Serving).await;
+    let (client, mut accounts) = (sdk(&cluster).await, Vec::new());
+    for opening in 1..=5 {
+        accounts.push(
+            account_id("name", &cluster.wallet(&opening.to_string(), opening).await).unwrap(),
+        );
+    }
+    let read = async |freshness| {
+        let reads: Vec<_> =
+            accounts.iter().map(|id| ReadRequest::Account(*id, freshness)).collect();
+        for (result, opening) in client.read_batch(&reads).await.into_iter().zip(1..) {
+            assert!(
+                matches!(&result, Ok(ReadResult::Account(it)) if it.posted == opening),
+                "{result:?}"
             );
         }
-        let read = async |freshness| {
-            let reads: Vec<_> =
-                accounts.iter().map(|id| ReadRequest::Account(*id, freshness)).collect();
-            for (result, opening) in client.read_batch(&reads).await.into_iter().zip(1..) {
-                assert!(
-                    matches!(&result, Ok(ReadResult::Account(it)) if it.posted == opening),
-                    "{result:?}"
-                );
-            }
-            cluster.shared.batches_read.swap(0, SeqCst)
-        };
-        assert_eq!(read(Freshness::StaleOk).await, batches);
-        assert_eq!(read(Freshness::Linearizable).await, batches);
-        cluster.elect(2);
-        assert!(read(Freshness::Linearizable).await >= batches);
-        cluster.shared.batches_fail.store(true, SeqCst);
-        assert_eq!(read(Freshness::StaleOk).await, batches);
-    }
+        cluster.shared.batches_read.swap(0, SeqCst)
+    };
+    assert_eq!(read(Freshness::StaleOk).await, 1);
+    assert_eq!(read(Freshness::Linearizable).await, 1);
+    cluster.elect(2);
+    assert!(read(Freshness::Linearizable).await >= 1);
+    cluster.shared.batches_fail.store(true, SeqCst);
+    assert_eq!(read(Freshness::StaleOk).await, 1);
 }
 
 #[tokio::test]

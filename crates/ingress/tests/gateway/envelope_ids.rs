@@ -1,6 +1,5 @@
 //! One key sends one envelope, also across the raise that moves new envelopes to their senders' shards.
 
-use ledger::feature::{LEVEL_3, LEVEL_4, LEVEL_MAX};
 use ledger::{Slot, TenantId};
 use wire::convert::{EnvelopeShard, NewOrder, account_id, envelope_id, new_envelope};
 use wire::proto::v1;
@@ -24,10 +23,10 @@ fn earlier(asked: &v1::CreateEnvelopeRequest) -> NewOrder {
     new_envelope(asked, TenantId(0), [1; 32], EnvelopeShard::OfKey).unwrap()
 }
 
-async fn at_level(level: u32) -> (Cluster, String) {
+/// The gateway cannot read the directory, so it allows for a recent raise.
+async fn start() -> (Cluster, String) {
     let mut cluster = Cluster::start().await;
     *cluster.shared.leaderless.lock().unwrap() = Some(1);
-    cluster.shared.ledger.lock().unwrap().start_at_level(level).unwrap();
     let sender = cluster.wallet("sender", 1_000).await;
     (cluster, sender)
 }
@@ -48,7 +47,7 @@ fn open_envelopes(cluster: &Cluster) -> u64 {
 
 #[tokio::test]
 async fn one_request_creates_and_pays_an_envelope_in_its_senders_slot() {
-    let (mut cluster, sender) = at_level(LEVEL_MAX).await;
+    let (mut cluster, sender) = start().await;
     let asked = envelope("new", &sender);
     let (id, replayed) = send(&mut cluster, &asked).await.unwrap();
     assert_eq!(Slot::of(id), account_id("name", &sender).unwrap().slot());
@@ -68,7 +67,7 @@ async fn one_request_creates_and_pays_an_envelope_in_its_senders_slot() {
 
 #[tokio::test]
 async fn a_retry_goes_on_with_what_was_done_before_the_raise() {
-    let (mut cluster, sender) = at_level(LEVEL_MAX).await;
+    let (mut cluster, sender) = start().await;
     for (key, is_paid) in [("unpaid", false), ("paid", true)] {
         let asked = envelope(key, &sender);
         let NewOrder { make, pay } = earlier(&asked);
@@ -85,7 +84,7 @@ async fn a_retry_goes_on_with_what_was_done_before_the_raise() {
 
 #[tokio::test]
 async fn a_gateway_that_raced_the_raise_pays_no_second_envelope() {
-    let (mut cluster, sender) = at_level(LEVEL_MAX).await;
+    let (mut cluster, sender) = start().await;
     let asked = envelope("raced", &sender);
     let (id, _) = send(&mut cluster, &asked).await.unwrap();
     let NewOrder { make, pay } = earlier(&asked);
@@ -95,62 +94,45 @@ async fn a_gateway_that_raced_the_raise_pays_no_second_envelope() {
 }
 
 #[tokio::test]
-async fn an_envelope_keeps_its_keys_slot_until_the_raise() {
-    let (mut cluster, sender) = at_level(LEVEL_3).await;
-    let asked = envelope("old", &sender);
-    let id = earlier(&asked).make.unwrap().request.command.subject();
-    assert_eq!(send(&mut cluster, &asked).await, Ok((id, false)));
-    assert_eq!(cluster.seen("old"), 2);
-}
-
-#[tokio::test]
 async fn a_send_has_one_outcome_whatever_funds_it() {
-    for level in [LEVEL_4, LEVEL_MAX] {
-        let (mut cluster, sender) = at_level(level).await;
-        let flipped = |asked: &v1::CreateEnvelopeRequest| v1::CreateEnvelopeRequest {
-            is_within_limits: !asked.is_within_limits,
-            ..asked.clone()
-        };
-        let old = envelope("old", &sender);
-        let NewOrder { make, pay } = earlier(&old);
-        cluster.shared.apply(&[make.unwrap().request, pay.request]);
-        let new = flipped(&envelope("new", &sender));
-        send(&mut cluster, &new).await.unwrap();
-        let poor =
-            v1::CreateEnvelopeRequest { amount: Some(yuan(5_000)), ..envelope("poor", &sender) };
-        assert_eq!(send(&mut cluster, &poor).await, Err("INSUFFICIENT"));
-        let denied = envelope("denied", &sender);
-        cluster.shared.apply(&[earlier(&denied).pay.request.denied().unwrap()]);
+    let (mut cluster, sender) = start().await;
+    let flipped = |asked: &v1::CreateEnvelopeRequest| v1::CreateEnvelopeRequest {
+        is_within_limits: !asked.is_within_limits,
+        ..asked.clone()
+    };
+    let old = envelope("old", &sender);
+    let NewOrder { make, pay } = earlier(&old);
+    cluster.shared.apply(&[make.unwrap().request, pay.request]);
+    let new = flipped(&envelope("new", &sender));
+    send(&mut cluster, &new).await.unwrap();
+    let poor = v1::CreateEnvelopeRequest { amount: Some(yuan(5_000)), ..envelope("poor", &sender) };
+    assert_eq!(send(&mut cluster, &poor).await, Err("INSUFFICIENT"));
+    let denied = envelope("denied", &sender);
+    cluster.shared.apply(&[earlier(&denied).pay.request.denied().unwrap()]);
 
-        for asked in [&old, &new, &poor, &denied] {
-            assert_eq!(send(&mut cluster, &flipped(asked)).await, Err("KEY_REUSED"), "{asked:?}");
-            let cheaper = v1::CreateEnvelopeRequest { amount: Some(yuan(50)), ..flipped(asked) };
-            assert_eq!(send(&mut cluster, &cheaper).await, Err("KEY_REUSED"), "{asked:?}");
-        }
-        assert!(
-            send(&mut cluster, &old).await.unwrap().1 && send(&mut cluster, &new).await.unwrap().1
-        );
-        assert_eq!(cluster.balance(&sender), 800);
+    for asked in [&old, &new, &poor, &denied] {
+        assert_eq!(send(&mut cluster, &flipped(asked)).await, Err("KEY_REUSED"), "{asked:?}");
+        let cheaper = v1::CreateEnvelopeRequest { amount: Some(yuan(50)), ..flipped(asked) };
+        assert_eq!(send(&mut cluster, &cheaper).await, Err("KEY_REUSED"), "{asked:?}");
     }
+    assert!(send(&mut cluster, &old).await.unwrap().1 && send(&mut cluster, &new).await.unwrap().1);
+    assert_eq!(cluster.balance(&sender), 800);
 }
 
 #[tokio::test]
 async fn a_transfer_under_the_same_key_does_not_block_a_send_within_limits() {
-    for level in [LEVEL_3, LEVEL_4, LEVEL_MAX] {
-        let (mut cluster, sender) = at_level(level).await;
-        let friend = cluster.wallet("friend", 0).await;
-        cluster.client.transfer(transfer("both", &sender, &friend, 1)).await.unwrap();
-        let asked =
-            v1::CreateEnvelopeRequest { is_within_limits: true, ..envelope("both", &sender) };
-        let (id, replayed) = send(&mut cluster, &asked).await.unwrap();
-        assert_eq!((replayed, send(&mut cluster, &asked).await), (false, Ok((id, true))));
-        assert_eq!(cluster.balance(&sender), 899);
-    }
+    let (mut cluster, sender) = start().await;
+    let friend = cluster.wallet("friend", 0).await;
+    cluster.client.transfer(transfer("both", &sender, &friend, 1)).await.unwrap();
+    let asked = v1::CreateEnvelopeRequest { is_within_limits: true, ..envelope("both", &sender) };
+    let (id, replayed) = send(&mut cluster, &asked).await.unwrap();
+    assert_eq!((replayed, send(&mut cluster, &asked).await), (false, Ok((id, true))));
+    assert_eq!(cluster.balance(&sender), 899);
 }
 
 #[tokio::test]
 async fn the_retry_of_a_denied_send_creates_no_envelope() {
-    let (mut cluster, sender) = at_level(LEVEL_MAX).await;
+    let (mut cluster, sender) = start().await;
     let asked = envelope("denied", &sender);
     let local = new_envelope(&asked, TenantId(0), [1; 32], EnvelopeShard::OfSender).unwrap();
     cluster.shared.apply(&[local.pay.request.denied().unwrap()]);

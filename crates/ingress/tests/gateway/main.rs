@@ -26,7 +26,6 @@ mod grpc;
 mod http;
 mod keys;
 mod late;
-mod level;
 #[path = "../../../ledger/tests/mutants/mod.rs"]
 mod mutants;
 mod openapi;

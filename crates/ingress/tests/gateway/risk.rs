@@ -5,7 +5,6 @@ use std::sync::{Arc, Mutex};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use gateway::{Payment, RiskEngine, Verdict};
-use ledger::directory::LEVEL_MAX;
 use ledger::{CredentialKind, TenantId};
 use serde_json::json;
 use wire::convert::ToIntent;
@@ -253,10 +252,6 @@ async fn the_first_verdict_is_kept_with_what_it_allowed() {
 async fn the_security_status_has_the_last_twenty_decisions() {
     let (mut cluster, engine, [lin, wang]) = judged().await;
     let (mut http, path) = (Http::connect(&cluster.http).await, format!("/v1/{lin}/security"));
-    assert_eq!(http.get(&path, &[]).await.code(), "LEVEL_TOO_LOW");
-    for ledger in [&cluster.shared.ledger, &cluster.shared.meta] {
-        ledger.lock().unwrap().start_at_level(ledger::directory::LEVEL_2).unwrap();
-    }
     let verdicts =
         [Verdict::Allow; 20].into_iter().chain([Verdict::Challenge, Verdict::Hold, Verdict::Deny]);
     for (key, verdict) in verdicts.enumerate() {
@@ -279,7 +274,6 @@ async fn the_security_status_has_the_last_twenty_decisions() {
 #[tokio::test]
 async fn a_spare_key_is_no_way_past_a_challenge() {
     let (mut cluster, engine, [lin, wang]) = judged().await;
-    cluster.shared.ledger.lock().unwrap().start_at_level(LEVEL_MAX).unwrap();
     let too_much = transfer("shared", &lin, &wang, 1_000_000);
     let mut of_session = too_much.to_intent(TenantId(0)).unwrap().request;
     of_session.attach(|it| it.credential = Some(CredentialKind::Session));

@@ -28,3 +28,4 @@ mod signatures;
 pub(crate) mod system_rows;
 pub(crate) mod total_changes;
 pub(crate) mod transfer;
+mod unattributed;

@@ -35,6 +35,7 @@ pub(super) async fn ask(
         let mut statuses = Vec::new();
         for shard in shards {
             let question = ReadRequest {
+                level: ledger::LEVEL_MAX,
                 shard: u32::from(*shard),
                 stale_ok: true,
                 timeout_ms: u32::try_from(ASK_MAX.as_millis())?,

@@ -35,12 +35,9 @@ pub(super) struct Customers {
 }
 
 impl Customers {
-    /// Opens any sample accounts that are missing. Does nothing below feature level 3.
+    /// Opens any sample accounts that are missing.
     pub(super) async fn open(gateway: &str, screen: &Screen) -> Result<Option<Self>, Failure> {
         let client = &Client::connect(format!("http://{gateway}")).await?;
-        if !Feature::Sessions.is_on_at(client.directory().await?.level) {
-            return Ok(None);
-        }
         // Existing data may have rules that reject a step, such as lower limits. The demo must
         // still start.
         let opened = match Box::pin(open_all(client)).await {
@@ -104,17 +101,12 @@ async fn open_all(client: &Client) -> Result<Vec<(&'static str, AccountId)>, Err
     let (a, b, c) = tokio::try_join!(a, b, c)?;
     Box::pin(set_handles(client, [a.1, b.1, c.1])).await?;
     let mut opened = vec![shop, a, b, c];
-    if Feature::HouseholdBills.is_on_at(client.directory().await?.level) {
-        opened.extend(Box::pin(biller::open(client, a.1)).await?);
-    }
+    opened.extend(Box::pin(biller::open(client, a.1)).await?);
     Ok(opened)
 }
 
 /// A restart replays these requests, so it keeps the user's changes.
 async fn set_handles(client: &Client, wallets: [AccountId; 3]) -> Result<(), Error> {
-    if !Feature::Handles.is_on_at(client.directory().await?.level) {
-        return Ok(());
-    }
     let wallets = wallets.map(|id| id.to_string()).into_iter().zip(HANDLES);
     for (wallet, handle) in wallets.chain([(wallet::ALIAS.to_owned(), "@mei")]) {
         match client.set_handle(wallet, handle, &key("handle")).await {
@@ -126,7 +118,7 @@ async fn set_handles(client: &Client, wallets: [AccountId; 3]) -> Result<(), Err
     Ok(())
 }
 
-/// Gives an account a display name, unless it has one. Needs feature level 3.
+/// Gives an account a display name, unless it has one.
 pub(super) async fn set_name(client: &Client, account: AccountId, name: &str) -> Result<(), Error> {
     if client.payee(account).await?.display_name.is_empty() {
         let request = SetPayeeRequest {

@@ -62,7 +62,7 @@ const COMMANDS: [&str; 9] = [
     "complete acc_hospital/H-1 --item Registration=50.00 --item Medicine=86.40",
 ];
 
-/// Opens the four accounts concurrently, unless they already exist. Needs feature level 2.
+/// Opens the four accounts concurrently, unless they already exist.
 pub(super) async fn open(gateway: &str) -> Result<(), Failure> {
     let client = &Client::connect(format!("http://{gateway}")).await?;
     let [rental, purchase, visit] = OFFERINGS.each_ref().map(|offering| {

@@ -12,22 +12,19 @@ pub(super) const PASSWORD: &str = "246810";
 const OPENING: u64 = 1_000_000;
 const DAY_MAX: u64 = 200_000;
 
-/// Opens the wallet, unless it already exists. Does nothing at feature level 1.
-pub(super) async fn open(gateway: &str) -> Result<bool, Failure> {
+/// Opens the wallet, unless it already exists.
+pub(super) async fn open(gateway: &str) -> Result<(), Failure> {
     let client = Client::connect(format!("http://{gateway}")).await?;
     // The alias is written last. Once it exists, the password may be the user's own.
     match client.alias(ALIAS).await {
         Err(error) if error.code() == Some("ALIAS_NOT_FOUND") => {}
-        found => return Ok(found.map(|_| true)?),
+        found => return Ok(found.map(drop)?),
     }
     let key = |step| format!("paycore demo: {step} {ALIAS}");
     let [opening, day_max] =
         [OPENING, DAY_MAX].map(|fen| Amount::from_minor(fen).expect("a valid amount"));
     let open = Request::open_account(Currency::CNY).with_opening(opening).with_protection(true);
-    let opened = match client.send(&open.with_key(key("open"))).await {
-        Err(error) if error.code() == Some("LEVEL_TOO_LOW") => return Ok(false),
-        opened => opened?,
-    };
+    let opened = client.send(&open.with_key(key("open"))).await?;
     let wallet =
         opened.account.ok_or_else(|| Failure::internal("the response has no account id"))?;
     let identity = Identity { class: 2, is_name_checked: true, is_face_checked: false };
@@ -40,7 +37,7 @@ pub(super) async fn open(gateway: &str) -> Result<bool, Failure> {
     client.ask_password(&PasswordRequest::set(wallet, None, Some(PASSWORD))).await?;
     let alias = Some(Alias { alias: ALIAS.to_owned(), account: wallet.to_string() });
     client.put_alias(PutAliasRequest { idempotency_key: key("name"), alias }).await?;
-    Ok(true)
+    Ok(())
 }
 
 pub(super) fn show(screen: &Screen, program: &str, endpoint_flag: &str) -> Result<(), Failure> {

@@ -52,10 +52,7 @@ impl Listener {
             open_account(&client, PAYER, OPENING, async |id| prepare_payer(&client, id).await),
             open_account(&client, EMPTY_PAYER, 0, async |id| prepare_payer(&client, id).await),
         )?;
-        match set_name(&client, merchant, "示例商户 Sample Shop").await {
-            Err(error) if error.code() == Some("LEVEL_TOO_LOW") => {}
-            named => named?,
-        }
+        set_name(&client, merchant, "示例商户 Sample Shop").await?;
         let service = client.find_service(merchant, "rental").await?;
         let use_first = client.find_service(merchant, "visit").await?;
         let settings = vec![

@@ -15,14 +15,11 @@ mod archive;
 mod backfill;
 mod cursors;
 pub(crate) mod deployment;
-mod early_gateway;
-mod erasure;
 mod evidence;
-mod files;
-mod fixture;
+pub(crate) mod fixture;
+mod floor;
 mod prepared;
 pub(crate) mod products;
-mod programs;
 mod questions;
 mod record;
 pub(crate) mod recording;
@@ -275,24 +272,6 @@ fn the_data_directory_refuses_another_shard_count_and_the_memory_store() {
     assert_checkpoints_loaded(&fixture.start(Source::DataDirectory), &fixture);
 }
 
-#[test]
-fn a_password_in_a_request_works_on_both_sides_of_the_raise() {
-    let mut fixture = Fixture::unpack(Release::V0_2);
-    fixture.set_clock(fixture.ended_at() + SignedDuration::from_secs(30));
-    let deployment = fixture.start(Source::DataDirectory);
-    let (api, recording) = (&deployment.api, &fixture.manifest.recording);
-    recording.await_directory(api);
-    let wallet = &recording.rounds[0].names["protected wallet"];
-    let prefer = |source: &str| {
-        let body = serde_json::json!({ "sources": [source], "password": "161803" });
-        api.post(&format!("{wallet}/funding-order"), body);
-        api.expect(&format!("{wallet}/security"), "/funding_order/0", source);
-    };
-    prefer("credit");
-    deployment.raise_to_newest_level();
-    prefer("wallet");
-}
-
 fn continue_on_the_same_day(release: Release, source: Source) {
     if source != Source::DataDirectory && is_skipped(&(release, source), &RESTORES) {
         return;
@@ -304,6 +283,9 @@ fn continue_on_the_same_day(release: Release, source: Source) {
     if source == Source::DataDirectory {
         assert_checkpoints_loaded(&deployment, &fixture);
     }
+    if release.level < 3 {
+        products::expect_level_3(&mut fixture.manifest.recording);
+    }
     if let Some(prepared) = &fixture.manifest.prepared {
         prepared.assert_completes(&deployment);
         prepared.assert_replays(&deployment);
@@ -313,21 +295,10 @@ fn continue_on_the_same_day(release: Release, source: Source) {
         fixture.manifest.recording.assert_same_reads(&deployment.api);
         return;
     }
-    if source == Source::DataDirectory {
-        assert_unchanged(&deployment, &fixture);
-    }
-    let is_scaled = release.level == 2 && source == Source::DataDirectory;
-    if is_scaled {
-        let (_, _, err) =
-            deployment.cluster.run("cluster scale --groups 1 --topology cluster.toml --yes");
-        assert!(err.contains("the cluster is at level 2"), "{err}");
-    }
-    deployment.raise_to_newest_level();
-    if release.level < 3 {
-        products::expect_level_3(&mut fixture.manifest.recording);
-    }
     assert_unchanged(&deployment, &fixture);
-    if is_scaled {
+    deployment.raise_to_newest_level();
+    assert_unchanged(&deployment, &fixture);
+    if release.level == 2 && source == Source::DataDirectory {
         for groups in [1, 2] {
             deployment.scale(groups);
             assert_unchanged(&deployment, &fixture);
@@ -374,6 +345,9 @@ fn resume(release: Release, source: Source, ahead: SignedDuration) {
     fixture.set_clock(now);
     let mut deployment = fixture.start(source);
     fixture.manifest.recording.await_directory(&deployment.api);
+    if release.level < 3 {
+        products::expect_level_3(&mut fixture.manifest.recording);
+    }
     let recording = &fixture.manifest.recording;
     start_offline_banks(&mut deployment, &fixture);
     if source == Source::DataDirectory {

@@ -1,5 +1,7 @@
-//! A cluster that a released binary filled is upgraded node by node under load, raised, merged into one group and split again.
+//! A cluster that the last release filled is upgraded node by node under load, raised, merged into one group and split again.
 
+mod erasure;
+mod files;
 mod imports;
 mod load;
 mod old_gateway;
@@ -19,10 +21,10 @@ const NODES: u64 = 3;
 #[ignore = "needs PAYCORE_RELEASED, a released binary; run by make upgrade"]
 fn a_released_cluster_is_upgraded_node_by_node_under_load() {
     let began = Instant::now();
-    let release = Release::from_environment();
+    let release = Release::V0_5;
     let builder = Cluster::builder().program(&released_binary()).nodes(NODES);
     let mut deployment = Deployment::start(builder, release, create_operator_key);
-    assert_eq!(deployment.levels(), [(release.level, release.level); 3], "not a released binary");
+    assert_eq!(deployment.levels(), [(release.level, release.level); 3], "not the last release");
     let mut recording = Recording::default();
     recording.add_round(&mut deployment);
     let load = Load::start(&deployment);
@@ -85,11 +87,8 @@ fn assert_raises_audited(deployment: &Deployment) {
     let has = |field: &str, value: &str| {
         log["data"].as_array().unwrap().iter().any(|it| it[field] == value)
     };
-    let mut level = u32::try_from(deployment.first_level).unwrap();
-    while level < ledger::LEVEL_MAX {
-        level = ledger::feature::step(level, ledger::LEVEL_MAX);
-        assert!(has("detail", &format!("raised to {level}")) && has("actor", "anonymous"), "{log}");
-    }
+    let raised = format!("raised to {}", ledger::LEVEL_MAX);
+    assert!(has("detail", &raised) && has("actor", "anonymous"), "{log}");
 }
 
 /// Every old key gets its first answer, and no read has changed.

@@ -7,7 +7,7 @@ use tonic::transport::Endpoint;
 use wire::proto::cluster::read_reply::Answer;
 use wire::proto::cluster::read_request::Question;
 use wire::proto::cluster::shard_client::ShardClient;
-use wire::proto::cluster::{ReadRequest, ReplicaStatus, StatusQuestion};
+use wire::proto::cluster::{ReadReply, ReadRequest, ReplicaStatus, StatusQuestion};
 
 use super::{Cluster, PATIENCE, get, until};
 
@@ -35,6 +35,18 @@ impl Cluster {
 
     /// The status of a node's replica of a shard, if it answers and has one.
     pub(crate) fn status_of(&self, id: u64, shard: u32) -> Option<ReplicaStatus> {
+        match self.ask_status(id, shard)?.answer? {
+            Answer::Status(status) => Some(status),
+            answer => panic!("unexpected answer to a status request: {answer:?}"),
+        }
+    }
+
+    /// The feature level of a node's replica of a shard.
+    pub(crate) fn level_of(&self, id: u64, shard: u32) -> Option<u32> {
+        Some(self.ask_status(id, shard)?.level)
+    }
+
+    fn ask_status(&self, id: u64, shard: u32) -> Option<ReadReply> {
         let scheme = self.scheme();
         let address = Endpoint::from_shared(format!("{scheme}://{}", self.addresses[&id])).unwrap();
         let address = match &self.tls {
@@ -44,12 +56,14 @@ impl Cluster {
         self.runtime.block_on(async {
             let mut node = ShardClient::new(address.connect().await.ok()?);
             let question = Some(Question::Status(StatusQuestion::default()));
-            let asked = ReadRequest { shard, stale_ok: true, timeout_ms: 1_000, question };
-            let answer = node.read(asked).await.ok()?.into_inner().answer?;
-            let Answer::Status(status) = answer else {
-                panic!("unexpected answer to a status request: {answer:?}");
+            let asked = ReadRequest {
+                level: ledger::LEVEL_MAX,
+                shard,
+                stale_ok: true,
+                timeout_ms: 1_000,
+                question,
             };
-            Some(status)
+            Some(node.read(asked).await.ok()?.into_inner())
         })
     }
 

@@ -81,7 +81,13 @@ async fn balance_at(address: String, account: AccountId) -> Option<i128> {
     let mut node = ShardClient::new(endpoint.connect().await.unwrap());
     let account = account.to_u128().to_be_bytes().to_vec().into();
     let question = Some(Question::Account(AccountQuestion { account, tenant: 0 }));
-    let request = ReadRequest { shard: 0, stale_ok: false, timeout_ms: 10_000, question };
+    let request = ReadRequest {
+        level: ledger::LEVEL_MAX,
+        shard: 0,
+        stale_ok: false,
+        timeout_ms: 10_000,
+        question,
+    };
     let answer = node.read(request).await.ok()?.into_inner().answer;
     let Some(Answer::Account(bytes)) = answer else { panic!("{answer:?}") };
     Some(ledger::codec::get_hot::<Account>(&bytes).unwrap().posted)

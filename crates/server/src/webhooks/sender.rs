@@ -50,14 +50,13 @@ impl Sender {
         Ok(Self { callbacks: Arc::new(callbacks), http })
     }
 
-    /// Sends events to an endpoint, and returns the action that records the results at `level`.
+    /// Sends events to an endpoint, and returns the action that records the results.
     pub(crate) async fn send(
         &self,
         order: Order,
         lane: Lane,
         events: Vec<(EventId, v1::Event)>,
         now: Time,
-        level: u32,
     ) -> Vec<ExternalResult> {
         if events.is_empty() {
             return Vec::new();
@@ -70,7 +69,7 @@ impl Sender {
                 Err(failure) => events.iter().map(|(id, _)| (*id, Err(failure))).collect(),
             };
             // The round's number makes the action idempotent, so any fresh key will do.
-            let action = report(&body, lane, &outcomes, level).encode();
+            let action = report(&body, lane, &outcomes).encode();
             ExternalResult { action, key: untimed_key() }
         };
         self.http.run(round).await.into_iter().collect()
@@ -142,15 +141,8 @@ impl Sender {
     }
 }
 
-/// The action that records a round's outcomes, as far as the feature level can express them.
-fn report(body: &Body, lane: Lane, outcomes: &[Outcome], level: u32) -> Action {
-    if !Feature::WebhookOptions.is_on_at(level) {
-        let attempts = outcomes.iter().map(|&(event, response)| {
-            let (status, pause_s) = response.map_or((0, 0), |it| (it.status, it.pause_s));
-            Attempt { event, status, pause_s }
-        });
-        return Action::Sent { round: body.round, attempts: attempts.collect() };
-    }
+/// The action that records a round's outcomes.
+fn report(body: &Body, lane: Lane, outcomes: &[Outcome]) -> Action {
     let pauses = outcomes.iter().filter_map(|(_, response)| Some(response.ok()?.pause_s));
     let results = outcomes
         .iter()

@@ -63,7 +63,6 @@ pub trait ExternalCalls: Debug + Send + Sync {
         lane: Lane,
         events: Vec<(EventId, Event)>,
         now: Time,
-        level: u32,
     ) -> BoxFuture<'static, Vec<ExternalResult>>;
 }
 
@@ -254,9 +253,8 @@ impl<A: AccountActor> GroupRuntime<A> {
     }
 
     fn run_external_calls(&mut self, shard: u16) {
-        let Some(runner) =
-            self.outbound.external_calls.clone().filter(|_| self.leader_state.is_some())
-        else {
+        let serves = self.leader_state.is_some() && self.raise.is_none();
+        let Some(runner) = self.outbound.external_calls.clone().filter(|_| serves) else {
             self.shards[shard].external_calls.clear();
             return;
         };
@@ -308,7 +306,7 @@ impl<A: AccountActor> GroupRuntime<A> {
                 None => Some(Found::Events(Vec::new())),
             };
             let heard = match found {
-                Some(Found::Events(events)) => runner.run(order, lane, events, now, level).await,
+                Some(Found::Events(events)) => runner.run(order, lane, events, now).await,
                 Some(Found::Action(action)) => {
                     // The action names its round, so its hash can serve as the key. A random key
                     // would make simulations differ.
@@ -411,7 +409,7 @@ impl<A: AccountActor> GroupRuntime<A> {
             arrived: Instant::now(),
             in_parts: false,
             lane: Turn::INTERNAL,
-            is_of_earlier_gateway: false,
+            refusal: None,
         };
         self.take_frame(&frame);
     }

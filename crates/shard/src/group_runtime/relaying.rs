@@ -4,7 +4,6 @@ use bytes::Bytes;
 use consensus::failpoint::{Moment, Traffic};
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use ledger::Feature;
 use tokio::sync::oneshot;
 use wire::Failure;
 
@@ -94,7 +93,6 @@ impl<A: AccountActor> GroupRuntime<A> {
 
     /// Sends a batch down every lane that is ready.
     fn carry_now(&mut self) {
-        let may_bundle = self.shards.any_ledger(|ledger| ledger.has(Feature::RelayBundles));
         while let Some((trip, batch)) =
             self.relay.next_batch(|shard, read| self.shards.with_ledger(shard, read))
         {
@@ -104,11 +102,7 @@ impl<A: AccountActor> GroupRuntime<A> {
             let (transport, leader_term) = (self.outbound.transport.clone(), self.leader_terms);
             let messages = self.meter.relay_messages();
             self.work(async move {
-                let receipt = if may_bundle {
-                    transport.carry_bundled(trip.peer.first(), batch, &messages).await
-                } else {
-                    transport.carry(trip.peer.first(), batch).await
-                };
+                let receipt = transport.carry_bundled(trip.peer.first(), batch, &messages).await;
                 if receipt.is_some() {
                     traffic.reaches(Moment::Heard);
                 }

@@ -20,9 +20,6 @@ impl<A: AccountActor> GroupRuntime<A> {
             let RevocationsAfter { count, known, forgotten_at } =
                 list.after(duties.revocations_noted);
             duties.revocations_noted = count;
-            if !leases::are_granted(&duties.replica) {
-                continue;
-            }
             let known = known.iter().map(|(revocation, at)| (Some(revocation), *at));
             for (revocation, at) in known.chain(forgotten_at.map(|at| (None, at))) {
                 let left_ms = u64::try_from(leases::time_left(at).as_millis()).unwrap_or(u64::MAX);

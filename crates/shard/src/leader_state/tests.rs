@@ -146,7 +146,7 @@ fn frame(id: u64, count: u32, records: Bytes) -> FrameIn {
         arrived,
         in_parts,
         lane: Lane::INTERNAL,
-        is_of_earlier_gateway: false,
+        refusal: None,
     }
 }
 
@@ -774,30 +774,24 @@ fn what_the_level_does_not_have_yet_is_not_proposed() {
 }
 
 #[test]
-fn an_earlier_gateway_is_refused_only_what_it_could_pay_twice_and_only_after_the_raise() {
-    let is_refused = |command: &Command, level, is_of_earlier_gateway| {
-        let (mut counter, mut records) = (Counter::new(), Vec::new());
-        put_record(&request(1, command.clone()), &mut records).unwrap();
-        let frame = FrameIn { is_of_earlier_gateway, ..frame(1, 1, records.into()) };
-        let effects = counter.leader_state.take(&frame, NOW, &AtLevel(level));
-        counter.perform(effects);
-        let answer = counter.answers.remove(&1);
-        assert_eq!(answer.is_none(), counter.under_way.len() == 1);
-        answer.inspect(|it| assert_eq!(it, &[Reply::Failure(Failure::PeerBehind)])).is_some()
+fn of_a_refused_frame_only_the_cut_of_a_backup_is_proposed() {
+    let (mut counter, mut records) = (Counter::new(), Vec::new());
+    put_record(&request(1, open(1)), &mut records).unwrap();
+    let refused = |id, records: Vec<u8>| FrameIn {
+        refusal: Some(Failure::Upgrading),
+        ..frame(id, 1, records.into())
     };
-    let (debit, amount, currency) = (account(0), Amount::from_minor(6).unwrap(), Currency::CNY);
-    let pay = |kind| {
-        let credit = OrderId::new(kind, 7 << 20, debit.slot()).payee();
-        Command::Transfer { debit, credit, amount, currency }
-    };
-    let raised = Feature::OtherScopes.level();
-    for command in [AccountKind::Envelope, AccountKind::Offer, AccountKind::Repayment].map(pay) {
-        assert!(is_refused(&command, raised, true));
-        assert!(!is_refused(&command, raised - 1, true) && !is_refused(&command, raised, false));
-    }
-    for command in [open(1), transfer(0, 1, 1), pay(AccountKind::Charge)] {
-        assert!(!is_refused(&command, raised, true));
-    }
+    let books = AtLevel(ledger::feature::LEVEL_FIRST);
+    let effects = counter.leader_state.take(&refused(1, records), NOW, &books);
+    counter.perform(effects);
+    assert!(counter.under_way.is_empty());
+    assert_eq!(counter.answers[&1], [Reply::Failure(Failure::Upgrading)]);
+
+    let mut records = Vec::new();
+    put_record(&request(2, Command::StateCut { books: account(0), cut: 1 }), &mut records).unwrap();
+    let effects = counter.leader_state.take(&refused(2, records), NOW, &books);
+    counter.perform(effects);
+    assert_eq!(counter.under_way.len(), 1);
 }
 
 #[test]

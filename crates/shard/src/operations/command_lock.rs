@@ -37,7 +37,7 @@ struct Held {
     renewed: Instant,
 }
 
-/// The command that makes a call. Gateways and CLIs before 0.4.0 name none.
+/// The command that makes a call. A gateway names none.
 pub(super) fn command_of<T>(call: &Request<T>) -> Option<u64> {
     call.metadata().get(COMMAND_ID)?.to_str().ok()?.parse().ok()
 }

@@ -12,7 +12,6 @@ use wire::proto::cluster::{
 };
 
 use super::{failure, read_u128};
-use crate::leases;
 
 pub(super) async fn answer(
     replica: &Replica,
@@ -20,7 +19,7 @@ pub(super) async fn answer(
 ) -> Result<Answer, Failure> {
     let account = AccountId::from_u128(read_u128(&question.account)?);
     // Before the record, so that any revocation which the record does not show has a later number.
-    let lease = leases::are_granted(replica).then(|| lease(replica, question.after));
+    let lease = Some(lease(replica, question.after));
     let record = replica.order(customer_of(TenantId(question.tenant), account));
     let body = record.await.map_err(failure)?.as_ref().map(Body::of);
     let credentials = body.iter().flat_map(|body| body.credentials(Time(0))).map(|it| {

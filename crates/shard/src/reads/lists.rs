@@ -7,7 +7,6 @@ mod objects;
 mod refunds;
 
 use consensus::Replica;
-use ledger::Feature;
 use ledger::lists::{ListKind, Slice, Window};
 use ledger::{Ledger, codec};
 use products::credit::order::LINES;
@@ -79,9 +78,6 @@ pub(crate) async fn tenant_events(
 }
 
 fn check_ready(replica: &Replica) -> Result<(), Failure> {
-    if !replica.with_ledger(|ledger| ledger.has(Feature::Lists)) {
-        return Err(Failure::LevelTooLow);
-    }
     if !replica.with_ledger(Ledger::are_lists_ready) {
         return Err(Failure::ListsNotReady);
     }

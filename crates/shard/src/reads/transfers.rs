@@ -7,7 +7,6 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use consensus::{ReadError, Replica};
-use ledger::Feature;
 use ledger::batch::LEGS_MAX;
 use ledger::{
     AccountId, BookedJournal, Child, ChildScan, ColdName, ColdValue, Direction, Ledger, Parent,
@@ -50,9 +49,6 @@ pub(super) async fn answer(replica: &Replica, question: &[u8]) -> Result<Answer,
 /// Fails unless every journal from a log index on can be found.
 fn check_indexed(replica: &Replica, from: u64) -> Result<(), Failure> {
     replica.with_ledger(|ledger| {
-        if !ledger.has(Feature::Journals) {
-            return Err(Failure::LevelTooLow);
-        }
         let is_old = ledger.backfill().is_some_and(|backfill| from <= backfill.index);
         if is_old && ledger.is_backfilling() { Err(Failure::ListsNotReady) } else { Ok(()) }
     })

@@ -54,9 +54,10 @@ fn every_code_has_an_enum_variant() {
         let entry = find(failure.code()).unwrap_or_else(|| panic!("{} is missing", failure.code()));
         let kind = match failure {
             Failure::OutcomeUnknown => Kind::Unknown,
-            Failure::InvalidRecord | Failure::LevelTooLow | Failure::RiskChallenged => {
-                Kind::Refusal
-            }
+            Failure::InvalidRecord
+            | Failure::LevelTooLow
+            | Failure::GatewayTooOld
+            | Failure::RiskChallenged => Kind::Refusal,
             Failure::NoLeader
             | Failure::Overloaded
             | Failure::DiskFull
@@ -70,6 +71,7 @@ fn every_code_has_an_enum_variant() {
             | Failure::BankSilent
             | Failure::ListsNotReady
             | Failure::ArchiveUnavailable
+            | Failure::Upgrading
             | Failure::RiskHeld => Kind::NotProposed,
         };
         assert_eq!(entry.kind, kind, "{}", entry.code);

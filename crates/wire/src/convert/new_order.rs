@@ -1,12 +1,11 @@
 //! A call that creates an order and pays it.
 
-use ledger::{AccountId, Amount, Command, HoldId, Operation, OrderId, Request, ScopedKey, codec};
+use ledger::{Command, OrderId, codec};
 use products::credit::order as credit;
 use products::customer;
 
 use super::answers::Made;
-use super::payments::derived;
-use super::requests::{Intent, intent};
+use super::requests::Intent;
 
 /// The two requests that create an order and then pay it, in this order and under the same key.
 /// Each is safe to repeat.
@@ -34,21 +33,6 @@ impl NewOrder {
         }
         self
     }
-}
-
-/// Asks for a turn of the call that `pay` belongs to, on behalf of `key`: its own, that of the other scope, or a spare of either.
-///
-/// It posts a hold that cannot exist, so it changes nothing, at any feature level. But the ledger stores the rejection, and answers
-/// `KEY_REUSED` when another key asks for the same turn.
-#[must_use]
-pub fn turn(pay: &Request, payer: AccountId, number: usize, key: &ScopedKey) -> Intent {
-    let turn = derived(b"paycore/turn", &[pay.key.to_u128(), payer.to_u128(), number as u128]);
-    let command = Command::Post {
-        hold: HoldId::in_slot(turn.to_u128(), payer.slot()),
-        amount: Amount::from_minor(1).ok().filter(|_| key.key == pay.key),
-        release_rest: key.operation == Operation::Transfer,
-    };
-    intent(turn, pay.tenant, command)
 }
 
 impl Intent {

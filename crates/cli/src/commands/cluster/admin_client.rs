@@ -357,7 +357,15 @@ impl AdminClient {
         put_record(request, &mut records).map_err(|why| Failure::usage(why.to_string()))?;
         let timeout_ms = u32::try_from(DECIDE_MAX.as_millis()).unwrap_or(u32::MAX);
         let (shard, records) = (shard.into(), records.into());
-        let frame = Frame { id: 1, shard, timeout_ms, count: 1, records, ..Frame::default() };
+        let frame = Frame {
+            id: 1,
+            level: ledger::LEVEL_MAX,
+            shard,
+            timeout_ms,
+            count: 1,
+            records,
+            ..Frame::default()
+        };
         let mut client = ShardClient::new(self.channel(address, Some(CHANGE_MAX)).await?);
         let asked = async {
             // Keep the stream open until the reply arrives.

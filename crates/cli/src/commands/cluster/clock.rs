@@ -76,18 +76,12 @@ fn waiting(view: &View) -> impl Iterator<Item = &NodeStatus> {
     started(view).filter(|status| status.clock_jump_to_ms > 0)
 }
 
-/// Whether every group has a leader whose log time has reached `to`. A leader of an older release reports no log time.
+/// Whether every group has a leader whose log time has reached `to`.
 fn is_logged(view: &View, to: u64) -> bool {
     view.shards.iter().all(|(group, state)| {
         let replica = state.leader.and_then(|leader| view.replica(*group, leader));
-        let is_old =
-            state.leader.and_then(|leader| view.status(leader)).is_some_and(is_old_release);
-        is_old || replica.is_some_and(|replica| replica.log_time_ms >= to)
+        replica.is_some_and(|replica| replica.log_time_ms >= to)
     })
-}
-
-fn is_old_release(status: &NodeStatus) -> bool {
-    !status.can_accept_clock
 }
 
 impl Operator {
@@ -114,24 +108,15 @@ impl Operator {
                     .say(format_args!("node {node} is down; it follows the log when it is back"));
             }
         }
-        self.report_alarms(accepted.jump.is_some()).await?;
+        self.report_alarms().await?;
         self.screen.show(&accepted)
     }
 
-    /// Warns about any remaining clock alarms. Fails if the only nodes that see a jump run a
-    /// release too old to accept it.
-    async fn report_alarms(&mut self, has_accepted: bool) -> Result<(), Failure> {
+    /// Warns about any remaining clock alarms.
+    async fn report_alarms(&mut self) -> Result<(), Failure> {
         for status in started(&self.look_around().await?) {
             let (node, alarm) = (status.node_id, &status.clock_alarm);
-            // An older release reports its jump only in these words.
-            if is_old_release(status) && alarm.contains("would jump") {
-                let what = format!("node {node}: {alarm}, but its release cannot accept a jump");
-                if !has_accepted {
-                    let hint = "start the node with this release, and run the command again";
-                    return Err(Failure::config(what).with_hint(hint));
-                }
-                self.screen.warn(format_args!("{what}; restart it"));
-            } else if !alarm.is_empty() {
+            if !alarm.is_empty() {
                 self.screen
                     .warn(format_args!("node {node}: {alarm}; check the machines' time service"));
             }

@@ -1,6 +1,6 @@
 //! `paycore cluster check-backup` and `paycore cluster restore`. Neither needs a running cluster.
 
-mod cards;
+mod raise;
 
 use std::path::{Path, PathBuf};
 
@@ -279,8 +279,7 @@ pub(super) fn restore(
         recorded.map(drop).map_err(|why| std::io::Error::other(why.to_string()))
     };
     let calls_banks = !topology.banks.is_empty() && !settings.is_drill();
-    let raise =
-        if calls_banks { cards::spare(&folders, config.shards, birth, invocation)? } else { None };
+    let raise = raise::needed(&folders, config.shards, birth, calls_banks, invocation)?;
     let restored =
         restore_node(&config, birth, &folders, raise, record).map_err(|why| not_restored(&why))?;
     let groups = restored.into_iter().map(|restored| Group {

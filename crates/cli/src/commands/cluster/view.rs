@@ -279,7 +279,7 @@ impl ShardView {
     }
 }
 
-/// Older releases report no group id, because each of their shards is its own group.
+/// A single-shard group's id is the shard's number.
 fn group_id(replica: &ReplicaState) -> GroupId {
     GroupId::from_bits(replica.group_id.unwrap_or(replica.shard))
 }

@@ -1,6 +1,6 @@
 //! A tenant's postings in bulk. The shard encodes the whole response.
 
-use ledger::{Feature, Sequence, Time};
+use ledger::{Sequence, Time};
 use prost::Message as _;
 use tonic::Status;
 use wire::convert::Refusal;
@@ -24,7 +24,6 @@ impl TransferReader<'_> {
             let why = format!("{} is out of range; send the cursor of a posting", after.time_ms);
             return Err(refused(Refusal::field("after.time_ms", why)));
         }
-        self.reads.require(Feature::Exports, self.deadline).await?;
         let after = asked.after.map(|v1::ExportCursor { time_ms, index, number }| Sequence {
             at: Time(time_ms),
             index,

@@ -88,11 +88,6 @@ impl TransferReader<'_> {
                 .account_by_id(self.tenant, account, ReadOptions::fresh(self.deadline))
                 .await?;
         }
-        if let Source::Metadata(..) = filter.source() {
-            // At level 1 the index would just be empty. Ask a question that fails at that level
-            // instead.
-            self.ask(shards.start, TransferQuestion::Records(Vec::new())).await?;
-        }
         let identity = ("transfers", self.tenant, filter.account, filter.state, filter.pair);
         let pager = Pager::new(request.query.as_ref(), shards, &identity).map_err(refused)?;
         let page = pager.read(|shard, window| self.slice(filter, shard, window)).await?;

@@ -5,7 +5,6 @@
 mod statements;
 
 use futures::{StreamExt, TryStreamExt, stream};
-use ledger::Feature;
 use ledger::lists::Window;
 use ledger::{Child, ChildScan, Currency, Direction, OrderId, Rejection, Sequence};
 use products::credit::line::Record;
@@ -87,11 +86,7 @@ impl<'a> Reader<'a> {
             self.api.reads.order(self.context(), id, self.options()).await?;
         // Log time stands still while a shard is idle, but interest does not.
         let now = self.api.now(self.caller.deadline).await?.max(log_time);
-        let level = self
-            .api
-            .reads
-            .level(Feature::CreditServicing, &[id.slot()], self.caller.deadline)
-            .await?;
+        let level = self.api.reads.known_level();
         read(LineView::new(&order, now, spendable, level, position.index))
     }
 

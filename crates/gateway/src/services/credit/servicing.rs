@@ -1,6 +1,5 @@
 //! The `CreditServicing` service.
 
-use ledger::Feature;
 use products::credit::order::History;
 use tonic::{Request, Response};
 use wire::convert::credit::{LineId, LineView, PurchaseRefund};
@@ -39,9 +38,6 @@ impl CreditServicing for Api {
         let ((grant, caller), asked) = (self.authorize_lender_or_tenant(&call)?, call.get_ref());
         let intent = grant.read(asked).map_err(refused)?;
         let line = LineId::read(&asked.name, grant.context()).map_err(refused)?;
-        if asked.cost_max_minor.is_some() {
-            self.reads.require(Feature::AcceptedCosts, caller.deadline).await?;
-        }
         respond(
             self.write_with_consent(&grant, intent, line.account, &asked.password, caller).await,
         )
@@ -73,7 +69,6 @@ impl CreditServicing for Api {
     ) -> Reply<v1::Posted> {
         let (grant, caller) = self.authorize_write(&call)?;
         let refund = PurchaseRefund::read(call.get_ref(), grant.context()).map_err(refused)?;
-        self.reads.require(Feature::CreditServicing, caller.deadline).await?;
         let transfers = self.reads.transfers(grant.tenant, caller.deadline);
         let (view, mut paying) = transfers.arrived(refund.transfer).await?;
         // At level 2, a payment to another shard did not record its line.

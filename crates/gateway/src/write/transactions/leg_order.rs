@@ -8,17 +8,16 @@
 //! | No | read from the transaction, after the ledger has answered `KEY_REUSED`. A batch keeps that answer. |
 //! | Yes | written to a bookmark before the request is sent. Of two callers at once, only one can write it. |
 
-use std::collections::BTreeSet;
 use std::pin::pin;
 
-use futures::future::{Either, select, try_join_all};
-use ledger::{AccountId, Rejection, ScopedKey, TransactionLeg};
+use futures::future::{Either, select};
+use ledger::{ScopedKey, TransactionLeg};
 use tonic::Status;
 use wire::convert::{self, Intent, LegSet};
 
 use super::Resolver;
 use crate::reads::{ReadOptions, read};
-use crate::write::{WriteError, WriteResult};
+use crate::write::WriteError;
 
 /// Whether the first payer depends on the order of the `listed` legs. Those of a split or an exchange always follow them.
 pub(super) fn has_several_payers(intent: &Intent, listed: usize) -> bool {
@@ -44,7 +43,7 @@ impl Resolver<'_> {
                 return Ok(intent);
             }
             // The caller will look the key up under its own first payer.
-            self.write_once(convert::forward(&key, first)).await?;
+            self.writer.write_once(convert::forward(&key, first), self.deadline).await?;
         }
         Ok(self.with_legs(intent, legs).await?)
     }
@@ -83,7 +82,7 @@ impl Resolver<'_> {
         listed: &[TransactionLeg],
         derived: usize,
     ) -> Result<Vec<TransactionLeg>, WriteError> {
-        let reading = pin!(self.order_under_other_payer(key, listed, derived));
+        let reading = pin!(self.reads.order_under_other_payer(key, listed, derived, self.deadline));
         match select(reading, pin!(self.recorded_order(key, listed))).await {
             Either::Left((found, recording)) => match found? {
                 Some(legs) => Ok(legs),
@@ -93,25 +92,6 @@ impl Resolver<'_> {
         }
     }
 
-    /// Finds a transaction that has no bookmark, because a gateway of release 0.3.0 sent it.
-    async fn order_under_other_payer(
-        &self,
-        key: ScopedKey,
-        listed: &[TransactionLeg],
-        derived: usize,
-    ) -> Result<Option<Vec<TransactionLeg>>, Status> {
-        let payers: BTreeSet<AccountId> = listed.iter().map(|leg| leg.debit).collect();
-        let reader = self.reads.transfers(key.tenant, self.deadline);
-        let others = payers.into_iter().map(AccountId::to_u128).filter(|it| *it != key.subject);
-        let asks: Vec<_> =
-            others.map(|subject| reader.made_legs(ScopedKey { subject, ..key })).collect();
-        let (made, set) = (try_join_all(asks).await?, LegSet::of(listed));
-        Ok(made.into_iter().flatten().find_map(|mut legs| {
-            legs.truncate(legs.len().saturating_sub(derived));
-            (LegSet::of(&legs) == set).then_some(legs)
-        }))
-    }
-
     /// Records this order of the legs, or returns the one that was recorded first.
     async fn recorded_order(
         &self,
@@ -119,17 +99,11 @@ impl Resolver<'_> {
         legs: &[TransactionLeg],
     ) -> Result<Vec<TransactionLeg>, WriteError> {
         let set = LegSet::of(legs);
-        if self.write_once(set.record(&key, legs)).await? {
+        if self.writer.write_once(set.record(&key, legs), self.deadline).await?.is_some() {
             return Ok(legs.to_vec());
         }
         let (id, options) = (set.bookmark(&key), ReadOptions::fresh(self.deadline));
         let (recorded, ..) = self.reads.order(key.tenant.into(), id, options).await?;
         Ok(read(set.arrange(&recorded))?)
-    }
-
-    /// Writes a bookmark. Returns `false` if it has other content.
-    async fn write_once(&self, bookmark: Intent) -> Result<bool, WriteError> {
-        let written = self.writer.send(bookmark, self.deadline).await;
-        if written.is_rejected(Rejection::KeyReused) { Ok(false) } else { written.map(|_| true) }
     }
 }

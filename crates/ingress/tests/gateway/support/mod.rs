@@ -98,9 +98,13 @@ pub(crate) struct Shared {
 
 impl Shared {
     fn new(shards: Shards) -> Self {
+        let started = |mut ledger: Ledger| {
+            ledger.start_at_level(ledger::LEVEL_MAX).unwrap();
+            Mutex::new(ledger)
+        };
         Self {
-            ledger: Mutex::new(Ledger::new(Books { shard: 0, shards }).with_products(&Business)),
-            meta: Mutex::new(Ledger::new(Books { shard: shards.meta(), shards })),
+            ledger: started(Ledger::new(Books { shard: 0, shards }).with_products(&Business)),
+            meta: started(Ledger::new(Books { shard: shards.meta(), shards })),
             leader: AtomicU64::new(0),
             leaderless: Mutex::default(),
             hints: Mutex::new(Hints::True),

@@ -21,7 +21,6 @@ fn archive(release: Release) {
     fixture.set_clock(fixture.ended_at() + SignedDuration::from_secs(30));
     let mut deployment = fixture.start(Source::DataDirectory);
     fixture.manifest.recording.await_directory(&deployment.api);
-    deployment.raise_to_newest_level();
     let events = rows(&deployment.api, "events?limit=100");
     let transfers = rows(&deployment.api, "transfers?limit=100");
 

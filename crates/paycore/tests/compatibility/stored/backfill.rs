@@ -30,18 +30,6 @@ fn index_history(source: Source) {
     let mut deployment = fixture.start(source);
     let recording = &fixture.manifest.recording;
     recording.await_directory(&deployment.api);
-    let old = &recording.rounds[0].names["remote transfer"];
-    let too_new =
-        ["list transfers".to_owned(), format!("get-transfer {old}"), format!("reverse {old}")];
-    // A restore has raised the level already.
-    for words in too_new.iter().filter(|_| !deployment.is_restored) {
-        let mut command = deployment.cluster.command(&format!("{words} -o json"));
-        let output =
-            command.env("PAYCORE_API_KEY", deployment.api.operator_key()).output().unwrap();
-        let said = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-        assert!(said.contains("LEVEL_TOO_LOW"), "{words}: {said}");
-    }
-    deployment.raise_to_newest_level();
     deployment.restart(|_| {});
     let api = &deployment.api;
     recording.await_directory(api);

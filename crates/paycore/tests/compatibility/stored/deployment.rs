@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::api::{Api, eventually};
 use super::release::Release;
 use crate::support::receiver::Receiver;
-use crate::support::{Builder, Cluster, free, until};
+use crate::support::{BINARY, Builder, Cluster, free, until};
 
 /// The bank that makes every payment.
 pub(crate) const PAYING_BANK: &str = "paying";
@@ -61,6 +61,17 @@ impl Deployment {
         release: Release,
         prepare: impl FnOnce(&Cluster),
     ) -> Self {
+        let mut deployment = Self::launch(builder, release, prepare);
+        deployment.await_leaders();
+        deployment
+    }
+
+    /// Like [`Self::start`], without waiting for leaders.
+    pub(super) fn launch(
+        builder: Builder,
+        release: Release,
+        prepare: impl FnOnce(&Cluster),
+    ) -> Self {
         let names = [PAYING_BANK, DECLINING_BANK].map(str::to_owned).into_iter();
         let names = names.chain((1..=ROUNDS_MAX).map(offline_bank));
         let banks: Vec<_> = names.map(|name| (name, free())).collect();
@@ -81,7 +92,6 @@ impl Deployment {
         };
         deployment.start_bank(PAYING_BANK);
         deployment.start_bank(DECLINING_BANK);
-        deployment.await_leaders();
         deployment
     }
 
@@ -119,8 +129,19 @@ impl Deployment {
         self.await_leaders();
     }
 
+    /// Restarts a released cluster with the binary under test.
+    pub(crate) fn upgrade(&mut self) {
+        self.cluster.set_program(BINARY.as_ref());
+        self.restart(|_| {});
+    }
+
+    /// Whether every shard and the meta group answer reads at this level or above.
+    pub(crate) fn serves_at(&self, level: u32) -> bool {
+        (0..=u32::from(self.shards)).all(|shard| self.cluster.level_of(1, shard) >= Some(level))
+    }
+
     /// Waits until every shard and the meta group have a leader. Fails at once if a node exits.
-    fn await_leaders(&mut self) {
+    pub(super) fn await_leaders(&mut self) {
         for group in 0..=u32::from(self.shards) {
             until("every group has a leader", || {
                 assert_eq!(self.cluster.ended(), None, "a node has exited");
@@ -158,25 +179,35 @@ impl Deployment {
         status["nodes"].as_array().unwrap().iter().map(levels).collect()
     }
 
-    /// Raises the feature level to the newest that the nodes know, and returns the command's messages.
-    pub(crate) fn raise_to_newest_level(&self) -> String {
-        let (level, newest) = self.levels()[0];
-        let spares_cards = u64::from(ledger::Feature::RestoredSchedules.level());
-        let expected = self.first_level.max(if self.is_restored { spares_cards } else { 0 });
-        assert_eq!(level, expected, "only the operator or a restore raises the level");
-        if level == newest {
-            return String::new();
-        }
-        // Refused until every node has reported its release to the directory.
-        let words = format!("cluster raise-level {newest} --topology cluster.toml --yes");
-        let messages = eventually(&words, || match self.cluster.run(&words) {
-            (0, _, err) => Ok(err),
+    /// The command that raises the level to the newest, with an answer to each open question. Lenders get a cap first.
+    pub(crate) fn raise_command(&self) -> String {
+        let raise = format!("cluster raise-level {} --topology cluster.toml", ledger::LEVEL_MAX);
+        let questions = eventually("the questions", || match self.cluster.run(&raise) {
+            (_, _, err) if err.contains("--yes") || err.contains("--accept") => Ok(err),
             (_, _, err) => Err(err),
         });
-        until("the level is in force", || {
-            self.levels().iter().all(|(level, _)| *level == newest).then_some(())
+        let answers = questions.split("`--accept ").skip(1).filter_map(|it| it.split('`').next());
+        let mut words = format!("{raise} --yes");
+        for answer in answers {
+            if let Some(tenant) = answer.strip_prefix("no-lending:") {
+                self.cli(&format!("treasury cap {tenant} 1000000 --currency CNY --lending"));
+            } else {
+                words = format!("{words} --accept {answer}");
+            }
+        }
+        words
+    }
+
+    pub(crate) fn raise_to_newest_level(&self) {
+        let floor = u64::from(ledger::feature::LEVEL_FLOOR);
+        assert_eq!(self.levels()[0].0, floor, "only the operator raises the level above the floor");
+        let words = self.raise_command();
+        // Refused until every node has reported its release, and the old gateways have been silent.
+        eventually(&words, || match self.cluster.run(&words) {
+            (0, ..) => Ok(()),
+            (_, _, err) => Err(err),
         });
-        messages
+        until("the level is in force", || self.serves_at(ledger::LEVEL_MAX).then_some(()));
     }
 
     pub(crate) fn scale(&self, groups: u16) {

@@ -23,6 +23,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use jiff::{SignedDuration, Timestamp};
+use ledger::feature::LEVEL_FLOOR;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tempfile::TempDir;
@@ -31,8 +32,8 @@ use super::deployment::{Deployment, KEY_FILES};
 use super::evidence::Evidence;
 use super::prepared::Prepared;
 use super::recording::Recording;
-use super::release::Release;
-use crate::support::Cluster;
+use super::release::{Release, released_binary};
+use crate::support::{BINARY, Cluster, until};
 
 pub(super) const DATA: &str = "n1";
 pub(super) const BACKUP: &str = "backup";
@@ -44,14 +45,14 @@ pub(super) const MANIFEST: &str = "recorded.json";
 
 /// What the recorder saw.
 #[derive(Serialize, Deserialize)]
-pub(super) struct Manifest {
+pub(crate) struct Manifest {
     /// Log time at the end of the recording, in milliseconds since 1970.
     pub(super) ended_at_ms: i64,
     /// The shards, then the meta group.
     pub(super) groups: Vec<GroupLog>,
     /// The audit's totals.
     pub(super) sums: Value,
-    pub(super) recording: Recording,
+    pub(crate) recording: Recording,
     /// Absent at level 1.
     pub(super) evidence: Option<Evidence>,
     /// Absent below level 3.
@@ -83,7 +84,7 @@ impl GroupLog {
 
 /// What a cluster starts from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Source {
+pub(crate) enum Source {
     DataDirectory,
     Backup,
     /// Restored to the time at which the node was dead.
@@ -91,15 +92,15 @@ pub(super) enum Source {
 }
 
 /// The unpacked archive, and the wall clock of the cluster that starts from it.
-pub(super) struct Fixture {
+pub(crate) struct Fixture {
     pub(super) directory: TempDir,
-    pub(super) manifest: Manifest,
+    pub(crate) manifest: Manifest,
     release: Release,
     clock_offset: SignedDuration,
 }
 
 impl Fixture {
-    pub(super) fn unpack(release: Release) -> Self {
+    pub(crate) fn unpack(release: Release) -> Self {
         let directory = tempfile::tempdir().unwrap();
         let mut tar = Command::new("tar");
         tar.arg("-xzf").arg(release.archive()).arg("-C").arg(directory.path());
@@ -109,7 +110,7 @@ impl Fixture {
         Self { directory, manifest, release, clock_offset: SignedDuration::ZERO }
     }
 
-    pub(super) fn ended_at(&self) -> Timestamp {
+    pub(crate) fn ended_at(&self) -> Timestamp {
         Timestamp::from_millisecond(self.manifest.ended_at_ms).unwrap()
     }
 
@@ -119,7 +120,7 @@ impl Fixture {
     }
 
     /// Sets the wall clock of the cluster's processes. It runs on from there.
-    pub(super) fn set_clock(&mut self, time: Timestamp) {
+    pub(crate) fn set_clock(&mut self, time: Timestamp) {
         self.clock_offset = time.duration_since(Timestamp::now());
         // Renamed into place, so that a running process never reads an empty file.
         let new = self.directory.path().join("clock.new");
@@ -132,11 +133,33 @@ impl Fixture {
     }
 
     /// Starts a cluster of the binary under test. Call it once: it moves the files.
-    pub(super) fn start(&self, source: Source) -> Deployment {
+    pub(crate) fn start(&self, source: Source) -> Deployment {
+        let mut deployment = self.launch(source, None, |_| {});
+        deployment.await_leaders();
+        until("the cluster serves", || deployment.serves_at(LEVEL_FLOOR).then_some(()));
+        deployment
+    }
+
+    /// Starts the data directory with the last release, which serves it at its own level.
+    pub(crate) fn start_as_released(&self) -> Deployment {
+        let mut deployment = self.launch(Source::DataDirectory, Some(&released_binary()), |_| {});
+        deployment.await_leaders();
+        deployment
+    }
+
+    /// Starts the processes after `prepare`, and waits for nothing.
+    pub(super) fn launch(
+        &self,
+        source: Source,
+        program: Option<&Path>,
+        prepare: impl FnOnce(&Cluster),
+    ) -> Deployment {
+        let builder = Cluster::builder().program(program.unwrap_or(BINARY.as_ref()));
         let (clock, files) = (self.clock_file(), self.directory.path());
         let environment = [("PAYCORE_CLOCK_FILE", clock.to_str().unwrap())];
         let mut deployment =
-            Deployment::start(Cluster::builder().env(&environment), self.release, |cluster| {
+            Deployment::launch(builder.env(&environment), self.release, |cluster| {
+                prepare(cluster);
                 let home = cluster.home.path();
                 let stored = match source {
                     Source::DataDirectory => DATA,

@@ -1,41 +1,17 @@
-//! A released gateway beside this release's CLI and nodes.
+//! A gateway of the last release beside this release's nodes.
 
+use jiff::SignedDuration;
+
+use crate::stored::fixture::{Fixture, Source};
 use crate::stored::release::{Release, released_binary};
 use crate::support::{BINARY, Cluster, until};
 
 #[test]
 #[ignore = "needs PAYCORE_RELEASED, a released binary; run by make upgrade"]
-fn a_released_gateway_never_takes_the_whole_of_an_up_to_leg() {
-    let release = Release::from_environment();
-    let builder = Cluster::builder().program(&released_binary()).template("dev-1.toml");
-    let mut cluster = builder.shards(release.shards).start();
-    cluster.introduced();
-    cluster.json("account open --currency CNY --opening 100 --alias acc_payer");
-    cluster.json("account open --currency CNY --alias acc_payee");
-    cluster.set_program(BINARY.as_ref());
-
-    let (code, _, err) =
-        cluster.run("transaction create --currency CNY --leg acc_payer:acc_payee:..500");
-    // A gateway that dropped the field would ask for all 500.00, and the ledger would reject that.
-    if release.level < Release::V0_4.level {
-        assert_eq!(code, 3, "{err}");
-        for part in ["TransactionLeg.up_to", &cluster.endpoint, "upgrade the gateway"] {
-            assert!(err.contains(part), "{err}");
-        }
-        cluster.json("transfer acc_payer acc_payee 100 --currency CNY");
-    } else {
-        assert_eq!(code, 0, "{err}");
-    }
-    let (code, _, err) = cluster.run("transfer acc_payer acc_payee 0.01 --currency CNY");
-    assert!(code == 3 && err.contains("INSUFFICIENT"), "{err}");
-}
-
-#[test]
-#[ignore = "needs PAYCORE_RELEASED, a released binary; run by make upgrade"]
-fn after_the_raise_a_released_gateway_pays_only_what_it_cannot_pay_twice() {
-    let release = Release::from_environment();
-    let builder = Cluster::builder().program(&released_binary()).template("dev-1.toml");
-    let mut cluster = builder.shards(release.shards).start();
+fn an_old_gateway_holds_up_the_raise_and_is_refused_after_it() {
+    let released = released_binary();
+    let mut cluster =
+        Cluster::builder().program(&released).template("dev-1.toml").shards(4).start();
     cluster.introduced();
     cluster.json("account open --currency CNY --opening 100 --alias acc_payer");
     cluster.json("account open --currency CNY --alias acc_payee");
@@ -45,22 +21,72 @@ fn after_the_raise_a_released_gateway_pays_only_what_it_cannot_pay_twice() {
     let send =
         |key| format!("envelope send acc_payer --total 20 --shares 2 --idempotency-key {key}");
     until("the new node takes a send", || (cluster.run(&send("before")).0 == 0).then_some(()));
+    cluster.json("alias put acc_other acc_payee");
 
     let raise = format!("cluster raise-level {} --topology cluster.toml --yes", ledger::LEVEL_MAX);
+    let (code, _, err) = cluster.run(&raise);
+    assert!(code == 3 && err.contains("restart every gateway"), "{code}: {err}");
+    assert!(cluster.stop_gateway().success());
     until("the level is raised", || (cluster.run(&raise).0 == 0).then_some(()));
-    let (code, _, err) = cluster.run(&format!("{} --timeout 2s", send("after")));
-    if ledger::Feature::OtherScopes.is_on_at(u32::try_from(release.level).unwrap()) {
-        assert_eq!(code, 0, "{err}");
-    } else {
-        assert!(code == 75 && err.contains("PEER_BEHIND"), "{code}: {err}");
-        assert!(cluster.log_of("n1").contains("a gateway of an earlier release"));
-    }
-    cluster.json("transfer acc_payer acc_payee 60 --currency CNY");
+
+    cluster.set_program(&released);
+    cluster.start_gateway();
+    cluster.set_program(BINARY.as_ref());
+    let account = "acc_01920000000070008000000000abc001";
+    until("the gateway is refused", || {
+        let (_, _, err) = cluster.run(&format!("balance {account} --timeout 2s"));
+        err.contains("restart every gateway").then_some(())
+    });
+    let (code, _, err) =
+        cluster.run(&format!("account open --currency CNY --id {account} --timeout 2s"));
+    assert!(code == 75 && err.contains("PEER_BEHIND"), "{code}: {err}");
+    assert!(cluster.log_of("n1").contains("refusing a gateway of an older release"));
 
     assert!(cluster.stop_gateway().success());
     cluster.start_gateway();
-    cluster.json(&send("before"));
-    cluster.json(&send("after"));
+    assert_eq!(cluster.json(&send("before"))["replayed"], true);
+    cluster.json("transfer acc_payer acc_payee 80 --currency CNY");
     let (code, _, err) = cluster.run("transfer acc_payer acc_payee 0.01 --currency CNY");
     assert!(code == 3 && err.contains("INSUFFICIENT"), "{err}");
+}
+
+#[test]
+#[ignore = "needs PAYCORE_RELEASED, a released binary; run by make upgrade"]
+fn a_cluster_below_the_floor_is_not_rolled_and_its_gateway_pays_nothing_after_the_raise() {
+    let mut fixture = Fixture::unpack(Release::V0_4);
+    fixture.set_clock(fixture.ended_at() + SignedDuration::from_secs(30));
+    let mut deployment = fixture.start_as_released();
+    fixture.manifest.recording.await_directory(&deployment.api);
+    let key = deployment.api.operator_key().to_owned();
+    let cluster = &mut deployment.cluster;
+    cluster.set_program(BINARY.as_ref());
+    let roll =
+        format!("cluster upgrade {} --stay --topology cluster.toml --yes", ledger::LEVEL_MAX);
+    let (code, _, err) = cluster.run(&roll);
+    assert!(
+        code != 0 && err.contains("at feature level 4") && err.contains("stop all nodes"),
+        "{err}"
+    );
+
+    assert!(cluster.stop_node(1).success());
+    cluster.start_node(1);
+    until("the level is raised", || {
+        deployment.serves_at(ledger::feature::LEVEL_FLOOR).then_some(())
+    });
+    let open =
+        format!("account open --currency CNY --idempotency-key k --api-key {key} --timeout 2s");
+    let (code, _, err) = deployment.cluster.run(&open);
+    assert!(code == 75 && err.contains("PEER_BEHIND"), "{code}: {err}");
+
+    // A restart forgets what the node has seen, but the mark still stands.
+    assert!(deployment.cluster.stop_node(1).success());
+    deployment.cluster.start_node(1);
+    until("the gateway is refused", || {
+        deployment.cluster.run(&open).2.contains("PEER_BEHIND").then_some(())
+    });
+    deployment.upgrade();
+    assert_eq!(
+        deployment.cli("account open --currency CNY --idempotency-key k")["replayed"],
+        false
+    );
 }

@@ -1,4 +1,4 @@
-//! The answers to `cases.txt` are those that release 0.4.0 gave, apart from the corrections that are listed.
+//! The answers to `cases.txt` are those that release 0.5.0 gave, apart from the corrections that are listed.
 
 mod table;
 
@@ -12,7 +12,7 @@ use super::site::{Phase, Site};
 use crate::stored::release::Release;
 use crate::support::sample;
 
-const RECORDED: &str = "answers/0.4.0.txt";
+const RECORDED: &str = "answers/0.5.0.txt";
 const CORRECTED: &str = "answers/corrected.txt";
 
 /// `record` rewrites [`RECORDED`], and `correct` rewrites [`CORRECTED`]. Both run every case.
@@ -24,19 +24,14 @@ const RESTRICTED: [&str; 2] = ["session", "merchant"];
 #[test]
 fn writes_get_the_released_answers() {
     let rewrite = std::env::var(REWRITE).ok();
-    let (cases, mut releases) = (Case::all(), vec![Release::V0_2, Release::V0_3, Release::V0_4]);
-    if rewrite.is_none() {
-        releases = sample::choose(1, releases);
-    }
-    let mut seen: Vec<_> =
-        releases.into_iter().flat_map(|it| observe(it, &cases, rewrite.is_some())).collect();
+    let mut seen = observe(Release::V0_5, &Case::all(), rewrite.is_some());
     seen.sort_by_key(|(place, _)| *place);
     let seen: Vec<Cell> = seen.into_iter().map(|(_, cell)| cell).collect();
     match rewrite.as_deref() {
         None => {}
         Some("record") => {
             let is_released = std::env::var_os("PAYCORE_TEST_BINARY").is_some();
-            assert!(is_released, "set PAYCORE_TEST_BINARY to a test build of release 0.4.0");
+            assert!(is_released, "set PAYCORE_TEST_BINARY to a test build of release 0.5.0");
             return Table::rewrite(RECORDED, &table::fold(&seen, |_| true));
         }
         Some("correct") => {
@@ -144,9 +139,7 @@ impl Recorded {
         if entry == entry.single() {
             return self.copies == 1;
         }
-        // Release 0.4.0 took no send in a batch.
         entry.carries(&self.call)
-            && self.call.method.name() != "CreateEnvelope"
             && !self.caller.as_deref().is_some_and(|it| RESTRICTED.contains(&it))
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::scene::{Client, Scene, moved};
 use super::script::{blocks, write_methods};
-use super::site::{Phase, Site, TENANT};
+use super::site::{Phase, Site};
 use crate::stored::api::eventually;
 use crate::stored::release::Release;
 use crate::support::get;
@@ -16,7 +16,6 @@ const PASSWORD: &str = "'834159'";
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum End {
     Closed,
-    Retired,
     Erased,
 }
 
@@ -34,18 +33,13 @@ fn every_write_has_a_row_or_cannot_reach_a_closed_wallet() {
 
 #[test]
 fn what_comes_after_the_close_finds_the_owner() {
-    let site = Site::start(Release::V0_4);
+    let site = Site::start(Release::V0_5);
     site.enter(Phase::Raised);
     let rows: Vec<_> =
         blocks(FILE).into_iter().filter(|(head, _)| head.starts_with("way ")).collect();
     let (mut dice, mut scenes, mut failures) = (Dice::seeded(), 1.., Vec::new());
-    let sampled: Vec<_> = rows.iter().map(|_| dice.below(6)).collect();
-    for (number, end) in (0..).zip([End::Closed, End::Retired, End::Erased]) {
-        let setting =
-            format!("tenant:{TENANT} name:'retire-closed-wallets' is_on:{}", end != End::Closed);
-        let (client, mut scene) = (site.client(), Scene::new(scenes.next().unwrap()));
-        scene.run(&client, &format!("PutTenant setting {{ {setting} }}")).unwrap();
-        client.await_directory(&format!("acc_{end:?}").to_lowercase());
+    let sampled: Vec<_> = rows.iter().map(|_| dice.below(4)).collect();
+    for (number, end) in (0..).zip([End::Closed, End::Erased]) {
         let mut trials = Vec::new();
         for ((name, steps), sampled) in rows.iter().zip(&sampled) {
             for is_protected in [false, true] {

@@ -56,7 +56,7 @@ fn two_sources_of_funds_at_once_pay_once() {
             assert!(send(&client, forms[paid[0]]).is_replayed, "{phase:?}: {call}");
         }
 
-        // A rejected attempt leaves its turn to the other form.
+        // A rejected attempt leaves the key to the other form.
         let (call, forms) = CALLS[0];
         let send =
             |call: String| scene.send(&client, "tenant", Entry::Grpc, &keyed(&call, "poor"), 1);

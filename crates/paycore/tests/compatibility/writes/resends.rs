@@ -7,6 +7,7 @@
 mod changes;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 
 use serde_json::Value;
 
@@ -16,7 +17,7 @@ use super::scene::{Client, Scene, keyed, moved};
 use super::script::{Call, blocks, option, write_methods};
 use super::site::{Phase, Site};
 use crate::stored::api::eventually;
-use crate::stored::release::Release;
+use crate::stored::release::{Release, released_binary};
 use crate::support::sample::{self, Dice};
 
 const FILE: &str = "resends/writes.txt";
@@ -46,22 +47,30 @@ fn every_write_is_resent_or_moves_no_money() {
 }
 
 #[test]
-fn a_key_from_level_3_pays_once() {
-    check(Release::V0_3);
+fn a_key_pays_once_just_after_the_raise_to_the_floor() {
+    check(Release::V0_3, None);
 }
 
 #[test]
-fn a_key_from_level_4_pays_once() {
-    check(Release::V0_4);
+fn a_key_from_level_5_pays_once() {
+    check(Release::V0_5, None);
 }
 
-fn check(release: Release) {
+#[test]
+#[ignore = "needs PAYCORE_RELEASED, a released binary; run by make upgrade"]
+fn a_key_that_the_last_release_stored_at_any_level_pays_once() {
+    let releases = [Release::V0_3, Release::V0_4, Release::V0_5];
+    releases.into_iter().for_each(|release| check(release, Some(&released_binary())));
+}
+
+/// With a `released` binary, that one takes the first calls of the stored phase.
+fn check(release: Release, released: Option<&Path>) {
     let (rows, mut dice) = (Row::all(), Dice::seeded());
     let mut trials = Vec::new();
     for row in &rows {
         let plans = row.plans();
         // Each of the two tests samples half of the rows.
-        let is_sampled = dice.below(2) == release.level % 2;
+        let is_sampled = released.is_some() || dice.below(2) == u64::from(release == Release::V0_5);
         let sampled = dice.one_of(&plans).filter(|_| is_sampled);
         for plan in plans {
             let is_pinned = row.is_corrected && plan.timing == TIMINGS[2] && !plan.is_protected;
@@ -80,28 +89,33 @@ fn check(release: Release) {
             }
         }
     }
-    let site = Site::start(release);
+    let mut site = Site::start_with(release, released);
     for phase in Phase::ALL {
         site.enter(phase);
-        let mut stage = |part: usize, work: &(dyn Fn(&mut Trial<'_>, &Client) -> Step + Sync)| {
-            let is_due = |it: &&mut Trial<'_>| it.plan.timing[part] == phase && it.end.is_none();
-            let mut due: Vec<_> = trials.iter_mut().filter(is_due).collect();
-            site.each(&mut due, |trial, client| trial.end = work(trial, client).err());
-            // Money that a bank has confirmed may still have to reach another shard.
-            site.client().flush();
-            site.each(&mut due, |trial, client| {
-                if trial.end.is_none() {
-                    trial.watched(client);
-                }
-            });
-            site.client().flush();
-        };
-        stage(0, &|trial, client| trial.prepare(client));
-        stage(0, &|trial, client| trial.send_first(client));
-        stage(0, &|trial, client| trial.check_paid(client));
-        stage(1, &|_, _| Ok(()));
-        stage(1, &|trial, client| trial.resend(client));
-        stage(1, &|trial, client| trial.check_unchanged(client));
+        let mut stage =
+            |site: &Site, part: usize, work: &(dyn Fn(&mut Trial<'_>, &Client) -> Step + Sync)| {
+                let is_due =
+                    |it: &&mut Trial<'_>| it.plan.timing[part] == phase && it.end.is_none();
+                let mut due: Vec<_> = trials.iter_mut().filter(is_due).collect();
+                site.each(&mut due, |trial, client| trial.end = work(trial, client).err());
+                // Money that a bank has confirmed may still have to reach another shard.
+                site.client().flush();
+                site.each(&mut due, |trial, client| {
+                    if trial.end.is_none() {
+                        trial.watched(client);
+                    }
+                });
+                site.client().flush();
+            };
+        stage(&site, 0, &|trial, client| trial.prepare(client));
+        stage(&site, 0, &|trial, client| trial.send_first(client));
+        stage(&site, 0, &|trial, client| trial.check_paid(client));
+        if released.is_some() && phase == Phase::Stored {
+            site.upgrade();
+        }
+        stage(&site, 1, &|_, _| Ok(()));
+        stage(&site, 1, &|trial, client| trial.resend(client));
+        stage(&site, 1, &|trial, client| trial.check_unchanged(client));
     }
     let failures: Vec<_> = trials.iter().filter_map(Trial::failure).collect();
     let judged = trials.iter().filter(|trial| trial.end.is_none()).count();
@@ -117,7 +131,7 @@ fn check(release: Release) {
 
 /// A write, and what it needs.
 struct Row {
-    /// Whether the released levels pay twice, so that only resends after the raise count.
+    /// Whether levels below the floor paid twice, so that every run tries it.
     is_corrected: bool,
     setup: Vec<String>,
     /// Steps just before the first call, and just before the resends.
@@ -196,7 +210,7 @@ impl Row {
         let mut plans = Vec::new();
         for forms in leading.flat_map(|resent| (0..self.written).map(move |first| [first, resent]))
         {
-            for timing in TIMINGS.into_iter().skip(self.is_corrected.into()) {
+            for timing in TIMINGS {
                 plans.extend(protections.iter().map(|&is_protected| Plan {
                     forms,
                     timing,

@@ -16,7 +16,7 @@ use crate::stored::api::eventually;
 use crate::stored::release::Release;
 use crate::support::mock_server::{MockServer, Reply};
 use crate::support::sim::BankSim;
-use crate::support::{Cluster, free, until};
+use crate::support::{BINARY, Builder, Cluster, free, until};
 
 /// No stored cluster has this tenant.
 pub(super) const TENANT: u32 = 77;
@@ -29,7 +29,7 @@ const DAY: SignedDuration = SignedDuration::from_mins(24 * 60 + 5);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Phase {
-    /// At the release's level.
+    /// At the floor, or with the last release at the stored level.
     Stored,
     /// At the newest level of the binary under test.
     Raised,
@@ -56,6 +56,11 @@ pub(super) struct Site {
 
 impl Site {
     pub(super) fn start(release: Release) -> Self {
+        Self::start_with(release, None)
+    }
+
+    /// `program` serves until [`Self::upgrade`].
+    pub(super) fn start_with(release: Release, program: Option<&Path>) -> Self {
         let (clock, bank) = (tempfile::tempdir().unwrap(), free());
         let clock_file = clock.path().join("offset");
         // Webhooks stay off, so that the stored endpoints are not called.
@@ -66,6 +71,7 @@ impl Site {
             ));
         }
         let builder = Cluster::builder().shards(release.shards).api_keys().config(&config);
+        let builder = program.into_iter().fold(builder, Builder::program);
         // The stored data depends on the passwords' secret.
         let builder = builder.file("passwords.secret", &"a2".repeat(32)).secret("bank.secret");
         let builder = builder.env(&[("PAYCORE_CLOCK_FILE", clock_file.to_str().unwrap())]);
@@ -86,6 +92,14 @@ impl Site {
         let site = Self { _bank, bank, screening: None, cluster, clock, keys, verdicts };
         site.client().open_relays();
         site
+    }
+
+    /// Restarts the cluster with the binary under test.
+    pub(super) fn upgrade(&mut self) {
+        assert!(self.cluster.stop_gateway().success() && self.cluster.stop_node(1).success());
+        self.cluster.set_program(BINARY.as_ref());
+        self.cluster.start_all();
+        self.client().await_directory("acc_upgraded");
     }
 
     /// Adds a gateway with a risk engine. The first has none, because that takes other paths.
@@ -172,7 +186,14 @@ impl Site {
         };
         let [level, newest] = levels();
         if level < newest {
-            eventually("the raise", || self.operate(&format!("raise-level {newest} --yes")));
+            let mut raise = format!("raise-level {newest} --yes");
+            eventually("the raise", || {
+                self.operate(&raise).inspect_err(|questions| {
+                    for answer in questions.split("`--accept ").skip(1) {
+                        raise = format!("{raise} --accept {}", answer.split('`').next().unwrap());
+                    }
+                })
+            });
             until("the level is in force", || (levels()[0] == newest).then_some(()));
         }
     }

@@ -47,7 +47,13 @@ impl Till {
             }
             for records in steps {
                 let records = records.into();
-                let frame = Frame { timeout_ms: 30_000, count, records, ..Frame::default() };
+                let frame = Frame {
+                    level: ledger::LEVEL_MAX,
+                    timeout_ms: 30_000,
+                    count,
+                    records,
+                    ..Frame::default()
+                };
                 until("the frame is applied", || runtime.block_on(send(&mut node, frame.clone())));
             }
         }

@@ -1,6 +1,5 @@
 //! Reads a running loan, tries it, and builds the commands that import it.
 
-use ledger::Feature;
 use ledger::directory::is_name;
 use ledger::{Command, Currency, Directory, Order, OrderId, Rejection, TenantId, Time};
 use products::BusinessDate;
@@ -114,15 +113,9 @@ impl LoanImport {
         now: Time,
     ) -> Result<ImportedLoan, Status> {
         let line = match order {
-            Some(order) => Body::as_of(
-                order,
-                now,
-                spendable,
-                directory.level().max(Feature::Lending.level()),
-                0,
-            )
-            .map(|it| it.line)
-            .ok_or(Rejection::InvalidCommand),
+            Some(order) => Body::as_of(order, now, spendable, directory.level(), 0)
+                .map(|it| it.line)
+                .ok_or(Rejection::InvalidCommand),
             None => self.terms().new_line(directory, now),
         };
         let line = line.map_err(|why| status::rejection(&why, false))?;

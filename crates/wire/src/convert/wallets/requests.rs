@@ -74,12 +74,7 @@ impl NewAuthorization {
         orders.any(|order| order.kind() == Some(AccountKind::Repayment))
     }
 
-    #[must_use]
-    pub fn pays_envelope(&self) -> bool {
-        self.payments.iter().any(|(payee, _)| payee.envelope().is_some())
-    }
-
-    /// Names its envelopes as the ledger does with [`ledger::Feature::LocalEnvelopes`].
+    /// Names its envelopes as the ledger does: on the shard of their sender.
     pub fn move_envelopes(&mut self) {
         for (payee, _) in &mut self.payments {
             *payee = payee.on_shard_of(self.owner.account);

@@ -9,7 +9,7 @@ use app::exit::Failure;
 use bytes::Bytes;
 use consensus::backup::EntryKind;
 use futures::future::join_all;
-use ledger::{Feature, GroupId};
+use ledger::GroupId;
 use wire::proto::cluster::{LogPage, ReadLogRequest};
 
 use super::super::admin_client::{BackupClient, failure};
@@ -94,14 +94,6 @@ impl Round {
         let has_seal = !round.cursors.keys().eq(last.cursors.keys());
         round.is_behind |= has_seal;
         round.complete_ms.take_if(|_| round.is_behind || round.failure.is_some());
-        // The level may have been raised since the last look.
-        let may_cross = |nodes: &Nodes<'_>| {
-            nodes.statuses().any(|it| Feature::BackupsAcrossSeals.is_on_at(it.level))
-        };
-        if has_seal && !may_cross(nodes) && (nodes.look(backed_up_ms).is_err() || !may_cross(nodes))
-        {
-            round.broken = Some(REGROUPED);
-        }
         if has_seal || round.failure.is_some() {
             nodes.doubt();
         }

@@ -30,15 +30,6 @@ impl Target {
             ))
         })?;
         view.shards.values().try_for_each(|group| check_replicas(view, group))?;
-        let level = in_force(view);
-        if !Feature::Scaling.is_on_at(level) {
-            let needed = Feature::Scaling.level();
-            let what = format!(
-                "scaling needs feature level {needed}, and the cluster is at level {level}"
-            );
-            return Err(Failure::coded("LEVEL_TOO_LOW", what)
-                .with_hint(format!("run `paycore cluster upgrade {needed}` first")));
-        }
         // With few groups a node may have no replica, and then only the topology names it.
         let mut nodes: BTreeSet<u64> = view.nodes.keys().copied().collect();
         nodes.retain(|node| view.is_up(*node) && !view.is_retired(*node));

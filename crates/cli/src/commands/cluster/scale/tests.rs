@@ -161,7 +161,6 @@ fn an_impossible_request_is_refused_with_its_cause() {
     refused(0, "use 1 to 16", |_| {});
     refused(17, "use 1 to 16", |_| {});
     refused(2, "node 2 has a replica", |node| node.is_started = node.node_id != 2);
-    refused(2, "is at level 2", |node| node.level = 2);
     refused(2, "node 4 runs a release", |node| node.level_max = 2);
     refused(2, "zone", |node| node.zone = (node.node_id % 2).to_string());
 }

@@ -6,12 +6,12 @@ use std::sync::Arc;
 use consensus::{Applied, Replica};
 use ledger::{Batch, Ledger};
 
-use super::{End, GroupRuntime};
 use crate::account::AccountActor;
+use crate::group_runtime::{End, GroupRuntime};
 use crate::proposer::addressed_to;
 
 impl<A: AccountActor> GroupRuntime<A> {
-    pub(super) fn continue_backfill(&mut self, shard: u16) {
+    pub(in crate::group_runtime) fn continue_backfill(&mut self, shard: u16) {
         if self.shards[shard].is_backfilling
             || self.draining
             || !self.shards.with_ledger(shard, Ledger::is_backfilling)
@@ -25,7 +25,12 @@ impl<A: AccountActor> GroupRuntime<A> {
         });
     }
 
-    pub(super) fn backfilled(&mut self, shard: u16, leader_term: u64, applied: Option<&Applied>) {
+    pub(in crate::group_runtime) fn backfilled(
+        &mut self,
+        shard: u16,
+        leader_term: u64,
+        applied: Option<&Applied>,
+    ) {
         self.shards[shard].is_backfilling = false;
         let Some(applied) = applied else { return };
         self.follow_timers(leader_term, applied);

@@ -1,4 +1,6 @@
-//! Keeps a restored cluster from using a card again for what the lost cluster may have paid.
+//! A restore raises an old backup to the floor at once, so that no deadline runs under old rules.
+//!
+//! That matters most for cards: the rules that spare what the lost cluster may have paid begin at the floor.
 
 use app::Invocation;
 use app::exit::Failure;
@@ -7,29 +9,29 @@ use ledger::{AccountKind, Books, Feature, Order, Shards, Time};
 
 const RULES: Feature = Feature::RestoredSchedules;
 
-/// The raise that a backup needs, because it has cards and its level lacks the rules that spare them.
-/// Those rules need the time of the restore, so an id without one is refused.
-pub(super) fn spare(
+/// The raise that a backup needs. It needs the time of the restore, so with an id that lacks one, the cluster
+/// raises itself when it starts. Such an id is refused if the cluster would use cards.
+pub(super) fn needed(
     folders: &[Folder],
     shards: Shards,
     id: RestoreId,
+    calls_banks: bool,
     invocation: &Invocation,
 ) -> Result<Option<Raise>, Failure> {
-    let has_rules = folders.iter().all(|it| RULES.is_on_at(it.level()));
-    if (has_rules && id.made_ms().is_some()) || !has_cards(folders, shards)? {
-        return Ok(None);
-    }
-    let Some(made_ms) = id.made_ms() else {
+    if id.made_ms().is_none() && calls_banks && has_cards(folders, shards)? {
         return Err(Failure::usage(
             "--restore-id: this id does not record the time of the restore, so the cluster would repeat card payments that the old one has made",
         )
         .with_hint("empty every node's directory, and restore the first node without --restore-id"));
-    };
-    let level = RULES.level();
+    }
+    if folders.iter().all(|it| RULES.is_on_at(it.level())) {
+        return Ok(None);
+    }
     invocation.screen.warn(format_args!(
-        "the cluster will start at feature level {level}, because at the backup's level it would repeat card payments. Restore and run every node and gateway with this release, and take the upgrade steps that follow a raise"
+        "the cluster will serve at feature level {}, which is above the backup's; restore and run every node and gateway with this release",
+        RULES.level()
     ));
-    Ok(Some(Raise { feature: RULES, at: Time(made_ms) }))
+    Ok(id.made_ms().map(|made_ms| Raise { feature: RULES, at: Time(made_ms) }))
 }
 
 fn has_cards(folders: &[Folder], shards: Shards) -> Result<bool, Failure> {

@@ -3,18 +3,19 @@
 use jiff::SignedDuration;
 use serde_json::{Value, json};
 
-use super::api::{eventually, text};
-use super::fixture::{Fixture, Source};
-use super::release::Release;
-use super::round::cny;
+use crate::stored::api::{eventually, text};
+use crate::stored::fixture::Fixture;
+use crate::stored::release::Release;
+use crate::stored::round::cny;
 
 const MARK: &str = "zqgone";
 
 #[test]
+#[ignore = "needs PAYCORE_RELEASED, a released binary; run by make upgrade"]
 fn an_erasure_hides_the_text_of_level_3() {
     let mut fixture = Fixture::unpack(Release::V0_3);
     fixture.set_clock(fixture.ended_at() + SignedDuration::from_secs(30));
-    let deployment = fixture.start(Source::DataDirectory);
+    let mut deployment = fixture.start_as_released();
     let api = &deployment.api;
     fixture.manifest.recording.await_directory(api);
     let create = |path: &str, body: Value| text(&api.post(path, body)["resource"]);
@@ -35,7 +36,9 @@ fn an_erasure_hides_the_text_of_level_3() {
     let hold = create("holds", payment);
     api.post(&format!("{hold}:post"), json!({}));
 
-    deployment.raise_to_newest_level();
+    deployment.upgrade();
+    let api = &deployment.api;
+    fixture.manifest.recording.await_directory(api);
     let lists = [format!("{me}/events"), format!("{me}/postings"), format!("{shop}/postings")];
     let paths = || lists.iter().chain([&me, &refund, &transfer, &hold]);
     let has_mark = |path: &&String| api.get(path).to_string().contains(MARK);

@@ -1,9 +1,9 @@
-//! Imports and payrolls that begin at feature level 1 are not paid again at level 2.
+//! Imports and payrolls that begin at feature level 1 are not paid again after the upgrade.
 
 use jiff::SignedDuration;
 
-use super::fixture::{Fixture, Source};
-use super::release::Release;
+use crate::stored::fixture::Fixture;
+use crate::stored::release::Release;
 
 const MAP: &str = r#"
 namespace = "levels"
@@ -14,11 +14,12 @@ payee = { account = "{account}", existing = false }
 "#;
 
 #[test]
+#[ignore = "needs PAYCORE_RELEASED, a released binary; run by make upgrade"]
 fn runs_of_level_1_warn_and_replay_after_the_level_is_raised() {
     let mut fixture = Fixture::unpack(Release::V0_1);
     fixture.set_clock(fixture.ended_at() + SignedDuration::from_secs(30));
-    let deployment = fixture.start(Source::DataDirectory);
-    let home = deployment.cluster.home.path();
+    let mut deployment = fixture.start_as_released();
+    let home = deployment.cluster.home.path().to_owned();
     let write = |name, text| std::fs::write(home.join(name), text).unwrap();
     write("map.toml", MAP);
     write("plain.csv", "id,account,amount\n01,acc_clerk,5.00\n");
@@ -46,7 +47,8 @@ fn runs_of_level_1_warn_and_replay_after_the_level_is_raised() {
     write("first.csv", "id,account,amount\nacc_firm,acc_clerk,3.00\n");
     write("copy.csv", "id,account,amount\r\nacc_firm,acc_clerk,3\r\n");
     deployment.cli("import first.csv --map existing.toml");
-    deployment.raise_to_newest_level();
+    deployment.upgrade();
+    fixture.manifest.recording.await_directory(&deployment.api);
     let copy = "import copy.csv --map existing.toml";
     let (code, _, err) = deployment.cluster.run(&format!("{copy} --api-key {key}"));
     assert!(code == 2 && err.contains("--pay-again"), "{err}");
