@@ -15,11 +15,11 @@ SIMULATED = --features sim/run --config profile.test.package.sim.opt-level=1 \
 # Compiles the workspace's own crates as a future release, whose feature level is one higher.
 NEXT_LEVEL = RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/.ci/next-level
 
-# The released commits. Upgrades from each must always work.
-RELEASED = 314703a 05af7ef7 38957c62 3783fde9 84c29237
+# The last release, from which a rolling upgrade starts. It also serves the stored clusters at their own levels.
+RELEASED = 0adb042d
 
 # Ignored tests that `make ignored` never runs: those with targets of their own, recorders, a long measurement, those that need a release, and one that another test starts.
-NOT_IN_CI = operations::steps:: upgrade:: stored::record:: store::sled:: slow_link:: modelled::released::
+NOT_IN_CI = operations::steps:: upgrade:: stored::record:: store::sled:: slow_link:: modelled::released:: last_release_stored
 
 # The tests whose `ignore` attribute leaves them to `make full`. `make ignored` runs them with PAYCORE_FULL=1, or if TESTS names them.
 ONLY_IN_FULL = $(shell grep -rhA1 --include='*.rs' 'run by `make full`"]' crates | sed -n 's/.*fn \([a-z0-9_]*\).*/\1/p')
@@ -204,23 +204,19 @@ next-level:
 	mkdir -p target/next-level
 	cp target/debug/paycore target/next-level/
 
-# The releases share their dependencies' builds. The files get new times, so that cargo does not reuse another release's crates.
-# For the same reason, they must be unpacked and built one after another.
-.NOTPARALLEL:
-released: $(RELEASED:%=target/released/%/paycore)
+# Naming a test gives the binary the features of a test build, such as a clock that tests can set.
+released: target/released/$(RELEASED)/paycore
 target/released/%/paycore:
 	mkdir -p $(@D)/source
 	git archive $* | tar -xm -C $(@D)/source
-	cd $(@D)/source && CARGO_PROFILE_DEV_DEBUG=false cargo build --locked --bin paycore --target-dir ../../build
-	cp target/released/build/debug/paycore $@
+	cd $(@D)/source && cargo build --locked --workspace --bin paycore --test walk
+	cp $(@D)/source/target/debug/paycore $@
 
-# Rolling upgrades under load: from each release to this one, and from this one to the next and back.
+# Rolling upgrades under load: from the last release to this one, and from this one to the next and back.
 upgrade: released next-level
 	$(NEXT_LEVEL) $(TEST) --test ledger --test products next_level::
-	for release in $(RELEASED); do \
-		PAYCORE_RELEASED=$(CURDIR)/target/released/$$release/paycore \
-			$(TEST) --test compatibility -- --ignored --nocapture upgrade:: || exit; \
-	done
+	PAYCORE_RELEASED=$(CURDIR)/target/released/$(RELEASED)/paycore \
+		$(TEST) --test compatibility -- --ignored --nocapture upgrade:: last_release_stored
 	PAYCORE_NEXT_LEVEL=$(CURDIR)/target/next-level/paycore $(TEST) --test system -- --ignored --nocapture upgrade::
 
 # At least STEPS random cluster operations under load, then an upgrade.

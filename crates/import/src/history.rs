@@ -49,8 +49,6 @@ pub enum Written {
     Stored,
     /// The bookmark already has other content.
     Conflict,
-    /// The cluster is at feature level 1, which has no bookmarks.
-    Unsupported,
 }
 
 /// The calling tenant's view of the cluster.
@@ -177,7 +175,6 @@ impl History for ClusterHistory<'_> {
         match retry(|| self.0.create_bookmark(name, content)).await {
             Ok(_) => Ok(Written::Stored),
             Err(why) if why.code() == Some("KEY_REUSED") => Ok(Written::Conflict),
-            Err(why) if why.code() == Some("LEVEL_TOO_LOW") => Ok(Written::Unsupported),
             Err(why) => Err(why.into()),
         }
     }

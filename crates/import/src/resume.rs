@@ -205,7 +205,7 @@ impl Import {
         Ok(())
     }
 
-    /// Records the run, and switches to content keys if the cluster's level has bookmarks.
+    /// Records the run, and switches to content keys.
     async fn record(
         &self,
         history: &impl History,
@@ -214,19 +214,7 @@ impl Import {
         is_unchanged: bool,
     ) -> Result<(), Failure> {
         let log = RunLog { history, keys: &run.keys };
-        if log.append(&self.job.file).await? == Written::Unsupported {
-            if self.map.has_identity() {
-                return Ok(());
-            }
-            if self.job.on_paid != OnPaid::Stop {
-                return Err(Failure::coded(
-                    "LEVEL_TOO_LOW",
-                    "--skip-paid and --pay-again need feature level 2; nothing was paid",
-                ));
-            }
-            self.screen.warn(format_args!("the cluster is at feature level 1: {UNPROTECTED}"));
-            return Ok(());
-        }
+        log.append(&self.job.file).await?;
         if !is_unchanged {
             spelling::record(history, run).await?;
             rounding::record(history, run).await?;

@@ -95,7 +95,8 @@ impl OldGateway {
     /// Whether a frame would raise the level above that of a running gateway.
     pub(crate) fn is_left_behind_by(&self, frame: &Frame, now: Instant) -> bool {
         let running = self.seen().filter(|(_, at)| now.saturating_duration_since(*at) < SILENCE);
-        let Some((known, _)) = running else { return false };
+        let own = Some(frame.level).filter(|it| *it < LEVEL_MAX);
+        let Some(known) = own.or(running.map(|(known, _)| known)) else { return false };
         let mut requests = records(&frame.records).map_while(|it| get_record(it.ok()?, 0).ok());
         requests.any(|request| {
             matches!(request.command.bare(), Command::Direct { name: Name::Level, record: Record::Level(level), .. }
@@ -152,11 +153,12 @@ mod tests {
             let mut records = Vec::new();
             let request = Request { key: Key::from_u128(1), tenant: TenantId(0), command };
             put_record(&request, &mut records).unwrap();
-            Frame { records: records.into(), ..Frame::default() }
+            Frame { level: LEVEL_MAX, records: records.into(), ..Frame::default() }
         };
         let (old, now) = (OldGateway::default(), Instant::now());
         old.note(LEVEL_MAX, now);
         assert!(!old.is_left_behind_by(&raise(LEVEL_MAX), now));
+        assert!(old.is_left_behind_by(&Frame { level: LEVEL_FLOOR, ..raise(LEVEL_MAX) }, now));
         old.note(0, now);
         assert!(old.is_left_behind_by(&raise(LEVEL_MAX), now));
         assert!(!old.is_left_behind_by(&raise(LEVEL_FLOOR), now));

@@ -11,6 +11,7 @@ mod causes;
 mod clock;
 mod confirm;
 mod drive;
+mod floor;
 mod follow;
 mod hook;
 mod level;
@@ -292,7 +293,7 @@ enum Command {
     ///
     /// Restarts, one at a time, each node whose running release does not support the level. Until the level is raised,
     /// you can roll back by installing the old release and running `paycore cluster restart`.
-    #[command(after_help = "Example:\n  paycore cluster upgrade 5 --stay --yes")]
+    #[command(after_help = "Example:\n  paycore cluster upgrade 6 --stay --yes")]
     Upgrade {
         /// Target feature level; the new release must support it
         #[arg(value_name = "LEVEL", value_parser = clap::value_parser!(u32).range(1..))]

@@ -182,12 +182,8 @@ impl Batch<'_> {
             if let Some(trail) = &trail {
                 trail.record(&history).await?;
             }
-            if !plan.new_rows.is_empty()
-                && !journal.append(&history, units(self.total.amount), &plan.new_rows).await?
-            {
-                self.context.screen().warn(format_args!(
-                    "the cluster is at feature level 1: a row whose id changes would be paid again"
-                ));
+            if !plan.new_rows.is_empty() {
+                journal.append(&history, units(self.total.amount), &plan.new_rows).await?;
             }
             let request = |Step { row, id, .. }: &Step<'_>| {
                 let money = Money { amount: row.amount, ..self.total };

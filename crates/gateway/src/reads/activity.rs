@@ -79,18 +79,8 @@ impl Reads {
         Ok(all.filter(|(_, activity)| activity.state == ActivityState::Done).collect())
     }
 
-    pub(super) async fn has_safeguards(
-        &self,
-        context: TenantContext<'_>,
-        account: AccountId,
-        deadline: Instant,
-    ) -> Result<bool, Status> {
-        if !self.has(Feature::CreditSafeguards, &[account.slot()], deadline).await? {
-            return Ok(false);
-        }
-        let known = self.known(context)?;
-        Ok(known.has(Feature::CreditSafeguards)
-            && known.is_on(Setting::CreditSafeguards, context.tenant))
+    pub(super) fn has_safeguards(&self, context: TenantContext<'_>) -> Result<bool, Status> {
+        Ok(self.known(context)?.is_on(Setting::CreditSafeguards, context.tenant))
     }
 
     /// The action that decides a wallet's application on its history.
@@ -103,7 +93,7 @@ impl Reads {
     ) -> Result<Action, Status> {
         let postings = self.recent_postings(context.tenant, account, until, deadline).await?;
         let credit = self.recent_credit(context.tenant, account, until, deadline).await?;
-        Ok(if self.has_safeguards(context, account, deadline).await? {
+        Ok(if self.has_safeguards(context)? {
             Action::AssessHistory {
                 account,
                 history: application::History::of(&postings, &credit, until),

@@ -29,7 +29,7 @@ impl Reads {
     }
 
     /// Unless the feature is known to be in force, this is the first answer from the meta group or the slots' shards.
-    pub(crate) async fn has(
+    pub async fn has(
         &self,
         feature: Feature,
         slots: &[Slot],

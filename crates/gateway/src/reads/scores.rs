@@ -74,9 +74,7 @@ impl Reads {
     ) -> Result<DailyCounts, Status> {
         let mut counts = DailyCounts::default();
         let Some(opening) = uncounted_before else { return Ok(counts) };
-        let counts_others_only =
-            self.has(Feature::PaymentsToOthers, &[account.slot()], deadline).await?;
-        let is_net = self.has_safeguards(context, account, deadline).await?;
+        let is_net = self.has_safeguards(context)?;
         let mut days: BTreeMap<_, i16> = BTreeMap::new();
         let mut count = |at, change| {
             let sum = days.entry(score::score_day(at)).or_default();
@@ -84,7 +82,7 @@ impl Reads {
         };
         for posting in self.recent_postings(context.tenant, account, opened_at, deadline).await? {
             if (posting.key.index, posting.key.position) < (opening.index, opening.position)
-                && (is_net || !counts_others_only || posting.is_with_others())
+                && (is_net || posting.is_with_others())
             {
                 count(
                     posting.at,
@@ -92,18 +90,16 @@ impl Reads {
                 );
             }
         }
-        if counts_others_only {
-            for (place, activity) in
-                self.recent_credit(context.tenant, account, opened_at, deadline).await?
-            {
-                if place.index >= opening.index {
-                    continue;
-                }
-                if activity.kind == ActivityKind::Purchase {
-                    count(place.at, 1);
-                } else if is_net && activity.kind == ActivityKind::Refund {
-                    count(place.at, -1);
-                }
+        for (place, activity) in
+            self.recent_credit(context.tenant, account, opened_at, deadline).await?
+        {
+            if place.index >= opening.index {
+                continue;
+            }
+            if activity.kind == ActivityKind::Purchase {
+                count(place.at, 1);
+            } else if is_net && activity.kind == ActivityKind::Refund {
+                count(place.at, -1);
             }
         }
         for (day, sum) in days {

@@ -287,12 +287,7 @@ impl Api {
         let consent = |proof| Action::Wallet(WalletAction::Consent(proof, digest));
         let operator = grant.operator_write("CheckPasswordRequest");
         let caller = Caller { operator, ..Caller::from(deadline) };
-        let mut result = self.ask_once(requests(owner, &proofs, consent, now), caller).await;
-        // The customer's shard decides which rule applies, whatever level this gateway knows.
-        if matches!(result, Err(WriteError::Failed(Failure::LevelTooLow))) {
-            let checks = requests(owner, &proofs, Action::Prove, now);
-            result = self.ask_once(checks, deadline.into()).await;
-        }
+        let result = self.ask_once(requests(owner, &proofs, consent, now), caller).await;
         result.or_missing(Rejection::PasswordNotSet).map(drop)
     }
 

@@ -98,7 +98,7 @@ impl Resolver<'_> {
     ) -> Result<Intent, WriteError> {
         let intent = convert::new_transaction(request, self.grant.context(), self.router.shards())?;
         let gap = convert::first_empty_share(request);
-        let intent = self.reads.note_renumbering(gap, intent, self.deadline).await?;
+        let intent = leg_indexes::note_renumbering(gap, intent);
         if has_several_payers(&intent, request.legs.len()) {
             // Boxed, so that other transactions do not carry the state of these steps.
             return Box::pin(self.in_first_order(intent, request.legs.len())).await;

@@ -158,6 +158,8 @@ impl History for Bank {
         Ok(match self.ledger.borrow().outcome(&scoped) {
             Some(Ok(posted)) => Outcome::Paid(posted.transfer, posted.at),
             Some(Err(_)) => Outcome::Rejected,
+            // The run then counts as begun at level 1, so it takes the keys of that level and records nothing.
+            None if !self.has_bookmarks.get() => Outcome::Rejected,
             None => Outcome::Unused,
         })
     }
@@ -194,7 +196,7 @@ impl History for Bank {
 
     async fn write(&self, name: &str, content: &str) -> Result<Written, Failure> {
         if !self.has_bookmarks.get() {
-            return Ok(Written::Unsupported);
+            return Ok(Written::Stored);
         }
         let bookmark = Bookmark { content: content.to_owned(), at: self.ledger.borrow().now() };
         let is_same =

@@ -22,7 +22,7 @@ use crate::proto::v1;
 /// Where a new envelope is kept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum EnvelopeShard {
-    /// With [`ledger::Feature::LocalEnvelopes`].
+    /// Where every new envelope is.
     OfSender,
     OfKey,
 }

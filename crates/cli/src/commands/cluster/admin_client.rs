@@ -325,6 +325,7 @@ impl AdminClient {
         loop {
             let page = DirectoryQuestion { after: directory.version(), limit: PAGE_SIZE_MAX };
             let request = ReadRequest {
+                level: ledger::LEVEL_MAX,
                 shard: meta.into(),
                 timeout_ms: u32::try_from(DECIDE_MAX.as_millis()).unwrap_or(u32::MAX),
                 question: Some(read_request::Question::Directory(page)),

@@ -90,6 +90,8 @@ pub(super) fn advised(failure: Failure) -> Failure {
     let hint = match failure.code() {
         Some("DISK_FULL") => "add disk space or a node, and run the command again",
         Some("LEVEL_NOT_READY") => "upgrade, start or remove that node, and run the command again",
+        Some("GATEWAY_TOO_OLD") => "once no older gateway runs, run the command again",
+        Some("UPGRADING") => "`paycore cluster status` names the node that the raise waits for",
         Some("LEVEL_TOO_LOW") => "run `paycore cluster upgrade LEVEL` first",
         _ => "run the command again; `paycore cluster status` shows the state of the cluster",
     };

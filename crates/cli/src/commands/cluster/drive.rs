@@ -27,9 +27,16 @@ const TRANSIENT: [&str; 5] =
     ["NO_LEADER", "CHANGE_UNDER_WAY", "REPLICA_BEHIND", "OUTCOME_UNKNOWN", "NODE_MUST_NOT_LEAD"];
 
 /// Errors that may be transient or permanent, because connections between busy nodes drop and
-/// recover.
-const MAYBE_TRANSIENT: [&str; 5] =
-    ["NODE_UNREACHABLE", "QUORUM_AT_RISK", "NO_HEIR", "LEVEL_NOT_READY", "LEVEL_TOO_LOW"];
+/// recover, and a level or a stopped gateway takes a moment to show.
+const MAYBE_TRANSIENT: [&str; 7] = [
+    "NODE_UNREACHABLE",
+    "QUORUM_AT_RISK",
+    "NO_HEIR",
+    "LEVEL_NOT_READY",
+    "LEVEL_TOO_LOW",
+    "UPGRADING",
+    "GATEWAY_TOO_OLD",
+];
 
 /// How long one step retries the errors in `MAYBE_TRANSIENT`.
 pub(super) const PERHAPS_MAX: Duration = Duration::from_secs(20);

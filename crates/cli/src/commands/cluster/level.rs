@@ -1,7 +1,7 @@
 //! Rolls out a release, and raises the cluster's feature level.
 
 use ledger::directory::{Name, Record};
-use ledger::{AccountId, Command, Request, TenantId};
+use ledger::{AccountId, Command, Directory, Request, TenantId};
 
 use super::confirm::confirm;
 use super::drive::Operator;
@@ -22,6 +22,7 @@ impl Operator {
         roll: &Roll,
         yes: bool,
     ) -> Result<(), Failure> {
+        self.check_rollable().await?;
         let roll = Roll { due: Due::Below(level), ..roll.clone() };
         let what = if stay {
             "restart these nodes one at a time".to_owned()
@@ -74,22 +75,27 @@ impl Operator {
 
     /// Fails with the open questions of a raise, or returns the level in force.
     async fn check_answers(&mut self, level: u32, accept: &[String]) -> Result<u32, Failure> {
-        let mut perhaps_until = None;
         loop {
-            let (meta, leader) = self.meta_leader().await?;
-            let directory = match self.admin.directory(&leader, meta).await {
-                Ok(directory) => directory,
-                Err(failure) => {
-                    self.later(&"read the directory", failure, &mut perhaps_until).await?;
-                    continue;
-                }
-            };
+            let directory = self.directory().await?;
             match wire::raise::check(&directory, level, accept) {
                 Some(Ok(())) => return Ok(directory.level()),
                 Some(Err(refusal)) => {
                     return Err(Failure::coded(refusal.code(), refusal.to_string()));
                 }
                 None => self.pause("the shards have not listed their tenants").await?,
+            }
+        }
+    }
+
+    pub(super) async fn directory(&mut self) -> Result<Directory, Failure> {
+        let mut perhaps_until = None;
+        loop {
+            let (meta, leader) = self.meta_leader().await?;
+            match self.admin.directory(&leader, meta).await {
+                Ok(directory) => return Ok(directory),
+                Err(failure) => {
+                    self.later(&"read the directory", failure, &mut perhaps_until).await?
+                }
             }
         }
     }

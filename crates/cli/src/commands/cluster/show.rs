@@ -32,6 +32,9 @@ pub(super) struct Status {
     /// What to do about a jump of the clocks.
     #[serde(skip_serializing_if = "Option::is_none")]
     clock_advice: Option<String>,
+    /// What the raise of old data waits for.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    upgrade_advice: Option<String>,
     /// The cluster command that is running, and who runs it.
     #[serde(skip_serializing_if = "Option::is_none")]
     running_command: Option<String>,
@@ -128,6 +131,7 @@ impl Status {
             leader_zones: zones.leading.to_vec(),
             leader_warnings: zones::leader_warnings(view),
             clock_advice: super::clock::advice(view),
+            upgrade_advice: super::floor::advice(view),
             running_command: view.running_command().map(lock::describe),
             drill: view.fixed_settings().is_drill(),
         }
@@ -329,6 +333,9 @@ impl Show for Status {
             if let Some(alarm) = &node.clock_alarm {
                 let _ = write!(text, "\n{} node {}: {alarm}", paint.warn("clock:"), node.node);
             }
+        }
+        if let Some(advice) = &self.upgrade_advice {
+            let _ = write!(text, "\n{} {advice}", paint.warn("upgrade:"));
         }
         if let Some(advice) = &self.clock_advice {
             let _ = write!(text, "\n{} {advice}", paint.warn("clock:"));

@@ -86,13 +86,13 @@ impl Journal {
         Ok(journal)
     }
 
-    /// Adds a run. Returns false at feature level 1, where nothing can be recorded.
+    /// Adds a run.
     pub(super) async fn append(
         &self,
         history: &impl History,
         total_minor: i64,
         rows: &[&Row],
-    ) -> Result<bool, Failure> {
+    ) -> Result<(), Failure> {
         if self.runs >= RUNS_MAX {
             return Err(Failure::usage(format!(
                 "the batch was extended {RUNS_MAX} times, which is the limit"
@@ -108,15 +108,10 @@ impl Journal {
             digest: hex(Sha256::new().chain_update(parts.concat())),
             parts: parts.len(),
         };
-        let written =
-            all(run.part_names().iter().zip(&parts).map(|(name, part)| history.write(name, part)))
-                .await?;
-        if written.contains(&Written::Unsupported) {
-            return Ok(false);
-        }
+        all(run.part_names().iter().zip(&parts).map(|(name, part)| history.write(name, part)))
+            .await?;
         match history.write(&self.next_name(), &serde_json::json!(run).to_string()).await? {
-            Written::Stored => Ok(true),
-            Written::Unsupported => Ok(false),
+            Written::Stored => Ok(()),
             Written::Conflict => Err(Failure::new(
                 exit::TEMPORARY,
                 "another run has just changed this batch; this run paid nothing",

@@ -20,22 +20,15 @@ use wire::convert::{BareIndexes, Intent, TenantContext};
 use crate::reads::Reads;
 use crate::write::WriteError;
 
-impl Reads {
-    /// Tells the ledger from which index on a new transaction's legs are not the caller's. That is no part of the fingerprint.
-    pub(super) async fn note_renumbering(
-        &self,
-        first: Option<u8>,
-        mut intent: Intent,
-        deadline: Instant,
-    ) -> Result<Intent, Status> {
-        let slot = Slot::of(intent.request.command.subject());
-        if first.is_some() && Box::pin(self.has(Feature::RenumberedLegs, &[slot], deadline)).await?
-        {
-            intent.request.attach(|it| it.renumbered_from = first);
-        }
-        Ok(intent)
+/// Tells the ledger from which index on a new transaction's legs are not the caller's. That is no part of the fingerprint.
+pub(super) fn note_renumbering(first: Option<u8>, mut intent: Intent) -> Intent {
+    if first.is_some() {
+        intent.request.attach(|it| it.renumbered_from = first);
     }
+    intent
+}
 
+impl Reads {
     /// Refuses a post or a reversal that names a renumbered leg by its index alone.
     pub(super) async fn check_indexes(
         &self,

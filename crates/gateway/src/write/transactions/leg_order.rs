@@ -16,6 +16,7 @@ use tonic::Status;
 use wire::convert::{self, Intent, LegSet};
 
 use super::Resolver;
+use super::leg_indexes::note_renumbering;
 use crate::reads::{ReadOptions, read};
 use crate::write::WriteError;
 
@@ -45,7 +46,7 @@ impl Resolver<'_> {
             // The caller will look the key up under its own first payer.
             self.writer.write_once(convert::forward(&key, first), self.deadline).await?;
         }
-        Ok(self.with_legs(intent, legs).await?)
+        Ok(self.with_legs(intent, legs))
     }
 
     /// The request in the order of the transaction that `key` has made, if that has the same legs.
@@ -57,17 +58,15 @@ impl Resolver<'_> {
         let key = self.payment_key(key).await?;
         intent.request.key = key.key;
         let made = self.reads.transfers(key.tenant, self.deadline).made_legs(key).await?;
-        match made.filter(|legs| LegSet::of(legs) == LegSet::of(intent.legs())) {
-            Some(legs) => self.with_legs(intent, legs).await.map(Some),
-            None => Ok(None),
-        }
+        let made = made.filter(|legs| LegSet::of(legs) == LegSet::of(intent.legs()));
+        Ok(made.map(|legs| self.with_legs(intent, legs)))
     }
 
     /// A caller whose legs are put in another order must not name them by index later.
-    async fn with_legs(&self, intent: Intent, legs: Vec<TransactionLeg>) -> Result<Intent, Status> {
+    fn with_legs(&self, intent: Intent, legs: Vec<TransactionLeg>) -> Intent {
         let first = (legs != intent.legs()).then_some(0);
         let intent = intent.with_legs(legs, self.router.shards());
-        self.reads.note_renumbering(first, intent, self.deadline).await
+        note_renumbering(first, intent)
     }
 
     async fn payment_key(&self, key: ScopedKey) -> Result<ScopedKey, Status> {

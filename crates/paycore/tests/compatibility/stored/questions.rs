@@ -15,7 +15,6 @@ fn start_at_level_5(release: Release) -> (Fixture, Deployment) {
     fixture.set_clock(fixture.ended_at() + SignedDuration::from_secs(30));
     let deployment = fixture.start(Source::DataDirectory);
     fixture.manifest.recording.await_directory(&deployment.api);
-    until("the cluster has raised itself", || (deployment.levels()[0].0 == 5).then_some(()));
     (fixture, deployment)
 }
 

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::load::Load;
-use super::upgrade::{NEXT, next_release};
+use super::upgrade::{NEXT, next_release, restart_gateway_and_raise};
 use super::{SHARDS, alone, judge, operate, operate_supervised, placement, status};
 use crate::support::Cluster;
 
@@ -69,7 +69,8 @@ fn random_steps_of_operating_a_cluster_while_the_bench_runs_lose_nothing() {
     let mut cluster = walk.cluster;
     if let Some(next) = next_release() {
         cluster.set_program(&next);
-        operate_supervised(&mut cluster, &format!("upgrade {NEXT}"));
+        operate_supervised(&mut cluster, &format!("upgrade {NEXT} --stay"));
+        restart_gateway_and_raise(&mut cluster);
     }
     judge(load, &cluster);
 }

@@ -55,7 +55,8 @@ fn roll_out_and_back(cluster: &mut Cluster, mut load: Load, till: &Till, next: &
     load.goes_on();
 
     cluster.set_program(next);
-    assert_eq!(operate_supervised(cluster, &format!("upgrade {NEXT}")), [1, 2, 3]);
+    assert_eq!(operate_supervised(cluster, &format!("upgrade {NEXT} --stay")), [1, 2, 3]);
+    restart_gateway_and_raise(cluster);
     assert_eq!(levels(cluster), [(NEXT, NEXT); 3]);
     assert_eq!(
         operate_supervised(cluster, &format!("upgrade {NEXT}")),
@@ -65,6 +66,12 @@ fn roll_out_and_back(cluster: &mut Cluster, mut load: Load, till: &Till, next: &
     load.goes_on();
     in_force(cluster, till, &hold);
     judge(load, cluster);
+}
+
+pub(super) fn restart_gateway_and_raise(cluster: &mut Cluster) {
+    cluster.kill_gateway();
+    cluster.start_gateway();
+    assert_eq!(operate_supervised(cluster, &format!("upgrade {NEXT}")), [0; 0]);
 }
 
 /// Checks that the new level's features work.
