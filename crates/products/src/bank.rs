@@ -8,7 +8,7 @@
 use bincode::{Decode, Encode};
 use ledger::{Plant, Time};
 
-use crate::calendar::BusinessDate;
+use crate::model::calendar::BusinessDate;
 
 const SECOND: u64 = 1_000;
 const MINUTE: u64 = 60 * SECOND;

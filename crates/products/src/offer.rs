@@ -11,6 +11,8 @@
 //!
 //! The receiver gets an event when the offer is paid, and both sides get one when it ends.
 
+mod level;
+
 #[cfg(next_level)]
 mod reminder;
 

@@ -151,6 +151,30 @@ impl<C> Decode<C> for Version2 {
 
 bincode::impl_borrow_decode!(Version2);
 
+/// Gives types an `encode` and a `read` function, with a version byte in front.
+macro_rules! encoded {
+    ($($name:ty),+) => {$(
+        impl $name {
+            /// Encodes the value, with its version byte.
+            #[must_use]
+            pub fn encode(&self) -> Vec<u8> {
+                let mut bytes = Vec::with_capacity(128);
+                ledger::codec::put_cold(&(crate::stored::Version2, self), &mut bytes);
+                bytes
+            }
+
+            /// Reads what [`Self::encode`] wrote. `None` for other bytes.
+            #[must_use]
+            pub fn read(bytes: &[u8]) -> Option<Self> {
+                let (crate::stored::Version2, value) = ledger::codec::get_cold(bytes).ok()?;
+                Some(value)
+            }
+        }
+    )+};
+}
+
+pub(crate) use encoded;
+
 #[cfg(test)]
 mod tests {
     use ledger::codec;

@@ -33,7 +33,9 @@ mod applied;
 mod authorizations;
 mod credit;
 mod parsed;
-mod score;
+pub(crate) mod policy;
+pub(crate) mod score;
+pub(crate) mod tariff;
 
 use std::collections::BTreeSet;
 
@@ -44,10 +46,9 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use self::parsed::Parsed;
-use crate::calendar::BusinessDate;
-use crate::customer::{DAY_MAX, MINUTES_A_DAY};
-use crate::rate::{Fee, Rate};
-use crate::repayment::{ORDER_MAX_OTHER, ORDER_MAX_OWN, Tariff, Tariffs, WITHDRAWAL, wechat};
+use crate::model::calendar::{BusinessDate, MINUTES_A_DAY};
+use crate::model::rate::{Fee, Rate};
+use tariff::{DAY_MAX, ORDER_MAX_OTHER, ORDER_MAX_OWN, Tariff, Tariffs, WITHDRAWAL, wechat};
 
 pub use applied::{applied, is_built_in};
 pub use authorizations::{AUTHORIZATIONS, Authorizations};
@@ -354,9 +355,9 @@ pub fn check(name: &str, content: &str) -> Result<(), String> {
 mod tests {
     use ledger::directory::Record;
 
+    use super::tariff::Funding;
     use super::*;
-    use crate::repayment::Funding;
-    use crate::used::Used;
+    use crate::model::used::Used;
 
     const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 

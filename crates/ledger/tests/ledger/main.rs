@@ -35,6 +35,8 @@ mod whole_cuts;
 
 mod group_replay;
 mod hex;
+#[path = "../layering/mod.rs"]
+mod layering;
 #[path = "../mutants/mod.rs"]
 mod mutants;
 mod net;

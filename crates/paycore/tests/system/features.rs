@@ -7,8 +7,11 @@ use std::path::{Path, PathBuf};
 use ledger::Feature;
 
 /// The files that may compare levels: at most one in a crate.
-const COMPARING: [&str; 3] =
-    ["ledger/src/feature.rs", "products/src/feature.rs", "cli/src/commands/cluster/level.rs"];
+const COMPARING: [&str; 3] = [
+    "ledger/src/feature.rs",
+    "products/src/loan/line/raise.rs",
+    "cli/src/commands/cluster/level.rs",
+];
 
 fn crates() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().to_owned()

@@ -3,14 +3,11 @@
 use std::ops::RangeInclusive;
 
 use bincode::{Decode, Encode};
-use ledger::{
-    AccountId, Amount, Blockers, Currency, OrderId, Report, SubKind, TenantId, Time, codec,
-};
+use ledger::{AccountId, OrderId, Report, codec};
 
-use super::body::Cause;
-use crate::customer::CardId;
-use crate::customer::wallet::record_id;
 use crate::event::EventKind;
+use crate::event::closure::ClosureEvent;
+use crate::model::closure::CardPayout;
 
 /// The idle periods that a tenant may set: a month to ten years.
 pub const IDLE_DAYS: RangeInclusive<u16> = 30..=3_650;
@@ -20,35 +17,10 @@ pub const IDLE_DAYS_DEFAULT: u16 = 365;
 /// Room for about one paragraph.
 pub const STATEMENT_BYTES_MAX: usize = 1_024;
 
-/// A wallet and its tenant, from which the ids of its orders are derived.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Wallet {
-    pub tenant: TenantId,
-    pub account: AccountId,
-}
-
-impl Wallet {
-    /// The id of the wallet's closure order.
-    #[must_use]
-    pub fn closure(self) -> OrderId {
-        let bits = record_id(self.tenant, self.account).to_u128();
-        OrderId::of_kind(SubKind::Closure.into(), bits, self.account.slot())
-    }
-}
-
 /// Creates a closure, which does nothing until it gets an action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Terms {
     pub account: AccountId,
-}
-
-/// Money for one of the owner's cards.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct CardPayout {
-    pub card: CardId,
-    pub amount: Amount,
-    /// Must be the wallet's currency.
-    pub currency: Currency,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -110,21 +82,6 @@ impl Action {
             | Self::PayCase(_) => None,
         }
     }
-}
-
-/// A change to a closure. Payouts report the events of a withdrawal.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum ClosureEvent {
-    /// The wallet is frozen, and will be closed at this time.
-    Notified(Cause, Time),
-    Objected,
-    Dismissed,
-    /// The notice was withdrawn, and its freeze lifted.
-    Cancelled,
-    /// The notice has expired, but these blockers keep the wallet open.
-    Blocked(Blockers),
-    /// This amount is waiting for the owner to claim it.
-    Unclaimed(Amount),
 }
 
 impl ClosureEvent {

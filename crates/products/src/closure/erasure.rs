@@ -4,8 +4,8 @@ use ledger::{Authority, Blocker, Blockers, Closing, Effect, Rejection, Step};
 
 use super::order::Closure;
 use crate::customer;
-use crate::customer::wallet::record_id;
 use crate::event::EventKind;
+use crate::model::ids::record_id;
 
 impl Closure<'_> {
     /// A repeat erases again. Nothing blocks it, and it has no event.

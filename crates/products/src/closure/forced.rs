@@ -2,10 +2,12 @@
 
 use ledger::{Authority, Blocker, Blockers, Buckets, Closing, Effect, Rejection, Step};
 
-use super::action::{Action, ClosureEvent, IDLE_DAYS, STATEMENT_BYTES_MAX};
-use super::body::{Cause, Dormancy, NOTICE_DAYS, Notice, Objection, REVIEW_DAYS, days_after};
+use super::action::{Action, IDLE_DAYS, STATEMENT_BYTES_MAX};
+use super::deadline::days_after;
 use super::order::Closure;
 use crate::credit::order as credit;
+use crate::event::closure::ClosureEvent;
+use crate::model::closure::{Cause, Dormancy, NOTICE_DAYS, Notice, Objection, REVIEW_DAYS};
 
 impl Closure<'_> {
     pub(super) fn set_dormancy(mut self, idle_days: Option<u16>) -> Result<Step, Rejection> {

@@ -20,18 +20,18 @@
 //!   or to suspense for a payout that the bank has made and the ledger had not booked.
 
 mod action;
-mod body;
+mod deadline;
 mod erasure;
 mod forced;
 mod order;
-mod stored;
 mod sweep;
 
-pub use action::{
-    Action, CardPayout, ClosureEvent, IDLE_DAYS, IDLE_DAYS_DEFAULT, STATEMENT_BYTES_MAX, Terms,
-    Wallet,
+pub use action::{Action, IDLE_DAYS, IDLE_DAYS_DEFAULT, STATEMENT_BYTES_MAX, Terms};
+pub(crate) use order::Closures;
+
+pub use crate::event::closure::ClosureEvent;
+pub use crate::model::closure::{
+    Body, CardPayout, Cause, Dormancy, NOTICE_DAYS, Notice, Objection, REVIEW_DAYS, State,
+    is_paid_out,
 };
-pub use body::{
-    Body, Cause, Dormancy, NOTICE_DAYS, Notice, Objection, REVIEW_DAYS, State, is_paid_out,
-};
-pub(crate) use order::{Closures, holds_money, is_closure};
+pub use crate::model::ids::Wallet;

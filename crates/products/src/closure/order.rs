@@ -2,11 +2,13 @@
 
 use ledger::{
     Account, AccountId, AccountKind, Amount, AuditAction, Currency, Effect, Feature, Input, Order,
-    OrderId, Present, Privileged, Product, Rejection, Step, SubKind, Trigger, codec,
+    Present, Privileged, Product, Rejection, Step, Trigger, codec,
 };
 
-use super::action::{Action, ClosureEvent, Terms, Wallet};
-use super::body::{Body, Cause};
+use super::action::{Action, Terms};
+use crate::event::closure::ClosureEvent;
+use crate::model::closure::{Body, Cause};
+use crate::model::ids::Wallet;
 
 pub(crate) struct Closures;
 
@@ -169,14 +171,4 @@ impl<'a> Closure<'a> {
             Action::Dismiss => self.dismiss(),
         }
     }
-}
-
-pub(crate) fn is_closure(order: OrderId) -> bool {
-    order.product() == Some(SubKind::Closure.into())
-}
-
-/// Whether a closed wallet has money to claim, in the tenant and currency of a new customer record.
-pub(crate) fn holds_money(account: AccountId, record: &Order, present: Present<'_>) -> bool {
-    let closure = present.open_order(Wallet { tenant: record.tenant, account }.closure());
-    closure.is_some_and(|closure| closure.balance > 0 && closure.currency == record.currency)
 }

@@ -5,13 +5,16 @@ use ledger::{
     Feature, Making, Movement, OrderId, Posted, Rejection, Step,
 };
 
-use super::action::{Action, CardPayout, ClosureEvent, Wallet, encode};
+use super::action::{Action, encode};
 use super::order::Closure;
-use crate::customer::wallet::{RequestDigest, record_id};
+use crate::customer;
 use crate::event::EventKind;
-use crate::repayment::BankCard;
-use crate::restore::held_until;
-use crate::{customer, repayment};
+use crate::event::closure::ClosureEvent;
+use crate::message::consent::RequestDigest;
+use crate::model::closure::CardPayout;
+use crate::model::ids::{Wallet, record_id};
+use crate::model::restore::held_until;
+use crate::repayment::{self, BankCard};
 
 impl Closure<'_> {
     /// The blockers that a sweep does not remove.

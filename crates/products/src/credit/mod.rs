@@ -1,19 +1,13 @@
 //! Consumer credit 消费信贷.
 //!
-//! [`Terms::schedule`] turns a principal into monthly payments, exact to the minor unit. No floating
-//! point is used, so a quote and every replica get the same figures.
-//! [`line::Line`] holds what a borrower owes, and bills it. [`order`] puts a line on the ledger.
+//! [`Terms::schedule`] gives a loan's monthly payments, and [`line::Line`] holds what a borrower
+//! owes. [`order`] puts a line on the ledger, and an [`application`] asks for one.
 
-mod annual_rate;
 pub mod application;
-mod day_count;
-pub mod line;
 pub mod order;
 pub mod refund;
-mod rounding;
-mod schedule;
 
-pub use annual_rate::AnnualRate;
-pub use day_count::DayCount;
-pub use rounding::{Division, Parts, Remainder, Rounding};
-pub use schedule::{Model, PERIODS_MAX, Period, Terms, TermsError};
+pub use crate::loan::{
+    AnnualRate, DayCount, Division, Model, PERIODS_MAX, Parts, Period, Remainder, Rounding, Terms,
+    TermsError, line,
+};

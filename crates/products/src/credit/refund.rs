@@ -11,8 +11,8 @@ use ledger::{
 };
 use sha2::{Digest, Sha256};
 
-use crate::BusinessDate;
-use crate::merchant::REFUND_DAYS;
+use crate::model::calendar::BusinessDate;
+use crate::model::charge::REFUND_DAYS;
 
 /// A purchase, as a gateway has read it from its transfer. The order's id must be [`order_id`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]

@@ -10,10 +10,11 @@ use std::fmt;
 use std::str::FromStr;
 
 use bincode::{Decode, Encode};
-pub use ledger::CredentialKind;
 use ledger::{AccountId, Effect, Order, Present, Rejection, Step, Time};
 
-use super::Body;
+pub use ledger::CredentialKind;
+
+use super::body::Body;
 use crate::event::EventKind;
 use crate::handle::Handle;
 

@@ -3,10 +3,8 @@
 use bincode::{Decode, Encode};
 use ledger::{Amount, Time};
 
-use super::CardId;
-use crate::calendar::BusinessDate;
-
-pub const MINUTES_A_DAY: u16 = 24 * 60;
+use crate::model::calendar::{BusinessDate, MINUTES_A_DAY};
+use crate::model::card::CardId;
 
 /// The delay before a failed attempt is retried: 15 minutes of log time.
 pub const TRY_AGAIN_MS: u64 = 15 * 60 * 1_000;

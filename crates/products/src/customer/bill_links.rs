@@ -3,14 +3,15 @@
 use bincode::{Decode, Encode};
 use ledger::{AccountId, Amount, Effect, Order, OrderId, Present, Rejection, Report, Step, codec};
 
+use super::body::Body;
 use super::payment::{self, Grounds, Limits, Payment, Way};
 use super::wallet::Scope;
-use super::{Body, Count};
-use crate::calendar::BusinessDate;
+use super::{Count, person};
 use crate::event::EventKind;
-use crate::household::{BillMessage, HouseholdEvent, LinkId};
-use crate::merchant::is_trade_no;
-use crate::{person, score};
+use crate::message::household::{BillMessage, HouseholdEvent, LinkId};
+use crate::message::score;
+use crate::model::calendar::BusinessDate;
+use crate::model::trade_no::is_trade_no;
 
 /// Maximum links per wallet. Every payment from the wallet reads them along with its record.
 const LINKS_MAX: usize = 8;

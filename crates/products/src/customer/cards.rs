@@ -21,9 +21,11 @@ pub use verification::{
     BankVerdict, CODE_ATTEMPTS_MAX, CheckId, VERIFICATION_MS, VERIFICATIONS_A_DAY_MAX, Verification,
 };
 
-use super::{Body, Card, CardId};
-use crate::calendar::BusinessDate;
+use super::body::{Body, CARDS_MAX, Card, LABEL_BYTES_MAX};
 use crate::event::EventKind;
+use crate::model::calendar::BusinessDate;
+use crate::model::card::CardId;
+use crate::repayment::{CARD_BYTES_MAX, WINDOW_MS_MAX};
 
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum CardAction {
@@ -115,4 +117,33 @@ pub(super) fn ask(
         }
     };
     Ok(body.step().report(EventKind::CardChanged { card }.to(body.account)))
+}
+
+pub(super) fn check_label(label: &str) -> Result<(), Rejection> {
+    let is_one = label.len() <= LABEL_BYTES_MAX && !label.chars().any(char::is_control);
+    if is_one { Ok(()) } else { Err(Rejection::InvalidCommand) }
+}
+
+pub(super) fn bind(body: &mut Body, card: Card) -> Result<(), Rejection> {
+    check_label(&card.label)?;
+    let is_sound = (1..=CARD_BYTES_MAX).contains(&card.token.len())
+        && card.token.bytes().all(|byte| byte.is_ascii_graphic())
+        && (1..=WINDOW_MS_MAX).contains(&card.window_ms)
+        && card.last_four < 10_000
+        && card.brand.len() <= CARD_BYTES_MAX;
+    if !is_sound {
+        return Err(Rejection::InvalidCommand);
+    }
+    if let Ok(known) = body.card_mut(card.id) {
+        // A card stays marked as another person's, so that rebinding cannot raise its limit.
+        let is_others = known.is_others || card.is_others;
+        *known = Card { is_others, ..card };
+        return Ok(());
+    }
+    if body.cards.len() >= CARDS_MAX {
+        return Err(Rejection::TooManyCards);
+    }
+    body.drop_mark(&card);
+    body.cards.push(card);
+    Ok(())
 }

@@ -3,12 +3,11 @@
 
 use ledger::{Effect, Feature, Order, Present, Setting, Step, TenantId};
 
-use super::Body;
+use super::body::{Body, encode};
 use super::cards::CardState;
-use super::order::encode;
-use super::wallet::record_id;
-use crate::closure::{Wallet, is_paid_out};
 use crate::event::EventKind;
+use crate::model::closure::is_paid_out;
+use crate::model::ids::{Wallet, record_id};
 
 /// Tells a closed wallet's record that it may have nothing more to keep.
 pub(crate) fn review(Wallet { tenant, account }: Wallet, present: Present<'_>) -> Option<Effect> {

@@ -6,15 +6,15 @@
 use bincode::{Decode, Encode};
 use ledger::{Limit, codec};
 
+use super::action::Portion;
 use super::cards::EntryId;
 use super::cycle::Attempt;
-use super::order::Portion;
-use super::wallet::AuthorizationId;
-use crate::calendar::BusinessDate;
-use crate::household::LinkId;
-use crate::refused::Refused;
-use crate::service_order::Ticket;
-use crate::used::Used;
+use crate::message::consent::AuthorizationId;
+use crate::message::household::LinkId;
+use crate::message::service_order::Ticket;
+use crate::model::calendar::BusinessDate;
+use crate::model::refused::Refused;
+use crate::model::used::Used;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Count {

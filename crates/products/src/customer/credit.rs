@@ -6,14 +6,16 @@
 use bincode::{Decode, Encode};
 use ledger::{AccountId, Amount, Effect, Feature, Limit, Order, Present, Rejection, TenantId};
 
+use super::Way;
+use super::body::{Body, encode};
 use super::counters::{Cap, Counted};
 use super::money::payers_card;
-use super::order::encode;
 use super::owner::{Others, owner_of};
-use super::wallet::{CreditTerms, Payee, RequestDigest, record_id};
-use super::{Body, CardId, Way};
-use crate::BusinessDate;
-use crate::credit::order::Instalments;
+use crate::message::consent::{CreditTerms, Instalments, Payee, RequestDigest};
+use crate::model::calendar::BusinessDate;
+use crate::model::card::CardId;
+use crate::model::ids::record_id;
+use crate::model::rate::Fee;
 use crate::repayment::BankCard;
 use crate::tables::{Cards, Payments};
 
@@ -93,7 +95,7 @@ impl<'a> Borrower<'a> {
         Cards::at(self.present.directory, self.present.now).order_max(false)
     }
 
-    pub(crate) fn withdrawal_fee(&self) -> crate::Fee {
+    pub(crate) fn withdrawal_fee(&self) -> Fee {
         Cards::at(self.present.directory, self.present.now).withdrawal()
     }
 

@@ -8,10 +8,11 @@ use bincode::{Decode, Encode};
 use ledger::{Present, Report, Time};
 
 use super::autopay::{Autopay, End, TRIES_MAX, TRY_AGAIN_MS};
-use super::{Body, CARDS_MAX, CardId};
-use crate::calendar::BusinessDate;
+use super::body::{Body, CARDS_MAX};
 use crate::event::EventKind;
-use crate::restore::may_have_run;
+use crate::model::calendar::BusinessDate;
+use crate::model::card::CardId;
+use crate::model::restore::may_have_run;
 
 /// Maximum declined repayments in a cycle. It is low because a bank may still pay each of them
 /// after declining it.

@@ -7,14 +7,14 @@
 use bincode::{Decode, Encode};
 use ledger::{AccountId, Effect, Order, Present, Rejection, TenantId};
 
-use super::order::encode;
+use super::body::{Body, encode};
 use super::owner::records;
-use super::wallet::record_id;
-use super::{Body, wallets_of_owner};
-use crate::BusinessDate;
-use crate::credit::application::AGE_MIN;
+use super::wallets_of_owner;
 use crate::feature::has_safeguards;
-use crate::score::BirthDate;
+use crate::model::birth_date::BirthDate;
+use crate::model::calendar::BusinessDate;
+use crate::model::ids::record_id;
+use crate::tables::policy::AGE_MIN;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct Findings {

@@ -6,10 +6,10 @@
 use bincode::{Decode, Encode};
 use ledger::{Effect, Order, Present, Rejection, Step, TenantId, TransferId};
 
-use super::Body;
-use crate::calendar::BusinessDate;
+use super::body::Body;
 use crate::event::EventKind;
 use crate::handle::{Handle, Message};
+use crate::model::calendar::BusinessDate;
 
 /// Lookups by a wallet's sessions in a business day: plenty for new payees, and useless for a sweep.
 pub const LOOKUPS_A_DAY_MAX: u8 = 20;

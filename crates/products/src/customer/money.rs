@@ -2,16 +2,19 @@
 
 use ledger::{AccountKind, Draw, Limit, Making, Order, Present, Rejection, Time};
 
+use super::action::Wanted;
+use super::body::{Body, Card};
 use super::counters::{Cap, Count, Origin};
-use super::order::Wanted;
 use super::owner::Others;
-use super::wallet::Payee;
-use super::{Body, Card, CardId};
-use crate::calendar::BusinessDate;
-use crate::closure::CardPayout;
-use crate::repayment::{self, BankCard, Funding, Kind};
+use crate::event::repayment::Kind;
+use crate::message::consent::Payee;
+use crate::model::calendar::BusinessDate;
+use crate::model::card::CardId;
+use crate::model::closure::CardPayout;
+use crate::model::used::Used;
+use crate::repayment::{self, BankCard};
+use crate::tables::tariff::Funding;
 use crate::tables::{Cards, Payments};
-use crate::used::Used;
 
 /// What a repayment from a card or a withdrawal would cost, in minor units.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

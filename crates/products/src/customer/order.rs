@@ -1,161 +1,32 @@
-//! The actions and timers of a customer record.
+//! A customer's record as an order of the ledger: it runs each action, message and timer.
 
-use bincode::{Decode, Encode};
 use ledger::{
-    AccountId, AccountKind, Amount, Currency, Effect, Feature, Input, Limit, Links, Next, Order,
-    OrderId, Present, Product, Rejection, Report, Step, Time, Trigger, codec,
+    AccountId, AccountKind, Amount, Effect, Feature, Input, Limit, Links, Next, Order, OrderId,
+    Present, Product, Rejection, Report, Step, Time, Trigger, codec,
 };
 
 use super::access::AccessAction;
+use super::action::{Action, Portion, Terms, Wanted};
 use super::autopay::{Autopay, Bill, End, Part, Schedule};
-use super::bill_links::{self, LinkAction};
-use super::cards::{self, CardAction};
+use super::body::{Body, Card};
+use super::cards::{self, bind, check_label};
 use super::counters::{Counted, Origin};
 use super::identity::Identity;
 use super::owner::owner_of;
-use super::password::{self, Proof};
 use super::payment::{self, Payment, Way};
-use super::services::{self, ServiceAction};
-use super::wallet::{Payee, RequestDigest, Scope, WalletAction};
-use super::{Body, CARDS_MAX, Card, CardId, DAY_MAX, LABEL_BYTES_MAX, Owner, money};
+use super::{Owner, bill_links, money, password, services};
 use crate::event::EventKind;
+use crate::event::repayment::Kind;
 use crate::feature;
-use crate::repayment::{self, CARD_BYTES_MAX, Ended, Kind, WINDOW_MS_MAX};
-use crate::restore::held_until;
-use crate::score::BirthDate;
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Terms {
-    pub account: AccountId,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum Action {
-    /// Binds a card. A card that is already bound keeps its autopay.
-    Bind(Card),
-    Label {
-        card: CardId,
-        label: String,
-    },
-    /// Unbinds a card. Payments in progress continue.
-    Unbind(CardId),
-    /// Sets the trust level, 1 to 5.
-    Trust(u8),
-    /// Sets the customer's own daily limit, in minor units. `None` leaves only the level's limit.
-    Limit(Option<u64>),
-    /// Sets or removes a card's autopay.
-    Autopay(CardId, Option<Schedule>),
-    /// Moves money between the account and a card, or between two cards.
-    Move(Wanted),
-    /// Records a card's bill from its bank. Only the shard's leader sends it.
-    Owes(CardId, Bill),
-    /// Sets or removes the payment password.
-    Password {
-        /// The current password. `None` skips the check.
-        old: Option<Proof>,
-        /// The new password. `None` removes it.
-        new: Option<Proof>,
-    },
-    /// Checks the payment password. A correct one allows one payment.
-    Prove(Proof),
-    Pay(Payment),
-    Identify(Identity),
-    /// Sets how many days before a card's due date to remind the customer. 0 turns the reminder
-    /// off.
-    Remind(CardId, u8),
-    /// As [`Self::Identify`], and shares the limits with this owner's other accounts.
-    IdentifyAs(Identity, Owner),
-    /// As [`Self::Move`], and records how the customer chose the repayment's amount.
-    Repay(Wanted, Portion),
-    /// Changes the wallet's protection or its authorizations.
-    Wallet(WalletAction),
-    /// Verifies a card, plans its repayments or shares its reminders.
-    Card(CardAction),
-    /// Authorizes a service, or sets the funding order.
-    Service(ServiceAction),
-    /// Records the owner that the account was opened with. Only a gateway sends it.
-    Own(Owner),
-    /// Changes the account's restricted credentials, or what payers see of it.
-    Access(AccessAction),
-    /// As [`Self::Identify`] or [`Self::IdentifyAs`], and sets the person's date of birth.
-    Attest(Identity, Option<Owner>, BirthDate),
-    BillLink(LinkAction),
-}
-
-/// How a customer chose the amount of a repayment 全额或部分还款. It is not checked, because the bill may
-/// have changed since the customer saw it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum Portion {
-    /// The full amount of the card's bill.
-    Full,
-    Minimum,
-    /// A part of the bill.
-    Partial,
-    /// An amount unrelated to the bill.
-    Free,
-}
-
-impl Portion {
-    /// The portion recorded in a repayment's terms.
-    #[must_use]
-    pub fn of(terms: &repayment::Terms) -> Option<Self> {
-        Counted::read(&terms.counted.as_ref()?.1)?.origin.portion
-    }
-}
-
-/// A request to move money to or from a card.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Wanted {
-    pub kind: Kind,
-    /// The card to repay, to withdraw to, or to top up from.
-    pub card: CardId,
-    /// The card that funds a repayment. `None` pays from the account.
-    pub from: Option<CardId>,
-    pub amount: Amount,
-    /// Must be the account's currency.
-    pub currency: Currency,
-}
-
-impl Terms {
-    #[must_use]
-    pub fn encode(&self) -> Vec<u8> {
-        encode(self)
-    }
-}
-
-impl Action {
-    /// The monthly cap, if it gives a mandate for household bills.
-    #[must_use]
-    pub fn mandate_cap(&self) -> Option<Amount> {
-        let Self::Wallet(WalletAction::AuthorizeStanding { terms, .. }) = self else { return None };
-        matches!(terms.scope, Scope::Bills(_)).then_some(terms.payment_max)
-    }
-
-    #[must_use]
-    pub fn encode(&self) -> Vec<u8> {
-        encode(self)
-    }
-}
-
-pub(super) fn encode(content: &impl Encode) -> Vec<u8> {
-    let mut bytes = Vec::with_capacity(256);
-    codec::put_hot(content, &mut bytes);
-    bytes
-}
+use crate::message::consent::{Payee, RequestDigest};
+use crate::model::birth_date::BirthDate;
+use crate::model::card::CardId;
+use crate::model::closure::holds_money;
+use crate::model::restore::held_until;
+use crate::repayment::Ended;
+use crate::tables::tariff::DAY_MAX;
 
 impl Body {
-    pub(super) fn step(&self) -> Step {
-        let reminders = self.reminders.iter().map(|reminder| reminder.next);
-        let due = self
-            .autopays
-            .iter()
-            .map(|autopay| autopay.next)
-            .chain(reminders)
-            .chain(self.next_planned())
-            .min();
-        Step::new(encode(self), due)
-    }
-
     /// Handles a rejected repayment of the due autopay: tries the fallback card, or retries later.
     /// Reports a miss after the last attempt.
     fn not_paid(&mut self, now: Time) -> Option<Report> {
@@ -172,10 +43,6 @@ impl Body {
     /// The first autopay that is due. Repeated calls return the same one until it changes.
     fn due(&mut self, now: Time) -> Option<&mut Autopay> {
         self.autopays.iter_mut().find(|autopay| autopay.next <= now)
-    }
-
-    fn card_mut(&mut self, id: CardId) -> Result<&mut Card, Rejection> {
-        self.cards.iter_mut().find(|card| card.id == id).ok_or(Rejection::CardNotFound)
     }
 }
 
@@ -308,7 +175,7 @@ impl Product for Customers {
     }
 
     fn privileged(&self, order: &Order, input: Input<'_>, _: bool) -> Option<ledger::Privileged> {
-        crate::privileged::of_customer(order, input)
+        super::privileged::of_input(order, input)
     }
 }
 
@@ -318,7 +185,7 @@ fn make(order: &Order, terms: &[u8], present: Present<'_>) -> Result<Step, Rejec
         return Err(Rejection::AccountNotFound);
     }
     // The owner of a closed wallet binds a card to claim its money.
-    let is_claimant = crate::closure::holds_money(account, order, present);
+    let is_claimant = holds_money(account, order, present);
     Ok(Body::new(account).step().with((!is_claimant).then_some(Effect::RequireOwner(account))))
 }
 
@@ -494,35 +361,6 @@ fn reschedule(
         None => Autopay::new(card, schedule, now),
     }));
     body.skip_repaid_month(card);
-    Ok(())
-}
-
-fn check_label(label: &str) -> Result<(), Rejection> {
-    let is_one = label.len() <= LABEL_BYTES_MAX && !label.chars().any(char::is_control);
-    if is_one { Ok(()) } else { Err(Rejection::InvalidCommand) }
-}
-
-pub(super) fn bind(body: &mut Body, card: Card) -> Result<(), Rejection> {
-    check_label(&card.label)?;
-    let is_sound = (1..=CARD_BYTES_MAX).contains(&card.token.len())
-        && card.token.bytes().all(|byte| byte.is_ascii_graphic())
-        && (1..=WINDOW_MS_MAX).contains(&card.window_ms)
-        && card.last_four < 10_000
-        && card.brand.len() <= CARD_BYTES_MAX;
-    if !is_sound {
-        return Err(Rejection::InvalidCommand);
-    }
-    if let Ok(known) = body.card_mut(card.id) {
-        // A card stays marked as another person's, so that rebinding cannot raise its limit.
-        let is_others = known.is_others || card.is_others;
-        *known = Card { is_others, ..card };
-        return Ok(());
-    }
-    if body.cards.len() >= CARDS_MAX {
-        return Err(Rejection::TooManyCards);
-    }
-    body.drop_mark(&card);
-    body.cards.push(card);
     Ok(())
 }
 

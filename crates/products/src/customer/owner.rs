@@ -6,12 +6,12 @@
 use bincode::{Decode, Encode};
 use ledger::{AccountId, AccountKind, Feature, Limit, Order, Present, Rejection, TenantId, codec};
 
-use super::Body;
+use super::body::Body;
 use super::counters::{Count, Counted};
-use super::wallet::record_id;
-use crate::calendar::BusinessDate;
-use crate::refused::Refused;
-use crate::used::Used;
+use crate::model::calendar::BusinessDate;
+use crate::model::ids::record_id;
+use crate::model::refused::Refused;
+use crate::model::used::Used;
 
 /// Maximum accounts of one owner in one currency, including closed ones. Each payment reads them
 /// all.

@@ -12,7 +12,7 @@ use std::fmt;
 use bincode::{Decode, Encode};
 use ledger::{Effect, Present, Rejection, Step, Time};
 
-use super::Body;
+use super::body::Body;
 use crate::event::EventKind;
 
 /// Consecutive wrong attempts that lock the password.

@@ -6,14 +6,18 @@ use ledger::{
     Spending, Step, Time,
 };
 
+use super::body::Body;
 use super::counters::{Cap, Count, Origin};
+use super::money;
 use super::owner::Others;
-use super::wallet::{Consent, Payee};
-use super::{Body, CardId, money};
-use crate::calendar::BusinessDate;
-use crate::household::LinkId;
-use crate::repayment::{self, Kind};
-use crate::service_order::Ticket;
+use super::wallet::Consent;
+use crate::event::repayment::Kind;
+use crate::message::consent::Payee;
+use crate::message::household::LinkId;
+use crate::message::service_order::Ticket;
+use crate::model::calendar::BusinessDate;
+use crate::model::card::CardId;
+use crate::repayment;
 use crate::tables::Payments;
 
 /// The payment method, which decides the daily limit (PBoC, 银发〔2017〕296号).

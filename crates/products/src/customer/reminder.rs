@@ -6,9 +6,11 @@
 use bincode::{Decode, Encode};
 use ledger::{Rejection, Report, Time};
 
-use super::{Bill, Body, CardId};
-use crate::calendar::BusinessDate;
+use super::Bill;
+use super::body::Body;
 use crate::event::EventKind;
+use crate::model::calendar::BusinessDate;
+use crate::model::card::CardId;
 
 /// The earliest reminder, in days before the due date. Banks issue a bill about this far ahead.
 pub const REMIND_DAYS_MAX: u8 = 25;

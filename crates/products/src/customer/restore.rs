@@ -7,11 +7,11 @@
 
 use ledger::{Account, Amount, Present, Step, Time};
 
-use super::Body;
 use super::autopay::{Autopay, End, Part};
-use crate::calendar::BusinessDate;
+use super::body::Body;
 use crate::event::EventKind;
-use crate::restore::{held_until, may_be_lost};
+use crate::model::calendar::BusinessDate;
+use crate::model::restore::{held_until, may_be_lost};
 
 impl Autopay {
     pub(super) const fn is_fixed(&self) -> bool {

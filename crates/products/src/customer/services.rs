@@ -7,16 +7,18 @@
 use bincode::{Decode, Encode};
 use ledger::{AccountId, Effect, Order, OrderId, Present, Rejection, Step};
 
+use super::action::Action;
+use super::body::Body;
 use super::counters::Counted;
+use super::money;
 use super::payment::{self, Grounds, Limits, Payment, Way};
-use super::wallet::RequestDigest;
-use super::{Action, Body, money};
 use crate::event::EventKind;
-use crate::merchant::is_trade_no;
-use crate::service_order::authorization::{Bounds, Parties};
-use crate::service_order::{
-    Grant, Reply, Source, Ticket, ToAuthorization, ToCustomer, authorization_id,
+use crate::message::consent::RequestDigest;
+use crate::message::service_order::{
+    Bounds, Grant, Parties, Reply, Source, Ticket, ToAuthorization, ToCustomer,
 };
+use crate::model::ids::authorization_id;
+use crate::model::trade_no::is_trade_no;
 
 /// Maximum preferred sources. The other sources follow in the default order.
 pub const PREFERRED_SOURCES_MAX: usize = 8;

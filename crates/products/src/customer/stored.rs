@@ -1,6 +1,6 @@
 //! The bytes of a customer's record, and of the notes that its orders keep for it.
 
-use super::Body;
+use super::body::Body;
 use super::counters::Origin;
 use crate::stored::{Version2, layout};
 

@@ -11,6 +11,7 @@
 mod backlog;
 mod delivery;
 mod lane;
+mod level;
 mod order;
 mod stored;
 pub mod tenant;

@@ -14,6 +14,7 @@
 
 mod claims;
 mod draw;
+mod level;
 mod opened;
 mod order;
 mod stored;
@@ -24,7 +25,9 @@ use ledger::{AccountId, Amount, Plant, Rejection, Time};
 pub use claims::{Claims, can_receive};
 pub use draw::{Secret, lucky_share};
 pub(crate) use order::Envelopes;
-pub use order::{Action, Body, NewEnvelope, PAY_MS, Split, Terms, on_shard_of, receiver};
+pub use order::{Action, Body, NewEnvelope, PAY_MS, Split, Terms, receiver};
+
+pub use crate::model::ids::on_shard_of;
 
 use crate::division;
 use opened::Opened;

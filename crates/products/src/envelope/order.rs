@@ -12,8 +12,8 @@
 use bincode::{Decode, Encode};
 use ledger::lists::Listing;
 use ledger::{
-    AccountId, Amount, Effect, Feature, Input, Movement, NewShare, Order, OrderId, Payout, Present,
-    Product, Rejection, Step, Time, Trigger, codec,
+    AccountId, Amount, Effect, Feature, Input, Movement, NewShare, Order, Payout, Present, Product,
+    Rejection, Step, Time, Trigger, codec,
 };
 
 use super::{Claims, Division, Envelope, OPEN_MS, Opening, Secret, Share};
@@ -115,12 +115,6 @@ pub(super) fn encode(content: &impl Encode) -> Vec<u8> {
 pub fn receiver(action: &[u8]) -> Option<AccountId> {
     let Action::Open { receiver } = codec::get_hot(action).ok()?;
     Some(receiver)
-}
-
-/// An envelope's id with its sender's slot. Below [`Feature::LocalEnvelopes`], the slot is a hash.
-#[must_use]
-pub fn on_shard_of(sender: AccountId, envelope: OrderId) -> OrderId {
-    OrderId::in_slot(envelope.to_u128(), sender.slot())
 }
 
 pub(crate) struct Envelopes;

@@ -5,10 +5,10 @@ use ledger::{Effect, FreezeScope, Order, Present, Rejection, Report, Step, Time,
 
 use super::body::{Body, State};
 use super::terms::{Terms, encode};
-use crate::calendar::BusinessDate;
-use crate::customer::wallet::record_id;
 use crate::event::EventKind;
-use crate::household::{BillChange, BillMessage, BillTerms, HouseholdEvent, Missed};
+use crate::message::household::{BillChange, BillMessage, BillTerms, HouseholdEvent, Missed};
+use crate::model::calendar::BusinessDate;
+use crate::model::ids::record_id;
 
 /// How far ahead a bill may be due. An unpaid charge stays in memory.
 const DUE_DAYS_MAX: u32 = 60;

@@ -8,12 +8,12 @@ use ledger::{
 use super::bill::Bill;
 use super::deposit::Deposit;
 use super::funded::Funded;
-use super::refund::EventDetails;
-use super::stored::Numbered;
 use super::terms::{PAY_MS, Terms, encode};
 use super::{Payment, TRANSFERS_MAX};
-use crate::calendar::BusinessDate;
 use crate::event::EventKind;
+use crate::event::charge::EventDetails;
+use crate::model::calendar::BusinessDate;
+use crate::model::trade_no::Numbered;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum State {

@@ -18,8 +18,8 @@ use ledger::{
 };
 
 use super::body::Body;
-use super::refund::EventDetails;
 use crate::event::EventKind;
+use crate::event::charge::EventDetails;
 
 /// Refunds that are funded and not paid out yet.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]

@@ -16,6 +16,7 @@ mod bill;
 mod body;
 mod deposit;
 mod funded;
+mod level;
 mod order;
 mod refund;
 mod stored;
@@ -24,33 +25,25 @@ mod terms;
 use bincode::{Decode, Encode};
 use ledger::{Amount, Plant};
 
-use crate::calendar::BusinessDate;
-use crate::rate::{Rate, half_up};
-use crate::refused::Refused;
+use crate::model::calendar::BusinessDate;
+use crate::model::rate::{Rate, half_up};
+use crate::model::refused::Refused;
 
 pub use body::{Body, State};
 pub use deposit::DEPOSIT_MS;
 pub(crate) use order::Charges;
 pub use order::SHARE_DAYS;
 pub use refund::{
-    EventDetails, NumberedRefund, REASON_BYTES_MAX, REFUND_NO_BYTES_MAX, REFUNDS, Refund,
-    RefundNumber, RefundRequest, is_refund_no, refunds_of,
+    NumberedRefund, REASON_BYTES_MAX, REFUND_NO_BYTES_MAX, REFUNDS, Refund, RefundNumber,
+    RefundRequest, is_refund_no, refunds_of,
 };
-pub use terms::{
-    Action, NewCharge, PAY_MS, SCAN_SEED, TTL_MS_MAX, Terms, is_trade_no, merchant_of,
+pub use terms::{Action, NewCharge, PAY_MS, SCAN_SEED, TTL_MS_MAX, Terms, merchant_of};
+
+pub use crate::event::charge::EventDetails;
+pub use crate::model::charge::{
+    PARTNERS_MAX, RECEIVERS_MAX, REFUND_DAYS, REFUNDS_MAX, SHARINGS_MAX,
 };
-
-pub const REFUNDS_MAX: u32 = 50;
-
-/// Days after a payment's date during which it can be refunded.
-pub const REFUND_DAYS: u32 = 365;
-
-pub const SHARINGS_MAX: u32 = 50;
-
-pub const RECEIVERS_MAX: usize = 50;
-
-/// Maximum distinct partners of one payment. It bounds the order's body.
-pub const PARTNERS_MAX: usize = 300;
+pub use crate::model::trade_no::is_trade_no;
 
 /// Maximum transfers that a charge lists: room for the payment, every refund with its deposit,
 /// every sharing request and the settlement. Only returned shares and unused deposits have no limit

@@ -26,17 +26,17 @@ use ledger::{
 };
 
 use super::body::{Body, State};
-use super::refund::{EventDetails, RefundRequest, refund};
-use super::terms::{Action, NewCharge, SCAN_SEED, TTL_MS_MAX, Terms, encode, is_trade_no};
-use super::{
-    PARTNERS_MAX, Payment, RECEIVERS_MAX, REFUND_DAYS, REFUNDS, bill, deposit, funded, stored,
-};
-use crate::calendar::BusinessDate;
+use super::refund::{RefundRequest, refund};
+use super::terms::{Action, NewCharge, SCAN_SEED, TTL_MS_MAX, Terms, encode};
+use super::{Payment, REFUNDS, bill, deposit, funded, stored};
+use crate::customer::person;
 use crate::event::EventKind;
-use crate::feature;
-use crate::lists;
-use crate::rate::Rate;
-use crate::tables;
+use crate::event::charge::EventDetails;
+use crate::model::calendar::BusinessDate;
+use crate::model::charge::{PARTNERS_MAX, RECEIVERS_MAX, REFUND_DAYS};
+use crate::model::rate::Rate;
+use crate::model::trade_no::is_trade_no;
+use crate::{feature, lists, tables};
 
 /// A charge with profit sharing is settled at most this many days after its payment.
 pub const SHARE_DAYS: u32 = 30;
@@ -260,7 +260,7 @@ fn pay(
     let mut fee = fee.of(amount.minor());
     if let Purpose::Financed { lender, fee: instalment_fee } = purpose {
         if present.has(Feature::OnePerson)
-            && crate::person::is_same(order.tenant, payer, merchant, present)
+            && person::is_same(order.tenant, payer, merchant, present)
         {
             return Err(Rejection::PurchaseFromSelf);
         }

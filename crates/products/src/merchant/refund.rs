@@ -11,8 +11,9 @@ use ledger::{
 
 use super::Payment;
 use super::body::Body;
-use super::terms::is_number;
 use crate::event::EventKind;
+use crate::event::charge::EventDetails;
+use crate::model::trade_no::is_number;
 
 /// The [`Refund`]s of a charge.
 pub const REFUNDS: Family = Family(35);
@@ -105,21 +106,6 @@ impl NumberedRefund {
     pub fn read(value: &[u8]) -> Option<Self> {
         codec::get_cold(value).ok()
     }
-}
-
-/// What the event of a refund or of a returned share carries from feature level 2 on.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub struct EventDetails {
-    /// The change to the merchant's account, in minor units.
-    pub net: i64,
-    /// As in [`Refund`].
-    pub returned_fee: u64,
-    /// The transfer of the [`Refund`], if one was recorded.
-    pub refund: Option<TransferId>,
-    /// As in [`Refund`].
-    pub out_refund_no: String,
-    /// As in [`Refund`].
-    pub reason: String,
 }
 
 impl EventDetails {

@@ -4,9 +4,9 @@ use bincode::{Decode, Encode};
 use ledger::{AccountId, AccountKind, Amount, OrderId, codec};
 
 use super::refund::RefundRequest;
-use super::stored::Numbered;
-use crate::household::BillTerms;
-use crate::rate::Rate;
+use crate::message::household::BillTerms;
+use crate::model::rate::Rate;
+use crate::model::trade_no::Numbered;
 
 /// The default time to pay a charge: 7 days.
 pub const PAY_MS: u64 = 7 * 24 * 60 * 60 * 1_000;
@@ -18,18 +18,6 @@ pub const TTL_MS_MAX: u64 = 30 * 24 * 60 * 60 * 1_000;
 /// randomness, and a seed is not part of a request's fingerprint. So the request is the same at every
 /// feature level, and its retry is recognised across a raise.
 pub const SCAN_SEED: [u8; 32] = *b"paycore/charge of a printed code";
-
-/// Whether a text can be a merchant's order number 商户订单号: 1 to 32 letters, digits and `_-|*`.
-#[must_use]
-pub fn is_trade_no(text: &str) -> bool {
-    is_number(text, 32)
-}
-
-/// None of these characters needs quoting in CSV.
-pub(super) fn is_number(text: &str, bytes_max: usize) -> bool {
-    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"_-|*".contains(&byte);
-    (1..=bytes_max).contains(&text.len()) && text.bytes().all(is_allowed)
-}
 
 /// The full payload of a command that creates a charge.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -22,23 +22,8 @@ use bincode::{Decode, Encode};
 use ledger::{Amount, Time};
 
 use crate::bank::{BankPayment, Fate, Word};
-use crate::repayment::Funding;
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum State {
-    /// The money was requested from the payer's bank.
-    Funding,
-    /// The payer's bank did not pay. Final.
-    NotFunded,
-    /// The money is in transit, and the payment was sent to the card's bank.
-    UnderWay,
-    /// The money has reached its destination. Final.
-    Done,
-    /// The money was refunded to the payer. Final.
-    Refunded,
-    /// The money has passed through the payer's account and is on its way to the payee.
-    Paying,
-}
+use crate::event::repayment::State;
+use crate::tables::tariff::Funding;
 
 /// The destination of a repayment's money.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
@@ -47,16 +32,6 @@ pub enum Goal {
     Account,
     /// Through the payer's account to a payee.
     Payee,
-}
-
-impl State {
-    #[must_use]
-    pub const fn is_final(self) -> bool {
-        match self {
-            Self::Funding | Self::UnderWay | Self::Paying => false,
-            Self::NotFunded | Self::Done | Self::Refunded => true,
-        }
-    }
 }
 
 /// The journal that a state change posts, for an amount `a` and a fee `f`.

@@ -6,11 +6,12 @@
 
 use ledger::{AccountKind, Clearing, Effect, Movement, OrderId, Step, Time};
 
-use super::Funding;
-use super::course::{Bank, Course, Goal, Move, State};
+use super::course::{Bank, Course, Goal, Move};
 use super::order::{Body, Terms, not_paid};
 use super::refunds::Refunds;
-use crate::credit::order::Message;
+use crate::event::repayment::State;
+use crate::message::credit::Message;
+use crate::tables::tariff::Funding;
 
 impl Terms {
     /// The credit line that made the order, if one did.

@@ -1,24 +1,27 @@
 //! Credit-card repayment 信用卡还款: its fee, its free quota and its life cycle. Withdrawals 提现, top-ups
 //! 充值 and card payments use the same kind of order.
 
-mod cost;
 mod course;
 mod credit;
+mod level;
 mod order;
+mod privileged;
 mod refunds;
 mod settlement;
 mod stored;
 mod suspense;
 
-pub use cost::{
-    Cost, Funding, ORDER_MAX_OTHER, ORDER_MAX_OWN, Tariff, Tariffs, WITHDRAWAL, wechat,
-};
-pub use course::{Bank, Course, Move, State};
+pub use course::{Bank, Course, Move};
 pub(crate) use order::Repayments;
 pub use order::{
-    Action, BankCall, BankCard, Body, CARD_BYTES_MAX, Ended, Kind, LATE_MS, PAY_MS, Terms,
-    WINDOW_MS_MAX, bank_call, is_ignored, late,
+    Action, BankCall, BankCard, Body, CARD_BYTES_MAX, Ended, LATE_MS, PAY_MS, Terms, WINDOW_MS_MAX,
+    bank_call, is_ignored, late,
 };
 pub use settlement::{SETTLE_DAYS_MAX, settlement};
 pub(crate) use suspense::uncollected;
 pub use suspense::{clearing, correction};
+
+pub use crate::event::repayment::{Kind, State};
+pub use crate::tables::tariff::{
+    Cost, Funding, ORDER_MAX_OTHER, ORDER_MAX_OWN, Tariff, Tariffs, WITHDRAWAL, wechat,
+};

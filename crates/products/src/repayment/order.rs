@@ -29,12 +29,14 @@ use ledger::{
 
 use crate::bank::{BankPayment, Fate, Word};
 use crate::event::EventKind;
+use crate::event::repayment::{Kind, State};
 use crate::feature;
-use crate::repayment::cost::Funding;
-use crate::repayment::course::{Bank, Course, Goal, Move, State};
+use crate::model::ids::is_closure;
+use crate::repayment::course::{Bank, Course, Goal, Move};
 use crate::repayment::refunds::{self, Refunds};
 use crate::repayment::{credit, settlement, suspense};
 use crate::tables::Cards;
+use crate::tables::tariff::Funding;
 
 /// How long a repayment waits to be paid: 15 minutes in log time.
 pub const PAY_MS: u64 = 15 * 60 * 1_000;
@@ -51,34 +53,6 @@ pub(super) const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
 /// The minimum interval between inquiries, even if log time has jumped.
 const INQUIRY_MS_MIN: u64 = 5 * 1_000;
-
-/// The purpose of an order that moves money through a bank.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum Kind {
-    /// A credit card repayment 还款.
-    Repayment,
-    /// From the account to a card 提现.
-    Withdrawal,
-    /// From a card into the account 充值.
-    TopUp,
-    /// A payment funded by a card 快捷支付.
-    Payment,
-    /// A bank payment that was never requested. It is booked to suspense 挂账 until the operator
-    /// assigns it.
-    ///
-    /// Also a payment reported after its repayment had ended. A card debit then goes to the payee,
-    /// who owns the card.
-    Unasked,
-    /// A refund of a card payment to that card.
-    Refund,
-    /// The operator clears a bank's payment out of suspense.
-    Clearing,
-    /// All or part of a booked payment is missing from the bank's files, and is moved from the
-    /// bank's account to suspense.
-    Unlisted,
-    /// A bank settles one day's debits or payouts.
-    Settlement,
-}
 
 /// A card at its bank.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -213,9 +187,8 @@ impl Terms {
 
     /// The closure that made this withdrawal or refund, if one did.
     fn closure(&self) -> Option<OrderId> {
-        OrderId::of_payee(self.payee?).filter(|id| {
-            matches!(self.kind, Kind::Withdrawal | Kind::Refund) && crate::closure::is_closure(*id)
-        })
+        OrderId::of_payee(self.payee?)
+            .filter(|id| matches!(self.kind, Kind::Withdrawal | Kind::Refund) && is_closure(*id))
     }
 
     /// How long a bank may take, in milliseconds.
@@ -366,7 +339,7 @@ impl Product for Repayments {
         input: Input<'_>,
         is_attributed: bool,
     ) -> Option<ledger::Privileged> {
-        crate::privileged::of_repayment(order, input, is_attributed)
+        super::privileged::of_input(order, input, is_attributed)
     }
 }
 

@@ -17,13 +17,12 @@ use ledger::{
     RefundWatch, Rejection, Step, Time, codec,
 };
 
-use super::course::State;
 use super::order::{Body, DAY_MS, Terms, tell_customer};
-use crate::closure::Wallet;
 use crate::envelope::OPEN_MS;
-use crate::merchant::REFUND_DAYS;
-use crate::restore::may_have_run;
-use crate::service_order::{charge_of, is_service_order};
+use crate::event::repayment::State;
+use crate::model::charge::REFUND_DAYS;
+use crate::model::ids::{Wallet, charge_of, is_service_order};
+use crate::model::restore::may_have_run;
 
 /// How long a payment outlasts its payee's refund period. The last day ends at midnight, and the
 /// payee's shard may lag.

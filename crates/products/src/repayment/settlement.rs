@@ -17,8 +17,9 @@ use ledger::{
 };
 
 use super::course::Bank;
-use super::order::{BankCard, Body, DAY_MS, Kind, Terms};
-use crate::calendar::BusinessDate;
+use super::order::{BankCard, Body, DAY_MS, Terms};
+use crate::event::repayment::Kind;
+use crate::model::calendar::BusinessDate;
 
 /// How many days back a day can be settled. The ledger must still retain an earlier settlement of
 /// that day.

@@ -17,10 +17,11 @@ use ledger::{
 };
 
 use super::course::Bank;
-use super::order::{Action, Body, DAY_MS, Kind, Terms};
+use super::order::{Action, Body, DAY_MS, Terms};
 use super::refunds::Refunds;
 use crate::bank::Fate;
 use crate::event::EventKind;
+use crate::event::repayment::Kind;
 
 /// How long a payment can be cleared. The ledger must still retain an earlier clearing of it.
 const CLEAR_MS: u64 = RETENTION_MS - DAY_MS;

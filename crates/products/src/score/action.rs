@@ -4,8 +4,8 @@ use bincode::{Decode, Encode};
 use ledger::AMOUNT_MAX;
 
 use super::activity::DailyCounts;
-use super::formula::SCORE_MAX;
-use super::stored::encoded;
+use crate::stored::encoded;
+use crate::tables::score::SCORE_MAX;
 
 /// Maximum bytes of an id from the tenant's systems: a snapshot, a consent, a case or a decision.
 pub const ID_BYTES_MAX: usize = 64;

@@ -3,7 +3,7 @@
 use bincode::{Decode, Encode};
 use ledger::Time;
 
-use crate::calendar::{BusinessDate, Month};
+use crate::model::calendar::{BusinessDate, Month};
 
 /// Scores are updated at 03:00 of each business day.
 const UPDATE_AFTER_MS: u64 = 3 * 60 * 60 * 1_000;

@@ -4,12 +4,13 @@ use ledger::{AccountId, Plant, Time, TransferId};
 
 use super::action::Inputs;
 use super::activity::{DailyCounts, score_day, update_time, window_start};
-use super::formula::{Evidence, SubScores, Zone};
+use super::formula::{Evidence, SubScores};
 use super::incident::{Cause, Incident};
-use super::message::{Benefit, Gate, ReasonClass};
 use super::opening::Terms;
 use super::sanctions::Sanctions;
-use super::stored::encoded;
+use crate::event::score::Zone;
+use crate::message::score::{Benefit, Gate, ReasonClass};
+use crate::stored::encoded;
 use crate::tables::ScoreTable;
 
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -3,10 +3,9 @@
 use bincode::{Decode, Encode};
 
 use super::action::Inputs;
+use crate::event::score::Zone;
 use crate::tables::ScoreTable;
-
-/// The greatest score and sub-score.
-pub const SCORE_MAX: u16 = 1_000;
+use crate::tables::score::SCORE_MAX;
 
 /// What the ledger saw in the last six months.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
@@ -32,16 +31,6 @@ pub struct SubScores {
     /// Social stability.
     pub social: u16,
     pub assets: u16,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
-pub enum Zone {
-    /// Paying later is suspended.
-    Red,
-    /// A warning. Credit limits are not lifted.
-    Yellow,
-    /// All benefits apply.
-    Green,
 }
 
 fn points(count: u32, each: u16) -> u16 {

@@ -9,6 +9,8 @@
 use bincode::{Decode, Encode};
 use ledger::{OrderId, Rejection, Time};
 
+use crate::event::score::AppealState;
+
 /// Maximum incidents per record. With the built-in table, far fewer reduce compliance to zero.
 pub const INCIDENTS_MAX: usize = 32;
 
@@ -62,19 +64,6 @@ pub struct Appeal {
     pub is_overdue: bool,
     /// The id of the decision. Empty while it is open.
     pub decision: String,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum AppealState {
-    /// It waits for a reviewer.
-    Submitted,
-    Reviewing,
-    /// The incident is struck out. Final.
-    Upheld,
-    /// The incident stands. The customer may appeal again.
-    Rejected,
-    /// The last review rejected it. Final.
-    FinallyRejected,
 }
 
 impl Appeal {

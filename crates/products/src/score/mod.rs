@@ -16,24 +16,31 @@
 mod action;
 mod activity;
 mod body;
-mod event;
 mod formula;
+mod history;
 mod incident;
-mod message;
 mod opening;
 mod order;
 mod sanctions;
+mod standing;
 mod stored;
 mod update;
 
 pub use action::{Action, ID_BYTES_MAX, Inputs, STATEMENT_BYTES_MAX};
 pub use activity::{DailyCounts, score_day, window_start};
 pub use body::Body;
-pub use event::{Change, Reason, ScoreEvent, history};
-pub use formula::{Evidence, SCORE_MAX, SubScores, Zone};
-pub use incident::{Appeal, AppealState, Cause, INCIDENTS_MAX, Incident, REVIEWS_MAX};
-pub use message::{Benefit, CreditMessage, Decision, Gate, Message, ReasonClass, record_id};
-pub use opening::{BirthDate, Terms};
+pub use formula::{Evidence, SubScores};
+pub use history::{Change, Reason, history};
+pub use incident::{Appeal, Cause, INCIDENTS_MAX, Incident, REVIEWS_MAX};
+pub use opening::Terms;
 pub(crate) use order::Scores;
 pub use order::{APPEAL_OPEN, APPEALED};
 pub use sanctions::Sanctions;
+pub(crate) use standing::Standing;
+
+pub use crate::event::score::{AppealState, ScoreEvent, Zone};
+pub use crate::message::score::{
+    Benefit, CreditMessage, Decision, Gate, Message, ReasonClass, record_id,
+};
+pub use crate::model::birth_date::BirthDate;
+pub use crate::tables::score::SCORE_MAX;

@@ -9,10 +9,10 @@ use ledger::{
 use super::action::Action;
 use super::body::Body;
 use super::incident::Incident;
-use super::message::Message;
 use super::opening::Terms;
 use super::update::Update;
-use crate::person;
+use crate::customer::person;
+use crate::message::score::Message;
 
 /// The list of the scores that have had an appeal since feature level 3, by wallet.
 pub const APPEALED: ListKind = ListKind(130);

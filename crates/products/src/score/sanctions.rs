@@ -5,7 +5,7 @@ use ledger::Time;
 
 use super::activity::{first_day_after, window_start};
 use super::incident::Incident;
-use crate::calendar::BusinessDate;
+use crate::model::calendar::BusinessDate;
 use crate::tables::ScoreTable;
 
 /// A customer's sanctions, each with the day at whose start it is lifted.

@@ -7,17 +7,18 @@ use ledger::{Effect, Feature, Order, OrderId, Present, Rejection, Step, Time};
 use super::action::Action;
 use super::activity::{DailyCounts, score_day, window_start};
 use super::body::Body;
-use super::event::{Change, Reason, ScoreEvent, history};
-use super::formula::{Evidence, SubScores, Zone};
+use super::formula::{Evidence, SubScores};
+use super::history::{Change, Reason, history};
 use super::incident::{Appeal, Cause, INCIDENTS_MAX, Incident, OPEN_APPEALS_MAX};
-use super::message::{CreditMessage, Decision, Gate, Message, ReasonClass};
 use super::opening::Terms;
 use super::sanctions::Sanctions;
-use crate::credit::order::line_id;
+use super::standing::Standing;
 use crate::customer::Findings;
 use crate::event::EventKind;
+use crate::event::score::{ScoreEvent, Zone};
 use crate::feature::has_safeguards;
-use crate::person::Standing;
+use crate::message::score::{CreditMessage, Decision, Gate, Message, ReasonClass};
+use crate::model::ids::line_id;
 use crate::tables::{CASH_LOAN, PAY_LATER, ScoreTable};
 
 /// A step of a score record while it is being built.

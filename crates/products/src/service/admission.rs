@@ -4,11 +4,10 @@ use ledger::{AccountId, Effect, Order, OrderId, Rejection, Time};
 
 use super::Stage;
 use super::body::Body;
-use super::event::ServiceEvent;
 use super::message::{Admission, Admit, Message, Outcome};
-use super::monitor::{AbnormalOrder, Anomaly};
 use super::terms::{Policy, encode};
 use super::user::{Notice, Use};
+use crate::event::service::{AbnormalOrder, Anomaly, ServiceEvent};
 use crate::stored::Version2;
 
 impl Body {

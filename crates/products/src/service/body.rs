@@ -4,11 +4,11 @@ use ledger::{AccountId, Effect, Order, Report, SubKind, Time, codec};
 
 use super::Stage;
 use super::breaker::Breaker;
-use super::event::ServiceEvent;
 use super::gates::{GrayRelease, SandboxRun};
 use super::monitor::OrderCounts;
 use super::terms::Terms;
 use crate::event::EventKind;
+use crate::event::service::ServiceEvent;
 use crate::stored::Version2;
 
 #[derive(Clone, Debug, PartialEq, Eq)]

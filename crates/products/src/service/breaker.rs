@@ -14,7 +14,7 @@ use std::ops::RangeInclusive;
 use bincode::{Decode, Encode};
 use ledger::{Rejection, Time};
 
-use super::event::ServiceEvent;
+use crate::event::service::ServiceEvent;
 
 /// The window slides in this many steps, which bounds the record's size.
 const BUCKETS: u64 = 10;

@@ -6,9 +6,9 @@ use ledger::{AccountId, Amount, Feature, Rejection};
 use super::Stage;
 use super::body::Body;
 use super::breaker::{Breaker, BreakerSettings};
-use super::event::ServiceEvent;
 use super::gates::{GrayRelease, SandboxRun};
 use super::terms::{THRESHOLD_MAX, encode, is_text};
+use crate::event::service::ServiceEvent;
 
 /// Maximum testers: enough for a team, but too few to run a business in the sandbox stage.
 pub const TESTERS_MAX: usize = 16;

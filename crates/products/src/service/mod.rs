@@ -13,9 +13,9 @@
 //! The record never ends, because orders that were admitted before offboarding still report to it.
 
 mod admission;
+pub mod authorization;
 mod body;
 mod breaker;
-mod event;
 mod gates;
 mod lifecycle;
 mod message;
@@ -27,13 +27,14 @@ mod user;
 
 pub use body::Body;
 pub use breaker::{Breaker, BreakerSettings, BreakerState};
-pub use event::ServiceEvent;
 pub use gates::{GrayRelease, SCENARIOS, SandboxRun};
 pub use ledger::ServiceStage as Stage;
 pub use lifecycle::{Action, Settings, TESTERS_MAX};
 pub use message::{Admission, Admit, Message, Outcome};
-pub use monitor::{AbnormalOrder, Anomaly, OrderCounts};
+pub use monitor::OrderCounts;
 pub(crate) use order::Services;
 pub use order::{LIST, list_state};
 pub use terms::{Mode, Policy, THRESHOLD_MAX, Terms, is_code, is_text, record_id};
 pub(crate) use user::ServiceUsers;
+
+pub use crate::event::service::{AbnormalOrder, Anomaly, ServiceEvent};

@@ -1,9 +1,10 @@
 //! The monitor, which counts a service's orders and flags the abnormal ones. It blocks nothing.
 
 use bincode::{Decode, Encode};
-use ledger::{AccountId, Amount, Family, OrderId, Parent, Time, codec};
+use ledger::{Amount, Family, OrderId, Parent, Time, codec};
 
 use super::message::Outcome;
+use crate::event::service::{AbnormalOrder, Anomaly};
 use crate::stored::Version2;
 
 const ABNORMAL_ORDERS: Family = Family(150);
@@ -14,18 +15,6 @@ const NEAR_CAP_PERCENT: u64 = 90;
 /// Five orders in ten minutes are more than one person rents or buys.
 const BURST_ORDERS: u8 = 5;
 const BURST_MS: u64 = 10 * 60 * 1_000;
-
-/// Why an order is abnormal. Encoded: variants are only added at the end.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum Anomaly {
-    /// Its first attempt to collect failed.
-    CollectionFailed,
-    Defaulted,
-    /// It was paid with at least 90% of the service's risk cap.
-    NearRiskCap,
-    /// The customer has placed at least five orders in ten minutes.
-    Burst,
-}
 
 impl Anomaly {
     pub(super) fn of(outcome: Outcome, amount: u64, risk_cap: Amount) -> Option<Self> {
@@ -39,16 +28,6 @@ impl Anomaly {
             Outcome::Cancelled => None,
         }
     }
-}
-
-/// A finding of the monitor, stored as a child record of the service.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct AbnormalOrder {
-    pub order: OrderId,
-    pub customer: AccountId,
-    /// The amount owed or paid, or the risk fund in a burst, in minor units.
-    pub amount: u64,
-    pub anomaly: Anomaly,
 }
 
 impl AbnormalOrder {

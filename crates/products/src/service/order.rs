@@ -8,9 +8,9 @@ use ledger::{
 
 use super::Stage;
 use super::body::Body;
-use super::event::ServiceEvent;
 use super::lifecycle::Action;
 use super::terms::{Terms, decode, encode, record_id};
+use crate::event::service::ServiceEvent;
 
 /// The list of services, by merchant.
 pub const LIST: ListKind = ListKind(150);

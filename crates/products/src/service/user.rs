@@ -10,8 +10,9 @@ use ledger::{
     Trigger, codec,
 };
 
-use super::monitor::{AbnormalOrder, Burst};
+use super::monitor::Burst;
 use super::terms::{decode, encode, hash};
+use crate::event::service::AbnormalOrder;
 use crate::stored::Version2;
 
 /// A message from a service to a user's record.

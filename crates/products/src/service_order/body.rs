@@ -1,18 +1,17 @@
 //! The stored state of a service order.
 
-use std::fmt;
-
 use bincode::{Decode, Encode};
 use ledger::{
     AccountId, Effect, Order, OrderId, Present, Rejection, ServiceOrderState, Time, TransferId,
 };
 
-use super::ids::{charge_of, digest, is_service_order};
-use super::message::{decode, encode};
 use super::plan::{Collection, HOUR_MS};
-use super::terms::{Source, Terms};
-use crate::rate::Rate;
-use crate::score::Decision;
+use super::terms::Terms;
+use crate::event::service_order::PaidBy;
+use crate::message::score::Decision;
+use crate::message::service_order::{Source, decode, encode};
+use crate::model::ids::{digest, is_service_order};
+use crate::model::rate::Rate;
 
 /// How long an order waits for its confirmation: 30 days.
 const CONFIRM_MS: u64 = 30 * 24 * HOUR_MS;
@@ -78,17 +77,6 @@ pub(super) enum Stage {
     /// Holds the rejection, if an order without confirmation could not start.
     Revoked(Option<Rejection>),
     Expired,
-}
-
-/// What paid an order.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum PaidBy {
-    /// A source of the customer.
-    Source(Source),
-    /// The deposit.
-    Deposit,
-    /// Something outside the ledger.
-    Elsewhere,
 }
 
 impl Body {
@@ -192,22 +180,4 @@ impl Body {
 /// The fee is not the merchant's choice, and may change between two requests.
 fn fingerprint(terms: Terms) -> u128 {
     digest(&Terms { fee: Rate::ZERO, ..terms })
-}
-
-impl PaidBy {
-    /// The charge of an order that was paid this way.
-    #[must_use]
-    pub fn charge(self, order: OrderId) -> Option<OrderId> {
-        (self != Self::Elsewhere).then(|| charge_of(order))
-    }
-}
-
-impl fmt::Display for PaidBy {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Source(source) => source.fmt(f),
-            Self::Deposit => f.write_str("deposit"),
-            Self::Elsewhere => f.write_str("elsewhere"),
-        }
-    }
 }

@@ -2,9 +2,10 @@
 
 use ledger::{Feature, Rejection, Time};
 
-use super::message::ToAuthorization;
 use super::transition::{Ruling, Transition};
-use crate::score::{self, CreditMessage};
+use crate::message::score::CreditMessage;
+use crate::message::service_order::ToAuthorization;
+use crate::score;
 
 impl Transition<'_> {
     /// Lowers the default, if there is one, to what was really owed.

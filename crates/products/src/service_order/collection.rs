@@ -14,16 +14,16 @@ use ledger::{
     TransferId,
 };
 
-use super::body::{PaidBy, Stage};
-use super::event::Change;
-use super::ids::charge_of;
-use super::message::ToCustomer;
+use super::body::Stage;
 use super::plan::Collection;
-use super::terms::{Action, Source, Terms};
+use super::terms::{Action, Terms};
 use super::transition::{Ruling, Transition};
 use crate::credit::order as credit;
-use crate::rate::Rate;
-use crate::restore::{held_until, may_have_run};
+use crate::event::service_order::{Change, PaidBy};
+use crate::message::service_order::{Source, ToCustomer};
+use crate::model::ids::charge_of;
+use crate::model::rate::Rate;
+use crate::model::restore::{held_until, may_have_run};
 use crate::service::Outcome;
 use crate::{merchant, score, tables};
 

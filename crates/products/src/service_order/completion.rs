@@ -2,11 +2,11 @@
 
 use ledger::{Plant, Rejection};
 
-use super::body::{PaidBy, Stage};
-use super::event::Change;
+use super::body::Stage;
 use super::plan::Collection;
 use super::terms::Lines;
 use super::transition::{Ruling, Transition};
+use crate::event::service_order::{Change, PaidBy};
 
 impl Transition<'_> {
     pub(super) fn complete(&mut self, lines: Lines, total: u64) -> Ruling {

@@ -10,15 +10,15 @@ use ledger::{
     SubKind,
 };
 
-use super::authorization::Parties;
 use super::body::Stage;
-use super::event::Change;
-use super::ids::order_id;
-use super::message::ToAuthorization;
 use super::terms::{Action, Terms};
 use super::transition::{Ruling, Transition};
+use crate::event::service_order::Change;
 use crate::feature::has_safeguards;
-use crate::score::{self, Benefit, Decision, Gate};
+use crate::message::score::{Benefit, Decision, Gate};
+use crate::message::service_order::{Parties, ToAuthorization};
+use crate::model::ids::order_id;
+use crate::score;
 use crate::service::{self, Admit, Policy};
 
 impl Transition<'_> {

@@ -20,16 +20,11 @@
 //! The order itself is the payee. It accepts exactly its total, and only during an attempt. It then
 //! hands the money to a new charge, which is settled, billed and refunded like any other.
 
-pub mod authorization;
 mod body;
 mod clearing;
 mod collection;
 mod completion;
 mod confirmation;
-mod day_total;
-mod event;
-mod ids;
-mod message;
 mod order;
 mod plan;
 mod returns;
@@ -37,13 +32,15 @@ mod stored;
 mod terms;
 mod transition;
 
-pub use body::{Body, PaidBy};
-pub use event::{Change, ServiceOrderEvent};
-pub use ids::{authorization_id, charge_of, is_service_order, order_id};
-pub(crate) use message::{Grant, Reply, Ticket, ToAuthorization, ToCustomer};
+pub use body::Body;
 pub(crate) use order::ServiceOrders;
 pub use plan::Collection;
 pub use terms::{
     Action, DESCRIPTION_BYTES_MAX, DISCOUNTS_MAX, ITEMS_MAX, Item, LINES_BYTES_MAX, Lines,
-    NAME_BYTES_MAX, REASON_BYTES_MAX, RiskFundKind, Source, Terms, confirming_customer,
+    NAME_BYTES_MAX, REASON_BYTES_MAX, RiskFundKind, Terms, confirming_customer,
 };
+
+pub use crate::event::service_order::{Change, PaidBy, ServiceOrderEvent};
+pub use crate::message::service_order::Source;
+pub use crate::model::ids::{authorization_id, charge_of, is_service_order, order_id};
+pub use crate::service::authorization;

@@ -7,16 +7,16 @@ use ledger::{
 };
 
 use super::body::{Body, Stage};
-use super::event::Change;
-use super::ids::charge_of;
-use super::message::{Reply, ToAuthorization};
 use super::plan::HOUR_MS;
 use super::terms::{Action, Terms};
 use super::transition::{Ruling, Transition};
-use crate::credit::order::Collected;
-use crate::lists;
-use crate::score::{self, Decision};
+use crate::event::service_order::Change;
+use crate::message::credit::Collected;
+use crate::message::score::Decision;
+use crate::message::service_order::{Reply, ToAuthorization};
+use crate::model::ids::charge_of;
 use crate::service::{self, Admission};
+use crate::{lists, score};
 
 pub(crate) struct ServiceOrders;
 

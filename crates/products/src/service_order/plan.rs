@@ -3,7 +3,7 @@
 use bincode::{Decode, Encode};
 use ledger::Time;
 
-use crate::calendar::BusinessDate;
+use crate::model::calendar::BusinessDate;
 
 pub(super) const HOUR_MS: u64 = 60 * 60 * 1_000;
 

@@ -7,9 +7,9 @@
 use ledger::{Amount, Rejection};
 
 use super::body::Stage;
-use super::event::Change;
 use super::plan::Collection;
 use super::transition::{Ruling, Transition};
+use crate::event::service_order::Change;
 
 impl Transition<'_> {
     pub(super) fn take_return(&mut self, value: Option<Amount>) -> Ruling {

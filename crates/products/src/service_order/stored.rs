@@ -1,7 +1,6 @@
 //! The bytes of a service order, of an authorization, and of the message that grants one.
 
-use super::authorization::Body as Authorization;
-use super::{Body, Grant};
+use super::Body;
 use crate::stored::{Version2, layout};
 
 layout! {
@@ -11,14 +10,4 @@ layout! {
     }
     then { is_counted }
     numbered { 1: is_cleared, 2: requested_return }
-}
-
-layout! {
-    Authorization Version2 { parties, code, granted_at, withdrawn_at, open_orders }
-    then { bounds, day, overdue }
-}
-
-layout! {
-    Grant { parties, code, request }
-    then { bounds }
 }

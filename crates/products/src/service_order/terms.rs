@@ -1,16 +1,12 @@
 //! The terms and actions of a service order.
 
-use std::fmt;
-use std::str::FromStr;
-
 use bincode::{Decode, Encode};
 use ledger::{AccountId, Amount, OrderId, Rejection, Time};
 
-use super::ids::is_service_order;
-use super::message::{decode, encode};
-use crate::customer::{CardId, NoCard};
-use crate::merchant::is_trade_no;
-use crate::rate::Rate;
+use crate::message::service_order::{Source, decode, encode};
+use crate::model::ids::is_service_order;
+use crate::model::rate::Rate;
+use crate::model::trade_no::is_trade_no;
 
 /// Maximum items of an order, as in WeChat Pay.
 pub const ITEMS_MAX: usize = 100;
@@ -77,14 +73,6 @@ pub struct Item {
 pub struct Lines {
     pub items: Vec<Item>,
     pub discounts: Vec<Item>,
-}
-
-/// Where a customer's money comes from.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum Source {
-    Wallet,
-    Card(CardId),
-    Credit,
 }
 
 /// An action on a service order. Totals are in minor units.
@@ -218,28 +206,6 @@ impl Lines {
         match self.discounts.iter_mut().find(|discount| discount.name == RETURNS) {
             Some(returns) => returns.minor = returns.minor.saturating_add(minor),
             None => self.discounts.push(Item::new(RETURNS, minor)),
-        }
-    }
-}
-
-impl fmt::Display for Source {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Wallet => f.write_str("wallet"),
-            Self::Card(card) => card.fmt(f),
-            Self::Credit => f.write_str("credit"),
-        }
-    }
-}
-
-impl FromStr for Source {
-    type Err = NoCard;
-
-    fn from_str(text: &str) -> Result<Self, NoCard> {
-        match text {
-            "wallet" => Ok(Self::Wallet),
-            "credit" => Ok(Self::Credit),
-            card => card.parse().map(Self::Card),
         }
     }
 }

@@ -7,13 +7,13 @@ use ledger::{
 };
 
 use super::body::{Body, Stage};
-use super::event::{Change, ServiceOrderEvent};
-use super::ids::authorization_id;
-use super::message::{ToAuthorization, ToCustomer, encode};
 use super::plan::{Collection, HOUR_MS};
 use super::terms::Action;
-use crate::customer::CardId;
-use crate::customer::wallet::{RequestDigest, record_id};
+use crate::event::service_order::{Change, ServiceOrderEvent};
+use crate::message::consent::RequestDigest;
+use crate::message::service_order::{ToAuthorization, ToCustomer, encode};
+use crate::model::card::CardId;
+use crate::model::ids::{authorization_id, record_id};
 use crate::{score, service};
 
 /// How long a paid order stays dormant before it ends. It must outlive its charge, whose id would

@@ -4,13 +4,13 @@
 use ledger::Time;
 use serde_json::{Map, Value, to_value};
 
+use super::tariff::wechat;
 use super::{
     AUTHORIZATIONS, Authorizations, BANK_DAYS, BankDays, CARDS, CHARGES, CREDIT_PREFIX, Cards,
     Charges, Cost, CreditProduct, PAYMENTS, Payments, SCORE, ScoreTable,
 };
-use crate::calendar::BusinessDate;
-use crate::rate::Rate;
-use crate::repayment::wechat;
+use crate::model::calendar::BusinessDate;
+use crate::model::rate::Rate;
 
 /// All effective values of a table at a log time, as JSON. `None` if no product reads a table of
 /// this name.

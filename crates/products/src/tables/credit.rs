@@ -6,10 +6,10 @@ use ledger::{Directory, Feature, Time};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value};
 
-use crate::credit::application::Policy;
-use crate::credit::line::{Due, EarlySettlement, LateCharge, Options};
-use crate::credit::{Division, PERIODS_MAX, Parts, Remainder, Rounding};
-use crate::rate::Rate;
+use super::policy::Policy;
+use crate::loan::line::{Due, EarlySettlement, LateCharge, Options};
+use crate::loan::{Division, PERIODS_MAX, Parts, Remainder, Rounding};
+use crate::model::rate::Rate;
 
 pub const CREDIT_PREFIX: &str = "credit.";
 

@@ -3,8 +3,7 @@
 use ledger::{AMOUNT_MAX, Directory, Time};
 use serde::{Deserialize, Serialize};
 
-use crate::rate::PPM;
-use crate::score::SCORE_MAX;
+use crate::model::rate::PPM;
 
 pub const SCORE: &str = "score";
 
@@ -167,3 +166,6 @@ fn within<T: Into<u64>>(key: &str, value: T, min: T, max: T) -> Result<(), Strin
     }
     Err(format!("{key}: {value} is out of range; use {min} to {max}"))
 }
+
+/// The greatest score and sub-score.
+pub const SCORE_MAX: u16 = 1_000;

@@ -17,6 +17,7 @@ mod handles;
 mod holds;
 mod households;
 mod joint_steps;
+mod layers;
 mod layouts;
 mod level_5;
 mod lines;
@@ -47,6 +48,8 @@ mod group_replay;
 #[path = "../../../ledger/tests/ledger/hex.rs"]
 #[allow(clippy::unwrap_used, reason = "a test that panics has failed")]
 mod hex;
+#[path = "../../../ledger/tests/layering/mod.rs"]
+mod layering;
 #[path = "../../../ledger/tests/mutants/mod.rs"]
 mod mutants;
 mod operations;

@@ -2,13 +2,15 @@
 
 use ledger::{Authority, Order, Present, SubKind, Time};
 
-use super::{Body, History, Policy, Reason, State};
+use super::{Body, History, Reason};
 use crate::credit::order::OtherLines;
-use crate::customer::{self, Findings, wallet, wallets_of_owner};
+use crate::customer::{self, Findings, person, wallet, wallets_of_owner};
+use crate::event::credit::State;
+use crate::event::score::Zone;
 use crate::feature::has_safeguards;
-use crate::person::{self, Standing};
-use crate::score::{self, Zone};
+use crate::score::{self, Standing};
 use crate::tables::CreditProduct;
+use crate::tables::policy::Policy;
 
 const HOUR_MS: u64 = 60 * 60 * 1_000;
 

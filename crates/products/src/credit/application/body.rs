@@ -5,7 +5,8 @@ use ledger::{AccountId, Amount, Key, Order, OrderId, SubKind, TenantId, Time, co
 use sha2::{Digest, Sha256};
 
 use super::{History, Turnover};
-use crate::score::BirthDate;
+use crate::event::credit::State;
+use crate::model::birth_date::BirthDate;
 
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Terms {
@@ -35,18 +36,6 @@ pub enum Action {
     },
     /// As [`Self::Assess`], for a tenant with safeguards.
     AssessHistory { account: AccountId, history: History },
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum State {
-    /// Waiting for a gateway to sum the wallet's history.
-    Assessing,
-    /// Waiting for the lender's decision.
-    Referred,
-    /// The line was opened. Final.
-    Granted,
-    /// Final.
-    Refused,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]

@@ -10,8 +10,10 @@ use std::collections::BTreeMap;
 use bincode::{Decode, Encode};
 use ledger::{AccountId, AccountKind, JournalKind, OrderId, Posting, Sequence, Time};
 
-use crate::credit::order::{Activity, ActivityKind};
-use crate::{BusinessDate, score};
+use crate::credit::order::Activity;
+use crate::event::credit::ActivityKind;
+use crate::model::calendar::BusinessDate;
+use crate::score;
 
 /// A wallet's payments to others and income from them over six months, in minor units.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]

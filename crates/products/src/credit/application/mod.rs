@@ -12,12 +12,13 @@
 mod assessment;
 mod body;
 mod history;
+mod limit;
 mod order;
-mod policy;
 
-pub use body::{Action, Body, Reason, State, Terms, application_id, is_application};
+pub use body::{Action, Body, Reason, Terms, application_id, is_application};
 pub use history::{History, Turnover};
 pub use order::{APPLICATIONS, list_state};
 pub(crate) use order::{Applications, POLICY_DECISION};
-pub(crate) use policy::AGE_MIN;
-pub use policy::{Band, Policy};
+
+pub use crate::event::credit::State;
+pub use crate::tables::policy::{Band, Policy};

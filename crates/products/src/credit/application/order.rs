@@ -8,12 +8,16 @@ use ledger::{
 };
 
 use super::body::encode;
-use super::{Action, Body, History, Reason, State, Terms, Turnover};
-use crate::credit::order::{self as line, CreditEvent, line_id, lines_of_person};
-use crate::customer::Findings;
+use super::{Action, Body, History, Reason, Terms, Turnover};
+use crate::credit::order::{self as line, lines_of_person};
+use crate::customer::{Findings, person};
+use crate::event::EventKind;
+use crate::event::credit::{CreditEvent, State};
 use crate::feature::has_safeguards;
+use crate::model::calendar::BusinessDate;
+use crate::model::ids::line_id;
+use crate::score;
 use crate::tables::CreditProduct;
-use crate::{BusinessDate, EventKind, person, score};
 
 /// The list of applications, by wallet.
 pub const APPLICATIONS: ListKind = ListKind(115);

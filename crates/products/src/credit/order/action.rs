@@ -3,12 +3,15 @@
 use bincode::{Decode, Encode};
 use ledger::{AccountId, Amount, Currency, Time, codec};
 
+use super::Servicing;
 use super::body::encode;
-use super::{ActivityId, Servicing};
-use crate::credit::line::{
+use crate::customer::Way;
+use crate::event::credit::ActivityId;
+use crate::loan::line::{
     Allocation, Autopay, Financed, Funds, Operation, PlanRequest, Prepayment, Pricing, Spending,
 };
-use crate::customer::{CardId, Way};
+use crate::message::consent::Instalments;
+use crate::model::card::CardId;
 
 /// An approved application. The order's id must be [`super::line_id`].
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -23,14 +26,6 @@ pub struct Terms {
     pub decision: String,
     /// The limit, in minor units.
     pub limit: u64,
-}
-
-/// The length and price of a new plan.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Instalments {
-    /// The number of monthly periods.
-    pub periods: u16,
-    pub pricing: Pricing,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]

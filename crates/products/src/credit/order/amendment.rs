@@ -1,45 +1,20 @@
 //! Amendments of the credit record. A mark never changes: its amendment is a later mark that names it.
 
-use bincode::{Decode, Encode};
 use ledger::privacy::text_len;
 use ledger::{Effect, Feature, Rejection, Sequence, Time};
 
 use super::draft::Draft;
 use super::journal::Route;
 use super::{Dated, History};
-use crate::credit::line::{Mark, Record};
-use crate::{BusinessDate, score};
+use crate::loan::line::amendment::Amendment;
+use crate::loan::line::{Mark, Record};
+use crate::model::calendar::BusinessDate;
+use crate::score;
 
 pub const AMENDMENT_REASON_BYTES_MAX: usize = 256;
 
 /// A bill defaults within this many days of its due date, and the next one is due later.
 const DEFAULT_DAYS_MAX: u32 = 27;
-
-/// Which marks are amended, and how.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum Amendment {
-    /// The lender withdraws a mark, or corrects its amount. A gateway has checked that the mark exists.
-    Mark {
-        /// The mark's position in the record.
-        mark: Sequence,
-        /// The corrected amount, in minor units. `None` withdraws the mark.
-        amount: Option<u64>,
-    },
-    /// An upheld appeal withdraws the overdue marks of a bill, later ones included.
-    Default {
-        incident: u32,
-        /// The day on which the bill defaulted.
-        date: BusinessDate,
-    },
-    /// A case has cleared the defaults between two dates, both included.
-    Cleared {
-        /// The bill whose overdue marks are withdrawn. `None` withdraws every mark against the
-        /// borrower between the dates.
-        bill: Option<u32>,
-        from: BusinessDate,
-        until: BusinessDate,
-    },
-}
 
 impl Amendment {
     /// The corrected amount. `None` if it withdraws its marks.
@@ -81,17 +56,6 @@ pub fn read_mark_id(text: &str) -> Option<Sequence> {
     let mut parts = text.strip_prefix("mk_")?.split('-').map(|it| u64::from_str_radix(it, 16).ok());
     let (at, index, number) = (Time(parts.next()??), parts.next()??, parts.next()??);
     Some(Sequence { at, index, number: number.try_into().ok()? }).filter(|it| mark_id(*it) == text)
-}
-
-impl Mark {
-    /// Whether it counts against the borrower, and so can be amended.
-    #[must_use]
-    pub const fn is_adverse(self) -> bool {
-        !matches!(
-            self,
-            Self::Granted(_) | Self::Cured | Self::Recovered(_) | Self::Closed | Self::Amended(_)
-        )
-    }
 }
 
 impl Draft<'_> {

@@ -13,10 +13,11 @@ use ledger::{Feature, Present, Rejection, Time};
 
 use super::action::funds;
 use super::draft::Draft;
-use super::{Activity, ActivityId, ActivityKind, Body, CreditEvent};
-use crate::credit::line::{Allocation, Autopay, OpenBill, Operation, Status};
-use crate::customer::CardId;
+use super::{Activity, Body};
 use crate::customer::credit::{Borrower, CreditUse};
+use crate::event::credit::{ActivityId, ActivityKind, CreditEvent};
+use crate::loan::line::{Allocation, Autopay, OpenBill, Operation, Status};
+use crate::model::card::CardId;
 
 const TRY_EVERY_MS: u64 = 6 * 60 * 60 * 1_000;
 const TRIES_A_DAY: u64 = 4;

@@ -3,18 +3,17 @@
 use std::collections::BTreeMap;
 
 use bincode::{Decode, Encode};
-use ledger::{AccountId, Directory, Feature, Order, OrderId, SubKind, TenantId, Time, codec};
-use sha2::{Digest, Sha256};
+use ledger::{AccountId, Directory, Order, OrderId, TenantId, Time, codec};
 
 use super::autopay::AutopayState;
 use super::draft::Draft;
 use super::pending::Pending;
 use super::person::Personal;
 use super::{Activity, Earned, Terms};
-use crate::BusinessDate;
-use crate::credit::line::{Line, Past};
-use crate::customer::CardId;
-use crate::feature::upgrades_lines;
+use crate::loan::line::Line;
+use crate::model::calendar::BusinessDate;
+use crate::model::card::CardId;
+use crate::model::ids::line_id;
 use crate::tables::CreditProduct;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -91,26 +90,6 @@ impl Body {
         }
     }
 
-    /// Makes the line follow the rules of a feature level.
-    pub fn upgrade(&mut self, level: u32) {
-        if upgrades_lines(level) && !self.line.is_upgraded {
-            self.line.note_unknown_refunds(self.used_on);
-            self.line.upgrade();
-        }
-        if Feature::CreditFacts.is_on_at(level) && !self.line.has(Feature::CreditFacts) {
-            let Earned { interest, fees, penalties, lost } = self.earned();
-            let kept = interest.saturating_add(fees).saturating_add(penalties).saturating_sub(lost);
-            self.line.start_facts(Past {
-                is_used: self.used_on.is_some(),
-                is_restructured: std::mem::take(&mut self.personal.is_restructured),
-                charged: kept.try_into().unwrap_or(0),
-            });
-        }
-        if Feature::KeptCredits.is_on_at(level) {
-            self.line.start_later_facts();
-        }
-    }
-
     /// `None` if the order is not a line.
     #[must_use]
     pub fn read(order: &Order) -> Option<Self> {
@@ -146,19 +125,6 @@ impl Body {
         codec::put_cold(self, &mut bytes);
         bytes
     }
-}
-
-/// The id of a wallet's line for a product. It is in the wallet's slot.
-#[must_use]
-pub fn line_id(tenant: TenantId, account: AccountId, product: &str) -> OrderId {
-    let digest = Sha256::new()
-        .chain_update(b"paycore/credit")
-        .chain_update(tenant.0.to_be_bytes())
-        .chain_update(account.to_u128().to_be_bytes())
-        .chain_update(product)
-        .finalize();
-    let bits = digest.iter().take(16).fold(0, |bits, byte| bits << 8 | u128::from(*byte));
-    OrderId::of_kind(SubKind::CreditLine.into(), bits, account.slot())
 }
 
 /// The ids of all lines that a wallet can have: one for each product.

@@ -8,9 +8,10 @@ use ledger::{Amount, Effect, OrderId, Parent, Present, Rejection, codec};
 use super::body::encode;
 use super::draft::Draft;
 use super::journal::Route;
-use super::{Activity, ActivityId, ActivityState, Body, History};
-use crate::closure::Wallet;
-use crate::credit::line::{Bounced, Line, Operation};
+use super::{Activity, Body, History};
+use crate::event::credit::{ActivityId, ActivityState};
+use crate::loan::line::{Bounced, Line, Operation};
+use crate::model::ids::Wallet;
 
 /// A child record holds 8 KiB. A line with every plan, bill and hold in use takes about half.
 const SNAPSHOT_BYTES_MAX: usize = 8_000;

@@ -6,8 +6,9 @@ use super::Body;
 use super::draft::Draft;
 use crate::credit::application::POLICY_DECISION;
 use crate::feature::has_safeguards;
+use crate::model::calendar::BusinessDate;
+use crate::score;
 use crate::tables::CreditProduct;
-use crate::{BusinessDate, score};
 
 impl Body {
     /// Whether the policy would bypass something on this line by granting its person a limit.

@@ -10,12 +10,15 @@ use ledger::{
 
 use super::body::{BillResult, encode};
 use super::journal::{Journal, Route};
-use super::{Activity, ActivityId, ActivityKind, ActivityState, Body, CreditEvent, Dated, History};
-use crate::closure::Wallet;
-use crate::credit::line::{BillEnd, Event, Mark, Operation, Outcome, Record, Status};
+use super::{Activity, Body, Dated, History};
 use crate::customer::closed;
 use crate::customer::credit::{Approved, Borrower, CreditUse};
-use crate::{BusinessDate, EventKind, score};
+use crate::event::EventKind;
+use crate::event::credit::{ActivityId, ActivityKind, ActivityState, CreditEvent};
+use crate::loan::line::{BillEnd, Event, Mark, Operation, Outcome, Record, Status};
+use crate::model::calendar::BusinessDate;
+use crate::model::ids::Wallet;
+use crate::score;
 
 /// Maximum bill results kept until the borrower has a score. A new score looks back six months.
 const UNSCORED_MAX: usize = 12;

@@ -7,7 +7,7 @@ use bincode::{Decode, Encode};
 use ledger::Feature;
 
 use super::Body;
-use crate::credit::line::{Account, Entry, Outcome};
+use crate::loan::line::{Account, Entry, Outcome};
 
 /// Net amounts, in minor units.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]

@@ -11,13 +11,15 @@ use ledger::{
 
 use super::draft::Draft;
 use super::journal::Route;
-use super::{Body, Terms, line_id, line_ids};
-use crate::credit::line::{Grant, LIMIT_MAX, Line, Operation, Status};
+use super::{Body, Terms, line_ids};
 use crate::customer::Findings;
 use crate::customer::credit::wallets_of_person;
 use crate::feature::has_safeguards;
+use crate::loan::line::{Grant, LIMIT_MAX, Line, Operation, Status};
+use crate::model::calendar::BusinessDate;
+use crate::model::ids::line_id;
+use crate::model::rate::Rate;
 use crate::tables::{CreditProduct, PAY_LATER};
-use crate::{BusinessDate, Rate};
 
 /// The ids of all lines that the person behind a wallet can have.
 pub(crate) fn lines_of_person(

@@ -1,13 +1,12 @@
 //! A line's history, as child records.
 
-use std::fmt;
-
 use bincode::{Decode, Encode};
 use ledger::{AccountId, Effect, Family, OrderId, Parent, TransferId, codec};
 
-use crate::BusinessDate;
-use crate::credit::line::{Receipt, Record};
-use crate::customer::CardId;
+use crate::event::credit::{ActivityId, ActivityKind, ActivityState};
+use crate::loan::line::{Receipt, Record};
+use crate::model::calendar::BusinessDate;
+use crate::model::card::CardId;
 
 /// A part of a line's history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,73 +69,6 @@ impl Dated {
     pub fn read(value: &[u8]) -> Option<Self> {
         codec::get_cold(value).ok()
     }
-}
-
-/// Identifies an activity within its line.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum ActivityId {
-    /// The request or message that began it.
-    Request(TransferId),
-    /// The autopay of the bill with this number.
-    Autopay(u32),
-    /// A retry of that autopay, numbered by the six-hour interval since the due date began.
-    AutopayRetry(u32, u16),
-}
-
-impl ActivityId {
-    /// Reads a transfer id, `autopay-BILL` or `autopay-BILL-TRY`.
-    #[must_use]
-    pub fn read(text: &str) -> Option<Self> {
-        match text.strip_prefix("autopay-") {
-            Some(rest) => match rest.split_once('-') {
-                Some((bill, number)) => {
-                    Some(Self::AutopayRetry(bill.parse().ok()?, number.parse().ok()?))
-                }
-                None => rest.parse().ok().map(Self::Autopay),
-            },
-            None => text.parse().ok().map(Self::Request),
-        }
-    }
-}
-
-impl fmt::Display for ActivityId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Request(transfer) => transfer.fmt(f),
-            Self::Autopay(bill) => write!(f, "autopay-{bill}"),
-            Self::AutopayRetry(bill, number) => write!(f, "autopay-{bill}-{number}"),
-        }
-    }
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum ActivityKind {
-    /// Pays a merchant.
-    Purchase,
-    /// Draws cash, or pays out a loan.
-    Draw,
-    /// Returns a draw or loan on its first day.
-    Cancellation,
-    /// Takes a merchant's refund.
-    Refund,
-    /// Repays debt, or settles or prepays a plan.
-    Repayment,
-    /// Turns debt into a plan.
-    Conversion,
-    /// The lender gives up debt.
-    Correction,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum ActivityState {
-    /// Waiting for a bank or another shard.
-    Pending,
-    /// It has changed the debt.
-    Done,
-    /// It was declined or returned, and has changed nothing.
-    Failed,
-    /// The bank took the repayment back.
-    Bounced,
 }
 
 /// One line of a credit statement.

@@ -10,9 +10,9 @@ use ledger::{
 use super::Terms;
 use super::draft::Draft;
 use super::journal::Route;
-use crate::BusinessDate;
-use crate::credit::line::{Autopay, Grant, ImportError, ImportedLoan, Line, Past, RunningLoan};
 use crate::feature::has_safeguards;
+use crate::loan::line::{Autopay, Grant, ImportError, ImportedLoan, Line, Past, RunningLoan};
+use crate::model::calendar::BusinessDate;
 use crate::tables::CreditProduct;
 
 pub const LOAN_ID_BYTES_MAX: usize = 64;

@@ -4,7 +4,7 @@
 
 use ledger::{AccountId, AccountKind, Amount, Clearing, Draw, Movement, Payout, Rejection};
 
-use crate::credit::line::{Account, Entry};
+use crate::loan::line::{Account, Entry};
 
 /// Which accounts stand for the outside world in an outcome's entries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,7 +1,7 @@
 //! A credit line as an order of the ledger.
 //!
 //! The order is on its wallet's shard, never holds money and never ends, so its history outlasts
-//! closing. It is dormant between timers. Each step brings the [`Line`](super::line::Line) up to
+//! closing. It is dormant between timers. Each step brings the [`Line`](crate::credit::line::Line) up to
 //! date, performs the request, and commits one journal with the records and events.
 //!
 //! A payment that waits for a bank or another shard is *pending*. It passes through the shard's
@@ -18,16 +18,15 @@ mod cap;
 mod decisions;
 mod draft;
 mod earned;
-mod event;
 mod exposure;
 mod history;
 mod import;
 mod journal;
-mod message;
 mod offer;
 mod pending;
 mod person;
 mod product;
+mod raise;
 mod rejection;
 mod requests;
 mod restore;
@@ -36,16 +35,20 @@ mod stored;
 mod timers;
 mod withdrawal;
 
-pub use action::{Action, Instalments, Purchase, Terms};
-pub use amendment::{AMENDMENT_REASON_BYTES_MAX, Amendment, mark_id, read_mark_id};
-pub use body::{Body, line_id, line_ids};
+pub use action::{Action, Purchase, Terms};
+pub use amendment::{AMENDMENT_REASON_BYTES_MAX, mark_id, read_mark_id};
+pub use body::{Body, line_ids};
 pub use earned::Earned;
-pub use event::CreditEvent;
 pub(crate) use exposure::{OtherLines, lines_of_person};
-pub use history::{Activity, ActivityId, ActivityKind, ActivityState, Dated, History};
+pub use history::{Activity, Dated, History};
 pub use import::{Import, LOAN_ID_BYTES_MAX};
-pub use message::{Collected, Message};
 pub use pending::{BANK_WAIT_MS, PENDING_MAX};
 pub(crate) use product::CreditLines;
 pub use product::{LINES, is_line, list_state};
 pub use servicing::Servicing;
+
+pub use crate::event::credit::{ActivityId, ActivityKind, ActivityState, CreditEvent};
+pub use crate::loan::line::amendment::Amendment;
+pub use crate::message::consent::Instalments;
+pub use crate::message::credit::{Collected, Message};
+pub use crate::model::ids::line_id;

@@ -3,8 +3,8 @@
 use ledger::{Account, Directory, Rejection, Setting, Time};
 
 use super::{Body, Terms};
-use crate::BusinessDate;
-use crate::credit::line::{Grant, Line};
+use crate::loan::line::{Grant, Line};
+use crate::model::calendar::BusinessDate;
 use crate::tables::CreditProduct;
 
 impl Body {

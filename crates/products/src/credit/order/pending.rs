@@ -16,14 +16,17 @@ use ledger::{
     Time,
 };
 
+use super::Activity;
 use super::action::{funds, lending};
 use super::body::encode;
 use super::draft::Draft;
 use super::journal::{CLEARING, Route, WALLET};
-use super::{Activity, ActivityId, ActivityKind, ActivityState, Collected};
-use crate::credit::line::{Allocation, Financed, HOLDS_MAX, Operation, Outcome, PlanRequest};
 use crate::customer::credit::Approved;
-use crate::repayment::{self, Kind};
+use crate::event::credit::{ActivityId, ActivityKind, ActivityState};
+use crate::event::repayment::Kind;
+use crate::loan::line::{Allocation, Financed, HOLDS_MAX, Operation, Outcome, PlanRequest};
+use crate::message::credit::Collected;
+use crate::repayment;
 
 /// Maximum pending activities of a line. Each can have a hold.
 pub const PENDING_MAX: usize = HOLDS_MAX;

@@ -6,10 +6,10 @@ use ledger::{AccountId, Feature, OrderId, Present, Rejection, Time};
 use super::Body;
 use super::draft::Draft;
 use super::withdrawal::CardCash;
-use crate::credit::line::{Operation, Status};
 use crate::customer::credit::CreditUse;
 use crate::customer::wallets_of_owner;
-use crate::person::Standing;
+use crate::loan::line::{Operation, Status};
+use crate::score::Standing;
 
 /// What a line keeps for these rules.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]

@@ -12,11 +12,15 @@ use super::action::granted;
 use super::bounce::snapshots;
 use super::draft::Draft;
 use super::exposure::lines_of_person;
-use super::{Action, ActivityId, Body, History, Message, Terms, line_ids};
-use crate::credit::line::{Autopay, Status};
+use super::{Action, Body, History, Terms, line_ids};
 use crate::credit::refund::is_refund_order;
-use crate::score::CreditMessage;
-use crate::{BusinessDate, Rate};
+use crate::customer::person;
+use crate::event::credit::ActivityId;
+use crate::loan::line::{Autopay, Status};
+use crate::message::credit::Message;
+use crate::message::score::CreditMessage;
+use crate::model::calendar::BusinessDate;
+use crate::model::rate::Rate;
 
 /// The list of credit lines, by wallet.
 pub const LINES: ListKind = ListKind(110);
@@ -157,7 +161,7 @@ impl Product for CreditLines {
         let is_watched = body.line.has(Feature::OnePerson) && body.is_in_arrears();
         Links {
             awaits: owes(&body).then_some(body.account),
-            group: is_watched.then(|| crate::person::group_of(body.account)),
+            group: is_watched.then(|| person::group_of(body.account)),
             ..Links::default()
         }
     }

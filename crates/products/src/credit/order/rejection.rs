@@ -2,7 +2,7 @@
 
 use ledger::Rejection;
 
-use crate::credit::line::{LineRefusal, Missing, Status};
+use crate::loan::line::{LineRefusal, Missing, Status};
 
 impl From<LineRefusal> for Rejection {
     fn from(refusal: LineRefusal) -> Self {

@@ -10,14 +10,13 @@ use super::body::encode;
 use super::draft::Draft;
 use super::journal::{CLEARING, Route, WALLET};
 use super::pending::Pending;
-use super::{Action, Activity, ActivityId, ActivityKind, Instalments, Purchase, Servicing};
-use crate::credit::line::{
-    Autopay, Debt, Event, Financed, Operation, PLANS_MAX, Pricing, Spending,
-};
-use crate::customer::CardId;
+use super::{Action, Activity, Purchase, Servicing};
 use crate::customer::credit::CreditUse;
-use crate::customer::wallet::RequestDigest;
+use crate::event::credit::{ActivityId, ActivityKind};
 use crate::feature::has_safeguards;
+use crate::loan::line::{Autopay, Debt, Event, Financed, Operation, PLANS_MAX, Pricing, Spending};
+use crate::message::consent::{Instalments, RequestDigest};
+use crate::model::card::CardId;
 
 impl Draft<'_> {
     /// Consumes the borrower's consent to an action that moves no money now. Payments use

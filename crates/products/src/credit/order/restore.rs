@@ -8,8 +8,8 @@
 
 use super::Body;
 use super::draft::Draft;
-use crate::credit::line::Line;
-use crate::restore::awaits_bank_file;
+use crate::loan::line::Line;
+use crate::model::restore::awaits_bank_file;
 
 impl Body {
     fn has_debt(&self) -> bool {

@@ -6,10 +6,11 @@ use ledger::{AccountId, Amount, Feature, OrderId, Parent, Present, Rejection, Tr
 use super::action::funds;
 use super::draft::Draft;
 use super::journal::Route;
-use super::{Activity, ActivityId, ActivityKind, ActivityState, History};
-use crate::credit::line::{Account, Bought, Decision, Operation, Record};
+use super::{Activity, History};
 use crate::credit::refund;
-use crate::customer::CardId;
+use crate::event::credit::{ActivityId, ActivityKind, ActivityState};
+use crate::loan::line::{Account, Bought, Decision, Operation, Record};
+use crate::model::card::CardId;
 
 /// A request about a line's debt. Needs feature level 3.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]

@@ -11,7 +11,7 @@ use ledger::Time;
 use super::draft::Draft;
 use super::journal::Route;
 use super::pending::Pending;
-use crate::BusinessDate;
+use crate::model::calendar::BusinessDate;
 
 impl Draft<'_> {
     pub(super) fn catch_up(&mut self) {

@@ -10,7 +10,8 @@ use ledger::{AccountKind, Feature};
 use super::Body;
 use super::draft::Draft;
 use super::journal::WALLET;
-use crate::{BusinessDate, Fee, PPM, Rate};
+use crate::model::calendar::BusinessDate;
+use crate::model::rate::{Fee, PPM, Rate};
 
 /// How long a draw is tracked. The first bill is due later than this, so a punctual borrower pays
 /// no fee.

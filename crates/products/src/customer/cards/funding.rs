@@ -3,7 +3,8 @@
 use bincode::{Decode, Encode};
 use ledger::Time;
 
-use crate::customer::{Body, CardId};
+use crate::customer::body::Body;
+use crate::model::card::CardId;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum CardFunding {

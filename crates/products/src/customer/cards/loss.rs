@@ -2,8 +2,9 @@
 
 use ledger::{Effect, Order, Step, codec};
 
-use crate::customer::order::encode;
-use crate::customer::{Autopay, Body, CardId};
+use crate::customer::Autopay;
+use crate::customer::body::{Body, encode};
+use crate::model::card::CardId;
 
 impl Body {
     pub(in crate::customer) fn owns_card(&self, card: CardId) -> bool {

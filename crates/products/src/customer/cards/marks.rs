@@ -6,7 +6,8 @@
 use bincode::{Decode, Encode};
 use ledger::{Feature, Present};
 
-use crate::customer::{Body, CARDS_MAX, Card, CardId};
+use crate::customer::body::{Body, CARDS_MAX, Card};
+use crate::model::card::CardId;
 
 /// Maximum marks of unbound cards in a record. They take 1.6 KB.
 const UNBOUND_MARKS_MAX: usize = 64;

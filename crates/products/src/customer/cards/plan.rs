@@ -11,14 +11,15 @@ use bincode::{Decode, Encode};
 use ledger::{Amount, Effect, Feature, Limit, Order, Present, Rejection, Report, Step, Time};
 
 use super::{CardAction, NewPlan};
+use crate::customer::action::{Action, Wanted};
+use crate::customer::body::Body;
 use crate::customer::counters::Origin;
-use crate::customer::wallet::RequestDigest;
-use crate::customer::{
-    Action, Autopay, Body, CardId, Part, TRIES_MAX, TRY_AGAIN_MS, Wanted, money,
-};
+use crate::customer::{Autopay, Part, TRIES_MAX, TRY_AGAIN_MS, money};
 use crate::event::EventKind;
-use crate::repayment::Kind;
-use crate::restore::{held_until, may_have_run};
+use crate::event::repayment::Kind;
+use crate::message::consent::RequestDigest;
+use crate::model::card::CardId;
+use crate::model::restore::{held_until, may_have_run};
 use crate::tables::Cards;
 
 /// Maximum entries of a plan: a year of monthly repayments.

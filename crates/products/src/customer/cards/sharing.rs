@@ -2,8 +2,9 @@
 
 use ledger::{AccountId, Present, Rejection, Report, Step};
 
-use crate::customer::{Body, CardId};
+use crate::customer::body::Body;
 use crate::event::EventKind;
+use crate::model::card::CardId;
 
 /// Maximum accounts that share one card's reminders: enough for a household.
 pub const SHARED_ACCOUNTS_MAX: usize = 4;

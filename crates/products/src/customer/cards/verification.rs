@@ -7,10 +7,11 @@
 use bincode::{Decode, Encode};
 use ledger::{Effect, Present, Rejection, Step, Time};
 
-use crate::calendar::BusinessDate;
-use crate::customer::order::bind;
-use crate::customer::{Body, Card, CardId};
+use super::bind;
+use crate::customer::body::{Body, Card};
 use crate::event::EventKind;
+use crate::model::calendar::BusinessDate;
+use crate::model::card::CardId;
 
 /// The lifetime of a verification: five minutes, as is usual for a code sent by text message.
 pub const VERIFICATION_MS: u64 = 5 * 60 * 1_000;

@@ -7,11 +7,14 @@ use ledger::{
 };
 
 use super::{
-    AUTHORIZED_MAX, AUTHORIZED_MS_MAX, AuthorizationId, Authorized, Device, DeviceKey, Method,
-    Payee, RequestDigest, STANDING_MAX, STANDING_MS_MAX, Scope, Standing, StandingTerms,
+    AUTHORIZED_MAX, AUTHORIZED_MS_MAX, Authorized, Device, DeviceKey, STANDING_MAX,
+    STANDING_MS_MAX, Scope, Standing, StandingTerms,
 };
-use crate::customer::{Body, Proof, password};
+use crate::customer::body::Body;
+use crate::customer::{Proof, password};
 use crate::event::EventKind;
+use crate::event::wallet::WalletEvent;
+use crate::message::consent::{AuthorizationId, Method, Payee, RequestDigest};
 use crate::tables::Authorizations;
 
 /// How a request shows that the payer was verified.
@@ -64,31 +67,6 @@ pub enum WalletAction {
     RevokeKey(DeviceKeyId),
     /// Gives the signature of this action as the consent to a request.
     SignedConsent(RequestDigest),
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum WalletEvent {
-    Protected,
-    Unprotected,
-    /// An authorization was created after this verification.
-    Created(AuthorizationId, Method),
-    /// A payment used an authorization.
-    Used {
-        id: AuthorizationId,
-        /// How the payer was verified for this payment. `None` under a standing authorization.
-        method: Option<Method>,
-        payee: Payee,
-        amount: Amount,
-    },
-    Revoked(AuthorizationId),
-    KeyCreated(DeviceKeyId),
-    KeyRevoked(DeviceKeyId),
-    /// A payment came with a device's signature.
-    Signed {
-        key: DeviceKeyId,
-        payee: Payee,
-        amount: Amount,
-    },
 }
 
 impl WalletEvent {

@@ -10,35 +10,15 @@
 //! first instead. A request that brings its own password is still bound, so that password never serves another request.
 
 use bincode::{Decode, Encode};
-use ledger::{Feature, OrderId, Present, Rejection, Time};
-use sha2::{Digest, Sha256};
+use ledger::{Feature, Present, Rejection, Time};
 
-use crate::customer::{Body, SHOWN_MS};
+use crate::customer::SHOWN_MS;
+use crate::customer::body::Body;
+use crate::message::consent::RequestDigest;
 
 /// Maximum unused consents per record. Each is normally used at once, so a new one may evict the
 /// oldest.
 const CONSENTS_MAX: usize = 16;
-
-/// Identifies an action on an order, with all its fields.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct RequestDigest {
-    order: OrderId,
-    action: u128,
-}
-
-impl RequestDigest {
-    /// The digest of an action as its command carries it.
-    #[must_use]
-    pub fn new(order: OrderId, action: &[u8]) -> Self {
-        let digest = Sha256::digest(action);
-        let action = digest.iter().take(16).fold(0, |bits, byte| bits << 8 | u128::from(*byte));
-        Self { order, action }
-    }
-
-    pub(in crate::customer) fn is_for(self, order: OrderId) -> bool {
-        self.order == order
-    }
-}
 
 /// A request for which the password was given.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]

@@ -5,8 +5,9 @@
 use bincode::{Decode, Encode};
 use ledger::{DeviceKeyId, Effect, Plant, Present, Rejection, Signed, Time};
 
-use super::{Method, WalletEvent};
-use crate::customer::Body;
+use crate::customer::body::Body;
+use crate::event::wallet::WalletEvent;
+use crate::message::consent::Method;
 
 /// Maximum keys per wallet. Every payment reads them along with its record.
 pub const DEVICE_KEYS_MAX: usize = 5;
@@ -52,7 +53,7 @@ impl Body {
         &self.device_keys
     }
 
-    pub(super) fn has_device_key(&self, signed: &Signed) -> bool {
+    pub(crate) fn has_device_key(&self, signed: &Signed) -> bool {
         self.device_keys
             .iter()
             .any(|key| key.id == signed.key && key.device.public_key.x == signed.x)

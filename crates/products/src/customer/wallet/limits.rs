@@ -2,11 +2,12 @@
 
 use ledger::{Directory, Limit, Order, Present, Time};
 
-use super::Method;
-use crate::calendar::BusinessDate;
+use crate::customer::Count;
+use crate::customer::body::Body;
 use crate::customer::counters::{Cap, Counted};
 use crate::customer::owner::Others;
-use crate::customer::{Body, Count};
+use crate::message::consent::Method;
+use crate::model::calendar::BusinessDate;
 use crate::tables::{Authorizations, Cards, Payments};
 
 /// One limit in its current period, in minor units.

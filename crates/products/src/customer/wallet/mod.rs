@@ -11,21 +11,22 @@ mod action;
 mod authorization;
 mod consent;
 mod device_keys;
-mod guard;
+pub(crate) mod guard;
 mod limits;
 mod scheduled;
 mod state;
 
-pub use action::{Verification, WalletAction, WalletEvent};
+pub use action::{Verification, WalletAction};
 pub use authorization::{
-    AUTHORIZED_MAX, AUTHORIZED_MS_MAX, AuthorizationId, Authorized, CreditTerms, Method, Payee,
-    STANDING_MAX, STANDING_MS_MAX, Scope, Standing, StandingTerms,
+    AUTHORIZED_MAX, AUTHORIZED_MS_MAX, Authorized, STANDING_MAX, STANDING_MS_MAX, Scope, Standing,
+    StandingTerms,
 };
 pub(super) use consent::Consented;
-pub use consent::RequestDigest;
 pub use device_keys::{CREDENTIAL_ID_BYTES_MAX, DEVICE_KEYS_MAX, Device, DeviceKey, PublicKey};
-pub(crate) use guard::WalletGuard;
-pub use guard::record_id;
 pub use limits::Allowance;
 pub use scheduled::Scheduled;
 pub(super) use state::{Consent, Wallet};
+
+pub use crate::event::wallet::WalletEvent;
+pub use crate::message::consent::{AuthorizationId, CreditTerms, Method, Payee, RequestDigest};
+pub use crate::model::ids::record_id;

@@ -3,8 +3,10 @@
 
 use ledger::{Directory, Time};
 
-use super::AuthorizationId;
-use crate::customer::{Autopay, Body, CardId, Part};
+use crate::customer::body::Body;
+use crate::customer::{Autopay, Part};
+use crate::message::consent::AuthorizationId;
+use crate::model::card::CardId;
 use crate::tables::Cards;
 
 /// A card's autopay or repayment plan.

@@ -5,10 +5,13 @@ use ledger::{Amount, Effect, Feature, Limit, Present, Rejection, Report, Time};
 
 use super::guard::Revocable;
 use super::limits::attested_limit;
-use super::{Authorized, CreditTerms, Payee, Scope, Standing, WalletEvent};
+use super::{Authorized, Scope, Standing};
+use crate::customer::body::Body;
 use crate::customer::counters::Cap;
-use crate::customer::{Body, Count, Way};
-use crate::household::LinkId;
+use crate::customer::{Count, Way};
+use crate::event::wallet::WalletEvent;
+use crate::message::consent::{CreditTerms, Payee};
+use crate::message::household::LinkId;
 
 /// The part of a customer's record that protects the wallet.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]

@@ -1,0 +1,66 @@
+//! Brings a protected wallet's debits to its record, unless the product that debits has approved them.
+
+use ledger::{
+    AccountId, AccountKind, Debit, DebitId, Guard, Order, OrderId, Present, Rejection, Report,
+    Signed, TenantId,
+};
+
+use crate::customer::Body;
+use crate::customer::wallet::guard;
+use crate::event::repayment::Kind;
+use crate::model::ids::{Wallet, is_closure, record_id};
+use crate::{credit, repayment};
+
+pub(super) struct WalletGuard;
+
+impl Guard for WalletGuard {
+    fn record(&self, tenant: TenantId, wallet: AccountId) -> OrderId {
+        record_id(tenant, wallet)
+    }
+
+    fn closure(&self, tenant: TenantId, account: AccountId) -> OrderId {
+        Wallet { tenant, account }.closure()
+    }
+
+    fn wallet(&self, order: &Order) -> Option<AccountId> {
+        if let Some(line) = credit::order::Body::read(order) {
+            return Some(line.account);
+        }
+        (order.id.kind() == Some(AccountKind::Customer)).then(|| Body::of(order).account)
+    }
+
+    /// A card payment passes the bank's money through the wallet, and its refunds go back the same
+    /// way. A credit line has already checked the wallet's authorization, in its own step.
+    fn has_approved(&self, order: &Order, wallet: AccountId) -> bool {
+        if is_closure(order.id) {
+            return true;
+        }
+        let record = record_id(order.tenant, wallet);
+        if order.id.kind() != Some(AccountKind::Repayment) {
+            return order.id.is_lender() || order.id == record;
+        }
+        let terms = repayment::Body::of(order).terms;
+        terms.kind == Kind::Payment && terms.counted.is_some_and(|(maker, _)| maker == record)
+    }
+
+    fn has_password(&self, record: &Order) -> bool {
+        Body::of(record).password.is_some()
+    }
+
+    fn has_device_key(&self, record: &Order, signed: &Signed) -> bool {
+        Body::of(record).has_device_key(signed)
+    }
+
+    fn approve(
+        &self,
+        record: &Order,
+        debit: &Debit,
+        present: Present<'_>,
+    ) -> Result<(Vec<u8>, Option<Report>), Rejection> {
+        guard::approve(record, debit, present)
+    }
+
+    fn release(&self, record: &Order, debit: DebitId, minor: u64) -> Option<Vec<u8>> {
+        guard::release(record, debit, minor)
+    }
+}

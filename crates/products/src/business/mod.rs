@@ -1,0 +1,10 @@
+//! What the ledger asks of all products at once. Only this module knows every product.
+
+mod guard;
+mod owner;
+mod personal;
+mod registry;
+mod restored_keys;
+mod risk;
+
+pub use registry::{Business, recipients};
