@@ -48,6 +48,7 @@
 //! | [`privacy`] | Wallets' keys, which make their text in history erasable |
 //! | `snapshot` | Images of one shard, and consistent cuts of all |
 //! | [`directory`] | Cluster metadata and the feature level |
+//! | `raise` | The work that a raise of the level starts, once |
 //! | [`value_dates`] | Back-dated postings, closed periods, and balances by value date |
 //! | `query` | Reads, and the indexes behind lists |
 
@@ -74,6 +75,7 @@ pub mod plant;
 pub mod privacy;
 mod protocol;
 mod query;
+mod raise;
 mod snapshot;
 mod transactions;
 mod treasury;
@@ -100,7 +102,6 @@ pub use cross_shard::channels::UNSETTLED_MAX;
 pub use directory::{Directory, LEVEL_MAX, LevelUnknown};
 pub use feature::Feature;
 pub use history::annotated::{IndexEntry, ObjectType, metadata_index};
-pub use history::backfill::Backfill;
 pub use history::children::{CHILD_BYTES_MAX, Child, ChildScan, Direction};
 pub use history::cold::{
     ColdName, ColdRecord, ColdValue, Corrupt, Incoming, KeptOutcome, cold_digest, event_ranges,
@@ -171,6 +172,7 @@ pub use protocol::treasury::{
     CapUsage, IncomePayout, LendingMessage, LimitRaise, LoanBook, TreasuryMessage,
 };
 pub use query::risk_history::RiskRecord;
+pub use raise::backfill::Backfill;
 pub use snapshot::consistency::{Disagreement, Standing, disagreements, parts};
 pub use snapshot::cut_image::{CUT_IMAGE_MS_MAX, CutImage, Recount};
 pub use snapshot::cuts::{CUT_MS_MAX, CUTS_MAX, Cut, Discrepancy, compare};

@@ -75,19 +75,8 @@ impl Ledger {
         open != 0
     }
 
-    /// Sends the freezes that an earlier level did not send. Runs once, when the shard reaches a level.
-    pub(crate) fn send_earlier_freezes(&mut self, is_unsent: fn(&Account) -> bool) {
-        let accounts = self.accounts.values().map(|stored| stored.account).filter(is_unsent);
-        let mut frozen: Vec<_> = accounts.filter(|account| account.freezes.stops_debit()).collect();
-        // The table's order differs between replicas.
-        frozen.sort_unstable_by_key(|account| account.id);
-        for account in &frozen {
-            self.send_freeze(account, None);
-        }
-    }
-
     /// Returns a bitmask of the shards that the freeze was sent to.
-    fn send_freeze(&mut self, account: &Account, request: Option<TransferId>) -> u64 {
+    pub(crate) fn send_freeze(&mut self, account: &Account, request: Option<TransferId>) -> u64 {
         let (merchant, tenant, scope) = (account.id, account.tenant, account.freezes.widest());
         let away = merchant.all_buckets().filter(|bucket| !self.is_here(bucket));
         let mut peers: BTreeSet<u16> = away.map(|bucket| self.shard_of(&bucket)).collect();

@@ -12,7 +12,6 @@ mod annotate;
 pub(crate) mod annotated;
 pub mod archive;
 pub(crate) mod audit_log;
-pub(crate) mod backfill;
 pub(crate) mod children;
 pub(crate) mod cold;
 pub mod days;

@@ -4,7 +4,7 @@ use crate::layering;
 
 /// These are parts of one `Ledger` and methods on it, so they may import each other.
 const SUBJECTS: &str = "accounts audit cross_shard directory entry_output history ledger orders privacy query \
-     snapshot transactions treasury value_dates";
+     raise snapshot transactions treasury value_dates";
 
 /// From the bottom up.
 const LAYERS: [&str; 6] =

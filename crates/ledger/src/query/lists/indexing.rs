@@ -79,7 +79,7 @@ impl Ledger {
         }
     }
 
-    pub(super) fn list_new(&mut self, tenant: TenantId, id: u128, at: Time, listing: Listing) {
+    pub(crate) fn list_new(&mut self, tenant: TenantId, id: u128, at: Time, listing: Listing) {
         let position = self.next_sequence(at);
         self.write_entry(LiveEntry { id, tenant, position, listing, stored_states: Some(0) });
     }

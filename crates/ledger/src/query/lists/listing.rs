@@ -63,7 +63,7 @@ pub struct Listing {
 }
 
 impl Listing {
-    pub(super) fn scopes(self, tenant: TenantId) -> impl Iterator<Item = Scope> {
+    pub(crate) fn scopes(self, tenant: TenantId) -> impl Iterator<Item = Scope> {
         let Self { kind, state, accounts: [first, second] } = self;
         let accounts =
             [None, Some(first)].into_iter().chain((second != first).then_some(Some(second)));
@@ -84,7 +84,7 @@ impl Hold {
 
 /// One index: a tenant's objects of one kind in one state, either all or those of one account.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode)]
-pub(super) struct Scope {
+pub(crate) struct Scope {
     pub(super) tenant: TenantId,
     pub(super) kind: ListKind,
     pub(super) state: ListState,
@@ -92,7 +92,7 @@ pub(super) struct Scope {
 }
 
 impl Scope {
-    pub(super) fn parent(self) -> Parent {
+    pub(crate) fn parent(self) -> Parent {
         Parent::named(OBJECTS, &self)
     }
 }

@@ -74,7 +74,7 @@ impl LiveIndex {
         }
     }
 
-    pub(super) fn get(&self, kind: ListKind, id: u128) -> Option<LiveEntry> {
+    pub(crate) fn get(&self, kind: ListKind, id: u128) -> Option<LiveEntry> {
         self.entries.get(&(kind, id)).copied()
     }
 

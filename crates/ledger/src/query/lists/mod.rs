@@ -19,17 +19,14 @@
 //! Invariant: once [`crate::Ledger::are_lists_ready`], each listed object is indexed under its state.
 
 mod accounts;
-mod backfill;
 mod indexing;
 mod listing;
 mod live;
-mod migration;
 mod query;
 mod window;
 
 pub(crate) use accounts::AccountIndex;
 pub use listing::{ListKind, ListState, Listing, event_index};
 pub(crate) use live::{LiveEntry, LiveIndex};
-pub(crate) use migration::{Migration, Sweep};
 pub use query::Selection;
 pub use window::{Slice, Window};

@@ -7,7 +7,8 @@ use bincode::{Decode, Encode};
 use super::{Image, Restore, page_bytes, page_name, read_page};
 use crate::history::cold::Corrupt;
 use crate::model::id::{OrderId, Time};
-use crate::query::lists::{LiveEntry, Sweep};
+use crate::query::lists::LiveEntry;
+use crate::raise::migration::Sweep;
 
 /// Entries or ids in one page: up to 40 KiB.
 const PAGE_ROWS: usize = 512;

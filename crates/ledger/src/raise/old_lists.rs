@@ -1,17 +1,17 @@
 //! The index records for history that was written before the shard kept lists.
 
-use super::listing::{Listing, event_index};
 use crate::hash;
 use crate::history::cold::{ColdName, ColdValue};
 use crate::ledger::Ledger;
 use crate::model::id::{TenantId, Time};
 use crate::protocol::backfill::NewChild;
 use crate::protocol::child::Sequence;
+use crate::query::lists::{Listing, event_index};
 
 impl Ledger {
     /// The child records that list an ended hold, an ended order or an event of level 1. Other records have
     /// none. The result depends only on the record, and must be written once.
-    pub(crate) fn list_children(&self, name: &ColdName, value: &ColdValue) -> Vec<NewChild> {
+    pub(super) fn list_children(&self, name: &ColdName, value: &ColdValue) -> Vec<NewChild> {
         let is_unlisted = |at: &Time| self.lists_since().is_some_and(|since| *at <= since);
         if let ColdValue::Hold(hold) = value
             && let Some(ended) = hold.ended_at.filter(is_unlisted)

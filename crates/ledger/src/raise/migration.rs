@@ -116,7 +116,7 @@ impl Ledger {
     }
 
     /// Whether an order without a live entry is one that the sweep has yet to list.
-    pub(super) fn awaits_migration(&self, order: &Order) -> bool {
+    pub(crate) fn awaits_migration(&self, order: &Order) -> bool {
         let is_ahead = match self.migration.progress {
             None | Some((_, Sweep::Done)) => false,
             Some((_, Sweep::Holds(..))) => true,
@@ -127,14 +127,14 @@ impl Ledger {
             && !self.migration.exempt.contains(&order.id)
     }
 
-    pub(super) fn exempt_from_migration(&mut self, order: OrderId) {
+    pub(crate) fn exempt_from_migration(&mut self, order: OrderId) {
         if self.is_migrating() {
             Arc::make_mut(&mut self.migration.exempt).insert(order);
         }
     }
 
     /// The time under which an order of level 1 is listed.
-    pub(super) fn level_1_time(&self, order: &Order) -> Time {
+    pub(crate) fn level_1_time(&self, order: &Order) -> Time {
         let latest = order.ended_at.or(self.lists_since()).unwrap_or(self.now);
         let created = self.products.of(order.id).and_then(|product| product.level_1_time(order));
         created.map_or(latest, |created| created.min(latest))
