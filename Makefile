@@ -79,7 +79,7 @@ sim: simulator
 
 # Random histories of borrowers and a lender, and some across the raise to level 4. HISTORIES is a number, or seeds as FROM..TO.
 HISTORIES ?= 100000
-CREDIT_SEARCH = cargo test --release -p paycore-wire --test credit_search -- --nocapture
+CREDIT_SEARCH = cargo test --release -p paycore-products --test credit_search -- --nocapture
 credit-search:
 	PAYCORE_HISTORIES=$(HISTORIES) $(CREDIT_SEARCH) newest_level
 	PAYCORE_HISTORIES=10000 $(CREDIT_SEARCH) raised
