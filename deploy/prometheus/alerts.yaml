@@ -185,7 +185,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "history on {{ $labels.instance }} has been due for the archive for {{ $value | humanizeDuration }}"
-          action: "The node's disk keeps filling. `paycore cluster status` shows the last error. Archiving needs feature level 4, the store, and free disk."
+          action: "The node's disk keeps filling. `paycore cluster status` shows the last error. Archiving needs the store and free disk."
       - alert: PaycoreArchiveErrors
         expr: sum by (job, instance) (increase(paycore_archive_errors_total[5m])) > 0
         for: 10m

@@ -53,7 +53,7 @@ func (e *RejectedError) Error() string { return "paycore: " + e.describe() }
 // only the returned legs again, with a new key. It is not a [RejectedError], so that nobody pays the whole again.
 type PartlyPaidError struct {
 	Details
-	// ReturnedLegs has the error code of each returned leg, by its index in the request. Below feature level 3, the codes
+	// ReturnedLegs has the error code of each returned leg, by its index in the request. For a transfer from before level 3, the codes
 	// and Transfer can be empty.
 	ReturnedLegs map[int]string
 	// PaidLegs is empty if the gateway did not name them. All legs that are not in ReturnedLegs are paid.

@@ -42,7 +42,7 @@ async function byHandle(handle: string): Promise<Found[]> {
   try {
     return await read((await post<{ account: string }>('payees:find', { handle })).account);
   } catch (error) {
-    if (error instanceof Problem && ['HANDLE_NOT_FOUND', 'INVALID_FIELD', 'LEVEL_TOO_LOW'].includes(error.code)) return [];
+    if (error instanceof Problem && ['HANDLE_NOT_FOUND', 'INVALID_FIELD'].includes(error.code)) return [];
     throw error;
   }
 }

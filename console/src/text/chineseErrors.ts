@@ -107,6 +107,8 @@ export const ERRORS: Record<string, string> = {
   RATE_LIMITED: '请求过于频繁，请稍后重试。',
   DISK_FULL: '节点磁盘已满，请联系运营方。',
   DIVERGED: '分片的副本不一致，已停止写入，请联系运营方。',
+  UPGRADING: '集群正在升级旧数据，请稍后重试。',
+  GATEWAY_TOO_OLD: '网关版本过旧，请联系运营方升级。',
   LISTS_NOT_READY: '正在为历史数据建立索引，请稍后重试。',
   ARCHIVE_UNAVAILABLE: '暂时无法读取已归档的历史记录，请稍后重试。',
   CHANGE_UNDER_WAY: '分片正在变更成员，请稍后重试。',

@@ -1,4 +1,4 @@
-//! The audit log and the sealed books. All calls are for operators, and need feature level 2.
+//! The audit log and the sealed books. All calls are for operators.
 
 use ledger::TenantId;
 use wire::proto::v1;

@@ -1,4 +1,4 @@
-//! Fee quotes for card repayments and withdrawals. They need feature level 3.
+//! Fee quotes for card repayments and withdrawals.
 
 use ledger::{AccountId, Amount};
 use wire::convert::account_name;

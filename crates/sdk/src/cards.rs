@@ -1,4 +1,4 @@
-//! Holder verification, repayment plans and shared reminders. They need feature level 2.
+//! Holder verification, repayment plans and shared reminders.
 
 use std::fmt;
 

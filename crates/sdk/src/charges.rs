@@ -103,7 +103,7 @@ impl ChargeRequest {
     }
 
     /// Sends a created charge as a household bill to the link with this name. Its time to pay then starts at the end
-    /// of the due date, and is 30 days by default. Needs feature level 4.
+    /// of the due date, and is 30 days by default.
     #[must_use]
     pub fn for_bill_link(mut self, link: impl Into<String>, due: ValueDate) -> Self {
         if let Wanted::Create(message) = &mut self.wanted {

@@ -12,7 +12,7 @@ use crate::error::Error;
 use crate::posted::Posted;
 
 impl Client {
-    /// Sets the name that payers see for an account, or the address to which its checkout returns. Needs feature level 3.
+    /// Sets the name that payers see for an account, or the address to which its checkout returns.
     ///
     /// # Errors
     /// As [`Client::send`].
@@ -29,7 +29,7 @@ impl Client {
     }
 
     /// Sets the phone number or handle by which payers find a wallet. An empty one removes it.
-    /// `key` is the idempotency key. Needs feature level 4.
+    /// `key` is the idempotency key.
     ///
     /// # Errors
     /// `HANDLE_TAKEN`, or as [`Client::send`].

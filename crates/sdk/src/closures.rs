@@ -31,7 +31,7 @@ pub enum ClosureRequest {
     Cancel,
     /// Dismisses the objection. Operators only.
     Dismiss,
-    /// Erases the closed wallet's personal data for good. Needs feature level 4.
+    /// Erases the closed wallet's personal data for good.
     Erase,
 }
 

@@ -1,4 +1,4 @@
-//! Consumer credit: lines, bills, instalments and arrears. Needs feature level 2.
+//! Consumer credit: lines, bills, instalments and arrears.
 //!
 //! Build a [`CreditRequest`], show the customer its quote, and then send the same request.
 //!

@@ -122,7 +122,7 @@ impl NewDeviceKey {
 }
 
 impl Client {
-    /// Enrols a device's key. Needs feature level 5.
+    /// Enrols a device's key.
     ///
     /// # Errors
     /// As [`Client::ask_password`], and `TOO_MANY_DEVICE_KEYS`.

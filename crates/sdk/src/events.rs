@@ -149,7 +149,7 @@ impl EndpointRequest {
     }
 
     /// Like [`Self::set_for`], with a header for every delivery, such as `("Authorization", "Bearer …")`.
-    /// The value is stored encrypted and never returned. Needs feature level 2.
+    /// The value is stored encrypted and never returned.
     #[must_use]
     pub fn set_with_header(
         account: AccountId,

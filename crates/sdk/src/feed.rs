@@ -1,4 +1,4 @@
-//! All events of a tenant: the feed, and the tenant's webhook endpoint. Both need feature level 2.
+//! All events of a tenant: the feed, and the tenant's webhook endpoint.
 //!
 //! ```no_run
 //! # use futures::TryStreamExt;

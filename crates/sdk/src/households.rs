@@ -1,4 +1,4 @@
-//! Household bills. They need feature level 4.
+//! Household bills.
 //!
 //! A biller sends one with [`crate::ChargeRequest::for_bill_link`]. The customer pays it like any
 //! charge, or gives a mandate with [`crate::NewStandingAuthorization::for_bills`].

@@ -1,4 +1,4 @@
-//! The lender's view of consumer credit: the portfolio, work lists and the import of running loans. Needs feature level 3.
+//! The lender's view of consumer credit: the portfolio, work lists and the import of running loans.
 
 pub use wire::convert::lending::figures;
 use wire::convert::lending::sum_by_product;

@@ -1,4 +1,4 @@
-//! Lists of a tenant's objects across all shards. They need feature level 2.
+//! Lists of a tenant's objects across all shards.
 
 use std::marker::PhantomData;
 

@@ -1,4 +1,4 @@
-//! Merchants' services and their onboarding. They need feature level 2.
+//! Merchants' services and their onboarding.
 
 mod change;
 

@@ -1,4 +1,4 @@
-//! Reports on a tenant's books. They need feature level 4.
+//! Reports on a tenant's books.
 
 use ledger::ValueDate;
 use wire::convert::value_date_text;

@@ -68,7 +68,7 @@ impl Request {
         }))
     }
 
-    /// Reverses a transfer in full, at most once. Needs feature level 2.
+    /// Reverses a transfer in full, at most once.
     #[must_use]
     pub fn reverse(transfer: TransferId) -> Self {
         let name = transfer_name(transfer);
@@ -285,7 +285,7 @@ impl Request {
     }
 
     /// Names the payroll or import of a single-leg transfer. The name is stored as the metadata pair `batch`, but may
-    /// differ in a retry, and is ignored below feature level 2. Has no effect on other requests.
+    /// differ in a retry. Has no effect on other requests.
     #[must_use]
     pub fn with_batch(mut self, batch: impl Into<String>) -> Self {
         if let Command::Transfer(transfer) = self.command_mut() {
@@ -294,8 +294,8 @@ impl Request {
         self
     }
 
-    /// Sets the day on which a transfer, a reversal or the post of a hold counts: today or earlier. Needs feature
-    /// level 3, and level 5 for a post. Has no effect on other requests.
+    /// Sets the day on which a transfer, a reversal or the post of a hold counts: today or earlier.
+    /// Has no effect on other requests.
     #[must_use]
     pub fn with_value_date(mut self, date: ValueDate) -> Self {
         let field = match self.command_mut() {

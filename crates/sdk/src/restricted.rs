@@ -1,4 +1,4 @@
-//! Customer sessions and merchant keys: credentials that are bound to one account. They need feature level 3.
+//! Customer sessions and merchant keys: credentials that are bound to one account.
 //!
 //! A tenant creates one with its API key. The holder passes the secret to [`Client::with_api_key`].
 

@@ -1,4 +1,4 @@
-//! Service orders, authorizations of services and funding orders. They need feature level 2.
+//! Service orders, authorizations of services and funding orders.
 //!
 //! ```no_run
 //! # use paycore_client::service_orders::*;

@@ -49,7 +49,7 @@ impl NewTransaction {
     }
 
     /// Adds a leg that takes as much as the payer has at this point, up to `most` and without an overdraft. It is left out if it comes
-    /// to nothing. Needs feature level 4.
+    /// to nothing.
     pub fn leg_up_to(self, debit: AccountId, credit: AccountId, most: Money) -> Self {
         self.with_leg(debit, credit, most, true)
     }
@@ -118,7 +118,7 @@ impl NewTransaction {
     }
 }
 
-/// The part of a held transaction to post. The rest is released. The default is all of it; less needs feature level 4.
+/// The part of a held transaction to post. The rest is released. The default is all of it; less.
 #[derive(Clone, Debug, Default, PartialEq)]
 #[must_use]
 pub struct NewPost(v1::PostTransactionRequest);
@@ -195,7 +195,7 @@ impl NewReversal {
         self
     }
 
-    /// Forces the reversal: this overdraft or external account pays what the payees cannot. Needs feature level 4.
+    /// Forces the reversal: this overdraft or external account pays what the payees cannot.
     pub fn debt_account(mut self, account: AccountId) -> Self {
         self.0.debt_account = account_name(account);
         self

@@ -1,4 +1,4 @@
-//! Overdrafts, tenants' own assets, and the operator's income. Every write needs feature level 3.
+//! Overdrafts, tenants' own assets, and the operator's income. Every write.
 
 use ledger::{AccountId, Currency, TenantId};
 use wire::convert::account_name;
@@ -120,7 +120,7 @@ impl Client {
         self.write(Call::of(&message)).await
     }
 
-    /// Sets a tenant's lending cap, in minor units. Operators only, from feature level 4.
+    /// Sets a tenant's lending cap, in minor units. Operators only.
     ///
     /// # Errors
     /// As [`Client::send`].

@@ -1,4 +1,4 @@
-//! Balances and statements by value date, and closed periods. All need feature level 3.
+//! Balances and statements by value date, and closed periods.
 
 use futures::{Stream, TryStreamExt, stream};
 use ledger::{AccountId, Currency, ValueDate};

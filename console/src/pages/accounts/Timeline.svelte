@@ -36,7 +36,7 @@
 </script>
 
 <Panel {title}>
-  <Loaded query={events} absent={['LEVEL_TOO_LOW', t('This list needs a higher feature level.', '此列表需要更高的功能级别。')]}>
+  <Loaded query={events}>
     {#snippet children({ has_more })}
       <ol>
         {#each shown as event (event.id)}

@@ -15,16 +15,9 @@
   const title = $derived(t('Repayment progress', '还款进度'));
 
   async function load() {
-    try {
-      const { rows, isCut } = await scan<Event>(withQuery('events', { account, without_postings: true }), PAGES_MAX);
-      const subjects = rows.filter(({ type }) => !type.startsWith('paycore.risk.')).map(({ subject }) => subject);
-      return { names: [...new Set(subjects.filter((name) => name.startsWith('repayments/')))], isCut };
-    } catch (error) {
-      // Feature level 1 cannot list events newest first.
-      if (!(error instanceof Problem && error.code === 'LEVEL_TOO_LOW')) throw error;
-      const { rows, isCut } = await scan<Repayment>(`${account}/repayments`, PAGES_MAX);
-      return { names: rows.map(({ name }) => name).toReversed(), isCut };
-    }
+    const { rows, isCut } = await scan<Event>(withQuery('events', { account, without_postings: true }), PAGES_MAX);
+    const subjects = rows.filter(({ type }) => !type.startsWith('paycore.risk.')).map(({ subject }) => subject);
+    return { names: [...new Set(subjects.filter((name) => name.startsWith('repayments/')))], isCut };
   }
 
   const found = new Query(() => account, load);

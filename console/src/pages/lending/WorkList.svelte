@@ -43,7 +43,7 @@
   {#snippet tools()}
     {#if list.data}<span class="note">{rows.length ? t(`${rows.length} open`, `共 ${rows.length} 项`) : t('None open', '无待办')}</span>{/if}
   {/snippet}
-  <Loaded query={list} absent={['LEVEL_TOO_LOW', t('This list needs a higher feature level.', '此列表需要更高的功能级别。')]}>
+  <Loaded query={list}>
     {#snippet children({ isCut })}
       {#if rows.length}
         <Sliced {title} {headings} {rows}>

@@ -14,14 +14,14 @@ use app::options::KeyArg;
 
 /// Reverse a transfer, whole or in part
 ///
-/// With --amount, --leg, --rest, --debt-account, --memo or --metadata, the reversal is a transaction, which needs feature level 3.
+/// With --amount, --leg, --rest, --debt-account, --memo or --metadata, the reversal is a transaction, which.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore reverse tr_0-1042-3")]
 pub struct Args {
     /// Transfer id
     #[arg(value_name = "TRANSFER", value_parser = read_transfer)]
     transfer: TransferId,
-    /// Alias or id of an account that the transfer credited. Needed only below feature level 2
+    /// Alias or id of an account that the transfer credited. Optional
     #[arg(value_name = "CREDITED")]
     credited: Option<String>,
     /// Reverse all that earlier reversals have left, on any shards

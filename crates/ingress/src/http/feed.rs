@@ -44,7 +44,7 @@ impl ToSchema for CloudEvent {}
 /// Stream the tenant's events
 ///
 /// Each server-sent event has a CloudEvent as its data, its type as its name, and the feed's cursor as its id. Each account's
-/// events come in order. Needs feature level 2.
+/// events come in order.
 #[utoipa::path(
     get,
     path = "/v1/feed",
@@ -67,8 +67,7 @@ pub(super) async fn watch(call: Call) -> Answer {
 
 /// Stream the tenant's events in batches
 ///
-/// Each server-sent event is named `batch`, and has the feed's cursor as its id. Each account's events come in order. Needs
-/// feature level 2.
+/// Each server-sent event is named `batch`, and has the feed's cursor as its id. Each account's events come in order.
 #[utoipa::path(
     get,
     path = "/v1/feed/batches",

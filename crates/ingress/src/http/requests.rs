@@ -238,10 +238,10 @@ pub(super) struct Transfer {
     #[serde(default, deserialize_with = "super::metadata::pairs")]
     metadata: HashMap<String, String>,
     /// The payroll or import that the transfer belongs to, at most 255 bytes. It is stored as the metadata pair `batch`.
-    /// Unlike `metadata`, it may differ in a retry, and is ignored below feature level 2.
+    /// Unlike `metadata`, it may differ in a retry.
     #[serde(default)]
     batch: String,
-    /// The business day on which it counts, as `YYYY-MM-DD`: today or earlier. Needs feature level 3.
+    /// The business day on which it counts, as `YYYY-MM-DD`: today or earlier.
     #[serde(default)]
     value_date: String,
 }
@@ -307,7 +307,7 @@ pub(super) struct MultiTransfer {
     /// Up to 20 pairs for the caller's own use, with at most 2,048 bytes of keys and values. Other tenants never see them.
     #[serde(default, deserialize_with = "super::metadata::pairs")]
     metadata: HashMap<String, String>,
-    /// The business day on which it counts, as `YYYY-MM-DD`: today or earlier. Needs feature level 3.
+    /// The business day on which it counts, as `YYYY-MM-DD`: today or earlier.
     #[serde(default)]
     value_date: String,
 }
@@ -349,11 +349,11 @@ impl Wanted for MultiTransfer {
 #[derive(Clone, Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, expecting = "an object")]
 pub(super) struct ReverseTransfer {
-    /// An account that the transfer credited. Optional from feature level 2 on.
+    /// An account that the transfer credited. Optional.
     #[serde(default)]
     #[schema(pattern = "^(accounts/)?acc_[0-9A-Za-z_.-]{1,64}$")]
     credit_account: String,
-    /// The business day on which it counts, as `YYYY-MM-DD`: today or earlier. Needs feature level 3.
+    /// The business day on which it counts, as `YYYY-MM-DD`: today or earlier.
     #[serde(default)]
     value_date: String,
 }
@@ -440,7 +440,7 @@ pub(super) struct PostHold {
     /// Release the remainder after posting. By default it stays held.
     #[serde(default)]
     release_rest: bool,
-    /// The business day on which it counts, as `YYYY-MM-DD`: today or earlier. Needs feature level 5.
+    /// The business day on which it counts, as `YYYY-MM-DD`: today or earlier.
     #[serde(default)]
     value_date: String,
 }

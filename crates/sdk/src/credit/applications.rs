@@ -1,4 +1,4 @@
-//! Applying for credit, and amending the credit record. Needs feature level 3.
+//! Applying for credit, and amending the credit record.
 
 use std::borrow::Borrow;
 

@@ -1,4 +1,4 @@
-//! The requests and calls of the `CreditServicing` service. Its writes need feature level 3.
+//! The requests and calls of the `CreditServicing` service.
 
 use std::borrow::Borrow;
 use std::fmt::Display;

@@ -57,7 +57,7 @@ impl AuthorizedPayment {
         self
     }
 
-    /// Lets this credit line make the payment, in exactly these instalments. Needs feature level 3.
+    /// Lets this credit line make the payment, in exactly these instalments.
     pub fn on_credit(mut self, line: &LineId, plan: Option<Instalments>) -> Self {
         self.0.credit_line = line.to_string();
         self.0.instalments = plan.map(Into::into);
@@ -138,7 +138,7 @@ impl NewStandingAuthorization {
     }
 
     /// A mandate that pays the household bills of the link with this name, up to `month_max` in each calendar month,
-    /// for 366 days. Needs feature level 4.
+    /// for 366 days.
     pub fn for_bills(link: &str, password: &str, month_max: Money) -> Self {
         let message = v1::CreateStandingAuthorizationRequest {
             idempotency_key: crate::new_key(),
@@ -152,7 +152,7 @@ impl NewStandingAuthorization {
         Self { message }
     }
 
-    /// Covers the payment codes of a credit line instead of the wallet's own. Needs feature level 3.
+    /// Covers the payment codes of a credit line instead of the wallet's own.
     pub fn on_credit(mut self, line: &LineId) -> Self {
         self.message.credit_line = line.to_string();
         self
