@@ -1,7 +1,7 @@
 // What an account has yet to pay or answer. It is read from the state of each product, so a debt is one item however many events it has had.
 
 import { DAY_MS, date } from '../text/time';
-import { Problem, get, scan, withQuery } from './http';
+import { get, scan, withQuery } from './http';
 import type { AccountEvent, Clock, CreditLine, Household, Money, ServiceOrder } from './resources';
 
 export interface OpenItem<Kind = 'arrears' | 'written_off' | 'credit_bill' | 'household_bill' | 'service_order' | 'offer' | 'autopay_ended'> {
@@ -20,19 +20,8 @@ export interface OpenItem<Kind = 'arrears' | 'written_off' | 'credit_bill' | 'ho
 
 export interface OpenItems { lines: CreditLine[]; items: OpenItem[]; events: AccountEvent[]; isCut: boolean }
 
-/** A product that the cluster's feature level lacks has nothing open. */
-async function ifSupported<T>(read: Promise<T>): Promise<T | undefined> {
-  try {
-    return await read;
-  } catch (error) {
-    if (error instanceof Problem && error.code === 'LEVEL_TOO_LOW') return undefined;
-    throw error;
-  }
-}
-
 /** The newest 1,000 rows of a list. */
-export const readList = async <T>(collection: string, filters: Record<string, string | boolean>) =>
-  (await ifSupported(scan<T>(withQuery(collection, filters), 1))) ?? { rows: [], isCut: false };
+export const readList = <T>(collection: string, filters: Record<string, string | boolean>) => scan<T>(withQuery(collection, filters), 1);
 
 /** `offer.paid` for `paycore.offer.paid.v1`. */
 export const typeOf = ({ type }: { type: string }) => type.replace(/^paycore\.|\.v1$/g, '');
@@ -80,13 +69,13 @@ export const byUrgency = (one: OpenItem<string>, other: OpenItem<string>) =>
 export async function readOpenItems(account: string): Promise<OpenItems> {
   const [lines, household, orders, events] = await Promise.all([
     readList<CreditLine>('credit-lines', { account }),
-    ifSupported(get<Household>(`${account}/household`)),
+    get<Household>(`${account}/household`),
     readList<ServiceOrder>('service-orders', { account, state: 'completed' }),
     readLastDay(account),
   ]);
   const items = [
     ...lines.rows.flatMap(itemOfLine),
-    ...(household?.links ?? []).flatMap(itemsOfLink),
+    ...household.links.flatMap(itemsOfLink),
     // The list also has the orders that the account has sold.
     ...orders.rows.filter(({ customer_account }) => customer_account === account).map(itemOfOrder),
     ...offerEvents(events.rows).filter((event) => typeOf(event) === 'offer.paid').map(itemOfOffer),

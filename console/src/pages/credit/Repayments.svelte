@@ -1,7 +1,7 @@
 <!-- The API lists repayments oldest first, and a statement buries them in other postings. So the newest are found by their events. -->
 <script lang="ts">
-  import { Problem, scan, withQuery } from '../../api/http';
-  import type { Event, Repayment } from '../../api/resources';
+  import { scan, withQuery } from '../../api/http';
+  import type { Event } from '../../api/resources';
   import { t } from '../../state/preferences.svelte';
   import { Query } from '../../state/query.svelte';
   import Loaded from '../../ui/Loaded.svelte';
