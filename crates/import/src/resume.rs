@@ -20,7 +20,7 @@ use super::settle::RetryDeadline;
 use super::sink::PaymentSink;
 use super::spool::chunk;
 use super::{rounding, spelling};
-use crate::history::{History, Outcome, Written, all};
+use crate::history::{History, Outcome, all};
 
 /// Payments that an importer has in flight. It sends no later one until some of these have an outcome.
 const FIRST_PAYMENTS: usize = 2_048;

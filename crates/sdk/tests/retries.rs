@@ -95,7 +95,7 @@ async fn a_call_ends_in_time_although_its_handshake_does_not() {
 #[tokio::test]
 async fn a_rejection_is_final() {
     let no = Rejection::Insufficient { available: 1, requested: 2 };
-    let (script, client) = play([Say::Rejected(no.into())], PATIENT).await;
+    let (script, client) = play([Say::Rejected(no)], PATIENT).await;
     let error = client.send(&request()).await.unwrap_err();
     assert_eq!((error.rejection(), error.exit_code()), (Some(no), 3));
     assert_eq!(script.keys.lock().unwrap().len(), 1);
@@ -168,7 +168,7 @@ async fn of_a_batch_only_what_failed_is_sent_again() {
     let says = [
         Say::Posted,
         Say::Failed(Failure::Overloaded),
-        Say::Rejected(no.into()),
+        Say::Rejected(no),
         Say::Failed(Failure::OutcomeUnknown),
         // The second attempt carries two.
         Say::Posted,
@@ -245,7 +245,7 @@ async fn a_frame_that_was_lost_once_stays_unknown() {
         assert_eq!(results[0].as_ref().unwrap_err().is_unknown(), failure.is_unknown());
     }
     let no = Rejection::SameAccount;
-    let (_, client) = play([Say::Cut, Say::Rejected(no.into())], PATIENT).await;
+    let (_, client) = play([Say::Cut, Say::Rejected(no)], PATIENT).await;
     let results = client.session().send(&requests(1)).await.unwrap().await;
     assert_eq!(results[0].as_ref().unwrap_err().rejection(), Some(no));
 }

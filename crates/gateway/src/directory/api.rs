@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use access::ApiKey;
 use access::keyring::Scope;
+use ledger::TenantId;
 use ledger::directory::Name;
-use ledger::{Feature, TenantId};
 use tonic::metadata::MetadataValue;
 use tonic::{Request, Response, Status};
 use wire::convert::{

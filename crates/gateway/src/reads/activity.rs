@@ -1,9 +1,7 @@
 //! A wallet's activity in the six months before a given time, which is the input to a new score or
 //! a credit application.
 
-use ledger::{
-    AccountId, ChildScan, Direction, Feature, Posting, Sequence, Setting, TenantId, Time,
-};
+use ledger::{AccountId, ChildScan, Direction, Posting, Sequence, Setting, TenantId, Time};
 use products::credit::application::{self, Action, Turnover};
 use products::credit::order::{Activity, ActivityState, History, line_ids};
 use products::score;

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use crate::reads::ReadOptions;
-use ledger::Feature;
 use ledger::{ChildScan, Direction, Order, Rejection, codec};
 use products::credit::order::ActivityKind;
 use products::score::{self, Body, DailyCounts};

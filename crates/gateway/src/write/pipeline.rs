@@ -137,7 +137,7 @@ impl Writer {
     pub(crate) fn submit_raw(
         &self,
         requests: Vec<ledger::Request>,
-        deadline: Instant,
+        deadline: runtime::Instant,
     ) -> oneshot::Receiver<Finished> {
         let intent = |request| Ok(Intent { request, made: None, payer: None });
         self.router.send(deadline, requests.into_iter().map(intent))

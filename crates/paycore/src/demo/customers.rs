@@ -9,7 +9,6 @@ use app::exit::Failure;
 use app::output::Screen;
 use client::service_orders::ServiceOrderState;
 use client::{AccountId, AliasState, Client, Error, PasswordRequest, SetPayeeRequest};
-use ledger::Feature;
 
 use super::biller;
 use super::history::{self, Customer, WAITING_ORDER};

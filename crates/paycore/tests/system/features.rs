@@ -52,7 +52,7 @@ fn compares_levels(line: &str) -> bool {
     let is_ordered = tokens.windows(3).any(|three| {
         matches!(three, [left, "<" | "<=" | ">" | ">=", right] if is_level(left) || is_level(right))
     });
-    is_ordered || words(line).any(|word| is_numbered(word))
+    is_ordered || words(line).any(is_numbered)
 }
 
 #[test]

@@ -299,6 +299,10 @@ fn an_authority_is_replaced_while_money_moves() {
     }
 }
 
+fn stale_read(question: Option<Question>) -> ReadRequest {
+    ReadRequest { level: ledger::LEVEL_MAX, shard: 0, stale_ok: true, timeout_ms: 5_000, question }
+}
+
 #[test]
 fn no_listener_accepts_the_wrong_certificate() {
     let cluster = Cluster::builder().tls("required").start();
@@ -318,13 +322,7 @@ fn no_listener_accepts_the_wrong_certificate() {
     let node = |identity| {
         let mut shard = ShardClient::new(connect(cluster.address(1), identity));
         let question = Some(Question::Status(StatusQuestion::default()));
-        let asked = ReadRequest {
-            level: ledger::LEVEL_MAX,
-            shard: 0,
-            stale_ok: true,
-            timeout_ms: 5_000,
-            question,
-        };
+        let asked = stale_read(question);
         runtime.block_on(shard.read(asked)).is_ok()
     };
     // Any coded answer from the gateway shows that the handshake succeeded.
@@ -371,13 +369,7 @@ fn no_listener_accepts_the_wrong_certificate() {
     let elsewhere = cluster.address(1).replace("127.0.0.1", "localhost");
     let mut shard = ShardClient::new(connect(elsewhere, Some(good("gateway-1"))));
     let question = Some(Question::Status(StatusQuestion::default()));
-    let asked = ReadRequest {
-        level: ledger::LEVEL_MAX,
-        shard: 0,
-        stale_ok: true,
-        timeout_ms: 5_000,
-        question,
-    };
+    let asked = stale_read(question);
     let refused = runtime.block_on(shard.read(asked)).unwrap_err();
     assert!(format!("{refused:?}").contains("NotValidForName"), "{refused:?}");
 

@@ -160,7 +160,7 @@ impl Terms {
     }
 
     pub fn whole(&self) -> Result<Amount, Rejection> {
-        Ok(Amount::from_minor(self.amount.minor().saturating_add(self.fee))?)
+        Amount::from_minor(self.amount.minor().saturating_add(self.fee))
     }
 
     #[must_use]

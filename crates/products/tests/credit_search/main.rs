@@ -60,6 +60,7 @@ const fn plain(seed: u64) -> u64 {
 }
 
 /// `PAYCORE_HISTORIES` replaces the number of seeds, or gives their range as `FROM..TO`.
+#[expect(clippy::disallowed_methods, reason = "it selects histories, and no rule sees it")]
 fn seeds(count: u64) -> std::ops::Range<u64> {
     let Ok(text) = std::env::var("PAYCORE_HISTORIES") else { return 0..count };
     let (from, to) = text.split_once("..").unwrap_or(("0", &text));

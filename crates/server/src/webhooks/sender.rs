@@ -6,11 +6,10 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use access::{Callbacks, EndpointKeys};
 use futures::{StreamExt, stream};
-use ledger::Feature;
 use ledger::{EventId, Order, OrderId, Time};
 use products::ExternalResult;
 use products::endpoint::tenant::key_owner;
-use products::endpoint::{Action, Attempt, Body, DeliveryFailure, DeliveryResult, Header, Lane};
+use products::endpoint::{Action, Body, DeliveryFailure, DeliveryResult, Header, Lane};
 use reqwest::Url;
 use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
 use standardwebhooks::Webhook;

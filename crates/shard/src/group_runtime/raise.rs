@@ -76,7 +76,7 @@ impl<A: AccountActor> GroupRuntime<A> {
 
     /// The request for the next level, if this is the meta group and every node is ready.
     fn next_step(&mut self, now_ms: u64) -> Option<Request> {
-        let meta = Some(self.shard_count.meta()).filter(|_| self.is_meta())?;
+        let meta = self.is_meta().then_some(self.shard_count.meta())?;
         let (level, unready) = self
             .shards
             .with_ledger(meta, |it| (it.directory().level(), unready_nodes(it.directory())));

@@ -7,7 +7,7 @@ use super::*;
 fn check(reply: Reply, golden: &str) {
     let mut bytes = Vec::new();
     put(&reply, &mut bytes);
-    let written = hex::encode(bytes);
+    let written = hex::encode(&bytes);
     assert_eq!(written, golden.replace(' ', ""), "{reply:?}");
     let bytes: [u8; REPLY_BYTES] = bytes.try_into().expect("24 bytes");
     assert_eq!(get(&bytes), Ok(reply));

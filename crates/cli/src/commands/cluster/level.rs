@@ -94,7 +94,7 @@ impl Operator {
             match self.admin.directory(&leader, meta).await {
                 Ok(directory) => return Ok(directory),
                 Err(failure) => {
-                    self.later(&"read the directory", failure, &mut perhaps_until).await?
+                    self.later(&"read the directory", failure, &mut perhaps_until).await?;
                 }
             }
         }

@@ -334,12 +334,12 @@ impl Show for Status {
                 let _ = write!(text, "\n{} node {}: {alarm}", paint.warn("clock:"), node.node);
             }
         }
-        if let Some(advice) = &self.upgrade_advice {
-            let _ = write!(text, "\n{} {advice}", paint.warn("upgrade:"));
-        }
-        if let Some(advice) = &self.clock_advice {
-            let _ = write!(text, "\n{} {advice}", paint.warn("clock:"));
-        }
+        let advice = [("upgrade:", &self.upgrade_advice), ("clock:", &self.clock_advice)];
+        text.extend(
+            advice.iter().filter_map(|(topic, it)| {
+                Some(format!("\n{} {}", paint.warn(topic), it.as_ref()?))
+            }),
+        );
         text
     }
 }

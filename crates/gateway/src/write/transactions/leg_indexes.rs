@@ -12,9 +12,8 @@
 //! unused, so the corrected request can have it.
 
 use futures::future::try_join;
-use ledger::{Command, Feature, Slot, TransactionAction};
+use ledger::{Command, Feature, TransactionAction};
 use runtime::Instant;
-use tonic::Status;
 use wire::convert::{BareIndexes, Intent, TenantContext};
 
 use crate::reads::Reads;

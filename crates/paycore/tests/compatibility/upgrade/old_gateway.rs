@@ -2,7 +2,7 @@
 
 use jiff::SignedDuration;
 
-use crate::stored::fixture::{Fixture, Source};
+use crate::stored::fixture::Fixture;
 use crate::stored::release::{Release, released_binary};
 use crate::support::{BINARY, Cluster, until};
 

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use ledger::feature::{self, Feature};
+use ledger::feature::{self};
 use ledger::{GroupId, Shards};
 
 use super::step::{Run, ScaleStep};
