@@ -102,7 +102,6 @@ func (c *Client) DownloadBill(ctx context.Context, request *v1.DownloadBillReque
 }
 
 // CreateBookmark creates a bookmark. The name is the idempotency key: the same content is replayed, and other content gives `KEY_REUSED`.
-// Needs feature level 2.
 func (c *Client) CreateBookmark(ctx context.Context, request *v1.CreateBookmarkRequest) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Bookmarks/CreateBookmark", repeatable, request)
 }
@@ -364,7 +363,7 @@ func (c *Client) CloseCharge(ctx context.Context, request *v1.CloseChargeRequest
 // the account is frozen or the bank declines.
 //
 // The merchant's account covers what the charge no longer holds, less the returned fee. A settlement still in
-// transit does not count towards the merchant's balance. From feature level 2 on, the response names the refund.
+// transit does not count towards the merchant's balance. The response names the refund.
 func (c *Client) RefundCharge(ctx context.Context, request *v1.RefundChargeRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Charges/RefundCharge", keyed, request, options...)
 }
@@ -426,7 +425,7 @@ func (c *Client) SubmitPayroll(ctx context.Context, request *v1.SubmitPayrollReq
 }
 
 // SetPayee sets the name that payers see for an account, or the address to which its checkout returns. A merchant key can set
-// only the address. Needs feature level 3.
+// only the address.
 func (c *Client) SetPayee(ctx context.Context, request *v1.SetPayeeRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Checkouts/SetPayee", keyed, request, options...)
 }
@@ -436,13 +435,13 @@ func (c *Client) GetPayee(ctx context.Context, request *v1.GetPayeeRequest) (*v1
 	return unary[*v1.Payee](ctx, c, "/paycore.v1.Checkouts/GetPayee", read, request)
 }
 
-// SetHandle sets or removes the phone number or handle by which payers find a wallet. It is unique in the tenant. Needs feature level 4.
+// SetHandle sets or removes the phone number or handle by which payers find a wallet. It is unique in the tenant.
 func (c *Client) SetHandle(ctx context.Context, request *v1.SetHandleRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Checkouts/SetHandle", keyed, request, options...)
 }
 
 // FindPayee finds the wallet that has exactly this phone number or handle. A wallet's sessions can call it 20 times a business day.
-// It is a POST so that the number stays out of access logs. Needs feature level 4.
+// It is a POST so that the number stays out of access logs.
 func (c *Client) FindPayee(ctx context.Context, request *v1.FindPayeeRequest) (*v1.Payee, error) {
 	return unary[*v1.Payee](ctx, c, "/paycore.v1.Checkouts/FindPayee", read, request)
 }
@@ -500,7 +499,7 @@ func (c *Client) DismissObjection(ctx context.Context, request *v1.DismissObject
 }
 
 // EraseWallet erases a closed wallet's personal data for good. Amounts, times and ids stay. Debt, a payout under way, unclaimed money or a
-// judicial freeze gives `ERASURE_BLOCKED`. Needs feature level 4.
+// judicial freeze gives `ERASURE_BLOCKED`.
 func (c *Client) EraseWallet(ctx context.Context, request *v1.EraseWalletRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Closures/EraseWallet", keyed, request, options...)
 }
@@ -763,7 +762,7 @@ func (c *Client) IterCreditMarks(ctx context.Context, request *v1.ListCreditMark
 	return pages(ctx, c.ListCreditMarks, request, (*v1.ListCreditMarksResponse).GetMarks)
 }
 
-// AmendCreditMark withdraws a mark against the borrower, or corrects its amount. Lender only. Needs feature level 3.
+// AmendCreditMark withdraws a mark against the borrower, or corrects its amount. Lender only.
 func (c *Client) AmendCreditMark(ctx context.Context, request *v1.AmendCreditMarkRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Credit/AmendCreditMark", keyed, request, options...)
 }
@@ -876,7 +875,7 @@ func (c *Client) SetPassword(ctx context.Context, request *v1.SetPasswordRequest
 //
 // If the customer has a password, verify it before setting up autopay and before each payment, top-up, withdrawal or
 // repayment that counts against the customer's limits. Otherwise the operation is rejected with `PASSWORD_NEEDED`.
-// Payment codes need no password. From feature level 3, a check does not count for service orders, nor for a protected
+// Payment codes need no password. A check does not count for service orders, nor for a protected
 // wallet's requests that have a `password` field.
 //
 // Five wrong attempts in a row lock the password for three hours. Only existing autopays continue during that time.
@@ -909,19 +908,17 @@ func (c *Client) GetCaller(ctx context.Context, request *v1.GetCallerRequest) (*
 	return unary[*v1.CallerInfo](ctx, c, "/paycore.v1.Directory/GetCaller", read, request)
 }
 
-// PutTenant creates or updates a tenant's label and rate limit, or switches one of its settings.
+// PutTenant creates or updates a tenant's label and rate limit.
 func (c *Client) PutTenant(ctx context.Context, request *v1.PutTenantRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Directory/PutTenant", keyed, request, options...)
 }
 
 // SetTenantIsolation isolates tenants from each other, or lets them all pay each other. Returns once every shard has the change.
-// Needs feature level 2.
 func (c *Client) SetTenantIsolation(ctx context.Context, request *v1.SetTenantIsolationRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Directory/SetTenantIsolation", keyed, request, options...)
 }
 
 // SetTenantPair allows or disallows payments between two isolated tenants, in both directions. Returns once every shard has the change.
-// Needs feature level 2.
 func (c *Client) SetTenantPair(ctx context.Context, request *v1.SetTenantPairRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Directory/SetTenantPair", keyed, request, options...)
 }
@@ -980,8 +977,8 @@ func (c *Client) GetTable(ctx context.Context, request *v1.GetTableRequest) (*v1
 	return unary[*v1.Table](ctx, c, "/paycore.v1.Directory/GetTable", read, request)
 }
 
-// RaiseLevel raises the feature level by one, or from 2 to 4. Every node must support the new level (`LEVEL_NOT_READY`). This
-// cannot be undone.
+// RaiseLevel raises the feature level by one. Every node must support the new level (`LEVEL_NOT_READY`). While a question to the
+// operator is open, the raise is refused with `INVALID_FIELD`, which lists each. A raise cannot be undone.
 func (c *Client) RaiseLevel(ctx context.Context, request *v1.RaiseLevelRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Directory/RaiseLevel", keyed, request, options...)
 }
@@ -1077,7 +1074,7 @@ func (c *Client) ConfirmServiceOrder(ctx context.Context, request *v1.ConfirmSer
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.ServiceOrders/ConfirmServiceOrder", keyed, request, options...)
 }
 
-// CancelServiceOrder cancels an order that is not paid, and returns its deposit. A completed order needs feature level 3.
+// CancelServiceOrder cancels an order that is not paid, and returns its deposit. A completed order.
 func (c *Client) CancelServiceOrder(ctx context.Context, request *v1.CancelServiceOrderRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.ServiceOrders/CancelServiceOrder", keyed, request, options...)
 }
@@ -1095,7 +1092,7 @@ func (c *Client) ModifyServiceOrder(ctx context.Context, request *v1.ModifyServi
 // ReturnServiceOrder returns goods of a pay-later order within its 7 days. Returning everything revokes the order.
 //
 // A customer session only requests the return, once. That lowers nothing: it notifies the merchant, and postpones
-// collection by 7 days. It needs feature level 4.
+// collection by 7 days.
 func (c *Client) ReturnServiceOrder(ctx context.Context, request *v1.ReturnServiceOrderRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.ServiceOrders/ReturnServiceOrder", keyed, request, options...)
 }
@@ -1250,7 +1247,7 @@ func (c *Client) RevokeAuthorization(ctx context.Context, request *v1.RevokeAuth
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.Wallets/RevokeAuthorization", keyed, request, options...)
 }
 
-// CreateDeviceKey enrols a phone's public key, whose signatures then stand in for the password in payments and consents. Needs feature level 5.
+// CreateDeviceKey enrols a phone's public key, whose signatures then stand in for the password in payments and consents.
 func (c *Client) CreateDeviceKey(ctx context.Context, request *v1.CreateDeviceKeyRequest, options ...CallOption) (*v1.DeviceKey, error) {
 	return unary[*v1.DeviceKey](ctx, c, "/paycore.v1.Wallets/CreateDeviceKey", keyed, request, options...)
 }
@@ -1526,7 +1523,7 @@ func (c *Client) CreateWithdrawal(ctx context.Context, request *v1.CreateWithdra
 }
 
 // GetCardFee quotes the fee of a withdrawal, or of a repayment that another card funds, with the month's free quota. A repayment
-// from the balance is free. Needs feature level 3.
+// from the balance is free.
 func (c *Client) GetCardFee(ctx context.Context, request *v1.GetCardFeeRequest) (*v1.CardFee, error) {
 	return unary[*v1.CardFee](ctx, c, "/paycore.v1.Repayments/GetCardFee", read, request)
 }
@@ -1613,7 +1610,7 @@ func (c *Client) GetTrialBalance(ctx context.Context, request *v1.GetTrialBalanc
 }
 
 // GetSecurityStatus reads an account's freezes, password state, limits, cards, authorizations and recent risk decisions. Every part
-// reflects all writes that were acknowledged before the request. It needs feature level 2.
+// reflects all writes that were acknowledged before the request.
 func (c *Client) GetSecurityStatus(ctx context.Context, request *v1.GetSecurityStatusRequest) (*v1.SecurityStatus, error) {
 	return unary[*v1.SecurityStatus](ctx, c, "/paycore.v1.Security/GetSecurityStatus", read, request)
 }
@@ -1638,7 +1635,7 @@ func (c *Client) IterTransfers(ctx context.Context, request *v1.ListTransfersReq
 	return pages(ctx, c.ListTransfers, request, (*v1.ListTransfersResponse).GetTransfers)
 }
 
-// ExportPostings reads the postings of all of the tenant's accounts on one shard, oldest first. Needs feature level 4.
+// ExportPostings reads the postings of all of the tenant's accounts on one shard, oldest first.
 func (c *Client) ExportPostings(ctx context.Context, request *v1.ExportPostingsRequest) (*v1.ExportPostingsResponse, error) {
 	return unary[*v1.ExportPostingsResponse](ctx, c, "/paycore.v1.Transfers/ExportPostings", read, request)
 }
@@ -1703,7 +1700,7 @@ func (c *Client) IterValuePostings(ctx context.Context, request *v1.ListValuePos
 }
 
 // ClosePeriod closes the tenant's books to back-dating through a day. An earlier day than before reopens the days after it.
-// Returns once every shard applies the change and, from feature level 4, no money of those days is in transit.
+// Returns once every shard applies the change and, no money of those days is in transit.
 func (c *Client) ClosePeriod(ctx context.Context, request *v1.ClosePeriodRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.ValueDates/ClosePeriod", keyed, request, options...)
 }

@@ -56,7 +56,7 @@ const (
 	AuditAction_AUDIT_ACTION_SERVICE AuditAction = 12
 	// A lender decided on a credit line: its limit, a price, a freeze, a bounce or its arrears.
 	AuditAction_AUDIT_ACTION_CREDIT AuditAction = 13
-	// The operator made any other write for a tenant. Needs feature level 3.
+	// The operator made any other write for a tenant.
 	AuditAction_AUDIT_ACTION_OPERATOR_WRITE AuditAction = 14
 	// An asset was created, an overdraft limit, a cap or a merchant's fee was changed, or income was paid out.
 	AuditAction_AUDIT_ACTION_TREASURY AuditAction = 15

@@ -346,7 +346,7 @@ type SetRepaymentPlanRequest struct {
 	Entries []*NewPlanEntry `protobuf:"bytes,3,rep,name=entries,proto3" json:"entries,omitempty"`
 	// Another card of the account that pays, at the fee in force on each day. Empty pays from the balance.
 	FromCard string `protobuf:"bytes,4,opt,name=from_card,json=fromCard,proto3" json:"from_card,omitempty"`
-	// The payment password, as consent to exactly this request. A protected wallet needs it from feature level 3.
+	// The payment password, as consent to exactly this request. A protected wallet needs it.
 	Password      string `protobuf:"bytes,5,opt,name=password,proto3" json:"password,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -102,14 +102,14 @@ type CreateChargeRequest struct {
 	// charge while it is unpaid, and `CHARGE_PAID` or `CHARGE_CLOSED` afterwards. Reusing the number with different
 	// fields returns `TRADE_NO_CONFLICT`.
 	OutTradeNo string `protobuf:"bytes,5,opt,name=out_trade_no,json=outTradeNo,proto3" json:"out_trade_no,omitempty"`
-	// How long the charge can be paid: 1 ms to 30 days. Default: 7 days. Needs feature level 2.
+	// How long the charge can be paid: 1 ms to 30 days. Default: 7 days.
 	Ttl *durationpb.Duration `protobuf:"bytes,35,opt,name=ttl,proto3" json:"ttl,omitempty"`
-	// Optional text of up to 256 bytes. Needs feature level 2.
+	// Optional text of up to 256 bytes.
 	Memo string `protobuf:"bytes,36,opt,name=memo,proto3" json:"memo,omitempty"`
-	// Up to 20 pairs of the caller's own, 2 KiB in all. Needs feature level 2.
+	// Up to 20 pairs of the caller's own, 2 KiB in all.
 	Metadata map[string]string `protobuf:"bytes,37,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// Sends the charge as a household bill to this link: `accounts/acc_…/bill-links/link_…`. `ttl` then counts from the
-	// end of `due_date`, and is 30 days by default. If the wallet rejects the bill, the charge is closed. Needs feature level 4.
+	// end of `due_date`, and is 30 days by default. If the wallet rejects the bill, the charge is closed.
 	BillLink string `protobuf:"bytes,38,opt,name=bill_link,json=billLink,proto3" json:"bill_link,omitempty"`
 	// With `bill_link`: the due date, such as `2026-12-31`, from today to 60 days ahead.
 	DueDate       string `protobuf:"bytes,39,opt,name=due_date,json=dueDate,proto3" json:"due_date,omitempty"`
@@ -307,9 +307,9 @@ type CollectChargeRequest struct {
 	// Optional merchant order number, as in `CreateChargeRequest`. A rejected payment closes the charge, and the number
 	// cannot be reused.
 	OutTradeNo string `protobuf:"bytes,6,opt,name=out_trade_no,json=outTradeNo,proto3" json:"out_trade_no,omitempty"`
-	// Optional text of up to 256 bytes. Needs feature level 2.
+	// Optional text of up to 256 bytes.
 	Memo string `protobuf:"bytes,36,opt,name=memo,proto3" json:"memo,omitempty"`
-	// Up to 20 pairs of the caller's own, 2 KiB in all. Needs feature level 2.
+	// Up to 20 pairs of the caller's own, 2 KiB in all.
 	Metadata      map[string]string `protobuf:"bytes,37,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -468,13 +468,13 @@ type RefundChargeRequest struct {
 	UnitsMinor int64 `protobuf:"varint,3,opt,name=units_minor,json=unitsMinor,proto3" json:"units_minor,omitempty"`
 	// Optional merchant refund number: 1 to 64 letters, digits or `_-|*`. It refunds once per merchant, regardless of
 	// idempotency key. Repeating it replays the first refund, or returns `REFUND_NO_CONFLICT` if the charge or the
-	// amount differs. Needs feature level 2.
+	// amount differs.
 	OutRefundNo string `protobuf:"bytes,35,opt,name=out_refund_no,json=outRefundNo,proto3" json:"out_refund_no,omitempty"`
-	// Optional text of up to 256 bytes. Needs feature level 2.
+	// Optional text of up to 256 bytes.
 	Memo string `protobuf:"bytes,36,opt,name=memo,proto3" json:"memo,omitempty"`
-	// Up to 20 pairs of the caller's own, 2 KiB in all. Needs feature level 2.
+	// Up to 20 pairs of the caller's own, 2 KiB in all.
 	Metadata map[string]string `protobuf:"bytes,37,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	// Optional reason of up to 80 bytes. Needs feature level 2.
+	// Optional reason of up to 80 bytes.
 	Reason        string `protobuf:"bytes,38,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

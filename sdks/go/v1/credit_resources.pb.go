@@ -605,7 +605,7 @@ type CreditLine struct {
 	Interest *Money `protobuf:"bytes,8,opt,name=interest,proto3" json:"interest,omitempty"`
 	// Posted, unpaid fees and penalties.
 	Fees *Money `protobuf:"bytes,9,opt,name=fees,proto3" json:"fees,omitempty"`
-	// The repayment that ends the arrears on this date: the overdue bills and, from feature level 3, their penalties.
+	// The repayment that ends the arrears on this date: the overdue bills and, their penalties.
 	PastDue *Money `protobuf:"bytes,10,opt,name=past_due,json=pastDue,proto3" json:"past_due,omitempty"`
 	// Days since the due date of the oldest overdue bill.
 	DaysPastDue uint32 `protobuf:"varint,11,opt,name=days_past_due,json=daysPastDue,proto3" json:"days_past_due,omitempty"`
@@ -1046,7 +1046,7 @@ type CreditBill struct {
 	State CreditBillState `protobuf:"varint,2,opt,name=state,proto3,enum=paycore.v1.CreditBillState" json:"state,omitempty"`
 	// When it is due.
 	DueDate string `protobuf:"bytes,3,opt,name=due_date,json=dueDate,proto3" json:"due_date,omitempty"`
-	// The repayment that pays it today. From feature level 3 it includes the older overdue bills and their penalty.
+	// The repayment that pays it today. It includes the older overdue bills and their penalty.
 	Unpaid *Money `protobuf:"bytes,4,opt,name=unpaid,proto3" json:"unpaid,omitempty"`
 	// The same for its minimum payment.
 	UnpaidMinimum *Money `protobuf:"bytes,5,opt,name=unpaid_minimum,json=unpaidMinimum,proto3" json:"unpaid_minimum,omitempty"`

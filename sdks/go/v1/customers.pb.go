@@ -592,7 +592,7 @@ type SetAutopayRequest struct {
 	// Optional fallback card, bound to the same account: `accounts/acc_…/cards/card_…`. It is debited if the account
 	// cannot pay, with the fee in effect on that day.
 	OrCard string `protobuf:"bytes,8,opt,name=or_card,json=orCard,proto3" json:"or_card,omitempty"`
-	// The payment password, as consent to exactly this request. A protected wallet needs it from feature level 3.
+	// The payment password, as consent to exactly this request. A protected wallet needs it.
 	Password      string `protobuf:"bytes,9,opt,name=password,proto3" json:"password,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -894,7 +894,6 @@ type SetCustomerIdentityRequest struct {
 	// document number. Empty leaves it unchanged.
 	Owner string `protobuf:"bytes,6,opt,name=owner,proto3" json:"owner,omitempty"`
 	// The verified date of birth, as `YYYY-MM-DD`. It holds for all accounts of the owner. Empty leaves it unchanged.
-	// Needs feature level 4.
 	BirthDate     string `protobuf:"bytes,7,opt,name=birth_date,json=birthDate,proto3" json:"birth_date,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1382,7 +1381,7 @@ type Card struct {
 	Plan *RepaymentPlan `protobuf:"bytes,56,opt,name=plan,proto3" json:"plan,omitempty"`
 	// The accounts that get a copy of its reminders.
 	ReminderAccounts []string `protobuf:"bytes,57,rep,name=reminder_accounts,json=reminderAccounts,proto3" json:"reminder_accounts,omitempty"`
-	// `credit` or `debit`, as the bank reported it when the card was bound. Empty if it did not, or below feature level 4.
+	// `credit` or `debit`, as the bank reported it when the card was bound. Empty if it did not, or was bound below feature level 4.
 	Funding       string `protobuf:"bytes,58,opt,name=funding,proto3" json:"funding,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2020,7 +2019,7 @@ const file_paycore_v1_customers_proto_rawDesc = "" +
 	"\x12AUTOPAY_END_REPAID\x10\x01\x12\x1c\n" +
 	"\x18AUTOPAY_END_NOTHING_OWED\x10\x02\x12\x16\n" +
 	"\x12AUTOPAY_END_MISSED\x10\x03\x12\x14\n" +
-	"\x10AUTOPAY_END_TOLD\x10\x042\x86\x11\n" +
+	"\x10AUTOPAY_END_TOLD\x10\x042\x82\x11\n" +
 	"\tCustomers\x12\x9b\x01\n" +
 	"\x03Pay\x12\x16.paycore.v1.PayRequest\x1a\x12.paycore.v1.Posted\"h\x8a\xb5\x188*\x10pay_from_account8\x01\x12\"/v1/{payer_account=accounts/*}:pay\x92\xb5\x18(\n" +
 	"\rpayer_account\x12\tfrom_card\x1a\fis_confirmed\x12\xa0\x01\n" +
@@ -2049,11 +2048,11 @@ const file_paycore_v1_customers_proto_rawDesc = "" +
 	"\aaccount\x12\x88\x01\n" +
 	"\vGetCustomer\x12\x1e.paycore.v1.GetCustomerRequest\x1a\x14.paycore.v1.Customer\"C\x8a\xb5\x182*\rshow_customer\n" +
 	"!/v1/{account=accounts/*}/customer\x92\xb5\x18\t\n" +
-	"\aaccount\x12n\n" +
-	"\aGetCard\x12\x1a.paycore.v1.GetCardRequest\x1a\x10.paycore.v1.Card\"5\x8a\xb5\x18'*\x04cardH\x01\n" +
+	"\aaccount\x12l\n" +
+	"\aGetCard\x12\x1a.paycore.v1.GetCardRequest\x1a\x10.paycore.v1.Card\"3\x8a\xb5\x18%*\x04card\n" +
 	"\x1d/v1/{name=accounts/*/cards/*}\x92\xb5\x18\x06\n" +
-	"\x04name\x12\x7f\n" +
-	"\vGetCardBill\x12\x1e.paycore.v1.GetCardBillRequest\x1a\x14.paycore.v1.CardBill\":\x8a\xb5\x18,*\x04billH\x01\n" +
+	"\x04name\x12}\n" +
+	"\vGetCardBill\x12\x1e.paycore.v1.GetCardBillRequest\x1a\x14.paycore.v1.CardBill\"8\x8a\xb5\x18**\x04bill\n" +
 	"\"/v1/{name=accounts/*/cards/*}/bill\x92\xb5\x18\x06\n" +
 	"\x04nameB\"\n" +
 	"\n" +

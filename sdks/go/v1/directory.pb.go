@@ -36,7 +36,7 @@ const (
 	ApiKeyScope_API_KEY_SCOPE_TENANT ApiKeyScope = 2
 	// Operator access: all tenants, and cluster-wide operations.
 	ApiKeyScope_API_KEY_SCOPE_ADMIN ApiKeyScope = 3
-	// Read access, plus the tenant's lending decisions and score appeals. It cannot spend from accounts. Needs feature level 3.
+	// Read access, plus the tenant's lending decisions and score appeals. It cannot spend from accounts.
 	ApiKeyScope_API_KEY_SCOPE_LENDER ApiKeyScope = 4
 )
 
@@ -147,9 +147,7 @@ type GetDirectoryResponse struct {
 	// Whether tenants can pay each other only within the allowed pairs.
 	AreTenantsIsolated bool `protobuf:"varint,10,opt,name=are_tenants_isolated,json=areTenantsIsolated,proto3" json:"are_tenants_isolated,omitempty"`
 	// The allowed pairs, in ascending order.
-	TenantPairs []*TenantPair `protobuf:"bytes,11,rep,name=tenant_pairs,json=tenantPairs,proto3" json:"tenant_pairs,omitempty"`
-	// Each setting, and for which tenants it is on. Empty below feature level 4.
-	Settings      []*DirectorySetting `protobuf:"bytes,12,rep,name=settings,proto3" json:"settings,omitempty"`
+	TenantPairs   []*TenantPair `protobuf:"bytes,11,rep,name=tenant_pairs,json=tenantPairs,proto3" json:"tenant_pairs,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -261,150 +259,6 @@ func (x *GetDirectoryResponse) GetTenantPairs() []*TenantPair {
 	return nil
 }
 
-func (x *GetDirectoryResponse) GetSettings() []*DirectorySetting {
-	if x != nil {
-		return x.Settings
-	}
-	return nil
-}
-
-// A setting, and for which tenants it is on.
-type DirectorySetting struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The setting's name.
-	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// What holds while it is on.
-	Description string `protobuf:"bytes,2,opt,name=description,proto3" json:"description,omitempty"`
-	// Whether it is on for every tenant that is not listed.
-	IsOn bool `protobuf:"varint,3,opt,name=is_on,json=isOn,proto3" json:"is_on,omitempty"`
-	// The tenants for which the opposite holds, in ascending order.
-	ExceptTenants []uint32 `protobuf:"varint,4,rep,packed,name=except_tenants,json=exceptTenants,proto3" json:"except_tenants,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *DirectorySetting) Reset() {
-	*x = DirectorySetting{}
-	mi := &file_paycore_v1_directory_proto_msgTypes[2]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *DirectorySetting) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*DirectorySetting) ProtoMessage() {}
-
-func (x *DirectorySetting) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_directory_proto_msgTypes[2]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use DirectorySetting.ProtoReflect.Descriptor instead.
-func (*DirectorySetting) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{2}
-}
-
-func (x *DirectorySetting) GetName() string {
-	if x != nil {
-		return x.Name
-	}
-	return ""
-}
-
-func (x *DirectorySetting) GetDescription() string {
-	if x != nil {
-		return x.Description
-	}
-	return ""
-}
-
-func (x *DirectorySetting) GetIsOn() bool {
-	if x != nil {
-		return x.IsOn
-	}
-	return false
-}
-
-func (x *DirectorySetting) GetExceptTenants() []uint32 {
-	if x != nil {
-		return x.ExceptTenants
-	}
-	return nil
-}
-
-// One setting of one tenant.
-type TenantSetting struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The tenant's number. 0 is the operator.
-	Tenant uint32 `protobuf:"varint,1,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	// The setting's name.
-	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	// Whether it is on.
-	IsOn          bool `protobuf:"varint,3,opt,name=is_on,json=isOn,proto3" json:"is_on,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *TenantSetting) Reset() {
-	*x = TenantSetting{}
-	mi := &file_paycore_v1_directory_proto_msgTypes[3]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *TenantSetting) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*TenantSetting) ProtoMessage() {}
-
-func (x *TenantSetting) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_directory_proto_msgTypes[3]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use TenantSetting.ProtoReflect.Descriptor instead.
-func (*TenantSetting) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{3}
-}
-
-func (x *TenantSetting) GetTenant() uint32 {
-	if x != nil {
-		return x.Tenant
-	}
-	return 0
-}
-
-func (x *TenantSetting) GetName() string {
-	if x != nil {
-		return x.Name
-	}
-	return ""
-}
-
-func (x *TenantSetting) GetIsOn() bool {
-	if x != nil {
-		return x.IsOn
-	}
-	return false
-}
-
 // Two different tenants, in either order. Tenant 0 is the operator.
 type TenantPair struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -418,7 +272,7 @@ type TenantPair struct {
 
 func (x *TenantPair) Reset() {
 	*x = TenantPair{}
-	mi := &file_paycore_v1_directory_proto_msgTypes[4]
+	mi := &file_paycore_v1_directory_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -430,7 +284,7 @@ func (x *TenantPair) String() string {
 func (*TenantPair) ProtoMessage() {}
 
 func (x *TenantPair) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_directory_proto_msgTypes[4]
+	mi := &file_paycore_v1_directory_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -443,7 +297,7 @@ func (x *TenantPair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantPair.ProtoReflect.Descriptor instead.
 func (*TenantPair) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{4}
+	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *TenantPair) GetTenant() uint32 {
@@ -473,7 +327,7 @@ type SetTenantIsolationRequest struct {
 
 func (x *SetTenantIsolationRequest) Reset() {
 	*x = SetTenantIsolationRequest{}
-	mi := &file_paycore_v1_directory_proto_msgTypes[5]
+	mi := &file_paycore_v1_directory_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -485,7 +339,7 @@ func (x *SetTenantIsolationRequest) String() string {
 func (*SetTenantIsolationRequest) ProtoMessage() {}
 
 func (x *SetTenantIsolationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_directory_proto_msgTypes[5]
+	mi := &file_paycore_v1_directory_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -498,7 +352,7 @@ func (x *SetTenantIsolationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetTenantIsolationRequest.ProtoReflect.Descriptor instead.
 func (*SetTenantIsolationRequest) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{5}
+	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *SetTenantIsolationRequest) GetIdempotencyKey() string {
@@ -530,7 +384,7 @@ type SetTenantPairRequest struct {
 
 func (x *SetTenantPairRequest) Reset() {
 	*x = SetTenantPairRequest{}
-	mi := &file_paycore_v1_directory_proto_msgTypes[6]
+	mi := &file_paycore_v1_directory_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -542,7 +396,7 @@ func (x *SetTenantPairRequest) String() string {
 func (*SetTenantPairRequest) ProtoMessage() {}
 
 func (x *SetTenantPairRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_directory_proto_msgTypes[6]
+	mi := &file_paycore_v1_directory_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -555,7 +409,7 @@ func (x *SetTenantPairRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetTenantPairRequest.ProtoReflect.Descriptor instead.
 func (*SetTenantPairRequest) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{6}
+	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *SetTenantPairRequest) GetIdempotencyKey() string {
@@ -598,7 +452,7 @@ type DirectoryNode struct {
 
 func (x *DirectoryNode) Reset() {
 	*x = DirectoryNode{}
-	mi := &file_paycore_v1_directory_proto_msgTypes[7]
+	mi := &file_paycore_v1_directory_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -610,7 +464,7 @@ func (x *DirectoryNode) String() string {
 func (*DirectoryNode) ProtoMessage() {}
 
 func (x *DirectoryNode) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_directory_proto_msgTypes[7]
+	mi := &file_paycore_v1_directory_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -623,7 +477,7 @@ func (x *DirectoryNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DirectoryNode.ProtoReflect.Descriptor instead.
 func (*DirectoryNode) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{7}
+	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *DirectoryNode) GetNodeId() uint64 {
@@ -680,7 +534,7 @@ type DirectoryShard struct {
 
 func (x *DirectoryShard) Reset() {
 	*x = DirectoryShard{}
-	mi := &file_paycore_v1_directory_proto_msgTypes[8]
+	mi := &file_paycore_v1_directory_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -692,7 +546,7 @@ func (x *DirectoryShard) String() string {
 func (*DirectoryShard) ProtoMessage() {}
 
 func (x *DirectoryShard) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_directory_proto_msgTypes[8]
+	mi := &file_paycore_v1_directory_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -705,7 +559,7 @@ func (x *DirectoryShard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DirectoryShard.ProtoReflect.Descriptor instead.
 func (*DirectoryShard) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{8}
+	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *DirectoryShard) GetShard() uint32 {
@@ -758,7 +612,7 @@ type Tenant struct {
 
 func (x *Tenant) Reset() {
 	*x = Tenant{}
-	mi := &file_paycore_v1_directory_proto_msgTypes[9]
+	mi := &file_paycore_v1_directory_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -770,7 +624,7 @@ func (x *Tenant) String() string {
 func (*Tenant) ProtoMessage() {}
 
 func (x *Tenant) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_directory_proto_msgTypes[9]
+	mi := &file_paycore_v1_directory_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -783,7 +637,7 @@ func (x *Tenant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tenant.ProtoReflect.Descriptor instead.
 func (*Tenant) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{9}
+	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Tenant) GetTenant() uint32 {
@@ -820,7 +674,7 @@ type RequestRate struct {
 
 func (x *RequestRate) Reset() {
 	*x = RequestRate{}
-	mi := &file_paycore_v1_directory_proto_msgTypes[10]
+	mi := &file_paycore_v1_directory_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -832,7 +686,7 @@ func (x *RequestRate) String() string {
 func (*RequestRate) ProtoMessage() {}
 
 func (x *RequestRate) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_directory_proto_msgTypes[10]
+	mi := &file_paycore_v1_directory_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -845,7 +699,7 @@ func (x *RequestRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestRate.ProtoReflect.Descriptor instead.
 func (*RequestRate) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{10}
+	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *RequestRate) GetRequestsPerSecond() uint32 {
@@ -862,22 +716,20 @@ func (x *RequestRate) GetBurst() uint32 {
 	return 0
 }
 
-// Creates or updates a tenant's label and rate limit, or switches one of its settings.
+// Creates or updates a tenant's label and rate limit.
 type PutTenantRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Idempotency key: a UUIDv7, generated once and sent with every retry.
 	IdempotencyKey string `protobuf:"bytes,1,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
 	// The tenant's new label and rate limit.
-	Tenant *Tenant `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	// A setting to switch, in place of `tenant`. The call returns once every shard has the change. Needs feature level 4.
-	Setting       *TenantSetting `protobuf:"bytes,3,opt,name=setting,proto3" json:"setting,omitempty"`
+	Tenant        *Tenant `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PutTenantRequest) Reset() {
 	*x = PutTenantRequest{}
-	mi := &file_paycore_v1_directory_proto_msgTypes[11]
+	mi := &file_paycore_v1_directory_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -889,7 +741,7 @@ func (x *PutTenantRequest) String() string {
 func (*PutTenantRequest) ProtoMessage() {}
 
 func (x *PutTenantRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_directory_proto_msgTypes[11]
+	mi := &file_paycore_v1_directory_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -902,7 +754,7 @@ func (x *PutTenantRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutTenantRequest.ProtoReflect.Descriptor instead.
 func (*PutTenantRequest) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{11}
+	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *PutTenantRequest) GetIdempotencyKey() string {
@@ -915,13 +767,6 @@ func (x *PutTenantRequest) GetIdempotencyKey() string {
 func (x *PutTenantRequest) GetTenant() *Tenant {
 	if x != nil {
 		return x.Tenant
-	}
-	return nil
-}
-
-func (x *PutTenantRequest) GetSetting() *TenantSetting {
-	if x != nil {
-		return x.Setting
 	}
 	return nil
 }
@@ -943,7 +788,7 @@ type ApiKey struct {
 
 func (x *ApiKey) Reset() {
 	*x = ApiKey{}
-	mi := &file_paycore_v1_directory_proto_msgTypes[12]
+	mi := &file_paycore_v1_directory_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -955,7 +800,7 @@ func (x *ApiKey) String() string {
 func (*ApiKey) ProtoMessage() {}
 
 func (x *ApiKey) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_directory_proto_msgTypes[12]
+	mi := &file_paycore_v1_directory_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -968,7 +813,7 @@ func (x *ApiKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApiKey.ProtoReflect.Descriptor instead.
 func (*ApiKey) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{12}
+	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ApiKey) GetName() string {
@@ -1008,7 +853,7 @@ type GetCallerRequest struct {
 
 func (x *GetCallerRequest) Reset() {
 	*x = GetCallerRequest{}
-	mi := &file_paycore_v1_directory_proto_msgTypes[13]
+	mi := &file_paycore_v1_directory_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1020,7 +865,7 @@ func (x *GetCallerRequest) String() string {
 func (*GetCallerRequest) ProtoMessage() {}
 
 func (x *GetCallerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_directory_proto_msgTypes[13]
+	mi := &file_paycore_v1_directory_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1033,7 +878,7 @@ func (x *GetCallerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCallerRequest.ProtoReflect.Descriptor instead.
 func (*GetCallerRequest) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{13}
+	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{11}
 }
 
 // The caller, as the gateway sees it.
@@ -1059,7 +904,7 @@ type CallerInfo struct {
 
 func (x *CallerInfo) Reset() {
 	*x = CallerInfo{}
-	mi := &file_paycore_v1_directory_proto_msgTypes[14]
+	mi := &file_paycore_v1_directory_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1071,7 +916,7 @@ func (x *CallerInfo) String() string {
 func (*CallerInfo) ProtoMessage() {}
 
 func (x *CallerInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_directory_proto_msgTypes[14]
+	mi := &file_paycore_v1_directory_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1084,7 +929,7 @@ func (x *CallerInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallerInfo.ProtoReflect.Descriptor instead.
 func (*CallerInfo) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{14}
+	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *CallerInfo) GetTenant() uint32 {
@@ -1147,7 +992,7 @@ type CreateApiKeyRequest struct {
 
 func (x *CreateApiKeyRequest) Reset() {
 	*x = CreateApiKeyRequest{}
-	mi := &file_paycore_v1_directory_proto_msgTypes[15]
+	mi := &file_paycore_v1_directory_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1159,7 +1004,7 @@ func (x *CreateApiKeyRequest) String() string {
 func (*CreateApiKeyRequest) ProtoMessage() {}
 
 func (x *CreateApiKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_directory_proto_msgTypes[15]
+	mi := &file_paycore_v1_directory_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1172,7 +1017,7 @@ func (x *CreateApiKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateApiKeyRequest.ProtoReflect.Descriptor instead.
 func (*CreateApiKeyRequest) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{15}
+	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *CreateApiKeyRequest) GetApiKey() *ApiKey {
@@ -1193,7 +1038,7 @@ type CreateApiKeyResponse struct {
 
 func (x *CreateApiKeyResponse) Reset() {
 	*x = CreateApiKeyResponse{}
-	mi := &file_paycore_v1_directory_proto_msgTypes[16]
+	mi := &file_paycore_v1_directory_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1205,7 +1050,7 @@ func (x *CreateApiKeyResponse) String() string {
 func (*CreateApiKeyResponse) ProtoMessage() {}
 
 func (x *CreateApiKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_directory_proto_msgTypes[16]
+	mi := &file_paycore_v1_directory_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1218,7 +1063,7 @@ func (x *CreateApiKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateApiKeyResponse.ProtoReflect.Descriptor instead.
 func (*CreateApiKeyResponse) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{16}
+	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *CreateApiKeyResponse) GetSecret() string {
@@ -1241,7 +1086,7 @@ type RevokeApiKeyRequest struct {
 
 func (x *RevokeApiKeyRequest) Reset() {
 	*x = RevokeApiKeyRequest{}
-	mi := &file_paycore_v1_directory_proto_msgTypes[17]
+	mi := &file_paycore_v1_directory_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1253,7 +1098,7 @@ func (x *RevokeApiKeyRequest) String() string {
 func (*RevokeApiKeyRequest) ProtoMessage() {}
 
 func (x *RevokeApiKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_directory_proto_msgTypes[17]
+	mi := &file_paycore_v1_directory_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1266,7 +1111,7 @@ func (x *RevokeApiKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeApiKeyRequest.ProtoReflect.Descriptor instead.
 func (*RevokeApiKeyRequest) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{17}
+	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *RevokeApiKeyRequest) GetIdempotencyKey() string {
@@ -1296,7 +1141,7 @@ type Alias struct {
 
 func (x *Alias) Reset() {
 	*x = Alias{}
-	mi := &file_paycore_v1_directory_proto_msgTypes[18]
+	mi := &file_paycore_v1_directory_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1308,7 +1153,7 @@ func (x *Alias) String() string {
 func (*Alias) ProtoMessage() {}
 
 func (x *Alias) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_directory_proto_msgTypes[18]
+	mi := &file_paycore_v1_directory_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1321,7 +1166,7 @@ func (x *Alias) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Alias.ProtoReflect.Descriptor instead.
 func (*Alias) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{18}
+	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Alias) GetAlias() string {
@@ -1352,7 +1197,7 @@ type ListAliasesRequest struct {
 
 func (x *ListAliasesRequest) Reset() {
 	*x = ListAliasesRequest{}
-	mi := &file_paycore_v1_directory_proto_msgTypes[19]
+	mi := &file_paycore_v1_directory_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1364,7 +1209,7 @@ func (x *ListAliasesRequest) String() string {
 func (*ListAliasesRequest) ProtoMessage() {}
 
 func (x *ListAliasesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_directory_proto_msgTypes[19]
+	mi := &file_paycore_v1_directory_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1377,7 +1222,7 @@ func (x *ListAliasesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAliasesRequest.ProtoReflect.Descriptor instead.
 func (*ListAliasesRequest) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{19}
+	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ListAliasesRequest) GetPageSize() int32 {
@@ -1407,7 +1252,7 @@ type ListAliasesResponse struct {
 
 func (x *ListAliasesResponse) Reset() {
 	*x = ListAliasesResponse{}
-	mi := &file_paycore_v1_directory_proto_msgTypes[20]
+	mi := &file_paycore_v1_directory_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1419,7 +1264,7 @@ func (x *ListAliasesResponse) String() string {
 func (*ListAliasesResponse) ProtoMessage() {}
 
 func (x *ListAliasesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_directory_proto_msgTypes[20]
+	mi := &file_paycore_v1_directory_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1432,7 +1277,7 @@ func (x *ListAliasesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAliasesResponse.ProtoReflect.Descriptor instead.
 func (*ListAliasesResponse) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{20}
+	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ListAliasesResponse) GetAliases() []*Alias {
@@ -1462,7 +1307,7 @@ type PutAliasRequest struct {
 
 func (x *PutAliasRequest) Reset() {
 	*x = PutAliasRequest{}
-	mi := &file_paycore_v1_directory_proto_msgTypes[21]
+	mi := &file_paycore_v1_directory_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1474,7 +1319,7 @@ func (x *PutAliasRequest) String() string {
 func (*PutAliasRequest) ProtoMessage() {}
 
 func (x *PutAliasRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_directory_proto_msgTypes[21]
+	mi := &file_paycore_v1_directory_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1487,7 +1332,7 @@ func (x *PutAliasRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAliasRequest.ProtoReflect.Descriptor instead.
 func (*PutAliasRequest) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{21}
+	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *PutAliasRequest) GetIdempotencyKey() string {
@@ -1517,7 +1362,7 @@ type DeleteAliasRequest struct {
 
 func (x *DeleteAliasRequest) Reset() {
 	*x = DeleteAliasRequest{}
-	mi := &file_paycore_v1_directory_proto_msgTypes[22]
+	mi := &file_paycore_v1_directory_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1529,7 +1374,7 @@ func (x *DeleteAliasRequest) String() string {
 func (*DeleteAliasRequest) ProtoMessage() {}
 
 func (x *DeleteAliasRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_directory_proto_msgTypes[22]
+	mi := &file_paycore_v1_directory_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1542,7 +1387,7 @@ func (x *DeleteAliasRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAliasRequest.ProtoReflect.Descriptor instead.
 func (*DeleteAliasRequest) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{22}
+	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *DeleteAliasRequest) GetIdempotencyKey() string {
@@ -1570,7 +1415,7 @@ type GetAliasRequest struct {
 
 func (x *GetAliasRequest) Reset() {
 	*x = GetAliasRequest{}
-	mi := &file_paycore_v1_directory_proto_msgTypes[23]
+	mi := &file_paycore_v1_directory_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1582,7 +1427,7 @@ func (x *GetAliasRequest) String() string {
 func (*GetAliasRequest) ProtoMessage() {}
 
 func (x *GetAliasRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_directory_proto_msgTypes[23]
+	mi := &file_paycore_v1_directory_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1595,7 +1440,7 @@ func (x *GetAliasRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetAliasRequest.ProtoReflect.Descriptor instead.
 func (*GetAliasRequest) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{23}
+	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *GetAliasRequest) GetAlias() string {
@@ -1628,7 +1473,7 @@ type Table struct {
 
 func (x *Table) Reset() {
 	*x = Table{}
-	mi := &file_paycore_v1_directory_proto_msgTypes[24]
+	mi := &file_paycore_v1_directory_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1640,7 +1485,7 @@ func (x *Table) String() string {
 func (*Table) ProtoMessage() {}
 
 func (x *Table) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_directory_proto_msgTypes[24]
+	mi := &file_paycore_v1_directory_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1653,7 +1498,7 @@ func (x *Table) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Table.ProtoReflect.Descriptor instead.
 func (*Table) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{24}
+	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Table) GetName() string {
@@ -1711,7 +1556,7 @@ type PublishTableRequest struct {
 
 func (x *PublishTableRequest) Reset() {
 	*x = PublishTableRequest{}
-	mi := &file_paycore_v1_directory_proto_msgTypes[25]
+	mi := &file_paycore_v1_directory_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1723,7 +1568,7 @@ func (x *PublishTableRequest) String() string {
 func (*PublishTableRequest) ProtoMessage() {}
 
 func (x *PublishTableRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_directory_proto_msgTypes[25]
+	mi := &file_paycore_v1_directory_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1736,7 +1581,7 @@ func (x *PublishTableRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishTableRequest.ProtoReflect.Descriptor instead.
 func (*PublishTableRequest) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{25}
+	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *PublishTableRequest) GetIdempotencyKey() string {
@@ -1768,7 +1613,7 @@ type WithdrawTableRequest struct {
 
 func (x *WithdrawTableRequest) Reset() {
 	*x = WithdrawTableRequest{}
-	mi := &file_paycore_v1_directory_proto_msgTypes[26]
+	mi := &file_paycore_v1_directory_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1780,7 +1625,7 @@ func (x *WithdrawTableRequest) String() string {
 func (*WithdrawTableRequest) ProtoMessage() {}
 
 func (x *WithdrawTableRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_directory_proto_msgTypes[26]
+	mi := &file_paycore_v1_directory_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1793,7 +1638,7 @@ func (x *WithdrawTableRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WithdrawTableRequest.ProtoReflect.Descriptor instead.
 func (*WithdrawTableRequest) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{26}
+	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *WithdrawTableRequest) GetIdempotencyKey() string {
@@ -1830,7 +1675,7 @@ type GetTableRequest struct {
 
 func (x *GetTableRequest) Reset() {
 	*x = GetTableRequest{}
-	mi := &file_paycore_v1_directory_proto_msgTypes[27]
+	mi := &file_paycore_v1_directory_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1842,7 +1687,7 @@ func (x *GetTableRequest) String() string {
 func (*GetTableRequest) ProtoMessage() {}
 
 func (x *GetTableRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_directory_proto_msgTypes[27]
+	mi := &file_paycore_v1_directory_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1855,7 +1700,7 @@ func (x *GetTableRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTableRequest.ProtoReflect.Descriptor instead.
 func (*GetTableRequest) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{27}
+	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *GetTableRequest) GetName() string {
@@ -1877,15 +1722,17 @@ type RaiseLevelRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Idempotency key: a UUIDv7, generated once and sent with every retry.
 	IdempotencyKey string `protobuf:"bytes,1,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
-	// The new level: the current level plus one, or 4 if that is 2.
-	Level         uint32 `protobuf:"varint,2,opt,name=level,proto3" json:"level,omitempty"`
+	// The new level: the current level plus one.
+	Level uint32 `protobuf:"varint,2,opt,name=level,proto3" json:"level,omitempty"`
+	// Answers to the raise's questions, as its refusal names them, such as `bound-consent:7`.
+	Accept        []string `protobuf:"bytes,3,rep,name=accept,proto3" json:"accept,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RaiseLevelRequest) Reset() {
 	*x = RaiseLevelRequest{}
-	mi := &file_paycore_v1_directory_proto_msgTypes[28]
+	mi := &file_paycore_v1_directory_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1897,7 +1744,7 @@ func (x *RaiseLevelRequest) String() string {
 func (*RaiseLevelRequest) ProtoMessage() {}
 
 func (x *RaiseLevelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_paycore_v1_directory_proto_msgTypes[28]
+	mi := &file_paycore_v1_directory_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1910,7 +1757,7 @@ func (x *RaiseLevelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseLevelRequest.ProtoReflect.Descriptor instead.
 func (*RaiseLevelRequest) Descriptor() ([]byte, []int) {
-	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{28}
+	return file_paycore_v1_directory_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *RaiseLevelRequest) GetIdempotencyKey() string {
@@ -1927,13 +1774,20 @@ func (x *RaiseLevelRequest) GetLevel() uint32 {
 	return 0
 }
 
+func (x *RaiseLevelRequest) GetAccept() []string {
+	if x != nil {
+		return x.Accept
+	}
+	return nil
+}
+
 var File_paycore_v1_directory_proto protoreflect.FileDescriptor
 
 const file_paycore_v1_directory_proto_rawDesc = "" +
 	"\n" +
 	"\x1apaycore/v1/directory.proto\x12\n" +
 	"paycore.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x1cpaycore/v1/credentials.proto\x1a\x18paycore/v1/options.proto\x1a\x1apaycore/v1/resources.proto\"\x15\n" +
-	"\x13GetDirectoryRequest\"\xad\x04\n" +
+	"\x13GetDirectoryRequest\"\xf9\x03\n" +
 	"\x14GetDirectoryResponse\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12\x14\n" +
 	"\x05level\x18\x02 \x01(\rR\x05level\x127\n" +
@@ -1946,17 +1800,7 @@ const file_paycore_v1_directory_proto_rawDesc = "" +
 	"\aaliases\x18\t \x01(\x04R\aaliases\x120\n" +
 	"\x14are_tenants_isolated\x18\n" +
 	" \x01(\bR\x12areTenantsIsolated\x129\n" +
-	"\ftenant_pairs\x18\v \x03(\v2\x16.paycore.v1.TenantPairR\vtenantPairs\x128\n" +
-	"\bsettings\x18\f \x03(\v2\x1c.paycore.v1.DirectorySettingR\bsettings\"\x84\x01\n" +
-	"\x10DirectorySetting\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
-	"\vdescription\x18\x02 \x01(\tR\vdescription\x12\x13\n" +
-	"\x05is_on\x18\x03 \x01(\bR\x04isOn\x12%\n" +
-	"\x0eexcept_tenants\x18\x04 \x03(\rR\rexceptTenants\"P\n" +
-	"\rTenantSetting\x12\x16\n" +
-	"\x06tenant\x18\x01 \x01(\rR\x06tenant\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\x12\x13\n" +
-	"\x05is_on\x18\x03 \x01(\bR\x04isOn\"G\n" +
+	"\ftenant_pairs\x18\v \x03(\v2\x16.paycore.v1.TenantPairR\vtenantPairsJ\x04\b\f\x10\r\"G\n" +
 	"\n" +
 	"TenantPair\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\rR\x06tenant\x12!\n" +
@@ -1989,11 +1833,10 @@ const file_paycore_v1_directory_proto_rawDesc = "" +
 	"\x04rate\x18\x03 \x01(\v2\x17.paycore.v1.RequestRateR\x04rate\"S\n" +
 	"\vRequestRate\x12.\n" +
 	"\x13requests_per_second\x18\x01 \x01(\rR\x11requestsPerSecond\x12\x14\n" +
-	"\x05burst\x18\x02 \x01(\rR\x05burst\"\x9c\x01\n" +
+	"\x05burst\x18\x02 \x01(\rR\x05burst\"m\n" +
 	"\x10PutTenantRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12*\n" +
-	"\x06tenant\x18\x02 \x01(\v2\x12.paycore.v1.TenantR\x06tenant\x123\n" +
-	"\asetting\x18\x03 \x01(\v2\x19.paycore.v1.TenantSettingR\asetting\"\xa0\x01\n" +
+	"\x06tenant\x18\x02 \x01(\v2\x12.paycore.v1.TenantR\x06tenantJ\x04\b\x03\x10\x04\"\xa0\x01\n" +
 	"\x06ApiKey\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\rR\x06tenant\x12-\n" +
@@ -2055,10 +1898,11 @@ const file_paycore_v1_directory_proto_rawDesc = "" +
 	"\x0eeffective_time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\reffectiveTime\"Z\n" +
 	"\x0fGetTableRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x123\n" +
-	"\aat_time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x06atTime\"R\n" +
+	"\aat_time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x06atTime\"j\n" +
 	"\x11RaiseLevelRequest\x12'\n" +
 	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x14\n" +
-	"\x05level\x18\x02 \x01(\rR\x05level*\x91\x01\n" +
+	"\x05level\x18\x02 \x01(\rR\x05level\x12\x16\n" +
+	"\x06accept\x18\x03 \x03(\tR\x06accept*\x91\x01\n" +
 	"\vApiKeyScope\x12\x1d\n" +
 	"\x19API_KEY_SCOPE_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12API_KEY_SCOPE_READ\x10\x01\x12\x18\n" +
@@ -2106,102 +1950,98 @@ func file_paycore_v1_directory_proto_rawDescGZIP() []byte {
 }
 
 var file_paycore_v1_directory_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_paycore_v1_directory_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
+var file_paycore_v1_directory_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
 var file_paycore_v1_directory_proto_goTypes = []any{
 	(ApiKeyScope)(0),                  // 0: paycore.v1.ApiKeyScope
 	(*GetDirectoryRequest)(nil),       // 1: paycore.v1.GetDirectoryRequest
 	(*GetDirectoryResponse)(nil),      // 2: paycore.v1.GetDirectoryResponse
-	(*DirectorySetting)(nil),          // 3: paycore.v1.DirectorySetting
-	(*TenantSetting)(nil),             // 4: paycore.v1.TenantSetting
-	(*TenantPair)(nil),                // 5: paycore.v1.TenantPair
-	(*SetTenantIsolationRequest)(nil), // 6: paycore.v1.SetTenantIsolationRequest
-	(*SetTenantPairRequest)(nil),      // 7: paycore.v1.SetTenantPairRequest
-	(*DirectoryNode)(nil),             // 8: paycore.v1.DirectoryNode
-	(*DirectoryShard)(nil),            // 9: paycore.v1.DirectoryShard
-	(*Tenant)(nil),                    // 10: paycore.v1.Tenant
-	(*RequestRate)(nil),               // 11: paycore.v1.RequestRate
-	(*PutTenantRequest)(nil),          // 12: paycore.v1.PutTenantRequest
-	(*ApiKey)(nil),                    // 13: paycore.v1.ApiKey
-	(*GetCallerRequest)(nil),          // 14: paycore.v1.GetCallerRequest
-	(*CallerInfo)(nil),                // 15: paycore.v1.CallerInfo
-	(*CreateApiKeyRequest)(nil),       // 16: paycore.v1.CreateApiKeyRequest
-	(*CreateApiKeyResponse)(nil),      // 17: paycore.v1.CreateApiKeyResponse
-	(*RevokeApiKeyRequest)(nil),       // 18: paycore.v1.RevokeApiKeyRequest
-	(*Alias)(nil),                     // 19: paycore.v1.Alias
-	(*ListAliasesRequest)(nil),        // 20: paycore.v1.ListAliasesRequest
-	(*ListAliasesResponse)(nil),       // 21: paycore.v1.ListAliasesResponse
-	(*PutAliasRequest)(nil),           // 22: paycore.v1.PutAliasRequest
-	(*DeleteAliasRequest)(nil),        // 23: paycore.v1.DeleteAliasRequest
-	(*GetAliasRequest)(nil),           // 24: paycore.v1.GetAliasRequest
-	(*Table)(nil),                     // 25: paycore.v1.Table
-	(*PublishTableRequest)(nil),       // 26: paycore.v1.PublishTableRequest
-	(*WithdrawTableRequest)(nil),      // 27: paycore.v1.WithdrawTableRequest
-	(*GetTableRequest)(nil),           // 28: paycore.v1.GetTableRequest
-	(*RaiseLevelRequest)(nil),         // 29: paycore.v1.RaiseLevelRequest
-	(*timestamppb.Timestamp)(nil),     // 30: google.protobuf.Timestamp
-	(*Credential)(nil),                // 31: paycore.v1.Credential
-	(*Posted)(nil),                    // 32: paycore.v1.Posted
+	(*TenantPair)(nil),                // 3: paycore.v1.TenantPair
+	(*SetTenantIsolationRequest)(nil), // 4: paycore.v1.SetTenantIsolationRequest
+	(*SetTenantPairRequest)(nil),      // 5: paycore.v1.SetTenantPairRequest
+	(*DirectoryNode)(nil),             // 6: paycore.v1.DirectoryNode
+	(*DirectoryShard)(nil),            // 7: paycore.v1.DirectoryShard
+	(*Tenant)(nil),                    // 8: paycore.v1.Tenant
+	(*RequestRate)(nil),               // 9: paycore.v1.RequestRate
+	(*PutTenantRequest)(nil),          // 10: paycore.v1.PutTenantRequest
+	(*ApiKey)(nil),                    // 11: paycore.v1.ApiKey
+	(*GetCallerRequest)(nil),          // 12: paycore.v1.GetCallerRequest
+	(*CallerInfo)(nil),                // 13: paycore.v1.CallerInfo
+	(*CreateApiKeyRequest)(nil),       // 14: paycore.v1.CreateApiKeyRequest
+	(*CreateApiKeyResponse)(nil),      // 15: paycore.v1.CreateApiKeyResponse
+	(*RevokeApiKeyRequest)(nil),       // 16: paycore.v1.RevokeApiKeyRequest
+	(*Alias)(nil),                     // 17: paycore.v1.Alias
+	(*ListAliasesRequest)(nil),        // 18: paycore.v1.ListAliasesRequest
+	(*ListAliasesResponse)(nil),       // 19: paycore.v1.ListAliasesResponse
+	(*PutAliasRequest)(nil),           // 20: paycore.v1.PutAliasRequest
+	(*DeleteAliasRequest)(nil),        // 21: paycore.v1.DeleteAliasRequest
+	(*GetAliasRequest)(nil),           // 22: paycore.v1.GetAliasRequest
+	(*Table)(nil),                     // 23: paycore.v1.Table
+	(*PublishTableRequest)(nil),       // 24: paycore.v1.PublishTableRequest
+	(*WithdrawTableRequest)(nil),      // 25: paycore.v1.WithdrawTableRequest
+	(*GetTableRequest)(nil),           // 26: paycore.v1.GetTableRequest
+	(*RaiseLevelRequest)(nil),         // 27: paycore.v1.RaiseLevelRequest
+	(*timestamppb.Timestamp)(nil),     // 28: google.protobuf.Timestamp
+	(*Credential)(nil),                // 29: paycore.v1.Credential
+	(*Posted)(nil),                    // 30: paycore.v1.Posted
 }
 var file_paycore_v1_directory_proto_depIdxs = []int32{
-	30, // 0: paycore.v1.GetDirectoryResponse.tell_time:type_name -> google.protobuf.Timestamp
-	8,  // 1: paycore.v1.GetDirectoryResponse.nodes:type_name -> paycore.v1.DirectoryNode
-	9,  // 2: paycore.v1.GetDirectoryResponse.shards:type_name -> paycore.v1.DirectoryShard
-	10, // 3: paycore.v1.GetDirectoryResponse.tenants:type_name -> paycore.v1.Tenant
-	13, // 4: paycore.v1.GetDirectoryResponse.api_keys:type_name -> paycore.v1.ApiKey
-	25, // 5: paycore.v1.GetDirectoryResponse.tables:type_name -> paycore.v1.Table
-	5,  // 6: paycore.v1.GetDirectoryResponse.tenant_pairs:type_name -> paycore.v1.TenantPair
-	3,  // 7: paycore.v1.GetDirectoryResponse.settings:type_name -> paycore.v1.DirectorySetting
-	5,  // 8: paycore.v1.SetTenantPairRequest.pair:type_name -> paycore.v1.TenantPair
-	30, // 9: paycore.v1.DirectoryShard.heard_time:type_name -> google.protobuf.Timestamp
-	11, // 10: paycore.v1.Tenant.rate:type_name -> paycore.v1.RequestRate
-	10, // 11: paycore.v1.PutTenantRequest.tenant:type_name -> paycore.v1.Tenant
-	4,  // 12: paycore.v1.PutTenantRequest.setting:type_name -> paycore.v1.TenantSetting
-	0,  // 13: paycore.v1.ApiKey.scope:type_name -> paycore.v1.ApiKeyScope
-	30, // 14: paycore.v1.ApiKey.expire_time:type_name -> google.protobuf.Timestamp
-	0,  // 15: paycore.v1.CallerInfo.scope:type_name -> paycore.v1.ApiKeyScope
-	31, // 16: paycore.v1.CallerInfo.credential:type_name -> paycore.v1.Credential
-	13, // 17: paycore.v1.CreateApiKeyRequest.api_key:type_name -> paycore.v1.ApiKey
-	19, // 18: paycore.v1.ListAliasesResponse.aliases:type_name -> paycore.v1.Alias
-	19, // 19: paycore.v1.PutAliasRequest.alias:type_name -> paycore.v1.Alias
-	30, // 20: paycore.v1.Table.effective_time:type_name -> google.protobuf.Timestamp
-	25, // 21: paycore.v1.PublishTableRequest.table:type_name -> paycore.v1.Table
-	30, // 22: paycore.v1.WithdrawTableRequest.effective_time:type_name -> google.protobuf.Timestamp
-	30, // 23: paycore.v1.GetTableRequest.at_time:type_name -> google.protobuf.Timestamp
-	1,  // 24: paycore.v1.Directory.GetDirectory:input_type -> paycore.v1.GetDirectoryRequest
-	14, // 25: paycore.v1.Directory.GetCaller:input_type -> paycore.v1.GetCallerRequest
-	12, // 26: paycore.v1.Directory.PutTenant:input_type -> paycore.v1.PutTenantRequest
-	6,  // 27: paycore.v1.Directory.SetTenantIsolation:input_type -> paycore.v1.SetTenantIsolationRequest
-	7,  // 28: paycore.v1.Directory.SetTenantPair:input_type -> paycore.v1.SetTenantPairRequest
-	16, // 29: paycore.v1.Directory.CreateApiKey:input_type -> paycore.v1.CreateApiKeyRequest
-	18, // 30: paycore.v1.Directory.RevokeApiKey:input_type -> paycore.v1.RevokeApiKeyRequest
-	22, // 31: paycore.v1.Directory.PutAlias:input_type -> paycore.v1.PutAliasRequest
-	23, // 32: paycore.v1.Directory.DeleteAlias:input_type -> paycore.v1.DeleteAliasRequest
-	24, // 33: paycore.v1.Directory.GetAlias:input_type -> paycore.v1.GetAliasRequest
-	20, // 34: paycore.v1.Directory.ListAliases:input_type -> paycore.v1.ListAliasesRequest
-	26, // 35: paycore.v1.Directory.PublishTable:input_type -> paycore.v1.PublishTableRequest
-	27, // 36: paycore.v1.Directory.WithdrawTable:input_type -> paycore.v1.WithdrawTableRequest
-	28, // 37: paycore.v1.Directory.GetTable:input_type -> paycore.v1.GetTableRequest
-	29, // 38: paycore.v1.Directory.RaiseLevel:input_type -> paycore.v1.RaiseLevelRequest
-	2,  // 39: paycore.v1.Directory.GetDirectory:output_type -> paycore.v1.GetDirectoryResponse
-	15, // 40: paycore.v1.Directory.GetCaller:output_type -> paycore.v1.CallerInfo
-	32, // 41: paycore.v1.Directory.PutTenant:output_type -> paycore.v1.Posted
-	32, // 42: paycore.v1.Directory.SetTenantIsolation:output_type -> paycore.v1.Posted
-	32, // 43: paycore.v1.Directory.SetTenantPair:output_type -> paycore.v1.Posted
-	17, // 44: paycore.v1.Directory.CreateApiKey:output_type -> paycore.v1.CreateApiKeyResponse
-	32, // 45: paycore.v1.Directory.RevokeApiKey:output_type -> paycore.v1.Posted
-	32, // 46: paycore.v1.Directory.PutAlias:output_type -> paycore.v1.Posted
-	32, // 47: paycore.v1.Directory.DeleteAlias:output_type -> paycore.v1.Posted
-	19, // 48: paycore.v1.Directory.GetAlias:output_type -> paycore.v1.Alias
-	21, // 49: paycore.v1.Directory.ListAliases:output_type -> paycore.v1.ListAliasesResponse
-	32, // 50: paycore.v1.Directory.PublishTable:output_type -> paycore.v1.Posted
-	32, // 51: paycore.v1.Directory.WithdrawTable:output_type -> paycore.v1.Posted
-	25, // 52: paycore.v1.Directory.GetTable:output_type -> paycore.v1.Table
-	32, // 53: paycore.v1.Directory.RaiseLevel:output_type -> paycore.v1.Posted
-	39, // [39:54] is the sub-list for method output_type
-	24, // [24:39] is the sub-list for method input_type
-	24, // [24:24] is the sub-list for extension type_name
-	24, // [24:24] is the sub-list for extension extendee
-	0,  // [0:24] is the sub-list for field type_name
+	28, // 0: paycore.v1.GetDirectoryResponse.tell_time:type_name -> google.protobuf.Timestamp
+	6,  // 1: paycore.v1.GetDirectoryResponse.nodes:type_name -> paycore.v1.DirectoryNode
+	7,  // 2: paycore.v1.GetDirectoryResponse.shards:type_name -> paycore.v1.DirectoryShard
+	8,  // 3: paycore.v1.GetDirectoryResponse.tenants:type_name -> paycore.v1.Tenant
+	11, // 4: paycore.v1.GetDirectoryResponse.api_keys:type_name -> paycore.v1.ApiKey
+	23, // 5: paycore.v1.GetDirectoryResponse.tables:type_name -> paycore.v1.Table
+	3,  // 6: paycore.v1.GetDirectoryResponse.tenant_pairs:type_name -> paycore.v1.TenantPair
+	3,  // 7: paycore.v1.SetTenantPairRequest.pair:type_name -> paycore.v1.TenantPair
+	28, // 8: paycore.v1.DirectoryShard.heard_time:type_name -> google.protobuf.Timestamp
+	9,  // 9: paycore.v1.Tenant.rate:type_name -> paycore.v1.RequestRate
+	8,  // 10: paycore.v1.PutTenantRequest.tenant:type_name -> paycore.v1.Tenant
+	0,  // 11: paycore.v1.ApiKey.scope:type_name -> paycore.v1.ApiKeyScope
+	28, // 12: paycore.v1.ApiKey.expire_time:type_name -> google.protobuf.Timestamp
+	0,  // 13: paycore.v1.CallerInfo.scope:type_name -> paycore.v1.ApiKeyScope
+	29, // 14: paycore.v1.CallerInfo.credential:type_name -> paycore.v1.Credential
+	11, // 15: paycore.v1.CreateApiKeyRequest.api_key:type_name -> paycore.v1.ApiKey
+	17, // 16: paycore.v1.ListAliasesResponse.aliases:type_name -> paycore.v1.Alias
+	17, // 17: paycore.v1.PutAliasRequest.alias:type_name -> paycore.v1.Alias
+	28, // 18: paycore.v1.Table.effective_time:type_name -> google.protobuf.Timestamp
+	23, // 19: paycore.v1.PublishTableRequest.table:type_name -> paycore.v1.Table
+	28, // 20: paycore.v1.WithdrawTableRequest.effective_time:type_name -> google.protobuf.Timestamp
+	28, // 21: paycore.v1.GetTableRequest.at_time:type_name -> google.protobuf.Timestamp
+	1,  // 22: paycore.v1.Directory.GetDirectory:input_type -> paycore.v1.GetDirectoryRequest
+	12, // 23: paycore.v1.Directory.GetCaller:input_type -> paycore.v1.GetCallerRequest
+	10, // 24: paycore.v1.Directory.PutTenant:input_type -> paycore.v1.PutTenantRequest
+	4,  // 25: paycore.v1.Directory.SetTenantIsolation:input_type -> paycore.v1.SetTenantIsolationRequest
+	5,  // 26: paycore.v1.Directory.SetTenantPair:input_type -> paycore.v1.SetTenantPairRequest
+	14, // 27: paycore.v1.Directory.CreateApiKey:input_type -> paycore.v1.CreateApiKeyRequest
+	16, // 28: paycore.v1.Directory.RevokeApiKey:input_type -> paycore.v1.RevokeApiKeyRequest
+	20, // 29: paycore.v1.Directory.PutAlias:input_type -> paycore.v1.PutAliasRequest
+	21, // 30: paycore.v1.Directory.DeleteAlias:input_type -> paycore.v1.DeleteAliasRequest
+	22, // 31: paycore.v1.Directory.GetAlias:input_type -> paycore.v1.GetAliasRequest
+	18, // 32: paycore.v1.Directory.ListAliases:input_type -> paycore.v1.ListAliasesRequest
+	24, // 33: paycore.v1.Directory.PublishTable:input_type -> paycore.v1.PublishTableRequest
+	25, // 34: paycore.v1.Directory.WithdrawTable:input_type -> paycore.v1.WithdrawTableRequest
+	26, // 35: paycore.v1.Directory.GetTable:input_type -> paycore.v1.GetTableRequest
+	27, // 36: paycore.v1.Directory.RaiseLevel:input_type -> paycore.v1.RaiseLevelRequest
+	2,  // 37: paycore.v1.Directory.GetDirectory:output_type -> paycore.v1.GetDirectoryResponse
+	13, // 38: paycore.v1.Directory.GetCaller:output_type -> paycore.v1.CallerInfo
+	30, // 39: paycore.v1.Directory.PutTenant:output_type -> paycore.v1.Posted
+	30, // 40: paycore.v1.Directory.SetTenantIsolation:output_type -> paycore.v1.Posted
+	30, // 41: paycore.v1.Directory.SetTenantPair:output_type -> paycore.v1.Posted
+	15, // 42: paycore.v1.Directory.CreateApiKey:output_type -> paycore.v1.CreateApiKeyResponse
+	30, // 43: paycore.v1.Directory.RevokeApiKey:output_type -> paycore.v1.Posted
+	30, // 44: paycore.v1.Directory.PutAlias:output_type -> paycore.v1.Posted
+	30, // 45: paycore.v1.Directory.DeleteAlias:output_type -> paycore.v1.Posted
+	17, // 46: paycore.v1.Directory.GetAlias:output_type -> paycore.v1.Alias
+	19, // 47: paycore.v1.Directory.ListAliases:output_type -> paycore.v1.ListAliasesResponse
+	30, // 48: paycore.v1.Directory.PublishTable:output_type -> paycore.v1.Posted
+	30, // 49: paycore.v1.Directory.WithdrawTable:output_type -> paycore.v1.Posted
+	23, // 50: paycore.v1.Directory.GetTable:output_type -> paycore.v1.Table
+	30, // 51: paycore.v1.Directory.RaiseLevel:output_type -> paycore.v1.Posted
+	37, // [37:52] is the sub-list for method output_type
+	22, // [22:37] is the sub-list for method input_type
+	22, // [22:22] is the sub-list for extension type_name
+	22, // [22:22] is the sub-list for extension extendee
+	0,  // [0:22] is the sub-list for field type_name
 }
 
 func init() { file_paycore_v1_directory_proto_init() }
@@ -2218,7 +2058,7 @@ func file_paycore_v1_directory_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_paycore_v1_directory_proto_rawDesc), len(file_paycore_v1_directory_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   29,
+			NumMessages:   27,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

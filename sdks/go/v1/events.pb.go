@@ -747,7 +747,7 @@ type SetEndpointRequest struct {
 	// Omit postings, which can delay a busy account's other events. If they are enabled again, they resume after the
 	// last event sent.
 	WithoutPostings bool `protobuf:"varint,4,opt,name=without_postings,json=withoutPostings,proto3" json:"without_postings,omitempty"`
-	// A header for every delivery, for receivers behind authentication. Omitting it removes an earlier one. Needs feature level 2.
+	// A header for every delivery, for receivers behind authentication. Omitting it removes an earlier one.
 	Header        *EndpointHeader `protobuf:"bytes,5,opt,name=header,proto3" json:"header,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1641,7 +1641,7 @@ const file_paycore_v1_events_proto_rawDesc = "" +
 	"\x19DELIVERY_FAILURE_INTERNAL\x10\t\x12%\n" +
 	"!DELIVERY_FAILURE_RETRY_QUEUE_FULL\x10\n" +
 	"\x12\x1c\n" +
-	"\x18DELIVERY_FAILURE_UNKNOWN\x10\v2\xda\b\n" +
+	"\x18DELIVERY_FAILURE_UNKNOWN\x10\v2\xd8\b\n" +
 	"\x06Events\x12\x8f\x01\n" +
 	"\n" +
 	"ListEvents\x12\x1d.paycore.v1.ListEventsRequest\x1a\x1e.paycore.v1.ListEventsResponse\"B\x8a\xb5\x18&*\x04list\n" +
@@ -1660,8 +1660,8 @@ const file_paycore_v1_events_proto_rawDesc = "" +
 	"\aaccount\x12\x88\x01\n" +
 	"\vGetEndpoint\x12\x1e.paycore.v1.GetEndpointRequest\x1a\x14.paycore.v1.Endpoint\"C\x8a\xb5\x182*\rshow_endpoint\n" +
 	"!/v1/{account=accounts/*}/endpoint\x9a\xb5\x18\t\n" +
-	"\aaccount\x12\x9c\x01\n" +
-	"\x11GetEndpointSecret\x12$.paycore.v1.GetEndpointSecretRequest\x1a\x1a.paycore.v1.EndpointSecret\"E\x8a\xb5\x184*\x06secretH\x01\n" +
+	"\aaccount\x12\x9a\x01\n" +
+	"\x11GetEndpointSecret\x12$.paycore.v1.GetEndpointSecretRequest\x1a\x1a.paycore.v1.EndpointSecret\"C\x8a\xb5\x182*\x06secret\n" +
 	"(/v1/{account=accounts/*}/endpoint/secret\x9a\xb5\x18\t\n" +
 	"\aaccountB\"\n" +
 	"\n" +

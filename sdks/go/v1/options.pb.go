@@ -66,8 +66,6 @@ type HttpRule struct {
 	MayCreate bool `protobuf:"varint,7,opt,name=may_create,json=mayCreate,proto3" json:"may_create,omitempty"`
 	// The largest body, in KiB. Defaults to 64.
 	BodyKibMax uint32 `protobuf:"varint,8,opt,name=body_kib_max,json=bodyKibMax,proto3" json:"body_kib_max,omitempty"`
-	// The query string is ignored instead of refused. Only for routes that were released that way.
-	IgnoresQuery bool `protobuf:"varint,9,opt,name=ignores_query,json=ignoresQuery,proto3" json:"ignores_query,omitempty"`
 	// Nothing is derived: the gateway has its own handler and OpenAPI description for this path.
 	Handwritten   bool `protobuf:"varint,10,opt,name=handwritten,proto3" json:"handwritten,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -171,13 +169,6 @@ func (x *HttpRule) GetBodyKibMax() uint32 {
 		return x.BodyKibMax
 	}
 	return 0
-}
-
-func (x *HttpRule) GetIgnoresQuery() bool {
-	if x != nil {
-		return x.IgnoresQuery
-	}
-	return false
 }
 
 func (x *HttpRule) GetHandwritten() bool {
@@ -598,7 +589,7 @@ var File_paycore_v1_options_proto protoreflect.FileDescriptor
 const file_paycore_v1_options_proto_rawDesc = "" +
 	"\n" +
 	"\x18paycore/v1/options.proto\x12\n" +
-	"paycore.v1\x1a google/protobuf/descriptor.proto\"\xae\x02\n" +
+	"paycore.v1\x1a google/protobuf/descriptor.proto\"\x89\x02\n" +
 	"\bHttpRule\x12\x12\n" +
 	"\x03get\x18\x01 \x01(\tH\x00R\x03get\x12\x14\n" +
 	"\x04post\x18\x02 \x01(\tH\x00R\x04post\x12\x18\n" +
@@ -609,8 +600,7 @@ const file_paycore_v1_options_proto_rawDesc = "" +
 	"\n" +
 	"may_create\x18\a \x01(\bR\tmayCreate\x12 \n" +
 	"\fbody_kib_max\x18\b \x01(\rR\n" +
-	"bodyKibMax\x12#\n" +
-	"\rignores_query\x18\t \x01(\bR\fignoresQuery\x12 \n" +
+	"bodyKibMax\x12 \n" +
 	"\vhandwritten\x18\n" +
 	" \x01(\bR\vhandwrittenB\a\n" +
 	"\x05route\"\xb9\x01\n" +

@@ -177,7 +177,6 @@ type OpenAccountRequest struct {
 	// combined with `account`.
 	Buckets *uint32 `protobuf:"varint,7,opt,name=buckets,proto3,oneof" json:"buckets,omitempty"`
 	// Whether to open a protected wallet, whose every debit needs an authorization. Defaults to the tenant's setting.
-	// Needs feature level 2.
 	IsProtected *bool `protobuf:"varint,45,opt,name=is_protected,json=isProtected,proto3,oneof" json:"is_protected,omitempty"`
 	// A text that describes the account, at most 256 bytes.
 	Memo string `protobuf:"bytes,30,opt,name=memo,proto3" json:"memo,omitempty"`
@@ -495,9 +494,9 @@ type TransferRequest struct {
 	// Up to 20 pairs for the caller's own use, with at most 2,048 bytes of keys and values. Other tenants never see them.
 	Metadata map[string]string `protobuf:"bytes,31,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// The payroll or import that the transfer belongs to, at most 255 bytes. It is stored as the metadata pair `batch`.
-	// Unlike `metadata`, it may differ in a retry, and is ignored below feature level 2.
+	// Unlike `metadata`, it may differ in a retry.
 	Batch string `protobuf:"bytes,32,opt,name=batch,proto3" json:"batch,omitempty"`
-	// The business day on which it counts, as `YYYY-MM-DD`: today or earlier. Needs feature level 3.
+	// The business day on which it counts, as `YYYY-MM-DD`: today or earlier.
 	ValueDate     string `protobuf:"bytes,40,opt,name=value_date,json=valueDate,proto3" json:"value_date,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -604,7 +603,7 @@ type MultiTransferRequest struct {
 	Memo string `protobuf:"bytes,30,opt,name=memo,proto3" json:"memo,omitempty"`
 	// Up to 20 pairs for the caller's own use, with at most 2,048 bytes of keys and values. Other tenants never see them.
 	Metadata map[string]string `protobuf:"bytes,31,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	// The business day on which it counts, as `YYYY-MM-DD`: today or earlier. Needs feature level 3.
+	// The business day on which it counts, as `YYYY-MM-DD`: today or earlier.
 	ValueDate     string `protobuf:"bytes,40,opt,name=value_date,json=valueDate,proto3" json:"value_date,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -760,9 +759,9 @@ type ReverseTransferRequest struct {
 	IdempotencyKey string `protobuf:"bytes,1,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
 	// The transfer, from `Posted.transfer`: `transfers/tr_…`.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	// An account that the transfer credited: `accounts/acc_…`. Optional from feature level 2 on.
+	// An account that the transfer credited: `accounts/acc_…`. Optional.
 	CreditAccount string `protobuf:"bytes,3,opt,name=credit_account,json=creditAccount,proto3" json:"credit_account,omitempty"`
-	// The business day on which it counts, as `YYYY-MM-DD`: today or earlier. Needs feature level 3.
+	// The business day on which it counts, as `YYYY-MM-DD`: today or earlier.
 	ValueDate     string `protobuf:"bytes,40,opt,name=value_date,json=valueDate,proto3" json:"value_date,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -948,7 +947,7 @@ type PostHoldRequest struct {
 	UnitsMinor *int64 `protobuf:"varint,3,opt,name=units_minor,json=unitsMinor,proto3,oneof" json:"units_minor,omitempty"`
 	// Release the remainder after posting. By default it stays held.
 	ReleaseRest bool `protobuf:"varint,4,opt,name=release_rest,json=releaseRest,proto3" json:"release_rest,omitempty"`
-	// The business day on which it counts, as `YYYY-MM-DD`: today or earlier. Needs feature level 5.
+	// The business day on which it counts, as `YYYY-MM-DD`: today or earlier.
 	ValueDate     string `protobuf:"bytes,5,opt,name=value_date,json=valueDate,proto3" json:"value_date,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -205,7 +205,7 @@ type TransactionLeg struct {
 	// The amount. Both accounts must have its currency.
 	Amount *Money `protobuf:"bytes,3,opt,name=amount,proto3" json:"amount,omitempty"`
 	// Takes as much as the payer has at this point, up to `amount` and without an overdraft. A leg that comes to nothing is left out.
-	// A held transaction is rejected if that would change the index of a later leg. Needs feature level 4.
+	// A held transaction is rejected if that would change the index of a later leg.
 	UpTo          bool `protobuf:"varint,4,opt,name=up_to,json=upTo,proto3" json:"up_to,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -609,7 +609,7 @@ func (x *CheckTransactionResponse) GetLegs() []*TransactionLegDetails {
 	return nil
 }
 
-// Names a held transaction to post. With `amount` or `legs`, which need feature level 4, the rest is released.
+// Names a held transaction to post. With `amount` or `legs`, the rest is released.
 type PostTransactionRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Idempotency key.
@@ -824,7 +824,7 @@ type ReverseTransactionRequest struct {
 	Legs []*LegReversal `protobuf:"bytes,4,rep,name=legs,proto3" json:"legs,omitempty"`
 	// Reverses all that is left of every leg.
 	Rest bool `protobuf:"varint,5,opt,name=rest,proto3" json:"rest,omitempty"`
-	// Forces the reversal: this overdraft or external account of the tenant pays what the payees cannot. Needs feature level 4.
+	// Forces the reversal: this overdraft or external account of the tenant pays what the payees cannot.
 	DebtAccount string `protobuf:"bytes,6,opt,name=debt_account,json=debtAccount,proto3" json:"debt_account,omitempty"`
 	// A text for every payer and payee, at most 256 bytes.
 	Memo string `protobuf:"bytes,30,opt,name=memo,proto3" json:"memo,omitempty"`
@@ -942,7 +942,7 @@ type CreateTransferReversalRequest struct {
 	Legs []*LegReversal `protobuf:"bytes,4,rep,name=legs,proto3" json:"legs,omitempty"`
 	// Reverses all that is left of every leg.
 	Rest bool `protobuf:"varint,5,opt,name=rest,proto3" json:"rest,omitempty"`
-	// Forces the reversal: this overdraft or external account of the tenant pays what the payees cannot. Needs feature level 4.
+	// Forces the reversal: this overdraft or external account of the tenant pays what the payees cannot.
 	DebtAccount string `protobuf:"bytes,6,opt,name=debt_account,json=debtAccount,proto3" json:"debt_account,omitempty"`
 	// A text for every payer and payee, at most 256 bytes.
 	Memo string `protobuf:"bytes,30,opt,name=memo,proto3" json:"memo,omitempty"`

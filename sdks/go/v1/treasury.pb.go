@@ -99,7 +99,7 @@ type SetOverdraftCapRequest struct {
 	// The overdraft cap: 0 to 10^15 minor units, and at least what is in use. Send this or `lending_cap_minor`.
 	CapMinor *int64 `protobuf:"varint,4,opt,name=cap_minor,json=capMinor,proto3,oneof" json:"cap_minor,omitempty"`
 	// The most that the tenant's credit lines may have out: 0 to 10^15 minor units. A cap below what is in use stops
-	// new lending. The call returns once every shard knows it. Needs feature level 4.
+	// new lending. The call returns once every shard knows it.
 	LendingCapMinor *int64 `protobuf:"varint,5,opt,name=lending_cap_minor,json=lendingCapMinor,proto3,oneof" json:"lending_cap_minor,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
