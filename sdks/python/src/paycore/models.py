@@ -117,7 +117,7 @@ The permissions of an API key.
 - `read`: Read its tenant's accounts, holds and outcomes.
 - `tenant`: Read access, plus moving the tenant's money.
 - `admin`: Operator access: all tenants, and cluster-wide operations.
-- `lender`: Read access, plus the tenant's lending decisions and score appeals. It cannot spend from accounts. Needs feature level 3.
+- `lender`: Read access, plus the tenant's lending decisions and score appeals. It cannot spend from accounts.
 """
 
 
@@ -187,7 +187,7 @@ The kind of a privileged action.
 - `clock`: A jump of the clock was accepted, or a test clock was advanced.
 - `service`: A merchant's service was reviewed, configured, promoted or suspended, or its gates were waived.
 - `credit`: A lender decided on a credit line: its limit, a price, a freeze, a bounce or its arrears.
-- `operator_write`: The operator made any other write for a tenant. Needs feature level 3.
+- `operator_write`: The operator made any other write for a tenant.
 - `treasury`: An asset was created, an overdraft limit, a cap or a merchant's fee was changed, or income was paid out.
 - `erasure`: A closed wallet's personal data was erased.
 """
@@ -565,7 +565,7 @@ class CloseCreditLine(TypedDict):
     """Closes a line."""
 
     password: NotRequired[str]
-    """The payment password, as consent to exactly this request. A protected wallet needs it from feature level 3."""
+    """The payment password, as consent to exactly this request. A protected wallet needs it."""
 
 
 class ClosePeriod(TypedDict):
@@ -1361,19 +1361,6 @@ class DirectoryNode(TypedDict):
     """The node id."""
 
 
-class DirectorySetting(TypedDict):
-    """A setting, and for which tenants it is on."""
-
-    description: str
-    """What holds while it is on."""
-    except_tenants: list[int]
-    """The tenants for which the opposite holds, in ascending order."""
-    is_on: bool
-    """Whether it is on for every tenant that is not listed."""
-    name: str
-    """The setting's name."""
-
-
 class DirectoryShard(TypedDict):
     """A shard's replicas, as reported by its leader."""
 
@@ -1913,7 +1900,7 @@ A work list.
 - `dispute`: Open disputes of purchases.
 - `restructuring`: Open requests for restructuring.
 - `appeal`: Open appeals against incidents of a Pay Score.
-- `recovery`: Lines with unpaid debt that was written off or settled for less. Needs feature level 4.
+- `recovery`: Lines with unpaid debt that was written off or settled for less.
 """
 
 
@@ -2752,7 +2739,7 @@ class PostHold(TypedDict):
     units_minor: NotRequired[int | None]
     """The amount, 1 to 10^15 minor units of the hold's currency. Defaults to the remaining amount."""
     value_date: NotRequired[str]
-    """The business day on which it counts, as `YYYY-MM-DD`: today or earlier. Needs feature level 5."""
+    """The business day on which it counts, as `YYYY-MM-DD`: today or earlier."""
 
 
 Power: TypeAlias = Literal["user", "risk", "judicial"]
@@ -2888,17 +2875,17 @@ class RefundCharge(TypedDict):
     amount: NotRequired[Money]
     """The amount with its currency, which must match. An alternative to `units_minor`: do not send both."""
     memo: NotRequired[str]
-    """Optional text of up to 256 bytes. Needs feature level 2."""
+    """Optional text of up to 256 bytes."""
     metadata: NotRequired[dict[str, str]]
-    """Up to 20 pairs of the caller's own, 2 KiB in all. Needs feature level 2."""
+    """Up to 20 pairs of the caller's own, 2 KiB in all."""
     out_refund_no: NotRequired[str]
     """
     Optional merchant refund number: 1 to 64 letters, digits or `_-|*`. It refunds once per merchant, regardless of
     idempotency key. Repeating it replays the first refund, or returns `REFUND_NO_CONFLICT` if the charge or the
-    amount differs. Needs feature level 2.
+    amount differs.
     """
     reason: NotRequired[str]
-    """Optional reason of up to 80 bytes. Needs feature level 2."""
+    """Optional reason of up to 80 bytes."""
     units_minor: NotRequired[int]
     """The amount, in minor units of the charge's currency."""
 
@@ -3032,7 +3019,7 @@ class RequestCreditRestructuring(TypedDict):
     cost_max_minor: NotRequired[int]
     """
     The most that the borrower accepts to pay in interest and fees, in minor units. With it, the lender can grant only
-    these periods, at no more than this cost and the line's own price. Needs feature level 4.
+    these periods, at no more than this cost and the line's own price.
     """
     password: NotRequired[str]
     """The payment password, as consent to exactly this request. A protected wallet needs it."""
@@ -3108,9 +3095,9 @@ class ReverseTransfer(TypedDict):
     """Reverses a transfer in full. A transfer can be reversed only once, regardless of idempotency key."""
 
     credit_account: NotRequired[str]
-    """An account that the transfer credited. Optional from feature level 2 on."""
+    """An account that the transfer credited. Optional."""
     value_date: NotRequired[str]
-    """The business day on which it counts, as `YYYY-MM-DD`: today or earlier. Needs feature level 3."""
+    """The business day on which it counts, as `YYYY-MM-DD`: today or earlier."""
 
 
 class ReviewAppeal(TypedDict):
@@ -3516,7 +3503,7 @@ class SetAutopay(TypedDict):
     part: NotRequired[Part]
     """How much of the bill autopay repays."""
     password: NotRequired[str]
-    """The payment password, as consent to exactly this request. A protected wallet needs it from feature level 3."""
+    """The payment password, as consent to exactly this request. A protected wallet needs it."""
     units_minor: NotRequired[int]
     """The monthly amount in minor units. Only with `AUTOPAY_PART_FIXED`."""
 
@@ -3536,7 +3523,7 @@ class SetCreditAutopay(TypedDict):
     card: NotRequired[str]
     """A bound card to pay from. Defaults to the wallet."""
     password: NotRequired[str]
-    """The payment password, as consent to exactly this request. A protected wallet needs it from feature level 3."""
+    """The payment password, as consent to exactly this request. A protected wallet needs it."""
 
 
 class SetCreditFrozen(TypedDict):
@@ -3579,7 +3566,7 @@ class SetEndpoint(TypedDict):
     """Creates a webhook endpoint, or replaces all its settings."""
 
     header: NotRequired[EndpointHeader]
-    """A header for every delivery, for receivers behind authentication. Omitting it removes an earlier one. Needs feature level 2."""
+    """A header for every delivery, for receivers behind authentication. Omitting it removes an earlier one."""
     url: str
     """The receiver's public `https` URL, at most 512 bytes."""
     without_postings: NotRequired[bool]
@@ -3671,7 +3658,7 @@ class SetOverdraftCap(TypedDict):
     lending_cap_minor: NotRequired[int]
     """
     The most that the tenant's credit lines may have out: 0 to 10^15 minor units. A cap below what is in use stops
-    new lending. The call returns once every shard knows it. Needs feature level 4.
+    new lending. The call returns once every shard knows it.
     """
     tenant: int
     """The tenant. 0 is the operator."""
@@ -3717,7 +3704,7 @@ class SetRepaymentPlan(TypedDict):
     from_card: NotRequired[str]
     """Another card of the account that pays, at the fee in force on each day. Empty pays from the balance."""
     password: NotRequired[str]
-    """The payment password, as consent to exactly this request. A protected wallet needs it from feature level 3."""
+    """The payment password, as consent to exactly this request. A protected wallet needs it."""
 
 
 class SetScoreInputs(TypedDict):
@@ -3746,7 +3733,7 @@ class SetWalletDefaults(TypedDict):
     support_url: NotRequired[str]
     """
     In place of `is_protected`: where customers reach the tenant's support. An `https:`, `mailto:` or `tel:` address, or
-    empty for none. Needs feature level 4.
+    empty for none.
     """
 
 
@@ -3844,7 +3831,7 @@ What a standing authorization covers.
 - `autopay`: One repayment of a card in a month. `SetAutopay` creates it.
 - `repayment_plan`: The dated repayments of a card. Setting the plan creates it.
 - `bills`: The household bills of one link, paid from the balance as they arrive. `payment_max` also caps each calendar
-month's total. Needs feature level 4.
+month's total.
 """
 
 
@@ -3945,7 +3932,7 @@ class SweepWallet(TypedDict):
     card: NotRequired[str]
     """One of the owner's bound cards. Without it the balance becomes unclaimed money."""
     password: NotRequired[str]
-    """The payment password, as consent to exactly this request. A protected wallet needs it from feature level 3."""
+    """The payment password, as consent to exactly this request. A protected wallet needs it."""
 
 
 class SyncServiceOrder(TypedDict):
@@ -4039,7 +4026,7 @@ class TransactionLeg(TypedDict):
     up_to: NotRequired[bool]
     """
     Takes as much as the payer has at this point, up to `amount` and without an overdraft. A leg that comes to nothing is left out.
-    A held transaction is rejected if that would change the index of a later leg. Needs feature level 4.
+    A held transaction is rejected if that would change the index of a later leg.
     """
 
 
@@ -4094,7 +4081,7 @@ class Transfer(TypedDict):
     batch: NotRequired[str]
     """
     The payroll or import that the transfer belongs to, at most 255 bytes. It is stored as the metadata pair `batch`.
-    Unlike `metadata`, it may differ in a retry, and is ignored below feature level 2.
+    Unlike `metadata`, it may differ in a retry.
     """
     credit_account: str
     """The payee."""
@@ -4105,7 +4092,7 @@ class Transfer(TypedDict):
     metadata: NotRequired[dict[str, str]]
     """Up to 20 pairs for the caller's own use, with at most 2,048 bytes of keys and values. Other tenants never see them."""
     value_date: NotRequired[str]
-    """The business day on which it counts, as `YYYY-MM-DD`: today or earlier. Needs feature level 3."""
+    """The business day on which it counts, as `YYYY-MM-DD`: today or earlier."""
 
 
 class TransferLeg(TypedDict):
@@ -4464,7 +4451,7 @@ class ApplyForCredit(TypedDict):
     bill_day: NotRequired[int]
     """The billing day. Defaults to 1."""
     birth_date: str
-    """The applicant's date of birth, as `YYYY-MM-DD`. With `credit-safeguards`, it cannot raise the verified age."""
+    """The applicant's date of birth, as `YYYY-MM-DD`. It cannot raise the verified age."""
     product: str
     """`pay-later`, `cash-loan`, or any NAME whose table `credit.NAME` has an application policy."""
     requested_limit: NotRequired[Money]
@@ -4508,12 +4495,12 @@ class AuthorizeService(TypedDict):
     day_max: NotRequired[Money]
     """
     The most that the orders of one business day may cost without confirmation. Each such order is then capped at its
-    risk fund. Default: no limit. Needs feature level 3.
+    risk fund. Default: no limit.
     """
     password: NotRequired[str]
     """The payment password, if the customer has one."""
     ttl_ms: NotRequired[int]
-    """How long it is valid, up to 3,660 days. Default: until it is withdrawn. Needs feature level 3."""
+    """How long it is valid, up to 3,660 days. Default: until it is withdrawn."""
 
 
 class AuthorizedPayment(TypedDict):
@@ -4522,10 +4509,7 @@ class AuthorizedPayment(TypedDict):
     amount: Money
     """The exact amount, without fees."""
     credit_line: NotRequired[str]
-    """
-    The payer's line, if credit pays: `accounts/acc_…/credit-lines/PRODUCT`. Responses give the line's `ledger_account`.
-    Needs feature level 3.
-    """
+    """The payer's line, if credit pays: `accounts/acc_…/credit-lines/PRODUCT`. Responses give the line's `ledger_account`."""
     instalments: NotRequired[InstalmentTerms]
     """With a line: the exact instalments. Without them it covers only a payment that has none."""
     kind: NotRequired[AuthorizedKind]
@@ -4549,10 +4533,7 @@ class AuthorizedPaymentObject(TypedDict):
     amount: Balance
     """The exact amount, without fees."""
     credit_line: NotRequired[str]
-    """
-    The payer's line, if credit pays: `accounts/acc_…/credit-lines/PRODUCT`. Responses give the line's `ledger_account`.
-    Needs feature level 3.
-    """
+    """The payer's line, if credit pays: `accounts/acc_…/credit-lines/PRODUCT`. Responses give the line's `ledger_account`."""
     instalments: NotRequired[InstalmentTermsObject]
     """With a line: the exact instalments. Without them it covers only a payment that has none."""
     kind: AuthorizedKind
@@ -4775,11 +4756,11 @@ class CollectCharge(TypedDict):
     is_shared: NotRequired[bool]
     """Enable profit sharing. Settlement then waits for `SettleCharge`, for at most 30 days."""
     memo: NotRequired[str]
-    """Optional text of up to 256 bytes. Needs feature level 2."""
+    """Optional text of up to 256 bytes."""
     merchant_account: str
     """The merchant: `accounts/acc_…`."""
     metadata: NotRequired[dict[str, str]]
-    """Up to 20 pairs of the caller's own, 2 KiB in all. Needs feature level 2."""
+    """Up to 20 pairs of the caller's own, 2 KiB in all."""
     out_trade_no: NotRequired[str]
     """
     Optional merchant order number, as in `CreateChargeRequest`. A rejected payment closes the charge, and the number
@@ -4810,7 +4791,7 @@ class ConvertCredit(TypedDict):
     instalments: InstalmentTerms
     """The plan."""
     password: NotRequired[str]
-    """The payment password, as consent to exactly this request. A protected wallet needs it from feature level 3."""
+    """The payment password, as consent to exactly this request. A protected wallet needs it."""
 
 
 class CorrectCredit(TypedDict):
@@ -4852,18 +4833,18 @@ class CreateCharge(TypedDict):
     bill_link: NotRequired[str]
     """
     Sends the charge as a household bill to this link: `accounts/acc_…/bill-links/link_…`. `ttl_ms` then counts from the
-    end of `due_date`, and is 30 days by default. If the wallet rejects the bill, the charge is closed. Needs feature level 4.
+    end of `due_date`, and is 30 days by default. If the wallet rejects the bill, the charge is closed.
     """
     due_date: NotRequired[str]
     """With `bill_link`: the due date, such as `2026-12-31`, from today to 60 days ahead."""
     is_shared: NotRequired[bool]
     """Enable profit sharing. Settlement then waits for `SettleCharge`, for at most 30 days."""
     memo: NotRequired[str]
-    """Optional text of up to 256 bytes. Needs feature level 2."""
+    """Optional text of up to 256 bytes."""
     merchant_account: str
     """The merchant: `accounts/acc_…`."""
     metadata: NotRequired[dict[str, str]]
-    """Up to 20 pairs of the caller's own, 2 KiB in all. Needs feature level 2."""
+    """Up to 20 pairs of the caller's own, 2 KiB in all."""
     out_trade_no: NotRequired[str]
     """
     Optional merchant order number: 1 to 32 letters, digits or `_-|*`. It appears on the charge, its events and the
@@ -4872,7 +4853,7 @@ class CreateCharge(TypedDict):
     fields returns `TRADE_NO_CONFLICT`.
     """
     ttl_ms: NotRequired[int]
-    """How long the charge can be paid: 1 ms to 30 days. Default: 7 days. Needs feature level 2."""
+    """How long the charge can be paid: 1 ms to 30 days. Default: 7 days."""
 
 
 class CreateOffer(TypedDict):
@@ -4969,7 +4950,7 @@ class CreateStandingAuthorization(TypedDict):
     """Allows small payments without the password."""
 
     credit_line: NotRequired[str]
-    """For payment codes: the line that pays instead of the wallet, `accounts/acc_…/credit-lines/PRODUCT`. Needs feature level 3."""
+    """For payment codes: the line that pays instead of the wallet, `accounts/acc_…/credit-lines/PRODUCT`."""
     day_max: NotRequired[Money]
     """The total in a business day. Required, except for bills, which take none."""
     password: str
@@ -5106,7 +5087,7 @@ class CreditBill(TypedDict):
     total: NotRequired[Balance]
     """Those four together."""
     unpaid: Balance
-    """The repayment that pays it today. From feature level 3 it includes the older overdue bills and their penalty."""
+    """The repayment that pays it today. It includes the older overdue bills and their penalty."""
     unpaid_minimum: Balance
     """The same for its minimum payment."""
 
@@ -5215,7 +5196,7 @@ class CreditLine(TypedDict):
     owed: Balance
     """What pays off everything on this date, with accrued charges and the cost of settling each plan."""
     past_due: Balance
-    """The repayment that ends the arrears on this date: the overdue bills and, from feature level 3, their penalties."""
+    """The repayment that ends the arrears on this date: the overdue bills and, their penalties."""
     pending: list[CreditActivity]
     """What waits for a bank or another shard."""
     principal: Balance
@@ -5564,8 +5545,6 @@ class GetDirectoryResponse(TypedDict):
     """The feature level."""
     nodes: list[DirectoryNode]
     """The nodes, ordered by id."""
-    settings: list[DirectorySetting]
-    """Each setting, and for which tenants it is on. Empty below feature level 4."""
     shards: list[DirectoryShard]
     """Replica placement, in shard order. The meta group is last."""
     tables: list[Table]
@@ -6079,7 +6058,7 @@ class MultiTransfer(TypedDict):
     metadata: NotRequired[dict[str, str]]
     """Up to 20 pairs for the caller's own use, with at most 2,048 bytes of keys and values. Other tenants never see them."""
     value_date: NotRequired[str]
-    """The business day on which it counts, as `YYYY-MM-DD`: today or earlier. Needs feature level 3."""
+    """The business day on which it counts, as `YYYY-MM-DD`: today or earlier."""
 
 
 class Offer(TypedDict):
@@ -6138,7 +6117,7 @@ class OpenScore(TypedDict):
     """Opens a score."""
 
     birth_date: str
-    """`YYYY-MM-DD`, from 1900 to today. With `credit-safeguards`, a session's date is ignored in favour of the verified one."""
+    """`YYYY-MM-DD`, from 1900 to today. A session's date is ignored in favour of the verified one."""
     guardian_consent_id: NotRequired[str]
     """The id of a guardian's recorded consent. Required below the age of 18 and above 65."""
     inputs: NotRequired[ScoreInputs]
@@ -6200,7 +6179,7 @@ class PlanEntry(TypedDict):
 
 
 class PostTransaction(TypedDict):
-    """Names a held transaction to post. With `amount` or `legs`, which need feature level 4, the rest is released."""
+    """Names a held transaction to post. With `amount` or `legs`, the rest is released."""
 
     amount: NotRequired[Money]
     """An amount to divide among the legs in proportion. Only if all legs have the same payer."""
@@ -6337,7 +6316,7 @@ class ReverseTransaction(TypedDict):
     amount: NotRequired[Money]
     """An amount to take from the legs in proportion to what is left of them. Only if all legs have the same payer."""
     debt_account: NotRequired[str]
-    """Forces the reversal: this overdraft or external account of the tenant pays what the payees cannot. Needs feature level 4."""
+    """Forces the reversal: this overdraft or external account of the tenant pays what the payees cannot."""
     legs: NotRequired[list[LegReversal]]
     """Amounts to take from single legs."""
     memo: NotRequired[str]
@@ -6812,7 +6791,7 @@ class Card(TypedDict):
     the bank's token. Empty if the card was bound in a cluster without `[passwords]`.
     """
     funding: NotRequired[str]
-    """`credit` or `debit`, as the bank reported it when the card was bound. Empty if it did not, or below feature level 4."""
+    """`credit` or `debit`, as the bank reported it when the card was bound. Empty if it did not, or was bound below feature level 4."""
     is_others: bool
     """Whether the card belongs to a third party. Such cards have a lower limit per repayment."""
     is_verified: bool
@@ -6882,7 +6861,7 @@ class CreateTransferReversal(TypedDict):
     amount: NotRequired[Money]
     """An amount to take from the legs in proportion to what is left of them. Only if all legs have the same payer."""
     debt_account: NotRequired[str]
-    """Forces the reversal: this overdraft or external account of the tenant pays what the payees cannot. Needs feature level 4."""
+    """Forces the reversal: this overdraft or external account of the tenant pays what the payees cannot."""
     legs: NotRequired[list[LegReversal]]
     """Amounts to take from single legs."""
     memo: NotRequired[str]

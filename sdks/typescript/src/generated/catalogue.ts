@@ -209,7 +209,7 @@ export const ErrorCode = {
   ERASURE_BLOCKED: "ERASURE_BLOCKED",
   /** Grant a lower limit, or lower one of the person's other lines. */
   EXPOSURE_CAP_EXCEEDED: "EXPOSURE_CAP_EXCEEDED",
-  /** Upgrade the gateway, or use one that is upgraded. Then retry with the same idempotency key. Only the Rust SDK and the programs built on it give this code. */
+  /** Upgrade the gateway, or use one that is upgraded. Then retry with the same idempotency key. A raise of the feature level gets this code until every gateway is upgraded. */
   GATEWAY_TOO_OLD: "GATEWAY_TOO_OLD",
   /** Wait until the gray release has enough users, and 15% of them have paid for an order. */
   GRAY_GATE_NOT_MET: "GRAY_GATE_NOT_MET",
@@ -363,7 +363,7 @@ export const ErrorCode = {
   PAYEE_NOT_MERCHANT: "PAYEE_NOT_MERCHANT",
   /** Pay from another source, with a new idempotency key. The bank may have declined, or the cluster spares cards after a restore. */
   PAYMENT_DECLINED: "PAYMENT_DECLINED",
-  /** Retry later with the same idempotency key. The shard of the payee, or of a new charge's merchant, has a backlog of cross-shard messages. If one gateway of an older release keeps getting this, upgrade it. */
+  /** Retry later with the same idempotency key. The shard of the payee, or of a new charge's merchant, has a backlog of cross-shard messages. */
   PEER_BEHIND: "PEER_BEHIND",
   /** Use a later value date, or reopen the period. Then use a new idempotency key. */
   PERIOD_CLOSED: "PERIOD_CLOSED",
@@ -539,6 +539,8 @@ export const ErrorCode = {
   UNCLAIMED_STILL_OWED: "UNCLAIMED_STILL_OWED",
   /** Use an ISO 4217 currency code that has a defined minor unit, such as CNY. */
   UNKNOWN_CURRENCY: "UNKNOWN_CURRENCY",
+  /** Retry later, with the same idempotency key if the request has one. Operators: the raise needs every node, so start each with this release, or remove one that is lost. `paycore cluster status` names it. */
+  UPGRADING: "UPGRADING",
   /** Use today or an earlier date, with a new idempotency key. */
   VALUE_DATE_IN_FUTURE: "VALUE_DATE_IN_FUTURE",
   /** Use the original's value date or a later one, with a new idempotency key. */

@@ -158,7 +158,7 @@ export interface Schemas {
    *   - `read`: Read its tenant's accounts, holds and outcomes.
    *   - `tenant`: Read access, plus moving the tenant's money.
    *   - `admin`: Operator access: all tenants, and cluster-wide operations.
-   *   - `lender`: Read access, plus the tenant's lending decisions and score appeals. It cannot spend from accounts. Needs feature level 3.
+   *   - `lender`: Read access, plus the tenant's lending decisions and score appeals. It cannot spend from accounts.
    */
   ApiKeyScope: "unspecified" | "read" | "tenant" | "admin" | "lender";
   /** An appeal against an incident. */
@@ -191,7 +191,7 @@ export interface Schemas {
   ApplyForCredit: {
     /** The billing day. Defaults to 1. */
     bill_day?: bigint;
-    /** The applicant's date of birth, as `YYYY-MM-DD`. With `credit-safeguards`, it cannot raise the verified age. */
+    /** The applicant's date of birth, as `YYYY-MM-DD`. It cannot raise the verified age. */
     birth_date: string;
     /** `pay-later`, `cash-loan`, or any NAME whose table `credit.NAME` has an application policy. */
     product: string;
@@ -226,7 +226,7 @@ export interface Schemas {
    *   - `clock`: A jump of the clock was accepted, or a test clock was advanced.
    *   - `service`: A merchant's service was reviewed, configured, promoted or suspended, or its gates were waived.
    *   - `credit`: A lender decided on a credit line: its limit, a price, a freeze, a bounce or its arrears.
-   *   - `operator_write`: The operator made any other write for a tenant. Needs feature level 3.
+   *   - `operator_write`: The operator made any other write for a tenant.
    *   - `treasury`: An asset was created, an overdraft limit, a cap or a merchant's fee was changed, or income was paid out.
    *   - `erasure`: A closed wallet's personal data was erased.
    */
@@ -336,12 +336,12 @@ export interface Schemas {
     authorization_code?: string;
     /**
      * The most that the orders of one business day may cost without confirmation. Each such order is then capped at its
-     *   risk fund. Default: no limit. Needs feature level 3.
+     *   risk fund. Default: no limit.
      */
     day_max?: Schemas["Money"];
     /** The payment password, if the customer has one. */
     password?: string;
-    /** How long it is valid, up to 3,660 days. Default: until it is withdrawn. Needs feature level 3. */
+    /** How long it is valid, up to 3,660 days. Default: until it is withdrawn. */
     ttl_ms?: bigint;
   };
   /**
@@ -358,10 +358,7 @@ export interface Schemas {
   AuthorizedPayment: {
     /** The exact amount, without fees. */
     amount: Schemas["Money"];
-    /**
-     * The payer's line, if credit pays: `accounts/acc_…/credit-lines/PRODUCT`. Responses give the line's `ledger_account`.
-     *   Needs feature level 3.
-     */
+    /** The payer's line, if credit pays: `accounts/acc_…/credit-lines/PRODUCT`. Responses give the line's `ledger_account`. */
     credit_line?: string;
     /** With a line: the exact instalments. Without them it covers only a payment that has none. */
     instalments?: Schemas["InstalmentTerms"];
@@ -383,10 +380,7 @@ export interface Schemas {
   AuthorizedPaymentObject: {
     /** The exact amount, without fees. */
     amount: Schemas["Balance"];
-    /**
-     * The payer's line, if credit pays: `accounts/acc_…/credit-lines/PRODUCT`. Responses give the line's `ledger_account`.
-     *   Needs feature level 3.
-     */
+    /** The payer's line, if credit pays: `accounts/acc_…/credit-lines/PRODUCT`. Responses give the line's `ledger_account`. */
     credit_line?: string;
     /** With a line: the exact instalments. Without them it covers only a payment that has none. */
     instalments?: Schemas["InstalmentTermsObject"];
@@ -647,7 +641,7 @@ export interface Schemas {
      *   the bank's token. Empty if the card was bound in a cluster without `[passwords]`.
      */
     fingerprint?: string;
-    /** `credit` or `debit`, as the bank reported it when the card was bound. Empty if it did not, or below feature level 4. */
+    /** `credit` or `debit`, as the bank reported it when the card was bound. Empty if it did not, or was bound below feature level 4. */
     funding?: string;
     /** Whether the card belongs to a third party. Such cards have a lower limit per repayment. */
     is_others: boolean;
@@ -875,7 +869,7 @@ export interface Schemas {
   CloseCharge: Record<string, never>;
   /** Closes a line. */
   CloseCreditLine: {
-    /** The payment password, as consent to exactly this request. A protected wallet needs it from feature level 3. */
+    /** The payment password, as consent to exactly this request. A protected wallet needs it. */
     password?: string;
   };
   /** Closes a period. */
@@ -1060,11 +1054,11 @@ export interface Schemas {
     amount: Schemas["Money"];
     /** Enable profit sharing. Settlement then waits for `SettleCharge`, for at most 30 days. */
     is_shared?: boolean;
-    /** Optional text of up to 256 bytes. Needs feature level 2. */
+    /** Optional text of up to 256 bytes. */
     memo?: string;
     /** The merchant: `accounts/acc_…`. */
     merchant_account: string;
-    /** Up to 20 pairs of the caller's own, 2 KiB in all. Needs feature level 2. */
+    /** Up to 20 pairs of the caller's own, 2 KiB in all. */
     metadata?: {
       [key: string]: string;
     };
@@ -1120,7 +1114,7 @@ export interface Schemas {
     charge?: string;
     /** The plan. */
     instalments: Schemas["InstalmentTerms"];
-    /** The payment password, as consent to exactly this request. A protected wallet needs it from feature level 3. */
+    /** The payment password, as consent to exactly this request. A protected wallet needs it. */
     password?: string;
   };
   /** Lowers a line's debt. */
@@ -1189,18 +1183,18 @@ export interface Schemas {
     amount: Schemas["Money"];
     /**
      * Sends the charge as a household bill to this link: `accounts/acc_…/bill-links/link_…`. `ttl_ms` then counts from the
-     *   end of `due_date`, and is 30 days by default. If the wallet rejects the bill, the charge is closed. Needs feature level 4.
+     *   end of `due_date`, and is 30 days by default. If the wallet rejects the bill, the charge is closed.
      */
     bill_link?: string;
     /** With `bill_link`: the due date, such as `2026-12-31`, from today to 60 days ahead. */
     due_date?: string;
     /** Enable profit sharing. Settlement then waits for `SettleCharge`, for at most 30 days. */
     is_shared?: boolean;
-    /** Optional text of up to 256 bytes. Needs feature level 2. */
+    /** Optional text of up to 256 bytes. */
     memo?: string;
     /** The merchant: `accounts/acc_…`. */
     merchant_account: string;
-    /** Up to 20 pairs of the caller's own, 2 KiB in all. Needs feature level 2. */
+    /** Up to 20 pairs of the caller's own, 2 KiB in all. */
     metadata?: {
       [key: string]: string;
     };
@@ -1211,7 +1205,7 @@ export interface Schemas {
      *   fields returns `TRADE_NO_CONFLICT`.
      */
     out_trade_no?: string;
-    /** How long the charge can be paid: 1 ms to 30 days. Default: 7 days. Needs feature level 2. */
+    /** How long the charge can be paid: 1 ms to 30 days. Default: 7 days. */
     ttl_ms?: bigint;
   };
   /** Creates a customer session. */
@@ -1362,7 +1356,7 @@ export interface Schemas {
   };
   /** Allows small payments without the password. */
   CreateStandingAuthorization: {
-    /** For payment codes: the line that pays instead of the wallet, `accounts/acc_…/credit-lines/PRODUCT`. Needs feature level 3. */
+    /** For payment codes: the line that pays instead of the wallet, `accounts/acc_…/credit-lines/PRODUCT`. */
     credit_line?: string;
     /** The total in a business day. Required, except for bills, which take none. */
     day_max?: Schemas["Money"];
@@ -1400,7 +1394,7 @@ export interface Schemas {
   CreateTransferReversal: {
     /** An amount to take from the legs in proportion to what is left of them. Only if all legs have the same payer. */
     amount?: Schemas["Money"];
-    /** Forces the reversal: this overdraft or external account of the tenant pays what the payees cannot. Needs feature level 4. */
+    /** Forces the reversal: this overdraft or external account of the tenant pays what the payees cannot. */
     debt_account?: string;
     /** Amounts to take from single legs. */
     legs?: Schemas["LegReversal"][];
@@ -1593,7 +1587,7 @@ export interface Schemas {
     state: Schemas["CreditBillState"];
     /** Those four together. */
     total?: Schemas["Balance"];
-    /** The repayment that pays it today. From feature level 3 it includes the older overdue bills and their penalty. */
+    /** The repayment that pays it today. It includes the older overdue bills and their penalty. */
     unpaid: Schemas["Balance"];
     /** The same for its minimum payment. */
     unpaid_minimum: Schemas["Balance"];
@@ -1796,7 +1790,7 @@ export interface Schemas {
     open_plans: bigint[];
     /** What pays off everything on this date, with accrued charges and the cost of settling each plan. */
     owed: Schemas["Balance"];
-    /** The repayment that ends the arrears on this date: the overdue bills and, from feature level 3, their penalties. */
+    /** The repayment that ends the arrears on this date: the overdue bills and, their penalties. */
     past_due: Schemas["Balance"];
     /** What waits for a bank or another shard. */
     pending: Schemas["CreditActivity"][];
@@ -2178,17 +2172,6 @@ export interface Schemas {
     level_max: bigint;
     /** The node id. */
     node_id: bigint;
-  };
-  /** A setting, and for which tenants it is on. */
-  DirectorySetting: {
-    /** What holds while it is on. */
-    description: string;
-    /** The tenants for which the opposite holds, in ascending order. */
-    except_tenants: bigint[];
-    /** Whether it is on for every tenant that is not listed. */
-    is_on: boolean;
-    /** The setting's name. */
-    name: string;
   };
   /** A shard's replicas, as reported by its leader. */
   DirectoryShard: {
@@ -2635,8 +2618,6 @@ export interface Schemas {
     level: bigint;
     /** The nodes, ordered by id. */
     nodes: Schemas["DirectoryNode"][];
-    /** Each setting, and for which tenants it is on. Empty below feature level 4. */
-    settings: Schemas["DirectorySetting"][];
     /** Replica placement, in shard order. The meta group is last. */
     shards: Schemas["DirectoryShard"][];
     /** The tables, without their contents. */
@@ -3072,7 +3053,7 @@ export interface Schemas {
    *   - `dispute`: Open disputes of purchases.
    *   - `restructuring`: Open requests for restructuring.
    *   - `appeal`: Open appeals against incidents of a Pay Score.
-   *   - `recovery`: Lines with unpaid debt that was written off or settled for less. Needs feature level 4.
+   *   - `recovery`: Lines with unpaid debt that was written off or settled for less.
    */
   LendingWorkKind: "unspecified" | "application" | "overdue" | "dispute" | "restructuring" | "appeal" | "recovery";
   ListAbnormalOrdersQuery: {
@@ -3838,7 +3819,7 @@ export interface Schemas {
     metadata?: {
       [key: string]: string;
     };
-    /** The business day on which it counts, as `YYYY-MM-DD`: today or earlier. Needs feature level 3. */
+    /** The business day on which it counts, as `YYYY-MM-DD`: today or earlier. */
     value_date?: string;
   };
   /** One repayment of a new plan. */
@@ -3948,7 +3929,7 @@ export interface Schemas {
   OpenKind: "wallet" | "overdraft" | "external";
   /** Opens a score. */
   OpenScore: {
-    /** `YYYY-MM-DD`, from 1900 to today. With `credit-safeguards`, a session's date is ignored in favour of the verified one. */
+    /** `YYYY-MM-DD`, from 1900 to today. A session's date is ignored in favour of the verified one. */
     birth_date: string;
     /** The id of a guardian's recorded consent. Required below the age of 18 and above 65. */
     guardian_consent_id?: string;
@@ -4260,10 +4241,10 @@ export interface Schemas {
     release_rest?: boolean;
     /** The amount, 1 to 10^15 minor units of the hold's currency. Defaults to the remaining amount. */
     units_minor?: bigint | null;
-    /** The business day on which it counts, as `YYYY-MM-DD`: today or earlier. Needs feature level 5. */
+    /** The business day on which it counts, as `YYYY-MM-DD`: today or earlier. */
     value_date?: string;
   };
-  /** Names a held transaction to post. With `amount` or `legs`, which need feature level 4, the rest is released. */
+  /** Names a held transaction to post. With `amount` or `legs`, the rest is released. */
   PostTransaction: {
     /** An amount to divide among the legs in proportion. Only if all legs have the same payer. */
     amount?: Schemas["Money"];
@@ -4539,19 +4520,19 @@ export interface Schemas {
   RefundCharge: {
     /** The amount with its currency, which must match. An alternative to `units_minor`: do not send both. */
     amount?: Schemas["Money"];
-    /** Optional text of up to 256 bytes. Needs feature level 2. */
+    /** Optional text of up to 256 bytes. */
     memo?: string;
-    /** Up to 20 pairs of the caller's own, 2 KiB in all. Needs feature level 2. */
+    /** Up to 20 pairs of the caller's own, 2 KiB in all. */
     metadata?: {
       [key: string]: string;
     };
     /**
      * Optional merchant refund number: 1 to 64 letters, digits or `_-|*`. It refunds once per merchant, regardless of
      *   idempotency key. Repeating it replays the first refund, or returns `REFUND_NO_CONFLICT` if the charge or the
-     *   amount differs. Needs feature level 2.
+     *   amount differs.
      */
     out_refund_no?: string;
-    /** Optional reason of up to 80 bytes. Needs feature level 2. */
+    /** Optional reason of up to 80 bytes. */
     reason?: string;
     /** The amount, in minor units of the charge's currency. */
     units_minor?: bigint;
@@ -4767,7 +4748,7 @@ export interface Schemas {
   RequestCreditRestructuring: {
     /**
      * The most that the borrower accepts to pay in interest and fees, in minor units. With it, the lender can grant only
-     *   these periods, at no more than this cost and the line's own price. Needs feature level 4.
+     *   these periods, at no more than this cost and the line's own price.
      */
     cost_max_minor?: bigint;
     /** The payment password, as consent to exactly this request. A protected wallet needs it. */
@@ -4827,7 +4808,7 @@ export interface Schemas {
   ReverseTransaction: {
     /** An amount to take from the legs in proportion to what is left of them. Only if all legs have the same payer. */
     amount?: Schemas["Money"];
-    /** Forces the reversal: this overdraft or external account of the tenant pays what the payees cannot. Needs feature level 4. */
+    /** Forces the reversal: this overdraft or external account of the tenant pays what the payees cannot. */
     debt_account?: string;
     /** Amounts to take from single legs. */
     legs?: Schemas["LegReversal"][];
@@ -4844,9 +4825,9 @@ export interface Schemas {
   };
   /** Reverses a transfer in full. A transfer can be reversed only once, regardless of idempotency key. */
   ReverseTransfer: {
-    /** An account that the transfer credited. Optional from feature level 2 on. */
+    /** An account that the transfer credited. Optional. */
     credit_account?: string;
-    /** The business day on which it counts, as `YYYY-MM-DD`: today or earlier. Needs feature level 3. */
+    /** The business day on which it counts, as `YYYY-MM-DD`: today or earlier. */
     value_date?: string;
   };
   /** Takes up an appeal. */
@@ -5404,7 +5385,7 @@ export interface Schemas {
     or_card?: string;
     /** How much of the bill autopay repays. */
     part?: Schemas["Part"];
-    /** The payment password, as consent to exactly this request. A protected wallet needs it from feature level 3. */
+    /** The payment password, as consent to exactly this request. A protected wallet needs it. */
     password?: string;
     /** The monthly amount in minor units. Only with `AUTOPAY_PART_FIXED`. */
     units_minor?: bigint;
@@ -5420,7 +5401,7 @@ export interface Schemas {
     autopay: Schemas["CreditAutopay"];
     /** A bound card to pay from. Defaults to the wallet. */
     card?: string;
-    /** The payment password, as consent to exactly this request. A protected wallet needs it from feature level 3. */
+    /** The payment password, as consent to exactly this request. A protected wallet needs it. */
     password?: string;
   };
   /** Freezes or unfreezes a line. */
@@ -5453,7 +5434,7 @@ export interface Schemas {
   };
   /** Creates a webhook endpoint, or replaces all its settings. */
   SetEndpoint: {
-    /** A header for every delivery, for receivers behind authentication. Omitting it removes an earlier one. Needs feature level 2. */
+    /** A header for every delivery, for receivers behind authentication. Omitting it removes an earlier one. */
     header?: Schemas["EndpointHeader"];
     /** The receiver's public `https` URL, at most 512 bytes. */
     url: string;
@@ -5483,10 +5464,7 @@ export interface Schemas {
   };
   /** Sets a customer's identity verification class. */
   SetIdentity: {
-    /**
-     * The verified date of birth, as `YYYY-MM-DD`. It holds for all accounts of the owner. Empty leaves it unchanged.
-     *   Needs feature level 4.
-     */
+    /** The verified date of birth, as `YYYY-MM-DD`. It holds for all accounts of the owner. Empty leaves it unchanged. */
     birth_date?: string;
     /**
      * The account class, 1 to 3. Payments are limited to 1,000 yuan in total for class 1, 100,000 a year for class 2 and
@@ -5542,7 +5520,7 @@ export interface Schemas {
     currency_code: string;
     /**
      * The most that the tenant's credit lines may have out: 0 to 10^15 minor units. A cap below what is in use stops
-     *   new lending. The call returns once every shard knows it. Needs feature level 4.
+     *   new lending. The call returns once every shard knows it.
      */
     lending_cap_minor?: bigint;
     /** The tenant. 0 is the operator. */
@@ -5578,7 +5556,7 @@ export interface Schemas {
     entries: Schemas["NewPlanEntry"][];
     /** Another card of the account that pays, at the fee in force on each day. Empty pays from the balance. */
     from_card?: string;
-    /** The payment password, as consent to exactly this request. A protected wallet needs it from feature level 3. */
+    /** The payment password, as consent to exactly this request. A protected wallet needs it. */
     password?: string;
   };
   /** Supplies inputs. */
@@ -5601,7 +5579,7 @@ export interface Schemas {
     is_protected?: boolean;
     /**
      * In place of `is_protected`: where customers reach the tenant's support. An `https:`, `mailto:` or `tel:` address, or
-     *   empty for none. Needs feature level 4.
+     *   empty for none.
      */
     support_url?: string;
   };
@@ -5702,7 +5680,7 @@ export interface Schemas {
    *   - `autopay`: One repayment of a card in a month. `SetAutopay` creates it.
    *   - `repayment_plan`: The dated repayments of a card. Setting the plan creates it.
    *   - `bills`: The household bills of one link, paid from the balance as they arrive. `payment_max` also caps each calendar
-   *   month's total. Needs feature level 4.
+   *   month's total.
    */
   StandingScope: "unspecified" | "payment_code" | "account" | "autopay" | "repayment_plan" | "bills";
   /** Starts a rush. */
@@ -5813,7 +5791,7 @@ export interface Schemas {
     amount?: Schemas["Money"];
     /** One of the owner's bound cards. Without it the balance becomes unclaimed money. */
     card?: string;
-    /** The payment password, as consent to exactly this request. A protected wallet needs it from feature level 3. */
+    /** The payment password, as consent to exactly this request. A protected wallet needs it. */
     password?: string;
   };
   /** Marks a service order as paid elsewhere. */
@@ -5947,7 +5925,7 @@ export interface Schemas {
     debit_account: string;
     /**
      * Takes as much as the payer has at this point, up to `amount` and without an overdraft. A leg that comes to nothing is left out.
-     *   A held transaction is rejected if that would change the index of a later leg. Needs feature level 4.
+     *   A held transaction is rejected if that would change the index of a later leg.
      */
     up_to?: boolean;
   };
@@ -5992,7 +5970,7 @@ export interface Schemas {
     amount: Schemas["Money"];
     /**
      * The payroll or import that the transfer belongs to, at most 255 bytes. It is stored as the metadata pair `batch`.
-     *   Unlike `metadata`, it may differ in a retry, and is ignored below feature level 2.
+     *   Unlike `metadata`, it may differ in a retry.
      */
     batch?: string;
     /** The payee. */
@@ -6005,7 +5983,7 @@ export interface Schemas {
     metadata?: {
       [key: string]: string;
     };
-    /** The business day on which it counts, as `YYYY-MM-DD`: today or earlier. Needs feature level 3. */
+    /** The business day on which it counts, as `YYYY-MM-DD`: today or earlier. */
     value_date?: string;
   };
   /** A transfer and what became of it. */
