@@ -462,7 +462,7 @@ const (
 	CodeBodyTooLarge = "BODY_TOO_LARGE"
 	// Send uncompressed JSON with Content-Type: application/json.
 	CodeMediaTypeUnsupported = "MEDIA_TYPE_UNSUPPORTED"
-	// Upgrade the gateway, or use one that is upgraded. Then retry with the same idempotency key. Only the Rust SDK and the programs built on it give this code.
+	// Upgrade the gateway, or use one that is upgraded. Then retry with the same idempotency key. A raise of the feature level gets this code until every gateway is upgraded.
 	CodeGatewayTooOld = "GATEWAY_TOO_OLD"
 	// Retry with the same idempotency key. A leader election takes a second or two.
 	CodeNoLeader = "NO_LEADER"
@@ -472,7 +472,7 @@ const (
 	CodeDiskFull = "DISK_FULL"
 	// The idempotency key reads as a UUIDv7 more than 10 minutes ahead of the cluster clock. Retry later with the same key. Operators: if the cluster clock is behind, as after more than seven days of downtime, run `paycore cluster accept-clock`. Otherwise raise the feature level to 5, which accepts keys of any time.
 	CodeKeyFromFuture = "KEY_FROM_FUTURE"
-	// Retry later with the same idempotency key. The shard of the payee, or of a new charge's merchant, has a backlog of cross-shard messages. If one gateway of an older release keeps getting this, upgrade it.
+	// Retry later with the same idempotency key. The shard of the payee, or of a new charge's merchant, has a backlog of cross-shard messages.
 	CodePeerBehind = "PEER_BEHIND"
 	// Retry later with the same idempotency key. Operators: the shard has had no update from the meta group for an hour; check that the meta group has a leader.
 	CodeTablesStale = "TABLES_STALE"
@@ -480,6 +480,8 @@ const (
 	CodeListsNotReady = "LISTS_NOT_READY"
 	// Retry later, with the same idempotency key if the request has one. Operators: `paycore cluster status` names the archive object that cannot be read.
 	CodeArchiveUnavailable = "ARCHIVE_UNAVAILABLE"
+	// Retry later, with the same idempotency key if the request has one. Operators: the raise needs every node, so start each with this release, or remove one that is lost. `paycore cluster status` names it.
+	CodeUpgrading = "UPGRADING"
 	// Operators: the shard's replicas have diverged and it has stopped accepting writes. Compare their digests before you do anything else.
 	CodeDiverged = "DIVERGED"
 	// Retry with the same idempotency key on another connection. This server is shutting down.
@@ -751,6 +753,7 @@ var catalogue = map[string]entry{
 	CodeTablesStale:            {unapplied, 5000},
 	CodeListsNotReady:          {unapplied, 1000},
 	CodeArchiveUnavailable:     {unapplied, 1000},
+	CodeUpgrading:              {unapplied, 1000},
 	CodeDiverged:               {unapplied, 5000},
 	CodeDraining:               {unapplied, 100},
 	CodeDeadlinePassed:         {unapplied, 100},
