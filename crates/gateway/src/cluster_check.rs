@@ -6,6 +6,8 @@
 //!
 //! Most of the nodes that answer must agree, so that one misconfigured new node does not keep every
 //! gateway down.
+//!
+//! It also waits while a node of an older release is below the floor, because that node would serve.
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -14,10 +16,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures::future::join_all;
+use ledger::feature::LEVEL_FLOOR;
 use ledger::{DayOffset, Shards};
 use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 use tonic::transport::Channel;
+use wire::limits::DEADLINE_MAX;
 use wire::proto::cluster::cluster_client::ClusterClient;
 use wire::proto::cluster::{GetNodeRequest, NodeStatus, RecordSettingsRequest};
 use wire::{ChangedSetting, FixedSettings};
@@ -80,11 +84,7 @@ impl ClusterCheck {
     /// Opens `nodes` for traffic once they agree. Returns only if they do not.
     pub async fn run(self, nodes: &Nodes) -> ChangedSetting {
         let mut silent = Silent::default();
-        let mut answers = ask(nodes, &mut silent).await;
-        while answers.is_empty() {
-            sleep(RETRY_AFTER).await;
-            answers = ask(nodes, &mut silent).await;
-        }
+        let answers = await_floor(nodes, &mut silent).await;
         let mut objections = answers.iter().filter_map(|(_, status)| self.compare(status).err());
         if let Some(changed) = objections.nth(answers.len().saturating_sub(1) / 2) {
             return changed;
@@ -171,6 +171,34 @@ async fn record(answers: Vec<Answer>, news: impl Fn(&NodeStatus) -> Option<News>
         Some(async move { drop(timeout(ANSWER_MAX, client.record_settings(request)).await) })
     });
     join_all(calls.collect::<Vec<_>>()).await;
+}
+
+/// Returns the nodes' answers once there are some, and no node would serve below the floor.
+async fn await_floor(nodes: &Nodes, silent: &mut Silent) -> Vec<Answer> {
+    let mut has_waited = false;
+    loop {
+        let answers = ask(nodes, silent).await;
+        let statuses = || answers.iter().map(|(_, status)| status);
+        let old = statuses().find(|it| it.level_max <= LEVEL_FLOOR).map(|it| it.node_id);
+        let level = statuses().filter(|it| it.is_started).map(|it| it.level).max();
+        match (old, level) {
+            (Some(node), Some(level @ ..LEVEL_FLOOR)) => {
+                if !std::mem::replace(&mut has_waited, true) {
+                    tracing::error!(
+                        node,
+                        "serving nothing, because a node of an older release is at feature level {level}; \
+                         stop all nodes, and start them with this release"
+                    );
+                }
+            }
+            (Some(_), None) => {}
+            // Old nodes have raised the level. They still take what old gateways began below it, which names no other key.
+            (Some(_), Some(_)) if std::mem::take(&mut has_waited) => sleep(DEADLINE_MAX).await,
+            _ if answers.is_empty() => {}
+            _ => return answers,
+        }
+        sleep(RETRY_AFTER).await;
+    }
 }
 
 /// Why each node did not answer when it was last asked. A cause is logged once.

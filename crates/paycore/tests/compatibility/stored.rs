@@ -389,7 +389,12 @@ fn resume(release: Release, source: Source, ahead: SignedDuration) {
 /// The node runs on the stored checkpoints, and has applied the log behind them.
 fn assert_checkpoints_loaded(deployment: &Deployment, fixture: &Fixture) {
     for (now, recorded) in GroupLog::of_all(deployment).iter().zip(&fixture.manifest.groups) {
-        assert_eq!(now.checkpoint, recorded.checkpoint);
+        // Indexing the history of level 1 begins with a new checkpoint.
+        let is_replaced = deployment.first_level == 1 && now.checkpoint >= recorded.applied;
+        assert!(
+            now.checkpoint == recorded.checkpoint || is_replaced,
+            "{now:?}, recorded {recorded:?}"
+        );
         assert!(now.applied >= recorded.applied, "{now:?}, recorded {recorded:?}");
     }
     let files = files_under(&deployment.cluster.data(1));

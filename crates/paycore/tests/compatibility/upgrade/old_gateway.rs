@@ -68,6 +68,22 @@ fn a_cluster_below_the_floor_is_not_rolled_and_its_gateway_pays_nothing_after_th
         "{err}"
     );
 
+    assert!(cluster.stop_gateway().success());
+    cluster.start_gateway();
+    until("the new gateway refuses the old node", || {
+        cluster
+            .log_of("gateway")
+            .contains("a node of an older release is at feature level 4")
+            .then_some(())
+    });
+    let (code, _, err) =
+        cluster.run(&format!("account open --currency CNY --api-key {key} --timeout 1s"));
+    assert_eq!(code, 75, "{err}");
+    assert!(cluster.stop_gateway().success());
+    cluster.set_program(&released_binary());
+    cluster.start_gateway();
+    cluster.set_program(BINARY.as_ref());
+
     assert!(cluster.stop_node(1).success());
     cluster.start_node(1);
     until("the level is raised", || {
