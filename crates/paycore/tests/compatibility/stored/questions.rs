@@ -66,9 +66,7 @@ fn the_raise_waits_for_each_answer() {
 #[test]
 fn a_transaction_from_before_level_5_needs_the_accounts_of_its_legs() {
     let (mut fixture, deployment) = start_at_level_5(Release::V0_4);
-    let (api, recording) = (&deployment.api, &fixture.manifest.recording);
-    let mut rounds = recording.rounds.iter().map(|round| &round.names);
-    let names = rounds.find(|names| names.contains_key("posted transaction")).unwrap();
+    let (api, names) = (&deployment.api, &fixture.manifest.recording.level_3[0].names);
     let [old, buyer, seller, courier] =
         ["posted transaction", "buyer", "seller", "courier"].map(|label| names[label].clone());
     let bare = json!({ "legs": [{ "leg": 0, "amount": cny(1) }] });
