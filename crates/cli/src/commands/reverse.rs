@@ -14,7 +14,7 @@ use app::options::KeyArg;
 
 /// Reverse a transfer, whole or in part
 ///
-/// With --amount, --leg, --rest, --debt-account, --memo or --metadata, the reversal is a transaction, which.
+/// With --amount, --leg, --rest, --debt-account, --memo or --metadata, the reversal is a transaction.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore reverse tr_0-1042-3")]
 pub struct Args {

@@ -244,7 +244,11 @@ async fn tables_are_published_ahead_and_shown_by_their_time() {
     directory.withdraw_table(withdraw).await.unwrap();
     let found = directory.get_table(get(Some(at(9)))).await.unwrap().into_inner();
     assert_eq!(found.content, "{\"rate\": 1}");
-    let level = v1::RaiseLevelRequest { idempotency_key: "l".into(), level: 2, accept: Vec::new() };
+    let level = v1::RaiseLevelRequest {
+        idempotency_key: "l".into(),
+        level: ledger::LEVEL_MAX + 1,
+        accept: Vec::new(),
+    };
     assert_eq!(
         refused(directory.raise_level(level).await),
         "LEVEL_NOT_READY",
