@@ -137,14 +137,16 @@ async fn an_unknown_attempt_makes_the_whole_call_unknown() {
 /// A gateway that knows the field may have applied the first attempt.
 #[tokio::test]
 async fn an_older_gateways_refusal_leaves_an_unknown_outcome_unknown() {
-    for (first, is_unknown) in [(Say::Cut, true), (Say::Failed(Failure::Overloaded), false)] {
-        let says = [first, Say::UnknownField];
-        let (_, client) = play(says.clone(), PATIENT).await;
-        assert_eq!(client.send(&request()).await.unwrap_err().is_unknown(), is_unknown);
-        let (_, client) = play(says, PATIENT).await;
-        let results = client.send_batch(&requests(1)).await;
-        assert_eq!(results[0].as_ref().unwrap_err().is_unknown(), is_unknown);
-    }
+    let (_, client) = play([Say::UnknownField], PATIENT).await;
+    assert!(matches!(client.send(&request()).await, Err(Error::Refused { .. })));
+
+    let says = [vec![Say::Cut], vec![Say::UnknownField; 1_000]].concat();
+    let (script, client) = play(says.clone(), HASTY).await;
+    assert!(client.send(&request()).await.unwrap_err().is_unknown());
+    assert!(script.keys.lock().unwrap().len() > 1, "it was tried again");
+    let (script, client) = play(says, HASTY).await;
+    assert!(client.send_batch(&requests(1)).await[0].as_ref().unwrap_err().is_unknown());
+    assert!(script.keys.lock().unwrap().len() > 1, "it was tried again");
     let (_, client) = play([Say::Cut, Say::UnknownField], PATIENT).await;
     let results = client.session().send(&requests(1)).await.unwrap().await;
     assert!(results[0].as_ref().unwrap_err().is_unknown());

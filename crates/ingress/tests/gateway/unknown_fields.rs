@@ -227,7 +227,13 @@ async fn a_customer_session_is_refused_too() {
     let mut cluster = Cluster::begin(|_| (), Options { passwords, ..Options::default() });
     cluster.elect(1);
     cluster.wait_for(ServingStatus::Serving).await;
-    let account = cluster.wallet("lin", 0).await;
+    let open = v1::OpenAccountRequest {
+        idempotency_key: "lin".to_owned(),
+        currency_code: "CNY".to_owned(),
+        is_protected: Some(true),
+        ..Default::default()
+    };
+    let account = cluster.client.open_account(open).await.unwrap().into_inner().resource;
     let session = v1::CreateCustomerSessionRequest {
         idempotency_key: "session".to_owned(),
         account: account.clone(),
