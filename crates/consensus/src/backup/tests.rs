@@ -180,7 +180,8 @@ async fn a_restored_node_starts_and_knows_its_peers() {
     let config =
         NodeConfig::new(1, data.clone(), peers, Shards::new(1).unwrap(), &ledger::NoProducts);
     let id = RestoreId([7; 16]);
-    let digests = [shard.digest, meta.digest];
+    let placement = u128::from(crate::placement::fingerprint(&config));
+    let digests = [shard.digest, meta.digest, placement];
     let restored = restore_node(&config, id, &folders(), None, || Ok(())).unwrap();
     let [first, second] = restored[..] else { panic!("both groups: {restored:?}") };
     assert_eq!(first, Restored { group: 0, index: 30, digest: shard.digest });
@@ -212,6 +213,6 @@ async fn a_restored_node_starts_and_knows_its_peers() {
         );
     }
     assert_ne!(RestoreId([8; 16]).disk(1, digests), node.disk());
-    assert_ne!(id.disk(1, [0, meta.digest]), node.disk(), "another backup");
+    assert_ne!(id.disk(1, [0, meta.digest, placement]), node.disk(), "another backup");
     node.shutdown().await;
 }

@@ -221,12 +221,12 @@ fn a_shard_is_repaired_and_the_repair_recorded_while_the_meta_group_is_down() {
     let mut cluster = Cluster::builder().nodes(4).start();
     cluster.leader_of(0);
     cluster.leader_of(1);
-    // Shard 0 is on nodes 1 to 3, and the meta group on nodes 2 to 4.
-    assert!(cluster.status_of(1, 1).is_none() && cluster.status_of(4, 0).is_none());
-    for node in [3, 4] {
+    // Shard 0 is on nodes 1, 2 and 4, and the meta group on nodes 1 to 3.
+    assert!(cluster.status_of(4, 1).is_none() && cluster.status_of(3, 0).is_none());
+    for node in [2, 3] {
         cluster.kill_node(node);
     }
-    let heir = 3 - cluster.leader();
+    let heir = 5 - cluster.leader();
     cluster.json(&format!("cluster transfer-leader 0 {heir} --yes --reason outage {TOPOLOGY}"));
     cluster.start_node(3);
     let record = until("the log can be read", || {

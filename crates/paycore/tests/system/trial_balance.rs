@@ -97,11 +97,11 @@ fn lines_follow_groups_tenants_orders_and_value_dates() {
 fn money_between_groups_is_in_transit() {
     let mut cluster = Cluster::builder().nodes(3).shards(2).build();
     cluster.edit_topology("cluster.toml", &[("shards = 2", "shards = 2\nreplicas = 1")]);
-    let link = Proxy::to(cluster.address(1));
-    let topology = cluster.edit_topology("payer.toml", &[(&cluster.address(1), &link.address)]);
+    let link = Proxy::to(cluster.address(2));
+    let topology = cluster.edit_topology("payer.toml", &[(&cluster.address(2), &link.address)]);
     cluster.start_node(1);
-    cluster.start_node_with(2, &topology);
-    cluster.start_node(3);
+    cluster.start_node(2);
+    cluster.start_node_with(3, &topology);
     cluster.start_gateway();
     cluster.introduced();
     let payer = open(&cluster, 0xf00, "--currency CNY --opening 100");

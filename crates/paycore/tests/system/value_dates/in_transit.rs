@@ -22,13 +22,13 @@ fn closing_a_day_waits_for_its_money() {
     let clock = format!("[test_clock]\nstart = \"{DAY}T12:00:00+08:00\"");
     let mut cluster = Cluster::builder().nodes(3).shards(2).config(&clock).build();
     cluster.edit_topology("cluster.toml", &[("shards = 2", "shards = 2\nreplicas = 1")]);
-    let link = Proxy::to(cluster.address(2));
-    let topology = cluster.edit_topology("payer.toml", &[(&cluster.address(2), &link.address)]);
-    cluster.start_node_with(1, &topology);
-    (2..=3).for_each(|node| cluster.start_node(node));
+    let link = Proxy::to(cluster.address(3));
+    let topology = cluster.edit_topology("payer.toml", &[(&cluster.address(3), &link.address)]);
+    cluster.start_node_with(2, &topology);
+    [1, 3].into_iter().for_each(|node| cluster.start_node(node));
     cluster.start_gateway();
     cluster.introduced();
-    assert_eq!([0, 1, 2].map(|group| cluster.leader_of(group)), [1, 2, 3]);
+    assert_eq!([0, 1, 2].map(|group| cluster.leader_of(group)), [2, 3, 1]);
     cluster.json(&format!("account open --currency CNY --id {PAYER} --opening 1000"));
     cluster.json(&format!("account open --currency CNY --id {PAYEE}"));
     let balances = |account: &str| read(&cluster, &format!("accounts/{account}/balances/{DAY}"));
