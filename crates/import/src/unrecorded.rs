@@ -76,7 +76,7 @@ impl Import {
         self.report.end()?;
         Err(self.source.error(
             format!("{cause}; nothing was paid now"),
-            "compare the file with `paycore statement`, and remove the paid rows; if all rows are new payments, use --pay-again LABEL, which needs feature level 2",
+            "compare the file with `paycore statement`, and remove the paid rows; if all rows are new payments, use --pay-again LABEL",
         ))
     }
 }

@@ -256,7 +256,7 @@ async fn tables_are_published_ahead_and_shown_by_their_time() {
     );
 
     let all = directory.get_directory(v1::GetDirectoryRequest {}).await.unwrap().into_inner();
-    assert_eq!((all.level, all.tables.len(), all.aliases), (1, 1, 0));
+    assert_eq!((all.level, all.tables.len(), all.aliases), (ledger::LEVEL_MAX, 1, 0));
 
     // Built-in values apply, by date, where no table is published or a table omits them.
     let content = r#"{"order_max_minor": 7}"#;

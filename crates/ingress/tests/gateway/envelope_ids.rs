@@ -25,8 +25,9 @@ fn earlier(asked: &v1::CreateEnvelopeRequest) -> NewOrder {
 
 /// The gateway cannot read the directory, so it allows for a recent raise.
 async fn start() -> (Cluster, String) {
-    let mut cluster = Cluster::start().await;
+    let mut cluster = Cluster::start_leaderless(|_| ()).await;
     *cluster.shared.leaderless.lock().unwrap() = Some(1);
+    cluster.elect(1);
     let sender = cluster.wallet("sender", 1_000).await;
     (cluster, sender)
 }

@@ -28,4 +28,3 @@ mod signatures;
 pub(crate) mod system_rows;
 pub(crate) mod total_changes;
 pub(crate) mod transfer;
-mod unattributed;

@@ -70,8 +70,14 @@ fn a_crash_at_any_step_of_an_operation_loses_nothing_and_it_can_be_finished() {
 
 #[test]
 fn no_step_is_left_out() {
-    let played: BTreeSet<Step> =
-        cases::all().into_iter().map(|case| case.step).chain(crate::archive::steps()).collect();
+    // The tests of stored clusters play this one.
+    let raise = [Step::RaiseApplied];
+    let played: BTreeSet<Step> = cases::all()
+        .into_iter()
+        .map(|case| case.step)
+        .chain(crate::archive::steps())
+        .chain(raise)
+        .collect();
     assert_eq!(played, Step::ALL.iter().copied().collect());
 }
 

@@ -7,10 +7,11 @@ use std::path::{Path, PathBuf};
 use ledger::Feature;
 
 /// The files that may compare levels: at most one in a crate.
-const COMPARING: [&str; 3] = [
+const COMPARING: [&str; 4] = [
     "ledger/src/feature.rs",
     "products/src/loan/line/raise.rs",
     "cli/src/commands/cluster/level.rs",
+    "shard/src/gateway_level.rs",
 ];
 
 fn crates() -> PathBuf {
@@ -58,8 +59,12 @@ fn compares_levels(line: &str) -> bool {
 #[test]
 fn rules_do_not_compare_levels() {
     let mut lines = code(&crates());
-    // A customer's trust level is not a feature level.
-    let is_exempt = |line: &str| line.starts_with("pub use") || line.contains("Action::Trust");
+    // A customer's trust level is not a feature level, and the floor is no rule.
+    let is_exempt = |line: &str| {
+        line.starts_with("pub use")
+            || line.contains("Action::Trust")
+            || line.contains("LEVEL_FLOOR")
+    };
     lines.retain(|(_, line)| compares_levels(line) && !is_exempt(line));
     let (allowed, others): (Vec<_>, Vec<_>) =
         lines.into_iter().partition(|(file, _)| COMPARING.contains(&file.as_str()));

@@ -399,7 +399,7 @@ fn bad_frames_are_refused_and_their_good_neighbours_are_not() {
 }
 
 #[test]
-fn keys_from_the_future_and_records_of_another_shard_are_not_proposed() {
+fn early_keys_under_a_late_clock_and_records_of_another_shard_are_not_proposed() {
     let shards = Shards::new(2).unwrap();
     let mut counter = Counter::new();
     counter.leader_state = LeaderState::open(1, shards, GroupId::single(1));
@@ -417,7 +417,13 @@ fn keys_from_the_future_and_records_of_another_shard_are_not_proposed() {
     };
     let here = open_far(at(NOW.0 + KEY_SKEW_MS));
     let future = open_far(at(NOW.0 + KEY_SKEW_MS + 1));
-    counter.take(1, &[future, request(1, open(1)), here]);
+    let mut records = Vec::new();
+    for request in [future, request(1, open(1)), here] {
+        put_record(&request, &mut records).unwrap();
+    }
+    let books = AtLevel(ledger::LEVEL_MAX);
+    let effects = counter.leader_state.take(&frame(1, 3, records.into()), NOW, &books);
+    counter.perform(effects);
     assert_eq!(counter.under_way.len(), 1);
     let effects = counter.leader_state.close(Failure::NoLeader);
     counter.leader_state = LeaderState::open(2, shards, GroupId::single(1));
@@ -732,10 +738,14 @@ fn a_full_channel_takes_no_more_payments_and_settling_goes_on() {
     assert!(effects.is_empty() && counter.leader_state.sealable() == Some(1), "room again");
 }
 
-/// A fake ledger of this feature level.
+/// Empty books at a feature level, under a clock that is behind.
 struct AtLevel(u32);
 
 impl Standing for AtLevel {
+    fn is_clock_behind(&self) -> bool {
+        true
+    }
+
     fn order_messages(&self) -> u64 {
         0
     }

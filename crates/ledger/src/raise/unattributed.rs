@@ -5,8 +5,9 @@
 //! [`Feature::OperatorFreezes`]: crate::Feature::OperatorFreezes
 
 use crate::ledger::Ledger;
+use crate::model::freeze::Authority;
+use crate::model::key::Key;
 use crate::protocol::batch::{Command, Request};
-use crate::{Authority, Key};
 
 impl Ledger {
     /// The requests that place these freezes again, as the operator. Empty once log time has moved on
