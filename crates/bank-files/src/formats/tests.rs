@@ -69,7 +69,7 @@ fn a_declaration_outranks_the_flag_and_nothing_is_guessed() {
     let expected = read(NOTIFICATION).ok();
     for bytes in [
         NOTIFICATION.into(),
-        format!("\r\n{NOTIFICATION}").replace("UTF-8", "utf-16").into_bytes(),
+        format!(" {NOTIFICATION}").replace("UTF-8", "utf-16").into_bytes(),
         western(&NOTIFICATION.replace("UTF-8", "ISO-8859-1")),
     ] {
         assert_eq!(parse("f", &bytes, Some(GB18030)).ok(), expected);

@@ -80,7 +80,7 @@ fn payroll_and_multi_transfer_read_what_spreadsheets_save() {
     let words = payroll(&home, "1,acc_a,30\n\n2,acc_nobody,20", 50);
     home.fails(&words, 2, &["wages.csv, row 4, column B"]);
     home.write("wages.csv", gb18030("三月工资\r\nID,姓名,Account,Amount\r\n1,陈静,acc_a,￥30\r\n2,谢强,acc_b,20元\r\n合计,,,50\r\n"));
-    home.fails(&words, 2, &["wages.csv, line 1", "--encoding gb18030"]);
+    home.fails(&words, 64, &["wages.csv, line 1", "--encoding gb18030"]);
     assert_eq!(
         home.json(&format!("{words} --encoding gb18030"))["detected"],
         "GB18030, comma-separated, header in row 2, totals in row 5"
