@@ -117,7 +117,7 @@ pub(crate) fn decode<T: Decode<()>>(bytes: &[u8]) -> Result<T, Rejection> {
 pub struct Bounds {
     /// The daily total for orders placed without confirmation.
     pub day_max: Option<Amount>,
-    /// The lifetime, up to [`GRANT_MS_MAX`].
+    /// The lifetime, up to ten years.
     pub ttl_ms: Option<u64>,
 }
 

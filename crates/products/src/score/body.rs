@@ -41,7 +41,7 @@ pub struct Body {
     pub(super) meter: u16,
     pub(super) payments: DailyCounts,
     pub(super) on_time: DailyCounts,
-    /// Whether it counts against its [person](crate::person).
+    /// Whether it counts against its [person](crate::customer::person).
     pub(super) is_watched: bool,
     /// Whether it is in the list of appeals, which it never leaves.
     pub(super) is_listed: bool,

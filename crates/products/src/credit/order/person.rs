@@ -1,4 +1,4 @@
-//! The rules of feature level 3 that look beyond one line, at the [person](crate::person) behind it.
+//! The rules of feature level 3 that look beyond one line, at the [person](crate::customer::person) behind it.
 
 use bincode::{Decode, Encode};
 use ledger::{AccountId, Feature, OrderId, Present, Rejection, Time};
