@@ -441,8 +441,8 @@ async fn a_copy_of_a_file_that_was_imported_at_level_1_is_not_paid_again() {
     Fixture::with(&map, b"1,7,a,5.00\n2,7,b,6.00\n").import(&bank).await.unwrap();
     let copy = Fixture::with(&map, b"1,7,a,5\r\n2,7,b,6\r\n");
     bank.has_bookmarks.set(true);
-    copy.import(&bank).await.unwrap_err();
-    assert_eq!(copy.report().matches("MAYBE_PAID").count(), 2);
+    let refused = copy.import(&bank).await.unwrap_err();
+    assert_eq!(copy.report().matches("MAYBE_PAID").count(), 2, "{refused:?}");
     assert_eq!(bank.posted(shop("a")), Some(500));
     Fixture::with(&map, b"3,8,a,7\n").import(&bank).await.unwrap();
     assert_eq!(bank.posted(shop("a")), Some(1_200));
