@@ -65,7 +65,7 @@ fn the_raise_waits_for_each_answer() {
 
 #[test]
 fn a_transaction_from_before_level_5_needs_the_accounts_of_its_legs() {
-    let (mut fixture, deployment) = start_at_level_5(Release::V0_4);
+    let (mut fixture, mut deployment) = start_at_level_5(Release::V0_4);
     let (api, names) = (&deployment.api, &fixture.manifest.recording.level_3[0].names);
     let [old, buyer, seller, courier] =
         ["posted transaction", "buyer", "seller", "courier"].map(|label| names[label].clone());
@@ -83,11 +83,10 @@ fn a_transaction_from_before_level_5_needs_the_accounts_of_its_legs() {
     named["legs"][0]["credit_account"] = json!(seller);
     api.post(&path, named);
 
-    fixture.set_clock(fixture.now() + SignedDuration::from_mins(11));
+    deployment.restart(|_| fixture.set_clock(fixture.now() + SignedDuration::from_mins(11)));
+    let api = &deployment.api;
+    fixture.manifest.recording.await_directory(api);
     let legs = [transfer(&buyer, &seller, 2), transfer(&buyer, &courier, 2)];
-    until("a new transaction needs no accounts", || {
-        let new = text(&api.post("transactions", json!({ "legs": legs }))["resource"]);
-        let reversal = Request::post(&format!("{new}:reverse"), &new, bare.clone());
-        api.send(&reversal).is_success().then_some(())
-    });
+    let new = text(&api.post("transactions", json!({ "legs": legs }))["resource"]);
+    api.post(&format!("{new}:reverse"), bare);
 }
