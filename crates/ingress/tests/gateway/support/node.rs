@@ -12,14 +12,14 @@ use tokio::runtime::{Builder, Runtime};
 use tonic::transport::Server;
 use tonic::transport::server::TcpIncoming;
 use tonic::{Request, Response, Status, Streaming};
-use wire::convert::{EventPage, Page, get_cursor, sixteen};
+use wire::convert::{EventPage, Page, customer_of, get_cursor, sixteen};
 use wire::proto::cluster::read_reply::Answer as Told;
 use wire::proto::cluster::read_request::Question;
 use wire::proto::cluster::shard_server::{Shard, ShardServer};
 use wire::proto::cluster::{
-    CutPage, CutPageQuestion, CutRows, DirectoryPage, EventsPage, Frame, FrameAnswer, NewestPage,
-    ReadReplies, ReadReply, ReadRequest, ReplicaStatus, StatementPage, StatementPages,
-    StatementQuestion, StatementsQuestion,
+    CredentialsAnswer, CutPage, CutPageQuestion, CutRows, DirectoryPage, EventsPage, Frame,
+    FrameAnswer, LiveCredential, NewestPage, ReadReplies, ReadReply, ReadRequest, ReplicaStatus,
+    StatementPage, StatementPages, StatementQuestion, StatementsQuestion,
 };
 use wire::{Failure, Reply, reply, status};
 
@@ -209,8 +209,18 @@ impl FakeNode {
             Question::Batch(_)
             | Question::Dated(_)
             | Question::TrialBalance(_)
-            | Question::Credentials(_)
             | Question::Group(_) => None,
+            Question::Credentials(asked) => {
+                let account = AccountId::from_u128(sixteen(&asked.account)?);
+                let record = order(&ledger, customer_of(ledger::TenantId(asked.tenant), account))?;
+                let body = products::customer::Body::of(&record);
+                let live = body.credentials(Time(0)).map(|it| LiveCredential {
+                    id: it.id.0,
+                    expires_ms: it.expires.map_or(u64::MAX, |time| time.0),
+                });
+                let credentials = live.collect();
+                Some(Told::Credentials(CredentialsAnswer { credentials, lease: None }))
+            }
             Question::Period(_) => Some(Told::IsSettled(true)),
             Question::Statements(asked) => Some(Told::Statements(statements(&ledger, &asked))),
             Question::Clock(_) => Some(Told::Clock(wire::proto::cluster::ClockAnswer {
