@@ -438,6 +438,8 @@ fn examples(name: &str) -> PathBuf {
 async fn a_copy_of_a_file_that_was_imported_at_level_1_is_not_paid_again() {
     let (map, bank) = (MAP.replace("periods = 3", ""), Bank::reliable());
     bank.has_bookmarks.set(false);
+    // Only an import whose payer exists can count as begun.
+    Fixture::with(&map, b"0,7,c,1.00\n").import(&bank).await.unwrap();
     Fixture::with(&map, b"1,7,a,5.00\n2,7,b,6.00\n").import(&bank).await.unwrap();
     let copy = Fixture::with(&map, b"1,7,a,5\r\n2,7,b,6\r\n");
     bank.has_bookmarks.set(true);

@@ -24,8 +24,8 @@ const IN_FLIGHT_MS: u64 = 10 * 60 * 1_000;
 /// How often a leader logs that it refuses a gateway.
 const WARN_EVERY_MS: u64 = 60_000;
 
-/// A gateway reads the directory every second, so one that has not for this long has stopped.
-const SILENCE: Duration = Duration::from_secs(3);
+/// A gateway reads the directory every second, and a read may take two. One that has not read for this long has stopped.
+const SILENCE: Duration = Duration::from_secs(4);
 
 /// The level of a frame's gateway, or 0 if it must not be served. `is_settled` tells whether the last raise is long enough ago.
 pub(crate) fn of_frame(frame: &Frame, is_settled: impl FnOnce() -> bool) -> u32 {
@@ -81,30 +81,62 @@ impl Gateways {
     }
 }
 
-/// The last gateway of an older release that has read the directory from this node: its level, and when.
+/// What a node has seen of the gateways that read the directory from it.
 #[derive(Debug, Default)]
-pub(crate) struct OldGateway(Mutex<Option<(u32, Instant)>>);
+pub(crate) struct Readers(Mutex<Seen>);
 
-impl OldGateway {
-    pub(crate) fn note(&self, known: u32, now: Instant) {
+#[derive(Debug, Default)]
+struct Seen {
+    /// The meta group's term, and since when this node has watched it.
+    term: Option<(u64, Instant)>,
+    /// The level of the last gateway of an older release, and when it read.
+    old: Option<(u32, Instant)>,
+}
+
+impl Seen {
+    /// For how long this term has been watched.
+    fn watch(&mut self, term: u64, now: Instant) -> Duration {
+        self.term.take_if(|(seen, _)| *seen != term);
+        now.saturating_duration_since(self.term.get_or_insert((term, now)).1)
+    }
+}
+
+impl Readers {
+    pub(crate) fn note(&self, known: u32, term: u64, now: Instant) {
+        let mut seen = self.seen();
+        seen.watch(term, now);
         if known < LEVEL_MAX {
-            *self.seen() = Some((known, now));
+            seen.old = Some((known, now));
         }
     }
 
-    /// Whether a frame would raise the level above that of a running gateway.
-    pub(crate) fn is_left_behind_by(&self, frame: &Frame, now: Instant) -> bool {
-        let running = self.seen().filter(|(_, at)| now.saturating_duration_since(*at) < SILENCE);
+    /// Checks that a frame for the meta group does not raise the level above that of a running gateway.
+    pub(crate) fn check_raise(
+        &self,
+        frame: &Frame,
+        term: u64,
+        now: Instant,
+    ) -> Result<(), Failure> {
+        let requests = records(&frame.records).map_while(|it| get_record(it.ok()?, 0).ok());
+        let levels = requests.filter_map(|request| match request.command.bare() {
+            Command::Direct { name: Name::Level, record: Record::Level(level), .. } => Some(*level),
+            _ => None,
+        });
+        let Some(level) = levels.max().filter(|it| *it > LEVEL_FLOOR) else { return Ok(()) };
+        let mut seen = self.seen();
+        let running = seen.old.filter(|(_, at)| now.saturating_duration_since(*at) < SILENCE);
         let own = Some(frame.level).filter(|it| *it < LEVEL_MAX);
-        let Some(known) = own.or(running.map(|(known, _)| known)) else { return false };
-        let mut requests = records(&frame.records).map_while(|it| get_record(it.ok()?, 0).ok());
-        requests.any(|request| {
-            matches!(request.command.bare(), Command::Direct { name: Name::Level, record: Record::Level(level), .. }
-                if *level > known.max(LEVEL_FLOOR))
-        })
+        if own.or(running.map(|(known, _)| known)).is_some_and(|known| known < level) {
+            Err(Failure::GatewayTooOld)
+        } else if seen.watch(term, now) < SILENCE {
+            // Gateways may not have found the new leader yet.
+            Err(Failure::NoLeader)
+        } else {
+            Ok(())
+        }
     }
 
-    fn seen(&self) -> MutexGuard<'_, Option<(u32, Instant)>> {
+    fn seen(&self) -> MutexGuard<'_, Seen> {
         // Each update is one assignment, so a poisoned lock still has consistent data.
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -155,13 +187,19 @@ mod tests {
             put_record(&request, &mut records).unwrap();
             Frame { level: LEVEL_MAX, records: records.into(), ..Frame::default() }
         };
-        let (old, now) = (OldGateway::default(), Instant::now());
-        old.note(LEVEL_MAX, now);
-        assert!(!old.is_left_behind_by(&raise(LEVEL_MAX), now));
-        assert!(old.is_left_behind_by(&Frame { level: LEVEL_FLOOR, ..raise(LEVEL_MAX) }, now));
-        old.note(0, now);
-        assert!(old.is_left_behind_by(&raise(LEVEL_MAX), now));
-        assert!(!old.is_left_behind_by(&raise(LEVEL_FLOOR), now));
-        assert!(!old.is_left_behind_by(&raise(LEVEL_MAX), now + SILENCE));
+        let (readers, began) = (Readers::default(), Instant::now());
+        let check =
+            |frame: &Frame, term, waits| readers.check_raise(frame, term, began + SILENCE * waits);
+        readers.note(LEVEL_MAX, 1, began);
+        assert_eq!(check(&raise(LEVEL_MAX), 1, 0), Err(Failure::NoLeader));
+        assert_eq!(check(&raise(LEVEL_MAX), 1, 1), Ok(()));
+        let through_old = Frame { level: LEVEL_FLOOR, ..raise(LEVEL_MAX) };
+        assert_eq!(check(&through_old, 1, 1), Err(Failure::GatewayTooOld));
+        readers.note(0, 1, began + SILENCE);
+        assert_eq!(check(&raise(LEVEL_MAX), 1, 1), Err(Failure::GatewayTooOld));
+        assert_eq!(check(&raise(LEVEL_FLOOR), 1, 1), Ok(()));
+        assert_eq!(check(&raise(LEVEL_MAX), 1, 2), Ok(()));
+        assert_eq!(check(&raise(LEVEL_MAX), 2, 2), Err(Failure::NoLeader), "a new leader");
+        assert_eq!(check(&raise(LEVEL_MAX), 2, 3), Ok(()));
     }
 }

@@ -74,8 +74,11 @@ async fn read(
     {
         return Err(Failure::NoLeader);
     }
-    if !matches!(question, Question::Status(_)) {
-        gateway_level::check_read(request.level, level)?;
+    match question {
+        Question::Status(_) => {}
+        // With a stale directory, an old gateway would itself answer that a new alias or key does not exist.
+        Question::Directory(_) => gateway_level::check_read(level, level)?,
+        _ => gateway_level::check_read(request.level, level)?,
     }
     let mut mentioned = Mentioned::by(&question)?;
     let answer = match question {

@@ -22,7 +22,7 @@ use wire::status::ARCHIVE_SLOW;
 use crate::actor::{Addresses, Begin, End, Execute, GroupActor};
 use crate::flow::{ANSWERS_MAX, Flow};
 use crate::frame_guard::FrameGuard;
-use crate::gateway_level::{self, OldGateway};
+use crate::gateway_level::{self, Readers};
 use crate::leader_state::SessionId;
 use crate::meter::Depth;
 use crate::reads;
@@ -48,7 +48,7 @@ struct ShardService {
     shards: Shards,
     addresses: Addresses,
     sessions: AtomicU64,
-    old_gateway: Arc<OldGateway>,
+    readers: Arc<Readers>,
 }
 
 #[must_use]
@@ -58,14 +58,14 @@ pub fn shard_server(
     shards: Shards,
     addresses: Addresses,
 ) -> ShardServer<impl ShardRpc> {
-    let (sessions, old_gateway) = Default::default();
+    let (sessions, readers) = Default::default();
     ShardServer::new(ShardService {
         node_id,
         meta: count.meta().into(),
         shards,
         addresses,
         sessions,
-        old_gateway,
+        readers,
     })
     .max_decoding_message_size(wire::limits::MESSAGE_BYTES_MAX)
     .max_encoding_message_size(wire::limits::MESSAGE_BYTES_MAX)
@@ -85,12 +85,12 @@ impl ShardRpc for ShardService {
         let session = SessionId(self.sessions.fetch_add(1, Ordering::Relaxed));
         let (replies, outgoing) = mpsc::channel(OUTGOING_MAX);
         let (out, answers) = mpsc::channel(ANSWERS_MAX);
-        let (shards, old_gateway) = (self.shards.clone(), Arc::clone(&self.old_gateway));
+        let (shards, readers) = (self.shards.clone(), Arc::clone(&self.readers));
         let mut visit = GatewayStream {
             session,
             shards,
             meta: self.meta,
-            old_gateway,
+            readers,
             out,
             begun: BTreeMap::new(),
         };
@@ -108,11 +108,12 @@ impl ShardRpc for ShardService {
 
     async fn read(&self, request: Request<ReadRequest>) -> Result<Response<ReadReply>, Status> {
         let question = request.into_inner();
-        if matches!(question.question, Some(Question::Directory(_))) {
-            self.old_gateway.note(question.level, Instant::now());
-        }
         let handles = self.shards.borrow().get(&question.shard).cloned();
         let handles = handles.ok_or_else(|| not_here(&self.shards, question.shard))?;
+        if question.shard == self.meta && matches!(question.question, Some(Question::Directory(_)))
+        {
+            self.readers.note(question.level, term_of(&handles.replica), Instant::now());
+        }
         let leader = || self.leader(&handles.replica);
         let failed = |failure| wire::status::failure(failure, leader().as_ref());
         let limit = std::time::Duration::from_millis(u64::from(question.timeout_ms.max(1)));
@@ -151,6 +152,10 @@ async fn read_on_worker(
     if is_status || !replica.group().is_ending() { reply } else { Err(Failure::NoLeader) }
 }
 
+fn term_of(replica: &Replica) -> u64 {
+    replica.group().leadership().borrow().term
+}
+
 impl ShardService {
     fn leader(&self, replica: &Replica) -> Option<Leader> {
         let node_id = replica.group().leadership().borrow().leader?;
@@ -165,7 +170,7 @@ struct GatewayStream {
     shards: Shards,
     /// The shard number of the meta group.
     meta: u32,
-    old_gateway: Arc<OldGateway>,
+    readers: Arc<Readers>,
     out: mpsc::Sender<FrameAnswer>,
     begun: BTreeMap<u32, Addr<GroupActor>>,
 }
@@ -175,7 +180,7 @@ impl GatewayStream {
     async fn hand_on(&mut self, mut frame: Frame) -> Result<(), Status> {
         let (session, shard) = (self.session, frame.shard);
         let handles = self.shards.borrow().get(&shard).cloned();
-        let ShardHandle { actor, depth, .. } =
+        let ShardHandle { actor, depth, replica } =
             handles.ok_or_else(|| not_here(&self.shards, shard))?;
         if self.begun.get(&shard) != Some(&actor) {
             let begin = Begin { session, out: self.out.clone() };
@@ -185,8 +190,11 @@ impl GatewayStream {
         }
         frame.level = gateway_level::of_frame(&frame, || self.is_raise_settled());
         let guard = FrameGuard::new(&frame, self.out.clone());
-        if shard == self.meta && self.old_gateway.is_left_behind_by(&frame, Instant::now()) {
-            guard.refuse(Failure::GatewayTooOld);
+        if shard == self.meta
+            && let Err(failure) =
+                self.readers.check_raise(&frame, term_of(&replica), Instant::now())
+        {
+            guard.refuse(failure);
             return Ok(());
         }
         depth.enter();

@@ -67,12 +67,19 @@ fn check_answers(questions: &[Question], accept: &[String]) -> Result<(), Refusa
 /// A tenant without reported use is asked too: an old loan counts only from its next bill, and an
 /// unused credit line never does.
 fn lending_caps(directory: &Directory, tenants: &BTreeSet<TenantId>) -> Vec<Question> {
-    // The first cap in any currency ends the exemption in all.
+    let lent_without_cap = |tenant: TenantId| {
+        directory.lending_currencies(tenant).filter(move |it| {
+            directory.lending_used(tenant, *it) > 0
+                && directory.get(&Name::LendingCap(tenant, *it)).is_none()
+        })
+    };
+    // The first cap in any currency ends the exemption in all, but decides only that currency.
     let is_uncapped = |tenant: TenantId| {
-        directory.counts_lending(tenant) && directory.lending_cap(tenant, Currency::CNY).is_none()
+        let is_exempt = directory.lending_cap(tenant, Currency::CNY).is_none();
+        directory.counts_lending(tenant) && (is_exempt || lent_without_cap(tenant).next().is_some())
     };
     let ask = |tenant: TenantId| {
-        let mut currencies: Vec<_> = directory.lending_currencies(tenant).collect();
+        let mut currencies: Vec<_> = lent_without_cap(tenant).collect();
         if currencies.is_empty() {
             currencies.push(Currency::CNY);
         }
@@ -83,7 +90,7 @@ fn lending_caps(directory: &Directory, tenants: &BTreeSet<TenantId>) -> Vec<Ques
         Question {
             answer: format!("no-lending:{number}"),
             text: format!(
-                "tenant {number} may lend without a cap; set one with {commands}, or let it lend nothing with"
+                "tenant {number} lacks a lending cap; set one with {commands}, or let it lend nothing without one with"
             ),
         }
     };
@@ -182,6 +189,10 @@ mod tests {
         set(&mut directory, Name::LendingUsed(SHOP, dollars), Record::Number(5));
         let refusal = check(&directory, LEVEL_6, &[]).unwrap().unwrap_err().to_string();
         assert!(refusal.contains("cap 7 AMOUNT --currency USD --lending"), "{refusal}");
+        set(&mut directory, Name::LendingCap(SHOP, Currency::CNY), Record::Number(9));
+        assert_eq!(missing(&directory, &[]), ["no-lending:7"], "a cap in another currency");
+        set(&mut directory, Name::LendingCap(SHOP, dollars), Record::Number(9));
+        assert_eq!(missing(&directory, &[]), [""; 0]);
     }
 
     #[test]

@@ -86,8 +86,8 @@ impl<A: AccountActor> GroupRuntime<A> {
             tracing::warn!(
                 waits_for_nodes = ?unready,
                 "the data is at feature level {level}, and is raised to {LEVEL_FLOOR} before it is served; \
-                 its release cannot open it afterwards. Start every node with this release, or remove one \
-                 that is lost with `paycore cluster remove-node`"
+                 its release cannot open it afterwards. Start every node with this release, or replace one \
+                 that is lost with `paycore cluster replace-node`"
             );
         }
         let record = Record::Level(feature::step(level, LEVEL_FLOOR));

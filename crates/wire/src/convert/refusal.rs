@@ -71,7 +71,9 @@ pub enum Refusal {
     #[error("the body must be uncompressed JSON; set Content-Type: application/json")]
     MediaTypeUnsupported,
     /// The only transient refusal. It has the code `NO_LEADER`, which released clients retry.
-    #[error("the gateway has not yet read keys, aliases and tables from the meta group; try again")]
+    #[error(
+        "the gateway has not yet read keys, aliases and tables from the meta group, which has no leader or is raising old data; try again"
+    )]
     DirectoryUnread,
     /// A client gives this one in a gateway's place. It says what each gateway lacks.
     #[error("{0}; upgrade the gateway or use another, and send the same request again")]

@@ -11,6 +11,7 @@ use wire::AdminError;
 use super::admin_client::{AdminClient, Ask};
 use super::causes::advised;
 use super::confirm::confirm;
+use super::floor;
 use super::plan::{self, Next, Step};
 use super::show::Status;
 use super::view::{ShardView, View};
@@ -426,6 +427,9 @@ impl Operator {
         ask: &Ask,
         perhaps_until: &mut Option<Instant>,
     ) -> Result<(), Failure> {
+        if let Ask::AddLearner(node, _) = ask {
+            floor::check_knows_level(view, *node)?;
+        }
         if let Ask::AddLearner(node, _) = ask
             && let Some(changed) = view.changed_setting(*node)
         {

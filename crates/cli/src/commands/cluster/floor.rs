@@ -3,7 +3,7 @@
 use app::exit::Failure;
 use app::output::time;
 use ledger::directory::{Name, Record};
-use ledger::feature::LEVEL_FLOOR;
+use ledger::feature::{self, LEVEL_FLOOR};
 
 use super::drive::Operator;
 use super::level::in_force;
@@ -42,6 +42,16 @@ impl Operator {
     }
 }
 
+/// Refuses a node that would stop when it hears of the cluster's level.
+pub(super) fn check_knows_level(view: &View, node: u64) -> Result<(), Failure> {
+    let level = in_force(view);
+    if view.status(node).is_none_or(|status| feature::knows(status.level_max, level)) {
+        return Ok(());
+    }
+    let what = format!("node {node} runs a release that does not support feature level {level}");
+    Err(Failure::coded("NODE_MISMATCH", what).with_hint("start it with this release, or stop it"))
+}
+
 /// The members whose release has no floor, with the highest level that each knows.
 fn old_nodes(view: &View) -> Vec<(u64, u32)> {
     let known =
@@ -57,7 +67,7 @@ pub(super) fn advice(view: &View) -> Option<String> {
     let (level, node) = (in_force(view), awaited.first()?);
     (!upgraded.is_empty() && (1..LEVEL_FLOOR).contains(&level)).then(|| {
         format!(
-            "nothing is served until the data is raised from feature level {level}, which waits for node {node}. Start it with this release, or run `paycore cluster remove-node {node}` if it is lost"
+            "upgraded nodes serve nothing until the data is raised from feature level {level}, which waits for node {node}. Start it with this release, or if it is lost, start a new node and run `paycore cluster replace-node {node} NEW ADDRESS`"
         )
     })
 }

@@ -3,11 +3,10 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use ledger::feature::{self};
 use ledger::{GroupId, Shards};
 
 use super::step::{Run, ScaleStep};
-use crate::commands::cluster::level::in_force;
+use crate::commands::cluster::floor::check_knows_level;
 use crate::commands::cluster::plan::{self, Step};
 use crate::commands::cluster::view::{ShardView, View};
 use crate::commands::cluster::zones::Zones;
@@ -84,15 +83,9 @@ fn check_zones(view: &View, group: &ShardView, nodes: &BTreeSet<u64>) -> Result<
 }
 
 fn check_idle_node(view: &View, node: u64) -> Result<(), Failure> {
-    let level = in_force(view);
-    let what = if let Some(changed) = view.changed_setting(node) {
-        format!("node {node}: {changed}")
-    } else if view.status(node).is_some_and(|status| !feature::knows(status.level_max, level)) {
-        format!("node {node} runs a release that does not support feature level {level}")
-    } else {
-        return Ok(());
-    };
-    Err(Failure::coded("NODE_MISMATCH", what).with_hint("correct that node, or stop it"))
+    let Some(changed) = view.changed_setting(node) else { return check_knows_level(view, node) };
+    Err(Failure::coded("NODE_MISMATCH", format!("node {node}: {changed}"))
+        .with_hint("correct that node, or stop it"))
 }
 
 /// The steps so far, and the cluster as it will be after them.
