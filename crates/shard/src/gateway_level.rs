@@ -76,9 +76,13 @@ impl Gateways {
             self.warn_at_ms = now_ms.saturating_add(WARN_EVERY_MS);
             tracing::warn!("refusing a gateway of an older release; restart it with this release");
         }
-        // A gateway that states no level cannot read the exact failure. Its advice for this one is to upgrade it.
-        if known > LEVEL_FLOOR { Failure::GatewayTooOld } else { Failure::PeerBehind }
+        too_old(known)
     }
+}
+
+/// A sender that states no level cannot read the exact failure. Its advice for the other one is to upgrade it.
+const fn too_old(known: u32) -> Failure {
+    if known > LEVEL_FLOOR { Failure::GatewayTooOld } else { Failure::PeerBehind }
 }
 
 /// What a node has seen of the gateways that read the directory from it.
@@ -125,9 +129,8 @@ impl Readers {
         let Some(level) = levels.max().filter(|it| *it > LEVEL_FLOOR) else { return Ok(()) };
         let mut seen = self.seen();
         let running = seen.old.filter(|(_, at)| now.saturating_duration_since(*at) < SILENCE);
-        let own = Some(frame.level).filter(|it| *it < LEVEL_MAX);
-        if own.or(running.map(|(known, _)| known)).is_some_and(|known| known < level) {
-            Err(Failure::GatewayTooOld)
+        if frame.level < level.min(LEVEL_MAX) || running.is_some_and(|(known, _)| known < level) {
+            Err(too_old(frame.level))
         } else if seen.watch(term, now) < SILENCE {
             // Gateways may not have found the new leader yet.
             Err(Failure::NoLeader)
@@ -194,7 +197,7 @@ mod tests {
         assert_eq!(check(&raise(LEVEL_MAX), 1, 0), Err(Failure::NoLeader));
         assert_eq!(check(&raise(LEVEL_MAX), 1, 1), Ok(()));
         let through_old = Frame { level: LEVEL_FLOOR, ..raise(LEVEL_MAX) };
-        assert_eq!(check(&through_old, 1, 1), Err(Failure::GatewayTooOld));
+        assert_eq!(check(&through_old, 1, 1), Err(Failure::PeerBehind));
         readers.note(0, 1, began + SILENCE);
         assert_eq!(check(&raise(LEVEL_MAX), 1, 1), Err(Failure::GatewayTooOld));
         assert_eq!(check(&raise(LEVEL_FLOOR), 1, 1), Ok(()));

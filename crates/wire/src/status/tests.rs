@@ -1,5 +1,4 @@
 use ledger::Time;
-use strum::IntoEnumIterator as _;
 use tonic_types::pb;
 
 use super::*;
