@@ -480,7 +480,7 @@ const (
 	CodeListsNotReady = "LISTS_NOT_READY"
 	// Retry later, with the same idempotency key if the request has one. Operators: `paycore cluster status` names the archive object that cannot be read.
 	CodeArchiveUnavailable = "ARCHIVE_UNAVAILABLE"
-	// Retry later, with the same idempotency key if the request has one. Operators: the raise needs every node, so start each with this release, or remove one that is lost. `paycore cluster status` names it.
+	// Retry later, with the same idempotency key if the request has one. Operators: the raise needs every node, so start each with this release, or replace one that is lost. `paycore cluster status` names it.
 	CodeUpgrading = "UPGRADING"
 	// Operators: the shard's replicas have diverged and it has stopped accepting writes. Compare their digests before you do anything else.
 	CodeDiverged = "DIVERGED"

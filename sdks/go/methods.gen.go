@@ -1074,7 +1074,7 @@ func (c *Client) ConfirmServiceOrder(ctx context.Context, request *v1.ConfirmSer
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.ServiceOrders/ConfirmServiceOrder", keyed, request, options...)
 }
 
-// CancelServiceOrder cancels an order that is not paid, and returns its deposit. A completed order.
+// CancelServiceOrder cancels an order that is not paid, and returns its deposit.
 func (c *Client) CancelServiceOrder(ctx context.Context, request *v1.CancelServiceOrderRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.ServiceOrders/CancelServiceOrder", keyed, request, options...)
 }
@@ -1700,7 +1700,7 @@ func (c *Client) IterValuePostings(ctx context.Context, request *v1.ListValuePos
 }
 
 // ClosePeriod closes the tenant's books to back-dating through a day. An earlier day than before reopens the days after it.
-// Returns once every shard applies the change and, no money of those days is in transit.
+// Returns once every shard applies the change and no money of those days is in transit.
 func (c *Client) ClosePeriod(ctx context.Context, request *v1.ClosePeriodRequest, options ...CallOption) (*v1.Posted, error) {
 	return unary[*v1.Posted](ctx, c, "/paycore.v1.ValueDates/ClosePeriod", keyed, request, options...)
 }

@@ -605,7 +605,7 @@ type CreditLine struct {
 	Interest *Money `protobuf:"bytes,8,opt,name=interest,proto3" json:"interest,omitempty"`
 	// Posted, unpaid fees and penalties.
 	Fees *Money `protobuf:"bytes,9,opt,name=fees,proto3" json:"fees,omitempty"`
-	// The repayment that ends the arrears on this date: the overdue bills and, their penalties.
+	// The repayment that ends the arrears on this date: the overdue bills and their penalties.
 	PastDue *Money `protobuf:"bytes,10,opt,name=past_due,json=pastDue,proto3" json:"past_due,omitempty"`
 	// Days since the due date of the oldest overdue bill.
 	DaysPastDue uint32 `protobuf:"varint,11,opt,name=days_past_due,json=daysPastDue,proto3" json:"days_past_due,omitempty"`

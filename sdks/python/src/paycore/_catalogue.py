@@ -502,7 +502,7 @@ class ErrorCode(StrEnum):
     UNKNOWN_CURRENCY = "UNKNOWN_CURRENCY"
     """Use an ISO 4217 currency code that has a defined minor unit, such as CNY."""
     UPGRADING = "UPGRADING"
-    """Retry later, with the same idempotency key if the request has one. Operators: the raise needs every node, so start each with this release, or remove one that is lost. `paycore cluster status` names it."""
+    """Retry later, with the same idempotency key if the request has one. Operators: the raise needs every node, so start each with this release, or replace one that is lost. `paycore cluster status` names it."""
     VALUE_DATE_IN_FUTURE = "VALUE_DATE_IN_FUTURE"
     """Use today or an earlier date, with a new idempotency key."""
     VALUE_DATE_TOO_EARLY = "VALUE_DATE_TOO_EARLY"

@@ -5196,7 +5196,7 @@ class CreditLine(TypedDict):
     owed: Balance
     """What pays off everything on this date, with accrued charges and the cost of settling each plan."""
     past_due: Balance
-    """The repayment that ends the arrears on this date: the overdue bills and, their penalties."""
+    """The repayment that ends the arrears on this date: the overdue bills and their penalties."""
     pending: list[CreditActivity]
     """What waits for a bank or another shard."""
     principal: Balance

@@ -539,7 +539,7 @@ export const ErrorCode = {
   UNCLAIMED_STILL_OWED: "UNCLAIMED_STILL_OWED",
   /** Use an ISO 4217 currency code that has a defined minor unit, such as CNY. */
   UNKNOWN_CURRENCY: "UNKNOWN_CURRENCY",
-  /** Retry later, with the same idempotency key if the request has one. Operators: the raise needs every node, so start each with this release, or remove one that is lost. `paycore cluster status` names it. */
+  /** Retry later, with the same idempotency key if the request has one. Operators: the raise needs every node, so start each with this release, or replace one that is lost. `paycore cluster status` names it. */
   UPGRADING: "UPGRADING",
   /** Use today or an earlier date, with a new idempotency key. */
   VALUE_DATE_IN_FUTURE: "VALUE_DATE_IN_FUTURE",

@@ -1790,7 +1790,7 @@ export interface Schemas {
     open_plans: bigint[];
     /** What pays off everything on this date, with accrued charges and the cost of settling each plan. */
     owed: Schemas["Balance"];
-    /** The repayment that ends the arrears on this date: the overdue bills and, their penalties. */
+    /** The repayment that ends the arrears on this date: the overdue bills and their penalties. */
     past_due: Schemas["Balance"];
     /** What waits for a bank or another shard. */
     pending: Schemas["CreditActivity"][];
