@@ -436,7 +436,8 @@ fn examples(name: &str) -> PathBuf {
 
 #[tokio::test]
 async fn a_copy_of_a_file_that_was_imported_at_level_1_is_not_paid_again() {
-    let (map, bank) = (MAP.replace("periods = 3", ""), Bank::reliable());
+    let map = MAP.replace("periods = 3", "").replace("covers-all", "100");
+    let bank = Bank::reliable();
     bank.has_bookmarks.set(false);
     // Only an import whose payer exists can count as begun.
     Fixture::with(&map, b"0,7,c,1.00\n").import(&bank).await.unwrap();

@@ -21,6 +21,7 @@ mod floor;
 mod prepared;
 pub(crate) mod products;
 mod questions;
+mod raised;
 mod record;
 pub(crate) mod recording;
 pub(crate) mod release;
@@ -279,12 +280,9 @@ fn continue_on_the_same_day(release: Release, source: Source) {
     let mut fixture = Fixture::unpack(release);
     fixture.set_clock(fixture.ended_at() + SignedDuration::from_secs(30));
     let mut deployment = fixture.start(source);
-    fixture.manifest.recording.await_directory(&deployment.api);
+    fixture.expect_floor(&deployment.api);
     if source == Source::DataDirectory {
         assert_checkpoints_loaded(&deployment, &fixture);
-    }
-    if release.level < 3 {
-        products::expect_level_3(&mut fixture.manifest.recording);
     }
     if let Some(prepared) = &fixture.manifest.prepared {
         prepared.assert_completes(&deployment);
@@ -297,6 +295,7 @@ fn continue_on_the_same_day(release: Release, source: Source) {
     }
     assert_unchanged(&deployment, &fixture);
     deployment.raise_to_newest_level();
+    fixture.expect_uniform_rules(&deployment.api);
     assert_unchanged(&deployment, &fixture);
     if release.level == 2 && source == Source::DataDirectory {
         for groups in [1, 2] {
@@ -344,10 +343,7 @@ fn resume(release: Release, source: Source, ahead: SignedDuration) {
     assert!(age > DAY * OVERDUE_DAYS, "this machine's clock is wrong: it shows {now}");
     fixture.set_clock(now);
     let mut deployment = fixture.start(source);
-    fixture.manifest.recording.await_directory(&deployment.api);
-    if release.level < 3 {
-        products::expect_level_3(&mut fixture.manifest.recording);
-    }
+    fixture.expect_floor(&deployment.api);
     let recording = &fixture.manifest.recording;
     start_offline_banks(&mut deployment, &fixture);
     if source == Source::DataDirectory {

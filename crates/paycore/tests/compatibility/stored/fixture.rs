@@ -95,7 +95,7 @@ pub(crate) enum Source {
 pub(crate) struct Fixture {
     pub(super) directory: TempDir,
     pub(crate) manifest: Manifest,
-    release: Release,
+    pub(super) release: Release,
     clock_offset: SignedDuration,
 }
 

@@ -7,7 +7,6 @@ use super::api::{Api, Request};
 use super::assert_unchanged;
 use super::deployment::Deployment;
 use super::fixture::{Fixture, Source};
-use super::products;
 use super::release::Release;
 use crate::support::{sample, until};
 
@@ -27,10 +26,7 @@ fn kill_at_each_step(release: Release) {
     });
     let kills = restart_until_level(&mut deployment, ledger::feature::LEVEL_FLOOR, |_| {});
     assert_eq!(kills > 0, release.level < 5, "{release:?}: {kills} kills");
-    fixture.manifest.recording.await_directory(&deployment.api);
-    if release.level < 3 {
-        products::expect_level_3(&mut fixture.manifest.recording);
-    }
+    fixture.expect_floor(&deployment.api);
     assert_unchanged(&deployment, &fixture);
 
     let raise = deployment.raise_command();
@@ -39,6 +35,7 @@ fn kill_at_each_step(release: Release) {
         drop(deployment.cluster.run(&format!("{raise} --timeout 2s")));
     });
     assert!(kills > 0, "{release:?}");
+    fixture.expect_uniform_rules(&deployment.api);
     assert_unchanged(&deployment, &fixture);
 }
 
