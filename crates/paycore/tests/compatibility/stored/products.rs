@@ -43,7 +43,6 @@ use super::round::{RoundWriter, StoredRound};
 pub(super) use self::credit::expect_level_3;
 
 pub(crate) fn fill(round: &mut RoundWriter<'_>) {
-    allow_any_borrower(round);
     transfers::fill(round);
     directory::fill(round);
     holds::fill(round);
@@ -91,16 +90,8 @@ pub(super) fn fill_level_5(round: &mut RoundWriter<'_>) {
     late_refunds::fill(round);
 }
 
-/// The scenario's borrowers have no attested age, which a new tenant requires from level 4 on.
-fn allow_any_borrower(round: &RoundWriter<'_>) {
-    if round.deployment.first_level >= 4 {
-        round.deployment.cli("tenants set 0 credit-safeguards off");
-    }
-}
-
 /// Leaves a credit line that will have a bill by the time of the other rounds.
 pub(super) fn fill_earlier(round: &mut RoundWriter<'_>) {
-    allow_any_borrower(round);
     credit::fill(round);
 }
 

@@ -9,7 +9,10 @@ use crate::stored::round::{RoundWriter, StoredRound};
 /// Opens a wallet whose score is above 550.
 pub(super) fn open(round: &mut RoundWriter<'_>, label: &str, fen: i64) -> String {
     let account = round.open(label, 3, fen);
-    let identity = json!({ "class": 3, "is_name_checked": true, "is_face_checked": true });
+    let mut identity = json!({ "class": 3, "is_name_checked": true, "is_face_checked": true });
+    if round.deployment.first_level >= 4 {
+        identity["birth_date"] = json!("1990-05-17");
+    }
     round.post(&format!("{account}/customer:set-identity"), identity);
     bind(round, &account, PAYING_BANK, "6200000000000005");
     let inputs = json!({ "social": 701, "assets": 752, "good_friends": 3, "snapshot_id": "S-1" });
