@@ -322,6 +322,14 @@ impl Show for Status {
         for group in self.groups.iter().filter(|group| group.pinned) {
             let _ = write!(text, "\ngroup {}: the leader is pinned", group.group);
         }
+        text + &self.warnings(paint)
+    }
+}
+
+impl Status {
+    /// The lines that ask for the operator's attention, each after a line break.
+    fn warnings(&self, paint: Paint) -> String {
+        let mut text = String::new();
         let warnings = self.group_warnings.iter().chain(&self.zone_warnings);
         for warning in warnings.chain(&self.leader_warnings) {
             let _ = write!(text, "\n{} {warning}", paint.warn("warning:"));
@@ -334,12 +342,12 @@ impl Show for Status {
                 let _ = write!(text, "\n{} node {}: {alarm}", paint.warn("clock:"), node.node);
             }
         }
-        let advice = [("upgrade:", &self.upgrade_advice), ("clock:", &self.clock_advice)];
-        text.extend(
-            advice.iter().filter_map(|(topic, it)| {
-                Some(format!("\n{} {}", paint.warn(topic), it.as_ref()?))
-            }),
-        );
+        for (topic, advice) in [("upgrade:", &self.upgrade_advice), ("clock:", &self.clock_advice)]
+        {
+            if let Some(advice) = advice {
+                let _ = write!(text, "\n{} {advice}", paint.warn(topic));
+            }
+        }
         text
     }
 }
