@@ -13,6 +13,18 @@ use crate::reader::{Format, Table};
 use crate::record::{Record, is_scientific};
 use crate::totals::{Largest, Subtotals, is_label, mentions_a_total, names_a_total};
 
+/// Whether the text's bytes are also common characters of GB18030, which are two bytes from 0xA1 on, and it is no Latin word.
+fn could_be_chinese(text: &str) -> bool {
+    let others = || text.chars().filter(|it| !it.is_ascii());
+    let is_latin = || {
+        text.contains(|it: char| it.is_ascii_lowercase())
+            && others().all(|it| matches!(it, '\u{c0}'..='\u{17f}'))
+    };
+    !text.is_ascii()
+        && others().all(|it| it.len_utf8() == 2 && u32::from(it) % 64 > 32)
+        && !is_latin()
+}
+
 /// Where a table has its payments.
 #[derive(Clone, Debug)]
 pub struct PaymentColumns {
@@ -162,6 +174,7 @@ impl<'a> Survey<'a> {
             if survey.check_fields(&record).is_err() {
                 return Ok(ControlFlow::Continue(()));
             }
+            survey.check_encoding(&record)?;
             let Readings { point, comma } = survey.readings(&record);
             match (point, comma) {
                 (Some(_), None) => has_point = true,
@@ -252,6 +265,22 @@ impl<'a> Survey<'a> {
             ));
         }
         Ok(())
+    }
+
+    /// Refuses a name that the default encoding may have garbled, because it would pay another account.
+    fn check_encoding(&self, record: &Record) -> Result<(), Failure> {
+        let is_named =
+            self.table.options.encoding.is_some() || self.table.assumed_encoding().is_none();
+        let mut names = self.columns.names.iter().filter(|_| !is_named);
+        let Some(column) = names.find(|it| could_be_chinese(record.cell(it.index()))) else {
+            return Ok(());
+        };
+        let found = shown(record.cell(column.index()));
+        Err(self.table.source.error_at(
+            record.row,
+            format!("{column} is `{found}` in UTF-8, and Chinese text in GB18030"),
+            "pass --encoding gb18030 for a file from Chinese Excel, or else --encoding utf-8",
+        ))
     }
 
     fn readings(&self, record: &Record) -> Readings {

@@ -219,7 +219,8 @@ impl Memory {
         let (path, folder) =
             (self.folder.path().join("payouts.csv"), self.folder.path().join("out"));
         std::fs::write(&path, table).unwrap();
-        let options = Options { totals_row: Some(TotalsRow::No), ..Options::default() };
+        let encoding = spreadsheet::parse_encoding("utf-8").ok();
+        let options = Options { totals_row: Some(TotalsRow::No), encoding, ..Options::default() };
         let report = self.command(async |mirror, resolve| {
             let table = bank_files::read_payouts(&path, &options, mirror, resolve)?;
             let filing = Filing { folder: &folder, date: None, rewrites };

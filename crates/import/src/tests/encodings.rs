@@ -46,7 +46,7 @@ const BEGUN: [Begun; 2] = [
             "import/file/785ffa84f3dfdb5ede9d2d1af74a40162b7d16f0d08b732c668c9a2574773203",
             "8c421ab0d26669c1dc64a23a632f20a1c285ab18772b85eabf33ba0194fcd820",
         ],
-        refusal: "perhaps in another encoding",
+        refusal: "Chinese text in GB18030",
     },
 ];
 
@@ -92,5 +92,16 @@ async fn a_partly_paid_file_is_finished_with_its_encoding_and_with_no_other() {
         assert_eq!((tally.replayed, tally.posted), (1, 1));
         let balances = [till, paid, unpaid].map(|account| bank.posted(account).unwrap());
         assert_eq!((balances, bank.accounts()), ([8_800, 500, 700], 3));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_new_file_with_a_name_that_is_valid_in_two_encodings_needs_the_flag() {
+    let (bank, file) = (Bank::reliable(), |name| format!("from,to,amount\ntill,{name},5\n"));
+    let refused = Fixture::with(MAP, file("shop-лǿ").as_bytes()).import(&bank).await.unwrap_err();
+    assert!(refused.message().contains("Chinese text in GB18030"), "{refused}");
+    assert_eq!(bank.accounts(), 0);
+    for name in ["谢强", "José", "Иван"] {
+        Fixture::with(MAP, file(name).as_bytes()).import(&Bank::reliable()).await.unwrap();
     }
 }

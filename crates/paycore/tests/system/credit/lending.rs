@@ -34,7 +34,7 @@ fn a_loan_is_imported_once_in_whichever_encoding_its_id_is_read() {
     // In GB18030, these bytes are 谢强.
     scene.write_loans(&format!("{HEADER}\nлǿ,me,1200,12,flat-fee,0%,2026-07-01,6,,\n"));
     assert_eq!(scene.import("--encoding gb18030")["imported"], 1);
-    let again = scene.import("");
+    let again = scene.import("--encoding utf-8");
     assert_eq!(json!([again["imported"], again["already_imported"]]), json!([0, 1]));
 }
 
