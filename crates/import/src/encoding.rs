@@ -2,12 +2,87 @@
 //! look unpaid, even to `--skip-paid`.
 
 use app::exit::Failure;
+use encoding_rs::Encoding;
+use spreadsheet::{Payment, Record, Table};
 
+use super::accounts::{Accounts, find_owned};
 use super::job::Import;
+use super::keys::Scheme;
+use super::plan::Plan;
 use super::resume::Admitted;
-use crate::history::{History, Written};
+use super::retries::last_outcome;
+use super::row::Row;
+use super::spool::{CHUNK_ROWS, Spool, chunk};
+use crate::history::{History, Outcome, Written, all};
+
+/// The rows that another encoding reads differently, as it reads them.
+#[derive(Debug)]
+pub(super) struct Rereading {
+    encoding: &'static Encoding,
+    rows: Spool<Row>,
+}
+
+impl Plan {
+    /// Notes a row whose names are not ASCII. An encoding in which the row is invalid cannot have read the file, and is dropped.
+    pub(super) fn reread(
+        &mut self,
+        table: &Table,
+        record: &Record,
+        payment: Payment,
+    ) -> Result<(), Failure> {
+        if self.assumed_encoding.is_none() {
+            self.assumed_encoding = table.assumed_encoding().map(Encoding::name);
+            for encoding in table.other_encodings() {
+                self.rereadings.push(Rereading { encoding, rows: Spool::new()? });
+            }
+        }
+        for mut other in std::mem::take(&mut self.rereadings) {
+            let cells = record.cells.iter().map(|cell| table.reread(cell, other.encoding));
+            let Some(cells) = cells.collect() else { continue };
+            if let Ok(row) = self.reading.row(&Record::new(record.row, cells), payment) {
+                other.rows.push(&row)?;
+            }
+            self.rereadings.push(other);
+        }
+        Ok(())
+    }
+}
 
 impl Import {
+    /// Stops if a row was paid as another encoding reads it. Unlike a file's bookmark, that survives an edit of the file.
+    pub(super) async fn check_rereadings(
+        &self,
+        history: &impl History,
+        run: &mut Admitted,
+        existing: &Accounts,
+    ) -> Result<(), Failure> {
+        let resolved = |id| existing.get(&id).copied().unwrap_or(id);
+        for Rereading { encoding, rows } in &mut run.plan.rereadings {
+            let mut rows = rows.read()?;
+            while let Some(chunk) = chunk(&mut rows, CHUNK_ROWS)? {
+                let mut named = Vec::from_iter(chunk.iter().map(|row| resolved(row.payer)));
+                named.sort_unstable();
+                named.dedup();
+                let payers = find_owned(history, named).await?;
+                let paid = chunk.into_iter().map(async |row| {
+                    let row = Row { payer: resolved(row.payer), payee: resolved(row.payee), ..row };
+                    let Some(payer) = payers.get(&row.payer) else { return Ok(None) };
+                    let key = run.keys.payment(Scheme::Content, &row, 1);
+                    let outcome = last_outcome(history, *payer, key).await?;
+                    Ok(matches!(outcome, Outcome::Paid(..)).then_some(row.line))
+                });
+                let Some(line) = all(paid).await?.into_iter().flatten().next() else { continue };
+                let name = encoding.name();
+                return Err(self.source.error_at(
+                    line,
+                    format!("an earlier import read this row as {name} and paid it; nothing was paid now"),
+                    format!("pass --encoding {name}; or, if that was wrong, reverse its payments and save the file as .xlsx"),
+                ));
+            }
+        }
+        Ok(())
+    }
+
     /// `has_changed` is true if this same file was imported before and gave other payments.
     pub(super) async fn check_encoding(
         &self,

@@ -137,8 +137,10 @@ impl Import {
         let mut plan = Plan::new(reading)?;
         plan.detected = table.payments(&columns, |record, payment| {
             let is_ascii = |name| record.text(name).is_ok_and(str::is_ascii);
-            if payment.is_ok() && !columns.names.iter().all(is_ascii) {
-                plan.assumed_encoding = table.assumed_encoding().map(|it| it.name());
+            if let Ok(payment) = &payment
+                && !columns.names.iter().all(is_ascii)
+            {
+                plan.reread(&table, record, *payment)?;
             }
             plan.add(record, payment, self.job.aliases.as_ref())
         })?;

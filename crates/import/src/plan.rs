@@ -9,6 +9,7 @@ use ledger::{AMOUNT_MAX, AccountId, Amount, Currency};
 use sha2::{Digest, Sha256};
 use spreadsheet::{BadRow, Payment, Record, plain};
 
+use super::encoding::Rereading;
 use super::map::Opening;
 use super::report::Entry;
 use super::row::{Party, Reading, Row};
@@ -39,6 +40,8 @@ pub(super) struct Plan {
     pub(super) detected: String,
     /// The encoding, if another one could give other names or identities.
     pub(super) assumed_encoding: Option<&'static str>,
+    /// The other encodings in which all of its rows are valid.
+    pub(super) rereadings: Vec<Rereading>,
 }
 
 /// An account as the file names it.
@@ -78,6 +81,7 @@ impl Plan {
             sum: 0,
             detected: String::new(),
             assumed_encoding: None,
+            rereadings: Vec::new(),
         })
     }
 

@@ -83,6 +83,9 @@ impl Import {
         let has_changed = recorded.is_some() && !is_unchanged;
         self.check_aliases(history, &mut run, &existing, has_changed).await?;
         self.check_encoding(history, &run, has_changed).await?;
+        if !is_unchanged {
+            self.check_rereadings(history, &mut run, &existing).await?;
+        }
         let is_begun = may_be_unrecorded && run.is_begun(history, self.periods, true).await?;
         if is_begun && !self.map.has_identity() {
             self.screen.warn(format_args!("this import began at feature level 1: {UNPROTECTED}"));

@@ -1,12 +1,12 @@
 //! Detects a table's format by trying each possible delimiter or sheet on the first rows.
 
+use std::borrow::Cow;
 use std::fmt;
-use std::io::{self, BufRead};
+use std::io::BufRead;
 use std::ops::ControlFlow;
 
 use app::config::nearest;
 use app::exit::Failure;
-use app::text;
 use calamine::Dimensions;
 use clap::ValueEnum;
 use encoding_rs::{Encoding, GB18030, UTF_8};
@@ -187,15 +187,23 @@ impl<'a> Table<'a> {
         }
     }
 
-    /// What else an id was if an earlier run read the file as UTF-8 or GB18030. Short text can be valid in both: the GB18030
-    /// bytes of 谢强 are the UTF-8 bytes of `лǿ`. A row that was paid under such an id must not be paid again.
+    /// The encodings in which an earlier run may have read the file. Short text can be valid in both: the GB18030 bytes of
+    /// 谢强 are the UTF-8 bytes of `лǿ`. A row that was paid under the other text must not be paid again.
+    pub fn other_encodings(&self) -> impl Iterator<Item = &'static Encoding> {
+        let assumed = self.assumed_encoding();
+        [UTF_8, GB18030].into_iter().filter(move |other| assumed.is_some_and(|it| it != *other))
+    }
+
+    /// What another encoding makes of a cell's bytes, if they are valid in it.
+    pub fn reread(&self, cell: &str, other: &'static Encoding) -> Option<String> {
+        let (bytes, ..) = self.assumed_encoding()?.encode(cell);
+        other.decode_without_bom_handling_and_without_replacement(&bytes).map(Cow::into_owned)
+    }
+
+    /// What else an id was in one of the [other encodings](Self::other_encodings).
     pub fn other_readings(&self, id: &str) -> Vec<String> {
-        let Some(encoding) = self.assumed_encoding().filter(|_| !id.is_ascii()) else {
-            return Vec::new();
-        };
-        let (bytes, ..) = encoding.encode(id);
-        let read = |other| io::read_to_string(text::decode(&*bytes, Some(other))).ok();
-        [UTF_8, GB18030].into_iter().filter(|other| *other != encoding).filter_map(read).collect()
+        let others = self.other_encodings().filter(|_| !id.is_ascii());
+        others.filter_map(|other| self.reread(id, other)).collect()
     }
 
     /// The titles of the columns. Empty for a table without a header.

@@ -105,3 +105,28 @@ async fn a_new_file_with_a_name_that_is_valid_in_two_encodings_needs_the_flag() 
         Fixture::with(MAP, file(name).as_bytes()).import(&Bank::reliable()).await.unwrap();
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn an_edited_file_is_not_paid_again_in_another_encoding() {
+    // In GB18030, the bytes of é are 茅.
+    let by_name = (MAP.to_owned(), "from,to,amount\ntill,shop-é,5\n", "till,b,7\n");
+    let map = MAP.replace(r#""amount" }"#, r#""amount", identity = "{id}" }"#);
+    let by_identity = (map, "id,from,to,amount\nno-é,till,a,5\n", "2,till,b,7\n");
+    for (map, first, added) in [by_name, by_identity] {
+        for (first_encoding, wrong) in [("gb18030", None), ("utf-8", Some("windows-1252"))] {
+            let bank = Bank::reliable();
+            let run = async |file: &str, encoding: Option<&str>| {
+                let fixture = Fixture::with(&map, file.as_bytes());
+                let mut job = Job { on_paid: OnPaid::Skip, ..fixture.job() };
+                job.format.encoding = encoding.map(|it| spreadsheet::parse_encoding(it).unwrap());
+                let (import, never) = (job.prepare(quiet()).unwrap(), std::future::pending());
+                import.carry_out((&bank, &bank), Duration::from_secs(600), never).await
+            };
+            run(first, Some(first_encoding)).await.unwrap();
+            let edited = format!("{first}{added}");
+            let refused = run(&edited, wrong).await.unwrap_err();
+            assert!(refused.hint().unwrap().to_lowercase().contains(first_encoding), "{refused}");
+            assert_eq!(run(&edited, Some(first_encoding)).await.unwrap().tally.posted, 1);
+        }
+    }
+}
