@@ -72,6 +72,7 @@ fn generate_feed_server(out: &Path) -> Result<(), Box<dyn std::error::Error>> {
     }
     tonic_prost_build::configure()
         .build_client(false)
+        .codec_path("crate::codec::WeighingCodec")
         .extern_path(".paycore.v1", "crate::proto::v1")
         .extern_path(".paycore.v1.FeedItem", "crate::lists::EncodedItem")
         .extern_path(".paycore.v1.FeedBatch", "crate::lists::EncodedBatch")
@@ -86,6 +87,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     println!("cargo::rerun-if-changed=catalogue.toml");
     let out = PathBuf::from(env::var("OUT_DIR")?);
 
+    let mut pools = Vec::new();
     for (directory, descriptors) in PACKAGES {
         let roots = proto_files(directory)?;
         let mut compiler = protox::Compiler::new(["proto"])?;
@@ -96,8 +98,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
             fs::write(out.join("methods.rs"), methods(&public))?;
             let list = fs::read_to_string("proto/additions.txt")?;
             fs::write(out.join("additions.rs"), additions::finders(&public, &list))?;
-            fs::write(out.join("schemas.rs"), schemas::generate(&compiler.descriptor_pool()))?;
         }
+        pools.push(compiler.descriptor_pool());
         let mut config = tonic_prost_build::Config::new();
         // Type names let the code look up a message's descriptor.
         config.enable_type_names();
@@ -108,10 +110,14 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         config.boxed(".paycore.v1.Request.command.signed");
         // Internal messages use `Bytes`, so that records and replies are not copied out of the
         // receive buffer.
-        tonic_prost_build::configure()
-            .bytes(".paycore.cluster.v1")
-            .compile_fds_with_config(compiler.file_descriptor_set(), config)?;
+        let mut services = tonic_prost_build::configure().bytes(".paycore.cluster.v1");
+        if descriptors == "cluster.bin" {
+            services = services.codec_path("crate::codec::WeighingCodec");
+        }
+        services.compile_fds_with_config(compiler.file_descriptor_set(), config)?;
     }
+    let [public, cluster] = &pools[..] else { unreachable!("there are two packages") };
+    fs::write(out.join("schemas.rs"), schemas::generate(public, cluster))?;
 
     erase_unary_calls(&out.join("paycore.v1.rs"), &[ERASED_CLIENT, ERASED_SERVER])?;
 

@@ -15,13 +15,20 @@ use crate::callgrind::{count, end_part};
 use crate::work::{NOW, TRANSFERS_PER_BATCH, records, transfers};
 use crate::workloads::BATCHES;
 
+const MEMO: &str = "Rent for November";
+
 pub(crate) fn read_and_answer() {
     // Made in advance: freeing their parts between batches would have the allocator fetch new pages inside the count.
-    let frames: Vec<_> = (0..BATCHES).map(|batch| (frame(batch), records(batch))).collect();
+    let frames: Vec<_> = (0..BATCHES).map(|batch| (frame(batch, ""), records(batch))).collect();
     for (frame, records) in &frames {
         assert_eq!(count(|| read(frame)), *records);
     }
     end_part("read");
+    // A memo sends a transfer down the general path, which every other kind of request takes too.
+    for frame in (0..BATCHES).map(|batch| frame(batch, MEMO)).collect::<Vec<_>>() {
+        assert!(!count(|| read(&frame)).is_empty());
+    }
+    end_part("read-memo");
     for batch in 0..BATCHES {
         let replies = replies(batch);
         assert_eq!(count(|| answer(&replies)), TRANSFERS_PER_BATCH);
@@ -53,8 +60,9 @@ fn answer(replies: &[u8]) -> u64 {
 }
 
 /// A batch's transfers as a client sends them.
-fn frame(batch: u64) -> Vec<u8> {
-    let requests = transfers(batch).map(|request| v1::Request { command: Some(wanted(&request)) });
+fn frame(batch: u64, memo: &str) -> Vec<u8> {
+    let requests =
+        transfers(batch).map(|request| v1::Request { command: Some(wanted(&request, memo)) });
     let requests = requests.collect();
     v1::SessionRequest {
         id: batch,
@@ -80,7 +88,7 @@ fn replies(batch: u64) -> Vec<u8> {
     wire::reply::encode(replies.iter())
 }
 
-fn wanted(request: &Request) -> v1::request::Command {
+fn wanted(request: &Request, memo: &str) -> v1::request::Command {
     let Command::Transfer { debit, credit, amount, .. } = &request.command else {
         unreachable!("only transfers are made here")
     };
@@ -90,6 +98,7 @@ fn wanted(request: &Request) -> v1::request::Command {
         debit_account: account_name(*debit),
         credit_account: account_name(*credit),
         amount: Some(v1::Money { currency_code: "CNY".into(), units_minor }),
+        memo: memo.to_owned(),
         ..Default::default()
     })
 }
@@ -105,7 +114,7 @@ mod tests {
 
     #[test]
     fn a_frame_is_read_as_its_records_and_answered() {
-        assert_eq!(read(&frame(3)), records(3));
+        assert_eq!(read(&frame(3, "")), records(3));
         assert_eq!(answer(&replies(3)), TRANSFERS_PER_BATCH);
     }
 }

@@ -21,6 +21,7 @@
 //! replace gRPC ([`Roads`]).
 
 mod bundle;
+mod codec;
 mod dial;
 mod lanes;
 mod link;

@@ -127,7 +127,7 @@ impl OwnCall {
             Unreadable::Malformed(why) => {
                 Refusal::field("request", format!("is not a request of the method: {why}"))
             }
-            Unreadable::Unknown(unknown) => unknown.refusal(),
+            Unreadable::Refused(refusal) => refusal,
         })
     }
 }

@@ -11,7 +11,7 @@ use group_commit::{Lane, Priority};
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 use tokio_stream::wrappers::UnboundedReceiverStream;
 use tonic::{Code, Status};
-use wire::convert::{Intent, Refusal, ToIntent};
+use wire::convert::{Intent, Refusal, ToIntent, ViolationBudget};
 use wire::proto::gateway::payments_server::SERVICE_NAME;
 use wire::session::{Frame, Outcomes, Request};
 use wire::status::GatewayLimit;
@@ -92,7 +92,7 @@ fn read_except(
     requests: Vec<impl ToIntent>,
     late: Vec<bool>,
 ) -> impl ExactSizeIterator<Item = Result<Intent, Halt>> {
-    let admitted = grant.charge(requests.len());
+    let (admitted, mut violations) = (grant.charge(requests.len()), ViolationBudget::default());
     requests.into_iter().enumerate().map(move |(place, wanted)| {
         if place >= admitted {
             return Err(Halt::Failed(Failure::RateLimited));
@@ -100,7 +100,7 @@ fn read_except(
         if late.get(place) == Some(&true) {
             return Err(Halt::Late);
         }
-        grant.read(&wanted).map_err(Halt::Refused)
+        grant.read(&wanted).map_err(|refusal| Halt::Refused(violations.bound(refusal)))
     })
 }
 

@@ -21,6 +21,7 @@ use wire::catalogue::Kind;
 use wire::convert::{Forbidden, Refusal};
 use wire::proto::v1::{self, AccessRule};
 use wire::status::{self, DecodedStatus};
+use wire::strict::check_lists;
 
 use crate::dispatch::Services;
 use crate::in_process::{frame, message_of, unframe};
@@ -105,9 +106,10 @@ impl Services {
 
         let too_large = |_| refused(Refusal::BodyTooLarge(REQUEST_BYTES_MAX));
         let body = Limited::new(body, REQUEST_BYTES_MAX).collect().await.map_err(too_large)?;
-        let request = unframe(&body.to_bytes())
-            .and_then(|bytes| DynamicMessage::decode(method.input(), bytes).ok())
-            .ok_or_else(|| Status::invalid_argument("send one uncompressed request message"))?;
+        let malformed = || Status::invalid_argument("send one uncompressed request message");
+        let bytes = unframe(&body.to_bytes()).ok_or_else(malformed)?;
+        check_lists(head.uri.path(), &bytes, REQUEST_BYTES_MAX).map_err(refused)?;
+        let request = DynamicMessage::decode(method.input(), bytes).map_err(|_| malformed())?;
         self.check(&grant, rule, &request, Outer { deadline, trace: None }).await?;
 
         // A proof attests something to the risk engine, which only the tenant may do.

@@ -43,7 +43,7 @@ impl Services {
         let body = Limited::new(body, REQUEST_BYTES_MAX).collect().await.map_err(too_large)?;
         let signed = match unframe(&body.to_bytes()).map(|bytes| Incoming::read(&bytes)) {
             Some(Ok(signed)) => signed,
-            Some(Err(Unreadable::Unknown(unknown))) => return Err(refused(unknown.refusal())),
+            Some(Err(Unreadable::Refused(refusal))) => return Err(refused(refusal)),
             Some(Err(Unreadable::Malformed(_))) | None => {
                 return Err(Status::invalid_argument("send one uncompressed request message"));
             }

@@ -20,6 +20,7 @@ pub(crate) fn read(
     allowed: &[&'static Field],
     bytes: &[u8],
 ) -> Result<(DynamicMessage, Vec<SentAmount>), Refusal> {
+    strict::check_size(bytes)?;
     let mut json =
         serde_json::Deserializer::from_slice(if bytes.is_empty() { b"{}" } else { bytes });
     let mut state = State::default();

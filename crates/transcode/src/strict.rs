@@ -11,9 +11,44 @@ use serde::{Deserialize, de};
 use serde_path_to_error::{Path, Segment};
 use wire::convert::{Refusal, invalid};
 
+/// Maximum objects in a document. A full batch has three for each transfer, and 4 MiB of legs have 70,000.
+const OBJECTS_MAX: usize = 100 << 10;
+
+/// Maximum commas between values. A full batch whose transfers have 20 pairs of metadata each has 220,000.
+const COMMAS_MAX: usize = 256 << 10;
+
+/// Refuses a document of so many small values that they would take far more memory than their text.
+pub(crate) fn check_size(bytes: &[u8]) -> Result<(), Refusal> {
+    let fits = |objects, commas| objects <= OBJECTS_MAX && commas <= COMMAS_MAX;
+    // This count includes the text of strings, but is nearly free.
+    let count = |mark| memchr::memchr_iter(mark, bytes).count();
+    if bytes.len() <= OBJECTS_MAX || fits(count(b'{'), count(b',')) {
+        return Ok(());
+    }
+    let (mut objects, mut commas, mut is_text) = (0_usize, 0_usize, false);
+    let mut bytes = bytes.iter();
+    while let Some(byte) = bytes.next() {
+        match (byte, is_text) {
+            (b'"', _) => is_text = !is_text,
+            (b'\\', true) => _ = bytes.next(),
+            (b'{', false) => objects = objects.saturating_add(1),
+            (b',', false) => commas = commas.saturating_add(1),
+            _ => {}
+        }
+        if !fits(objects, commas) {
+            let why = format!(
+                "has over {OBJECTS_MAX} objects or {COMMAS_MAX} values; send fewer in one call"
+            );
+            return Err(Refusal::field("", why));
+        }
+    }
+    Ok(())
+}
+
 /// Parses a whole document. An empty body counts as `{}`, so that the error names the missing
 /// field.
 pub fn read<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Refusal> {
+    check_size(bytes)?;
     let mut json = serde_json::Deserializer::from_slice(match bytes {
         [] => b"{}",
         some => some,
@@ -67,10 +102,7 @@ pub(crate) fn push(pointer: &mut String, segment: &str) {
 /// Parses a string whose errors never quote the input, because callers may send a card number there
 /// by mistake.
 pub fn quiet<'de, D: Deserializer<'de>>(from: D) -> Result<String, D::Error> {
-    match serde_json::Value::deserialize(from) {
-        Ok(serde_json::Value::String(text)) => Ok(text),
-        Ok(_) | Err(_) => Err(de::Error::custom("expected a string")),
-    }
+    String::deserialize(from).map_err(|_| de::Error::custom("expected a string"))
 }
 
 /// Accepts only a JSON object. A derived `Deserialize` would also accept an array of the fields'
@@ -226,6 +258,18 @@ mod tests {
         check("[1", "", "");
         check(r#"{"units":1} 2"#, "", "trailing characters");
         check("nonsense", "", "expected");
+    }
+
+    #[test]
+    fn only_marks_outside_strings_count_towards_the_size() {
+        for (item, most) in [("{},", OBJECTS_MAX), ("0,", COMMAS_MAX)] {
+            let (full, over) = (item.repeat(most), item.repeat(most + 1));
+            assert_eq!(
+                check_size(format!(r#"["\"{over}",{}]"#, &full[item.len()..]).as_bytes()),
+                Ok(())
+            );
+            check(&format!(r#"{{"lines":["\\",{over}0]}}"#), "", "send fewer in one call");
+        }
     }
 
     #[test]

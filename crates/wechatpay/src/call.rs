@@ -20,6 +20,10 @@ use crate::signature::Authorization;
 /// Room for the largest service order, with every character escaped.
 const BODY_BYTES_MAX: usize = 128 << 10;
 
+/// A parsed object takes 700 bytes and a value 32, so these keep a body within ten times its limit.
+const BRACES_MAX: usize = 1_024;
+const COMMAS_MAX: usize = 4_096;
+
 /// A slow sender holds a connection for no longer than this.
 const BODY_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -115,6 +119,10 @@ impl Call {
 
 fn parse(request: &HttpRequest, body: &[u8]) -> std::result::Result<Input, String> {
     if request.method() == Method::POST {
+        let count = |marks: &[u8]| body.iter().filter(|byte| marks.contains(byte)).count();
+        if count(b"{") > BRACES_MAX || count(b"[,") > COMMAS_MAX {
+            return Err(format!("the body has over {BRACES_MAX} objects or {COMMAS_MAX} values"));
+        }
         let fields: Map<_, _> = serde_json::from_slice(body)
             .map_err(|why| format!("the body is not a JSON object: {why}"))?;
         return Ok(Input { location: "body", fields: fields.into() });

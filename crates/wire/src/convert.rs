@@ -119,7 +119,7 @@ pub use reads::{
 pub use refunds::{
     NewRefund, RefundId, RefundIdError, refund, refund_id, refund_name, refund_number,
 };
-pub use refusal::{CredentialFault, FieldViolation, Forbidden, Refusal};
+pub use refusal::{CredentialFault, FieldViolation, Forbidden, Refusal, ViolationBudget};
 pub use repayments::{
     Banks, KnownBank, late_payment, new_repayment, read_portion, repayment, repayment_id,
     repayment_kind, write_portion,

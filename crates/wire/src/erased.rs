@@ -106,7 +106,7 @@ impl Method {
             let (metadata, mut extensions, Encoded(bytes)) = request.into_parts();
             match T::read(&bytes) {
                 Ok(message) => {
-                    if let Some(items) = T::SCHEMA.and_then(|it| UnknownItems::find(it, &bytes)) {
+                    if let Some(items) = UnknownItems::find(T::SCHEMA, &bytes) {
                         extensions.insert(items);
                     }
                     encode_reply(method.call(Request::from_parts(metadata, extensions, message)))

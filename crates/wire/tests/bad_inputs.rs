@@ -141,7 +141,7 @@ fn frames() {
         let bytes = mutants.next();
         let (short, long) = match (Frame::read(&bytes), v1::SessionRequest::decode(&bytes[..])) {
             (Ok(short), Ok(long)) => (short, long),
-            (Err(_), Err(_)) | (Err(Unreadable::Unknown(_)), Ok(_)) => continue,
+            (Err(_), Err(_)) | (Err(Unreadable::Refused(_)), Ok(_)) => continue,
             (short, long) => panic!("{short:?}, but {long:?}"),
         };
         read += 1;

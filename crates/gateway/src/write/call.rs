@@ -10,7 +10,7 @@ use ledger::{
 use runtime::Instant;
 use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
 use tonic::Status;
-use wire::convert::{self, Intent, Made, Refusal};
+use wire::convert::{self, Intent, Made, Refusal, ViolationBudget};
 use wire::proto::v1;
 use wire::session::Outcomes;
 use wire::status::GatewayLimit;
@@ -23,10 +23,6 @@ use crate::budget::Permit;
 use crate::meter::{CallKind, Meter, Told};
 use crate::reads::ReadResults;
 use crate::trace::Traced;
-
-/// Bytes of validation errors that one batch reports in full. Without a bound, a large batch of invalid requests would get a
-/// response over the 4 MiB message limit, and the caller would lose the outcomes of the valid ones.
-const VIOLATION_BYTES_MAX: usize = 512 << 10;
 
 /// How many of a call's refusals at one priority name their limit. Each costs more than serving a claim.
 const NAMED_LIMITS_MAX: usize = 1;
@@ -182,7 +178,7 @@ struct State {
     /// The number of places without a reply, plus one until [`Opening::close`].
     missing: usize,
     /// Bytes of validation errors so far.
-    violation_bytes: usize,
+    violations: ViolationBudget,
     /// The requests that were answered `KEY_REUSED`, with their places.
     reused: Vec<(usize, Request)>,
     /// What to do once all replies are in. Set by [`Opening::close`].
@@ -234,7 +230,7 @@ impl Opening {
         let state = Mutex::new(State {
             places,
             missing,
-            violation_bytes: 0,
+            violations: ViolationBudget::default(),
             reused: Vec::new(),
             end: None,
         });
@@ -302,7 +298,7 @@ impl Opening {
 
     pub(super) fn refuse(&self, place: usize, refusal: Refusal) {
         let mut state = self.call.lock();
-        let refusal = state.bound(refusal);
+        let refusal = state.violations.bound(refusal);
         state.put(place, Place::Refused(refusal));
         Call::finish(state);
     }
@@ -333,19 +329,6 @@ impl Opening {
 }
 
 impl State {
-    /// Past [`VIOLATION_BYTES_MAX`], a validation error names only its first field.
-    fn bound(&mut self, refusal: Refusal) -> Refusal {
-        let Refusal::InvalidField(violations) = &refusal else { return refusal };
-        let bytes = violations.iter().flat_map(|it| [it.field.len(), it.description.len()]);
-        self.violation_bytes = bytes.fold(self.violation_bytes, usize::saturating_add);
-        match violations.first().filter(|_| self.violation_bytes > VIOLATION_BYTES_MAX) {
-            Some(first) => {
-                Refusal::field(first.field.clone(), "invalid; send this request alone for details")
-            }
-            None => refusal,
-        }
-    }
-
     /// Stores a reply, unless the place already has one.
     fn put(&mut self, place: usize, with: Place) {
         if let Some(at @ Place::Waiting) = self.places.get_mut(place) {

@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 use transcode::strict::{self, Bounded, object};
 use utoipa::ToSchema;
 use wire::Failure;
-use wire::convert::{Refusal, invalid};
+use wire::convert::{Refusal, ViolationBudget, invalid};
 use wire::limits::{BATCH_READS_MAX, BATCH_REQUESTS_MAX, MESSAGE_BYTES_MAX};
 use wire::proto::v1;
 use wire::proto::v1::request::Command;
@@ -311,7 +311,7 @@ pub(super) async fn submit(call: Call, body: web::Payload) -> Answer {
     let mut methods = Vec::with_capacity(count);
     let admitted = call.grant.charge(kept.len());
     let mut unresolved = resolve_amounts(&call, &mut kept, admitted).await;
-    let mut transactions = Vec::new();
+    let (mut transactions, mut violations) = (Vec::new(), ViolationBudget::default());
     let intents = kept.into_iter().enumerate().map(|(place, item)| {
         let (method, message) = item.message();
         methods.push(method);
@@ -325,7 +325,7 @@ pub(super) async fn submit(call: Call, body: web::Payload) -> Answer {
         if let Some(transaction) = message.transaction() {
             transactions.push((place, transaction.clone()));
         }
-        call.grant.read(&message).map_err(Halt::Refused)
+        call.grant.read(&message).map_err(|refusal| Halt::Refused(violations.bound(refusal)))
     });
     let intents = intents.collect();
     let transactions = Some(Transactions { grant: &call.grant, placed: transactions });

@@ -117,6 +117,14 @@ impl Cluster {
         self.with_started(Role::GATEWAY, Process::kill).unwrap();
     }
 
+    /// The most memory that the gateway has held, in bytes.
+    pub(crate) fn gateway_peak_bytes(&self) -> usize {
+        let pid = self.processes.pid(Role::GATEWAY).unwrap();
+        let status = std::fs::read_to_string(format!("/proc/{pid}/status")).unwrap();
+        let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap();
+        peak.trim_end_matches("kB").trim().parse::<usize>().unwrap() << 10
+    }
+
     /// Kills a node with SIGKILL.
     pub(crate) fn kill_node(&mut self, id: u64) {
         self.with_started(Role::Node(id), Process::kill).unwrap();

@@ -89,6 +89,7 @@ mod wallets;
 mod watched;
 mod webhooks;
 mod wechatpay;
+mod worst_inputs;
 mod writes;
 mod zones;
 

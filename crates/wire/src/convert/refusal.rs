@@ -222,6 +222,30 @@ impl Refusal {
     }
 }
 
+/// Bytes of validation errors that one batch reports in full. Without a bound, a large batch of invalid requests would get a
+/// response over the 4 MiB message limit, and the caller would lose the outcomes of the valid ones.
+const VIOLATION_BYTES_MAX: usize = 512 << 10;
+
+/// Counts the bytes of a batch's validation errors.
+#[derive(Debug, Default)]
+pub struct ViolationBudget(usize);
+
+impl ViolationBudget {
+    /// Once the budget is spent, a validation error names only its first field.
+    #[cold]
+    pub fn bound(&mut self, refusal: Refusal) -> Refusal {
+        let Refusal::InvalidField(violations) = &refusal else { return refusal };
+        let bytes = violations.iter().flat_map(|it| [it.field.len(), it.description.len()]);
+        self.0 = bytes.fold(self.0, usize::saturating_add);
+        match violations.first().filter(|_| self.0 > VIOLATION_BYTES_MAX) {
+            Some(first) => {
+                Refusal::field(first.field.clone(), "invalid; send this request alone for details")
+            }
+            None => refusal,
+        }
+    }
+}
+
 fn describe(violations: &[FieldViolation], separator: &str) -> String {
     let said: Vec<_> =
         violations.iter().map(|wrong| format!("{}: {}", wrong.field, wrong.description)).collect();

@@ -10,8 +10,9 @@ use prost::{DecodeError, Message};
 use super::plain::{self, last, part};
 use super::reads::{Query, Read};
 use crate::convert::{self, Intent, Refusal, TenantContext, ToIntent};
+use crate::limits::BATCH_REQUESTS_MAX;
 use crate::proto::v1;
-use crate::strict::{Incoming, Unknown, Unreadable, schemas, take_value};
+use crate::strict::{Budget, Incoming, Objection, Schema, Unreadable, schemas, take_value};
 
 /// A `SessionRequest`.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -36,7 +37,7 @@ pub enum Request {
     /// Any other request, as the generated type.
     Message(Box<v1::Request>),
     /// One that must be refused, whatever else it says.
-    Unknown(Box<Unknown>),
+    Unknown(Box<Objection>),
 }
 
 /// A *plain* transfer: in CNY, between accounts given by id, with no optional field.
@@ -155,14 +156,12 @@ impl Claim {
 impl Request {
     /// Consumes a request that is not plain.
     #[inline(never)]
-    fn take_message(wire_type: WireType, bytes: &mut &[u8]) -> Result<Self, DecodeError> {
-        let (mut field, mut request) = (*bytes, Box::<v1::Request>::default());
-        message::merge(wire_type, &mut *request, bytes, DecodeContext::default())?;
-        let value = take_value(wire_type, &mut field).expect("it was decoded just now");
-        Ok(match schemas::paycore_v1_Request.check(value) {
-            Ok(()) => Self::Message(request),
-            Err(unknown) => Self::Unknown(Box::new(unknown)),
-        })
+    fn take_message(bytes: &mut &[u8], budget: &mut Budget) -> Result<Self, Unreadable> {
+        let value = take_value(WireType::LengthDelimited, &mut { *bytes }).unwrap_or_default();
+        let unknown = schemas::paycore_v1_Request.scan(value, budget)?;
+        let mut request = Box::<v1::Request>::default();
+        message::merge(WireType::LengthDelimited, &mut *request, bytes, DecodeContext::default())?;
+        Ok(unknown.map_or(Self::Message(request), Self::Unknown))
     }
 }
 
@@ -175,18 +174,20 @@ struct FieldNumbers {
 impl SubmitBatchRequest {
     /// Decodes a message that has the lists of a batch under these numbers. `other` gets each of its other fields, with its key.
     fn read_lists(
-        mut bytes: &[u8],
+        whole: &[u8],
         FieldNumbers { requests, reads }: FieldNumbers,
         other: &mut dyn FnMut(&[u8]) -> Result<(), Unreadable>,
     ) -> Result<Self, Unreadable> {
-        let mut batch = Self::default();
+        let (mut batch, mut bytes, mut budget) = (Self::default(), whole, Budget::default());
         while !bytes.is_empty() {
             let before = bytes;
             let (number, wire_type) = decode_key(&mut bytes)?;
-            if number == requests {
-                batch.take_request(wire_type, &mut bytes)?;
-            } else if number == reads {
+            if number == requests && batch.requests.len() < BATCH_REQUESTS_MAX {
+                batch.take_request(wire_type, &mut bytes, &mut budget)?;
+            } else if number == reads && batch.reads.len() < BATCH_REQUESTS_MAX {
                 batch.take_read(wire_type, &mut bytes)?;
+            } else if number == requests || number == reads {
+                return Err(Unreadable::Refused(Refusal::BatchTooLarge(count(whole, number)?)));
             } else {
                 skip_field(wire_type, number, &mut bytes, DecodeContext::default())?;
                 let (field, _) = before.split_at(before.len().saturating_sub(bytes.len()));
@@ -197,14 +198,19 @@ impl SubmitBatchRequest {
     }
 
     #[inline]
-    fn take_request(&mut self, wire_type: WireType, bytes: &mut &[u8]) -> Result<(), DecodeError> {
+    fn take_request(
+        &mut self,
+        wire_type: WireType,
+        bytes: &mut &[u8],
+        budget: &mut Budget,
+    ) -> Result<(), Unreadable> {
         check_wire_type(WireType::LengthDelimited, wire_type)?;
         if let Some(transfer) = plain::take(bytes, Transfer::read) {
             self.requests.push(Request::Transfer(transfer));
         } else if let Some(claim) = plain::take(bytes, Claim::read) {
             self.requests.push(Request::Claim(claim));
         } else {
-            self.requests.push(Request::take_message(wire_type, bytes)?);
+            self.requests.push(Request::take_message(bytes, budget)?);
         }
         Ok(())
     }
@@ -223,10 +229,27 @@ impl SubmitBatchRequest {
     }
 }
 
+/// How often a message has a field.
+#[cold]
+fn count(mut bytes: &[u8], wanted: u32) -> Result<usize, DecodeError> {
+    let mut count = 0_usize;
+    while !bytes.is_empty() {
+        let (number, wire_type) = decode_key(&mut bytes)?;
+        skip_field(wire_type, number, &mut bytes, DecodeContext::default())?;
+        count = count.saturating_add((number == wanted).into());
+    }
+    Ok(count)
+}
+
+/// Checks a field beside a batch's lists.
+fn check_known(schema: &Schema, field: &[u8]) -> Result<(), Unreadable> {
+    schema.scan(field, &mut Budget::default())?.map_or(Ok(()), |unknown| Err(unknown.into()))
+}
+
 impl Incoming for SubmitBatchRequest {
     fn read(bytes: &[u8]) -> Result<Self, Unreadable> {
         Self::read_lists(bytes, FieldNumbers { requests: 1, reads: 2 }, &mut |field| {
-            Ok(schemas::paycore_v1_SubmitBatchRequest.check(field)?)
+            check_known(&schemas::paycore_v1_SubmitBatchRequest, field)
         })
     }
 }
@@ -239,7 +262,7 @@ impl Incoming for Frame {
             FieldNumbers { requests: 2, reads: 5 },
             &mut |field| {
                 head.merge(field)?;
-                Ok(schemas::paycore_v1_SessionRequest.check(field)?)
+                check_known(&schemas::paycore_v1_SessionRequest, field)
             },
         )?;
         Ok(Self { head, requests, reads })

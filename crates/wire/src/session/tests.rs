@@ -40,7 +40,7 @@ fn frame(transfers: impl IntoIterator<Item = v1::TransferRequest>) -> v1::Sessio
 fn check(bytes: &[u8]) -> Vec<bool> {
     let (read, message) = match (Frame::read(bytes), v1::SessionRequest::decode(bytes)) {
         (Ok(read), Ok(message)) => (read, message),
-        (Err(_), Err(_)) | (Err(Unreadable::Unknown(_)), Ok(_)) => return Vec::new(),
+        (Err(_), Err(_)) | (Err(Unreadable::Refused(_)), Ok(_)) => return Vec::new(),
         (read, message) => panic!("{read:?}, but {message:?}"),
     };
     assert_eq!(read.requests.len(), message.requests.len());
