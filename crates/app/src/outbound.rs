@@ -3,6 +3,7 @@
 //! A client talks only to the configured address. It follows no redirect and ignores the proxy
 //! variables of the environment, so that neither can divert a card number.
 
+use std::net::IpAddr;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -126,4 +127,14 @@ pub fn is_origin(text: &str) -> bool {
     let has_scheme = text.starts_with("https://") || text.starts_with("http://");
     let is_bare = |url: Url| url.path() == "/" && url.port() != Some(0);
     has_scheme && !text.contains(['@', '?', '#', ' ']) && Url::parse(text).is_ok_and(is_bare)
+}
+
+/// Whether what is sent to a URL leaves this machine without TLS.
+pub(crate) fn is_exposed(url: &str) -> bool {
+    let is_local = |url: Url| {
+        let host = url.host_str().unwrap_or_default();
+        let ip = host.trim_matches(['[', ']']).parse::<IpAddr>();
+        ip.map_or(host == "localhost", |ip| ip.is_loopback())
+    };
+    url.starts_with("http://") && !Url::parse(url).is_ok_and(is_local)
 }

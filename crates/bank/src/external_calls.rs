@@ -31,12 +31,7 @@ pub(super) fn clients(
     banks: &[BankSpec],
     directory: &Path,
 ) -> Result<BTreeMap<u16, BankClient>, Failure> {
-    let client = |bank: &BankSpec| {
-        if let Some(warning) = bank.plaintext_warning() {
-            tracing::warn!("{warning}");
-        }
-        Ok((bank.number, BankClient::new(bank, directory)?))
-    };
+    let client = |bank: &BankSpec| Ok((bank.number, BankClient::new(bank, directory)?));
     banks.iter().map(client).collect()
 }
 

@@ -92,9 +92,6 @@ pub(crate) fn engine(spec: &RiskSpec, directory: &Path) -> Result<Arc<dyn RiskEn
     let url = Url::parse(&spec.url)
         .map_err(|why| Failure::config(format!("`risk.url` is `{}`: {why}", spec.url)))?;
     let client = spec.tls_files().client("risk", &spec.url, directory)?;
-    if let Some(warning) = spec.plaintext_warning() {
-        tracing::warn!("{warning}");
-    }
     let otherwise = match spec.otherwise {
         Fallback::Allow => Verdict::AllowByDefault,
         Fallback::Challenge => Verdict::Challenge,

@@ -8,7 +8,7 @@ use utoipa::ToSchema;
 use wire::convert::{Banks, KnownBank};
 
 use super::topology::{NAME_MAX, is_address};
-use crate::outbound::{TlsFiles, is_origin};
+use crate::outbound::{TlsFiles, is_exposed, is_origin};
 
 const BANKS_MAX: usize = 1_024;
 
@@ -27,7 +27,7 @@ pub struct BankSpec {
     pub name: String,
     /// The bank's number in the ledger, from 1. Never change or reuse it.
     pub number: u16,
-    /// `https://HOST[:PORT]`. With `plaintext = true`, also `http://HOST[:PORT]` or `HOST:PORT`.
+    /// `https://HOST[:PORT]`. On loopback or with `plaintext = true`, also `http://HOST[:PORT]` or `HOST:PORT`.
     pub address: String,
     /// File with the shared secret that signs requests and responses.
     #[schema(value_type = String)]
@@ -52,7 +52,7 @@ pub struct BankSpec {
     /// PEM file with the client certificate's private key.
     #[schema(value_type = Option<String>)]
     key: Option<PathBuf>,
-    /// Allows `address` and `notify` without TLS.
+    /// Allows `address` and `notify` without TLS, off loopback.
     #[serde(default)]
     plaintext: bool,
 }
@@ -78,29 +78,11 @@ impl BankSpec {
         TlsFiles { ca: self.ca.as_deref(), cert: self.cert.as_deref(), key: self.key.as_deref() }
     }
 
-    /// A warning about plaintext that the topology does not declare. Topologies of the first
-    /// release have no `plaintext` key, and must still start.
-    pub fn plaintext_warning(&self) -> Option<String> {
-        let (what, key) = if self.plaintext {
-            return None;
-        } else if is_address(&self.address) {
-            ("card numbers", "address")
-        } else if self.notify.as_ref()?.starts_with("http://") {
-            ("notifications", "notify")
-        } else {
-            return None;
-        };
-        Some(format!(
-            "bank `{}`: {what} travel in plaintext; use an https:// `{key}`, or set `plaintext = true`",
-            self.name
-        ))
-    }
-
     fn address_problem(&self) -> Option<String> {
         let Self { name, address, .. } = self;
         let problem = if !is_address(address) && !is_origin(address) {
             "write https://HOST or https://HOST:PORT, without a path"
-        } else if address.starts_with("http://") && !self.plaintext {
+        } else if is_exposed(&self.url()) && !self.plaintext {
             "card numbers would travel in plaintext; use https://, or set `plaintext = true`"
         } else {
             self.tls_files().problem(address)?
@@ -138,6 +120,11 @@ pub(super) fn wrong(banks: &[BankSpec]) -> Vec<String> {
         if let Some(notify) = notify.as_ref().filter(|notify| !is_notify_origin(notify)) {
             wrong.push(format!(
                 "bank `{name}`: `notify` is `{notify}`; write https://HOST[:PORT], without a path or a trailing slash"
+            ));
+        }
+        if let Some(notify) = notify.as_ref().filter(|it| is_exposed(it) && !bank.plaintext) {
+            wrong.push(format!(
+                "bank `{name}`: `notify` is `{notify}`: notifications would travel in plaintext; use https://, or set `plaintext = true`"
             ));
         }
         if !(1..=WINDOW_S_MAX).contains(window_s) {

@@ -13,7 +13,7 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::outbound::TlsFiles;
+use crate::outbound::{TlsFiles, is_exposed};
 
 const TIMEOUT_MS_MAX: u64 = 5_000;
 
@@ -62,7 +62,7 @@ pub struct RiskSpec {
     /// PEM file with the client certificate's private key.
     #[schema(value_type = Option<String>)]
     key: Option<PathBuf>,
-    /// Allows `url` without TLS.
+    /// Allows `url` without TLS, off loopback.
     #[serde(default)]
     plaintext: bool,
 }
@@ -72,18 +72,16 @@ impl RiskSpec {
         TlsFiles { ca: self.ca.as_deref(), cert: self.cert.as_deref(), key: self.key.as_deref() }
     }
 
-    /// A warning about plaintext that the topology does not declare.
-    pub fn plaintext_warning(&self) -> Option<&'static str> {
-        (self.url.starts_with("http://") && !self.plaintext).then_some(
-            "risk: payments and verdicts travel in plaintext; use an https:// `url`, or set `plaintext = true`",
-        )
-    }
-
     /// Returns the validation error, if any.
     pub(super) fn wrong(&self) -> Option<String> {
         let Self { url, timeout_ms, .. } = self;
         if !url.starts_with("http://") && !url.starts_with("https://") {
             return Some(format!("`risk.url` is `{url}`; start it with http:// or https://"));
+        }
+        if is_exposed(url) && !self.plaintext {
+            return Some(format!(
+                "`risk.url` is `{url}`: payments and verdicts would travel in plaintext; use https://, or set `plaintext = true`"
+            ));
         }
         if let Some(problem) = self.tls_files().problem(url) {
             return Some(format!("risk: {problem}"));

@@ -89,32 +89,27 @@ fn a_bank_is_reached_over_mutual_tls_and_only_when_verified() {
     assert_eq!(cluster.json(&reconcile("sim"))["differences"], json!([]));
     let (code, _, error) = cluster.run(&reconcile("wrong-ca"));
     assert!(code != 0 && error.contains("certificate"), "{error}");
-    assert!(!cluster.log_of("gateway").contains("travel in plaintext"));
 }
 
 #[test]
-fn undeclared_plaintext_starts_with_a_warning_and_bad_settings_are_refused() {
+fn undeclared_plaintext_off_loopback_and_bad_settings_are_refused() {
     let address = MockServer::start(None, |_, _| Reply::Close).address.to_string();
     let (http, https) = (format!("http://{address}"), format!("https://{address}"));
     let cluster = cluster(|_| {
         [
             bank("declared", 1, &http, "plaintext = true"),
-            bank("released", 2, &address, ""),
+            bank("local", 2, &address, ""),
             bank("notifying", 3, &https, &format!("{CA}\nnotify = '{http}'")),
-            format!("[risk]\nurl = '{http}/judge'\n"),
         ]
         .concat()
     });
-    for process in ["n1", "gateway"] {
-        await_log(&cluster, process, &["WARN", "`released`: card numbers travel in plaintext"]);
-        await_log(&cluster, process, &["WARN", "`notifying`: notifications travel in plaintext"]);
-        assert!(!cluster.log_of(process).contains("`declared`"));
-    }
-    await_log(&cluster, "gateway", &["WARN", "risk: payments and verdicts travel in plaintext"]);
 
     let callbacks = |more: &str| format!("[callbacks]\nsecret = 's'\n{more}\n");
     for (section, expected) in [
-        (bank("b", 9, &http, ""), "set `plaintext = true`"),
+        (bank("b", 9, "http://bank.example", ""), "card numbers would travel in plaintext"),
+        (bank("b", 9, "bank.example:80", ""), "card numbers would travel in plaintext"),
+        (bank("b", 9, &https, "notify = 'http://pay.example'"), "notifications would travel"),
+        ("[risk]\nurl = 'http://risk.example'\n".to_owned(), "verdicts would travel in plaintext"),
         (bank("b", 9, &address, CA), "the address has no TLS"),
         (bank("b", 9, &https, "cert = 'c.pem'"), "set both or neither"),
         (bank("b", 9, &format!("{https}/api"), ""), "without a path"),
