@@ -28,7 +28,7 @@ enum Command {
     Check(One),
 }
 
-/// Set a password of 6 to 64 bytes; an empty line removes it
+/// Set or remove a password of 6 to 64 bytes
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore password set acc_lin --change")]
 struct Set {
@@ -38,6 +38,9 @@ struct Set {
     /// Read the current password first, then the new one. Only operators can replace a password without it
     #[arg(long)]
     change: bool,
+    /// Remove the password, and read no new one
+    #[arg(long)]
+    remove: bool,
     #[command(flatten)]
     key: KeyArg,
 }
@@ -72,9 +75,15 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
         Command::Set(args) => {
             let account = context.account(&args.account)?;
             let old = args.change.then(|| context.read_secret("the current password"));
-            let (old, new) = (old.transpose()?, context.read_secret("the new password")?);
-            let new = Some(new.as_str()).filter(|new| !new.is_empty());
-            send("set", &PasswordRequest::set(account, old.as_deref(), new), &args.key, &context)
+            let old = old.transpose()?;
+            let new =
+                (!args.remove).then(|| context.read_secret("the new password")).transpose()?;
+            if new.as_ref().is_some_and(String::is_empty) {
+                return Err(Failure::usage("the new password is empty")
+                    .with_hint("give 6 to 64 bytes, or pass --remove to remove the password"));
+            }
+            let request = PasswordRequest::set(account, old.as_deref(), new.as_deref());
+            send("set", &request, &args.key, &context)
         }
         Command::Check(args) => {
             let account = context.account(&args.account)?;

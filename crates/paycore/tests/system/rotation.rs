@@ -73,6 +73,8 @@ fn passwords_under_the_old_and_the_new_secret_work_side_by_side() {
         succeeds(cluster, &format!("password check {account}"), password)
     };
     assert!(succeeds(&cluster, &format!("password set {early}"), "135790\n"));
+    // An unset variable gives an empty line, which must not remove the password.
+    assert!(!succeeds(&cluster, &format!("password set {early}"), "\n"));
     take_step(&mut cluster, 1);
     take_step(&mut cluster, 2);
     assert!(succeeds(&cluster, &format!("password set {late}"), "246801\n"));
