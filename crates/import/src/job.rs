@@ -104,6 +104,7 @@ impl Import {
     /// Checks the file without a cluster, and summarizes what it would pay.
     pub fn rehearse(mut self) -> Result<Summary, Failure> {
         let mut plan = self.read()?;
+        plan.unread_sheets.take().map_or(Ok(()), Err)?;
         self.check(&mut plan)?;
         self.report.end()?;
         Ok(Summary { dry_run: true, ..self.summary(&plan, Tally::of(&plan, self.periods)) })
@@ -121,9 +122,6 @@ impl Import {
             }
         })?;
         layout.titles.iter().try_for_each(|title| table.check_title(title))?;
-        if let Some(warning) = table.unread_sheets() {
-            self.screen.warn(format_args!("{warning}"));
-        }
         let mut names: Vec<_> = reading.names().cloned().collect();
         names.sort_by_key(|column| column.number);
         names.dedup();
@@ -135,6 +133,7 @@ impl Import {
             skips_bad_rows: self.job.on_error == OnError::Continue,
         };
         let mut plan = Plan::new(reading)?;
+        plan.unread_sheets = table.check_sheets().err();
         plan.detected = table.payments(&columns, |record, payment| {
             let is_ascii = |name| record.text(name).is_ok_and(str::is_ascii);
             if let Ok(payment) = &payment

@@ -42,6 +42,8 @@ pub(super) struct Plan {
     pub(super) assumed_encoding: Option<&'static str>,
     /// The other encodings in which all of its rows are valid.
     pub(super) rereadings: Vec<Rereading>,
+    /// Stops a new run. One that has begun goes on, because choosing a sheet would change its bookmark.
+    pub(super) unread_sheets: Option<Failure>,
 }
 
 /// An account as the file names it.
@@ -82,6 +84,7 @@ impl Plan {
             detected: String::new(),
             assumed_encoding: None,
             rereadings: Vec::new(),
+            unread_sheets: None,
         })
     }
 

@@ -87,6 +87,9 @@ impl Import {
             self.check_rereadings(history, &mut run, &existing).await?;
         }
         let is_begun = may_be_unrecorded && run.is_begun(history, self.periods, true).await?;
+        if !is_begun && !is_unchanged {
+            run.plan.unread_sheets.take().map_or(Ok(()), Err)?;
+        }
         if is_begun && !self.map.has_identity() {
             self.screen.warn(format_args!("this import began at feature level 1: {UNPROTECTED}"));
             return Ok(run);

@@ -168,14 +168,18 @@ impl<'a> Table<'a> {
         Ok(Self { source, options, format, header, unread_sheets })
     }
 
-    /// A warning that names the sheets that are left out, which may continue the table.
-    pub fn unread_sheets(&self) -> Option<String> {
+    /// Refuses to leave out sheets that may continue the table.
+    ///
+    /// # Errors
+    /// If other visible sheets have data, and the user has not chosen this one.
+    pub fn check_sheets(&self) -> Result<(), Failure> {
         let names: Vec<_> = self.unread_sheets.iter().map(|name| shown(name)).collect();
-        let read = shown(self.format.sheet().filter(|_| !names.is_empty())?);
-        Some(format!(
-            "{}: only the sheet `{read}` was read, and not `{}`; copy any payments there into it, or confirm with --sheet '{read}'",
-            self.source,
-            names.join("`, `")
+        let Some(read) = self.format.sheet().filter(|_| !names.is_empty()).map(shown) else {
+            return Ok(());
+        };
+        Err(self.source.error(
+            format!("only the sheet `{read}` would be read, and not `{}`", names.join("`, `")),
+            format!("copy any payments there into it, and pass --sheet '{read}'"),
         ))
     }
 

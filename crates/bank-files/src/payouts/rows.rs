@@ -26,7 +26,6 @@ pub struct PayoutTable {
     pub(super) rows: Vec<Row>,
     /// How the file was read.
     pub detected: String,
-    pub warning: Option<String>,
 }
 
 pub(super) struct Row {
@@ -103,7 +102,8 @@ pub fn read_payouts(
     if rows.is_empty() {
         return Err(source.error("there are no payouts below the header", "add a row"));
     }
-    Ok(PayoutTable { name: source.to_string(), rows, detected, warning: table.unread_sheets() })
+    table.check_sheets()?;
+    Ok(PayoutTable { name: source.to_string(), rows, detected })
 }
 
 fn address_of(mut cells: impl Iterator<Item = String>) -> Option<Address> {

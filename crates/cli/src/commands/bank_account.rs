@@ -184,9 +184,6 @@ async fn payout(args: &Payout, context: &CliContext<'_>) -> Result<(), Failure> 
     let mirror = Mirror::open(context.connect().await?, &profile, &resolve).await?;
     let table = bank_files::read_payouts(&args.file, &args.format, &mirror, &resolve)?;
     context.screen().say(format_args!("read as {}", table.detected));
-    if let Some(warning) = &table.warning {
-        context.screen().warn(format_args!("{warning}"));
-    }
     let filing = Filing { folder: &args.out, date: args.date, rewrites: args.rewrite };
     let report = Box::pin(bank_files::pay_out(&mirror, &profile, &table, &filing))
         .await

@@ -61,9 +61,7 @@ impl PaymentFile {
         };
         let titles_checked =
             [first, second, "amount"].into_iter().try_for_each(|title| table.check_title(title));
-        if let Some(warning) = table.unread_sheets() {
-            screen.warn(format_args!("{warning}"));
-        }
+        table.check_sheets()?;
         let (mut rows, mut zero_rows) = (Vec::new(), Vec::new());
         let detected = table.payments(&wanted, |record, payment| {
             let number = record.row;

@@ -76,9 +76,7 @@ pub(super) fn read(
     if !unknown.is_empty() {
         screen.warn(format_args!("{source}: these columns are ignored: {}", unknown.join(", ")));
     }
-    if let Some(warning) = table.unread_sheets() {
-        screen.warn(format_args!("{warning}"));
-    }
+    table.check_sheets()?;
     let [id, account, principal, ..] = columns.required.clone();
     // A totals row has no start date, so it cannot be mistaken for a loan.
     let wanted = PaymentColumns {

@@ -82,9 +82,11 @@ fn the_currency_of_a_number_format_counts() {
 }
 
 #[test]
-fn a_sheet_that_is_not_read_is_named() {
+fn a_sheet_that_would_not_be_read_needs_a_decision() {
     let sheets = [sheet(&["2,acc_b,#5"]), sheet(&[HEADER, FIRST]), sheet(&[])];
-    Wages::start().save(&sheets).pays("--total 10", &["`S2` was read, and not `S1`;"]);
+    let wages = Wages::start();
+    wages.save(&sheets).stops(&["`S2` would be read, and not `S1`", "--sheet 'S2'"]);
+    wages.pays("--total 10 --sheet S2", &[]);
 }
 
 #[test]
