@@ -27,13 +27,13 @@ impl AuditFilter {
 
     /// Keeps the actions on a subject, such as an account or `keys/shop`.
     pub fn subject(mut self, subject: impl Into<String>) -> Self {
-        self.0.subject = subject.into();
+        self.0.subject = Some(subject.into());
         self
     }
 
     /// Keeps the actions of an actor, such as `key:operator`.
     pub fn actor(mut self, actor: impl Into<String>) -> Self {
-        self.0.actor = actor.into();
+        self.0.actor = Some(actor.into());
         self
     }
 }

@@ -15,8 +15,8 @@ use crate::{
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[must_use]
 pub struct ListFilter<T> {
-    account: String,
-    charge: String,
+    account: Option<String>,
+    charge: Option<String>,
     metadata: Metadata,
     state: i32,
     without_postings: bool,
@@ -35,7 +35,7 @@ macro_rules! filter {
     (account, $doc:literal) => {
         #[doc = $doc]
         pub fn account(self, account: AccountId) -> Self {
-            Self { account: account_name(account), ..self }
+            Self { account: Some(account_name(account)), ..self }
         }
     };
     (metadata) => {
@@ -111,7 +111,7 @@ impl ListFilter<Refund> {
 
     /// Keeps the refunds of a charge.
     pub fn charge(self, charge: ChargeId) -> Self {
-        Self { charge: charge_name(charge), ..self }
+        Self { charge: Some(charge_name(charge)), ..self }
     }
 
     filter!(account, "Keeps those with this merchant or payer.");

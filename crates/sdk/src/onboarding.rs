@@ -101,7 +101,7 @@ impl Client {
     ) -> Result<ListPage<Service>, Error> {
         let request = v1::ListServicesRequest {
             query: Some(query.to_proto()),
-            account: merchant.map(account_name).unwrap_or_default(),
+            account: merchant.map(account_name),
             stage: stage.unwrap_or_default().into(),
         };
         let page = self.read(request).await?;

@@ -359,7 +359,7 @@ impl Client {
     ) -> Result<RepaymentPage, Error> {
         let request = v1::ListRepaymentsRequest {
             parent: account_name(account),
-            card: card.map(|card| card.to_string()).unwrap_or_default(),
+            card: card.map(|card| card.to_string()),
             after: after.map(|after| after.to_string()).unwrap_or_default(),
             page_size: 0,
         };

@@ -134,7 +134,7 @@ impl Client {
     ) -> Result<ListPage<ServiceOrder>, Error> {
         let request = v1::ListServiceOrdersRequest {
             query: Some(query.to_proto()),
-            account: account.map(account_name).unwrap_or_default(),
+            account: account.map(account_name),
             state: state.unwrap_or_default().into(),
         };
         let page = self.read(request).await?;
@@ -165,7 +165,7 @@ impl Client {
     ) -> Result<ListPage<ServiceAuthorization>, Error> {
         let request = v1::ListServiceAuthorizationsRequest {
             query: Some(query.to_proto()),
-            account: account.map(account_name).unwrap_or_default(),
+            account: account.map(account_name),
         };
         let page = self.read(request).await?;
         Ok(ListPage::new(page.service_authorizations, page.next_page_token))

@@ -244,7 +244,7 @@ impl TransactionFilter {
 
     /// Keeps the transactions in which an account pays or is paid, or was held.
     pub fn account(mut self, account: AccountId) -> Self {
-        self.0.account = account_name(account);
+        self.0.account = Some(account_name(account));
         self
     }
 

@@ -79,7 +79,7 @@ pub struct TransferFilter(v1::ListTransfersRequest);
 impl TransferFilter {
     /// Selects the transfers on an account's statement, including what it received.
     pub fn account(mut self, account: AccountId) -> Self {
-        self.0.account = account_name(account);
+        self.0.account = Some(account_name(account));
         self
     }
 

@@ -16,8 +16,8 @@ pub const PAIRS_MAX: usize = 32;
 /// `/` instead.
 pub const MARK: char = '?';
 
-/// Filters of lists. An empty one is refused: it would mean no filter, and list every customer's rows.
-const FILTERS: [&str; 4] = ["account", "action", "charge", "state"];
+/// The only parameter that may be empty, besides a map's values. An empty filter would widen a list, up to every customer's rows.
+const CURSOR: &str = "cursor";
 
 /// The field name under which an error reports a parameter.
 #[must_use]
@@ -66,7 +66,7 @@ pub(crate) fn read(
             Some(parameter) if is_repeated && !parameter.field.descriptor.is_list() => {
                 Err("is repeated; send it once".to_owned())
             }
-            Some(_) if text.is_empty() && FILTERS.contains(&base) => {
+            Some(_) if text.is_empty() && keyed.is_none() && base != CURSOR => {
                 Err("is empty; send a value, or leave the parameter out".to_owned())
             }
             Some(parameter) => parameter.store(message, key, text),
@@ -87,10 +87,10 @@ fn unknown(known: &[Parameter]) -> String {
 impl Parameter {
     fn store(&self, mut message: &mut DynamicMessage, key: &str, sent: &str) -> Result<(), String> {
         let Field { descriptor, form, .. } = self.field;
-        let value = match (form, sent) {
-            (Form::Enum(..), "") => return Ok(()),
-            (Form::Time, _) => text::parse(self.field, &rfc3339::restore_plus(sent))?,
-            _ => text::parse(self.field, sent)?,
+        let value = if matches!(form, Form::Time) {
+            text::parse(self.field, &rfc3339::restore_plus(sent))?
+        } else {
+            text::parse(self.field, sent)?
         };
         for parent in &self.parents {
             let nested = message.get_field_mut(&parent.descriptor).as_message_mut();
@@ -112,7 +112,7 @@ impl Parameter {
 /// The same query with another cursor.
 #[must_use]
 pub fn with_cursor(query: &str, cursor: &str) -> String {
-    let kept = url::form_urlencoded::parse(query.as_bytes()).filter(|(name, _)| name != "cursor");
+    let kept = url::form_urlencoded::parse(query.as_bytes()).filter(|(name, _)| name != CURSOR);
     let mut next = url::form_urlencoded::Serializer::new(String::new());
-    next.extend_pairs(kept).append_pair("cursor", cursor).finish()
+    next.extend_pairs(kept).append_pair(CURSOR, cursor).finish()
 }

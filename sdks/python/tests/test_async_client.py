@@ -45,15 +45,6 @@ class AsyncClientTest(test_client.ClientTest):
     test_a_forked_process_neither_uses_nor_closes_its_parents_connection = None
     test_a_forked_process_resumes_a_stream_on_its_own_connection = None
 
-    def test_an_owner_filter_of_none_is_warned_of(self):
-        async def run():
-            await client.inner.list_charges({"account": None})
-
-        client, _ = self.script(POSTED)
-        with self.assertWarnsRegex(UserWarning, "account") as caught:
-            client.runner.run(run())
-        self.assertEqual(caught.filename, __file__)
-
     def test_a_signer_may_be_a_coroutine_that_outlasts_the_timeout(self):
         async def sign(_message):
             await asyncio.sleep(1)

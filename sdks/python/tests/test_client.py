@@ -11,7 +11,6 @@ import threading
 import time
 import unittest
 import uuid
-import warnings
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from itertools import islice
 from urllib.parse import parse_qsl
@@ -312,17 +311,16 @@ class ClientTest(unittest.TestCase):
         self.assertEqual([in_child(lambda: next(stream).data), next(stream).data], ["child", "parent"])
         self.assertEqual(requests[1].headers["Last-Event-ID"], "1")
 
-    def test_an_owner_filter_of_none_is_warned_of(self):
-        client, _ = self.script(reply(200, {"data": [], "has_more": False}))
-        with warnings.catch_warnings(record=True) as caught:
-            warnings.simplefilter("ignore")
-            warnings.simplefilter("always", UserWarning)
-            client.list_charges({"account": None, "cursor": None})
-            list(client.iter_charges({"metadata": {"customer": None}, "state": None}))
-        self.assertEqual(
-            [(str(warning.message).split()[0], warning.filename) for warning in caught],
-            [("account", __file__), ("metadata[customer]", __file__)],
-        )
+    def test_a_filter_without_a_value_is_refused(self) -> None:
+        client, requests = self.script(reply(200, {"data": [], "has_more": False}))
+        for name in ["account", "state", "metadata"]:
+            for value in [None, "", [], {}, [None], {"customer": None}]:
+                with self.assertRaisesRegex(ValueError, f"^{name}"):
+                    client.list_transfers({name: value})
+        with self.assertRaisesRegex(ValueError, "^account: None"):
+            list(client.iter_transfers({"account": None}))
+        client.list_transfers({"cursor": None, "since": None, "oldest_first": False, "metadata": {"note": ""}})
+        self.assertEqual([sent.path for sent in requests], ["/v1/transfers?oldest_first=false&metadata%5Bnote%5D="])
 
     def test_an_id_cannot_change_the_route(self):
         client, requests = self.script(reply(200, {}))

@@ -18,8 +18,8 @@ export interface Request {
   body?: unknown;
 }
 
-/** Filters that say whose rows a list has. A value that is missing by mistake would show a customer everybody's rows. */
-const OWNER_FILTER = /^(account|actor|card|charge|plan|subject|tenant|metadata\[.*)$/;
+/** The parameters that may lack a value. Any other may be a filter, whose loss would show a customer everybody's rows. */
+const MAY_BE_ABSENT = new Set(["at", "cursor", "from", "limit", "oldest_first", "since", "stale_ok", "to", "until"]);
 
 /** The path and the query string. */
 export function target(request: Request): string {
@@ -53,12 +53,16 @@ function idsInName(route: string, name: string): Map<string, string> {
 }
 
 function flatten(name: string, value: unknown): [string, string][] {
-  if (typeof value === "string" || typeof value === "boolean") return [[name, String(value)]];
+  // An empty string is a value like any other in a metadata pair.
+  if (typeof value === "string" && (value !== "" || name.includes("["))) return [[name, value]];
+  if (typeof value === "boolean") return [[name, String(value)]];
   if (typeof value === "number" || typeof value === "bigint") return [[name, digits(value, name)]];
   if (value instanceof Date) return [[name, value.toISOString()]];
-  if (Array.isArray(value)) return value.flatMap((item) => flatten(name, item));
-  if ((value === null || value === undefined) && OWNER_FILTER.test(name)) {
-    console.warn(`paycore: ${name} has no value, so the result is not filtered by it; leave it out if you mean that`);
+  const pairs = Array.isArray(value)
+    ? value.flatMap((item) => flatten(name, item))
+    : Object.entries(value ?? {}).flatMap(([key, item]) => flatten(`${name}[${key}]`, item));
+  if (pairs.length === 0 && !MAY_BE_ABSENT.has(name)) {
+    throw new RangeError(`${name}: ${JSON.stringify(value)} would be ignored; pass a value, or leave the parameter out`);
   }
-  return Object.entries(value ?? {}).flatMap(([key, item]) => flatten(`${name}[${key}]`, item));
+  return pairs;
 }

@@ -142,12 +142,16 @@ test("every attempt has the same key, and every call a new one", async () => {
   assert.ok(Math.abs(parseInt(high + low, 16) - Date.now()) < 60_000);
 });
 
-test("an owner filter without a value is warned of", async (t) => {
-  const warnings: string[] = [];
-  t.mock.method(console, "warn", (text: string) => warnings.push(text.split(" ")[1]));
-  const { client } = await script([reply(200, { data: [] })]);
-  await client.listCharges({ account: undefined, cursor: undefined });
-  assert.deepEqual(warnings, ["account"]);
+test("a filter without a value is refused", async () => {
+  const { client, requests } = await script([reply(200, { data: [] })]);
+  for (const name of ["account", "state", "metadata"]) {
+    for (const value of [undefined, null, "", [], {}, [undefined], { customer: undefined }]) {
+      await assert.rejects(client.listTransfers({ [name]: value }), { name: "RangeError", message: RegExp(`^${name}`) });
+    }
+  }
+  await assert.rejects(client.iterTransfers({ account: undefined }).next(), RangeError);
+  await client.listTransfers({ cursor: undefined, since: undefined, oldest_first: false, metadata: { note: "" } });
+  assert.deepEqual(requests.map(({ path }) => path), ["/v1/transfers?oldest_first=false&metadata%5Bnote%5D="]);
 });
 
 test("an error that is not retryable is sent once", async () => {

@@ -9,6 +9,7 @@ use products::repayment::{BankCard, Body};
 use runtime::Instant;
 use tonic::{Code, Status};
 use wire::convert::{self, Banks, Refusal, TenantContext, invalid};
+use wire::lists::text_filter;
 use wire::proto::v1;
 
 use super::repayment_kinds::LOOK_UPS;
@@ -76,12 +77,12 @@ impl Reads {
         asked: &v1::ListRepaymentsRequest,
         deadline: Instant,
     ) -> Result<Option<Card>, Status> {
-        if asked.card.is_empty() {
+        let Some(card) = text_filter("card", asked.card.as_deref()).map_err(refused)? else {
             return Ok(None);
-        }
+        };
         let account = convert::named_account("parent", &asked.parent, context).map_err(refused)?;
-        let wrong = |_| refused(Refusal::field("card", invalid::card(&asked.card)));
-        let card: CardId = asked.card.parse().map_err(wrong)?;
+        let wrong = |_| refused(Refusal::field("card", invalid::card(card)));
+        let card: CardId = card.parse().map_err(wrong)?;
         self.card(context, account, card, deadline).await.map(Some)
     }
 }

@@ -9,7 +9,7 @@ use products::BusinessDate;
 use runtime::{Instant, sleep};
 use tonic::{Request, Response, Status};
 use wire::convert::{Intent, Refusal, invalid, named_account};
-use wire::lists::Pager;
+use wire::lists::{Pager, text_filter};
 use wire::proto::cluster::read_request::Question;
 use wire::proto::v1;
 use wire::proto::v1::audit_log_server::AuditLog;
@@ -112,9 +112,12 @@ impl AuditLog for Api {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.auditor(&call)?;
         let asked = call.get_ref();
         let actions = &audit_log::actions(asked).map_err(refused)?;
-        let account = named_account("subject", &asked.subject, grant.context());
-        let subject = &account.map_or_else(|_| asked.subject.clone(), |it| it.to_string());
-        let (tenant, actor) = (asked.tenant, &asked.actor);
+        let subject = text_filter("subject", asked.subject.as_deref()).map_err(refused)?;
+        let actor = text_filter("actor", asked.actor.as_deref()).map_err(refused)?;
+        let (tenant, subject, actor) =
+            (asked.tenant, subject.unwrap_or_default(), actor.unwrap_or_default());
+        let account = named_account("subject", subject, grant.context());
+        let subject = &account.map_or_else(|_| subject.to_owned(), |it| it.to_string());
         let identity = ("audit", asked.action, tenant, subject, actor);
         let pager = Pager::new(asked.query.as_ref(), self.all_groups(), &identity);
         let is_filtered = tenant.is_some() || !subject.is_empty() || !actor.is_empty();
@@ -125,7 +128,7 @@ impl AuditLog for Api {
             Ok(found.map_err(failed)?.filter_map(|place, record| {
                 let is_wanted = tenant.is_none_or(|tenant| tenant == record.tenant.0)
                     && (subject.is_empty() || *subject == record.what.subject)
-                    && (actor.is_empty() || *actor == record.by.actor);
+                    && (actor.is_empty() || actor == record.by.actor);
                 is_wanted.then(|| audit_log::record(shard, place, record))
             }))
         };

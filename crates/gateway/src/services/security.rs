@@ -28,13 +28,13 @@ impl Api {
         &self,
         account: AccountId,
         context: TenantContext<'_>,
-        request: fn(String, Option<v1::ListQuery>) -> R,
+        request: fn(Option<String>, Option<v1::ListQuery>) -> R,
         deadline: Instant,
     ) -> Result<(Vec<R::Row>, bool), Status> {
         let (mut rows, mut page_token) = (Vec::new(), String::new());
         for _ in 0..PAGES_MAX {
             let query = v1::ListQuery { page_token, ..Default::default() };
-            let request = request(convert::account_name(account), Some(query));
+            let request = request(Some(convert::account_name(account)), Some(query));
             let page = self.reads.list_beside(Some(account), context, &request, deadline).await?;
             rows.extend(page.rows);
             page_token = page.next_page_token;

@@ -9,7 +9,10 @@ use serde_json::json;
 use tonic::transport::Endpoint;
 use tonic_types::StatusExt;
 use wire::proto::v1;
+use wire::proto::v1::audit_log_client::AuditLogClient;
 use wire::proto::v1::bills_client::BillsClient;
+use wire::proto::v1::lists_client::ListsClient;
+use wire::proto::v1::transfers_client::TransfersClient;
 
 use crate::support::http::Http;
 use crate::support::{Cluster, code, tenants, transfer, wanted, within};
@@ -37,16 +40,44 @@ async fn head_answers_like_get_without_a_body() {
 }
 
 #[tokio::test]
-async fn an_empty_owner_filter_does_not_list_everything() {
+async fn an_empty_filter_does_not_list_everything() {
     let cluster = Cluster::start().await;
     let mut http = Http::connect(&cluster.http).await;
-    for path in ["/v1/charges?account=", "/v1/transfers?account=", "/v1/refunds?charge="] {
+    for path in [
+        "/v1/charges?account=",
+        "/v1/transfers?account=",
+        "/v1/refunds?charge=",
+        "/v1/services?stage=",
+        "/v1/audit/records?actor=",
+        "/v1/audit/records?subject=",
+    ] {
         let answer = http.get(path, &[]).await;
         assert_eq!(
             (answer.status, answer.header("content-type")),
             (400, Some("application/problem+json")),
             "{path}"
         );
+    }
+}
+
+#[tokio::test]
+async fn an_empty_filter_is_refused_over_grpc() {
+    let cluster = Cluster::start().await;
+    let endpoint = Endpoint::from_shared(format!("http://{}", cluster.address)).unwrap();
+    let (channel, empty) = (endpoint.connect_lazy(), || Some(String::new()));
+    let transfers = v1::ListTransfersRequest { account: empty(), ..Default::default() };
+    let holds = v1::ListHoldsRequest { account: empty(), ..Default::default() };
+    let refunds = v1::ListRefundsRequest { charge: empty(), ..Default::default() };
+    let records = v1::ListAuditRecordsRequest { actor: empty(), ..Default::default() };
+    let mut lists = ListsClient::new(channel.clone());
+    for (field, status) in [
+        ("account", TransfersClient::new(channel.clone()).list_transfers(transfers).await.err()),
+        ("account", lists.list_holds(holds).await.err()),
+        ("charge", lists.list_refunds(refunds).await.err()),
+        ("actor", AuditLogClient::new(channel).list_audit_records(records).await.err()),
+    ] {
+        let said = status.expect(field).message().to_owned();
+        assert!(said.contains(&format!("{field}: is empty")), "{said}");
     }
 }
 

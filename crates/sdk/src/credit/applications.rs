@@ -93,7 +93,7 @@ impl Client {
     ) -> Result<ListPage<v1::CreditApplication>, Error> {
         let request = v1::ListCreditApplicationsRequest {
             query: Some(query.to_proto()),
-            account: account.map(account_name).unwrap_or_default(),
+            account: account.map(account_name),
             state: state.map_or(0, Into::into),
         };
         let page = self.read(request);

@@ -116,7 +116,7 @@ impl Client {
     ) -> Result<ListPage<v1::CreditLine>, Error> {
         let request = v1::ListCreditLinesRequest {
             query: Some(query.to_proto()),
-            account: account.map(account_name).unwrap_or_default(),
+            account: account.map(account_name),
             state: state.map_or(0, Into::into),
         };
         let page = self.read(request).await?;

@@ -3,11 +3,36 @@
 use std::collections::HashMap;
 
 use ledger::lists::Window;
-use ledger::{Direction, Sequence};
+use ledger::{AccountId, Direction, Sequence};
 use prost_types::Timestamp;
 
-use crate::convert::{Refusal, invalid, page_size, read_bound};
+use crate::convert::{Refusal, TenantContext, invalid, named_account, page_size, read_bound};
 use crate::proto::v1;
+
+/// The value of a filter, if it is set.
+///
+/// # Errors
+/// [`Refusal::InvalidField`] if it is empty. A caller that has lost an id must not get every customer's rows.
+pub fn text_filter<'a>(
+    field: &'static str,
+    value: Option<&'a str>,
+) -> Result<Option<&'a str>, Refusal> {
+    if value == Some("") {
+        return Err(Refusal::field(field, "is empty; send a value, or leave the filter out"));
+    }
+    Ok(value)
+}
+
+/// The account that a list is filtered by, if any.
+///
+/// # Errors
+/// If the name is empty, or is not that of an account.
+pub fn account_filter(
+    name: Option<&str>,
+    context: TenantContext<'_>,
+) -> Result<Option<AccountId>, Refusal> {
+    text_filter("account", name)?.map(|name| named_account("account", name, context)).transpose()
+}
 
 /// The key and value that a list is filtered by, if any.
 ///

@@ -1,20 +1,18 @@
 //! Reads the requests of the `Lists` service.
 
 use ledger::lists::{ListKind, ListState, Selection};
-use ledger::{AccountId, HoldState, ObjectType, Time, metadata_index};
+use ledger::{HoldState, ObjectType, Time, metadata_index};
 use products::credit::application;
 use products::credit::order::{LINES, list_state};
 use products::{lists, score, service};
 use prost::Message;
 use strum::IntoEnumIterator as _;
 
-use super::filters::metadata_pair;
+use super::filters::{account_filter, metadata_pair, text_filter};
 use super::question::{EventList, List, MetadataFilter, ObjectList};
 use crate::convert::credit::{APPLICATION_STATES, LINE_STATES};
 use crate::convert::lending::LineWork;
-use crate::convert::{
-    Metadata, Refusal, TenantContext, charge_id, invalid, named_account, read_annotation,
-};
+use crate::convert::{Metadata, Refusal, TenantContext, charge_id, invalid, read_annotation};
 use crate::proto::v1;
 
 pub trait ListRequest {
@@ -33,7 +31,7 @@ impl ListRequest for v1::ListAccountsRequest {
             (v1::AccountState::Closed, ListState::of_account(true)),
         ];
         let kind = (ListKind::ACCOUNTS, ObjectType::Account);
-        let list = objects(context, kind, (self.state, &states), "", &self.metadata)?;
+        let list = objects(context, kind, (self.state, &states), None, &self.metadata)?;
         Ok((List::Objects(list), self.query.as_ref()))
     }
 }
@@ -49,7 +47,8 @@ impl ListRequest for v1::ListHoldsRequest {
             (v1::HoldState::Expired, HoldState::Expired.into()),
         ];
         let kind = (ListKind::HOLDS, ObjectType::Hold);
-        let list = objects(context, kind, (self.state, &states), &self.account, &self.metadata)?;
+        let list =
+            objects(context, kind, (self.state, &states), self.account.as_deref(), &self.metadata)?;
         Ok((List::Objects(list), self.query.as_ref()))
     }
 }
@@ -65,7 +64,8 @@ impl ListRequest for v1::ListChargesRequest {
             (v1::ChargeState::Settled, lists::CHARGE_SETTLED),
         ];
         let kind = (lists::CHARGES, ObjectType::Charge);
-        let list = objects(context, kind, (self.state, &states), &self.account, &self.metadata)?;
+        let list =
+            objects(context, kind, (self.state, &states), self.account.as_deref(), &self.metadata)?;
         Ok((List::Objects(list), self.query.as_ref()))
     }
 }
@@ -79,8 +79,12 @@ impl ListRequest for v1::ListServiceOrdersRequest {
                 (crate::convert::service_order_state(state), lists::service_order_state(state))
             })
             .collect();
-        let list =
-            plain_objects(context, lists::SERVICE_ORDERS, (self.state, &states), &self.account)?;
+        let list = plain_objects(
+            context,
+            lists::SERVICE_ORDERS,
+            (self.state, &states),
+            self.account.as_deref(),
+        )?;
         Ok((List::Objects(list), self.query.as_ref()))
     }
 }
@@ -90,8 +94,12 @@ impl ListRequest for v1::ListServiceAuthorizationsRequest {
 
     fn read(&self, context: TenantContext<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
         let states = [(0, lists::SERVICE_AUTHORIZATION_MADE)];
-        let list =
-            plain_objects(context, lists::SERVICE_AUTHORIZATIONS, (0, &states), &self.account)?;
+        let list = plain_objects(
+            context,
+            lists::SERVICE_AUTHORIZATIONS,
+            (0, &states),
+            self.account.as_deref(),
+        )?;
         Ok((List::Objects(list), self.query.as_ref()))
     }
 }
@@ -101,7 +109,7 @@ impl ListRequest for v1::ListCreditLinesRequest {
 
     fn read(&self, context: TenantContext<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
         let states = LINE_STATES.map(|(shown, status)| (shown, list_state(status)));
-        let list = plain_objects(context, LINES, (self.state, &states), &self.account)?;
+        let list = plain_objects(context, LINES, (self.state, &states), self.account.as_deref())?;
         Ok((List::Objects(list), self.query.as_ref()))
     }
 }
@@ -112,7 +120,7 @@ impl ListRequest for v1::ListCreditApplicationsRequest {
     fn read(&self, context: TenantContext<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
         let states = APPLICATION_STATES.map(|(shown, it)| (shown, application::list_state(it)));
         let kind = application::APPLICATIONS;
-        let list = plain_objects(context, kind, (self.state, &states), &self.account)?;
+        let list = plain_objects(context, kind, (self.state, &states), self.account.as_deref())?;
         Ok((List::Objects(list), self.query.as_ref()))
     }
 }
@@ -125,7 +133,7 @@ impl ListRequest for AppealedScores {
     type Row = v1::Score;
 
     fn read(&self, context: TenantContext<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
-        let list = plain_objects(context, score::APPEALED, (0, &[(0, score::APPEAL_OPEN)]), "")?;
+        let list = plain_objects(context, score::APPEALED, (0, &[(0, score::APPEAL_OPEN)]), None)?;
         Ok((List::Objects(list), self.0.as_ref()))
     }
 }
@@ -135,7 +143,7 @@ impl ListRequest for v1::GetPortfolioRequest {
 
     fn read(&self, context: TenantContext<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
         let states = LINE_STATES.map(|(shown, status)| (shown, list_state(status)));
-        let lines = plain_objects(context, LINES, (0, &states), "")?;
+        let lines = plain_objects(context, LINES, (0, &states), None)?;
         Ok((List::Portfolio(lines, Time(0)), self.query.as_ref()))
     }
 }
@@ -153,7 +161,7 @@ impl ListRequest for LinesWithWork {
     fn read(&self, context: TenantContext<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
         let possible = LINE_STATES.into_iter().filter(|(_, status)| self.work.may_have(*status));
         let states: Vec<_> = possible.map(|(shown, status)| (shown, list_state(status))).collect();
-        let lines = plain_objects(context, LINES, (0, &states), "")?;
+        let lines = plain_objects(context, LINES, (0, &states), None)?;
         Ok((List::LineWork(lines, self.work, Time(0)), self.query.as_ref()))
     }
 }
@@ -163,9 +171,10 @@ impl ListRequest for v1::ListRefundsRequest {
 
     fn read(&self, context: TenantContext<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
         let (kind, states) = ((lists::REFUNDS, ObjectType::Refund), [(0, lists::REFUND_MADE)]);
-        let mut list = objects(context, kind, (0, &states), &self.account, &self.metadata)?;
-        if !self.charge.is_empty() {
-            list.charge = Some(charge_id("charge", &self.charge)?.order());
+        let mut list =
+            objects(context, kind, (0, &states), self.account.as_deref(), &self.metadata)?;
+        if let Some(charge) = text_filter("charge", self.charge.as_deref())? {
+            list.charge = Some(charge_id("charge", charge)?.order());
         }
         Ok((List::Objects(list), self.query.as_ref()))
     }
@@ -181,7 +190,7 @@ impl ListRequest for v1::ListServicesRequest {
         if states.is_empty() {
             return Err(Refusal::field("stage", invalid::choice(self.stage, "a stage, or none")));
         }
-        let account = account_filter(&self.account, context)?;
+        let account = account_filter(self.account.as_deref(), context)?;
         let selection = Selection { tenant: context.tenant, kind: service::LIST, states, account };
         let list = ObjectList { selection, shown_state: None, metadata: None, charge: None };
         Ok((List::Objects(list), self.query.as_ref()))
@@ -199,7 +208,8 @@ impl ListRequest for v1::ListEnvelopesRequest {
             (v1::EnvelopeState::Expired, lists::ENVELOPE_EXPIRED),
         ];
         let kind = (lists::ENVELOPES, ObjectType::Envelope);
-        let list = objects(context, kind, (self.state, &states), &self.account, &self.metadata)?;
+        let list =
+            objects(context, kind, (self.state, &states), self.account.as_deref(), &self.metadata)?;
         Ok((List::Objects(list), self.query.as_ref()))
     }
 }
@@ -208,7 +218,7 @@ impl ListRequest for v1::ListTenantEventsRequest {
     type Row = v1::Event;
 
     fn read(&self, context: TenantContext<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
-        let account = account_filter(&self.account, context)?;
+        let account = account_filter(self.account.as_deref(), context)?;
         let list =
             EventList { tenant: context.tenant, account, without_postings: self.without_postings };
         Ok((List::Events(list), self.query.as_ref()))
@@ -220,7 +230,7 @@ fn objects<S: Into<i32> + Copy>(
     context: TenantContext<'_>,
     (kind, object_type): (ListKind, ObjectType),
     states: (i32, &[(S, ListState)]),
-    account: &str,
+    account: Option<&str>,
     metadata: &Metadata,
 ) -> Result<ObjectList, Refusal> {
     let list = plain_objects(context, kind, states, account)?;
@@ -238,7 +248,7 @@ fn plain_objects<S: Into<i32> + Copy>(
     context: TenantContext<'_>,
     kind: ListKind,
     (state, known): (i32, &[(S, ListState)]),
-    account: &str,
+    account: Option<&str>,
 ) -> Result<ObjectList, Refusal> {
     let (tenant, shown_state) = (context.tenant, (state != 0).then_some(state));
     let wanted = known.iter().filter(|&&(public, _)| state == 0 || public.into() == state);
@@ -248,8 +258,4 @@ fn plain_objects<S: Into<i32> + Copy>(
     }
     let selection = Selection { tenant, kind, states, account: account_filter(account, context)? };
     Ok(ObjectList { selection, shown_state, metadata: None, charge: None })
-}
-
-fn account_filter(name: &str, context: TenantContext<'_>) -> Result<Option<AccountId>, Refusal> {
-    (!name.is_empty()).then(|| named_account("account", name, context)).transpose()
 }

@@ -1,8 +1,6 @@
 """A request, and how its path and query are written."""
 
-import inspect
 import re
-import warnings
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any, Literal, Self
@@ -12,8 +10,8 @@ from urllib.parse import quote, urlencode
 # `Idempotency-Key`, and a `batch` has a key in each item. Nothing protects an `unkeyed` one.
 Safety = Literal["read", "keyed", "batch", "unkeyed"]
 
-# Filters that say whose rows a list has. A value that is missing by mistake would show a customer everybody's rows.
-OWNER_FILTER = re.compile(r"account|actor|card|charge|plan|subject|tenant|metadata\[.*")
+# The parameters that may be `None`. Any other may be a filter, whose loss would show a customer everybody's rows.
+MAY_BE_NONE = frozenset({"at", "cursor", "from", "limit", "oldest_first", "since", "stale_ok", "to", "until"})
 
 
 @dataclass(frozen=True)
@@ -66,22 +64,16 @@ def _ids_in_name(route: str, name: str) -> dict[str, str]:
 
 def _pairs(query: Mapping[str, object]) -> Iterator[tuple[str, str]]:
     for name, value in query.items():
-        if isinstance(value, Mapping):
+        # An empty string is a value like any other in a metadata pair.
+        if value in (None, {}, [], ()) or (value == "" and "[" not in name):
+            if name not in MAY_BE_NONE:
+                raise ValueError(f"{name}: {value!r} would be ignored; pass a value, or leave the parameter out")
+        elif isinstance(value, Mapping):
             yield from _pairs({f"{name}[{key}]": item for key, item in value.items()})
         elif isinstance(value, list | tuple):
             for item in value:
                 yield from _pairs({name: item})
         elif isinstance(value, bool):
             yield name, str(value).lower()
-        elif value is not None:
+        else:
             yield name, str(value)
-        elif OWNER_FILTER.fullmatch(name):
-            _warn(f"{name} is None, so the result is not filtered by it; leave it out if you mean that")
-
-
-def _warn(message: str) -> None:
-    """Attributes the warning to the first caller outside this package."""
-    frame, level = inspect.currentframe(), 1
-    while frame and frame.f_globals.get("__name__", "").startswith("paycore."):
-        frame, level = frame.f_back, level + 1
-    warnings.warn(message, stacklevel=level)

@@ -53,8 +53,8 @@ impl Log {
     fn filter(&self, context: &CliContext<'_>) -> Result<AuditFilter, Failure> {
         let action = self.action.as_deref().unwrap_or_default().to_uppercase();
         let action = v1::AuditAction::from_str_name(&format!("AUDIT_ACTION_{action}"));
-        let subject = match self.subject.as_deref().unwrap_or_default() {
-            account if account.starts_with("acc_") => {
+        let subject = match self.subject.as_deref() {
+            Some(account) if account.starts_with("acc_") => {
                 // The log spans all tenants, so the name may be one that the operator gave for another.
                 let found = match context.aliases().given(account).as_slice() {
                     [only] if context.credentials().tenant.is_none() => {
@@ -62,12 +62,17 @@ impl Log {
                     }
                     _ => context.account(account)?,
                 };
-                found.to_string()
+                Some(found.to_string())
             }
-            other => other.to_owned(),
+            other => other.map(str::to_owned),
         };
-        let filter = AuditFilter::default().action(action.unwrap_or_default()).subject(subject);
-        let filter = filter.actor(self.actor.clone().unwrap_or_default());
+        let mut filter = AuditFilter::default().action(action.unwrap_or_default());
+        if let Some(subject) = subject {
+            filter = filter.subject(subject);
+        }
+        if let Some(actor) = &self.actor {
+            filter = filter.actor(actor);
+        }
         Ok(match context.credentials().tenant {
             Some(tenant) => filter.tenant(TenantId(tenant)),
             None => filter,

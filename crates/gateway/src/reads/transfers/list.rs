@@ -7,7 +7,7 @@ use ledger::{
 };
 use tonic::Status;
 use wire::convert::{self, Refusal, TenantContext, TransferView};
-use wire::lists::{Pager, metadata_pair};
+use wire::lists::{Pager, account_filter, metadata_pair};
 use wire::proto::v1;
 use wire::status;
 use wire::transfers::{LegState, TransferIndex, TransferQuestion, read_rows};
@@ -37,11 +37,8 @@ impl<'a> Filter<'a> {
         context: TenantContext<'_>,
         request: &'a v1::ListTransfersRequest,
     ) -> Result<Self, Refusal> {
-        let account = Some(&request.account).filter(|name| !name.is_empty());
         Ok(Self {
-            account: account
-                .map(|name| convert::named_account("account", name, context))
-                .transpose()?,
+            account: account_filter(request.account.as_deref(), context)?,
             state: convert::transfer_state(request.state)?,
             pair: metadata_pair(&request.metadata)?,
         })

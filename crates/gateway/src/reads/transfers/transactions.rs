@@ -13,7 +13,7 @@ use ledger::{
 use runtime::{Instant, sleep};
 use tonic::Status;
 use wire::convert::{self, TenantContext, TransferView};
-use wire::lists::{Pager, metadata_pair};
+use wire::lists::{Pager, account_filter, metadata_pair};
 use wire::proto::v1;
 use wire::transfers::LegState;
 use wire::{Failure, Reply, status};
@@ -198,9 +198,8 @@ impl TransferReader<'_> {
     ) -> Result<v1::ListTransactionsResponse, Status> {
         let state = convert::transaction_state(request.state).map_err(refused)?;
         let pair = metadata_pair(&request.metadata).map_err(refused)?;
-        let account = Some(&request.account).filter(|name| !name.is_empty());
-        let account = account.map(|name| convert::named_account("account", name, context));
-        let account = account.transpose().map_err(refused)?.map(convert::account_name);
+        let account = account_filter(request.account.as_deref(), context);
+        let account = account.map_err(refused)?.map(convert::account_name);
         // Without an account, the list keeps the identity that released cursors have.
         let list = format!("transactions{}", account.as_deref().unwrap_or_default());
         let (identity, account) = ((list.as_str(), self.tenant, state, pair), account.as_deref());
