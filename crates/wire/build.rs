@@ -9,6 +9,8 @@ use tonic_prost_build::FileDescriptorSet;
 mod additions;
 #[path = "build/catalogue.rs"]
 mod catalogue;
+#[path = "build/redaction.rs"]
+mod redaction;
 #[path = "build/schemas.rs"]
 mod schemas;
 
@@ -93,7 +95,12 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         let mut compiler = protox::Compiler::new(["proto"])?;
         compiler.include_imports(true).include_source_info(true).open_files(roots)?;
         fs::write(out.join(descriptors), compiler.encode_file_descriptor_set())?;
+        let redacted = redaction::messages(&compiler.descriptor_pool());
         if descriptors == "public.bin" {
+            fs::write(
+                out.join("debug.rs"),
+                String::from_iter(redacted.iter().map(redaction::debug)),
+            )?;
             let public = compiler.file_descriptor_set();
             fs::write(out.join("methods.rs"), methods(&public))?;
             let list = fs::read_to_string("proto/additions.txt")?;
@@ -103,6 +110,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         let mut config = tonic_prost_build::Config::new();
         // Type names let the code look up a message's descriptor.
         config.enable_type_names();
+        config.skip_debug(redacted.iter().map(|message| format!(".{}", message.full_name())));
         // These would enlarge every request of a batch.
         config.boxed(".paycore.v1.Request.command.create_transaction");
         config.boxed(".paycore.v1.Request.command.reverse_transaction");

@@ -62,10 +62,10 @@ func (c *Client) invoke(ctx context.Context, path string, rule rule, request, re
 		return f.verdict(call.key, false)
 	}
 	err := call.run(ctx, c, func(ctx context.Context, link *link) *failure {
-		if f := link.confirm(ctx, c.headers, call.needs); f != nil {
+		if f := link.confirm(ctx, c.headers(), call.needs); f != nil {
 			return f
 		}
-		if outcome, f := link.share(ctx, c.headers, call); f != nil {
+		if outcome, f := link.share(ctx, c.headers(), call); f != nil {
 			return f
 		} else if outcome != nil {
 			return readOutcome(outcome, response)
@@ -120,10 +120,10 @@ func (c *Client) prepare(ctx context.Context, path string, rule rule, request pr
 	}
 	call.needs = findAdditions(request.ProtoReflect(), nil)
 	if own, _ := metadata.FromOutgoingContext(ctx); len(own) > 0 {
-		call.headers = c.headers.Copy()
+		call.headers = c.headers().Copy()
 		for name, values := range own {
 			// A service that forwards its incoming metadata would otherwise pay as its caller chooses.
-			set := c.headers[name]
+			set := c.headers()[name]
 			if (name == "paycore-tenant" || name == "authorization" && set != nil) && !slices.Equal(set, values) {
 				return call, fail(refused, CodeInvalidField, "the context's metadata %s conflicts with Config; remove it, or use another client", name)
 			}
@@ -140,7 +140,7 @@ func (c *Client) outgoing(ctx context.Context, call *call) context.Context {
 	if call.headers != nil {
 		return metadata.NewOutgoingContext(ctx, call.headers)
 	}
-	return metadata.NewOutgoingContext(ctx, c.headers)
+	return metadata.NewOutgoingContext(ctx, c.headers())
 }
 
 func (call *call) sendAlone(ctx context.Context, link *link, response proto.Message) *failure {

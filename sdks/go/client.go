@@ -39,7 +39,7 @@ type Config struct {
 // Client calls one cluster. Goroutines should share one, so that their payments share frames.
 type Client struct {
 	timeout, attemptTimeout time.Duration
-	headers                 metadata.MD
+	headers                 hidden[metadata.MD]
 	gateways                []*gateway
 	// The client stays with one gateway until an attempt fails there.
 	current atomic.Int32
@@ -61,17 +61,18 @@ func New(config Config) (*Client, error) {
 	case strings.ContainsFunc(config.APIKey, func(r rune) bool { return r <= ' ' || r > '~' }):
 		return nil, errors.New("paycore: APIKey has a space, a line break or a non-ASCII character; remove it")
 	}
+	headers := metadata.Pairs("paycore-assets", "1")
 	c := &Client{
 		timeout:        cmp.Or(config.Timeout, 30*time.Second),
 		attemptTimeout: cmp.Or(config.AttemptTimeout, 10*time.Second),
-		headers:        metadata.Pairs("paycore-assets", "1"),
+		headers:        hide(headers),
 		closed:         make(chan struct{}),
 	}
 	if config.APIKey != "" {
-		c.headers.Set("authorization", "Bearer "+config.APIKey)
+		headers.Set("authorization", "Bearer "+config.APIKey)
 	}
 	if config.Tenant != 0 {
-		c.headers.Set("paycore-tenant", strconv.FormatUint(uint64(config.Tenant), 10))
+		headers.Set("paycore-tenant", strconv.FormatUint(uint64(config.Tenant), 10))
 	}
 	for _, url := range config.Gateways {
 		gateway, err := newGateway(url, config)

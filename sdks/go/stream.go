@@ -83,7 +83,7 @@ func (c *Client) receive(ctx context.Context, path string, request, like proto.M
 	opening, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
 	err := call.run(opening, c, func(attempt context.Context, link *link) (f *failure) {
-		if f = link.confirm(attempt, c.headers, call.needs); f != nil {
+		if f = link.confirm(attempt, c.headers(), call.needs); f != nil {
 			return f
 		}
 		if stream, f = link.openStream(whole, attempt, call); f == nil {

@@ -1,7 +1,5 @@
 //! Holder verification, repayment plans and shared reminders.
 
-use std::fmt;
-
 use ledger::{AccountId, TenantId, Time};
 use wire::convert::{CardId, account_id, account_name, card_name, named_card, timestamp};
 use wire::proto::v1;
@@ -15,29 +13,16 @@ use crate::posted::{Posted, time};
 use crate::views::money;
 
 /// An operation on a card. Like a [`crate::Request`], it holds its idempotency key, so resending it is safe.
-#[derive(Clone, PartialEq)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct CardRequest(Message);
 
-#[derive(Clone, PartialEq)]
+#[derive(Clone, Debug, PartialEq)]
 enum Message {
     Verify(v1::VerifyCardRequest),
     Confirm(v1::ConfirmCardRequest),
     Plan(v1::SetRepaymentPlanRequest),
     Cancel(v1::CancelRepaymentPlanRequest),
     Share(v1::ShareCardReminderRequest),
-}
-
-/// Omits the card number, the holder's name and the code.
-impl fmt::Debug for CardRequest {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &self.0 {
-            Message::Verify(message) => write!(f, "VerifyCard({}, …)", message.account),
-            Message::Confirm(message) => write!(f, "ConfirmCard({}, …)", message.name),
-            Message::Plan(message) => message.fmt(f),
-            Message::Cancel(message) => message.fmt(f),
-            Message::Share(message) => message.fmt(f),
-        }
-    }
 }
 
 impl CardRequest {

@@ -96,4 +96,25 @@ mod tests {
         assert_eq!((refused.code(), refused.exit_code()), (Some("UNAUTHENTICATED"), 77));
         assert!(!refused.to_string().contains('\n'));
     }
+
+    #[test]
+    fn no_request_or_response_prints_a_secret() {
+        use wire::proto::v1;
+
+        let (account, secret) = (ledger::AccountId::from_u128(1), || "834159".to_owned());
+        let header = v1::EndpointHeader { name: "X-Token".into(), value: secret() };
+        let price = crate::Money::minor(1, ledger::Currency::CNY).unwrap();
+        let printed: [&dyn std::fmt::Debug; 7] = [
+            &v1::SetFundingOrderRequest { password: secret(), ..Default::default() },
+            &v1::SetEndpointRequest { header: Some(header), ..Default::default() },
+            &v1::IssuedCredential { secret: secret(), wallet_url: secret(), ..Default::default() },
+            &crate::PaymentCode { code: secret(), expires_at: ledger::Time(0) },
+            &crate::PasswordRequest::set(account, Some("834159"), Some("834159")),
+            &crate::NewCard::new(account, "sim", secret()),
+            &crate::ChargeRequest::collect(account, price, secret()),
+        ];
+        let printed = format!("{printed:?}");
+        assert!(!printed.contains(r#""834159""#), "{printed}");
+        assert!(printed.contains(r#"name: "X-Token", value: (redacted)"#), "{printed}");
+    }
 }

@@ -1,7 +1,5 @@
 //! Customer profiles and bound cards.
 
-use std::fmt;
-
 use ledger::{AccountId, Amount, Currency, Time};
 use wire::convert::{CardId, account_id, account_name, card_name, named_card};
 use wire::proto::v1;
@@ -16,16 +14,9 @@ use crate::reads::Freshness;
 use crate::views::{Position, money};
 
 /// A card to bind to an account. Like a [`crate::Request`], it holds its idempotency key, so resending it is safe.
-#[derive(Clone, PartialEq)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct NewCard {
     pub(crate) message: v1::BindCardRequest,
-}
-
-/// Omits the card number.
-impl fmt::Debug for NewCard {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("NewCard").field("account", &self.message.account).finish_non_exhaustive()
-    }
 }
 
 impl NewCard {

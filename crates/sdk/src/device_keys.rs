@@ -78,18 +78,9 @@ impl Device {
 }
 
 /// A key to enrol. Like a [`crate::Request`], it holds its idempotency key.
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 pub struct NewDeviceKey {
     message: v1::CreateDeviceKeyRequest,
-}
-
-/// Omits the password.
-impl fmt::Debug for NewDeviceKey {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("NewDeviceKey")
-            .field("account", &self.message.account)
-            .finish_non_exhaustive()
-    }
 }
 
 impl NewDeviceKey {

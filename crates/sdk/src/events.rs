@@ -111,19 +111,9 @@ impl Event {
 
 /// A change to an account's webhook endpoint. Like a [`crate::Request`], it carries its idempotency key and is safe
 /// to resend.
-#[derive(Clone, PartialEq)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct EndpointRequest {
     wanted: Wanted,
-}
-
-impl std::fmt::Debug for EndpointRequest {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let mut wanted = self.wanted.clone();
-        if let Wanted::Set(v1::SetEndpointRequest { header: Some(header), .. }) = &mut wanted {
-            "hidden".clone_into(&mut header.value);
-        }
-        f.debug_struct("EndpointRequest").field("wanted", &wanted).finish()
-    }
 }
 
 #[derive(Clone, Debug, PartialEq)]

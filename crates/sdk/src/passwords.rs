@@ -13,26 +13,15 @@ use crate::posted::Posted;
 
 /// A payment password operation. Like a [`crate::Request`], it holds its idempotency key. Build a new one for each
 /// password attempt.
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PasswordRequest {
     wanted: Wanted,
 }
 
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 enum Wanted {
     Set(v1::SetPasswordRequest),
     Check(v1::CheckPasswordRequest),
-}
-
-/// Omits the passwords.
-impl fmt::Debug for PasswordRequest {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (what, account) = match &self.wanted {
-            Wanted::Set(message) => ("SetPassword", &message.account),
-            Wanted::Check(message) => ("CheckPassword", &message.account),
-        };
-        f.debug_struct(what).field("account", account).finish_non_exhaustive()
-    }
 }
 
 impl PasswordRequest {

@@ -56,12 +56,19 @@ impl NewPayment {
 }
 
 /// A single-use code that a merchant scans from the payer's phone. See [`crate::ChargeRequest::collect`].
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 pub struct PaymentCode {
     /// The QR code's content.
     pub code: String,
     /// When the code expires, in log time.
     pub expires_at: Time,
+}
+
+/// Omits the code, because it pays whoever has it.
+impl std::fmt::Debug for PaymentCode {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("PaymentCode").field("expires_at", &self.expires_at).finish_non_exhaustive()
+    }
 }
 
 impl Client {

@@ -16,7 +16,7 @@ use crate::error::Error;
 use crate::posted::Posted;
 
 impl Client {
-    /// Creates a session for a protected wallet. A retry with the same key gets the same secret. Do not log the result.
+    /// Creates a session for a protected wallet. A retry with the same key gets the same secret.
     ///
     /// # Errors
     /// As [`Client::send`].
@@ -27,7 +27,7 @@ impl Client {
         self.write_and_read(Call::of(request), Ok).await
     }
 
-    /// Creates a key for one merchant. A retry with the same key gets the same secret. Do not log the result.
+    /// Creates a key for one merchant. A retry with the same key gets the same secret.
     ///
     /// # Errors
     /// As [`Client::send`].

@@ -11,6 +11,7 @@
 /// The public package.
 pub mod v1 {
     tonic::include_proto!("paycore.v1");
+    include!(concat!(env!("OUT_DIR"), "/debug.rs"));
 }
 
 /// The gateway's `Payments`, `Envelopes` and `Feed` servers, which use the types of [`session`](crate::session),

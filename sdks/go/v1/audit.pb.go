@@ -252,9 +252,9 @@ type ListAuditRecordsRequest struct {
 	// Only actions that concern this tenant.
 	Tenant *uint32 `protobuf:"varint,3,opt,name=tenant,proto3,oneof" json:"tenant,omitempty"`
 	// Only actions on this subject.
-	Subject string `protobuf:"bytes,4,opt,name=subject,proto3" json:"subject,omitempty"`
+	Subject *string `protobuf:"bytes,4,opt,name=subject,proto3,oneof" json:"subject,omitempty"`
 	// Only actions by this actor.
-	Actor         string `protobuf:"bytes,5,opt,name=actor,proto3" json:"actor,omitempty"`
+	Actor         *string `protobuf:"bytes,5,opt,name=actor,proto3,oneof" json:"actor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -311,15 +311,15 @@ func (x *ListAuditRecordsRequest) GetTenant() uint32 {
 }
 
 func (x *ListAuditRecordsRequest) GetSubject() string {
-	if x != nil {
-		return x.Subject
+	if x != nil && x.Subject != nil {
+		return *x.Subject
 	}
 	return ""
 }
 
 func (x *ListAuditRecordsRequest) GetActor() string {
-	if x != nil {
-		return x.Actor
+	if x != nil && x.Actor != nil {
+		return *x.Actor
 	}
 	return ""
 }
@@ -678,14 +678,17 @@ const file_paycore_v1_audit_proto_rawDesc = "" +
 	"\asubject\x18\x05 \x01(\tR\asubject\x12\x16\n" +
 	"\x06detail\x18\x06 \x01(\tR\x06detail\x12\x14\n" +
 	"\x05actor\x18\a \x01(\tR\x05actor\x12\x16\n" +
-	"\x06reason\x18\b \x01(\tR\x06reason\"\xcf\x01\n" +
+	"\x06reason\x18\b \x01(\tR\x06reason\"\xef\x01\n" +
 	"\x17ListAuditRecordsRequest\x12+\n" +
 	"\x05query\x18\x01 \x01(\v2\x15.paycore.v1.ListQueryR\x05query\x12/\n" +
 	"\x06action\x18\x02 \x01(\x0e2\x17.paycore.v1.AuditActionR\x06action\x12\x1b\n" +
-	"\x06tenant\x18\x03 \x01(\rH\x00R\x06tenant\x88\x01\x01\x12\x18\n" +
-	"\asubject\x18\x04 \x01(\tR\asubject\x12\x14\n" +
-	"\x05actor\x18\x05 \x01(\tR\x05actorB\t\n" +
-	"\a_tenant\"u\n" +
+	"\x06tenant\x18\x03 \x01(\rH\x00R\x06tenant\x88\x01\x01\x12\x1d\n" +
+	"\asubject\x18\x04 \x01(\tH\x01R\asubject\x88\x01\x01\x12\x19\n" +
+	"\x05actor\x18\x05 \x01(\tH\x02R\x05actor\x88\x01\x01B\t\n" +
+	"\a_tenantB\n" +
+	"\n" +
+	"\b_subjectB\b\n" +
+	"\x06_actor\"u\n" +
 	"\x18ListAuditRecordsResponse\x121\n" +
 	"\arecords\x18\x01 \x03(\v2\x17.paycore.v1.AuditRecordR\arecords\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"G\n" +

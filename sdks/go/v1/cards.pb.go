@@ -117,10 +117,6 @@ func (x *VerifyCardRequest) Reset() {
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *VerifyCardRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
 func (*VerifyCardRequest) ProtoMessage() {}
 
 func (x *VerifyCardRequest) ProtoReflect() protoreflect.Message {
@@ -207,10 +203,6 @@ func (x *ConfirmCardRequest) Reset() {
 	mi := &file_paycore_v1_cards_proto_msgTypes[1]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
-}
-
-func (x *ConfirmCardRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
 }
 
 func (*ConfirmCardRequest) ProtoMessage() {}
@@ -357,10 +349,6 @@ func (x *SetRepaymentPlanRequest) Reset() {
 	mi := &file_paycore_v1_cards_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
-}
-
-func (x *SetRepaymentPlanRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
 }
 
 func (*SetRepaymentPlanRequest) ProtoMessage() {}

@@ -322,10 +322,6 @@ func (x *CollectChargeRequest) Reset() {
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *CollectChargeRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
 func (*CollectChargeRequest) ProtoMessage() {}
 
 func (x *CollectChargeRequest) ProtoReflect() protoreflect.Message {

@@ -118,10 +118,6 @@ func (x *SetHandleRequest) Reset() {
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *SetHandleRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
 func (*SetHandleRequest) ProtoMessage() {}
 
 func (x *SetHandleRequest) ProtoReflect() protoreflect.Message {
@@ -176,10 +172,6 @@ func (x *FindPayeeRequest) Reset() {
 	mi := &file_paycore_v1_checkouts_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
-}
-
-func (x *FindPayeeRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
 }
 
 func (*FindPayeeRequest) ProtoMessage() {}

@@ -166,10 +166,6 @@ func (x *SweepWalletRequest) Reset() {
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *SweepWalletRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
 func (*SweepWalletRequest) ProtoMessage() {}
 
 func (x *SweepWalletRequest) ProtoReflect() protoreflect.Message {

@@ -337,10 +337,6 @@ func (x *IssuedCredential) Reset() {
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *IssuedCredential) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
 func (*IssuedCredential) ProtoMessage() {}
 
 func (x *IssuedCredential) ProtoReflect() protoreflect.Message {

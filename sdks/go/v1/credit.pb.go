@@ -360,10 +360,6 @@ func (x *SetCreditAutopayRequest) Reset() {
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *SetCreditAutopayRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
 func (*SetCreditAutopayRequest) ProtoMessage() {}
 
 func (x *SetCreditAutopayRequest) ProtoReflect() protoreflect.Message {
@@ -436,10 +432,6 @@ func (x *CloseCreditLineRequest) Reset() {
 	mi := &file_paycore_v1_credit_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
-}
-
-func (x *CloseCreditLineRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
 }
 
 func (*CloseCreditLineRequest) ProtoMessage() {}
@@ -891,10 +883,6 @@ func (x *ConvertCreditRequest) Reset() {
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *ConvertCreditRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
 func (*ConvertCreditRequest) ProtoMessage() {}
 
 func (x *ConvertCreditRequest) ProtoReflect() protoreflect.Message {
@@ -1336,10 +1324,6 @@ func (x *CreditOperation) Reset() {
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *CreditOperation) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
 func (*CreditOperation) ProtoMessage() {}
 
 func (x *CreditOperation) ProtoReflect() protoreflect.Message {
@@ -1754,10 +1738,6 @@ func (x *SubmitCreditBatchRequest) Reset() {
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *SubmitCreditBatchRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
 func (*SubmitCreditBatchRequest) ProtoMessage() {}
 
 func (x *SubmitCreditBatchRequest) ProtoReflect() protoreflect.Message {
@@ -2129,7 +2109,7 @@ type ListCreditLinesRequest struct {
 	// The time range, order and page.
 	Query *ListQuery `protobuf:"bytes,1,opt,name=query,proto3" json:"query,omitempty"`
 	// Only this wallet's lines.
-	Account string `protobuf:"bytes,2,opt,name=account,proto3" json:"account,omitempty"`
+	Account *string `protobuf:"bytes,2,opt,name=account,proto3,oneof" json:"account,omitempty"`
 	// Only lines in this state.
 	State         CreditLineState `protobuf:"varint,3,opt,name=state,proto3,enum=paycore.v1.CreditLineState" json:"state,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2174,8 +2154,8 @@ func (x *ListCreditLinesRequest) GetQuery() *ListQuery {
 }
 
 func (x *ListCreditLinesRequest) GetAccount() string {
-	if x != nil {
-		return x.Account
+	if x != nil && x.Account != nil {
+		return *x.Account
 	}
 	return ""
 }
@@ -2893,11 +2873,13 @@ const file_paycore_v1_credit_proto_rawDesc = "" +
 	"\x14GetCreditPlanRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\".\n" +
 	"\x18GetCreditActivityRequest\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"\x92\x01\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"\xa3\x01\n" +
 	"\x16ListCreditLinesRequest\x12+\n" +
-	"\x05query\x18\x01 \x01(\v2\x15.paycore.v1.ListQueryR\x05query\x12\x18\n" +
-	"\aaccount\x18\x02 \x01(\tR\aaccount\x121\n" +
-	"\x05state\x18\x03 \x01(\x0e2\x1b.paycore.v1.CreditLineStateR\x05state\"o\n" +
+	"\x05query\x18\x01 \x01(\v2\x15.paycore.v1.ListQueryR\x05query\x12\x1d\n" +
+	"\aaccount\x18\x02 \x01(\tH\x00R\aaccount\x88\x01\x01\x121\n" +
+	"\x05state\x18\x03 \x01(\x0e2\x1b.paycore.v1.CreditLineStateR\x05stateB\n" +
+	"\n" +
+	"\b_account\"o\n" +
 	"\x17ListCreditLinesResponse\x12,\n" +
 	"\x05lines\x18\x01 \x03(\v2\x16.paycore.v1.CreditLineR\x05lines\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"Y\n" +
@@ -3242,6 +3224,7 @@ func file_paycore_v1_credit_proto_init() {
 		(*CreditOperation_SetTerms)(nil),
 	}
 	file_paycore_v1_credit_proto_msgTypes[20].OneofWrappers = []any{}
+	file_paycore_v1_credit_proto_msgTypes[24].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -590,7 +590,7 @@ type ListCreditApplicationsRequest struct {
 	// The time range, order and page.
 	Query *ListQuery `protobuf:"bytes,1,opt,name=query,proto3" json:"query,omitempty"`
 	// Only this wallet's applications.
-	Account string `protobuf:"bytes,2,opt,name=account,proto3" json:"account,omitempty"`
+	Account *string `protobuf:"bytes,2,opt,name=account,proto3,oneof" json:"account,omitempty"`
 	// Only applications in this state.
 	State         CreditApplicationState `protobuf:"varint,3,opt,name=state,proto3,enum=paycore.v1.CreditApplicationState" json:"state,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -635,8 +635,8 @@ func (x *ListCreditApplicationsRequest) GetQuery() *ListQuery {
 }
 
 func (x *ListCreditApplicationsRequest) GetAccount() string {
-	if x != nil {
-		return x.Account
+	if x != nil && x.Account != nil {
+		return *x.Account
 	}
 	return ""
 }
@@ -746,11 +746,13 @@ const file_paycore_v1_credit_applications_proto_rawDesc = "" +
 	"decisionIdB\r\n" +
 	"\v_is_granted\"1\n" +
 	"\x1bGetCreditApplicationRequest\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"\xa0\x01\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"\xb1\x01\n" +
 	"\x1dListCreditApplicationsRequest\x12+\n" +
-	"\x05query\x18\x01 \x01(\v2\x15.paycore.v1.ListQueryR\x05query\x12\x18\n" +
-	"\aaccount\x18\x02 \x01(\tR\aaccount\x128\n" +
-	"\x05state\x18\x03 \x01(\x0e2\".paycore.v1.CreditApplicationStateR\x05state\"\x8b\x01\n" +
+	"\x05query\x18\x01 \x01(\v2\x15.paycore.v1.ListQueryR\x05query\x12\x1d\n" +
+	"\aaccount\x18\x02 \x01(\tH\x00R\aaccount\x88\x01\x01\x128\n" +
+	"\x05state\x18\x03 \x01(\x0e2\".paycore.v1.CreditApplicationStateR\x05stateB\n" +
+	"\n" +
+	"\b_account\"\x8b\x01\n" +
 	"\x1eListCreditApplicationsResponse\x12A\n" +
 	"\fapplications\x18\x01 \x03(\v2\x1d.paycore.v1.CreditApplicationR\fapplications\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken*\xdd\x01\n" +
@@ -862,6 +864,7 @@ func file_paycore_v1_credit_applications_proto_init() {
 	file_paycore_v1_resources_proto_init()
 	file_paycore_v1_credit_applications_proto_msgTypes[1].OneofWrappers = []any{}
 	file_paycore_v1_credit_applications_proto_msgTypes[2].OneofWrappers = []any{}
+	file_paycore_v1_credit_applications_proto_msgTypes[4].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -512,10 +512,6 @@ func (x *RequestCreditRestructuringRequest) Reset() {
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *RequestCreditRestructuringRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
 func (*RequestCreditRestructuringRequest) ProtoMessage() {}
 
 func (x *RequestCreditRestructuringRequest) ProtoReflect() protoreflect.Message {

@@ -180,10 +180,6 @@ func (x *PayRequest) Reset() {
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *PayRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
 func (*PayRequest) ProtoMessage() {}
 
 func (x *PayRequest) ProtoReflect() protoreflect.Message {
@@ -325,10 +321,6 @@ func (x *PaymentCode) Reset() {
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *PaymentCode) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
 func (*PaymentCode) ProtoMessage() {}
 
 func (x *PaymentCode) ProtoReflect() protoreflect.Message {
@@ -386,10 +378,6 @@ func (x *BindCardRequest) Reset() {
 	mi := &file_paycore_v1_customers_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
-}
-
-func (x *BindCardRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
 }
 
 func (*BindCardRequest) ProtoMessage() {}
@@ -471,10 +459,6 @@ func (x *LabelCardRequest) Reset() {
 	mi := &file_paycore_v1_customers_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
-}
-
-func (x *LabelCardRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
 }
 
 func (*LabelCardRequest) ProtoMessage() {}
@@ -603,10 +587,6 @@ func (x *SetAutopayRequest) Reset() {
 	mi := &file_paycore_v1_customers_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
-}
-
-func (x *SetAutopayRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
 }
 
 func (*SetAutopayRequest) ProtoMessage() {}
@@ -1065,10 +1045,6 @@ func (x *SetPasswordRequest) Reset() {
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *SetPasswordRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
 func (*SetPasswordRequest) ProtoMessage() {}
 
 func (x *SetPasswordRequest) ProtoReflect() protoreflect.Message {
@@ -1134,10 +1110,6 @@ func (x *CheckPasswordRequest) Reset() {
 	mi := &file_paycore_v1_customers_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
-}
-
-func (x *CheckPasswordRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
 }
 
 func (*CheckPasswordRequest) ProtoMessage() {}
@@ -1873,9 +1845,9 @@ const file_paycore_v1_customers_proto_rawDesc = "" +
 	"\x04memo\x18\x1e \x01(\tR\x04memo\"[\n" +
 	"\x18CreatePaymentCodeRequest\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12%\n" +
-	"\x0ecredit_product\x18\x02 \x01(\tR\rcreditProduct\"f\n" +
-	"\vPaymentCode\x12\x12\n" +
-	"\x04code\x18\x01 \x01(\tR\x04code\x12C\n" +
+	"\x0ecredit_product\x18\x02 \x01(\tR\rcreditProduct\"n\n" +
+	"\vPaymentCode\x12\x1a\n" +
+	"\x04code\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x020\x01R\x04code\x12C\n" +
 	"\vexpire_time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampB\x06\x8a\xb5\x18\x02\b\x01R\n" +
 	"expireTime\"\x80\x02\n" +
 	"\x0fBindCardRequest\x12'\n" +

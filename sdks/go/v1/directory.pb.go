@@ -1043,10 +1043,6 @@ func (x *CreateApiKeyResponse) Reset() {
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *CreateApiKeyResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
 func (*CreateApiKeyResponse) ProtoMessage() {}
 
 func (x *CreateApiKeyResponse) ProtoReflect() protoreflect.Message {

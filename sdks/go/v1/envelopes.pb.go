@@ -182,10 +182,6 @@ func (x *CreateEnvelopeRequest) Reset() {
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *CreateEnvelopeRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
 func (*CreateEnvelopeRequest) ProtoMessage() {}
 
 func (x *CreateEnvelopeRequest) ProtoReflect() protoreflect.Message {

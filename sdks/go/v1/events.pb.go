@@ -760,10 +760,6 @@ func (x *SetEndpointRequest) Reset() {
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *SetEndpointRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
 func (*SetEndpointRequest) ProtoMessage() {}
 
 func (x *SetEndpointRequest) ProtoReflect() protoreflect.Message {
@@ -834,10 +830,6 @@ func (x *EndpointHeader) Reset() {
 	mi := &file_paycore_v1_events_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
-}
-
-func (x *EndpointHeader) String() string {
-	return protoimpl.X.MessageStringOf(x)
 }
 
 func (*EndpointHeader) ProtoMessage() {}
@@ -1466,10 +1458,6 @@ func (x *EndpointSecret) Reset() {
 	mi := &file_paycore_v1_events_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
-}
-
-func (x *EndpointSecret) String() string {
-	return protoimpl.X.MessageStringOf(x)
 }
 
 func (*EndpointSecret) ProtoMessage() {}

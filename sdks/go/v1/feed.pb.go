@@ -395,10 +395,6 @@ func (x *SetTenantEndpointRequest) Reset() {
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *SetTenantEndpointRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
 func (*SetTenantEndpointRequest) ProtoMessage() {}
 
 func (x *SetTenantEndpointRequest) ProtoReflect() protoreflect.Message {

@@ -174,10 +174,6 @@ func (x *CreateBillLinkRequest) Reset() {
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *CreateBillLinkRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
 func (*CreateBillLinkRequest) ProtoMessage() {}
 
 func (x *CreateBillLinkRequest) ProtoReflect() protoreflect.Message {
@@ -344,10 +340,6 @@ func (x *Household) Reset() {
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *Household) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
 func (*Household) ProtoMessage() {}
 
 func (x *Household) ProtoReflect() protoreflect.Message {
@@ -460,10 +452,6 @@ func (x *BillLink) Reset() {
 	mi := &file_paycore_v1_households_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
-}
-
-func (x *BillLink) String() string {
-	return protoimpl.X.MessageStringOf(x)
 }
 
 func (*BillLink) ProtoMessage() {}

@@ -148,7 +148,7 @@ type ListHoldsRequest struct {
 	// The time range, order and page.
 	Query *ListQuery `protobuf:"bytes,1,opt,name=query,proto3" json:"query,omitempty"`
 	// Only holds with this payer or payee: `accounts/acc_…`.
-	Account string `protobuf:"bytes,2,opt,name=account,proto3" json:"account,omitempty"`
+	Account *string `protobuf:"bytes,2,opt,name=account,proto3,oneof" json:"account,omitempty"`
 	// Only holds that have this metadata pair. At most one.
 	Metadata map[string]string `protobuf:"bytes,3,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// Only holds in this state.
@@ -195,8 +195,8 @@ func (x *ListHoldsRequest) GetQuery() *ListQuery {
 }
 
 func (x *ListHoldsRequest) GetAccount() string {
-	if x != nil {
-		return x.Account
+	if x != nil && x.Account != nil {
+		return *x.Account
 	}
 	return ""
 }
@@ -276,7 +276,7 @@ type ListChargesRequest struct {
 	// The time range, order and page.
 	Query *ListQuery `protobuf:"bytes,1,opt,name=query,proto3" json:"query,omitempty"`
 	// Only charges with this merchant or payer: `accounts/acc_…`.
-	Account string `protobuf:"bytes,2,opt,name=account,proto3" json:"account,omitempty"`
+	Account *string `protobuf:"bytes,2,opt,name=account,proto3,oneof" json:"account,omitempty"`
 	// Only charges that have this metadata pair. At most one.
 	Metadata map[string]string `protobuf:"bytes,3,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// Only charges in this state.
@@ -323,8 +323,8 @@ func (x *ListChargesRequest) GetQuery() *ListQuery {
 }
 
 func (x *ListChargesRequest) GetAccount() string {
-	if x != nil {
-		return x.Account
+	if x != nil && x.Account != nil {
+		return *x.Account
 	}
 	return ""
 }
@@ -404,11 +404,11 @@ type ListRefundsRequest struct {
 	// The time range, order and page.
 	Query *ListQuery `protobuf:"bytes,1,opt,name=query,proto3" json:"query,omitempty"`
 	// Only refunds with this merchant or payer: `accounts/acc_…`.
-	Account string `protobuf:"bytes,2,opt,name=account,proto3" json:"account,omitempty"`
+	Account *string `protobuf:"bytes,2,opt,name=account,proto3,oneof" json:"account,omitempty"`
 	// Only refunds that have this metadata pair. At most one.
 	Metadata map[string]string `protobuf:"bytes,3,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// Only refunds of this charge: `charges/chg_…`.
-	Charge        string `protobuf:"bytes,4,opt,name=charge,proto3" json:"charge,omitempty"`
+	Charge        *string `protobuf:"bytes,4,opt,name=charge,proto3,oneof" json:"charge,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -451,8 +451,8 @@ func (x *ListRefundsRequest) GetQuery() *ListQuery {
 }
 
 func (x *ListRefundsRequest) GetAccount() string {
-	if x != nil {
-		return x.Account
+	if x != nil && x.Account != nil {
+		return *x.Account
 	}
 	return ""
 }
@@ -465,8 +465,8 @@ func (x *ListRefundsRequest) GetMetadata() map[string]string {
 }
 
 func (x *ListRefundsRequest) GetCharge() string {
-	if x != nil {
-		return x.Charge
+	if x != nil && x.Charge != nil {
+		return *x.Charge
 	}
 	return ""
 }
@@ -532,7 +532,7 @@ type ListEnvelopesRequest struct {
 	// The time range, order and page.
 	Query *ListQuery `protobuf:"bytes,1,opt,name=query,proto3" json:"query,omitempty"`
 	// Only envelopes with this sender: `accounts/acc_…`.
-	Account string `protobuf:"bytes,2,opt,name=account,proto3" json:"account,omitempty"`
+	Account *string `protobuf:"bytes,2,opt,name=account,proto3,oneof" json:"account,omitempty"`
 	// Only envelopes that have this metadata pair. At most one.
 	Metadata map[string]string `protobuf:"bytes,3,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// Only envelopes in this state.
@@ -579,8 +579,8 @@ func (x *ListEnvelopesRequest) GetQuery() *ListQuery {
 }
 
 func (x *ListEnvelopesRequest) GetAccount() string {
-	if x != nil {
-		return x.Account
+	if x != nil && x.Account != nil {
+		return *x.Account
 	}
 	return ""
 }
@@ -660,7 +660,7 @@ type ListTenantEventsRequest struct {
 	// The time range, order and page.
 	Query *ListQuery `protobuf:"bytes,1,opt,name=query,proto3" json:"query,omitempty"`
 	// Only events of this account: `accounts/acc_…`.
-	Account string `protobuf:"bytes,2,opt,name=account,proto3" json:"account,omitempty"`
+	Account *string `protobuf:"bytes,2,opt,name=account,proto3,oneof" json:"account,omitempty"`
 	// Leave out the events that are postings.
 	WithoutPostings bool `protobuf:"varint,3,opt,name=without_postings,json=withoutPostings,proto3" json:"without_postings,omitempty"`
 	unknownFields   protoimpl.UnknownFields
@@ -705,8 +705,8 @@ func (x *ListTenantEventsRequest) GetQuery() *ListQuery {
 }
 
 func (x *ListTenantEventsRequest) GetAccount() string {
-	if x != nil {
-		return x.Account
+	if x != nil && x.Account != nil {
+		return *x.Account
 	}
 	return ""
 }
@@ -797,55 +797,66 @@ const file_paycore_v1_lists_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"o\n" +
 	"\x14ListAccountsResponse\x12/\n" +
 	"\baccounts\x18\x01 \x03(\v2\x13.paycore.v1.AccountR\baccounts\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x8b\x02\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x9c\x02\n" +
 	"\x10ListHoldsRequest\x12+\n" +
-	"\x05query\x18\x01 \x01(\v2\x15.paycore.v1.ListQueryR\x05query\x12\x18\n" +
-	"\aaccount\x18\x02 \x01(\tR\aaccount\x12F\n" +
+	"\x05query\x18\x01 \x01(\v2\x15.paycore.v1.ListQueryR\x05query\x12\x1d\n" +
+	"\aaccount\x18\x02 \x01(\tH\x00R\aaccount\x88\x01\x01\x12F\n" +
 	"\bmetadata\x18\x03 \x03(\v2*.paycore.v1.ListHoldsRequest.MetadataEntryR\bmetadata\x12+\n" +
 	"\x05state\x18\x04 \x01(\x0e2\x15.paycore.v1.HoldStateR\x05state\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"c\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\n" +
+	"\n" +
+	"\b_account\"c\n" +
 	"\x11ListHoldsResponse\x12&\n" +
 	"\x05holds\x18\x01 \x03(\v2\x10.paycore.v1.HoldR\x05holds\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x91\x02\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xa2\x02\n" +
 	"\x12ListChargesRequest\x12+\n" +
-	"\x05query\x18\x01 \x01(\v2\x15.paycore.v1.ListQueryR\x05query\x12\x18\n" +
-	"\aaccount\x18\x02 \x01(\tR\aaccount\x12H\n" +
+	"\x05query\x18\x01 \x01(\v2\x15.paycore.v1.ListQueryR\x05query\x12\x1d\n" +
+	"\aaccount\x18\x02 \x01(\tH\x00R\aaccount\x88\x01\x01\x12H\n" +
 	"\bmetadata\x18\x03 \x03(\v2,.paycore.v1.ListChargesRequest.MetadataEntryR\bmetadata\x12-\n" +
 	"\x05state\x18\x04 \x01(\x0e2\x17.paycore.v1.ChargeStateR\x05state\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"k\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\n" +
+	"\n" +
+	"\b_account\"k\n" +
 	"\x13ListChargesResponse\x12,\n" +
 	"\acharges\x18\x01 \x03(\v2\x12.paycore.v1.ChargeR\acharges\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xfa\x01\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x9b\x02\n" +
 	"\x12ListRefundsRequest\x12+\n" +
-	"\x05query\x18\x01 \x01(\v2\x15.paycore.v1.ListQueryR\x05query\x12\x18\n" +
-	"\aaccount\x18\x02 \x01(\tR\aaccount\x12H\n" +
-	"\bmetadata\x18\x03 \x03(\v2,.paycore.v1.ListRefundsRequest.MetadataEntryR\bmetadata\x12\x16\n" +
-	"\x06charge\x18\x04 \x01(\tR\x06charge\x1a;\n" +
+	"\x05query\x18\x01 \x01(\v2\x15.paycore.v1.ListQueryR\x05query\x12\x1d\n" +
+	"\aaccount\x18\x02 \x01(\tH\x00R\aaccount\x88\x01\x01\x12H\n" +
+	"\bmetadata\x18\x03 \x03(\v2,.paycore.v1.ListRefundsRequest.MetadataEntryR\bmetadata\x12\x1b\n" +
+	"\x06charge\x18\x04 \x01(\tH\x01R\x06charge\x88\x01\x01\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"k\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\n" +
+	"\n" +
+	"\b_accountB\t\n" +
+	"\a_charge\"k\n" +
 	"\x13ListRefundsResponse\x12,\n" +
 	"\arefunds\x18\x01 \x03(\v2\x12.paycore.v1.RefundR\arefunds\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x97\x02\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xa8\x02\n" +
 	"\x14ListEnvelopesRequest\x12+\n" +
-	"\x05query\x18\x01 \x01(\v2\x15.paycore.v1.ListQueryR\x05query\x12\x18\n" +
-	"\aaccount\x18\x02 \x01(\tR\aaccount\x12J\n" +
+	"\x05query\x18\x01 \x01(\v2\x15.paycore.v1.ListQueryR\x05query\x12\x1d\n" +
+	"\aaccount\x18\x02 \x01(\tH\x00R\aaccount\x88\x01\x01\x12J\n" +
 	"\bmetadata\x18\x03 \x03(\v2..paycore.v1.ListEnvelopesRequest.MetadataEntryR\bmetadata\x12/\n" +
 	"\x05state\x18\x04 \x01(\x0e2\x19.paycore.v1.EnvelopeStateR\x05state\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"s\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\n" +
+	"\n" +
+	"\b_account\"s\n" +
 	"\x15ListEnvelopesResponse\x122\n" +
 	"\tenvelopes\x18\x01 \x03(\v2\x14.paycore.v1.EnvelopeR\tenvelopes\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x8b\x01\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x9c\x01\n" +
 	"\x17ListTenantEventsRequest\x12+\n" +
-	"\x05query\x18\x01 \x01(\v2\x15.paycore.v1.ListQueryR\x05query\x12\x18\n" +
-	"\aaccount\x18\x02 \x01(\tR\aaccount\x12)\n" +
-	"\x10without_postings\x18\x03 \x01(\bR\x0fwithoutPostings\"\x98\x01\n" +
+	"\x05query\x18\x01 \x01(\v2\x15.paycore.v1.ListQueryR\x05query\x12\x1d\n" +
+	"\aaccount\x18\x02 \x01(\tH\x00R\aaccount\x88\x01\x01\x12)\n" +
+	"\x10without_postings\x18\x03 \x01(\bR\x0fwithoutPostingsB\n" +
+	"\n" +
+	"\b_account\"\x98\x01\n" +
 	"\x18ListTenantEventsResponse\x12)\n" +
 	"\x06events\x18\x01 \x03(\v2\x11.paycore.v1.EventR\x06events\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12)\n" +
@@ -967,6 +978,11 @@ func file_paycore_v1_lists_proto_init() {
 	file_paycore_v1_options_proto_init()
 	file_paycore_v1_refunds_proto_init()
 	file_paycore_v1_resources_proto_init()
+	file_paycore_v1_lists_proto_msgTypes[2].OneofWrappers = []any{}
+	file_paycore_v1_lists_proto_msgTypes[4].OneofWrappers = []any{}
+	file_paycore_v1_lists_proto_msgTypes[6].OneofWrappers = []any{}
+	file_paycore_v1_lists_proto_msgTypes[8].OneofWrappers = []any{}
+	file_paycore_v1_lists_proto_msgTypes[10].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -1252,7 +1252,7 @@ type ListServicesRequest struct {
 	// The time range, order and page.
 	Query *ListQuery `protobuf:"bytes,1,opt,name=query,proto3" json:"query,omitempty"`
 	// Only services of this merchant: `accounts/acc_…`.
-	Account string `protobuf:"bytes,2,opt,name=account,proto3" json:"account,omitempty"`
+	Account *string `protobuf:"bytes,2,opt,name=account,proto3,oneof" json:"account,omitempty"`
 	// Only services in this stage.
 	Stage         ServiceStage `protobuf:"varint,3,opt,name=stage,proto3,enum=paycore.v1.ServiceStage" json:"stage,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1297,8 +1297,8 @@ func (x *ListServicesRequest) GetQuery() *ListQuery {
 }
 
 func (x *ListServicesRequest) GetAccount() string {
-	if x != nil {
-		return x.Account
+	if x != nil && x.Account != nil {
+		return *x.Account
 	}
 	return ""
 }
@@ -2162,11 +2162,13 @@ const file_paycore_v1_onboarding_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"p\n" +
 	"\x12FindServiceRequest\x12)\n" +
 	"\x10merchant_account\x18\x01 \x01(\tR\x0fmerchantAccount\x12/\n" +
-	"\x04code\x18\x02 \x01(\tB\x1b\x8a\xb5\x18\x17*\x15^[0-9A-Za-z_-]{1,32}$R\x04code\"\x8c\x01\n" +
+	"\x04code\x18\x02 \x01(\tB\x1b\x8a\xb5\x18\x17*\x15^[0-9A-Za-z_-]{1,32}$R\x04code\"\x9d\x01\n" +
 	"\x13ListServicesRequest\x12+\n" +
-	"\x05query\x18\x01 \x01(\v2\x15.paycore.v1.ListQueryR\x05query\x12\x18\n" +
-	"\aaccount\x18\x02 \x01(\tR\aaccount\x12.\n" +
-	"\x05stage\x18\x03 \x01(\x0e2\x18.paycore.v1.ServiceStageR\x05stage\"o\n" +
+	"\x05query\x18\x01 \x01(\v2\x15.paycore.v1.ListQueryR\x05query\x12\x1d\n" +
+	"\aaccount\x18\x02 \x01(\tH\x00R\aaccount\x88\x01\x01\x12.\n" +
+	"\x05stage\x18\x03 \x01(\x0e2\x18.paycore.v1.ServiceStageR\x05stageB\n" +
+	"\n" +
+	"\b_account\"o\n" +
 	"\x14ListServicesResponse\x12/\n" +
 	"\bservices\x18\x01 \x03(\v2\x13.paycore.v1.ServiceR\bservices\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xa2\x06\n" +
@@ -2408,6 +2410,7 @@ func file_paycore_v1_onboarding_proto_init() {
 	file_paycore_v1_resources_proto_init()
 	file_paycore_v1_onboarding_proto_msgTypes[4].OneofWrappers = []any{}
 	file_paycore_v1_onboarding_proto_msgTypes[5].OneofWrappers = []any{}
+	file_paycore_v1_onboarding_proto_msgTypes[13].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

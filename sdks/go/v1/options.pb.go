@@ -310,7 +310,8 @@ type FieldRule struct {
 	Max *int64 `protobuf:"varint,4,opt,name=max,proto3,oneof" json:"max,omitempty"`
 	// A regular expression that the string matches.
 	Pattern string `protobuf:"bytes,5,opt,name=pattern,proto3" json:"pattern,omitempty"`
-	// Errors never repeat the value, which may be a password or a card number. A response with such a field is not cached.
+	// Errors and printed messages never show the value, which may be a password or a card number. A response with such a field is not
+	// cached.
 	Sensitive bool `protobuf:"varint,6,opt,name=sensitive,proto3" json:"sensitive,omitempty"`
 	// The JSON name, if it is not the conventional one.
 	Name string `protobuf:"bytes,7,opt,name=name,proto3" json:"name,omitempty"`

@@ -1111,10 +1111,6 @@ func (x *Request) Reset() {
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *Request) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
 func (*Request) ProtoMessage() {}
 
 func (x *Request) ProtoReflect() protoreflect.Message {
@@ -1675,10 +1671,6 @@ func (x *SubmitBatchRequest) Reset() {
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *SubmitBatchRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
 func (*SubmitBatchRequest) ProtoMessage() {}
 
 func (x *SubmitBatchRequest) ProtoReflect() protoreflect.Message {
@@ -1790,10 +1782,6 @@ func (x *SessionRequest) Reset() {
 	mi := &file_paycore_v1_payments_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
-}
-
-func (x *SessionRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
 }
 
 func (*SessionRequest) ProtoMessage() {}

@@ -301,10 +301,6 @@ func (x *CreateRepaymentRequest) Reset() {
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *CreateRepaymentRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
 func (*CreateRepaymentRequest) ProtoMessage() {}
 
 func (x *CreateRepaymentRequest) ProtoReflect() protoreflect.Message {
@@ -554,8 +550,8 @@ type ListRepaymentsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The account: `accounts/acc_…`.
 	Parent string `protobuf:"bytes,1,opt,name=parent,proto3" json:"parent,omitempty"`
-	// Only repayments from or to this bound card, `card_…`. Empty for all.
-	Card string `protobuf:"bytes,2,opt,name=card,proto3" json:"card,omitempty"`
+	// Only repayments from or to this bound card, `card_…`.
+	Card *string `protobuf:"bytes,2,opt,name=card,proto3,oneof" json:"card,omitempty"`
 	// Only repayments created after this event, `evt_…`. Empty to start from the oldest.
 	After string `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`
 	// The number of account events to scan. 0 means 100; values above 1,000 are treated as 1,000.
@@ -602,8 +598,8 @@ func (x *ListRepaymentsRequest) GetParent() string {
 }
 
 func (x *ListRepaymentsRequest) GetCard() string {
-	if x != nil {
-		return x.Card
+	if x != nil && x.Card != nil {
+		return *x.Card
 	}
 	return ""
 }
@@ -1709,12 +1705,13 @@ const file_paycore_v1_repayments_proto_rawDesc = "" +
 	"\bWithdraw\"D\n" +
 	"\x13GetRepaymentRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n" +
-	"\bstale_ok\x18\x02 \x01(\bR\astaleOk\"\xc5\x01\n" +
+	"\bstale_ok\x18\x02 \x01(\bR\astaleOk\"\xd3\x01\n" +
 	"\x15ListRepaymentsRequest\x12\x16\n" +
-	"\x06parent\x18\x01 \x01(\tR\x06parent\x120\n" +
-	"\x04card\x18\x02 \x01(\tB\x1c\x8a\xb5\x18\x18*\x16^card_[0-9a-fA-F]{16}$R\x04card\x12E\n" +
+	"\x06parent\x18\x01 \x01(\tR\x06parent\x125\n" +
+	"\x04card\x18\x02 \x01(\tB\x1c\x8a\xb5\x18\x18*\x16^card_[0-9a-fA-F]{16}$H\x00R\x04card\x88\x01\x01\x12E\n" +
 	"\x05after\x18\x03 \x01(\tB/\x8a\xb5\x18+*!^evt_[0-9]+-[0-9]+-[0-9]+-[0-9]+$:\x06cursorR\x05after\x12\x1b\n" +
-	"\tpage_size\x18\x04 \x01(\x05R\bpageSize\"\xb3\x01\n" +
+	"\tpage_size\x18\x04 \x01(\x05R\bpageSizeB\a\n" +
+	"\x05_card\"\xb3\x01\n" +
 	"\x16ListRepaymentsResponse\x125\n" +
 	"\n" +
 	"repayments\x18\x01 \x03(\v2\x15.paycore.v1.RepaymentR\n" +
@@ -1972,6 +1969,7 @@ func file_paycore_v1_repayments_proto_init() {
 	file_paycore_v1_money_proto_init()
 	file_paycore_v1_options_proto_init()
 	file_paycore_v1_resources_proto_init()
+	file_paycore_v1_repayments_proto_msgTypes[4].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -379,10 +379,6 @@ func (x *ConfirmServiceOrderRequest) Reset() {
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *ConfirmServiceOrderRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
 func (*ConfirmServiceOrderRequest) ProtoMessage() {}
 
 func (x *ConfirmServiceOrderRequest) ProtoReflect() protoreflect.Message {
@@ -872,10 +868,6 @@ func (x *PayServiceOrderRequest) Reset() {
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *PayServiceOrderRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
 func (*PayServiceOrderRequest) ProtoMessage() {}
 
 func (x *PayServiceOrderRequest) ProtoReflect() protoreflect.Message {
@@ -1030,7 +1022,7 @@ type ListServiceOrdersRequest struct {
 	// The time range, order and page.
 	Query *ListQuery `protobuf:"bytes,1,opt,name=query,proto3" json:"query,omitempty"`
 	// Only orders with this merchant or customer: `accounts/acc_…`.
-	Account string `protobuf:"bytes,2,opt,name=account,proto3" json:"account,omitempty"`
+	Account *string `protobuf:"bytes,2,opt,name=account,proto3,oneof" json:"account,omitempty"`
 	// Only orders in this state.
 	State         ServiceOrderState `protobuf:"varint,3,opt,name=state,proto3,enum=paycore.v1.ServiceOrderState" json:"state,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1075,8 +1067,8 @@ func (x *ListServiceOrdersRequest) GetQuery() *ListQuery {
 }
 
 func (x *ListServiceOrdersRequest) GetAccount() string {
-	if x != nil {
-		return x.Account
+	if x != nil && x.Account != nil {
+		return *x.Account
 	}
 	return ""
 }
@@ -1534,10 +1526,6 @@ func (x *AuthorizeServiceRequest) Reset() {
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *AuthorizeServiceRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
 func (*AuthorizeServiceRequest) ProtoMessage() {}
 
 func (x *AuthorizeServiceRequest) ProtoReflect() protoreflect.Message {
@@ -1731,7 +1719,7 @@ type ListServiceAuthorizationsRequest struct {
 	// The time range, order and page.
 	Query *ListQuery `protobuf:"bytes,1,opt,name=query,proto3" json:"query,omitempty"`
 	// Only those with this customer or merchant: `accounts/acc_…`.
-	Account       string `protobuf:"bytes,2,opt,name=account,proto3" json:"account,omitempty"`
+	Account       *string `protobuf:"bytes,2,opt,name=account,proto3,oneof" json:"account,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1774,8 +1762,8 @@ func (x *ListServiceAuthorizationsRequest) GetQuery() *ListQuery {
 }
 
 func (x *ListServiceAuthorizationsRequest) GetAccount() string {
-	if x != nil {
-		return x.Account
+	if x != nil && x.Account != nil {
+		return *x.Account
 	}
 	return ""
 }
@@ -2010,10 +1998,6 @@ func (x *SetFundingOrderRequest) Reset() {
 	mi := &file_paycore_v1_service_orders_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
-}
-
-func (x *SetFundingOrderRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
 }
 
 func (*SetFundingOrderRequest) ProtoMessage() {}
@@ -2362,11 +2346,13 @@ const file_paycore_v1_service_orders_proto_rawDesc = "" +
 	"\x17FindServiceOrderRequest\x12)\n" +
 	"\x10merchant_account\x18\x01 \x01(\tR\x0fmerchantAccount\x12 \n" +
 	"\fout_order_no\x18\x02 \x01(\tR\n" +
-	"outOrderNo\"\x96\x01\n" +
+	"outOrderNo\"\xa7\x01\n" +
 	"\x18ListServiceOrdersRequest\x12+\n" +
-	"\x05query\x18\x01 \x01(\v2\x15.paycore.v1.ListQueryR\x05query\x12\x18\n" +
-	"\aaccount\x18\x02 \x01(\tR\aaccount\x123\n" +
-	"\x05state\x18\x03 \x01(\x0e2\x1d.paycore.v1.ServiceOrderStateR\x05state\"\x84\x01\n" +
+	"\x05query\x18\x01 \x01(\v2\x15.paycore.v1.ListQueryR\x05query\x12\x1d\n" +
+	"\aaccount\x18\x02 \x01(\tH\x00R\aaccount\x88\x01\x01\x123\n" +
+	"\x05state\x18\x03 \x01(\x0e2\x1d.paycore.v1.ServiceOrderStateR\x05stateB\n" +
+	"\n" +
+	"\b_account\"\x84\x01\n" +
 	"\x19ListServiceOrdersResponse\x12?\n" +
 	"\x0eservice_orders\x18\x01 \x03(\v2\x18.paycore.v1.ServiceOrderR\rserviceOrders\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xb1\t\n" +
@@ -2425,10 +2411,12 @@ const file_paycore_v1_service_orders_proto_rawDesc = "" +
 	"\aservice\x18\x03 \x01(\tR\aservice\"T\n" +
 	"\x1eGetServiceAuthorizationRequest\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x18\n" +
-	"\aservice\x18\x02 \x01(\tR\aservice\"i\n" +
+	"\aservice\x18\x02 \x01(\tR\aservice\"z\n" +
 	" ListServiceAuthorizationsRequest\x12+\n" +
-	"\x05query\x18\x01 \x01(\v2\x15.paycore.v1.ListQueryR\x05query\x12\x18\n" +
-	"\aaccount\x18\x02 \x01(\tR\aaccount\"\xa4\x01\n" +
+	"\x05query\x18\x01 \x01(\v2\x15.paycore.v1.ListQueryR\x05query\x12\x1d\n" +
+	"\aaccount\x18\x02 \x01(\tH\x00R\aaccount\x88\x01\x01B\n" +
+	"\n" +
+	"\b_account\"\xa4\x01\n" +
 	"!ListServiceAuthorizationsResponse\x12W\n" +
 	"\x16service_authorizations\x18\x01 \x03(\v2 .paycore.v1.ServiceAuthorizationR\x15serviceAuthorizations\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xeb\x04\n" +
@@ -2678,6 +2666,8 @@ func file_paycore_v1_service_orders_proto_init() {
 	file_paycore_v1_options_proto_init()
 	file_paycore_v1_resources_proto_init()
 	file_paycore_v1_service_orders_proto_msgTypes[6].OneofWrappers = []any{}
+	file_paycore_v1_service_orders_proto_msgTypes[12].OneofWrappers = []any{}
+	file_paycore_v1_service_orders_proto_msgTypes[19].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -43,10 +43,6 @@ func (x *SignedRequest) Reset() {
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *SignedRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
 func (*SignedRequest) ProtoMessage() {}
 
 func (x *SignedRequest) ProtoReflect() protoreflect.Message {
@@ -229,10 +225,10 @@ var File_paycore_v1_signed_calls_proto protoreflect.FileDescriptor
 const file_paycore_v1_signed_calls_proto_rawDesc = "" +
 	"\n" +
 	"\x1dpaycore/v1/signed_calls.proto\x12\n" +
-	"paycore.v1\x1a\x18paycore/v1/options.proto\"|\n" +
+	"paycore.v1\x1a\x18paycore/v1/options.proto\"\x84\x01\n" +
 	"\rSignedRequest\x12\x16\n" +
-	"\x06method\x18\x01 \x01(\tR\x06method\x12\x18\n" +
-	"\arequest\x18\x02 \x01(\fR\arequest\x129\n" +
+	"\x06method\x18\x01 \x01(\tR\x06method\x12 \n" +
+	"\arequest\x18\x02 \x01(\fB\x06\x8a\xb5\x18\x020\x01R\arequest\x129\n" +
 	"\tsignature\x18\x03 \x01(\v2\x1b.paycore.v1.DeviceSignatureR\tsignature\"\xcd\x01\n" +
 	"\x0fDeviceSignature\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1b\n" +

@@ -1177,7 +1177,7 @@ type ListTransactionsRequest struct {
 	// Only transactions with this metadata pair. At most one.
 	Metadata map[string]string `protobuf:"bytes,3,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// Only transactions in which this account pays or is paid, or was held. `ListTransfers` finds the posted ones faster.
-	Account       string `protobuf:"bytes,4,opt,name=account,proto3" json:"account,omitempty"`
+	Account       *string `protobuf:"bytes,4,opt,name=account,proto3,oneof" json:"account,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1234,8 +1234,8 @@ func (x *ListTransactionsRequest) GetMetadata() map[string]string {
 }
 
 func (x *ListTransactionsRequest) GetAccount() string {
-	if x != nil {
-		return x.Account
+	if x != nil && x.Account != nil {
+		return *x.Account
 	}
 	return ""
 }
@@ -1620,15 +1620,17 @@ const file_paycore_v1_transactions_proto_rawDesc = "" +
 	"\rdebit_account\x18\x03 \x01(\tR\fdebitAccount\x12%\n" +
 	"\x0ecredit_account\x18\x04 \x01(\tR\rcreditAccount\"+\n" +
 	"\x15GetTransactionRequest\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"\xa0\x02\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"\xb1\x02\n" +
 	"\x17ListTransactionsRequest\x12+\n" +
 	"\x05query\x18\x01 \x01(\v2\x15.paycore.v1.ListQueryR\x05query\x122\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1c.paycore.v1.TransactionStateR\x05state\x12M\n" +
-	"\bmetadata\x18\x03 \x03(\v21.paycore.v1.ListTransactionsRequest.MetadataEntryR\bmetadata\x12\x18\n" +
-	"\aaccount\x18\x04 \x01(\tR\aaccount\x1a;\n" +
+	"\bmetadata\x18\x03 \x03(\v21.paycore.v1.ListTransactionsRequest.MetadataEntryR\bmetadata\x12\x1d\n" +
+	"\aaccount\x18\x04 \x01(\tH\x00R\aaccount\x88\x01\x01\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x7f\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\n" +
+	"\n" +
+	"\b_account\"\x7f\n" +
 	"\x18ListTransactionsResponse\x12;\n" +
 	"\ftransactions\x18\x01 \x03(\v2\x17.paycore.v1.TransactionR\ftransactions\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x9a\x05\n" +
@@ -1792,6 +1794,7 @@ func file_paycore_v1_transactions_proto_init() {
 	file_paycore_v1_money_proto_init()
 	file_paycore_v1_options_proto_init()
 	file_paycore_v1_resources_proto_init()
+	file_paycore_v1_transactions_proto_msgTypes[14].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -133,7 +133,7 @@ type ListTransfersRequest struct {
 	// The time range, order and page.
 	Query *ListQuery `protobuf:"bytes,1,opt,name=query,proto3" json:"query,omitempty"`
 	// Only the transfers on this account's statement. These include what it received from orders and other tenants.
-	Account string `protobuf:"bytes,2,opt,name=account,proto3" json:"account,omitempty"`
+	Account *string `protobuf:"bytes,2,opt,name=account,proto3,oneof" json:"account,omitempty"`
 	// Only transfers with this metadata pair. At most one.
 	Metadata map[string]string `protobuf:"bytes,3,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// Only transfers in this state.
@@ -180,8 +180,8 @@ func (x *ListTransfersRequest) GetQuery() *ListQuery {
 }
 
 func (x *ListTransfersRequest) GetAccount() string {
-	if x != nil {
-		return x.Account
+	if x != nil && x.Account != nil {
+		return *x.Account
 	}
 	return ""
 }
@@ -498,15 +498,17 @@ const file_paycore_v1_transfers_proto_rawDesc = "" +
 	"\x1apaycore/v1/transfers.proto\x12\n" +
 	"paycore.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x17paycore/v1/export.proto\x1a\x15paycore/v1/list.proto\x1a\x16paycore/v1/money.proto\x1a\x18paycore/v1/options.proto\x1a\x1apaycore/v1/resources.proto\"(\n" +
 	"\x12GetTransferRequest\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"\x97\x02\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"\xa8\x02\n" +
 	"\x14ListTransfersRequest\x12+\n" +
-	"\x05query\x18\x01 \x01(\v2\x15.paycore.v1.ListQueryR\x05query\x12\x18\n" +
-	"\aaccount\x18\x02 \x01(\tR\aaccount\x12J\n" +
+	"\x05query\x18\x01 \x01(\v2\x15.paycore.v1.ListQueryR\x05query\x12\x1d\n" +
+	"\aaccount\x18\x02 \x01(\tH\x00R\aaccount\x88\x01\x01\x12J\n" +
 	"\bmetadata\x18\x03 \x03(\v2..paycore.v1.ListTransfersRequest.MetadataEntryR\bmetadata\x12/\n" +
 	"\x05state\x18\x04 \x01(\x0e2\x19.paycore.v1.TransferStateR\x05state\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"z\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\n" +
+	"\n" +
+	"\b_account\"z\n" +
 	"\x15ListTransfersResponse\x129\n" +
 	"\ttransfers\x18\x01 \x03(\v2\x1b.paycore.v1.TransferDetailsR\ttransfers\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x84\x05\n" +
@@ -619,6 +621,7 @@ func file_paycore_v1_transfers_proto_init() {
 	file_paycore_v1_money_proto_init()
 	file_paycore_v1_options_proto_init()
 	file_paycore_v1_resources_proto_init()
+	file_paycore_v1_transfers_proto_msgTypes[1].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -292,10 +292,6 @@ func (x *UnprotectWalletRequest) Reset() {
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *UnprotectWalletRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
 func (*UnprotectWalletRequest) ProtoMessage() {}
 
 func (x *UnprotectWalletRequest) ProtoReflect() protoreflect.Message {
@@ -454,10 +450,6 @@ func (x *CreateAuthorizationRequest) Reset() {
 	mi := &file_paycore_v1_wallets_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
-}
-
-func (x *CreateAuthorizationRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
 }
 
 func (*CreateAuthorizationRequest) ProtoMessage() {}
@@ -633,10 +625,6 @@ func (x *CreateStandingAuthorizationRequest) Reset() {
 	mi := &file_paycore_v1_wallets_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
-}
-
-func (x *CreateStandingAuthorizationRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
 }
 
 func (*CreateStandingAuthorizationRequest) ProtoMessage() {}
@@ -909,10 +897,6 @@ func (x *CreateDeviceKeyRequest) Reset() {
 	mi := &file_paycore_v1_wallets_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
-}
-
-func (x *CreateDeviceKeyRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
 }
 
 func (*CreateDeviceKeyRequest) ProtoMessage() {}

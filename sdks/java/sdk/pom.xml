@@ -105,6 +105,7 @@
               <configLocation>${project.basedir}/../checkstyle.xml</configLocation>
               <sourceDirectories>
                 <sourceDirectory>${project.basedir}/src</sourceDirectory>
+                <sourceDirectory>${project.basedir}/../api/src</sourceDirectory>
                 <sourceDirectory>${project.basedir}/../example/src</sourceDirectory>
               </sourceDirectories>
               <includeResources>false</includeResources>

@@ -1,6 +1,6 @@
 //! Requests for authorizations. Each holds its idempotency key, and its `Debug` omits the password.
 
-use std::fmt::{self, Display};
+use std::fmt::Display;
 use std::time::Duration;
 
 use ledger::{AccountId, Amount};
@@ -71,7 +71,7 @@ impl AuthorizedPayment {
 }
 
 /// A request to authorize 1 to 64 payments, each once.
-#[derive(Clone, PartialEq)]
+#[derive(Clone, Debug, PartialEq)]
 #[must_use]
 pub struct NewAuthorization {
     pub(super) message: v1::CreateAuthorizationRequest,
@@ -115,7 +115,7 @@ impl NewAuthorization {
 }
 
 /// A request to allow small payments without the password.
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 #[must_use]
 pub struct NewStandingAuthorization {
     pub(super) message: v1::CreateStandingAuthorizationRequest,
@@ -181,27 +181,4 @@ impl NewStandingAuthorization {
 /// A duration that overflows becomes the maximum, which the gateway refuses.
 fn duration(ttl: Duration) -> prost_types::Duration {
     ttl.try_into().unwrap_or(prost_types::Duration { seconds: i64::MAX, nanos: 0 })
-}
-
-impl fmt::Debug for NewAuthorization {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "{:?}",
-            v1::CreateAuthorizationRequest { password: String::new(), ..self.message.clone() }
-        )
-    }
-}
-
-impl fmt::Debug for NewStandingAuthorization {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "{:?}",
-            v1::CreateStandingAuthorizationRequest {
-                password: String::new(),
-                ..self.message.clone()
-            }
-        )
-    }
 }

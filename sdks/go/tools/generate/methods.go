@@ -12,7 +12,6 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
-	"google.golang.org/protobuf/types/descriptorpb"
 	"google.golang.org/protobuf/types/dynamicpb"
 )
 
@@ -95,8 +94,11 @@ func writeMethod(out *bytes.Buffer, path, rule string, method *protogen.Method) 
 }
 
 func rule(api *protogen.Plugin, method *protogen.Method) string {
-	route := httpRule(api, method)
+	route := option(api, method.Desc, "http")
 	switch {
+	case !route.IsValid():
+		log.Fatalf("%s has no option (http); add one to its proto", method.GoName)
+		return ""
 	case rules[method.GoName] != "":
 		return rules[method.GoName]
 	case route.Has(route.Descriptor().Fields().ByName("get")):
@@ -108,18 +110,18 @@ func rule(api *protogen.Plugin, method *protogen.Method) string {
 	}
 }
 
-// httpRule reads the option that every public method has. This program is not linked with its type.
-func httpRule(api *protogen.Plugin, method *protogen.Method) protoreflect.Message {
-	http := dynamicpb.NewExtensionType(api.FilesByPath["paycore/v1/options.proto"].Desc.Extensions().ByName("http"))
-	types, options := new(protoregistry.Types), new(descriptorpb.MethodOptions)
+// option reads an option of options.proto, which is empty if it is not set. This program is not linked with its type.
+func option(api *protogen.Plugin, of protoreflect.Descriptor, name protoreflect.Name) protoreflect.Message {
+	extension := dynamicpb.NewExtensionType(api.FilesByPath["paycore/v1/options.proto"].Desc.Extensions().ByName(name))
+	types, options := new(protoregistry.Types), of.Options().ProtoReflect().New()
 	err := errors.Join(
-		types.RegisterExtension(http),
-		proto.UnmarshalOptions{Resolver: types}.Unmarshal(must(proto.Marshal(method.Desc.Options())), options),
+		types.RegisterExtension(extension),
+		proto.UnmarshalOptions{Resolver: types}.Unmarshal(must(proto.Marshal(of.Options())), options.Interface()),
 	)
-	if err != nil || !options.ProtoReflect().Has(http.TypeDescriptor()) {
-		log.Fatalf("%s has no readable option (http): %v", method.GoName, err)
+	if err != nil {
+		log.Fatalf("%s has an unreadable option (%s): %v", of.FullName(), name, err)
 	}
-	return options.ProtoReflect().Get(http.TypeDescriptor()).Message()
+	return options.Get(extension.TypeDescriptor()).Message()
 }
 
 func writeIterator(out *bytes.Buffer, method *protogen.Method) {

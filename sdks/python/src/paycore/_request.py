@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import Any, Literal, Self
 from urllib.parse import quote, urlencode
 
@@ -23,7 +23,8 @@ class Request:
     safety: Safety
     ids: Sequence[str] = ()
     query: Mapping[str, object] | None = None
-    body: object = None
+    # It may hold a password, and error trackers record the `repr` of a traceback's variables.
+    body: object = field(default=None, repr=False)
 
     def target(self) -> str:
         """The path and the query string."""

@@ -2,10 +2,13 @@ package paycore.sdk;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.google.protobuf.ByteString;
 import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
+import com.google.protobuf.TextFormat;
 import io.grpc.MethodDescriptor;
 import io.grpc.ServiceDescriptor;
 import java.nio.file.Files;
@@ -17,7 +20,12 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import paycore.v1.CustomersOuterClass.SetPasswordRequest;
+import paycore.v1.EventsOuterClass.EndpointHeader;
+import paycore.v1.EventsOuterClass.SetEndpointRequest;
+import paycore.v1.Options;
 import paycore.v1.PaymentsOuterClass.Request;
+import paycore.v1.TransfersOuterClass.ListTransfersRequest;
 
 class GeneratedCodeTest {
   private static final Path PROTOS = Path.of("../../../crates/wire/proto/paycore/v1");
@@ -49,6 +57,36 @@ class GeneratedCodeTest {
   private static Descriptor requestOf(MethodDescriptor<?, ?> method) {
     var marshaller = (MethodDescriptor.PrototypeMarshaller<?>) method.getRequestMarshaller();
     return ((Message) marshaller.getMessagePrototype()).getDescriptorForType();
+  }
+
+  @Test
+  void noRequestOrResponsePrintsASensitiveField() throws Exception {
+    String secret = "834159";
+    int checked = 0;
+    for (MethodDescriptor<?, ?> method : unaryMethods()) {
+      for (var marshaller : List.of(method.getRequestMarshaller(), method.getResponseMarshaller())) {
+        Message empty = (Message) ((MethodDescriptor.PrototypeMarshaller<?>) marshaller).getMessagePrototype();
+        for (FieldDescriptor field : empty.getDescriptorForType().getFields()) {
+          if (field.getOptions().getExtension(Options.field).getSensitive()) {
+            Object value = field.getType() == FieldDescriptor.Type.BYTES ? ByteString.copyFromUtf8(secret) : secret;
+            Message.Builder builder = empty.toBuilder().setField(field, field.isRepeated() ? List.of(value) : value);
+            assertFalse((builder + " " + builder.build()).contains(secret), field.getFullName());
+            assertTrue(TextFormat.printer().printToString(builder.build()).contains(secret), field.getFullName());
+            checked++;
+          }
+        }
+      }
+    }
+    assertTrue(checked > 30, checked + " fields");
+    var request = SetPasswordRequest.newBuilder().setAccount("acc_lin").setNewPassword(secret).build();
+    assertEquals("account: \"acc_lin\"\nnew_password: \"(redacted)\"\n", request.toString());
+    assertFalse(SetEndpointRequest.newBuilder().setHeader(EndpointHeader.newBuilder().setValue(secret)).toString().contains(secret));
+  }
+
+  /** The gateway can refuse an empty filter only if it is sent. */
+  @Test
+  void anEmptyFilterDiffersFromNone() {
+    assertFalse(ListTransfersRequest.newBuilder().setAccount("").build().toByteString().isEmpty());
   }
 
   /** A frame's command is chosen by the request's type, so a dry run that took a payment's request would pay. */
