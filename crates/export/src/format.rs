@@ -11,6 +11,7 @@ use parquet::errors::ParquetError;
 use parquet::file::properties::WriterProperties;
 use parquet::file::writer::{SerializedColumnWriter, SerializedFileWriter};
 use parquet::schema::parser::parse_message_type;
+use wire::spreadsheet::text_cell;
 
 /// The decimals of the finest asset, so that one column holds every currency exactly.
 const SCALE: u32 = 9;
@@ -68,7 +69,7 @@ fn csv<R>(columns: &[Column<R>], rows: &[&R]) -> io::Result<Vec<u8>> {
     let mut file = csv::Writer::from_writer(Vec::new());
     file.write_record(columns.iter().map(|(name, _)| name))?;
     for row in rows {
-        file.write_record(columns.iter().map(|(_, value)| value.text(row)))?;
+        file.write_record(columns.iter().map(|(_, value)| value.cell(row)))?;
     }
     file.into_inner().map_err(csv::IntoInnerError::into_error)
 }
@@ -92,9 +93,9 @@ fn parquet<R>(columns: &[Column<R>], rows: &[&R]) -> Result<Vec<u8>, ParquetErro
 }
 
 impl<R> Value<R> {
-    fn text(&self, row: &R) -> String {
+    fn cell(&self, row: &R) -> String {
         match self {
-            Self::Text(of) | Self::Json(of) => of(row),
+            Self::Text(of) | Self::Json(of) => text_cell(&of(row)).into_owned(),
             Self::Date(of) => date(of(row)),
             Self::Time(of) => {
                 format!("{:.3}", Timestamp::from_millisecond(of(row)).unwrap_or(Timestamp::MAX))

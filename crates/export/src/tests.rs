@@ -11,6 +11,7 @@ use objects::{Location, Objects};
 use prost::Message as _;
 use wire::proto::v1;
 
+use crate::format::{Column, Value};
 use crate::{Error, Export, Format, Summary, tables};
 
 /// The log index and the date of each posting of a cluster with one shard.
@@ -169,4 +170,17 @@ fn another_cluster_changes_nothing() {
     let error = folder.update(&[(100, 1)], usize::MAX).unwrap_err();
     assert!(error.to_string().contains("shares no posting"), "{error}");
     assert_eq!(folder.files(""), before);
+}
+
+#[test]
+fn a_memo_is_no_formula_in_csv_and_is_unchanged_in_parquet() {
+    type Row = (&'static str, i64);
+    let columns: [Column<Row>; 2] =
+        [("memo", Value::Text(|it| it.0.to_owned())), ("amount", Value::Integer(|it| it.1))];
+    let rows = [&("=1+1", -5), &("\0 @A1", 1), &("＋1", 2), &("a,=1", 3), &("1=1", 4)];
+    let csv = String::from_utf8(Format::Csv.encode(&columns, &rows).unwrap()).unwrap();
+    assert_eq!(csv, "memo,amount\n'=1+1,-5\n'\0 @A1,1\n'＋1,2\n\"a,=1\",3\n1=1,4\n");
+    let parquet = Format::Parquet.encode(&columns, &[&("=1+1", -5)]).unwrap();
+    let has = |text: &[u8]| parquet.windows(text.len()).any(|it| it == text);
+    assert!(has(b"=1+1") && !has(b"'=1+1"));
 }

@@ -1,4 +1,4 @@
-//! Text for CSV files that people open in a spreadsheet.
+//! Text for CSV files that people open in a spreadsheet. Every text that a caller chose passes through [`text_cell`].
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -8,7 +8,9 @@ use crate::convert::Metadata;
 /// Puts an apostrophe before text that a spreadsheet would take for a formula.
 #[must_use]
 pub fn text_cell(text: &str) -> Cow<'_, str> {
-    let is_formula = text.trim_start().starts_with(['=', '+', '-', '@', '＝', '＋', '－', '＠']);
+    // Some spreadsheets skip these before they look at a cell.
+    let visible = text.trim_start_matches(|it: char| it.is_whitespace() || it.is_control());
+    let is_formula = visible.starts_with(['=', '+', '-', '@', '＝', '＋', '－', '＠']);
     if is_formula { format!("'{text}").into() } else { text.into() }
 }
 
