@@ -4,9 +4,9 @@
 //! pair. A tag is a MAC under the password secret, which only gateways have.
 
 use access::{MacKey, Secrets};
-use ledger::{ObjectType, PairTag, Parent, Request, TenantId, codec, metadata_index};
+use ledger::{Annotation, ObjectType, PairTag, Parent, Request, TenantId, codec, metadata_index};
 
-/// Without a secret there are no tags.
+/// Without a secret there are no tags, and the ledger uses [`PairTag::ANY`].
 #[derive(Clone, Debug)]
 pub(crate) struct PairTags(pub(crate) Option<Secrets>);
 
@@ -23,7 +23,7 @@ impl PairTags {
         }
     }
 
-    /// Every index that may have objects with a pair: the plain one, and one for each secret.
+    /// Every index that may have objects with a pair: the plain one, one for each secret, and that of gateways without a secret.
     pub(crate) fn indexes(
         &self,
         tenant: TenantId,
@@ -32,7 +32,9 @@ impl PairTags {
         value: &str,
     ) -> Vec<Parent> {
         let secrets = self.0.iter().flat_map(Secrets::all);
-        let tagged = secrets.map(|secret| tag(secret, tenant, key, value).index(tenant, kind));
+        let tags = secrets.map(|secret| tag(secret, tenant, key, value));
+        let tags = tags.chain(Annotation::is_personal(key).then_some(PairTag::ANY));
+        let tagged = tags.map(|tag| tag.index(tenant, kind));
         tagged.chain([metadata_index(tenant, kind, key, value)]).collect()
     }
 }

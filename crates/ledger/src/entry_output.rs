@@ -36,6 +36,8 @@ pub(crate) struct EntryOutput {
     pub(crate) author: Author,
     /// While a request is executed: its device signature.
     pub(crate) signed: Option<Signed>,
+    /// While a request is executed: its [`crate::Attachments::owner`].
+    pub(crate) owner: Option<u128>,
     /// Whether the meta group is owed an acknowledgement.
     pub(crate) owes_meta_ack: bool,
     /// Numbers the entry's events.

@@ -168,14 +168,17 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
 /// The services' options that come from the topology.
 fn options(topology: &Topology) -> Result<Options, Failure> {
     let directory = topology.directory();
-    let secret = topology.passwords.as_ref().map(|spec| spec.read(directory));
+    let passwords = topology.passwords.as_ref().map(|spec| {
+        let passwords = Passwords::new(spec.read(directory)?);
+        spec.secret_for_owners(directory).map(|secret| passwords.with_secret_for_owners(secret))
+    });
     let risk = topology.risk.as_ref().map(|spec| crate::risk::engine(spec, directory));
     Ok(Options {
         banks: topology.known_banks(),
         card_banks: bank::card_banks(&topology.banks, directory)?,
         tariff: topology.tariff(),
         callbacks: topology.callbacks()?,
-        passwords: secret.transpose()?.map(Passwords::new),
+        passwords: passwords.transpose()?,
         risk: risk.transpose()?,
         has_test_clock: topology.has_test_clock(),
         ..Options::default()

@@ -85,8 +85,8 @@ pub use customers::{
 };
 pub use derive::{
     clearing_id, correction_ids, customer_of, derived_account, derived_charge, derived_envelope,
-    derived_hold, derived_offer, derived_repayment, endpoint_of, late_id, owner_slot,
-    settlement_id, unasked_id,
+    derived_hold, derived_offer, derived_owner, derived_repayment, endpoint_of, late_id,
+    owner_slot, settlement_id, unasked_id,
 };
 pub use directory::{api_key_intent, directory, read_bound, read_time, scope, table};
 pub use endpoints::{NewEndpoint, endpoint, event_id, new_endpoint};

@@ -114,6 +114,10 @@ impl ChangedSetting {
             Some("banks") => {
                 ("set it back", "stored cards and open repayments would go to another bank")
             }
+            Some("passwords") if key == "passwords.secret_for_owners" => (
+                "this secret never rotates; set `passwords.secret_for_owners` to the file of the former `passwords.secret`",
+                "a customer's next wallet would count as another person's",
+            ),
             Some("passwords") => (
                 "a secret is missing; list it in `passwords.also_accept`",
                 "no payment password that was stored under it would match",

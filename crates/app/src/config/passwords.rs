@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use access::Secrets;
+use access::{MacKey, Secrets};
 use serde::Deserialize;
 use utoipa::ToSchema;
 
@@ -20,10 +20,19 @@ pub struct PasswordSpec {
     #[serde(default)]
     #[schema(value_type = Vec<String>)]
     also_accept: Vec<PathBuf>,
+    /// File with the secret under which customers' owners are stored. It never changes. The default is `secret`, so name the
+    /// old file here when you rotate that.
+    #[serde(default)]
+    #[schema(value_type = Option<String>)]
+    secret_for_owners: Option<PathBuf>,
 }
 
 impl PasswordSpec {
     pub fn read(&self, directory: &Path) -> Result<Secrets, Failure> {
         secret::read_all(directory, &self.secret, &self.also_accept)
+    }
+
+    pub fn secret_for_owners(&self, directory: &Path) -> Result<MacKey, Failure> {
+        secret::read(&directory.join(self.secret_for_owners.as_ref().unwrap_or(&self.secret)))
     }
 }

@@ -44,6 +44,8 @@ impl Replica {
                 } else if let Some(order) = ledger.order_with_text(parent) {
                     let wallet = orders.get(&order).copied();
                     found.iter_mut().for_each(|child| ledger.reveal_child(parent, child, wallet));
+                } else {
+                    ledger.reveal_owners(parent, found);
                 }
             });
         }

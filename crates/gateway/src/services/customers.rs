@@ -240,9 +240,13 @@ impl Customers for Api {
             }
             self.link_named_owners(&grant, [&asked.account], caller.deadline).await?;
         }
-        self.change_customer(&grant, asked, &asked.idempotency_key, &asked.account, caller)
-            .await
-            .map(Response::new)
+        let mut intent = grant.read(asked).map_err(refused)?;
+        if !asked.owner.is_empty() {
+            let owner = convert::derived_owner(grant.tenant, &asked.owner);
+            self.key_owner(&mut intent, owner.0, caller.deadline).await?;
+        }
+        self.make_customer(&grant, &asked.idempotency_key, &asked.account, &caller).await?;
+        Ok(Response::new(self.writer.write(Ok(intent), caller).await?))
     }
 
     async fn set_customer_limit(

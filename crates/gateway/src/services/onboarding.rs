@@ -11,6 +11,7 @@ use wire::proto::v1;
 use wire::proto::v1::onboarding_server::Onboarding;
 use wire::status;
 
+use super::owners::is_owner_conflict;
 use crate::api::{Api, refused, respond};
 use crate::reads::ReadOptions;
 use crate::write::{Caller, WriteResult};
@@ -73,7 +74,7 @@ impl Onboarding for Api {
         // belonging to no borrower.
         let merchant = [&call.get_ref().merchant_account];
         match self.link_named_owners(&grant, merchant, caller.deadline).await {
-            Err(why) if why.code() != tonic::Code::FailedPrecondition => Err(why),
+            Err(why) if !is_owner_conflict(&why) => Err(why),
             Ok(()) | Err(_) => self.change_service(intent, caller).await,
         }
     }

@@ -3,22 +3,29 @@
 //! The `owner` of a new account is only written to disk, so that it costs no memory. The rules about a
 //! person read customer records, which are in memory. So before a wallet gets credit or a score, or is
 //! paid by a credit line of its own slot, the gateway copies its owner into its customer record.
+//!
+//! That record outlives an erasure, so it gets the owner's MAC. A gateway without the secret links no wallet.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use ledger::{
-    AccountId, AccountKind, ChildScan, Command, OrderId, OwnerRecord, Rejection, TenantId,
+    AccountId, AccountKind, ChildScan, Command, Feature, OrderId, OwnerRecord, Rejection, TenantId,
 };
-use products::merchant;
+use products::{customer, merchant};
 use runtime::Instant;
 use tonic::{Code, Status};
-use wire::convert::{Intent, named_account, owner_intents};
+use wire::convert::{Intent, customer_of, named_account, owner_intents};
 use wire::proto::v1::outcome::Result as Outcome;
+use wire::status::DecodedStatus;
 use wire::{Failure, status};
 
 use crate::api::Api;
 use crate::auth::Grant;
 use crate::reads::ReadOptions;
+
+pub(super) fn is_owner_conflict(status: &Status) -> bool {
+    matches!(DecodedStatus::read(status), DecodedStatus::Coded { entry, .. } if entry.code == Rejection::OwnerConflict.code())
+}
 
 impl Api {
     /// Links the wallets that were opened with an `owner`.
@@ -79,6 +86,37 @@ impl Api {
         self.link(grant.tenant, owners, deadline).await
     }
 
+    /// Attaches the MAC of the owner that an action names by its `hash`.
+    ///
+    /// # Errors
+    /// `NOT_CONFIGURED` if the gateway has no secret, once the ledger stores MACs.
+    pub(super) async fn key_owner(
+        &self,
+        action: &mut Intent,
+        hash: u128,
+        deadline: Instant,
+    ) -> Result<(), Status> {
+        if self.passwords.is_some() || self.reads.has(Feature::KeyedOwners, &[], deadline).await? {
+            let keyed = self.passwords()?.keyed_owner(hash);
+            action.request.attach(|it| it.owner = Some(keyed));
+        }
+        Ok(())
+    }
+
+    async fn is_linked(
+        &self,
+        tenant: TenantId,
+        account: AccountId,
+        deadline: Instant,
+    ) -> Result<bool, Status> {
+        let record = customer_of(tenant, account);
+        match self.reads.order(tenant.into(), record, ReadOptions::fresh(deadline)).await {
+            Ok((record, ..)) => Ok(customer::Body::of(&record).owner.is_some()),
+            Err(why) if why.code() == Code::NotFound => Ok(false),
+            Err(why) => Err(why),
+        }
+    }
+
     async fn owners(
         &self,
         tenant: TenantId,
@@ -108,8 +146,17 @@ impl Api {
         owners: BTreeMap<AccountId, OwnerRecord>,
         deadline: Instant,
     ) -> Result<(), Status> {
-        let intents = owners.into_iter().map(|(account, it)| owner_intents(tenant, account, it));
-        let (makes, links): (Vec<_>, Vec<_>) = intents.unzip();
+        let (mut makes, mut links) = (Vec::new(), Vec::new());
+        for (account, record) in owners {
+            // Existing borrowers must not be refused for want of the secret.
+            if self.passwords.is_none() && self.is_linked(tenant, account, deadline).await? {
+                continue;
+            }
+            let (make, mut link) = owner_intents(tenant, account, record);
+            self.key_owner(&mut link, record.owner, deadline).await?;
+            makes.push(make);
+            links.push(link);
+        }
         for step in [makes, links].into_iter().filter(|it| !it.is_empty()) {
             let requests = step.into_iter().map(Ok).collect();
             for outcome in self.writer.write_batch(requests, None, deadline.into()).await? {

@@ -4,7 +4,7 @@
 use std::num::NonZeroUsize;
 use std::sync::Arc;
 
-use access::Secrets;
+use access::{MacKey, Secrets};
 use argon2::{Algorithm, Argon2, Params, Version};
 use group_commit::Priority;
 use ledger::{AccountId, Command, Rejection, Request, Signature, TenantId, Time};
@@ -40,6 +40,7 @@ const AT_ONCE_MIN: usize = 2;
 #[derive(Clone, Debug)]
 pub struct Passwords {
     secrets: Secrets,
+    secret_for_owners: MacKey,
     room: Arc<TenantPool>,
     /// One hash of each account is in `room` or in its queue, so an account's backlog delays only itself.
     turns: Arc<PerUser<(TenantId, AccountId), Semaphore>>,
@@ -50,7 +51,21 @@ impl Passwords {
     #[must_use]
     pub fn new(secrets: impl Into<Secrets>) -> Self {
         let room = Arc::new(TenantPool::new(AT_ONCE_MIN, AT_ONCE_MIN));
-        Self { secrets: secrets.into(), room, turns: Arc::new(PerUser::new()) }
+        let secrets = secrets.into();
+        let secret_for_owners = secrets.current().clone();
+        Self { secrets, secret_for_owners, room, turns: Arc::new(PerUser::new()) }
+    }
+
+    /// Sets the secret under which owners are stored, in place of the current one. It must never change.
+    #[must_use]
+    pub fn with_secret_for_owners(self, secret_for_owners: MacKey) -> Self {
+        Self { secret_for_owners, ..self }
+    }
+
+    /// The stored form of an owner's hash.
+    pub(super) fn keyed_owner(&self, hash: u128) -> u128 {
+        let mac = self.secret_for_owners.derive(b"owner", &hash.to_be_bytes());
+        u128::from_be_bytes(*mac.first_chunk().expect("32 bytes have a first half"))
     }
 
     /// Allows one hash at a time for every two worker threads. Each takes a core for tens of milliseconds, and [`MEMORY_KIB`].
@@ -357,7 +372,6 @@ impl Api {
 mod tests {
     use wire::status::DecodedStatus;
 
-    use access::MacKey;
     use wire::proto::v1::CheckPasswordRequest;
 
     use super::*;

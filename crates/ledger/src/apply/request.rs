@@ -188,6 +188,7 @@ impl Ledger {
         if !is_plain {
             self.mark_key(request);
             self.begin_signed(request);
+            self.output.owner = request.command.attachments().and_then(|it| it.owner);
             attempt.fingerprint = self.begin_text(&request.command, attempt.fingerprint, fetched);
         }
         let executed = self.run_annotated(position, request, fetched);
@@ -202,6 +203,7 @@ impl Ledger {
         }
         self.end_text();
         self.end_signed();
+        self.output.owner = None;
         if !(is_done && request.command.is_reported()) {
             return false;
         }

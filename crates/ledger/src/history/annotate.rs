@@ -39,6 +39,8 @@ pub(crate) struct Annotating {
 struct Indexed {
     stored: StoredAnnotation,
     tags: Vec<PairTag>,
+    /// Whether it is a wallet's text.
+    is_erasable: bool,
 }
 
 impl Command {
@@ -108,7 +110,7 @@ impl Ledger {
     }
 
     fn read_indexed(&self, value: &[u8]) -> Option<Indexed> {
-        let untagged = |stored| Indexed { stored, tags: Vec::new() };
+        let untagged = |stored| Indexed { stored, tags: Vec::new(), is_erasable: false };
         let Some((references, ciphertext)) = StoredAnnotation::encrypted(value) else {
             return StoredAnnotation::read(value).map(untagged);
         };
@@ -116,7 +118,11 @@ impl Ledger {
         let (personal, length): (Annotation, _) = codec::take_cold(&plain).ok()?;
         let tags = plain.get(length..)?.as_chunks().0.iter().copied().map(PairTag).collect();
         let annotation = personal.with_references(references.annotation);
-        Some(Indexed { stored: StoredAnnotation { annotation, ..references }, tags })
+        Some(Indexed {
+            stored: StoredAnnotation { annotation, ..references },
+            tags,
+            is_erasable: true,
+        })
     }
 
     /// How a request's annotation is indexed, given whose text it is.
@@ -132,7 +138,8 @@ impl Ledger {
                 tags.extend(whole.into_iter().flatten());
             }
         }
-        Indexed { stored: StoredAnnotation { tenant: request.tenant, annotation }, tags }
+        let stored = StoredAnnotation { tenant: request.tenant, annotation };
+        Indexed { stored, tags, is_erasable: self.output.author.key.is_some() }
     }
 
     pub(crate) fn key_of_annotation(&self, value: &[u8]) -> Option<TextKey> {
@@ -351,21 +358,25 @@ impl Ledger {
         }
     }
 
-    /// Indexes the pairs that have a tag, and the others unless the object had them `before`.
+    /// Indexes the pairs that have a tag, and the others unless the object had them `before`. A wallet's pairs without tags share one
+    /// entry.
     fn index_pairs(
         &mut self,
-        Indexed { stored: StoredAnnotation { tenant, annotation }, tags }: &Indexed,
+        Indexed { stored: StoredAnnotation { tenant, annotation }, tags, is_erasable }: &Indexed,
         kind: ObjectType,
         entry: IndexEntry,
         before: &Annotation,
     ) {
         let mut bytes = Vec::with_capacity(40);
         codec::put_cold(&entry, &mut bytes);
+        let is_untagged = tags.is_empty() && *is_erasable && self.has(Feature::UntaggedMetadata);
+        let tags = if is_untagged { &[PairTag::ANY] } else { tags.as_slice() };
         let mut tagged = annotation.personal_pairs().zip(tags).peekable();
         for (key, value) in annotation.metadata() {
             let parent = match tagged.next_if(|((personal, _), _)| *personal == key) {
                 // The secret may have changed since.
                 Some((_, tag)) => tag.index(*tenant, kind),
+                None if is_untagged && Annotation::is_personal(key) => continue,
                 None if before.get(key) == Some(value.as_str()) => continue,
                 None => metadata_index(*tenant, kind, key, value),
             };

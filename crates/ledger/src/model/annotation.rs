@@ -113,7 +113,13 @@ impl Annotation {
 
     /// The pairs that an erasure removes, in the order of their keys.
     pub fn personal_pairs(&self) -> impl Iterator<Item = (&String, &String)> {
-        self.metadata.iter().filter(|(key, _)| !REFERENCE_KEYS.contains(&key.as_str()))
+        self.metadata.iter().filter(|(key, _)| Self::is_personal(key))
+    }
+
+    /// Whether an erasure removes a pair with this key.
+    #[must_use]
+    pub fn is_personal(key: &str) -> bool {
+        !REFERENCE_KEYS.contains(&key)
     }
 
     /// Splits it into what an erasure leaves, and the rest.

@@ -149,7 +149,7 @@ impl Ledger {
     }
 
     /// The account, unless this shard knows that it is not a wallet.
-    pub(super) fn personal(&self, id: AccountId) -> Option<AccountId> {
+    pub(crate) fn personal(&self, id: AccountId) -> Option<AccountId> {
         let may_be = match self.accounts.get(&id) {
             Some(stored) => is_personal(stored.account.kind),
             None => !self.is_here(&id) && OrderId::of_payee(id).is_none(),

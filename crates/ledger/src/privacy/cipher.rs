@@ -77,7 +77,7 @@ pub(crate) struct Author {
 }
 
 impl Author {
-    pub(super) fn new(cipher: Cipher) -> Self {
+    pub(crate) fn new(cipher: Cipher) -> Self {
         Self { cipher, key: if let Cipher::Key(key) = cipher { Some(key.expand()) } else { None } }
     }
 

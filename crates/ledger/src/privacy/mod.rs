@@ -108,7 +108,7 @@ impl Ledger {
     }
 
     /// A wallet's cipher, whose key is stored from now on.
-    fn kept_cipher(&mut self, wallet: AccountId) -> Cipher {
+    pub(crate) fn kept_cipher(&mut self, wallet: AccountId) -> Cipher {
         let cipher = self.keys.cipher(Person::of(wallet), self.books.shard);
         if let Cipher::Key(key) = cipher {
             self.keys.keep(key);

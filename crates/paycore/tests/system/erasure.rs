@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use ledger::{AccountId, ObjectType, Shards, TenantId, metadata_index};
 use strum::IntoEnumIterator as _;
+use wire::convert::derived_owner;
 
 use crate::script::{Script, Step, lines};
 use crate::support::payments::account_on_each;
@@ -58,10 +59,12 @@ pub(crate) fn files_with(path: &Path, wanted: &[u8]) -> Vec<PathBuf> {
     Vec::from_iter(memchr::memmem::find(&bytes, wanted).map(|_| path.to_owned()))
 }
 
-/// What anybody could compute from a guess of the table's values: the names of their indexes, and that of the handle's entry.
+/// What anybody could compute from a guess of the table's values: the names of their indexes and of the handle's entry, and the owner.
 fn hashes(table: &str, script: &Script) -> Vec<(String, u128)> {
     let handle = products::handle::Handle::parse(&script.fill("$mark-handle")).unwrap();
     let mut hashes = vec![("the handle".to_owned(), handle.entry(TenantId(0)).to_u128())];
+    hashes
+        .push(("the owner".to_owned(), derived_owner(TenantId(0), &script.fill("$mark-owner")).0));
     for metadata in script.fill(table).split(r#""metadata": "#).skip(1) {
         let pairs = metadata.split_inclusive('}').next().unwrap();
         for (key, value) in serde_json::from_str::<BTreeMap<String, String>>(pairs).unwrap() {
@@ -163,4 +166,62 @@ fn an_erased_customer_is_in_no_read_and_no_file() {
         erased.run(&table, "stays").unwrap();
         kept.run(&table, "read").unwrap();
     }
+}
+
+/// Closes and erases an empty wallet, and returns the names of the hashes that a new backup has.
+fn erase_and_search(cluster: &Cluster, wallet: &str, hashes: &[(String, u128)]) -> Vec<String> {
+    cluster.json(&format!("account close {wallet}"));
+    cluster.json(&format!("closure erase {wallet}"));
+    cluster.json("cluster backup backup --topology cluster.toml");
+    let found = hashes_in(&cluster.home.path().join("backup"), hashes);
+    found.into_iter().map(str::to_owned).collect()
+}
+
+fn open(cluster: &Cluster, flags: &str) -> String {
+    let opened = cluster.json(&format!("account open --currency CNY {flags}"));
+    opened["account"].as_str().unwrap().to_owned()
+}
+
+#[test]
+fn an_erased_owner_cannot_be_guessed_and_keeps_the_used_limit() {
+    let cluster = Cluster::builder().config("[passwords]\nsecret = 'secret'\n").secret("secret");
+    let cluster = cluster.start();
+    let (shop, flags) = (open(&cluster, ""), "--opening 600.00 --owner 13800138000 --class 1");
+    let first = open(&cluster, flags);
+    cluster.json(&format!("pay {first} {shop} 600.00 --currency CNY"));
+    let owner = [("the owner".to_owned(), derived_owner(TenantId(0), "13800138000").0)];
+    assert_eq!(erase_and_search(&cluster, &first, &owner), [""; 0]);
+
+    let second = open(&cluster, flags);
+    let (_, _, said) = cluster.run(&format!("pay {second} {shop} 400.01 --currency CNY"));
+    assert!(said.contains("LIMIT_EXCEEDED"), "{said}");
+}
+
+#[test]
+fn a_cluster_without_a_secret_stores_nothing_that_confirms_a_guess() {
+    let cluster = Cluster::builder().start();
+    let [kept, wallet] = ["13900139000", "13800138000"].map(|phone| {
+        let pairs = format!("--metadata phone={phone} --metadata tier=gold --metadata batch=may");
+        open(&cluster, &format!("--owner {phone} {pairs}"))
+    });
+    let listed = |pair: &str| -> Vec<String> {
+        let page = cluster.json(&format!("list accounts --oldest-first --metadata {pair}"));
+        let rows = page["data"].as_array().unwrap().iter();
+        rows.map(|row| row["account"].as_str().unwrap().to_owned()).collect()
+    };
+    assert_eq!(listed("phone=13800138000"), [wallet.as_str()]);
+    assert_eq!(listed("tier=gold"), [kept.as_str(), &wallet]);
+    assert_eq!(listed("batch=may"), [kept.as_str(), &wallet]);
+    for linking in ["--owner 13800138000", "--born 1990-05-17"] {
+        let (_, _, said) = cluster.run(&format!("customer identity {wallet} --class 1 {linking}"));
+        assert!(said.contains("NOT_CONFIGURED"), "{said}");
+    }
+
+    let index = |key: &str, value| {
+        (key.to_owned(), metadata_index(TenantId(0), ObjectType::Account, key, value).owner)
+    };
+    let owner = ("the owner".to_owned(), derived_owner(TenantId(0), "13800138000").0);
+    let hashes = [owner, index("phone", "13800138000"), index("batch", "may")];
+    // A batch name is the tenant's, and shows that the search can find a hash.
+    assert_eq!(erase_and_search(&cluster, &wallet, &hashes), ["batch"]);
 }

@@ -24,6 +24,8 @@ const STEPS: [&str; 4] = [
     "secret = 'new'\n",
 ];
 
+const PASSWORDS: &str = "[passwords]\nsecret_for_owners = 'old'";
+
 fn cluster(section: &str) -> Cluster {
     let builder = Cluster::builder().file("old", &"a".repeat(64)).file("new", &"b".repeat(64));
     builder.config(&format!("{section}\n{}", STEPS[0])).start()
@@ -67,7 +69,7 @@ fn succeeds(cluster: &Cluster, words: &str, input: &str) -> bool {
 
 #[test]
 fn passwords_under_the_old_and_the_new_secret_work_side_by_side() {
-    let mut cluster = cluster("[passwords]");
+    let mut cluster = cluster(PASSWORDS);
     let [early, late] = [(); 2].map(|()| open(&cluster));
     let check = |cluster: &Cluster, account: &str, password: &str| {
         succeeds(cluster, &format!("password check {account}"), password)
@@ -90,8 +92,28 @@ fn passwords_under_the_old_and_the_new_secret_work_side_by_side() {
 }
 
 #[test]
+fn an_owner_stays_one_person_through_a_rotation() {
+    let mut cluster = cluster("[passwords]");
+    let shop = open(&cluster);
+    let pay = |cluster: &Cluster| {
+        let wallet = "account open --currency CNY --opening 600.00 --owner lin --class 1";
+        let wallet = cluster.json(wallet)["account"].as_str().unwrap().to_owned();
+        cluster.run(&format!("pay {wallet} {shop} 600.00 --currency CNY"))
+    };
+    assert_eq!(pay(&cluster).0, 0);
+    cluster.edit_topology("cluster.toml", &[(STEPS[0], STEPS[2])]);
+    let gateway = format!("gateway --topology cluster.toml --listen {} --http {}", free(), free());
+    let (code, said) = cluster.refused(&gateway);
+    assert!(code == 78 && said.contains("set `passwords.secret_for_owners`"), "{said}");
+    cluster.edit_topology("cluster.toml", &[("[passwords]", PASSWORDS)]);
+    restart(&mut cluster);
+    let (_, _, said) = pay(&cluster);
+    assert!(said.contains("LIMIT_EXCEEDED"), "{said}");
+}
+
+#[test]
 fn a_gateway_that_has_missed_a_step_locks_nobody_out() {
-    let cluster = cluster("[passwords]");
+    let cluster = cluster(PASSWORDS);
     let account = open(&cluster);
     cluster.edit_topology("ahead.toml", &[(STEPS[0], STEPS[2])]);
     let address = free();

@@ -23,9 +23,17 @@ const WITH_ERASED_MAX: usize = 64;
 /// The length of the encoded owner at the start of a body.
 const OWNER_BYTES: usize = 17;
 
-/// A person, identified by the hash of the tenant's id for that person.
+/// A person. An action has the hash of the tenant's id for that person, and a record has its [stored form](Self::stored).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Owner(pub u128);
+
+impl Owner {
+    /// The gateway's MAC of the hash, which confirms no guess. A person whose records already have the hash keeps it, and so stays one.
+    fn stored(self, tenant: TenantId, present: Present<'_>) -> Self {
+        let is_new = records(Some(self), tenant, present).next().is_none();
+        present.keyed_owner().filter(|_| is_new).map_or(self, Self)
+    }
+}
 
 /// The owner of a customer record. The ledger calls this on every change, so the rest of the body
 /// is not decoded.
@@ -83,6 +91,7 @@ impl Body {
         record: &Order,
         present: Present<'_>,
     ) -> Result<(), Rejection> {
+        let owner = owner.stored(record.tenant, present);
         let is_anothers = self.owner.is_some_and(|known| known != owner);
         let others = Others::of(Some(owner), record, present);
         let is_counted =

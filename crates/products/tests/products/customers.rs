@@ -812,6 +812,32 @@ fn a_second_account_brings_no_second_limit_or_quota() {
 }
 
 #[test]
+fn an_owner_from_before_the_keyed_form_stays_one_person() {
+    const KEYED: u128 = 1_000;
+    let mut run = Run::at_level(ledger::feature::LEVEL_5);
+    let identify = |run: &mut Run, who, owner| {
+        let (account, currency, kind) = (person(who), Currency::CNY, AccountKind::Wallet);
+        run.ask(Command::Open { account, currency, kind, opening: None }).0.unwrap();
+        run.make(who).unwrap();
+        let action = Action::IdentifyAs(Identity::UNKNOWN, Owner(owner)).encode();
+        let plain = request(500, Command::Act { order: customer_of(account), action });
+        let mut keyed = plain.clone();
+        keyed.attach(|it| it.owner = Some(owner + KEYED));
+        let answers = run.world.apply(vec![keyed, plain]);
+        assert!(answers[0].outcome.is_ok() && answers[1].replayed, "{answers:?}");
+        Body::of(run.world.ledger.order(&customer_of(account)).unwrap()).owner
+    };
+    assert_eq!(identify(&mut run, 2, 7), Some(Owner(7)));
+    let record = Record::Level(ledger::Feature::KeyedOwners.level());
+    let message = Some((1, Message::Record { name: Name::Level, version: 1, record }));
+    let books = AccountId::from_u128(0);
+    run.ask(Command::Deliver { books, from: 1, acked: 0, message }).0.unwrap();
+    assert_eq!(identify(&mut run, 3, 7), Some(Owner(7)));
+    assert_eq!(identify(&mut run, 4, 8), Some(Owner(8 + KEYED)));
+    assert_eq!(identify(&mut run, 5, 8), Some(Owner(8 + KEYED)));
+}
+
+#[test]
 fn an_account_keeps_its_owner_and_an_owners_accounts_are_limited() {
     let mut run = Run::new();
     let of = |owner| Action::IdentifyAs(Identity::UNKNOWN, Owner(owner));

@@ -175,8 +175,9 @@ pub fn owner_slot(tenant: TenantId, owner: &str) -> Slot {
     Slot::of(hash(b"paycore/home", tenant, owner.as_bytes()))
 }
 
-/// The ledger's id for an owner.
-pub(super) fn derived_owner(tenant: TenantId, owner: &str) -> Owner {
+/// The hash by which requests name an owner.
+#[must_use]
+pub fn derived_owner(tenant: TenantId, owner: &str) -> Owner {
     Owner(hash(b"paycore/ownr", tenant, owner.as_bytes()))
 }
 

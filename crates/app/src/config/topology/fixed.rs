@@ -1,6 +1,6 @@
 //! Which settings of a topology its stored data depends on.
 
-use access::MacKey;
+use access::{MacKey, Secrets};
 use wire::FixedSettings;
 
 use super::Topology;
@@ -17,8 +17,10 @@ impl Topology {
             ]
         });
         let directory = self.directory();
+        let for_owners = self.passwords.as_ref().map(|spec| spec.secret_for_owners(directory));
         let secrets = [
             ("passwords.secret", self.passwords.as_ref().map(|spec| spec.read(directory))),
+            ("passwords.secret_for_owners", for_owners.map(|secret| secret.map(Secrets::from))),
             ("callbacks.secret", self.callbacks.as_ref().map(|spec| spec.secrets(directory))),
         ];
         let secrets = secrets.into_iter().filter_map(|(key, secrets)| {
@@ -42,7 +44,7 @@ impl Topology {
 
 fn parse(entry: &str) -> Option<(String, String)> {
     let (key, value) = entry.split_once('=')?;
-    let can_change =
-        key.starts_with("banks.") || matches!(key, "passwords.secret" | "callbacks.secret");
+    let can_change = key.starts_with("banks.")
+        || matches!(key, "passwords.secret" | "passwords.secret_for_owners" | "callbacks.secret");
     can_change.then(|| (key.to_owned(), value.to_owned()))
 }

@@ -29,6 +29,11 @@ pub(super) const ATTACHED: [u8; 4] = 23_u32.to_le_bytes();
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct PairTag(pub [u8; 16]);
 
+impl PairTag {
+    /// Stands for all of a wallet's pairs if the gateway has no secret. It reveals nothing, and readers must check each object.
+    pub const ANY: Self = Self([0; 16]);
+}
+
 /// What a request may carry beside its command.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Attachments {
@@ -44,6 +49,9 @@ pub struct Attachments {
     /// The day on which the request's postings count, from feature level 3 on.
     pub value_date: Option<ValueDate>,
     /// The hash of a new account's owner, from feature level 3 on. The account's id already depends on the owner.
+    ///
+    /// On an action that names an owner: the MAC to store in its place. The action keeps the hash, so that a retry has the same
+    /// fingerprint at every level. Gateways attach it at level 5 too, where it is ignored, so that no action crosses the raise without it.
     pub owner: Option<u128>,
     /// The restricted credential that sent the request, from feature level 4 on. It is all that a denial can carry.
     pub credential: Option<CredentialKind>,
