@@ -8,7 +8,7 @@ use runtime::Instant;
 use tonic::metadata::MetadataMap;
 use tonic::{Extensions, Request, Status};
 use wire::audit_log::REASON;
-use wire::convert::Refusal;
+use wire::convert::{ALIASES_HEADER, Refusal};
 use wire::status;
 
 use crate::api::{Api, refused};
@@ -107,6 +107,7 @@ impl Head<'_> {
             Some(signature) => grant.with_signature(signature.clone()),
             None => grant,
         };
+        let grant = grant.with_aliases(header(ALIASES_HEADER)).map_err(refused)?;
         grant.with_origin(header(REASON), self.extensions.get()).map_err(refused)
     }
 
@@ -164,7 +165,8 @@ impl Head<'_> {
         let operator = grant.operator_write(self.message_type);
         let sender = Some(grant.sender());
         let (deadline, signature) = (deadline::of_call(self.metadata), grant.signature().cloned());
-        Caller { deadline, trace, proof, operator, sender, signature }
+        let moved_aliases = grant.moved_aliases();
+        Caller { deadline, trace, proof, operator, sender, signature, moved_aliases }
     }
 
     /// The full name of the method that takes the call's message.

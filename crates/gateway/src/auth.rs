@@ -17,7 +17,8 @@ use access::{ApiKey, Bucket, KeyMac, TokenKind};
 use ledger::{Authority, Command, Directory, TenantId};
 use wire::audit_log::Fingerprint;
 use wire::convert::{
-    CredentialFault, Forbidden, Intent, Refusal, TenantContext, ToIntent, credit, invalid, scores,
+    AliasMoves, CredentialFault, Forbidden, Intent, MovedAliases, Refusal, TenantContext, ToIntent,
+    credit, invalid, scores,
 };
 
 pub(crate) use self::attribution::is_privileged;
@@ -42,6 +43,8 @@ pub struct Access {
     pub(crate) keys: Option<Keys>,
     /// The directory, for resolving aliases.
     pub(crate) directory: Cached<Arc<Directory>>,
+    /// At least as new as `directory`, if it is read after that.
+    pub(crate) alias_moves: Cached<Arc<AliasMoves>>,
     /// Turns true after `directory` has been filled for the first time.
     pub(crate) is_directory_read: Cached<bool>,
 }
@@ -62,6 +65,8 @@ pub struct Grant {
     bucket: Option<Arc<Bucket>>,
     /// `None` until the gateway has read the directory.
     directory: Option<Arc<Directory>>,
+    /// Taken after `directory`. `None` if no alias of the tenant has moved.
+    moved_aliases: Option<Arc<MovedAliases>>,
 }
 
 impl Access {
@@ -93,6 +98,7 @@ impl Access {
                 reason: String::new(),
                 bucket: None,
                 directory: self.known(),
+                moved_aliases: self.watch_aliases(named.unwrap_or_default()),
             });
         };
         let missing = Refusal::Unauthenticated(CredentialFault::Missing);
@@ -112,12 +118,20 @@ impl Access {
                 let renewed = self.judge(keys, |_| *mac, Some(grant.tenant))?;
                 Ok(Grant { reason: grant.reason.clone(), ..renewed })
             }
-            (None, _) | (Some(_), None) => Ok(Grant { directory: self.known(), ..grant.clone() }),
+            (None, _) | (Some(_), None) => Ok(Grant {
+                directory: self.known(),
+                moved_aliases: self.watch_aliases(grant.tenant),
+                ..grant.clone()
+            }),
         }
     }
 
     fn known(&self) -> Option<Arc<Directory>> {
         self.is_directory_read.get().then(|| self.directory.get())
+    }
+
+    fn watch_aliases(&self, tenant: TenantId) -> Option<Arc<MovedAliases>> {
+        self.alias_moves.get().watch(tenant)
     }
 
     fn judge(
@@ -154,6 +168,7 @@ impl Access {
             reason: String::new(),
             bucket,
             directory,
+            moved_aliases: self.watch_aliases(tenant),
         })
     }
 }
@@ -181,10 +196,27 @@ impl Grant {
     /// The call's tenant, with its aliases.
     pub fn context(&self) -> TenantContext<'_> {
         let context = match &self.directory {
-            Some(directory) => TenantContext::new(self.tenant, directory),
+            Some(directory) => {
+                TenantContext::new(self.tenant, directory).noting(self.moved_aliases.as_deref())
+            }
             None => TenantContext::before_directory(self.tenant),
         };
         if self.signature.is_some() { context.signed() } else { context }
+    }
+
+    /// Where [`Self::context`] notes the moved aliases that the call names.
+    #[must_use]
+    pub fn moved_aliases(&self) -> Option<Arc<MovedAliases>> {
+        self.moved_aliases.clone()
+    }
+
+    /// Notes the aliases that the client has resolved itself.
+    pub(crate) fn with_aliases(mut self, header: Option<&[u8]>) -> Result<Self, Refusal> {
+        let Some(header) = header else { return Ok(self) };
+        let directory = self.directory.as_ref().ok_or(Refusal::DirectoryUnread)?;
+        let moved = self.moved_aliases.get_or_insert_default();
+        moved.note_header(header, self.tenant, directory, self.restriction.is_some())?;
+        Ok(self)
     }
 
     /// Checks that the caller may write.

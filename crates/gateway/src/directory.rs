@@ -19,6 +19,7 @@ use ledger::{Directory, Time};
 use runtime::Instant;
 use tokio::sync::{Mutex, watch};
 use tonic::Status;
+use wire::convert::{AliasMoves, is_former_account};
 use wire::proto::cluster::{DirectoryPage, Leader};
 use wire::{Failure, status};
 
@@ -41,6 +42,8 @@ const FIRST_LOOK_MAX: Duration = Duration::from_secs(60);
 #[derive(Debug, Default)]
 pub(crate) struct SharedDirectory {
     known: watch::Sender<Arc<Directory>>,
+    /// Derived from `known`, and replaced before it.
+    alias_moves: watch::Sender<Arc<AliasMoves>>,
     is_read: watch::Sender<bool>,
     /// Allows one read at a time, and holds the start of the last one that succeeded.
     looking: Mutex<Option<Instant>>,
@@ -88,6 +91,10 @@ impl Follower {
         self.shared.is_read.subscribe()
     }
 
+    pub(crate) fn alias_moves(&self) -> watch::Receiver<Arc<AliasMoves>> {
+        self.shared.alias_moves.subscribe()
+    }
+
     pub(crate) fn known(&self) -> Arc<Directory> {
         Arc::clone(&self.shared.known.borrow())
     }
@@ -126,7 +133,7 @@ impl Follower {
         }
         let began = Instant::now();
         let mut known = if is_anew { Arc::default() } else { self.known() };
-        let mut after = known.version();
+        let (mut after, mut have_moves_changed) = (known.version(), is_anew);
         loop {
             let page = self.reads.directory(after, deadline).await?;
             if is_known(&known, &page) {
@@ -141,7 +148,9 @@ impl Follower {
                 after = after.max(version);
                 if let (Name::ErasedAliases(_), Record::DeletedAlias(account)) = (&name, &record) {
                     directory.remove_aliases(*account);
+                    have_moves_changed = true;
                 }
+                have_moves_changed |= matches!(&name, Name::Alias(_, it) if is_former_account(it));
                 directory.take(name, version, record);
             }
             if page.changes.is_empty() || after >= page.version {
@@ -150,6 +159,9 @@ impl Follower {
                 self.shared.has_erased_alias.store(has_more, Ordering::Relaxed);
                 break;
             }
+        }
+        if have_moves_changed {
+            self.shared.alias_moves.send_replace(Arc::new(AliasMoves::of(&known)));
         }
         // The directory is copied on write, so the same pointer means no change.
         if !Arc::ptr_eq(&known, &self.shared.known.borrow()) {

@@ -141,6 +141,11 @@ impl Reads {
         Ok(self.known.get())
     }
 
+    /// The gateway's copy of the directory, which is empty until it has been read.
+    pub(crate) fn directory_copy(&self) -> Arc<Directory> {
+        self.known.get()
+    }
+
     pub async fn account(
         &self,
         context: TenantContext<'_>,

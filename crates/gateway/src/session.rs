@@ -176,6 +176,10 @@ impl Reader {
             operator: grant.operator_write("SessionRequest"),
             sender: Some(grant.sender()),
             signature: None,
+            // Plain transfers and claims name their accounts by id.
+            moved_aliases: grant
+                .moved_aliases()
+                .filter(|_| requests.iter().any(|it| matches!(it, Request::Message(_)))),
         };
         let (id, answers) = (head.id, self.told.clone());
         let calls = Calls::take(&mut requests, OwnCall::of);

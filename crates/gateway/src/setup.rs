@@ -213,7 +213,12 @@ impl Setup {
         });
         let writer = Arc::new(Writer::new(Arc::clone(&router), Arc::clone(&reads), risk));
         Arc::new_cyclic(|this| Api {
-            access: Access { keys, directory, is_directory_read: Cached::new(follower.is_read()) },
+            access: Access {
+                keys,
+                directory,
+                alias_moves: Cached::new(follower.alias_moves()),
+                is_directory_read: Cached::new(follower.is_read()),
+            },
             router,
             reads,
             writer,

@@ -3,6 +3,7 @@
 //! | Stage | What it does | Where |
 //! | --- | --- | --- |
 //! | Resolve | Reads what a transaction or a reversal leaves out | `transactions` |
+//! | Guard | Looks for the key under the former accounts of a moved alias | `moved_aliases`, `rival_keys` |
 //! | Judge | Asks the risk engine | `risk` |
 //! | Attribute | Attaches the operator's audit record, a device's signature and the tags of metadata, and names a restricted credential | `operator_write`, `signed`, `pipeline` |
 //! | Submit | Queues the request for its shard's leader, and waits for the reply | `router`, `call` |
@@ -21,6 +22,7 @@
 
 mod call;
 mod error;
+mod moved_aliases;
 mod new_charges;
 mod new_orders;
 mod old_keys;
@@ -29,6 +31,7 @@ mod other_scope;
 mod pipeline;
 mod retries;
 mod risk;
+mod rival_keys;
 mod router;
 mod signed;
 mod transactions;

@@ -129,6 +129,17 @@ impl Client {
         Ok(self)
     }
 
+    /// Tells the gateway which aliases the ids in this client's requests came from, so that a retry pays once although one of them
+    /// has moved. Put the payer first: only the first 64 count. A name that is no alias is left out.
+    #[must_use]
+    pub fn with_aliases<'a>(
+        mut self,
+        aliases: impl IntoIterator<Item = (&'a str, ledger::AccountId)>,
+    ) -> Self {
+        self.credentials.set_aliases(aliases);
+        self
+    }
+
     /// Sets the timeout of each call, including its retries. The default is 10 s.
     #[must_use]
     pub fn with_timeout(mut self, timeout: Duration) -> Self {

@@ -32,6 +32,7 @@ mod funding;
 pub mod households;
 pub mod invalid;
 pub mod lending;
+mod moved_aliases;
 mod names;
 mod new_order;
 mod offers;
@@ -94,6 +95,9 @@ pub use envelopes::{EnvelopeShard, envelope, envelope_id, new_envelope};
 pub use events::{EventPage, event};
 pub use export::ExportPage;
 pub use funding::{FundedRefund, FundingStep};
+pub use moved_aliases::{
+    ALIASES_HEADER, AliasMoves, FormerAccounts, HEADER_ALIASES_MAX, MovedAliases, is_former_account,
+};
 pub use names::{
     ChargeId, EnvelopeId, OfferId, RepaymentId, ServiceOrderId, UnclaimedId, account_name,
     card_name, charge_name, counter_name, envelope_name, hold_name, key, offer_name, read_counter,

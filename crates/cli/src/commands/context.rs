@@ -200,7 +200,7 @@ impl<'a> CliContext<'a> {
             self.screen().say(format_args!("idempotency key {made}"));
         }
         let sending = async {
-            let client = self.connect().await?;
+            let client = self.resolver.declare(self.connect().await?);
             let client = match &key.proof {
                 Some(proof) => client.with_proof(proof)?,
                 None => client,

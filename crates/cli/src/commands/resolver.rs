@@ -12,7 +12,7 @@ use access::TokenKind;
 use app::config::settings;
 use app::context::{Aliases, Meaning, bare};
 use app::exit::{self, Failure};
-use client::Client;
+use client::{AccountId, Client};
 use tokio::sync::mpsc::{Receiver, Sender, channel};
 
 use super::api_view::id;
@@ -24,11 +24,19 @@ pub(super) struct Resolver {
     pub(super) aliases: Aliases,
     thread: OnceCell<Sender<Question>>,
     answers: RefCell<BTreeMap<String, Meaning>>,
+    /// The names that were looked up and found, in that order.
+    found: RefCell<Vec<(String, AccountId)>>,
 }
 
 impl Resolver {
     pub(super) fn new(settings: settings::Client, aliases: Aliases) -> Self {
-        Self { settings, aliases, thread: OnceCell::new(), answers: RefCell::default() }
+        Self {
+            settings,
+            aliases,
+            thread: OnceCell::new(),
+            answers: RefCell::default(),
+            found: RefCell::default(),
+        }
     }
 
     pub(super) fn meaning(&self, text: &str) -> Meaning {
@@ -36,6 +44,11 @@ impl Resolver {
             return meaning;
         }
         self.answers.borrow_mut().entry(text.to_owned()).or_insert_with(|| self.ask(text)).clone()
+    }
+
+    /// Has a client say which aliases its ids came from.
+    pub(super) fn declare(&self, client: Client) -> Client {
+        client.with_aliases(self.found.borrow().iter().map(|(name, id)| (name.as_str(), *id)))
     }
 
     fn ask(&self, text: &str) -> Meaning {
@@ -48,6 +61,9 @@ impl Resolver {
         let (reply, answered) = sync_channel(1);
         let answer =
             thread.try_send((text.to_owned(), reply)).ok().and_then(|()| answered.recv().ok());
+        if let Some(Ok(Some(account))) = &answer {
+            self.found.borrow_mut().push((text.to_owned(), *account));
+        }
         answer.unwrap_or_else(|| Err(Failure::internal("cannot start resolving aliases")))
     }
 }

@@ -151,6 +151,7 @@ impl Access {
             reason: String::new(),
             bucket: self.keys.as_ref().and_then(|keys| keys.now().bucket(tenant)),
             directory: self.known(),
+            moved_aliases: self.watch_aliases(tenant),
         }
     }
 }

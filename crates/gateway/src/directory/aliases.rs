@@ -1,12 +1,13 @@
-//! Lists a tenant's aliases from the gateway's copy of the directory.
+//! A tenant's aliases in the gateway's copy of the directory.
 
 use ledger::directory::{Name, Record};
-use ledger::{AccountId, Directory, TenantId};
+use ledger::{AccountId, Directory, Rejection, TenantId};
 use tonic::Status;
-use wire::convert::{Refusal, account_name, invalid};
+use wire::convert::{Intent, Refusal, account_name, invalid, is_former_account};
 use wire::proto::v1;
 
-use crate::api::Api;
+use crate::api::{Api, refused};
+use crate::write::WriteResult;
 
 const PAGE_SIZE_DEFAULT: usize = 100;
 const PAGE_SIZE_MAX: usize = 1_000;
@@ -39,6 +40,7 @@ pub(super) fn page(
         }
         if let (Name::Alias(owner, alias), Record::Alias(account)) = (name, record)
             && *owner == tenant
+            && !is_former_account(alias)
         {
             let alias = format!("acc_{alias}");
             page.aliases.push(v1::Alias { alias, account: account_name(*account) });
@@ -49,6 +51,21 @@ pub(super) fn page(
 }
 
 impl Api {
+    /// Records the account from which `put` would take its alias. This comes first, so that no gateway sees the move without it.
+    pub(super) async fn record_former_account(
+        &self,
+        put: &Intent,
+        deadline: runtime::Instant,
+    ) -> Result<(), Status> {
+        self.follower.look(deadline).await?;
+        let (directory, moves) = (self.follower.known(), self.access.alias_moves.get());
+        if let Some(record) = moves.record_before(put, &directory).map_err(refused)? {
+            // The account may just have been erased.
+            self.writer.send(record, deadline).await.or_ignore(Rejection::AccountClosed)?;
+        }
+        Ok(())
+    }
+
     /// A tenant's aliases of an account, each with whether it is deleted.
     pub async fn aliases_of(
         &self,
@@ -60,7 +77,8 @@ impl Api {
         let directory = self.follower.known();
         let own = directory.aliases_of(account).filter_map(|name| {
             let Name::Alias(owner, alias) = name else { return None };
-            (*owner == tenant).then(|| (format!("acc_{alias}"), directory.get(name).is_none()))
+            (*owner == tenant && !is_former_account(alias))
+                .then(|| (format!("acc_{alias}"), directory.get(name).is_none()))
         });
         Ok(own.collect())
     }

@@ -268,6 +268,8 @@ impl Directory for DirectoryApi {
     ) -> Result<Response<v1::Posted>, Status> {
         let grant = self.grant(&call)?;
         grant.check_moves().map_err(refused)?;
+        let put = grant.read(call.get_ref()).map_err(refused)?;
+        self.api.record_former_account(&put, deadline::of_call(call.metadata())).await?;
         self.change(&grant, &call).await
     }
 

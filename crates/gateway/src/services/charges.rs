@@ -18,6 +18,14 @@ impl Api {
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
         let make = new_charge(asked, grant.context(), self.tariff).map_err(refused)?;
+        if caller.names_moved_alias() {
+            let (merchant, context) = (&asked.merchant_account, grant.context());
+            let make = |merchant_account| {
+                let asked = v1::CreateChargeRequest { merchant_account, ..asked.clone() };
+                new_charge(&asked, context, self.tariff).map(Some)
+            };
+            Box::pin(self.writer.check_former_merchants(merchant, context, make, &caller)).await?;
+        }
         self.check_merchant("merchant_account", &make, caller.deadline).await?;
         Ok(self.writer.write(Ok(make), caller).await?)
     }

@@ -136,6 +136,14 @@ impl Api {
         };
         let shown = read.ok_or_else(|| refused(wrong()))?;
         let mut new = collected_charge(asked, context, self.tariff, shown).map_err(refused)?;
+        if caller.names_moved_alias() {
+            let make = |merchant_account| {
+                let asked = v1::CollectChargeRequest { merchant_account, ..asked.clone() };
+                collected_charge(&asked, context, self.tariff, shown).map(|it| it.order.make)
+            };
+            let merchant = &asked.merchant_account;
+            Box::pin(self.writer.check_former_merchants(merchant, context, make, &caller)).await?;
+        }
         if let Some((_, product)) = asked.payment_code.split_once(PRODUCT)
             && !product.is_empty()
         {

@@ -10,7 +10,7 @@ use ledger::{
 use runtime::Instant;
 use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
 use tonic::Status;
-use wire::convert::{self, Intent, Made, Refusal, ViolationBudget};
+use wire::convert::{self, FormerAccounts, Intent, Made, MovedAliases, Refusal, ViolationBudget};
 use wire::proto::v1;
 use wire::session::Outcomes;
 use wire::status::GatewayLimit;
@@ -114,6 +114,8 @@ pub struct Caller {
     /// `None` for a step that only prepares the caller's request.
     pub sender: Option<Sender>,
     pub signature: Option<SignedCall>,
+    /// Filled while the call's requests are read. `None` if none of them can name a moved alias.
+    pub moved_aliases: Option<Arc<MovedAliases>>,
 }
 
 /// The kind of caller that sends a request.
@@ -150,6 +152,16 @@ impl Caller {
         self.signature.as_ref().map(|it| &*it.0)
     }
 
+    /// Whether the requests that have been read name a moved alias, and the call may use up keys.
+    #[inline]
+    pub(crate) fn names_moved_alias(&self) -> bool {
+        self.moved_aliases.as_ref().is_some_and(|it| !it.is_empty() && !self.can_only_replay())
+    }
+
+    pub(super) fn former_accounts(&self) -> FormerAccounts {
+        self.moved_aliases.as_ref().map(|it| it.former_accounts()).unwrap_or_default()
+    }
+
     /// For a request whose key also names something else, such as a payment code, and must not be replaced.
     pub(crate) fn without_spare_key(self) -> Self {
         Self { sender: self.sender.map(|it| Sender { may_use_spare: false, ..it }), ..self }
@@ -158,7 +170,15 @@ impl Caller {
 
 impl From<Instant> for Caller {
     fn from(deadline: Instant) -> Self {
-        Self { deadline, trace: None, proof: None, operator: None, sender: None, signature: None }
+        Self {
+            deadline,
+            trace: None,
+            proof: None,
+            operator: None,
+            sender: None,
+            signature: None,
+            moved_aliases: None,
+        }
     }
 }
 

@@ -111,7 +111,11 @@ impl Writer {
     ) {
         let is_bulk = requests.len() > GATHERED_MAX;
         let form = if has_only_claims { Form::Judged } else { Form::Batch };
-        if transactions.is_none() && !self.needs_preparing(&caller, form) {
+        // The requests are still unread, so any of them may name a moved alias.
+        if transactions.is_none()
+            && caller.moved_aliases.is_none()
+            && !self.needs_preparing(&caller, form)
+        {
             return self.router.submit(caller, requests.map(|it| self.with_tags(it)), way, is_bulk);
         }
         let mut requests: Vec<_> = requests.collect();
@@ -185,6 +189,7 @@ impl Writer {
         (self.risk.is_some() && form != Form::Judged)
             || caller.operator.is_some()
             || caller.signature.is_some()
+            || caller.names_moved_alias()
             || caller.sender.is_some_and(|sender| sender.credential.is_some())
     }
 
@@ -201,6 +206,9 @@ impl Writer {
             self.resolve_transactions(transactions, requests, deadline).await;
         }
         self.reads.resolve_reversals(requests, deadline).await;
+        if caller.names_moved_alias() {
+            Box::pin(self.check_former_accounts(requests, caller)).await;
+        }
         if let Some(risk) = self.risk.as_ref().filter(|_| form != Form::Judged) {
             Box::pin(risk.judge(requests, caller)).await;
         }

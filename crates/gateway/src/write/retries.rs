@@ -1,13 +1,14 @@
 //! What happens when one idempotency key meets more than one request.
 //!
 //! The ledger answers `KEY_REUSED` to any request that differs from the first under its key and scope. In two cases that is too
-//! strict, and in one it is not strict enough:
+//! strict, and in the others it is not strict enough:
 //!
 //! | Case | What the gateway does |
 //! | --- | --- |
 //! | A session or a merchant key used the key first | Sends the request again under a [spare](ledger::ScopedKey::spare) key |
 //! | A transaction's retry lists its legs in another order | Sends it again in the first order (`transactions/leg_order.rs`) |
 //! | A call pays in one of two scopes, by its source of funds | Has the ledger check the other scope too (`other_scope.rs`) |
+//! | The payer's alias has moved to another account | Looks for the key under the former accounts (`moved_aliases.rs`) |
 //!
 //! **Spare keys.** The gateway names the credential in its request, and the ledger [marks](ledger::ScopedKey::mark) the key. Another caller's
 //! payment gets a spare only if the key was rejected, since a tenant may be completing its customer's payment in another form. All

@@ -107,6 +107,7 @@ impl Call {
             operator,
             sender: Some(self.grant.sender()),
             signature: self.grant.signature().cloned(),
+            moved_aliases: self.grant.moved_aliases(),
         }
     }
 

@@ -6,7 +6,7 @@ use ledger::{AccountId, Command, Key, Message, Request, TenantId};
 use serde_json::json;
 
 use crate::support::http::Http;
-use crate::support::{Cluster, tenants};
+use crate::support::{Cluster, code, tenants, transfer};
 
 #[tokio::test]
 async fn an_alias_works_from_its_creation_to_its_deletion() {
@@ -83,4 +83,37 @@ async fn an_alias_that_is_moved_and_erased_between_two_polls_stops_resolving() {
         }
     };
     tokio::time::timeout(std::time::Duration::from_secs(60), gone).await.unwrap();
+}
+
+#[tokio::test]
+async fn the_same_request_pays_once_after_its_payers_alias_has_moved() {
+    let mut cluster = Cluster::start().await;
+    let (old, new) = (cluster.wallet("old", 1_000).await, cluster.wallet("new", 1_000).await);
+    let shop = cluster.wallet("shop", 0).await;
+    let mut http = Http::connect(&cluster.http).await;
+    let to = |account: &str| json!({ "alias": "acc_payer", "account": account });
+    let mut pay = async |key: &str, payer: &str, amount| {
+        let paid = cluster.client.transfer(transfer(key, payer, &shop, amount)).await;
+        paid.map(|it| it.into_inner().replayed).map_err(|status| code(&status))
+    };
+    assert_eq!(http.post("/v1/aliases", "first", &to(&old)).await.status, 201);
+    assert_eq!(pay("paid", "acc_payer", 100).await, Ok(false));
+    assert_eq!(pay("rejected", "acc_payer", 950).await, Err("INSUFFICIENT"));
+    assert_eq!(pay("both", &old, 1).await, Ok(false));
+    assert_eq!(http.post("/v1/aliases/acc_payer:delete", "delete", &json!({})).await.status, 200);
+    assert_eq!(http.post("/v1/aliases", "second", &to(&new)).await.status, 201);
+
+    assert_eq!(pay("paid", "acc_payer", 100).await, Ok(true));
+    assert_eq!(pay("paid", "acc_payer", 101).await, Err("KEY_REUSED"));
+    assert_eq!(pay("rejected", "acc_payer", 950).await, Err("INSUFFICIENT"));
+    // An id names its own payer, whose outcome the alias then gets too.
+    assert_eq!(pay("both", &new, 2).await, Ok(false));
+    assert_eq!(pay("both", "acc_payer", 2).await, Ok(true));
+    assert_eq!(pay("later", "acc_payer", 10).await, Ok(false));
+    assert_eq!(pay("later", "acc_payer", 10).await, Ok(true));
+    // This is what a gateway sends that has not seen the move.
+    assert_eq!(pay("later", &old, 10).await, Err("KEY_REUSED"));
+
+    assert_eq!([&old, &new, &shop].map(|it| cluster.balance(it)), [899, 988, 113]);
+    assert_eq!(http.get("/v1/aliases", &[]).await.json()["data"], json!([to(&new)]));
 }

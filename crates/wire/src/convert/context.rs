@@ -3,13 +3,14 @@
 use ledger::directory::{Name, Record};
 use ledger::{AccountId, Directory, IdError, TenantId};
 
-use super::{Refusal, names};
+use super::{MovedAliases, Refusal, names};
 
 /// A caller's tenant, and where its aliases are looked up.
 #[derive(Clone, Copy, Debug)]
 pub struct TenantContext<'a> {
     pub tenant: TenantId,
     directory: Option<&'a Directory>,
+    moved: Option<&'a MovedAliases>,
     is_directory_read: bool,
     is_signed: bool,
 }
@@ -17,20 +18,32 @@ pub struct TenantContext<'a> {
 impl From<TenantId> for TenantContext<'_> {
     /// A tenant without aliases.
     fn from(tenant: TenantId) -> Self {
-        Self { tenant, directory: None, is_directory_read: true, is_signed: false }
+        Self { tenant, directory: None, moved: None, is_directory_read: true, is_signed: false }
     }
 }
 
 impl<'a> TenantContext<'a> {
     #[must_use]
     pub const fn new(tenant: TenantId, directory: &'a Directory) -> Self {
-        Self { tenant, directory: Some(directory), is_directory_read: true, is_signed: false }
+        Self {
+            tenant,
+            directory: Some(directory),
+            moved: None,
+            is_directory_read: true,
+            is_signed: false,
+        }
     }
 
     /// A tenant at a gateway that has not read the directory yet, and so cannot tell whether an alias exists.
     #[must_use]
     pub const fn before_directory(tenant: TenantId) -> Self {
-        Self { tenant, directory: None, is_directory_read: false, is_signed: false }
+        Self { tenant, directory: None, moved: None, is_directory_read: false, is_signed: false }
+    }
+
+    /// The same context, which notes each moved alias that it resolves.
+    #[must_use]
+    pub const fn noting(self, moved: Option<&'a MovedAliases>) -> Self {
+        Self { moved, ..self }
     }
 
     /// The context of a call that a device has signed. It has no aliases, because one could be pointed at another payee afterwards.
@@ -55,8 +68,12 @@ impl<'a> TenantContext<'a> {
     }
 
     fn alias(&self, text: &str) -> Option<AccountId> {
-        let alias = Name::Alias(self.tenant, read_alias(text)?.to_owned());
-        let Record::Alias(account) = self.directory?.get(&alias)? else { return None };
+        let alias = read_alias(text)?;
+        let name = Name::Alias(self.tenant, alias.to_owned());
+        let Record::Alias(account) = self.directory?.get(&name)? else { return None };
+        if let Some(moved) = self.moved {
+            moved.note(alias, *account, None);
+        }
         Some(*account)
     }
 }

@@ -13,6 +13,7 @@ use super::charges::ChargeTariff;
 use super::context::{TenantContext, read_alias};
 use super::fields::Fields;
 use super::invalid;
+use super::moved_aliases::is_former_account;
 use super::names::key;
 use super::refusal::Refusal;
 use super::requests::{Intent, ToIntent};
@@ -352,7 +353,9 @@ fn show(
         (Name::TenantPair(one, other), Record::Allowed) => {
             all.tenant_pairs.push(v1::TenantPair { tenant: one.0, other_tenant: other.0 });
         }
-        (Name::Alias(..), Record::Alias(_)) => all.aliases = all.aliases.saturating_add(1),
+        (Name::Alias(_, alias), Record::Alias(_)) if !is_former_account(alias) => {
+            all.aliases = all.aliases.saturating_add(1);
+        }
         // The level has its own field, and deleted records are not shown.
         _ => {}
     }

@@ -69,6 +69,21 @@ fn commands_follow_an_alias_that_was_moved_or_deleted_elsewhere() {
 }
 
 #[test]
+fn a_command_pays_once_under_its_key_after_the_payers_alias_has_moved() {
+    let home = Workspace::with_wages();
+    home.json("account open --currency CNY --opening 100 --alias acc_new");
+    let [transfer, pay] = [transfer("acc_a"), "pay acc_firm acc_b 2 --currency CNY".to_owned()]
+        .map(|words| format!("{words} --idempotency-key invoice"));
+    home.json(&transfer);
+    home.json(&pay);
+    home.move_alias("acc_firm", "acc_new");
+    assert_eq!(home.json(&transfer)["replayed"], true);
+    let (code, _, error) = home.0.run(&pay);
+    assert!(code != 0 && error.contains("KEY_REUSED"), "{code}: {error}");
+    assert_eq!(["acc_a", "acc_b", "acc_new"].map(|it| home.balance(it)), [100, 200, 10_000]);
+}
+
+#[test]
 fn a_released_context_file_that_contradicts_the_cluster_stops_the_payment() {
     let home = Workspace::with_wages();
     let [old, new] = ["acc_a", "acc_c"].map(|name| home.id(name));
