@@ -3,7 +3,7 @@
 //! | Stage | What it does | Where |
 //! | --- | --- | --- |
 //! | Resolve | Reads what a transaction or a reversal leaves out | `transactions` |
-//! | Guard | Looks for the key under the former accounts of a moved alias | `moved_aliases`, `rival_keys` |
+//! | Guard | Looks for the key under the former accounts of a moved alias, and at other sources of funds | `moved_aliases`, `credit_sources`, `rival_keys` |
 //! | Judge | Asks the risk engine | `risk` |
 //! | Attribute | Attaches the operator's audit record, a device's signature and the tags of metadata, and names a restricted credential | `operator_write`, `signed`, `pipeline` |
 //! | Submit | Queues the request for its shard's leader, and waits for the reply | `router`, `call` |
@@ -21,6 +21,7 @@
 //! - No retry lets one key move money twice: see `retries`.
 
 mod call;
+mod credit_sources;
 mod error;
 mod moved_aliases;
 mod new_charges;

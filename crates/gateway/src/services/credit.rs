@@ -38,8 +38,9 @@ impl Api {
         password: &str,
     ) -> Result<(v1::Posted, LineId), Status> {
         let (grant, caller) = self.authorize_lender_or_tenant(call)?;
-        let intent = grant.read(call.get_ref()).map_err(refused)?;
+        let mut intent = grant.read(call.get_ref()).map_err(refused)?;
         let line = LineId::within(name, grant.context()).map_err(refused)?;
+        self.writer.guard_sources(&mut intent, &caller).await?;
         let posted =
             self.write_with_consent(&grant, intent, line.account, password, caller).await?;
         Ok((posted, line))
@@ -203,8 +204,9 @@ impl Credit for Api {
         let operations = call.into_inner().operations;
         check_batch(operations.len()).map_err(refused)?;
         self.link_batch(&grant, &operations, caller.deadline).await?;
-        let mut outcomes =
-            self.writer.write_batch(read_all(&grant, operations).collect(), None, caller).await?;
+        let mut requests: Vec<_> = read_all(&grant, operations).collect();
+        self.writer.guard_batch(&mut requests, &caller).await;
+        let mut outcomes = self.writer.write_batch(requests, None, caller).await?;
         unknown.explain(&mut outcomes);
         Ok(Response::new(v1::SubmitCreditBatchResponse { outcomes }))
     }

@@ -91,10 +91,11 @@ impl Api {
         &self,
         grant: &Grant,
         key: &str,
-        new: NewPayment,
+        mut new: NewPayment,
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
         self.ensure_customer(grant, key, new.payer, &caller).await?;
+        self.writer.guard_sources(&mut new.order.pay, &caller).await?;
         self.pay_charge(new.order, grant.sender(), caller).await
     }
 

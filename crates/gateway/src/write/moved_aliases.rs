@@ -13,13 +13,11 @@ use products::credit::order::line_ids;
 use wire::convert::{self, FormerAccounts, Intent, Refusal, TenantContext};
 
 use super::call::{Caller, Sender};
+use super::credit_sources::sources;
 use super::error::{Halt, WriteError};
 use super::pipeline::Writer;
-use super::rival_keys::{Fence, Rival};
+use super::rival_keys::{AT_ONCE, Fence, Rival};
 use crate::reads::read;
-
-/// Requests of one batch that are checked at once, so that it cannot fill a shard's queue of reads.
-const AT_ONCE: usize = 64;
 
 /// For the subject of a key, the same subject of each former account.
 struct FormerSubjects(BTreeMap<u128, Vec<u128>>);
@@ -48,13 +46,14 @@ impl FormerSubjects {
         subjects.map(move |subject| ScopedKey { subject: *subject, ..key })
     }
 
-    fn rivals(&self, intent: &Intent) -> Vec<Rival> {
+    fn rivals(&self, intent: &Intent, directory: &Directory) -> Vec<Rival> {
         let (command, own) = (&intent.request.command, intent.request.scoped_key());
         // A retry may list a transaction's legs in another order, and so have any of its payers first.
         let legs = if own.operation == Operation::Transfer { intent.legs() } else { &[] };
         let payers = legs.iter().map(|leg| ScopedKey { subject: leg.debit.to_u128(), ..own });
-        let other_source = command.attachments().and_then(|it| it.other_key);
-        let scopes: BTreeSet<_> = payers.clone().chain(other_source).chain([own]).collect();
+        let other_scope = command.attachments().and_then(|it| it.other_key);
+        let others = sources(intent, directory).into_iter().chain(other_scope);
+        let scopes: BTreeSet<_> = payers.clone().chain(others).chain([own]).collect();
         let former: BTreeSet<_> = scopes.iter().flat_map(|key| self.keys(*key)).collect();
         if former.is_empty() {
             return Vec::new();
@@ -80,10 +79,12 @@ impl Writer {
     ) {
         let Some(first) = requests.iter().flatten().next() else { return };
         let (accounts, tenant) = (caller.former_accounts(), first.request.tenant);
-        let subjects = FormerSubjects::new(&accounts, tenant, &self.reads.directory_copy());
+        let directory = self.reads.directory_copy();
+        let subjects = FormerSubjects::new(&accounts, tenant, &directory);
         let mut checks = Vec::new();
         for request in requests {
-            let rivals = request.as_ref().map(|it| subjects.rivals(it)).unwrap_or_default();
+            let rivals =
+                request.as_ref().map(|it| subjects.rivals(it, &directory)).unwrap_or_default();
             if !rivals.is_empty() {
                 checks.push(self.check_request(request, rivals, caller));
             }

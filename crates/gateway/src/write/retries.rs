@@ -8,6 +8,7 @@
 //! | A session or a merchant key used the key first | Sends the request again under a [spare](ledger::ScopedKey::spare) key |
 //! | A transaction's retry lists its legs in another order | Sends it again in the first order (`transactions/leg_order.rs`) |
 //! | A call pays in one of two scopes, by its source of funds | Has the ledger check the other scope too (`other_scope.rs`) |
+//! | A payment or a draw comes from the wallet or one of its credit lines | Checks the other sources too (`credit_sources.rs`) |
 //! | The payer's alias has moved to another account | Looks for the key under the former accounts (`moved_aliases.rs`) |
 //!
 //! **Spare keys.** The gateway names the credential in its request, and the ledger [marks](ledger::ScopedKey::mark) the key. Another caller's
@@ -90,12 +91,12 @@ fn returns_goods(intent: &Intent) -> bool {
 }
 
 impl Writer {
-    /// Sends again those of a call's requests whose key another caller has taken.
+    /// Sends again those of a call's requests whose key another caller has taken, or another source of funds has rejected.
     pub(super) async fn use_spare_keys(&self, finished: &mut Finished) {
         let (caller, reused) = finished.take_reused();
         let caller = &caller;
         let mut retries = stream::iter(reused)
-            .map(|(place, intent)| async move { (place, self.send_as_spare(intent, caller).await) })
+            .map(|(place, intent)| async move { (place, self.send_again(intent, caller).await) })
             .buffered(AT_ONCE);
         while let Some((place, retry)) = retries.next().await {
             if let Some((key, retry)) = retry {
@@ -105,6 +106,19 @@ impl Writer {
     }
 
     /// `None` if `KEY_REUSED` stands.
+    async fn send_again(&self, mut intent: Intent, caller: &Caller) -> Option<(Key, Finished)> {
+        let request = match self.pass_rejected_source(&mut intent, caller.deadline).await {
+            Ok(false) => return self.send_as_spare(intent, caller).await,
+            Ok(true) => Ok(intent.clone()),
+            Err(status) => Err(Halt::unread(&status)),
+        };
+        let retry = self.router.send(caller.deadline, once(request)).await.ok()?;
+        if retry.has_reused_keys() {
+            return self.send_as_spare(intent, caller).await;
+        }
+        Some((intent.request.key, retry))
+    }
+
     async fn send_as_spare(&self, mut intent: Intent, caller: &Caller) -> Option<(Key, Finished)> {
         let spare = self.spare_key(&intent, caller.sender?, caller.deadline).await.transpose()?;
         let key = *spare.as_ref().unwrap_or(&intent.request.key);

@@ -15,10 +15,14 @@ use wire::convert::Intent;
 use super::error::WriteError;
 use super::pipeline::Writer;
 
+/// Requests of one batch that are checked at once, so that it cannot fill a shard's queue of reads.
+pub(super) const AT_ONCE: usize = 64;
+
 /// Why a key is fenced. A fence for one reason counts as a use of the key for the other. The requests are stored, and must never change.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Fence {
     MovedAlias = 1,
+    OtherSource = 2,
 }
 
 /// A key under which the same call may have run.

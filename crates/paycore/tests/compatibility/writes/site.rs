@@ -171,6 +171,12 @@ impl Site {
         client.flush();
     }
 
+    /// The cluster's wall clock.
+    pub(super) fn now(&self) -> Timestamp {
+        let offset = std::fs::read_to_string(self.clock.path().join("offset")).unwrap();
+        Timestamp::now() + SignedDuration::from_millis(offset.parse().unwrap())
+    }
+
     fn operate(&self, words: &str) -> Result<String, String> {
         match self.cluster.run(&format!("cluster {words} --topology cluster.toml")) {
             (0, out, _) => Ok(out),
