@@ -1,12 +1,16 @@
-//! While the call, its key and its payer are the same, money moves at most once. The calls are in `resends/writes.txt`.
+//! While the call, its key and its payer's name are the same, money moves at most once, from whichever source. The calls are in `resends/writes.txt`.
 //!
 //! A trial sends a write, waits until its money has arrived, and then resends it in every form that it can find. No balance may
 //! change. A rejected resend can use up the key's other scope and so hide a second payment. Trials therefore differ in which form
 //! is resent first, and each resends in only one phase.
+//!
+//! In some trials the calls name the payer and the merchant by aliases. Before the resends, these move to the wallets of a twin scene,
+//! which has had the same setup and so could pay.
 
 mod changes;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::iter::once;
 use std::path::Path;
 
 use serde_json::Value;
@@ -66,21 +70,22 @@ fn a_key_that_the_last_release_stored_at_any_level_pays_once() {
 /// With a `released` binary, that one takes the first calls of the stored phase.
 fn check(release: Release, released: Option<&Path>) {
     let (rows, mut dice) = (Row::all(), Dice::seeded());
-    let mut trials = Vec::new();
+    let (mut trials, mut scenes) = (Vec::new(), 1..);
+    let mut new_scene = || Scene::new(scenes.next().unwrap());
     for row in &rows {
         let plans = row.plans();
         // Each of the two tests samples half of the rows.
         let is_sampled = released.is_some() || dice.below(2) == u64::from(release == Release::V0_5);
         let sampled = dice.one_of(&plans).filter(|_| is_sampled);
         for plan in plans {
-            let is_pinned = row.is_corrected && plan.timing == TIMINGS[2] && !plan.is_protected;
+            let is_pinned = row.is_corrected && plan.timing == TIMINGS[2] && plan.is_basic();
             if sample::is_full() || is_pinned || sampled == Some(plan) {
-                let (scene, dice) =
-                    (Scene::new(trials.len() + 1), Dice(dice.0 ^ (trials.len() as u64) << 32));
+                let (scene, dice) = (new_scene(), Dice(dice.0 ^ (trials.len() as u64) << 32));
                 trials.push(Trial {
                     row,
                     plan,
                     scene,
+                    twin: (plan.payer == Payer::MovedAlias).then(&mut new_scene),
                     dice,
                     amounts: BTreeMap::new(),
                     fresh: Vec::new(),
@@ -102,7 +107,7 @@ fn check(release: Release, released: Option<&Path>) {
                 site.client().flush();
                 site.each(&mut due, |trial, client| {
                     if trial.end.is_none() {
-                        trial.watched(client);
+                        trial.await_bank(client);
                     }
                 });
                 site.client().flush();
@@ -131,14 +136,14 @@ fn check(release: Release, released: Option<&Path>) {
 
 /// A write, and what it needs.
 struct Row {
-    /// Whether levels below the floor paid twice, so that every run tries it.
+    /// Whether an earlier release paid twice, so that every run tries it.
     is_corrected: bool,
     setup: Vec<String>,
     /// Steps just before the first call, and just before the resends.
     renewals: [Vec<String>; 2],
     consents: Vec<String>,
     watches: Vec<String>,
-    /// Each form of the call, with a label: the row's own, its `or` forms, then each of the first with one field changed.
+    /// Each form of the call, with a label: the row's own, its `or` and `also` forms, then each of the first with one field changed.
     forms: Vec<(String, Call)>,
     /// How many of the forms are written in the row. Each of them must pay if it is sent first.
     written: usize,
@@ -149,8 +154,22 @@ struct Plan {
     /// The form of the first call, and that of the first resend.
     forms: [usize; 2],
     timing: [Phase; 2],
-    /// Whether `$a` is a protected wallet with a session.
-    is_protected: bool,
+    payer: Payer,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Payer {
+    Plain,
+    /// `$a` is a protected wallet with a session.
+    Protected,
+    MovedAlias,
+}
+
+impl Plan {
+    /// Every pair of forms with a plain wallet, and the same bytes with a moved alias.
+    fn is_basic(self) -> bool {
+        self.payer == Payer::Plain || (self.payer == Payer::MovedAlias && self.forms == [0, 0])
+    }
 }
 
 impl Row {
@@ -167,6 +186,7 @@ impl Row {
             match step.split_once(' ').unwrap() {
                 ("send", call) => forms.push(("as written".to_owned(), keyed(call, "$key"))),
                 ("or", fields) => forms.push((fields.to_owned(), forms[0].1.with(fields))),
+                ("also", call) => forms.push((call.to_owned(), keyed(call, "$key"))),
                 ("before", step) => renewals[0].push(step.to_owned()),
                 ("meanwhile", step) => renewals[1].push(step.to_owned()),
                 ("consent", payment) => consents.push(payment.to_owned()),
@@ -200,22 +220,46 @@ impl Row {
         option(&self.forms[0].1.method, credential).is_some()
     }
 
+    /// The row's reads, once they show nothing that waits for the bank.
+    fn watched(&self, scene: &mut Scene, client: &Client) -> Vec<Value> {
+        let read = |call: &String| {
+            eventually(call, || {
+                let body = scene.run(client, call)?;
+                let is_pending = body["pending"].as_array().is_some_and(|it| !it.is_empty());
+                let text = body.to_string();
+                if is_pending || text.contains(r#""state":"under_way""#) {
+                    Err(text)
+                } else {
+                    Ok(body)
+                }
+            })
+        };
+        self.watches.iter().map(read).collect()
+    }
+
+    fn amounts(&self, scene: &mut Scene, client: &Client) -> BTreeMap<String, i64> {
+        let mut amounts = scene.balances(client);
+        for (call, body) in self.watches.iter().zip(self.watched(scene, client)) {
+            collect_amounts(call.split(' ').next().unwrap(), &body, &mut amounts);
+        }
+        amounts
+    }
+
     /// A written form comes first. The first resend is a written form too, or has a flag switched on.
     fn plans(&self) -> Vec<Plan> {
         let has_flag = |call: &Call| call.request.fields().any(|(_, it)| it.as_bool().is_some());
         let is_switched = |at: usize| has_flag(&self.forms[at].1) != has_flag(&self.forms[0].1);
         let leading = (0..self.forms.len()).filter(|at| *at < self.written || is_switched(*at));
-        let protections =
-            if self.is_open_to("customer_session") { &[false, true][..] } else { &[false] };
+        let text = self.forms[0].1.text();
+        let names_party = ["$a", "$m", "$card", "$line"].iter().any(|it| text.contains(it));
+        let mut payers = vec![Payer::Plain];
+        payers.extend(self.is_open_to("customer_session").then_some(Payer::Protected));
+        payers.extend(names_party.then_some(Payer::MovedAlias));
         let mut plans = Vec::new();
         for forms in leading.flat_map(|resent| (0..self.written).map(move |first| [first, resent]))
         {
             for timing in TIMINGS {
-                plans.extend(protections.iter().map(|&is_protected| Plan {
-                    forms,
-                    timing,
-                    is_protected,
-                }));
+                plans.extend(payers.iter().map(|&payer| Plan { forms, timing, payer }));
             }
         }
         plans
@@ -241,6 +285,8 @@ struct Trial<'a> {
     row: &'a Row,
     plan: Plan,
     scene: Scene,
+    /// Its wallets get the aliases before the resends.
+    twin: Option<Scene>,
     dice: Dice,
     /// The amounts before the latest calls.
     amounts: BTreeMap<String, i64>,
@@ -251,15 +297,21 @@ struct Trial<'a> {
 
 impl Trial<'_> {
     fn prepare(&mut self, client: &Client) -> Step {
-        self.scene.open(client);
-        for step in &self.row.setup {
-            if step == "await shards" {
-                client.flush();
-            } else {
-                self.scene.run(client, step)?;
+        for scene in once(&mut self.scene).chain(&mut self.twin) {
+            scene.open(client);
+            for step in &self.row.setup {
+                if step == "await shards" {
+                    client.flush();
+                } else {
+                    scene.run(client, step)?;
+                }
             }
         }
-        if self.plan.is_protected {
+        if self.twin.is_some() {
+            let own = self.scene.variables().clone();
+            self.scene.point_aliases(client, &own)?;
+        }
+        if self.plan.payer == Payer::Protected {
             // The row may have done both already.
             drop(self.scene.run(client, "SetPassword account:'$a' new_password:'834159'"));
             drop(self.scene.run(client, "ProtectWallet account:'$a'"));
@@ -274,10 +326,12 @@ impl Trial<'_> {
 
     /// Makes what expires, such as a session and authorizations, so that its lack stops no payment.
     fn renew(&mut self, client: &Client, part: usize) -> Step {
-        for step in &self.row.renewals[part] {
-            self.scene.run(client, step)?;
+        for scene in once(&mut self.scene).chain(&mut self.twin) {
+            for step in &self.row.renewals[part] {
+                scene.run(client, step)?;
+            }
         }
-        if self.plan.is_protected {
+        if self.plan.payer == Payer::Protected {
             self.scene.run(client, "session.secret = CreateCustomerSession account:'$a'")?;
             for payment in &self.row.consents {
                 let fields = format!("method:VERIFICATION_METHOD_FACE payments {{ {payment} }}");
@@ -288,8 +342,8 @@ impl Trial<'_> {
     }
 
     /// Each credential with each entry point that it may use, in a random order.
-    fn routes(&mut self) -> Vec<(&'static str, Entry)> {
-        let entries = Entry::ALL.into_iter().filter(|it| it.carries(&self.row.forms[0].1));
+    fn routes(&mut self, call: &Call) -> Vec<(&'static str, Entry)> {
+        let entries = Entry::ALL.into_iter().filter(|it| it.carries(call));
         let mut routes = Vec::new();
         for entry in entries {
             let has =
@@ -302,12 +356,18 @@ impl Trial<'_> {
         shuffle(routes, &mut self.dice)
     }
 
+    /// A form of the row's call, as this trial sends it.
+    fn call(&self, form: usize) -> Call {
+        let (_, call) = &self.row.forms[form];
+        if self.twin.is_some() { self.scene.by_alias(call) } else { call.clone() }
+    }
+
     fn send_first(&mut self, client: &Client) -> Step {
         self.renew(client, 0)?;
         self.amounts = self.amounts(client);
-        let (_, call) = &self.row.forms[self.plan.forms[0]];
+        let call = &self.call(self.plan.forms[0]);
         // A key that a restricted credential has used is the one that can get a spare, so those go first.
-        let mut routes = self.routes();
+        let mut routes = self.routes(call);
         routes.sort_by_key(|(caller, _)| !matches!(*caller, "session" | "merchant"));
         for (caller, entry) in routes {
             match self.scene.send(client, caller, entry, call, 1).error {
@@ -341,13 +401,16 @@ impl Trial<'_> {
     fn resend(&mut self, client: &Client) -> Step {
         // The write may have ended the wallet or its order.
         drop(self.renew(client, 1));
+        if let Some(twin) = &self.twin {
+            self.scene.point_aliases(client, twin.variables())?;
+        }
         self.amounts = self.amounts(client);
         let (row, leading) = (self.row, self.plan.forms[1]);
         let others =
             shuffle((0..row.forms.len()).filter(|it| *it != leading).collect(), &mut self.dice);
         for form in [leading].into_iter().chain(others) {
-            let (label, call) = &row.forms[form];
-            for (caller, entry) in self.routes() {
+            let (label, call) = (&row.forms[form].0, &self.call(form));
+            for (caller, entry) in self.routes(call) {
                 let answer = self.scene.send(client, caller, entry, call, 1);
                 if answer.error.is_none() && !answer.is_replayed {
                     self.fresh.push(format!("{label} ({caller}, {})", entry.name()));
@@ -372,38 +435,26 @@ impl Trial<'_> {
         Ok(())
     }
 
-    /// The row's reads, once they show nothing that waits for the bank.
-    fn watched(&mut self, client: &Client) -> Vec<Value> {
-        let read = |call: &String| {
-            eventually(call, || {
-                let body = self.scene.run(client, call)?;
-                let is_pending = body["pending"].as_array().is_some_and(|it| !it.is_empty());
-                let text = body.to_string();
-                if is_pending || text.contains(r#""state":"under_way""#) {
-                    Err(text)
-                } else {
-                    Ok(body)
-                }
-            })
-        };
-        self.row.watches.iter().map(read).collect()
+    fn await_bank(&mut self, client: &Client) {
+        for scene in once(&mut self.scene).chain(&mut self.twin) {
+            self.row.watched(scene, client);
+        }
     }
 
     fn amounts(&mut self, client: &Client) -> BTreeMap<String, i64> {
-        let mut amounts = self.scene.balances(client);
-        for (call, body) in self.row.watches.iter().zip(self.watched(client)) {
-            collect_amounts(call.split(' ').next().unwrap(), &body, &mut amounts);
-        }
+        let mut amounts = self.row.amounts(&mut self.scene, client);
+        let of_twin = self.twin.as_mut().map(|twin| self.row.amounts(twin, client));
+        amounts
+            .extend(of_twin.into_iter().flatten().map(|(name, it)| (format!("twin {name}"), it)));
         amounts
     }
 
     fn failure(&self) -> Option<String> {
         let Some(End::Failed(why)) = &self.end else { return None };
-        let Plan { forms, timing: [sent, resent], is_protected } = self.plan;
+        let Plan { forms, timing: [sent, resent], payer } = self.plan;
         let [first, then] = forms.map(|at| &self.row.forms[at].0);
-        let wallet = if is_protected { ", protected" } else { "" };
         Some(format!(
-            "{} {first} ({sent:?}{wallet}), then {then} ({resent:?}): {why}",
+            "{} {first} ({sent:?}, {payer:?}), then {then} ({resent:?}): {why}",
             self.row.method()
         ))
     }

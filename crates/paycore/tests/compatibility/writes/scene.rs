@@ -16,6 +16,9 @@ use crate::stored::api::eventually;
 
 const PARTIES: [&str; 5] = ["a", "b", "c", "m", "far"];
 
+/// The payer and the merchant, from whose ids the scopes of keys follow.
+const ALIASED: [&str; 2] = ["a", "m"];
+
 /// The shards of the stored clusters.
 const SHARDS: usize = 4;
 
@@ -161,6 +164,34 @@ impl Scene {
         headers.extend((caller == "operator").then(|| ("paycore-tenant", TENANT.to_string())));
         let link = client.screening.as_ref().filter(|_| self.is_screened).unwrap_or(&client.plain);
         link.send(by, &Call::parse(&self.expand(&call.text())), copies, &headers)
+    }
+
+    /// Points this scene's aliases of `$a` and `$m` at the wallets of `holder`.
+    pub(super) fn point_aliases(
+        &mut self,
+        client: &Client,
+        holder: &BTreeMap<String, String>,
+    ) -> Result<(), String> {
+        for party in ALIASED {
+            let (alias, account) = (self.alias(party), &holder[party]);
+            if *account != self.variables[party] {
+                self.run(client, &format!("DeleteAlias alias:'{alias}'"))?;
+            }
+            self.run(client, &format!("PutAlias alias {{ alias:'{alias}' account:'{account}' }}"))?;
+        }
+        Ok(())
+    }
+
+    /// The call with aliases in place of `$a` and `$m`, also inside the name of a card or a line.
+    pub(super) fn by_alias(&self, call: &Call) -> Call {
+        let replace = |text: String, party| {
+            text.replace(self.variables[party].trim_start_matches("accounts/"), &self.alias(party))
+        };
+        Call::parse(&ALIASED.into_iter().fold(self.expand(&call.text()), replace))
+    }
+
+    fn alias(&self, party: &str) -> String {
+        format!("acc_scene-{}-{party}", self.variables["scene"])
     }
 
     /// Each party's posted and held amounts, under `a` and `a held`.
