@@ -8,6 +8,11 @@
 //! gateway down.
 //!
 //! It also waits while a node of an older release is below the floor, because that node would serve.
+//!
+//! A gateway without API keys would serve every caller as the operator. So one with keys records that on the nodes, and one without
+//! stops if any node has that record, or if the directory has a key.
+
+mod stored_keys;
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -67,6 +72,15 @@ impl Findings {
     }
 }
 
+/// Why a gateway must not serve a cluster.
+#[derive(Debug, thiserror::Error)]
+pub enum Mismatch {
+    #[error(transparent)]
+    Setting(#[from] ChangedSetting),
+    #[error("the cluster has API keys, and this gateway would serve every caller as its operator")]
+    HasKeys,
+}
+
 /// What a gateway's topology says about its cluster.
 #[derive(Clone, Debug)]
 pub struct ClusterCheck {
@@ -76,18 +90,23 @@ pub struct ClusterCheck {
     pub settings: FixedSettings,
     /// The changes to those settings that the operator has accepted.
     pub accepted: FixedSettings,
+    /// Whether the gateway must stop if the cluster has API keys.
+    pub lacks_keys: bool,
     /// Where the results are published: [`crate::Options::findings`].
     pub findings: Arc<Findings>,
 }
 
 impl ClusterCheck {
     /// Opens `nodes` for traffic once they agree. Returns only if they do not.
-    pub async fn run(self, nodes: &Nodes) -> ChangedSetting {
+    pub async fn run(self, nodes: &Nodes) -> Mismatch {
         let mut silent = Silent::default();
         let answers = await_floor(nodes, &mut silent).await;
         let mut objections = answers.iter().filter_map(|(_, status)| self.compare(status).err());
         if let Some(changed) = objections.nth(answers.len().saturating_sub(1) / 2) {
-            return changed;
+            return changed.into();
+        }
+        if self.is_shut_out(&answers) || self.lacks_keys && self.has_stored_keys(nodes).await {
+            return Mismatch::HasKeys;
         }
         if answers.iter().any(|(_, status)| stored(status).is_drill()) {
             tracing::warn!("the cluster is a drill: no bank is called");
@@ -102,7 +121,25 @@ impl ClusterCheck {
         loop {
             sleep(REPEAT_AFTER_MIN).await;
             let _ = timeout(REPEAT_EVERY, self.findings.is_doubted.notified()).await;
-            self.compare_again(ask(nodes, &mut silent).await).await;
+            let answers = ask(nodes, &mut silent).await;
+            if self.is_shut_out(&answers) {
+                return Mismatch::HasKeys;
+            }
+            self.compare_again(answers).await;
+        }
+    }
+
+    fn is_shut_out(&self, answers: &[Answer]) -> bool {
+        self.lacks_keys && answers.iter().any(|(_, status)| stored(status).requires_api_keys())
+    }
+
+    /// Waits until the directory can be read.
+    async fn has_stored_keys(&self, nodes: &Nodes) -> bool {
+        loop {
+            if let Some(has_keys) = stored_keys::exist(nodes, self.shards).await {
+                return has_keys;
+            }
+            sleep(RETRY_AFTER).await;
         }
     }
 

@@ -66,7 +66,7 @@ mod write;
 pub use api::{Api, check_batch, check_batch_with_reads, refused};
 pub use auth::{AUTHORIZATION, Access, Admitted, Grant, SignedCall, TENANT};
 pub use calls::{Calls, OwnCall};
-pub use cluster_check::{ClusterCheck, Findings};
+pub use cluster_check::{ClusterCheck, Findings, Mismatch};
 pub use config::{ConfigError, GatewayConfig, Limits, Topology};
 pub use dial::{Dial, Wire};
 pub use directory::DirectoryApi;

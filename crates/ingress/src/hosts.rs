@@ -26,6 +26,12 @@ impl AllowedHosts {
         Ok(Self(Some(names.iter().map(parse).collect::<Result<_, _>>()?)))
     }
 
+    /// Allows only the hosts of these origins, `localhost` and loopback addresses.
+    pub fn of_origins(origins: impl Iterator<Item = String>) -> Self {
+        let host = |origin: String| Some(Url::parse(&origin).ok()?.host()?.to_owned());
+        Self(Some(origins.filter_map(host).collect()))
+    }
+
     /// Checks the two headers. A request without them does not come from a page.
     pub(crate) fn check(&self, host: Option<&[u8]>, origin: Option<&[u8]>) -> Result<(), Refusal> {
         let Some(listed) = &self.0 else { return Ok(()) };

@@ -30,9 +30,9 @@ const DRAIN_MAX: Duration = Duration::from_secs(15);
 /// Why a gateway stopped unexpectedly.
 #[derive(Debug, thiserror::Error)]
 pub enum ServeError {
-    /// The gateway's topology does not describe its cluster.
+    /// The gateway's settings do not fit its cluster.
     #[error(transparent)]
-    Topology(#[from] wire::ChangedSetting),
+    Mismatch(#[from] gateway::Mismatch),
     /// A bug, because the descriptors are generated at build time.
     #[error("the service cannot describe itself: {0}")]
     Reflection(#[from] tonic_reflection::server::Error),
@@ -121,7 +121,7 @@ impl Worker {
         let check = OptionFuture::from(check.map(|check| check.run(&nodes)));
         tokio::select! {
             stopped = &mut server => return Ok(stopped?),
-            Some(changed) = check => return Err(changed.into()),
+            Some(mismatch) = check => return Err(mismatch.into()),
             () = shutdown => {}
         }
 

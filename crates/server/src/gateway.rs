@@ -6,8 +6,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use gateway::{
-    ClusterCheck, FaultInjector, GatewayConfig, Meter, Options, Passwords, Sampling, Standing,
-    Vitals,
+    ClusterCheck, FaultInjector, GatewayConfig, Meter, Mismatch, Options, Passwords, Sampling,
+    Standing, Vitals,
 };
 pub use ingress::Web;
 use ingress::{AllowedHosts, Gateway, ServeError};
@@ -48,10 +48,10 @@ pub struct Args {
     /// API key file written by `paycore keys new --file`; callers without a valid key are rejected
     #[arg(long, value_name = "FILE")]
     keys: Option<PathBuf>,
-    /// Disable authentication: treat every caller as the operator, even from other machines
+    /// Treat every caller as the operator, even from other machines; refused if the cluster has API keys
     #[arg(long, conflicts_with = "keys")]
     open: bool,
-    /// Refuse requests whose Host or Origin is neither loopback nor in this comma-separated list [default: allow all]
+    /// Refuse requests whose Host or Origin is neither loopback nor in this comma-separated list [default: any with --keys, else the gateway's own names]
     #[arg(long, value_name = "HOSTS", value_delimiter = ',')]
     allowed_hosts: Option<Vec<String>>,
     /// Let web pages from these comma-separated origins call the HTTP API, such as `https://app.example.com`
@@ -92,7 +92,7 @@ pub struct Plan {
     pub trace: Trace,
     pub sockets: Sockets,
     pub authentication: Authentication,
-    /// The hosts that requests may name beside loopback; `None` allows all.
+    /// The hosts that requests may name beside loopback. `None` allows all with API keys, and otherwise the gateway's own.
     pub allowed_hosts: Option<Vec<String>>,
     /// The origins that may call it, and the wallet's sign-in page.
     pub web: Web,
@@ -199,10 +199,10 @@ async fn serve_until(
     supervisor: Supervisor,
     mut asked: StopSignal<'_>,
 ) -> Result<(), Failure> {
+    let hosts = hosts(&plan)?;
     let Plan {
         topology, listeners, trace, sockets, authentication, files, faults, threads, ..
     } = plan;
-    let hosts = hosts(plan.allowed_hosts.as_deref(), &authentication)?;
     let own = [Some(&listeners.grpc), listeners.http.as_ref(), listeners.admin.as_ref()];
     // The first poll installs the signal handlers, so that a stop request during startup is not lost.
     tokio::select! {
@@ -234,7 +234,7 @@ async fn serve_until(
     let (public_url, allowed_origins) = (plan.public_url, plan.web.allowed_origins.clone());
     let options =
         Options { keys, meter, sampling, public_url, allowed_origins, ..options(&topology)? };
-    let findings = Arc::clone(&options.findings);
+    let check = cluster_check(&topology, &options, faults.is_some());
     let gateway = Gateway::new(GatewayConfig::new(places), options)
         .map_err(|why| Failure::config(why.to_string()))?;
     let gateway = match identity {
@@ -245,7 +245,7 @@ async fn serve_until(
     };
     let gateway = gateway.with_allowed_hosts(hosts).with_web(plan.web);
     let gateway = web.into_iter().fold(gateway, Gateway::with_http);
-    let gateway = with_cluster(gateway, &topology, findings).with_threads(threads);
+    let gateway = following(gateway, &topology).with_check(check).with_threads(threads);
     let gateway = faults.into_iter().fold(gateway, Gateway::with_faults);
     let ports = Ports { admin: listeners.admin, trace, sockets };
     let _admin = Admin::open(&ports, metrics, probe(&gateway, certificates), supervisor.share())?;
@@ -259,50 +259,49 @@ async fn serve_until(
         supervisor.stopping();
         tracing::info!("asked to stop");
     };
-    gateway.serve(listener, Box::pin(shutdown)).await.map_err(|why| {
-        if let ServeError::Topology(changed) = why {
-            changed.into()
-        } else {
-            Failure::internal(why.to_string())
-        }
+    gateway.serve(listener, Box::pin(shutdown)).await.map_err(|why| match why {
+        ServeError::Mismatch(Mismatch::Setting(changed)) => changed.into(),
+        ServeError::Mismatch(Mismatch::HasKeys) => Failure::config(why.to_string()).with_hint(
+            "pass --keys FILE; if the file is lost, `paycore keys new --file FILE` makes a new one",
+        ),
+        _ => Failure::internal(why.to_string()),
     })
 }
 
-/// Makes the gateway check its topology against the cluster, and follow the nodes' addresses in the
-/// topology file.
-fn with_cluster(
-    gateway: Gateway,
-    topology: &Topology,
-    findings: Arc<gateway::Findings>,
-) -> Gateway {
+/// Makes the gateway follow the nodes' addresses in the topology file.
+fn following(gateway: Gateway, topology: &Topology) -> Gateway {
     let (edits, addresses) = tokio::sync::watch::channel(topology.peers());
     tokio::spawn(crate::addresses::follow(topology.clone(), move |edited| {
         drop(edits.send(edited));
     }));
-    gateway.with_addresses(addresses).with_check(ClusterCheck {
-        shards: topology.shards(),
-        has_test_clock: topology.has_test_clock(),
-        settings: topology.fixed_settings(),
-        accepted: topology.accepted_changes(),
-        findings,
-    })
+    gateway.with_addresses(addresses)
 }
 
-fn hosts(
-    names: Option<&[String]>,
-    authentication: &Authentication,
-) -> Result<AllowedHosts, Failure> {
-    if let Some(names) = names {
-        return AllowedHosts::only(names)
-            .map_err(|why| Failure::usage(format!("--allowed-hosts: {why}")));
+/// The demo has no real money, so its gateway goes on while keys are tried out on another.
+fn cluster_check(topology: &Topology, options: &Options, is_demo: bool) -> ClusterCheck {
+    let (settings, has_keys) = (topology.fixed_settings(), options.keys.is_some());
+    ClusterCheck {
+        shards: topology.shards(),
+        has_test_clock: topology.has_test_clock(),
+        settings: if has_keys { settings.with_api_keys() } else { settings },
+        accepted: topology.accepted_changes(),
+        lacks_keys: !has_keys && !is_demo,
+        findings: Arc::clone(&options.findings),
     }
-    if !matches!(authentication, Authentication::Keys(_)) {
-        tracing::warn!(
-            "without API keys, any web page whose browser reaches this gateway can move money; \
-             pass --allowed-hosts localhost, or --keys FILE"
-        );
+}
+
+fn hosts(plan: &Plan) -> Result<AllowedHosts, Failure> {
+    match (&plan.allowed_hosts, &plan.authentication) {
+        (Some(names), _) => AllowedHosts::only(names)
+            .map_err(|why| Failure::usage(format!("--allowed-hosts: {why}"))),
+        (None, Authentication::Keys(_)) => Ok(AllowedHosts::default()),
+        (None, Authentication::ThisMachine | Authentication::Everybody) => {
+            let gateways = plan.topology.gateways.iter().chain([&plan.listeners]);
+            let listeners = gateways.filter_map(|it| Some(format!("http://{}", it.http.as_ref()?)));
+            let pages = plan.web.allowed_origins.iter().chain([&plan.public_url]).cloned();
+            Ok(AllowedHosts::of_origins(listeners.chain(pages)))
+        }
     }
-    Ok(AllowedHosts::default())
 }
 
 /// Whether a listener is on loopback.

@@ -14,6 +14,9 @@ const DAY_OFFSET: &str = "day_offset";
 /// Present in the record of a cluster that was restored for a drill.
 const DRILL: &str = "drill";
 
+/// Present once a gateway with API keys has served the cluster.
+const API_KEYS: &str = "api_keys";
+
 /// The separator between the fingerprints of secrets that are accepted side by side.
 const BESIDE: &str = "|";
 
@@ -68,6 +71,18 @@ impl FixedSettings {
     pub fn with_drill(mut self, is_drill: bool) -> Self {
         self.0.remove(DRILL);
         self.0.extend(is_drill.then(|| (DRILL.to_owned(), true.to_string())));
+        self
+    }
+
+    /// Whether every gateway of the cluster must check API keys.
+    #[must_use]
+    pub fn requires_api_keys(&self) -> bool {
+        self.0.contains_key(API_KEYS)
+    }
+
+    #[must_use]
+    pub fn with_api_keys(mut self) -> Self {
+        self.0.insert(API_KEYS.to_owned(), "required".to_owned());
         self
     }
 

@@ -53,13 +53,13 @@ fn the_demo_serves_only_its_apis_on_another_address_and_warns() {
 }
 
 #[test]
-fn a_gateway_without_keys_has_a_list_or_warns() {
-    for (flags, foreign) in [(&[][..], 200), (&["--allowed-hosts", "pay.example,10.0.0.5"], 403)] {
-        let cluster = Cluster::builder().gateway_flags(flags).start();
+fn a_gateway_without_keys_answers_only_to_its_own_names() {
+    let own = ["--public-url", "https://pay.example"];
+    for (flags, address) in [(own, 403), (["--allowed-hosts", "pay.example,10.0.0.5"], 200)] {
+        let cluster = Cluster::builder().gateway_flags(&flags).start();
         cluster.leader();
-        assert_eq!(cluster.log_of("gateway").contains("--allowed-hosts"), flags.is_empty());
         assert_eq!(status(&cluster, "host", "pay.example:8080"), 200);
-        assert_eq!(status(&cluster, "origin", "https://10.0.0.5"), 200);
-        assert_eq!(status(&cluster, "host", "page.example"), foreign);
+        assert_eq!(status(&cluster, "origin", "https://10.0.0.5"), address);
+        assert_eq!(status(&cluster, "host", "page.example"), 403);
     }
 }

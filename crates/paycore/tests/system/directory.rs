@@ -122,6 +122,30 @@ fn the_directory_survives_a_restart_of_every_process() {
     until("the key is refused", || (guarded.run("balance acc_till", &shop).0 == 77).then_some(()));
 }
 
+#[test]
+fn a_gateway_without_keys_refuses_a_cluster_that_has_them() {
+    let mut guarded = Guarded::start(1);
+    let assert_refused = |cluster: &Cluster| {
+        for flags in ["", " --open"] {
+            let (code, err) = cluster.refused(&format!("gateway --topology cluster.toml{flags}"));
+            assert!(code == 78 && err.contains("has API keys") && err.contains("--keys"), "{err}");
+        }
+    };
+    // The only key is in the gateway's file.
+    guarded.show();
+    guarded.cluster.stop_gateway();
+    assert_refused(&guarded.cluster);
+
+    // The directory has a key, and the node has no record, as after the restore of an older backup.
+    guarded.cluster.start_gateway();
+    guarded.done("keys new --tenant 7 --scope tenant --name shop", &guarded.root);
+    guarded.cluster.stop_gateway();
+    guarded.cluster.kill_node(1);
+    std::fs::remove_file(guarded.cluster.data(1).join("SETTINGS.json")).unwrap();
+    guarded.cluster.start_node(1);
+    assert_refused(&guarded.cluster);
+}
+
 /// `paycore cluster …` with the newest topology.
 fn operate(cluster: &Cluster, words: &str) {
     let topology = cluster.topology().display();

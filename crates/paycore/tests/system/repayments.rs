@@ -274,7 +274,7 @@ fn a_forged_bank_callback_is_refused() {
         let mut stream = TcpStream::connect(&cluster.http).unwrap();
         write!(
             stream,
-            "POST /v1/banks/sim:notify?tenant=0 HTTP/1.1\r\nhost: x\r\nauthorization: {shown}\r\n\
+            "POST /v1/banks/sim:notify?tenant=0 HTTP/1.1\r\nhost: localhost\r\nauthorization: {shown}\r\n\
              content-type: application/json\r\ncontent-length: {}\r\nconnection: close\r\n\r\n{body}",
             body.len()
         )

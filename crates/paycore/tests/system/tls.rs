@@ -177,7 +177,7 @@ impl Wire {
 
     /// Sends a GET, reads the whole response, and returns its status.
     fn get(&mut self, path: &str) -> u16 {
-        write!(self.stream, "GET {path} HTTP/1.1\r\nHost: paycore\r\n\r\n").unwrap();
+        write!(self.stream, "GET {path} HTTP/1.1\r\nHost: localhost\r\n\r\n").unwrap();
         let mut answer = BufReader::new(&mut self.stream);
         let mut line = || {
             let mut line = String::new();

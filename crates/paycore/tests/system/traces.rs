@@ -130,7 +130,7 @@ fn call(address: &str, line: &str, key: &str, body: &Value, parent: &str) -> (St
     let mut stream = TcpStream::connect(address).unwrap();
     write!(
         stream,
-        "{line} HTTP/1.1\r\nHost: paycore\r\nConnection: close\r\nIdempotency-Key: {key}\r\n\
+        "{line} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nIdempotency-Key: {key}\r\n\
          Content-Type: application/json\r\nTraceparent: {parent}\r\nContent-Length: {}\r\n\r\n{body}",
         body.len()
     )

@@ -13,7 +13,7 @@ use crate::support::{Cluster, PATIENCE, get, until};
 pub(crate) fn read_events(cluster: &Cluster, cursor: &mut String, count: usize) -> Vec<Value> {
     let mut socket = TcpStream::connect(&cluster.http).unwrap();
     socket.set_read_timeout(Some(PATIENCE)).unwrap();
-    write!(socket, "GET /v1/feed HTTP/1.0\r\nHost: test\r\nLast-Event-ID: {cursor}\r\n\r\n")
+    write!(socket, "GET /v1/feed HTTP/1.0\r\nHost: localhost\r\nLast-Event-ID: {cursor}\r\n\r\n")
         .unwrap();
     let mut events = Vec::new();
     for line in BufReader::new(socket).lines().map(Result::unwrap) {
