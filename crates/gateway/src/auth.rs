@@ -26,6 +26,7 @@ pub use self::restricted::Admitted;
 use self::restricted::Restriction;
 pub use self::signed::SignedCall;
 use crate::cached::Cached;
+use crate::directory::Follower;
 use crate::keys::Keys;
 use crate::outer::Outer;
 
@@ -47,6 +48,8 @@ pub struct Access {
     pub(crate) alias_moves: Cached<Arc<AliasMoves>>,
     /// Turns true after `directory` has been filled for the first time.
     pub(crate) is_directory_read: Cached<bool>,
+    /// True while `directory` may lack old revocations.
+    misses_revocations: Cached<bool>,
 }
 
 /// An authenticated caller, with its tenant, scopes and rate limit.
@@ -70,6 +73,17 @@ pub struct Grant {
 }
 
 impl Access {
+    pub(crate) fn new(
+        keys: Option<Keys>,
+        directory: Cached<Arc<Directory>>,
+        follower: &Follower,
+    ) -> Self {
+        let is_directory_read = Cached::new(follower.is_read());
+        let misses_revocations = Cached::new(follower.is_unsure());
+        let alias_moves = Cached::new(follower.alias_moves());
+        Self { keys, directory, alias_moves, is_directory_read, misses_revocations }
+    }
+
     /// Authenticates a caller from the values of its [`AUTHORIZATION`] and [`TENANT`] headers.
     ///
     /// # Errors
@@ -78,6 +92,7 @@ impl Access {
     ///   scope names another tenant.
     /// - [`Refusal::InvalidField`] if the tenant header is not a tenant id.
     /// - [`Refusal::DirectoryUnread`] for an unknown key, if the directory has not been read yet.
+    /// - [`Refusal::RevocationsUnread`] for any key but those of the key file, if the gateway is cut off from the directory.
     pub fn grant(
         &self,
         authorization: Option<&[u8]>,
@@ -141,8 +156,12 @@ impl Access {
         named: Option<TenantId>,
     ) -> Result<Grant, Refusal> {
         // Read the directory first, so that the keyring is at least as new.
-        let (directory, keyring) = (self.known(), keys.now());
+        let (is_unsure, directory) = (self.misses_revocations.get(), self.known());
+        let keyring = keys.now();
         let mac = mac(&keyring);
+        if is_unsure && keyring.find(&mac).is_none_or(|key| !keys.is_in_file(&key.name)) {
+            return Err(Refusal::RevocationsUnread);
+        }
         let unknown = match directory {
             Some(_) => Refusal::Unauthenticated(CredentialFault::Unknown),
             None => Refusal::DirectoryUnread,

@@ -3,12 +3,13 @@
 //! The meta group owns the directory. A gateway polls its leader for changes every second, with a
 //! linearizable read. It also polls right after a change that went through it, so that callers read
 //! their own writes. While the meta group is unavailable, the last copy stays in use and payments
-//! continue.
+//! continue. A gateway with API keys then asks the other nodes for [revocations].
 //!
 //! Invariant: the copy is not persisted (A9). A restarted gateway reads it again.
 
 mod aliases;
 mod api;
+mod revocations;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -51,6 +52,10 @@ pub(crate) struct SharedDirectory {
     is_cut_off: AtomicBool,
     /// The copy has missed the erasure of an alias, so the next poll reads everything again.
     has_erased_alias: AtomicBool,
+    /// The copy has every revocation from before this.
+    confirmed: std::sync::Mutex<Option<Instant>>,
+    /// Whether that is too long ago to trust its API keys.
+    is_unsure: watch::Sender<bool>,
 }
 
 impl SharedDirectory {
@@ -95,6 +100,11 @@ impl Follower {
         self.shared.alias_moves.subscribe()
     }
 
+    /// True while the gateway may have missed revocations for too long.
+    pub(crate) fn is_unsure(&self) -> watch::Receiver<bool> {
+        self.shared.is_unsure.subscribe()
+    }
+
     pub(crate) fn known(&self) -> Arc<Directory> {
         Arc::clone(&self.shared.known.borrow())
     }
@@ -132,46 +142,68 @@ impl Follower {
             return Ok(());
         }
         let began = Instant::now();
-        let mut known = if is_anew { Arc::default() } else { self.known() };
-        let (mut after, mut have_moves_changed) = (known.version(), is_anew);
+        let before = self.known();
+        let mut known = if is_anew { Arc::default() } else { Arc::clone(&before) };
         loop {
-            let page = self.reads.directory(after, deadline).await?;
-            if is_known(&known, &page) {
-                break;
-            }
-            let directory = Arc::make_mut(&mut known);
-            for change in &page.changes {
-                let read = ledger::codec::get_cold::<(Name, u64, Record)>(change).ok();
-                // An undecodable change comes from a newer release. Keep the current copy.
-                let (name, version, record) =
-                    read.ok_or_else(|| status::failure(Failure::InvalidRecord, None))?;
-                after = after.max(version);
-                if let (Name::ErasedAliases(_), Record::DeletedAlias(account)) = (&name, &record) {
-                    directory.remove_aliases(*account);
-                    have_moves_changed = true;
-                }
-                have_moves_changed |= matches!(&name, Name::Alias(_, it) if is_former_account(it));
-                directory.take(name, version, record);
-            }
-            if page.changes.is_empty() || after >= page.version {
-                directory.follow(Time(page.told_ms), heard(&page));
-                let has_more = page.aliases.is_some_and(|count| count < directory.alias_count());
-                self.shared.has_erased_alias.store(has_more, Ordering::Relaxed);
+            let page = self.reads.directory(known.version(), deadline).await?;
+            if self.take_page(&mut known, &page)? {
                 break;
             }
         }
-        if have_moves_changed {
-            self.shared.alias_moves.send_replace(Arc::new(AliasMoves::of(&known)));
-        }
-        // The directory is copied on write, so the same pointer means no change.
-        if !Arc::ptr_eq(&known, &self.shared.known.borrow()) {
-            self.learn_nodes(&known);
-            self.shared.known.send_replace(known);
-        }
+        self.publish(&before, known);
+        self.shared.confirm(began);
         if last.replace(began).is_none() {
             self.shared.is_read.send_replace(true);
         }
         Ok(())
+    }
+
+    /// Adds a page to a copy, and returns whether it was the last.
+    fn take_page(&self, known: &mut Arc<Directory>, page: &DirectoryPage) -> Result<bool, Status> {
+        if is_known(known, page) {
+            return Ok(true);
+        }
+        let directory = Arc::make_mut(known);
+        for change in &page.changes {
+            let read = ledger::codec::get_cold::<(Name, u64, Record)>(change).ok();
+            // An undecodable change comes from a newer release. Keep the current copy.
+            let (name, version, record) =
+                read.ok_or_else(|| status::failure(Failure::InvalidRecord, None))?;
+            if let (Name::ErasedAliases(_), Record::DeletedAlias(account)) = (&name, &record) {
+                directory.remove_aliases(*account);
+            }
+            directory.take(name, version, record);
+        }
+        let is_last = page.changes.is_empty() || directory.version() >= page.version;
+        if is_last {
+            directory.follow(Time(page.told_ms), heard(page));
+            let has_more = page.aliases.is_some_and(|count| count < directory.alias_count());
+            self.shared.has_erased_alias.store(has_more, Ordering::Relaxed);
+        }
+        Ok(is_last)
+    }
+
+    /// Replaces the copy `before`, unless another read has replaced it with a newer one meanwhile.
+    fn publish(&self, before: &Arc<Directory>, known: Arc<Directory>) {
+        // The directory is copied on write, so the same pointer means no change.
+        if Arc::ptr_eq(&known, before) {
+            return;
+        }
+        self.learn_nodes(&known);
+        let is_move = |name: &Name| matches!(name, Name::Alias(_, it) if is_former_account(it));
+        let have_moves_changed = known.alias_count() != before.alias_count()
+            || known.changes(before.version()).any(|(_, name, _)| is_move(name));
+        let moves = have_moves_changed.then(|| Arc::new(AliasMoves::of(&known)));
+        self.shared.known.send_if_modified(|shown| {
+            let is_newest = Arc::ptr_eq(shown, before) || shown.version() <= known.version();
+            if is_newest {
+                if let Some(moves) = moves {
+                    self.shared.alias_moves.send_replace(moves);
+                }
+                *shown = known;
+            }
+            is_newest
+        });
     }
 
     fn learn_nodes(&self, directory: &Directory) {

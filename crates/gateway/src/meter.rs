@@ -223,6 +223,8 @@ pub struct Standing {
     pub draining: bool,
     /// Whether it has read the directory since it started.
     pub is_directory_read: bool,
+    /// Whether it refuses the directory's API keys, because it cannot learn of revocations.
+    pub misses_revocations: bool,
 }
 
 impl Standing {
@@ -234,6 +236,7 @@ impl Standing {
             leaders: pairs.map(|(own, other)| other.and(own)).collect(),
             draining: self.draining || other.draining,
             is_directory_read: self.is_directory_read && other.is_directory_read,
+            misses_revocations: self.misses_revocations || other.misses_revocations,
         }
     }
 
@@ -251,6 +254,8 @@ impl Standing {
             Err("no leader is known for shard 0 or any other shard")
         } else if !self.is_directory_read {
             Err("the directory has not been read from the meta group yet")
+        } else if self.misses_revocations {
+            Err("cut off from the directory for a minute, so API keys may have been revoked")
         } else {
             Ok(())
         }

@@ -11,6 +11,7 @@ mod children;
 mod closures;
 mod credentials;
 mod envelope_views;
+mod hearsay;
 mod level;
 mod lists;
 mod lost_cursors;
@@ -55,6 +56,7 @@ use wire::{EnvelopeView, Failure, status};
 
 use self::batcher::{Batcher, Class};
 pub(crate) use self::envelope_views::EnvelopeViews;
+pub(crate) use self::hearsay::Hearsay;
 pub use self::many::ReadResults;
 use self::replicas::{Health, Replicas};
 use crate::api::refused;
@@ -736,6 +738,7 @@ impl Reads {
         let patience = left.min(ASK_MAX);
         let request = ReadRequest {
             level: ledger::LEVEL_MAX,
+            may_forward: false,
             shard: ask.link.shard().into(),
             stale_ok: ask.stale_ok,
             timeout_ms: u32::try_from(patience.as_millis()).unwrap_or(u32::MAX),

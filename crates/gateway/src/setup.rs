@@ -195,6 +195,9 @@ impl Setup {
             Arc::new(Follower::new(Arc::clone(&reads), Arc::clone(dial), shared.directory));
         if !matches!(role, Role::Further) {
             spawn(Arc::clone(&follower).run().boxed());
+            if keys.is_some() {
+                spawn(Arc::clone(&follower).follow_revocations(shards.meta()).boxed());
+            }
         }
         if !matches!(role, Role::Only) {
             spawn(Arc::clone(&follower).follow_others(directory.clone()).boxed());
@@ -204,7 +207,8 @@ impl Setup {
         }
 
         let draining = watch::Sender::new(false);
-        spawn(publish(standing, links, draining.subscribe(), follower.is_read()).boxed());
+        let (is_read, is_unsure) = (follower.is_read(), follower.is_unsure());
+        spawn(publish(standing, links, draining.subscribe(), is_read, is_unsure).boxed());
         let risk = options.risk.map(|engine| RiskCheck {
             engine,
             meter,
@@ -213,12 +217,7 @@ impl Setup {
         });
         let writer = Arc::new(Writer::new(Arc::clone(&router), Arc::clone(&reads), risk));
         Arc::new_cyclic(|this| Api {
-            access: Access {
-                keys,
-                directory,
-                alias_moves: Cached::new(follower.alias_moves()),
-                is_directory_read: Cached::new(follower.is_read()),
-            },
+            access: Access::new(keys, directory, &follower),
             router,
             reads,
             writer,
@@ -263,6 +262,7 @@ async fn publish(
     links: Vec<Arc<Link>>,
     mut draining: watch::Receiver<bool>,
     mut is_directory_read: watch::Receiver<bool>,
+    mut misses_revocations: watch::Receiver<bool>,
 ) {
     let mut leaders: Vec<_> = links.iter().map(|link| link.leader()).collect();
     loop {
@@ -270,12 +270,14 @@ async fn publish(
             leaders: leaders.iter_mut().map(|leader| *leader.borrow_and_update()).collect(),
             draining: *draining.borrow_and_update(),
             is_directory_read: *is_directory_read.borrow_and_update(),
+            misses_revocations: *misses_revocations.borrow_and_update(),
         });
         let changes = leaders.iter_mut().map(|leader| Box::pin(leader.changed()));
         tokio::select! {
             biased;
             _ = futures::future::select_all(changes) => {}
             Ok(()) = is_directory_read.changed() => {}
+            Ok(()) = misses_revocations.changed() => {}
             changed = draining.changed() => if changed.is_err() { return },
         }
     }

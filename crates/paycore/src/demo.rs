@@ -460,6 +460,7 @@ async fn status(address: &str, group: u16) -> Option<ReplicaStatus> {
     let question = Some(Question::Status(StatusQuestion::default()));
     let ask = ReadRequest {
         level: ledger::LEVEL_MAX,
+        may_forward: false,
         shard: group.into(),
         stale_ok: true,
         timeout_ms: 1_000,

@@ -79,7 +79,8 @@ async fn serve_until(
     let _admin = life.open_admin(&plan.ports, &metrics, &supervisor, workers.runtimes())?;
     crate::fixed_settings::adopt_day_offset(&plan.data, &plan.topology)?;
     let archive = archive::options(&plan.topology, &plan.data)?;
-    let config = NodeConfig { workers: workers.runtimes(), archive, ..plan.config(&metrics, tls) };
+    let config =
+        NodeConfig { workers: workers.runtimes(), archive, ..plan.config(&metrics, tls.clone()) };
     let node = Arc::new(Node::open(config).await.map_err(|why| not_opened(&why))?);
     let settings = crate::fixed_settings::open(&plan.data, &plan.topology)?;
     let external_calls = external_calls.filter(|_| may_call_out(&*settings));
@@ -96,7 +97,7 @@ async fn serve_until(
     let own = (Arc::clone(&node), process);
     let operations = cluster_server(own, shards, replication, registrar.clone(), settings);
     let routes = Routes::new(InterceptedService::new(node.peer_service(), alone))
-        .add_service(shard_server(plan.id, shards, handles.clone(), node.addresses()))
+        .add_service(shard_server(plan.id, shards, handles.clone(), node.addresses(), tls))
         .add_service(InterceptedService::new(operations, show_certificate));
     let partition = plan.partition.as_ref();
     let port = Port::open(listener, &acceptor, &routes, partition, workers.runtimes());

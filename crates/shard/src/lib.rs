@@ -26,6 +26,7 @@ mod actor;
 mod cross_shard_batch;
 mod ended_envelopes;
 mod flow;
+mod forward;
 mod frame_guard;
 mod frames;
 mod gateway_level;

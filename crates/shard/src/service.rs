@@ -7,7 +7,7 @@ use std::time::Instant;
 
 use actix::Addr;
 use actix::prelude::SendError;
-use consensus::Replica;
+use consensus::{PeerTls, Replica};
 use futures::StreamExt;
 use ledger::directory::Name;
 use tokio::sync::{mpsc, watch};
@@ -21,6 +21,7 @@ use wire::status::ARCHIVE_SLOW;
 
 use crate::actor::{Addresses, Begin, End, Execute, GroupActor};
 use crate::flow::{ANSWERS_MAX, Flow};
+use crate::forward::Forwarder;
 use crate::frame_guard::FrameGuard;
 use crate::gateway_level::{self, Readers};
 use crate::leader_state::SessionId;
@@ -47,6 +48,7 @@ struct ShardService {
     meta: u32,
     shards: Shards,
     addresses: Addresses,
+    forwarder: Forwarder,
     sessions: AtomicU64,
     readers: Arc<Readers>,
 }
@@ -57,12 +59,14 @@ pub fn shard_server(
     count: ledger::Shards,
     shards: Shards,
     addresses: Addresses,
+    tls: Option<PeerTls>,
 ) -> ShardServer<impl ShardRpc> {
     let (sessions, readers) = Default::default();
     ShardServer::new(ShardService {
         node_id,
         meta: count.meta().into(),
         shards,
+        forwarder: Forwarder { addresses: addresses.clone(), tls },
         addresses,
         sessions,
         readers,
@@ -108,6 +112,29 @@ impl ShardRpc for ShardService {
 
     async fn read(&self, request: Request<ReadRequest>) -> Result<Response<ReadReply>, Status> {
         let question = request.into_inner();
+        let reply = if question.may_forward && question.stale_ok {
+            // Boxed, so that other reads do not carry its state.
+            Box::pin(self.read_anywhere(question)).await
+        } else {
+            self.read_here(question).await
+        };
+        reply.map(Response::new)
+    }
+}
+
+impl ShardService {
+    async fn read_anywhere(&self, question: ReadRequest) -> Result<ReadReply, Status> {
+        let own = self.read_here(question.clone()).await;
+        let voters = u16::try_from(question.shard).map(|shard| keepers(&self.shards, shard));
+        let voters = voters.unwrap_or_default();
+        if voters.is_empty() || own.as_ref().is_ok_and(|reply| !reply.is_behind) {
+            return own;
+        }
+        let others = voters.into_iter().map(|it| it.node_id).filter(|node| *node != self.node_id);
+        Ok(self.forwarder.read(Vec::from_iter(others), question, own.ok()).await)
+    }
+
+    async fn read_here(&self, question: ReadRequest) -> Result<ReadReply, Status> {
         let handles = self.shards.borrow().get(&question.shard).cloned();
         let handles = handles.ok_or_else(|| not_here(&self.shards, question.shard))?;
         if question.shard == self.meta && matches!(question.question, Some(Question::Directory(_)))
@@ -124,7 +151,7 @@ impl ShardRpc for ShardService {
         let limit =
             limit.saturating_sub(ANSWER_TIME.min(limit.checked_div(10).unwrap_or_default()));
         match tokio::time::timeout(limit, read).await {
-            Ok(Ok(reply)) => Ok(Response::new(reply)),
+            Ok(Ok(reply)) => Ok(reply),
             Ok(Err(failure @ Failure::ArchiveUnavailable)) => {
                 Err(wire::status::failure_because(failure, &handles.replica.archive_error()))
             }
@@ -133,6 +160,12 @@ impl ShardRpc for ShardService {
             Ok(Err(failure)) => Err(failed(failure)),
             Err(_) => Err(failed(Failure::DeadlinePassed)),
         }
+    }
+
+    fn leader(&self, replica: &Replica) -> Option<Leader> {
+        let node_id = replica.group().leadership().borrow().leader?;
+        let address = self.addresses.get(node_id)?;
+        Some(Leader { node_id, address })
     }
 }
 
@@ -154,14 +187,6 @@ async fn read_on_worker(
 
 fn term_of(replica: &Replica) -> u64 {
     replica.group().leadership().borrow().term
-}
-
-impl ShardService {
-    fn leader(&self, replica: &Replica) -> Option<Leader> {
-        let node_id = replica.group().leadership().borrow().leader?;
-        let address = self.addresses.get(node_id)?;
-        Some(Leader { node_id, address })
-    }
 }
 
 /// A gateway's stream, and the shards that it has sent frames to.

@@ -494,6 +494,7 @@ impl Session {
         let (there, back) = self.ways(node);
         let request = ReadRequest {
             level: ledger::LEVEL_MAX,
+            may_forward: false,
             shard: shard.into(),
             stale_ok: false,
             timeout_ms: PATIENCE_MS,

@@ -39,7 +39,8 @@ enum Command {
     List(list::Args),
     /// Revoke an API key stored in the cluster
     ///
-    /// Every gateway rejects the key within 2 seconds. To revoke a key in a key file, delete its entry.
+    /// Gateways reject the key within 2 seconds, or within a minute if they are cut off. To revoke a key in a key file, delete
+    /// its entry.
     #[command(after_help = "Example:\n  paycore keys revoke shop")]
     Revoke {
         /// Name of the key

@@ -22,7 +22,8 @@ impl PeerTls {
         Self(Arc::new(how))
     }
 
-    pub(super) fn to(&self, node: u64) -> ClientTlsConfig {
+    #[must_use]
+    pub fn to(&self, node: u64) -> ClientTlsConfig {
         (self.0)(node)
     }
 }

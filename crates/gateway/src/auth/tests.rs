@@ -39,6 +39,7 @@ fn ring() -> (Access, watch::Sender<Arc<Keyring>>, BTreeMap<&'static str, ApiKey
             directory: Cached::new(directory),
             alias_moves: Cached::new(watch::channel(Arc::default()).1),
             is_directory_read: Cached::new(watch::channel(true).1),
+            misses_revocations: Cached::new(watch::channel(false).1),
         },
         source,
         keys,
@@ -100,6 +101,7 @@ fn the_operator_acts_for_the_tenant_that_a_call_names_and_others_for_themselves(
         directory: Cached::new(nothing_known()),
         alias_moves: Cached::new(watch::channel(Arc::default()).1),
         is_directory_read: Cached::new(watch::channel(true).1),
+        misses_revocations: Cached::new(watch::channel(false).1),
     };
     assert_eq!(open.grant(None, Some(b"9")).unwrap().tenant, TenantId(9));
 }

@@ -255,6 +255,7 @@ impl Search {
     ) -> Option<Result<ReadReply, Status>> {
         let request = ReadRequest {
             level: ledger::LEVEL_MAX,
+            may_forward: false,
             shard: shard.into(),
             stale_ok: matches!(question, Question::Status(_)),
             timeout_ms: u32::try_from(STATUS_MAX.as_millis()).expect("half a second"),

@@ -148,7 +148,14 @@ async fn exchange(
         match nodes
             .ask(
                 node,
-                ReadRequest { level: ledger::LEVEL_MAX, shard, stale_ok, timeout_ms, question },
+                ReadRequest {
+                    level: ledger::LEVEL_MAX,
+                    may_forward: false,
+                    shard,
+                    stale_ok,
+                    timeout_ms,
+                    question,
+                },
             )
             .await
         {

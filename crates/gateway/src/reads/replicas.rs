@@ -166,6 +166,7 @@ impl Replicas {
         for node in self.of(link) {
             let request = ReadRequest {
                 level: ledger::LEVEL_MAX,
+                may_forward: false,
                 shard: link.shard().into(),
                 stale_ok: true,
                 timeout_ms: u32::try_from(PROBE_MAX.as_millis()).unwrap_or(u32::MAX),

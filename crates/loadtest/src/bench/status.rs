@@ -36,6 +36,7 @@ pub(super) async fn ask(
         for shard in shards {
             let question = ReadRequest {
                 level: ledger::LEVEL_MAX,
+                may_forward: false,
                 shard: u32::from(*shard),
                 stale_ok: true,
                 timeout_ms: u32::try_from(ASK_MAX.as_millis())?,

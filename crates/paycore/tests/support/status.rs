@@ -58,6 +58,7 @@ impl Cluster {
             let question = Some(Question::Status(StatusQuestion::default()));
             let asked = ReadRequest {
                 level: ledger::LEVEL_MAX,
+                may_forward: false,
                 shard,
                 stale_ok: true,
                 timeout_ms: 1_000,

@@ -12,7 +12,7 @@
 use std::path::Path;
 use std::process::Command;
 
-use crate::support::{BINARY, Cluster, until};
+use crate::support::{BINARY, Cluster, free, until};
 use jiff::{Timestamp, ToSpan};
 use serde_json::Value;
 
@@ -144,6 +144,31 @@ fn a_gateway_without_keys_refuses_a_cluster_that_has_them() {
     std::fs::remove_file(guarded.cluster.data(1).join("SETTINGS.json")).unwrap();
     guarded.cluster.start_node(1);
     assert_refused(&guarded.cluster);
+}
+
+#[test]
+fn a_gateway_that_cannot_reach_the_directory_learns_of_a_revocation_from_another_node() {
+    let mut root = String::new();
+    let cluster = Cluster::builder().nodes(2).tls("optional").api_keys().start_after(|cluster| {
+        cluster.edit_topology("cluster.toml", &[("shards = 1", "shards = 1\nreplicas = 1")]);
+        root = first_key(cluster.home.path());
+    });
+    let guarded = Guarded { cluster, root };
+    let (cluster, root) = (&guarded.cluster, &guarded.root);
+    guarded.settled(2, 1);
+    assert_ne!(cluster.leader_of(0), cluster.leader_of(1));
+    let shop = guarded.done("keys new --tenant 7 --scope tenant --name shop", root);
+
+    let (directory, grpc) = (cluster.address(cluster.leader_of(1)), free());
+    cluster.edit_topology("cut.toml", &[(&directory, &free())]);
+    let mut command = cluster.process();
+    command.args(["gateway", "--topology", "cut.toml", "--keys", "keys.toml", "--listen", &grpc]);
+    command.args(["--http", &free(), "--admin", &free()]);
+    let _cut_off = cluster.start_beside("cut-off", command);
+    let open = format!("account open --currency CNY --endpoint https://{grpc} --timeout 2s");
+    until("the key is accepted", || (guarded.run(&open, &shop).0 == 0).then_some(()));
+    guarded.done("keys revoke shop", root);
+    until("the key is refused", || (guarded.run(&open, &shop).0 == 77).then_some(()));
 }
 
 /// `paycore cluster …` with the newest topology.

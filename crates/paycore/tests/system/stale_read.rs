@@ -83,6 +83,7 @@ async fn balance_at(address: String, account: AccountId) -> Option<i128> {
     let question = Some(Question::Account(AccountQuestion { account, tenant: 0 }));
     let request = ReadRequest {
         level: ledger::LEVEL_MAX,
+        may_forward: false,
         shard: 0,
         stale_ok: false,
         timeout_ms: 10_000,

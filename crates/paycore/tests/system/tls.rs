@@ -300,7 +300,14 @@ fn an_authority_is_replaced_while_money_moves() {
 }
 
 fn stale_read(question: Option<Question>) -> ReadRequest {
-    ReadRequest { level: ledger::LEVEL_MAX, shard: 0, stale_ok: true, timeout_ms: 5_000, question }
+    ReadRequest {
+        level: ledger::LEVEL_MAX,
+        may_forward: false,
+        shard: 0,
+        stale_ok: true,
+        timeout_ms: 5_000,
+        question,
+    }
 }
 
 #[test]

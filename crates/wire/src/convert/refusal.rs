@@ -70,11 +70,16 @@ pub enum Refusal {
     BodyTooLarge(usize),
     #[error("the body must be uncompressed JSON; set Content-Type: application/json")]
     MediaTypeUnsupported,
-    /// The only transient refusal. It has the code `NO_LEADER`, which released clients retry.
+    /// It is transient, and has the code `NO_LEADER`, which released clients retry.
     #[error(
         "the gateway has not yet read keys, aliases and tables from the meta group, which has no leader or is raising old data; try again"
     )]
     DirectoryUnread,
+    /// Transient too, with the same code.
+    #[error(
+        "the gateway has been cut off from the directory for a minute, and cannot tell whether the API key was revoked; try again, or use another gateway"
+    )]
+    RevocationsUnread,
     /// A client gives this one in a gateway's place. It says what each gateway lacks.
     #[error("{0}; upgrade the gateway or use another, and send the same request again")]
     GatewayTooOld(String),
@@ -163,7 +168,7 @@ impl Refusal {
             Self::MethodNotAllowed => "METHOD_NOT_ALLOWED",
             Self::BodyTooLarge(_) => "BODY_TOO_LARGE",
             Self::MediaTypeUnsupported => "MEDIA_TYPE_UNSUPPORTED",
-            Self::DirectoryUnread => "NO_LEADER",
+            Self::DirectoryUnread | Self::RevocationsUnread => "NO_LEADER",
             Self::GatewayTooOld(_) => "GATEWAY_TOO_OLD",
         }
     }
