@@ -100,6 +100,7 @@ pub struct Reads {
     known: Cached<Arc<Directory>>,
     envelope_views: Arc<EnvelopeViews>,
     batcher: Arc<Batcher>,
+    leaders: hearsay::Leaders,
     pub(crate) pair_tags: PairTags,
     /// Kept, so that reversals go on while the meta group is unavailable.
     renumbering_recorded_from: OnceLock<Time>,
@@ -131,6 +132,7 @@ impl Reads {
             known,
             envelope_views,
             batcher,
+            leaders: hearsay::Leaders::new(),
             pair_tags,
             renumbering_recorded_from: OnceLock::new(),
         }

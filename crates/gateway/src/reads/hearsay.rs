@@ -2,16 +2,26 @@
 
 use std::time::Duration;
 
+use futures::StreamExt;
+use futures::future::ready;
 use futures::stream::FuturesUnordered;
-use runtime::timeout;
+use runtime::{Instant, timeout};
+use tokio::sync::Mutex;
 use wire::proto::cluster::read_request::Question;
-use wire::proto::cluster::{ReadReply, ReadRequest};
+use wire::proto::cluster::{CutQuestion, ReadReply, ReadRequest};
 use wire::status::DecodedStatus;
 
 use super::Reads;
+use crate::pool::PerUser;
 
 /// Twice what a node waits for the voters.
 const ANSWER_MAX: Duration = Duration::from_secs(1);
+
+/// For this long, all streams share what was heard of a group's leader.
+const SHARED_FOR: Duration = Duration::from_secs(2);
+
+/// When each group was last asked about, and whether it had a leader. The key is its first shard.
+pub(super) type Leaders = PerUser<u16, Mutex<Option<(Instant, bool)>>>;
 
 /// What a node says of a shard.
 pub(crate) enum Hearsay {
@@ -25,6 +35,20 @@ pub(crate) enum Hearsay {
 }
 
 impl Reads {
+    /// Whether any node finds that a shard has a leader, even one that this gateway cannot reach.
+    pub(crate) async fn has_leader(&self, shard: u16) -> bool {
+        let heard = self.leaders.get(self.group_link(shard).group(), Mutex::default);
+        let mut heard = heard.lock().await;
+        heard.take_if(|(at, _)| Instant::now().saturating_duration_since(*at) >= SHARED_FOR);
+        if let Some((_, has_leader)) = *heard {
+            return has_leader;
+        }
+        let answers = self.ask_all(shard, &Question::Cut(CutQuestion { cut: 0 }));
+        let has_leader = answers.any(|(_, said)| ready(matches!(said, Hearsay::Current(_)))).await;
+        *heard = Some((Instant::now(), has_leader));
+        has_leader
+    }
+
     /// Asks every known node at once.
     pub(crate) fn ask_all(
         &self,

@@ -2,7 +2,8 @@
 //!
 //! A stream polls any replica, because all replicas have an account's events in the same order.
 //! Each poll continues after the last event sent. A lagging replica just has nothing new, so no
-//! event is skipped or repeated.
+//! event is skipped or repeated. A replica that is cut off has nothing new either, so a quiet stream asks the leader from time to
+//! time, and ends if that fails.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::pin::Pin;
@@ -37,8 +38,11 @@ const WATCHERS_OF_TENANT_MAX: usize = 256;
 const LOOK_MIN: Duration = Duration::from_millis(50);
 const LOOK_MAX: Duration = Duration::from_secs(1);
 
-/// The timeout of one poll.
-const ANSWER_MAX: Duration = Duration::from_secs(10);
+/// The timeout of one poll. An election takes less.
+const ANSWER_MAX: Duration = Duration::from_secs(5);
+
+/// A stream that has had no event for this long asks the leader.
+const CONFIRM_AFTER: Duration = Duration::from_secs(5);
 
 pub(crate) type Told = Pin<Box<dyn Stream<Item = Result<v1::Event, Status>> + Send>>;
 
@@ -88,6 +92,8 @@ struct Watcher {
     /// Events that were read but not yet sent.
     ready: VecDeque<v1::Event>,
     pause: Duration,
+    /// When a poll last had an event, or was answered by the leader.
+    confirmed: Instant,
     _place: Place,
 }
 
@@ -108,10 +114,19 @@ impl Watcher {
                 Ok(grant) => self.grant = grant,
                 Err(refusal) => return Some(Err(refused(refusal))),
             }
-            let deadline = Instant::now().checked_add(ANSWER_MAX).expect("soon");
+            let now = Instant::now();
+            self.asked.stale_ok = now.saturating_duration_since(self.confirmed) < CONFIRM_AFTER;
+            let deadline = now.checked_add(ANSWER_MAX).expect("soon");
             let looked = self.reads.events(self.grant.context(), &self.asked, deadline).await;
-            // On an error, such as a replica that does not have the account yet, just poll again.
-            let events = looked.map(|(page, _)| page.events).unwrap_or_default();
+            let events = match looked {
+                Ok((page, _)) => page.events,
+                // A replica may not have the account yet.
+                Err(_) if self.asked.stale_ok => Vec::new(),
+                Err(why) => return Some(Err(why)),
+            };
+            if !events.is_empty() || !self.asked.stale_ok {
+                self.confirmed = now;
+            }
             self.pause = if events.is_empty() {
                 self.pause.saturating_mul(2).clamp(LOOK_MIN, LOOK_MAX)
             } else {
@@ -136,7 +151,7 @@ impl Api {
         let account =
             convert::named_account("parent", &parent, grant.context()).map_err(refused)?;
         let parent = convert::account_name(account);
-        let mut asked = v1::ListEventsRequest {
+        let asked = v1::ListEventsRequest {
             parent,
             after,
             page_size: 0,
@@ -145,7 +160,6 @@ impl Api {
         };
         // The first read checks that the account exists.
         let (page, _) = self.reads.events_after_cursor(grant.context(), &asked, deadline).await?;
-        asked.stale_ok = true;
         let watcher = Watcher {
             reads: Arc::clone(&self.reads),
             access: self.access.clone(),
@@ -154,6 +168,7 @@ impl Api {
             asked,
             ready: page.events.into(),
             pause: Duration::ZERO,
+            confirmed: Instant::now(),
             _place: place,
         };
         let told = stream::unfold(watcher, |mut watcher| async {

@@ -7,6 +7,7 @@
     reason = "a test that cannot go on has failed"
 )]
 
+mod cut_off;
 mod nats;
 mod parts;
 mod restore;

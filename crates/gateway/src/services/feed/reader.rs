@@ -3,8 +3,11 @@
 //! Each shard has at most one page in flight or in memory, and is read again when that page has been sent. A shard that fails keeps
 //! its position, and delays no other. Reads are tasks of their own: a caller that stops reading must not leave a node's answer
 //! unread on a connection that payments share.
+//!
+//! A stream cannot be opened while a shard fails, so it ends for a failing shard only if its consumer loses nothing by that: when
+//! all its shards fail, or when the shard has a leader that another gateway may reach.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -24,7 +27,7 @@ use wire::status::{self, GatewayLimit};
 
 use crate::api::{Api, refused};
 use crate::auth::{Access, Grant};
-use crate::reads::Reads;
+use crate::reads::{Reads, needs_archive};
 use crate::services::events::Place;
 
 /// The most events that a node returns at once. The first pages of all shards together have as many.
@@ -41,6 +44,9 @@ const PAUSE_MAX: Duration = Duration::from_secs(1);
 
 /// How long a shard has for a page.
 const READ_MAX: Duration = Duration::from_secs(3);
+
+/// A shard that has failed for this long has stalled. An election takes less.
+const STALLED_AFTER: Duration = Duration::from_secs(5);
 
 /// How long a page waits for those of the other shards, so that their events are sent together and in the order of time.
 const GATHER_MAX: Duration = Duration::from_millis(20);
@@ -71,6 +77,37 @@ struct Poll {
     shard: u16,
     limit: u16,
     has_backlog: bool,
+    /// When the first read began that has failed since the last page.
+    failing_since: Option<Instant>,
+    stall: Option<Stall>,
+}
+
+#[derive(Clone, Copy)]
+enum Stall {
+    /// No gateway can read the shard.
+    Everywhere,
+    /// The shard has a leader, but this gateway gets no page from it.
+    Here,
+}
+
+impl Poll {
+    const fn new(shard: u16, limit: u16, has_backlog: bool) -> Self {
+        Self { shard, limit, has_backlog, failing_since: None, stall: None }
+    }
+
+    /// The poll after a read that began at `began` has failed.
+    async fn failed(self, reads: &Reads, began: Instant, why: &Status) -> Self {
+        let since = self.failing_since.unwrap_or(began);
+        let stall = if Instant::now().saturating_duration_since(since) < STALLED_AFTER {
+            None
+        } else if !needs_archive(why) && reads.has_leader(self.shard).await {
+            Some(Stall::Here)
+        } else {
+            Some(Stall::Everywhere)
+        };
+        let limit = (self.limit / 4).max(PAGE_MIN);
+        Self { limit, has_backlog: false, failing_since: Some(since), stall, ..self }
+    }
 }
 
 type Page = (Poll, Result<Slice<Bytes>, Status>);
@@ -88,6 +125,9 @@ pub(super) struct Reader {
     reading: JoinSet<Page>,
     /// The shards that are not being read.
     waiting: Vec<Poll>,
+    stalled: BTreeSet<u16>,
+    /// The error that ends the stream, once the events that are ready have been sent.
+    end: Option<Status>,
     last_event_at: Instant,
     poll_at: Instant,
     _place: Place,
@@ -118,6 +158,8 @@ impl Reader {
             ready: VecDeque::new(),
             reading: JoinSet::new(),
             waiting: Vec::new(),
+            stalled: BTreeSet::new(),
+            end: None,
             last_event_at: Instant::now(),
             poll_at: after(pace.pause),
             _place: place.ok_or_else(|| status::exceeded(GatewayLimit::Watches, None))?,
@@ -125,7 +167,7 @@ impl Reader {
         reader.check_cursor(deadline).await?;
         let limit = reader.share_of(PAGE_MAX);
         let first = reader.cursor.shards().map(|shard| {
-            let read = reader.read(Poll { shard, limit, has_backlog: false }, deadline);
+            let read = reader.read(Poll::new(shard, limit, false), deadline);
             async {
                 let (poll, slice) = read.await;
                 slice.map(|slice| (poll, Ok(slice)))
@@ -143,6 +185,9 @@ impl Reader {
     /// The next message; `None` when the gateway drains. It has no events if only filtered ones have passed.
     pub(super) async fn next(&mut self) -> Option<Result<EncodedBatch, Status>> {
         while self.ready.is_empty() {
+            if let Some(end) = &self.end {
+                return Some(Err(end.clone()));
+            }
             // A stream may outlive its caller's key.
             match self.access.renew(&self.grant) {
                 Ok(grant) => self.grant = grant,
@@ -198,7 +243,13 @@ impl Reader {
         }
         for poll in std::mem::take(&mut self.waiting) {
             if is_due || poll.has_backlog {
-                self.reading.spawn(self.read(poll, after(READ_MAX)));
+                let (read, reads) = (self.read(poll, after(READ_MAX)), Arc::clone(&self.reads));
+                self.reading.spawn(async move {
+                    let (poll, slice) = read.await;
+                    let Err(why) = &slice else { return (poll, slice) };
+                    let poll = poll.failed(&reads, now, why).await;
+                    (poll, slice)
+                });
             } else {
                 self.waiting.push(poll);
             }
@@ -220,15 +271,28 @@ impl Reader {
         Some(pages)
     }
 
+    fn note_failure(&mut self, poll: Poll, why: Status) {
+        self.waiting.push(poll);
+        let Some(stall) = poll.stall else { return };
+        self.stalled.insert(poll.shard);
+        if matches!(stall, Stall::Here) || self.stalled.len() == self.cursor.shards().len() {
+            self.end = Some(why);
+        }
+    }
+
     fn take(&mut self, pages: Vec<Page>) {
-        for (Poll { shard, limit, .. }, slice) in pages {
-            let Ok(Slice { rows, scanned_to }) = slice else {
-                let limit = (limit / 4).max(PAGE_MIN);
-                self.waiting.push(Poll { shard, limit, has_backlog: false });
-                continue;
+        for (poll, slice) in pages {
+            let Slice { rows, scanned_to } = match slice {
+                Ok(slice) => slice,
+                Err(why) => {
+                    self.note_failure(poll, why);
+                    continue;
+                }
             };
+            let Poll { shard, limit, .. } = poll;
+            self.stalled.remove(&shard);
             let limit = limit.saturating_mul(2).min(self.share_of(self.pace.ahead));
-            self.waiting.push(Poll { shard, limit, has_backlog: scanned_to.is_some() });
+            self.waiting.push(Poll::new(shard, limit, scanned_to.is_some()));
             let end = scanned_to.filter(|end| rows.last().is_none_or(|(last, _)| last != end));
             for (position, event) in rows {
                 let is_admitted = self.types.patterns().is_empty()
