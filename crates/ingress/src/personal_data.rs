@@ -12,10 +12,12 @@ mod slots;
 
 use futures::StreamExt;
 use futures::stream::{self, BoxStream};
-use gateway::{Admitted, Grant, refused};
+use gateway::{Admitted, Grant, deadline, refused};
+use ledger::Time;
 use tokio::sync::mpsc;
 use tonic::{Request, Response, Status};
-use wire::convert::{Forbidden, Refusal, named_account};
+use wire::convert::{Forbidden, Refusal, account_name, named_account};
+use wire::limits::DEADLINE_DEFAULT;
 use wire::proto::v1::personal_data_server::PersonalData;
 use wire::proto::v1::{DownloadPersonalDataRequest, PersonalDataPart};
 use wire::{Failure, status};
@@ -41,6 +43,8 @@ impl Services {
         grant.charge_one().map_err(status::rate_limited)?;
         let account = named_account("account", account, grant.context()).map_err(refused)?;
         let slot = self.downloads.take(grant.tenant, account)?;
+        let deadline = deadline::within(DEADLINE_DEFAULT);
+        self.api.check_archive(&grant, &account_name(account), Time(0), deadline).await?;
         let (sender, receiver) = mpsc::channel(1);
         let document = Document::new(self.clone(), grant, credential, account, sender);
         tokio::spawn(async move {

@@ -24,8 +24,7 @@ use super::bill_rows::Layout;
 use super::credit::reads::Reader;
 use crate::api::{Api, refused};
 use crate::auth::Grant;
-use crate::reads::ReadOptions;
-use crate::reads::Reads;
+use crate::reads::{ReadOptions, Reads, needs_archive};
 use crate::write::Caller;
 use crate::{deadline, unread};
 
@@ -163,7 +162,26 @@ impl Api {
         Ok(v1::Summary { account, opening, closing, lines, credit })
     }
 
-    /// Streams the bill of a past day. `deadline` covers only the checks before the first part.
+    /// Fails if an account's history from a time on needs the archive, and that is away. A download asks before it begins,
+    /// because it cannot change its status later.
+    pub async fn check_archive(
+        &self,
+        grant: &Grant,
+        account: &str,
+        since: Time,
+        deadline: Instant,
+    ) -> Result<(), Status> {
+        let oldest = v1::ListEventsRequest {
+            parent: account.to_owned(),
+            after: just_before(since),
+            page_size: 1,
+            ..v1::ListEventsRequest::default()
+        };
+        let read = self.reads.events(grant.context(), &oldest, deadline).await;
+        read.err().filter(needs_archive).map_or(Ok(()), Err)
+    }
+
+    /// Streams the bill of a past day. `deadline` covers only the first page, which is read before the stream begins.
     pub async fn bill(
         &self,
         grant: &Grant,
@@ -187,19 +205,17 @@ impl Api {
         let raised = self.reads.indexed_since(grant.tenant, id, deadline).await?;
         let layout =
             if raised.is_some_and(|at| at < until) { Layout::Detailed } else { Layout::Basic };
-        let (rows, columns) = match asked.kind() {
+        let (mut source, columns) = match asked.kind() {
             v1::BillKind::Unspecified => {
                 let kinds = invalid::choice(asked.kind, "trade or funds");
                 return Err(refused(Refusal::field("kind", kinds)));
             }
             v1::BillKind::Trade => {
-                // An id with only a time, which selects the events after that time.
-                let before = EventId { at: since.minus_ms(1), ..EventId::default() };
                 let source = Trade {
                     reads: Arc::clone(&self.reads),
                     grant: grant.clone(),
-                    account: name,
-                    next: Some(before.to_string()),
+                    account: name.clone(),
+                    next: Some(just_before(since)),
                     days: (since, until),
                     layout,
                 };
@@ -210,13 +226,23 @@ impl Api {
                 (Source::Funds(pages, layout), layout.funds_header())
             }
         };
+        let first = source.next(deadline).await?;
+        // The newest postings come first, so only later pages may need the archive.
+        if matches!(source, Source::Funds(Pages { asked: Some(_), .. }, _)) {
+            self.check_archive(grant, &name, since, deadline).await?;
+        }
         // A slow download may outlive its caller's key.
         let (access, grant) = (self.access.clone(), grant.clone());
         let checked = move |part: Result<v1::BillPart, Status>| {
             access.renew(&grant).map_err(refused).and(part)
         };
-        Ok(written(rows, &columns).map(checked).boxed())
+        Ok(written(source, columns, &first.unwrap_or_default()).map(checked).boxed())
     }
+}
+
+/// An event id with only a time, which selects the events from `since` on.
+fn just_before(since: Time) -> String {
+    EventId { at: Time(since.0.saturating_sub(1)), ..EventId::default() }.to_string()
 }
 
 enum Source {
@@ -237,9 +263,7 @@ struct Trade {
 
 impl Source {
     /// The next rows, or `None` at the end.
-    async fn next(&mut self) -> Result<Option<Vec<String>>, Status> {
-        // The reader sets the pace, so each page has a deadline of its own.
-        let deadline = deadline::within(DEADLINE_DEFAULT);
+    async fn next(&mut self, deadline: Instant) -> Result<Option<Vec<String>>, Status> {
         match self {
             Self::Funds(pages, layout) => {
                 let page = pages.next(deadline).await?;
@@ -282,36 +306,38 @@ struct Writer {
     rows: u64,
 }
 
-/// Streams a bill in parts. The last part has the row count and the hash.
-fn written(source: Source, columns: &str) -> Parts {
-    let ready = VecDeque::from([columns.to_owned()]);
-    let writer = Writer { source: Some(source), ready, hash: Sha256::new(), rows: 0 };
-    let parts = stream::unfold(writer, |mut writer| async {
-        if let Some(csv) = writer.ready.pop_front() {
-            writer.hash.update(&csv);
-            return Some((Ok(v1::BillPart { csv, ..v1::BillPart::default() }), writer));
-        }
-        let mut source = writer.source.take()?;
-        match source.next().await {
-            Ok(Some(rows)) => {
-                writer.rows = writer.rows.saturating_add(u64::try_from(rows.len()).unwrap_or(0));
-                let mut parts = rows.chunks(PART_ROWS_MAX).map(<[String]>::concat);
-                let csv = parts.next().unwrap_or_default();
-                writer.ready.extend(parts);
-                writer.hash.update(&csv);
-                writer.source = Some(source);
-                Some((Ok(v1::BillPart { csv, ..v1::BillPart::default() }), writer))
+impl Writer {
+    fn add(&mut self, rows: &[String]) {
+        self.rows = self.rows.saturating_add(u64::try_from(rows.len()).unwrap_or(0));
+        self.ready.extend(rows.chunks(PART_ROWS_MAX).map(<[String]>::concat));
+    }
+
+    async fn next(&mut self) -> Option<Result<v1::BillPart, Status>> {
+        if self.ready.is_empty() {
+            let mut source = self.source.take()?;
+            // The reader sets the pace, so each page has a deadline of its own.
+            match source.next(deadline::within(DEADLINE_DEFAULT)).await {
+                Ok(Some(rows)) => self.add(&rows),
+                Ok(None) => {
+                    let sha256 = hex::encode(std::mem::take(&mut self.hash).finalize());
+                    return Some(Ok(v1::BillPart { csv: String::new(), rows: self.rows, sha256 }));
+                }
+                Err(status) => return Some(Err(status)),
             }
-            Ok(None) => {
-                let hash = std::mem::take(&mut writer.hash).finalize();
-                let sha256 = hex::encode(hash);
-                let last = v1::BillPart { csv: String::new(), rows: writer.rows, sha256 };
-                Some((Ok(last), writer))
-            }
-            Err(status) => Some((Err(status), writer)),
+            self.source = Some(source);
         }
-    });
-    parts.boxed()
+        let csv = self.ready.pop_front().unwrap_or_default();
+        self.hash.update(&csv);
+        Some(Ok(v1::BillPart { csv, ..v1::BillPart::default() }))
+    }
+}
+
+/// Streams a bill in parts, from its first rows on. The last part has the row count and the hash.
+fn written(source: Source, columns: String, first: &[String]) -> Parts {
+    let ready = VecDeque::from([columns]);
+    let mut writer = Writer { source: Some(source), ready, hash: Sha256::new(), rows: 0 };
+    writer.add(first);
+    stream::unfold(writer, |mut writer| async { Some((writer.next().await?, writer)) }).boxed()
 }
 
 /// Reads a required time.

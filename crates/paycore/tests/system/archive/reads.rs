@@ -100,6 +100,12 @@ fn every_read_of_local_days_works_without_the_store() {
     for archived in ["/v1/trial-balance?from=2027-03-01", &history.statement()] {
         assert!(get(&cluster.http, archived).unwrap().1.contains("ARCHIVE_UNAVAILABLE"));
     }
+    let bills = ["trade", "funds"].map(|kind| format!("bills/2027-03-01/csv?kind={kind}"));
+    for download in bills.iter().map(String::as_str).chain(["personal-data"]) {
+        let path = format!("/v1/accounts/{}/{download}", history.accounts[0]);
+        let (status, body) = get(&cluster.http, &path).unwrap();
+        assert!(status == 503 && body.contains("ARCHIVE_UNAVAILABLE"), "{path}: {status} {body}");
+    }
 }
 
 #[test]
