@@ -99,6 +99,11 @@ impl Budget {
             .fold(self.requests.taken(), usize::saturating_add)
     }
 
+    /// Whether half of the requests or of the bytes are taken.
+    pub(crate) fn is_crowded(&self) -> bool {
+        [&self.requests, &self.bytes].iter().any(|it| it.taken() >= it.max / 2)
+    }
+
     /// Whether `requests` more would fit now. A batch above the bound counts as the bound. Nothing
     /// is reserved, so the answer can become stale.
     pub(crate) fn has_room(&self, tenant: TenantId, priority: Priority, requests: usize) -> bool {

@@ -27,6 +27,7 @@ use ledger::{Directory, Request, Shards};
 use tokio::sync::watch;
 use wire::proto::cluster::Leader;
 
+use crate::budget::Budget;
 use crate::dial::Dial;
 use crate::meter::Meter;
 use driver::Driver;
@@ -69,6 +70,7 @@ pub(crate) fn begin(
     dial: &Arc<dyn Dial>,
     directory: &watch::Receiver<Arc<Directory>>,
     frames_in_flight: usize,
+    budget: &Arc<Budget>,
     meter: &Arc<Meter>,
     spawn: &mut dyn FnMut(BoxFuture<'static, ()>),
 ) -> (Vec<Arc<Link>>, Arc<Link>) {
@@ -83,7 +85,7 @@ pub(crate) fn begin(
             frames_in_flight,
             unreachable: Default::default(),
         };
-        spawn(Driver::new(search, Arc::clone(meter)).run().boxed());
+        spawn(Driver::new(search, Arc::clone(budget), Arc::clone(meter)).run().boxed());
     }
     (links, meta)
 }

@@ -177,7 +177,7 @@ impl Setup {
         let (shards, meter) = (topology.shards(), options.meter);
         let directory = shared.directory.subscribe();
         let (links, meta) =
-            link::begin(shards, dial, &directory, limits.frames_in_flight, &meter, spawn);
+            link::begin(shards, dial, &directory, limits.frames_in_flight, &budget, &meter, spawn);
         let router = Router::new(shards, links.clone(), meta, budget, shared.ended);
         let router = Arc::new(router.watched(Arc::clone(&meter), options.sampling));
 

@@ -8,6 +8,9 @@
 //! When a stream ends, the requests in flight are *perhaps proposed*. They are resent first on the
 //! next stream with the same keys, so the outcome is the same as if the stream had not broken. A
 //! stream serves one group, and is closed when that group splits or merges.
+//!
+//! All groups share the gateway's budget, and a few large calls can fill it. So once it is half full, they stop waiting for a group that
+//! has stalled.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -26,6 +29,7 @@ use super::frame::Frame;
 use super::queue::{Queue, Window};
 use super::routes::Routes;
 use super::search::{Search, pause};
+use crate::budget::Budget;
 use crate::dial::Wire;
 use crate::meter::Meter;
 use crate::priority::URGENT_FOR;
@@ -74,6 +78,9 @@ const SLOW_BY: Duration = Duration::from_millis(25);
 /// How long it then counts as slow.
 const SLOW_FOR: Duration = Duration::from_secs(1);
 
+/// A group that has had no leader or given no outcome for this long has stalled. An election takes less.
+const STALLED_AFTER: Duration = Duration::from_secs(3);
+
 /// Drives the link of the group whose first shard is `shard`. It sleeps while there is no such
 /// group.
 #[derive(Debug)]
@@ -99,6 +106,9 @@ pub(super) struct Driver {
     fastest: Option<Duration>,
     slow_until: Option<Instant>,
     urgent_until: Option<Instant>,
+    /// Since when the driver has waited for a leader, or for the next outcome.
+    waits_since: Option<Instant>,
+    budget: Arc<Budget>,
     meter: Arc<Meter>,
 }
 
@@ -111,7 +121,7 @@ enum Leave {
 }
 
 impl Driver {
-    pub(super) fn new(search: Search, meter: Arc<Meter>) -> Self {
+    pub(super) fn new(search: Search, budget: Arc<Budget>, meter: Arc<Meter>) -> Self {
         Self {
             shard: search.shard,
             group: GroupId::single(search.shard),
@@ -128,6 +138,8 @@ impl Driver {
             fastest: None,
             slow_until: None,
             urgent_until: None,
+            waits_since: None,
+            budget,
             meter,
         }
     }
@@ -163,8 +175,10 @@ impl Driver {
     /// Looks for the leader until it is connected. `None` once no group begins with this shard.
     async fn find(&mut self) -> Option<(Wire, GroupId)> {
         let began = Instant::now();
+        self.waits_since = Some(began);
         loop {
             let known = self.own_group()?;
+            self.give_way(Instant::now());
             if Instant::now().saturating_duration_since(began) >= HAND_OVER_MAX {
                 self.routes.publish(known, None);
             }
@@ -251,6 +265,9 @@ impl Driver {
     /// Expires requests, checks the stream's health, and sends what is ready. `Some` closes the
     /// stream.
     fn turn(&mut self, stream: &Wire, now: Instant) -> Option<Leave> {
+        if self.in_flight.is_empty() {
+            self.waits_since = None;
+        }
         self.expire(Failure::DeadlinePassed);
         self.heed_suspicion(stream.node);
         if self.routes.group(self.shard) != self.group {
@@ -363,6 +380,7 @@ impl Driver {
         self.meter.sent(if frame.sends > 0 { frame.len() } else { 0 });
         frame.sends = frame.sends.saturating_add(1);
         frame.sent = Some(now);
+        self.waits_since.get_or_insert(now);
         self.in_flight.push_back((self.next_id, frame));
         self.doubt_at = self.doubt_at.into_iter().chain(now.checked_add(DOUBT_AFTER)).min();
         stream.frames.try_send(message).err().map(|_| Leave::Broken)
@@ -396,6 +414,7 @@ impl Driver {
         if heard.answered {
             self.failed = 0;
             self.expect_decision(now);
+            self.waits_since = Some(now);
         }
         self.review_shedding(served, now);
         let is_regrouped = answer.group_id.is_some_and(|bits| bits != self.group.to_bits());
@@ -461,6 +480,21 @@ impl Driver {
             frame.expire(now, if_in_flight());
         }
         self.queue(|queue| queue.expire(now, otherwise));
+        self.give_way(now);
+    }
+
+    /// Fails the requests of large calls if the group has stalled, and other groups need their room.
+    fn give_way(&mut self, now: Instant) {
+        let is_stalled = |since| now.saturating_duration_since(since) >= STALLED_AFTER;
+        if self.waits_since.is_some_and(is_stalled)
+            && self.budget.is_crowded()
+            && self.routes.has_other_leader(self.shard)
+        {
+            for (_, frame) in &mut self.in_flight {
+                frame.fail(|call| call.is_large, if_in_flight());
+            }
+            self.queue(|queue| queue.fail_large_calls(Failure::NoLeader));
+        }
     }
 
     /// The next time at which a timer of the open stream is due.

@@ -360,14 +360,23 @@ impl Frame {
     /// Fails the expired requests, with `OUTCOME_UNKNOWN` if they may have been proposed. Those
     /// that were never sent get `otherwise`.
     pub(super) fn expire(&mut self, now: Instant, otherwise: Failure) {
-        if self.earliest.is_none_or(|earliest| earliest > now) {
-            return;
+        if self.earliest.is_some_and(|earliest| earliest <= now) {
+            self.fail(|call| call.deadline <= now, otherwise);
         }
+    }
+
+    /// Whether a request of a large call waits in it.
+    pub(super) fn has_large_call(&self) -> bool {
+        self.entries.iter().any(|it| it.call.is_large && !it.settled)
+    }
+
+    /// Fails the waiting requests of some calls, as if their deadlines had passed.
+    pub(super) fn fail(&mut self, is_failed: impl Fn(&Call) -> bool, otherwise: Failure) {
         let mut earliest: Option<Instant> = None;
         for run in self.entries.chunk_by_mut(same_call) {
             let Some(call) = run.first().map(|entry| Arc::clone(&entry.call)) else { continue };
             let mut waiting = run.iter_mut().filter(|entry| !entry.settled).peekable();
-            if call.deadline > now {
+            if !is_failed(&call) {
                 let next = waiting.peek().map(|entry| entry.call.deadline);
                 earliest = earliest.into_iter().chain(next).min();
                 continue;

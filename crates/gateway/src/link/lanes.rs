@@ -141,12 +141,16 @@ impl Lanes {
 
     /// Fails the expired requests. Those that were never sent get `otherwise`.
     pub(super) fn expire(&mut self, now: Instant, otherwise: Failure) {
-        if self.deadline().is_none_or(|earliest| earliest > now) {
-            return;
+        if self.deadline().is_some_and(|earliest| earliest <= now) {
+            self.settle(|frame| frame.expire(now, otherwise));
         }
+    }
+
+    /// Lets `answer` fail requests in each frame, and keeps the others.
+    pub(super) fn settle(&mut self, answer: impl Fn(&mut Frame)) {
         self.seal_drafts(true);
         let rest = |mut frame: Frame| {
-            frame.expire(now, otherwise);
+            answer(&mut frame);
             frame.rest()
         };
         self.again = std::mem::take(&mut self.again).into_iter().filter_map(rest).collect();

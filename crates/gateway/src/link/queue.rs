@@ -47,6 +47,8 @@ pub(super) struct Queue {
     priorities: [Lanes; Priority::COUNT],
     /// The lanes that take no new requests. One without a tenant stands for its whole priority.
     shed: BTreeSet<Lane>,
+    /// Whether a large call was queued since the last [`Self::fail_large_calls`].
+    has_new_large_call: bool,
     /// A read's report that the leader may have changed.
     pub(super) suspicion: Option<Suspicion>,
 }
@@ -64,6 +66,7 @@ impl Queue {
         if self.sheds(lane) {
             return Err(Unqueued::Shed);
         }
+        self.has_new_large_call |= call.is_large;
         let pushed = priority.of_mut(&mut self.priorities).push(lane, shard, request, call, place);
         pushed.map_err(|_| Unqueued::TooLarge)
     }
@@ -81,14 +84,17 @@ impl Queue {
     }
 
     pub(super) fn push_again(&mut self, frame: Frame) {
+        self.has_new_large_call |= frame.has_large_call();
         frame.lane.priority.of_mut(&mut self.priorities).push_again(frame);
     }
 
     pub(super) fn recall(&mut self, frame: Frame) {
+        self.has_new_large_call |= frame.has_large_call();
         frame.lane.priority.of_mut(&mut self.priorities).recall(frame);
     }
 
     pub(super) fn take_over(&mut self, frame: Frame) {
+        self.has_new_large_call |= frame.has_large_call();
         frame.lane.priority.of_mut(&mut self.priorities).take_over(frame);
     }
 
@@ -186,6 +192,15 @@ impl Queue {
     /// The earliest end of a backoff.
     pub(super) fn pause_end(&self, window: Window) -> Option<Instant> {
         self.within(window).filter_map(Lanes::pause_end).min()
+    }
+
+    /// Fails the requests of large calls. Those that were never sent get `otherwise`.
+    pub(super) fn fail_large_calls(&mut self, otherwise: Failure) {
+        if std::mem::take(&mut self.has_new_large_call) {
+            for lanes in &mut self.priorities {
+                lanes.settle(|frame| frame.fail(|call| call.is_large, otherwise));
+            }
+        }
     }
 
     /// Fails the expired requests. Those that were never sent get `otherwise`.

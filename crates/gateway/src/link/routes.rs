@@ -66,6 +66,13 @@ impl Routes {
         self.lock().row(shard).leader
     }
 
+    /// Whether a shard outside the group of `first` is on a stream.
+    pub(super) fn has_other_leader(&self, first: u16) -> bool {
+        let table = self.lock();
+        let mut rows = table.0.iter().take(self.shards.count().into());
+        rows.any(|row| row.leader.is_some() && row.group.first() != first)
+    }
+
     /// Changes the queue of a shard's group, and wakes its driver.
     pub(super) fn submit<T>(&self, shard: u16, change: impl FnOnce(&mut Queue) -> T) -> T {
         let mut table = self.lock();

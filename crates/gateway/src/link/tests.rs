@@ -23,6 +23,7 @@ use wire::proto::v1::outcome;
 use wire::{Failure, Reply, status};
 
 use super::{Link, Unqueued};
+use crate::budget::Budget;
 use crate::dial::{Dial, Wire};
 use crate::write::{Finished, test_call};
 
@@ -185,9 +186,11 @@ async fn start(known: u64, replicas: &[(u64, GroupId, Role)]) -> (Nodes, Vec<Arc
     let dial: Arc<dyn Dial> = Arc::new(nodes.clone());
     let (_, directory) = watch::channel(Arc::default());
     let shards = Shards::new(SHARDS).unwrap();
-    let (links, _) = super::begin(shards, &dial, &directory, 4, &Arc::default(), &mut |task| {
-        drop(tokio::spawn(task));
-    });
+    let budget = Budget::new(100, 100);
+    let (links, _) =
+        super::begin(shards, &dial, &directory, 4, &budget, &Arc::default(), &mut |task| {
+            drop(tokio::spawn(task));
+        });
     sleep(ms(2_000)).await;
     (nodes, links)
 }

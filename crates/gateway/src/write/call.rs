@@ -27,6 +27,9 @@ use crate::trace::Traced;
 /// How many of a call's refusals at one priority name their limit. Each costs more than serving a claim.
 const NAMED_LIMITS_MAX: usize = 1;
 
+/// It takes more than 500 smaller calls to fill the gateway's budget.
+const LARGE_CALL_REQUESTS: usize = 256;
+
 /// The state of one request of a call.
 #[derive(Debug)]
 enum Place {
@@ -189,6 +192,8 @@ pub(crate) struct Call {
     pub deadline: Instant,
     pub begun: Instant,
     pub trace: Option<Arc<Traced>>,
+    /// Whether it has so many requests that it gives way to others while its group is stalled.
+    pub is_large: bool,
     state: Mutex<State>,
 }
 
@@ -255,8 +260,8 @@ impl Opening {
             end: None,
         });
         let Caller { deadline, trace, proof, sender, signature, .. } = caller.into();
-        let begun = Instant::now();
-        let call = Arc::new(Call { deadline, begun, trace, state });
+        let (begun, is_large) = (Instant::now(), requests >= LARGE_CALL_REQUESTS);
+        let call = Arc::new(Call { deadline, begun, trace, is_large, state });
         let caller = Caller { proof, sender, signature, ..deadline.into() };
         let (made, payers, splits, claims) = Default::default();
         let notes = Notes { caller, made, payers, splits, claims };

@@ -19,6 +19,7 @@ use super::risk::RiskCheck;
 use super::router::Router;
 use super::signed;
 use super::transactions::Transactions;
+use crate::pool::TenantPermit;
 use crate::priority::GATHERED_MAX;
 use crate::reads::Reads;
 
@@ -85,6 +86,20 @@ impl Writer {
     /// `OUTCOME_UNKNOWN` if the gateway stops first.
     pub async fn write_batch(
         &self,
+        requests: Vec<Result<Intent, Halt>>,
+        transactions: Option<Transactions<'_>>,
+        caller: Caller,
+    ) -> Result<Vec<v1::Outcome>, Status> {
+        self.write_batch_with(None, requests, transactions, caller).await
+    }
+
+    /// Like [`Self::write_batch`], and drops `permit` once the requests count against the gateway's budget instead.
+    ///
+    /// # Errors
+    /// As [`Self::write_batch`].
+    pub async fn write_batch_with(
+        &self,
+        permit: Option<TenantPermit>,
         mut requests: Vec<Result<Intent, Halt>>,
         transactions: Option<Transactions<'_>>,
         caller: Caller,
@@ -96,6 +111,7 @@ impl Writer {
         let ((to, finished), is_bulk) = (oneshot::channel(), requests.len() > 1);
         let requests = requests.into_iter().map(|it| self.with_tags(it));
         self.router.submit(caller, requests, Way::Once(to), is_bulk);
+        drop(permit);
         Ok(self.finish(finished).await?.outcomes())
     }
 

@@ -300,7 +300,7 @@ async fn read_body(call: &Call, body: Payload) -> Result<(Batch, Option<Room>), 
     responses((status = 200, description = "One outcome for each request, in order", body = Outcomes)),
 )]
 pub(super) async fn submit(call: Call, body: web::Payload) -> Answer {
-    let (Batch { requests, reads }, room) = read_body(&call, body.into_inner()).await?;
+    let (Batch { requests, reads }, mut room) = read_body(&call, body.into_inner()).await?;
     let Bounded { mut kept, count } = requests;
     check_batch_with_reads(count, reads.count)?;
     let own_methods: Vec<_> = kept
@@ -330,7 +330,9 @@ pub(super) async fn submit(call: Call, body: web::Payload) -> Answer {
     let intents = intents.collect();
     let transactions = Some(Transactions { grant: &call.grant, placed: transactions });
     let caller = call.caller::<v1::SubmitBatchRequest>();
-    let batch = call.api.writer.write_batch(intents, transactions, caller.clone());
+    // Queued requests may wait long for a stalled group, and need no permit. Calls of their own stay in memory as they were read.
+    let permit = room.take_if(|_| calls.is_empty()).map(|room| room.0);
+    let batch = call.api.writer.write_batch_with(permit, intents, transactions, caller.clone());
     let (outcomes, calls) = join(batch, call.api.carry_out(calls, &call.grant, &caller)).await;
     let calls =
         calls.into_iter().filter_map(|(at, outcome)| Some((at, (outcome, *own_methods.get(at)?))));
@@ -344,6 +346,6 @@ pub(super) async fn submit(call: Call, body: web::Payload) -> Answer {
     let results = reads.kept.iter().zip(read.results).enumerate();
     let results = results.map(|(at, (read, result))| read.show(at, result)).collect();
     let answer = HttpResponse::Ok().json(Outcomes { outcomes: shown.collect(), results });
-    drop(room.map(|room| room.0));
+    drop(room);
     Ok(answer)
 }

@@ -3,22 +3,25 @@
 
 use actix_web::HttpResponse;
 use actix_web::web::Payload;
+use prost::Message;
 use transcode::Route;
 use wire::proto::v1;
 
 use super::batch::{Outcomes, Room};
 use super::derived::typed;
-use super::extract::Call;
+use super::extract::{BODY_BYTES_MAX, Call};
 use super::outcome::{Answer, Outcome};
 use super::place::Place;
 
 pub(super) async fn submit(
     route: &'static Route,
     call: Call,
-    _room: Room,
+    room: Room,
     payload: Payload,
 ) -> Answer {
     let request = call.admit(route, payload).await?;
+    // A small payroll keeps no permit, because it may wait long for a stalled group.
+    let _room = (request.message.encoded_len() > BODY_BYTES_MAX).then_some(room);
     let v1::SubmitPayrollResponse { outcomes } = typed(&call.invoke(route, &request).await?.0)?;
     let show = |(at, outcome)| Outcome::shown(outcome, |_| Place::Body(format!("/rows/{at}")));
     let outcomes = outcomes.into_iter().enumerate().map(show).collect();

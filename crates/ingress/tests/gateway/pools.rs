@@ -1,11 +1,12 @@
 //! One tenant cannot use up what all tenants share.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::stream::FuturesUnordered;
 use futures::{StreamExt, poll};
-use gateway::TenantPool;
-use ledger::TenantId;
+use gateway::{TenantPool, Topology};
+use ledger::{Shards, TenantId};
 use serde_json::json;
 use tokio::time::timeout;
 use tonic_health::pb::health_check_response::ServingStatus;
@@ -66,6 +67,58 @@ async fn small_batches_that_wait_for_a_leader_keep_no_other_batch_out() {
     cluster.elect(1);
     futures::future::try_join_all(waiting).await.unwrap();
     assert_eq!(cluster.balance(&wang), 40);
+}
+
+/// A cluster whose shard 0 works, and whose shard 1 has no leader.
+async fn with_a_stalled_group() -> Cluster {
+    let cluster = Cluster::start_leaderless(|config| {
+        let nodes = &config.topology.replicas()[0];
+        config.topology = Topology::everywhere(Shards::new(2).unwrap(), nodes);
+    })
+    .await;
+    *cluster.shared.leaderless.lock().unwrap() = Some(1);
+    cluster.elect(1);
+    cluster.wait_for(ServingStatus::Serving).await;
+    cluster
+}
+
+/// Sends transfers between two unknown accounts of a shard, and returns how often each code came back.
+async fn send_batch(address: String, shard: u16, count: usize) -> BTreeMap<String, usize> {
+    let [debit, credit] = [1, 2].map(|it| format!("acc_{:032x}", 0x800 * shard + it));
+    let amount = json!({ "amount": 1, "currency": "CNY" });
+    let transfer = json!({ "debit_account": debit, "credit_account": credit, "amount": amount });
+    let items = (0..count).map(|n| format!(r#"{{"idempotency_key":"{n}","transfer":{transfer}}}"#));
+    let body = format!(r#"{{"requests":[{}]}}"#, Vec::from_iter(items).join(","));
+    let headers = [("Grpc-Timeout", "60S"), ("Content-Type", "application/json")];
+    let mut http = Http::connect(&address).await;
+    let answer = http.send("POST", "/v1/batches", &headers, Some(body.as_bytes())).await;
+    assert_eq!(answer.status, 200, "{}", answer.text());
+    let codes = ["ACCOUNT_NOT_FOUND", "NO_LEADER", "OVERLOADED"];
+    let count = |code| (code, answer.text().matches(&format!(r#""code":"{code}""#)).count());
+    codes.map(count).into_iter().filter(|it| it.1 > 0).map(|(code, n)| (code.into(), n)).collect()
+}
+
+#[tokio::test]
+async fn large_batches_that_wait_for_a_stalled_group_keep_no_other_batch_out() {
+    let cluster = with_a_stalled_group().await;
+    for waiting in 1..=16 {
+        tokio::spawn(send_batch(cluster.http.clone(), 1, 500));
+        until(|| cluster.vitals.requests_in_flight() == 500 * waiting).await;
+    }
+    let codes = send_batch(cluster.http.clone(), 0, 500).await;
+    assert_eq!(codes, [("ACCOUNT_NOT_FOUND".into(), 500)].into());
+    assert_eq!(cluster.vitals.requests_in_flight(), 8_000, "they go on waiting");
+}
+
+#[tokio::test]
+async fn full_batches_stop_waiting_for_a_stalled_group_before_they_fill_the_gateway() {
+    let cluster = with_a_stalled_group().await;
+    let send = |_| send_batch(cluster.http.clone(), 1, 8_192);
+    let stalled = futures::future::join_all((0..8).map(send));
+    for codes in timeout(Duration::from_secs(50), stalled).await.unwrap() {
+        assert_eq!(codes, [("NO_LEADER".into(), 8_192)].into());
+    }
+    assert_eq!(cluster.vitals.requests_in_flight(), 0);
 }
 
 #[tokio::test]
