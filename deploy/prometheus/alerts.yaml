@@ -155,6 +155,14 @@ groups:
         annotations:
           summary: "the continuous backup is more than a minute behind"
           action: "Losing the cluster's disks would lose the payments that are not backed up. Check that `paycore cluster backup --follow` runs, and read its output."
+      - alert: PaycoreBackupMissing
+        # Only nodes export the first series. The hour is for setting up a new cluster, and PaycoreBackupBehind covers the week.
+        expr: group by (job) (paycore_disk_has_room) unless group by (job) (last_over_time(paycore_backup_lag_seconds[7d]))
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "the cluster has no continuous backup"
+          action: "Losing the cluster's disks would lose every payment since the last single backup, or all of them. Start `paycore cluster backup LOCATION --follow` (docs/continuous-backup.md)."
       - alert: PaycoreBackupCheckFailed
         # The Helm chart's CronJob, as kube-state-metrics reports it.
         expr: >-

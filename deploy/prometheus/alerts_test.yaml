@@ -313,3 +313,19 @@ tests:
       - expr: count(ALERTS{alertname="PaycoreBackupBehind",alertstate="firing"})
         eval_time: 25m
         exp_samples: [{labels: '{}', value: 1}]
+
+  - name: a cluster whose backup was never started fires until it is, whatever other clusters do
+    interval: 1m
+    input_series:
+      - {series: 'paycore_disk_has_room{job="paycore-a",instance="n1"}', values: '1x75'}
+      - {series: 'paycore_disk_has_room{job="paycore-a",instance="n2"}', values: '1x75'}
+      - {series: 'paycore_backup_lag_seconds{job="paycore-a",instance="n2"}', values: '_x70 1x5'}
+      - {series: 'paycore_disk_has_room{job="paycore-b",instance="n1"}', values: '1x75'}
+      - {series: 'paycore_backup_lag_seconds{job="paycore-b",instance="n1"}', values: '1x75'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 55m, exp_samples: []}
+      - expr: ALERTS
+        eval_time: 65m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="PaycoreBackupMissing",alertstate="firing",job="paycore-a",severity="warning"}', value: 1}
+      - {expr: ALERTS, eval_time: 72m, exp_samples: []}
