@@ -1,9 +1,10 @@
-//! `paycore feed nats` against a real `nats-server`.
+//! `paycore feed nats` against a real `nats-server`, and against a model of a replicated one.
 
 mod fixture;
 mod login;
 mod parts;
 mod recovery;
+mod replicated;
 
 use std::process::{Child, Command, Stdio};
 

@@ -3,6 +3,10 @@
 //! Each message carries the feed's cursor, so the stream's last message says exactly where to resume. Messages are pipelined,
 //! and each names the sequence and id that it must follow: if one is lost, NATS refuses those behind it, and no gap opens.
 //! The checkpoint takes over when retention has removed the last message.
+//!
+//! A replicated stream of NATS 2.10 also remembers the ids of the messages that it refused. For its whole duplicate window, it then
+//! acknowledges each as a duplicate of sequence 0. Such events are sent again under other ids. If one is being stored after all,
+//! the expected sequence refuses its copy.
 
 use std::time::Duration;
 
@@ -124,37 +128,12 @@ impl<'a> Publisher<'a> {
     }
 
     async fn publish(&mut self, batch: &[FeedItem]) -> Result<(), Interruption> {
-        let config = &self.stream.cached_info().config;
-        let (mut acks, mut sequence, mut previous) = (Vec::new(), self.last, None);
-        for FeedItem { event, cursor } in batch {
-            let Some(event) = event else { continue };
-            let body = serde_json::to_vec(&transcode::Json::of(event));
-            let mut message = PublishMessage::build()
-                .payload(body.map_err(Interruption::of_nats)?.into())
-                .header("Content-Type", "application/cloudevents+json")
-                .header(CURSOR_HEADER, cursor.as_str())
-                .message_id(&event.id)
-                .expected_stream(&config.name)
-                .expected_last_sequence(sequence);
-            if let Some(previous) = previous.replace(&event.id) {
-                message = message.expected_last_message_id(previous);
+        let unstored = self.append(batch, "").await?;
+        if !unstored.is_empty() {
+            let id_suffix = format!(".{:016x}", rand::random::<u64>());
+            if !self.append(unstored, &id_suffix).await?.is_empty() {
+                return Err(Interruption::of_nats("a message was acknowledged, but not stored"));
             }
-            let sent = self.jetstream.send_publish(self.subject(&event.r#type).await?, message);
-            acks.push((sent.await.map_err(|why| Interruption::of_publish(config, &why))?, cursor));
-            sequence = sequence.saturating_add(1);
-        }
-        let mut duplicate: Option<&str> = None;
-        for (ack, cursor) in acks {
-            let ack = ack.await;
-            // A duplicate gets no sequence number, so NATS refuses the next new message. No stored
-            // message has a cursor past the duplicate, so save that cursor in the checkpoint.
-            if let (Err(_), Some(cursor)) = (&ack, duplicate) {
-                self.checkpoint.save(self.last, cursor).await?;
-            }
-            let ack = ack.map_err(|why| Interruption::of_publish(config, &why))?;
-            duplicate = ack.duplicate.then_some(cursor.as_str());
-            self.last = self.last.max(ack.sequence);
-            self.has_worked = true;
         }
         // While the stream is empty, keep the starting cursor, so that correcting `--type` skips
         // nothing.
@@ -162,6 +141,52 @@ impl<'a> Publisher<'a> {
             Some(item) if self.last > 0 => self.checkpoint.save(self.last, &item.cursor).await,
             _ => Ok(()),
         }
+    }
+
+    /// Sends the items' events. Returns the items from the first one that NATS acknowledged without a sequence.
+    async fn append<'b>(
+        &mut self,
+        items: &'b [FeedItem],
+        id_suffix: &str,
+    ) -> Result<&'b [FeedItem], Interruption> {
+        let config = &self.stream.cached_info().config;
+        let (mut acks, mut sequence, mut previous) = (Vec::new(), self.last, None);
+        for (position, FeedItem { event, cursor }) in items.iter().enumerate() {
+            let Some(event) = event else { continue };
+            let body = serde_json::to_vec(&transcode::Json::of(event));
+            let id = format!("{}{id_suffix}", event.id);
+            let mut message = PublishMessage::build()
+                .payload(body.map_err(Interruption::of_nats)?.into())
+                .header("Content-Type", "application/cloudevents+json")
+                .header(CURSOR_HEADER, cursor.as_str())
+                .message_id(&id)
+                .expected_stream(&config.name)
+                .expected_last_sequence(sequence);
+            if let Some(previous) = previous.replace(id) {
+                message = message.expected_last_message_id(previous);
+            }
+            let sent = self.jetstream.send_publish(self.subject(&event.r#type).await?, message);
+            let ack = sent.await.map_err(|why| Interruption::of_publish(config, &why))?;
+            acks.push((ack, position, cursor));
+            sequence = sequence.saturating_add(1);
+        }
+        let mut duplicate: Option<&str> = None;
+        for (ack, position, cursor) in acks {
+            let ack = ack.await;
+            // A duplicate gets no new sequence, so NATS refuses the next new message. No stored
+            // message has a cursor past the duplicate, so save that cursor in the checkpoint.
+            if let (Err(_), Some(cursor)) = (&ack, duplicate) {
+                self.checkpoint.save(self.last, cursor).await?;
+            }
+            let ack = ack.map_err(|why| Interruption::of_publish(config, &why))?;
+            if ack.sequence == 0 {
+                return Ok(items.get(position..).unwrap_or(items));
+            }
+            duplicate = ack.duplicate.then_some(cursor.as_str());
+            self.last = self.last.max(ack.sequence);
+            self.has_worked = true;
+        }
+        Ok(&[])
     }
 
     /// The subject for an event type. Checks that the stream accepts it, because NATS reports an
