@@ -14,5 +14,6 @@ pub(crate) mod responder;
 pub(crate) mod roster;
 pub(crate) mod shard_lane;
 pub(crate) mod sharing;
+mod slow_disk;
 pub(crate) mod vote_request;
 pub(crate) mod witness;

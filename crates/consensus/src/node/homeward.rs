@@ -8,7 +8,7 @@
 //! - A voter gets an offer only once it has been steady for the configured delay: it has answered every heartbeat, and was
 //!   fit to lead each time. A move that fails starts that time again.
 //! - It [accepts](crate::peers::lead_offer) only if its own topology agrees, so an edit that has reached half of the nodes
-//!   moves no leader back and forth.
+//!   moves no leader back and forth. It also declines while its disk is slow, which only it can see.
 //!
 //! Unlike [balancing](super::spread), this does not wait for a calm group, and moves all of a node's groups in one pass.
 

@@ -110,8 +110,7 @@ impl Node {
                 site.publish(&[site.run_group(raft, log, state)]);
             }
             let responder = Arc::clone(&site.responder);
-            let patience = Duration::from_millis(site.config.timing.election_max_ms);
-            let fitness = Fitness::new(Arc::clone(&responder), site.log.clone(), patience);
+            let fitness = Fitness::new(Arc::clone(&responder), site.log.clone(), &site.config);
             runtime::spawn(heartbeat::tend(responder, fitness, site.going_down.subscribe()));
             runtime::spawn(hand_over::run(Arc::clone(site)));
             if let Some(delay) = site.config.spread_leaders_after {

@@ -25,6 +25,7 @@ use openraft::async_runtime::WatchReceiver;
 use storage::log::Log;
 
 use crate::clock::ClockAlarm;
+use crate::config::NodeConfig;
 use crate::group::Group;
 use crate::peers::heartbeat::HEARTBEAT_EVERY;
 use crate::peers::reelection::Reelections;
@@ -34,6 +35,10 @@ use crate::transport::{Kind, Lane, Message};
 
 /// The minimum silence that counts as a failure, however short the election timeout is.
 const SILENCE_MIN: Duration = Duration::from_millis(1_600);
+
+/// A sync that is pending at more heartbeats than this is slow. A candidate's vote may wait for two syncs, and those must fit an
+/// election timeout.
+const SYNC_HEARTBEATS_MAX: u32 = 2;
 
 /// A node that lost a leadership because a gateway could not reach it is not made leader again for
 /// this long.
@@ -64,9 +69,13 @@ impl Silence {
         self.0.store(self.0.load(Ordering::Relaxed).saturating_add(1), Ordering::Relaxed);
     }
 
+    fn heartbeats(&self) -> u32 {
+        self.0.load(Ordering::Relaxed)
+    }
+
     /// Whether the event was within the last two heartbeats.
     fn is_brief(&self) -> bool {
-        self.0.load(Ordering::Relaxed) <= 2
+        self.heartbeats() <= 2
     }
 
     pub(crate) fn exceeds(&self, time: Duration) -> bool {
@@ -106,12 +115,25 @@ pub(crate) struct Fitness {
     reelections: Reelections,
     /// The longest election time-out.
     patience: Duration,
+    /// How long a node must be fit before leaders move to it. `None` if they never move by themselves.
+    steady_after: Option<Duration>,
 }
 
 impl Fitness {
-    pub(crate) fn new(responder: Arc<Responder>, log: Log, patience: Duration) -> Self {
+    pub(crate) fn new(responder: Arc<Responder>, log: Log, config: &NodeConfig) -> Self {
+        let patience = Duration::from_millis(config.timing.election_max_ms);
+        let steady_after = config.spread_leaders_after;
         let (synced_frames, unsynced, abstains_until, reelections) = Default::default();
-        Self { responder, log, synced_frames, unsynced, abstains_until, reelections, patience }
+        Self {
+            responder,
+            log,
+            synced_frames,
+            unsynced,
+            abstains_until,
+            reelections,
+            patience,
+            steady_after,
+        }
     }
 
     /// Enables or disables elections in each group, and transfers the leaderships that this node
@@ -128,6 +150,11 @@ impl Fitness {
             self.unsynced.tick();
         } else {
             self.unsynced.end();
+        }
+        if let Some(steady_after) = self.steady_after
+            && self.unsynced.heartbeats() > SYNC_HEARTBEATS_MAX
+        {
+            self.responder.slow_disk.note_slow_sync(runtime::Instant::now(), steady_after);
         }
         self.responder.is_stalled.store(self.unsynced.exceeds(self.patience), Ordering::Relaxed);
         self.abstains_until.take_if(|until| runtime::is_past(*until));

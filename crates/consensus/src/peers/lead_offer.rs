@@ -79,8 +79,11 @@ impl Responder {
 
     /// The offered group that this node is willing to lead, if there is one.
     pub(crate) fn accept_lead(&self, from: u64, offers: &[LeadOffer]) -> Option<GroupId> {
-        let roster = &self.roster;
-        if !self.spread_pause.is_over() || roster.rank(roster.node) > roster.rank(from) {
+        let (roster, now) = (&self.roster, runtime::Instant::now());
+        if !self.spread_pause.is_over()
+            || self.slow_disk.declines(now)
+            || roster.rank(roster.node) > roster.rank(from)
+        {
             return None;
         }
         let offer = offers.iter().find(|offer| {
@@ -92,6 +95,7 @@ impl Responder {
         if !offer.is_homeward() {
             self.spread_pause.extend(ARRIVAL);
         }
+        self.slow_disk.note_accepted(now);
         Some(offer.group)
     }
 }

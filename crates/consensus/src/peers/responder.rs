@@ -27,6 +27,7 @@ use crate::peers::messages::{
 };
 use crate::peers::roster::Roster;
 use crate::peers::shard_lane;
+use crate::peers::slow_disk::SlowDisk;
 use crate::peers::vote_request::SentVoteRequest;
 use crate::peers::witness::{Promise, Witness};
 use crate::raft::codec::{self, CodecError};
@@ -74,6 +75,7 @@ pub(crate) struct Responder {
     calls: mpsc::Sender<Call>,
     pub(crate) spread_pause: SpreadPause,
     pub(crate) shunning: Shunning,
+    pub(super) slow_disk: SlowDisk,
     /// The node is drained, by an operator or for a restart.
     pub(crate) is_drained: watch::Sender<bool>,
     pub(crate) is_restarting: watch::Sender<bool>,
@@ -112,6 +114,7 @@ impl Responder {
             calls,
             spread_pause: SpreadPause::default(),
             shunning: Shunning::default(),
+            slow_disk: SlowDisk::default(),
             is_drained: watch::Sender::new(false),
             is_restarting: watch::Sender::new(false),
             is_stalled: AtomicBool::new(false),

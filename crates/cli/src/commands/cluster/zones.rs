@@ -135,7 +135,7 @@ pub(super) fn leader_warnings(view: &View) -> Vec<String> {
         } else if !at.learners.is_empty() {
             "a replica is being moved; if no command is running, run `paycore cluster rebalance --replicas`"
         } else {
-            "leaders return once a node there is steady, which takes up to ten minutes if a gateway could not reach it; `paycore cluster rebalance` moves them now"
+            "leaders return once a node there is steady, which takes up to ten minutes if its disk was slow or a gateway could not reach it; `paycore cluster rebalance` moves them now"
         };
         let place = zones.get(leader).map_or(format!("node {leader}"), |it| format!("zone {it}"));
         let name = if view.meta == Some(*group) { "meta".to_owned() } else { group.to_string() };
