@@ -238,7 +238,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "node {{ $labels.instance }}: clock alarm `{{ $labels.alarm }}`"
-          action: "off: fix this machine's time service; the node does not lead until then. disagree: one of the two remaining machines has the wrong time. jump: most clocks moved, or the cluster was down for over seven days; if the clocks are right, run `paycore cluster accept-clock`. log_ahead: a wrong time reached the log; nothing expires until the clocks catch up (docs/time.md)."
+          action: "off: fix this machine's time service; the node does not lead until then. disagree: one of the two remaining machines has the wrong time. jump: most clocks moved, or the cluster was down for over seven days and refuses payments; if the clocks are right, run `paycore cluster accept-clock`. log_ahead: a wrong time reached the log; nothing expires until the clocks catch up (docs/time.md)."
       - alert: PaycoreScrubLate
         expr: time() - paycore_scrub_pass_timestamp_seconds > 7 * 86400
         for: 10m

@@ -11,6 +11,7 @@
 //! - A jump of the median by more than a minute (at startup: more than seven days from log time) is
 //!   not followed until an operator accepts it. A newly restored cluster follows a forward jump at
 //!   once.
+//! - More than seven days behind the median, the clock is *stale*: either it or most machines are wrong, so nothing may be dated by it.
 //! - A node that missed the acceptance follows once log time has jumped, because waiting then
 //!   protects nothing.
 //!
@@ -137,6 +138,7 @@ enum Verdict {
 }
 
 #[derive(Debug)]
+#[allow(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct Clock {
     nodes: usize,
     peers: BTreeMap<u64, Heard>,
@@ -146,6 +148,10 @@ pub struct Clock {
     /// The node's state comes from a backup, and nothing has been logged since.
     is_restored: bool,
     jump_accepted: bool,
+    /// The clock started from log time, because the median was implausible, and has not met the median since.
+    is_provisional: bool,
+    /// Kept while there is no median, so that a lost sample does not end it.
+    is_stale: bool,
     /// The newest log time that this node has applied.
     log_time: Time,
     /// Log time has moved since the clock was last compared with the median.
@@ -164,6 +170,8 @@ impl Clock {
             started_from: None,
             is_restored: false,
             jump_accepted: false,
+            is_provisional: false,
+            is_stale: false,
             log_time: Time(0),
             log_has_moved: false,
             jumped_to: Time(0),
@@ -219,9 +227,12 @@ impl Clock {
             // Without a median, the node's own clock is used. It becomes the settled value only if
             // an operator has accepted it.
             (None, Verdict::Disagree { .. }) if std::mem::take(&mut self.jump_accepted) => {
+                self.is_stale = false;
                 reading.wall_ms
             }
             (None, Verdict::Alone | Verdict::Disagree { .. }) => {
+                let from = self.started_from.filter(|_| !self.is_restored);
+                self.is_stale = from.is_some_and(|from| is_far_behind(from.0, reading.wall_ms));
                 return Time(self.unsettled(reading));
             }
             (None, Verdict::Median { offset_ms, .. }) => self.first(at(offset_ms, reading)),
@@ -230,8 +241,17 @@ impl Clock {
                 self.next(shown, at(offset_ms, reading), reading)
             }
         };
+        if let Verdict::Median { offset_ms, .. } = verdict {
+            self.is_stale = is_far_behind(shown, at(offset_ms, reading));
+        }
         self.shown = Some(Shown { time_ms: shown, uptime_ms: reading.uptime_ms });
         Time(shown)
+    }
+
+    /// Whether the clock was more than seven days behind the machines' clocks when it was last read.
+    #[must_use]
+    pub const fn is_stale(&self) -> bool {
+        self.is_stale
     }
 
     /// The value that [`Self::now`] returned in this millisecond, unless a jump may be due.
@@ -334,6 +354,7 @@ impl Clock {
     fn first(&mut self, target: u64) -> u64 {
         match self.started_from.take() {
             Some(from) if from.0.abs_diff(target) > START_JUMP_MS_MAX => {
+                self.is_provisional = true;
                 if self.is_restored && from.0 < target { self.land(target) } else { from.0 }
             }
             Some(_) | None => target,
@@ -348,12 +369,16 @@ impl Clock {
         if carried.abs_diff(target) > JUMP_MS_MAX {
             let log_has_jumped =
                 log_has_moved && self.log_time.0 > carried.saturating_add(JUMP_MS_MAX);
-            return match (is_accepted, log_has_jumped) {
+            // Clocks that were wrong at the start have been repaired. A node that started now would follow them.
+            let is_repaired =
+                self.is_provisional && carried < target && !is_far_behind(carried, target);
+            return match (is_accepted || is_repaired, log_has_jumped) {
                 (true, _) => self.land(target),
                 (false, true) => self.follow_log(target),
                 (false, false) => carried,
             };
         }
+        self.is_provisional = false;
         let elapsed = reading.uptime_ms.saturating_sub(shown.uptime_ms);
         target.clamp(shown.time_ms, carried.saturating_add(elapsed))
     }
@@ -367,9 +392,13 @@ impl Clock {
     }
 
     fn land(&mut self, target: u64) -> u64 {
-        self.jumped_to = Time(target);
+        (self.jumped_to, self.is_provisional) = (Time(target), false);
         target
     }
+}
+
+const fn is_far_behind(time_ms: u64, machines_ms: u64) -> bool {
+    machines_ms.saturating_sub(time_ms) > START_JUMP_MS_MAX
 }
 
 fn offset(wall_ms: u64, now: Reading) -> i64 {
@@ -464,6 +493,12 @@ impl ClusterClock {
     pub fn jump(&self) -> Option<Jump> {
         let reading = self.source.read();
         self.read().jump(reading).filter(|_| !self.is_test_clock())
+    }
+
+    /// See [`Clock::is_stale`].
+    #[must_use]
+    pub fn is_stale(&self) -> bool {
+        !self.is_test_clock() && self.read().is_stale()
     }
 
     /// See [`Clock::accept_jump_to`].

@@ -280,7 +280,7 @@ impl<A: AccountActor> GroupRuntime<A> {
             arrived: Instant::now(),
             in_parts: frame.in_parts,
             lane: Lane { priority: Priority::from_number(frame.priority), tenant: frame.tenant },
-            refusal: refusal.or_else(|| self.raise.as_ref().map(|_| Failure::Upgrading)),
+            refusal: refusal.or_else(|| self.pause()),
         };
         if frame.lane.priority == Priority::Merchant {
             self.pace.note_merchant(now_ms);
@@ -389,6 +389,24 @@ impl<A: AccountActor> GroupRuntime<A> {
 
     fn now_ms(&self) -> u64 {
         self.group.clock().reading().uptime_ms
+    }
+
+    /// Why the group takes no payments for now. The meta group has none, so a stale clock does not stop it.
+    fn pause(&self) -> Option<Failure> {
+        if self.raise.is_some() {
+            return Some(Failure::Upgrading);
+        }
+        (self.group.clock().is_stale() && !self.is_meta()).then_some(Failure::KeyFromFuture)
+    }
+
+    /// The time at which a paused shard's log time stands, so that no timer runs.
+    fn held_time(&self) -> Option<Time> {
+        self.pause().filter(|_| !self.is_meta())?;
+        self.group.id().shards().map(|shard| self.shards.with_ledger(shard, Ledger::now)).max()
+    }
+
+    fn is_meta(&self) -> bool {
+        self.group.id().has(self.shard_count.meta())
     }
 
     fn log_now(&self) -> Time {

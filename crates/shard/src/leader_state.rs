@@ -76,7 +76,7 @@ pub struct FrameIn {
     /// Whether the gateway accepts partial answers.
     pub in_parts: bool,
     pub lane: Lane,
-    /// The failure of its records, if the group does not serve yet or the gateway is too old.
+    /// The failure of its records, if the group does not serve yet, its clock is stale, or the gateway is too old.
     pub refusal: Option<Failure>,
 }
 
@@ -408,9 +408,8 @@ impl<A: AccountActor> LeaderState<A> {
                     continue;
                 }
             };
-            // A backup goes on through an upgrade, and a cut moves no money.
             if let Some(failure) = frame.refusal
-                && !matches!(request.command, Command::StateCut { .. })
+                && !is_exempt(&request.command, failure)
             {
                 self.reply(waiter, Some(key.operation), failure);
                 continue;
@@ -515,7 +514,10 @@ impl<A: AccountActor> LeaderState<A> {
             return Err(Failure::InvalidRecord);
         }
         // While the clock is behind, fresh keys show that their payments would be dated in the past.
-        if self.is_from_future(request.key, now) && books.is_clock_behind() {
+        if self.is_from_future(request.key, now)
+            && books.is_clock_behind()
+            && !is_exempt(command, Failure::KeyFromFuture)
+        {
             return Err(Failure::KeyFromFuture);
         }
         if outgoing::waits_for_messages(command, books) {
@@ -654,6 +656,14 @@ impl<A: AccountActor> LeaderState<A> {
     fn send(&mut self, answered: Option<Answered>) {
         self.effects.extend(answered.map(Effect::Answer));
     }
+}
+
+/// Whether a command is proposed although its frame is refused. A backup goes on through an upgrade, and under a stale clock so do
+/// audits and freezes. None of them moves money.
+#[cold]
+fn is_exempt(command: &Command, refusal: Failure) -> bool {
+    matches!(command, Command::StateCut { .. })
+        || (refusal == Failure::KeyFromFuture && command.may_use_reserve())
 }
 
 /// Each request's result, with its envelope share or 0.

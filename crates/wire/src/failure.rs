@@ -44,9 +44,9 @@ pub enum Failure {
     /// An operator must give the shard's nodes more disk space.
     #[error("the shard's disks are nearly full")]
     DiskFull = 2,
-    /// Correct the clock of the client that generates the keys.
+    /// An operator must accept the jump of the machines' clocks, or repair them.
     #[error(
-        "the key's time is more than 10 minutes ahead of the cluster's clock; if the cluster's clock is behind, an operator runs `paycore cluster accept-clock`"
+        "the cluster's clock is behind its machines' clocks, so the request would be dated in the past; if those are right, an operator runs `paycore cluster accept-clock`"
     )]
     KeyFromFuture = 3,
     /// An operator must compare the digests of the shard's replicas.

@@ -172,6 +172,44 @@ fn an_operator_accepts_only_the_jump_that_was_shown() {
 }
 
 #[test]
+fn the_clock_is_stale_from_a_late_start_until_the_jump_is_accepted() {
+    let (now, mut clock) = (reading(1_000, 0), Clock::new(3));
+    clock.start_from(Time(now.wall_ms - 8 * DAY_MS));
+    let is_stale = |clock: &mut Clock, reading| {
+        clock.now(reading);
+        clock.is_stale()
+    };
+    assert!(is_stale(&mut clock, now), "before any peer has answered");
+    clock.heard(2, now.wall_ms, 0, now);
+    assert!(is_stale(&mut clock, now));
+    let later = reading(2_000 + FRESH_MS, 0);
+    assert!(is_stale(&mut clock, later), "without a median");
+    clock.heard(2, later.wall_ms, 0, later);
+    clock.accept_jump();
+    assert!(!is_stale(&mut clock, later));
+}
+
+#[test]
+fn machines_that_were_suspended_for_over_a_week_have_a_stale_clock() {
+    let (mut clock, now) = after_sleeping(0);
+    clock.now(now);
+    for (days, is_stale) in [(6, false), (8, true), (-8, false), (0, false)] {
+        assert_eq!(clock.now(reading(1_000, days * DAY_MS as i64)).0, now.wall_ms);
+        assert_eq!(clock.is_stale(), is_stale, "{days} days");
+    }
+}
+
+#[test]
+fn clocks_that_were_wrong_at_the_start_are_followed_once_they_are_repaired() {
+    for wrong_days in [400, -400] {
+        let (mut clock, now) = after_sleeping(DAY_MS);
+        assert_eq!(clock.now(reading(1_000, wrong_days * DAY_MS as i64)).0, now.wall_ms - DAY_MS);
+        assert_eq!((clock.now(now).0, clock.is_stale()), (now.wall_ms, false));
+        assert_eq!(clock.now(reading(1_000, DAY_MS as i64)).0, now.wall_ms, "but no later jump");
+    }
+}
+
+#[test]
 fn a_node_that_missed_the_acceptance_follows_the_log() {
     let (mut clock, now) = after_sleeping(30 * DAY_MS);
     let old = clock.now(now);

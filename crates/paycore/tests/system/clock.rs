@@ -109,6 +109,13 @@ fn month_old_state_resumes_once_accepted_and_its_backup_starts_at_the_present() 
     });
     assert_fails(&cluster, accept, 64, &["forward by 30d", "--yes"]);
     assert_fails(&cluster, &transfer, 75, &["KEY_FROM_FUTURE", "paycore cluster accept-clock"]);
+    let untimed = format!("{transfer} --idempotency-key invoice-1");
+    assert_fails(&cluster, &untimed, 75, &["KEY_FROM_FUTURE", "dated in the past"]);
+    cluster.json("audit");
+    let frozen =
+        cluster.json(&format!("account freeze {} --scope debit --authority risk", accounts[2]));
+    let thawed = cluster.json(&format!("account unfreeze {} --authority risk", accounts[2]));
+    assert_eq!(time_of(&frozen["post_time"]), time_of(&thawed["post_time"]), "time stands still");
 
     let accepted = cluster.json(&format!("{accept} --yes"));
     assert_near(time_of(&accepted["jump"]["from"]), then);
@@ -116,7 +123,7 @@ fn month_old_state_resumes_once_accepted_and_its_backup_starts_at_the_present() 
     assert_eq!(accepted["down"], serde_json::json!([3]));
     let idle = sdk.client.hold(hold.hold.unwrap(), Freshness::Linearizable);
     assert_eq!(sdk.runtime.block_on(idle).unwrap().state, HoldState::Expired);
-    cluster.json(&transfer);
+    assert_near(time_of(&cluster.json(&untimed)["post_time"]), present());
     assert!(cluster.run(accept).1.contains("nothing to accept"));
 
     cluster.start_node(3);

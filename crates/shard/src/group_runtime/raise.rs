@@ -19,7 +19,7 @@ use consensus::Applied;
 use consensus::failpoint::Operation;
 use ledger::directory::{Name, Record};
 use ledger::feature::{self, LEVEL_FLOOR};
-use ledger::{AccountId, Batch, Command, Directory, Key, Ledger, Request, TenantId, Time};
+use ledger::{AccountId, Batch, Command, Directory, Key, Ledger, Request, TenantId};
 
 use super::{End, GroupRuntime};
 use crate::account::AccountActor;
@@ -44,16 +44,6 @@ pub(super) struct Raise {
 }
 
 impl<A: AccountActor> GroupRuntime<A> {
-    /// The time at which log time stands, while it does.
-    pub(super) fn held_time(&self) -> Option<Time> {
-        self.raise.as_ref().filter(|_| !self.is_meta())?;
-        self.group.id().shards().map(|shard| self.shards.with_ledger(shard, Ledger::now)).max()
-    }
-
-    fn is_meta(&self) -> bool {
-        self.group.id().has(self.shard_count.meta())
-    }
-
     /// Takes the next step, and ends the raise after the last.
     pub(super) fn continue_raise(&mut self) {
         let now_ms = self.now_ms();
