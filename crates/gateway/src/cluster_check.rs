@@ -29,7 +29,7 @@ use tonic::transport::Channel;
 use wire::limits::DEADLINE_MAX;
 use wire::proto::cluster::cluster_client::ClusterClient;
 use wire::proto::cluster::{GetNodeRequest, NodeStatus, RecordSettingsRequest};
-use wire::{ChangedSetting, FixedSettings};
+use wire::{ChangedSetting, FixedSettings, PASSWORDS_SECRET};
 
 use crate::nodes::Nodes;
 
@@ -146,7 +146,7 @@ impl ClusterCheck {
     /// A running gateway must not undo a later change, so it only adds settings that a node does
     /// not have yet.
     async fn compare_again(&self, answers: Vec<Answer>) {
-        let own = self.settings.clone().into_iter().filter(|(key, _)| key == "passwords.secret");
+        let own = self.settings.clone().into_iter().filter(|(key, _)| key == PASSWORDS_SECRET);
         let (own, none) = (FixedSettings::from_iter(own), FixedSettings::default());
         let richer = answers.iter().filter(|(_, it)| stored(it).merged(&own, &none).is_err());
         if !answers.is_empty() {
@@ -179,6 +179,7 @@ impl ClusterCheck {
             .merged(&own, &FixedSettings::default())?;
         let stored = stored(status);
         stored.check_day_offset(DayOffset::current())?;
+        stored.check_has_passwords(&self.settings)?;
         Ok(stored.merged(&self.settings, &self.accepted)? != stored)
     }
 }

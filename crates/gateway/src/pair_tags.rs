@@ -31,7 +31,7 @@ impl PairTags {
         key: &str,
         value: &str,
     ) -> Vec<Parent> {
-        let secrets = self.0.iter().flat_map(Secrets::all);
+        let secrets = self.0.iter().flat_map(Secrets::all_and_retired);
         let tags = secrets.map(|secret| tag(secret, tenant, key, value));
         let tags = tags.chain(Annotation::is_personal(key).then_some(PairTag::ANY));
         let tagged = tags.map(|tag| tag.index(tenant, kind));

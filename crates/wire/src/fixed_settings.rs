@@ -17,6 +17,15 @@ const DRILL: &str = "drill";
 /// Present once a gateway with API keys has served the cluster.
 const API_KEYS: &str = "api_keys";
 
+/// The secrets under which passwords may be stored. Nothing tells which of them are still needed, so none is ever dropped.
+pub const PASSWORDS_SECRET: &str = "passwords.secret";
+
+/// What precedes each secret's fingerprint.
+const FINGERPRINT: &str = "fingerprint:";
+
+/// The value of a section that the topology lacks.
+const ABSENT: &str = "absent";
+
 /// The separator between the fingerprints of secrets that are accepted side by side.
 const BESIDE: &str = "|";
 
@@ -56,7 +65,7 @@ impl FixedSettings {
     /// The recorded value for a set of secrets, given their fingerprints. It does not depend on
     /// which one is current.
     pub fn secrets(fingerprints: impl Iterator<Item = String>) -> String {
-        let sorted: BTreeSet<_> = fingerprints.map(|one| format!("fingerprint:{one}")).collect();
+        let sorted: BTreeSet<_> = fingerprints.map(|one| format!("{FINGERPRINT}{one}")).collect();
         Vec::from_iter(sorted).join(BESIDE)
     }
 
@@ -107,6 +116,20 @@ impl FixedSettings {
         Err(ChangedSetting { key: DAY_OFFSET.to_owned(), stored, configured })
     }
 
+    /// Checks that a gateway has not left out `[passwords]`. Nodes need no secret, and a drill has no customers.
+    ///
+    /// # Errors
+    /// When this record has a password secret, and the gateway's settings have none.
+    pub fn check_has_passwords(&self, gateway: &Self) -> Result<(), ChangedSetting> {
+        match self.0.get(PASSWORDS_SECRET) {
+            Some(stored) if !gateway.0.contains_key(PASSWORDS_SECRET) && !self.is_drill() => {
+                let (key, configured) = (PASSWORDS_SECRET.to_owned(), ABSENT.to_owned());
+                Err(ChangedSetting { key, stored: stored.clone(), configured })
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// A setting in which a node's record differs from the cluster's, which is `self`.
     #[must_use]
     pub fn difference(&self, node: &Self) -> Option<ChangedSetting> {
@@ -133,10 +156,7 @@ impl ChangedSetting {
                 "this secret never rotates; set `passwords.secret_for_owners` to the file of the former `passwords.secret`",
                 "a customer's next wallet would count as another person's",
             ),
-            Some("passwords") => (
-                "a secret is missing; list it in `passwords.also_accept`",
-                "no payment password that was stored under it would match",
-            ),
+            Some("passwords") => return self.passwords_advice(),
             Some("callbacks") => (
                 "a secret is missing; list it in `callbacks.also_accept`",
                 "receivers that have only its keys would refuse every webhook",
@@ -150,6 +170,21 @@ impl ChangedSetting {
         };
         format!(
             "{remedy}, or {effect}. If you mean the change, add \"{key}={configured}\" to `accept_changes` in the topology"
+        )
+    }
+
+    fn passwords_advice(&self) -> String {
+        if self.configured == ABSENT {
+            return "put `[passwords]` back; without it, no customer who has a password could pay"
+                .into();
+        }
+        let is_missing = |old: &&str| self.configured.split(BESIDE).all(|new| new != *old);
+        let missing = self.stored.split(BESIDE).filter(is_missing);
+        let missing: Vec<_> = missing.map(|it| it.trim_start_matches(FINGERPRINT)).collect();
+        format!(
+            "a secret is missing, so the customers who set their passwords under it would be locked out. List its file in \
+             `passwords.also_accept`, or in `passwords.retired` if it has leaked. Only if no copy is left, add {missing:?} to \
+             `passwords.lost`, and reset those passwords"
         )
     }
 }
@@ -175,7 +210,7 @@ mod tests {
 
     fn record(fingerprints: &[&str]) -> FixedSettings {
         let value = FixedSettings::secrets(fingerprints.iter().map(|one| (*one).to_owned()));
-        FixedSettings::from_iter([("passwords.secret".to_owned(), value)])
+        FixedSettings::from_iter([("callbacks.secret".to_owned(), value)])
     }
 
     #[test]

@@ -397,6 +397,7 @@ impl Topology {
         wrong.extend(self.archive.as_ref().and_then(ArchiveSpec::wrong));
         wrong.extend(self.risk.as_ref().and_then(RiskSpec::wrong));
         wrong.extend(self.callbacks.as_ref().and_then(CallbackSpec::wrong));
+        wrong.extend(self.passwords.as_ref().and_then(PasswordSpec::wrong));
         wrong.extend(self.test_clock.as_ref().and_then(|spec| spec.start().err()));
         wrong.extend(self.wrong_members());
         wrong.extend(self.wrong_zones());

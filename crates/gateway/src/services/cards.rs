@@ -39,7 +39,7 @@ impl Api {
     ) -> Result<bool, Status> {
         let record = self.customer_record(tenant, account, deadline).await?;
         let record = record.unwrap_or_else(|| Body::new(account));
-        let secrets = self.passwords()?.secrets().all();
+        let secrets = self.passwords()?.secrets().all_and_retired();
         let fingerprints: Vec<_> = secrets.map(|it| fingerprint(it, tenant, number)).collect();
         if record.is_marked(card.id, &fingerprints) {
             return Ok(true);

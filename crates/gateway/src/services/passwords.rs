@@ -109,7 +109,8 @@ impl Passwords {
         let made = tokio::task::spawn_blocking(move || {
             let hash = hash(tenant, account, &password);
             drop(room);
-            secrets.all().map(|secret| Proof(secret.derive(b"payment password", &hash))).collect()
+            let proof = |secret: &access::MacKey| Proof(secret.derive(b"payment password", &hash));
+            secrets.all_and_retired().map(proof).collect()
         });
         made.await.map_err(|_| status::failure(Failure::Draining, None))
     }
@@ -166,7 +167,8 @@ impl Api {
                     Priority::Payment,
                     caller.deadline,
                 );
-                proofs.await?.into_iter().map(Some).collect()
+                // No recent attempt has stored a password under a retired secret.
+                proofs.await?.into_iter().take(passwords.secrets.all().count()).map(Some).collect()
             }
             None => vec![None],
         };

@@ -38,15 +38,19 @@ fn restart(cluster: &mut Cluster) {
     cluster.leader();
 }
 
+/// The error of a gateway that does not start.
+fn refusal(cluster: &Cluster, topology: &str) -> String {
+    let words = format!("gateway --topology {topology} --listen {} --http {}", free(), free());
+    let (code, err) = cluster.refused(&words);
+    assert_eq!(code, 78, "{err}");
+    err
+}
+
 fn take_step(cluster: &mut Cluster, step: usize) {
     cluster.edit_topology("cluster.toml", &[(STEPS[step - 1], STEPS[step])]);
     if step == 3 {
-        let (code, err) = cluster.refused(&format!(
-            "gateway --topology cluster.toml --listen {} --http {}",
-            free(),
-            free()
-        ));
-        assert!(code == 78 && err.contains("also_accept"), "{err}");
+        let err = refusal(cluster, "cluster.toml");
+        assert!(err.contains("also_accept"), "{err}");
         let entry = err.split('"').find(|part| part.contains(".secret=")).unwrap();
         let accepting = format!("accept_changes = [{entry:?}]\nshards = 1");
         cluster.edit_topology("cluster.toml", &[("shards = 1", &accepting)]);
@@ -87,8 +91,57 @@ fn passwords_under_the_old_and_the_new_secret_work_side_by_side() {
     for _ in ["a change", "its retry, when the old password is no longer stored"] {
         assert!(succeeds(&cluster, &change, "135790\n975310\n"));
     }
-    take_step(&mut cluster, 3);
-    assert!(check(&cluster, &early, "975310\n") && check(&cluster, &late, "246801\n"));
+    assert!(check(&cluster, &early, "975310\n"));
+}
+
+#[test]
+fn a_password_secret_is_retired_and_never_dropped() {
+    let mut cluster = cluster("[passwords]");
+    let [account, shop] = [(); 2].map(|()| open(&cluster));
+    assert!(succeeds(&cluster, &format!("password set {account}"), "135790\n"));
+    let payer_code = |cluster: &Cluster| {
+        let shown = cluster.run(&format!("code payer {account}")).1;
+        shown.split_whitespace().find(|word| word.starts_with("paycore:")).unwrap().to_owned()
+    };
+    let collect = |cluster: &Cluster, code: &str| {
+        cluster.run(&format!("charge collect {shop} {code} 1.00 --currency CNY"))
+    };
+    let old_code = payer_code(&cluster);
+
+    let dropped = (STEPS[0], STEPS[3]);
+    let [old, new] =
+        ["a", "b"].map(|digit| access::MacKey::read(&digit.repeat(64)).unwrap().fingerprint());
+    let accepting = format!("accept_changes = ['passwords.secret=fingerprint:{new}']\nshards = 1");
+    let section = format!("[passwords]\n{}", STEPS[0]);
+    for (edits, says) in [
+        (vec![dropped], "would be locked out"),
+        (vec![dropped, ("shards = 1", accepting.as_str())], "would lock customers out"),
+        (vec![(section.as_str(), "")], "put `[passwords]` back"),
+        (vec![(STEPS[0], "secret = 'old'\nretired = ['old']\n")], "still accepted"),
+        (vec![(STEPS[0], "secret = 'new'\nlost = ['old']\n")], "not a fingerprint"),
+    ] {
+        cluster.edit_topology("edited.toml", &edits);
+        let err = refusal(&cluster, "edited.toml");
+        assert!(err.contains(says), "{says}: {err}");
+    }
+
+    let retired = "secret = 'new'\nretired = ['old']\n";
+    cluster.edit_topology("cluster.toml", &[(STEPS[0], retired)]);
+    restart(&mut cluster);
+    let check = format!("password check {account}");
+    assert!(succeeds(&cluster, &check, "135790\n"));
+    let refused = collect(&cluster, &old_code).2;
+    assert!(refused.contains("INVALID_FIELD"), "{refused}");
+    assert_eq!(collect(&cluster, &payer_code(&cluster)).0, 0);
+
+    cluster.edit_topology("cluster.toml", &[(retired, STEPS[3])]);
+    let err = refusal(&cluster, "cluster.toml");
+    assert!(err.contains(&format!("[{old:?}]")), "{err}");
+    let lost = format!("{}lost = [{old:?}]\n", STEPS[3]);
+    cluster.edit_topology("cluster.toml", &[(STEPS[3], &lost)]);
+    restart(&mut cluster);
+    assert!(succeeds(&cluster, &format!("password set {account}"), "246801\n"));
+    assert!(succeeds(&cluster, &check, "246801\n"));
 }
 
 #[test]

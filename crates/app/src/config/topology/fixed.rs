@@ -1,7 +1,7 @@
 //! Which settings of a topology its stored data depends on.
 
-use access::{MacKey, Secrets};
-use wire::FixedSettings;
+use access::MacKey;
+use wire::{FixedSettings, PASSWORDS_SECRET};
 
 use super::Topology;
 
@@ -17,15 +17,16 @@ impl Topology {
             ]
         });
         let directory = self.directory();
-        let for_owners = self.passwords.as_ref().map(|spec| spec.secret_for_owners(directory));
+        let for_owners =
+            self.passwords.as_ref().and_then(|it| it.secret_for_owners(directory).ok());
+        let callbacks = self.callbacks.as_ref().and_then(|spec| spec.secrets(directory).ok());
         let secrets = [
-            ("passwords.secret", self.passwords.as_ref().map(|spec| spec.read(directory))),
-            ("passwords.secret_for_owners", for_owners.map(|secret| secret.map(Secrets::from))),
-            ("callbacks.secret", self.callbacks.as_ref().map(|spec| spec.secrets(directory))),
+            (PASSWORDS_SECRET, self.passwords.as_ref().and_then(|it| it.fingerprints(directory))),
+            ("callbacks.secret", callbacks.map(|it| it.all().map(MacKey::fingerprint).collect())),
+            ("passwords.secret_for_owners", for_owners.map(|it| vec![it.fingerprint()])),
         ];
-        let secrets = secrets.into_iter().filter_map(|(key, secrets)| {
-            let value = FixedSettings::secrets(secrets?.ok()?.all().map(MacKey::fingerprint));
-            Some((key.to_owned(), value))
+        let secrets = secrets.into_iter().filter_map(|(key, fingerprints)| {
+            Some((key.to_owned(), FixedSettings::secrets(fingerprints?.into_iter())))
         });
         banks.chain(secrets).collect()
     }
@@ -37,6 +38,9 @@ impl Topology {
 
     pub(super) fn wrong_accepted_changes(&self) -> impl Iterator<Item = String> {
         self.accept_changes.iter().filter(|entry| parse(entry).is_none()).map(|entry| {
+            if entry.starts_with(PASSWORDS_SECRET) {
+                return format!("`accept_changes`: {entry:?} would lock customers out; remove it, and list the old secret's file in `passwords.retired`");
+            }
             format!("`accept_changes`: {entry:?} is not a change that can be accepted; copy KEY=VALUE from the error that refused the start")
         })
     }
@@ -45,6 +49,6 @@ impl Topology {
 fn parse(entry: &str) -> Option<(String, String)> {
     let (key, value) = entry.split_once('=')?;
     let can_change = key.starts_with("banks.")
-        || matches!(key, "passwords.secret" | "passwords.secret_for_owners" | "callbacks.secret");
+        || matches!(key, "passwords.secret_for_owners" | "callbacks.secret");
     can_change.then(|| (key.to_owned(), value.to_owned()))
 }
