@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { MARKUP } from '../support/browser.js';
 import { fen } from '../support/demo.js';
 import { onPhone, signedIn } from '../support/phone.js';
-import { PASSWORD, api, customer, grantCredit } from '../support/secure.js';
+import { PASSWORD, SIGN_IN_URL, api, customer, grantCredit } from '../support/secure.js';
 
 const anything = [/\/v1\//];
 const labelsOf = async (account) => (await api(`${account}/credentials`)).credentials.map(({ label }) => label);
@@ -75,9 +75,18 @@ test('Wallet security: a new wallet is sent to set a password before the keypad'
     await phone.sees('Set a payment password first', phone.sheet);
     assert.equal(await phone.sheet.getByLabel('Payment password').count(), 0);
     await phone.tap('Set a password');
+    await phone.sees('sign in again and confirm your identity');
+    assert.equal(await phone.control('Sign in').getAttribute('href'), `${SIGN_IN_URL}?return_to=%2Fpassword`);
+  });
+  const { wallet_url } = await api(`${me}/sessions`, { can_set_first_password: true });
+  await onPhone(wallet_url.replace('#/?', '#/password?'), {}, async (phone) => {
     await phone.fill({ 'New password': '123456', 'Repeat it': '123456' });
     await phone.tap('Set the password');
     await phone.sees('too easy to guess');
+    await phone.fill({ 'New password': PASSWORD, 'Repeat it': PASSWORD });
+    await phone.tap('Set the password');
+    await phone.sees('Signed-in devices');
+    await api(`${me}/password:check`, { password: PASSWORD });
   });
 });
 

@@ -9,7 +9,7 @@ export type {
 } from '../../src/api/resources';
 
 export interface Settings { sign_in_url: string | null; banks?: string[] }
-export interface Credential { name: string; account: string; label: string; create_time: string; expire_time?: string }
+export interface Credential { name: string; account: string; label: string; create_time: string; expire_time?: string; can_set_first_password?: boolean }
 export interface Caller { is_demo: boolean; day_offset: string; credential?: Credential; support_url?: string }
 export interface Payee { account: string; display_name: string; handle?: string }
 export interface Checkout {

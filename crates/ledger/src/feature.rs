@@ -336,6 +336,8 @@ features! {
         KeyedOwners,
         /// A gateway without a password secret indexes a wallet's metadata by a hash that can confirm a guess.
         UntaggedMetadata,
+        /// A session's change of the password sets a first one, if the old one is removed while the request is under way.
+        FirstPasswords,
     }
 
     LEVEL_NEXT {

@@ -31,7 +31,13 @@ enum SessionCommand {
     /// The session can do what the wallet's owner may do, and nothing else. It lasts 30 minutes by default, and at most
     /// 24 hours. Its name and the address that opens the wallet go to standard error.
     #[command(after_help = "Example:\n  paycore session create acc_mei --ttl 2h --label Phone")]
-    Create(Create),
+    Create {
+        #[command(flatten)]
+        new: Create,
+        /// Let it choose the payment password of a wallet that has none. Verify the customer's identity first
+        #[arg(long)]
+        can_set_first_password: bool,
+    },
 }
 
 /// Create a key for one merchant's server
@@ -79,6 +85,7 @@ enum Command {
 }
 
 #[derive(Debug, clap::Args)]
+#[group(skip)]
 struct Create {
     /// Account alias or id
     account: String,
@@ -93,17 +100,23 @@ struct Create {
 }
 
 pub fn run_session(args: &SessionArgs, invocation: &Invocation) -> Result<(), Failure> {
-    let SessionCommand::Create(args) = &args.command;
-    create(args, invocation, async |client, request| client.create_customer_session(&request).await)
+    let SessionCommand::Create { ref new, can_set_first_password } = args.command;
+    create(new, invocation, async |client, request| {
+        let v1::CreateMerchantKeyRequest { idempotency_key, account, ttl, label } = request;
+        let request = v1::CreateCustomerSessionRequest {
+            idempotency_key,
+            account,
+            ttl,
+            label,
+            can_set_first_password,
+        };
+        client.create_customer_session(&request).await
+    })
 }
 
 pub fn run_merchant_key(args: &MerchantKeyArgs, invocation: &Invocation) -> Result<(), Failure> {
     let MerchantKeyCommand::Create(args) = &args.command;
-    create(args, invocation, async |client, request| {
-        let v1::CreateCustomerSessionRequest { idempotency_key, account, ttl, label } = request;
-        let request = v1::CreateMerchantKeyRequest { idempotency_key, account, ttl, label };
-        client.create_merchant_key(&request).await
-    })
+    create(args, invocation, async |client, request| client.create_merchant_key(&request).await)
 }
 
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
@@ -128,19 +141,19 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     }
 }
 
-/// Prints the secret alone, so that `KEY=$(paycore … create …)` works. Both kinds of request have the same fields.
+/// Prints the secret alone, so that `KEY=$(paycore … create …)` works. A session's request has every field of a merchant key's.
 fn create(
     args: &Create,
     invocation: &Invocation,
     send: impl AsyncFnOnce(
         Client,
-        v1::CreateCustomerSessionRequest,
+        v1::CreateMerchantKeyRequest,
     ) -> Result<IssuedCredential, client::Error>,
 ) -> Result<(), Failure> {
     let context = CliContext::new(invocation)?;
     let key = args.key.idempotency_key.clone().unwrap_or_else(client::new_key);
     let ttl = args.ttl.map(TryInto::try_into).transpose();
-    let request = v1::CreateCustomerSessionRequest {
+    let request = v1::CreateMerchantKeyRequest {
         idempotency_key: key.clone(),
         account: context.account(&args.account)?.to_string(),
         ttl: ttl.map_err(|_| Failure::usage("--ttl is too long; see --help"))?,

@@ -81,10 +81,16 @@ impl Credentials for Api {
         call: Request<v1::CreateCustomerSessionRequest>,
     ) -> Result<Response<v1::IssuedCredential>, Status> {
         let (grant, caller) = self.authorize_write(&call)?;
-        let v1::CreateCustomerSessionRequest { idempotency_key, account, ttl, label } =
-            call.get_ref();
+        let v1::CreateCustomerSessionRequest {
+            ref idempotency_key,
+            ref account,
+            ref ttl,
+            ref label,
+            can_set_first_password,
+        } = *call.get_ref();
         let (kind, ttl) = (CredentialKind::Session, ttl.as_ref());
-        let new = NewCredential { kind, idempotency_key, account, ttl, label };
+        let new =
+            NewCredential { kind, idempotency_key, account, ttl, label, can_set_first_password };
         self.issue(&grant, new, caller).await
     }
 
@@ -95,7 +101,14 @@ impl Credentials for Api {
         let (grant, caller) = self.authorize_write(&call)?;
         let v1::CreateMerchantKeyRequest { idempotency_key, account, ttl, label } = call.get_ref();
         let (kind, ttl) = (CredentialKind::MerchantKey, ttl.as_ref());
-        let new = NewCredential { kind, idempotency_key, account, ttl, label };
+        let new = NewCredential {
+            kind,
+            idempotency_key,
+            account,
+            ttl,
+            label,
+            can_set_first_password: false,
+        };
         self.issue(&grant, new, caller).await
     }
 

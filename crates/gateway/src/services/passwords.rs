@@ -16,7 +16,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tonic::{Code, Status};
 use wire::convert::device_keys::{NewDeviceKey, signed_consent};
 use wire::convert::{
-    Intent, NewPassword, Password, PasswordIntent, PasswordOwner, Refusal, account_name,
+    Forbidden, Intent, NewPassword, Password, PasswordIntent, PasswordOwner, Refusal, account_name,
     customer_of, new_password, shown_password,
 };
 use wire::proto::v1;
@@ -148,6 +148,11 @@ impl Api {
         let passwords = self.passwords()?;
         let NewPassword { owner, old, new } =
             new_password(asked, grant.context()).map_err(refused)?;
+        let session = grant.credential().map(|(_, id)| id);
+        if old.is_none() && session.is_some_and(|id| !id.can_set_first_password()) {
+            return Err(refused(Refusal::PermissionDenied(Forbidden::FirstPassword)));
+        }
+        let is_guess = old.is_some() && session.is_some();
         self.make_customer(grant, &asked.idempotency_key, &asked.account, &caller).await?;
         let olds = match old {
             Some(old) => {
@@ -156,7 +161,7 @@ impl Api {
                 proofs.into_iter().map(Some).collect()
             }
             // Anyone but the operator sends a dummy proof, which fails if a password is set.
-            None => vec![grant.check_operates().is_err().then_some(Proof([0; 32]))],
+            None => vec![grant.check_operates().is_err().then_some(Proof::NONE)],
         };
         let news = match new {
             Some(new) => {
@@ -172,6 +177,13 @@ impl Api {
             }
             None => vec![None],
         };
+        // Below `Feature::FirstPasswords` the ledger would take any old password, if there is none.
+        if is_guess {
+            let record = self.customer_record(owner.tenant, owner.account, caller.deadline).await?;
+            if record.and_then(|record| record.password).is_none() {
+                return Err(status::rejection(&Rejection::PasswordNotSet, false));
+            }
+        }
         let now = self.now(caller.deadline).await?;
         let pairs = olds.iter().flat_map(|old| news.iter().map(move |new| (*old, *new)));
         let changes = pairs.map(|(old, new)| {

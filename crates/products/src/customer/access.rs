@@ -30,6 +30,10 @@ pub const NAME_BYTES_MAX: usize = 64;
 
 pub const RETURN_URL_BYTES_MAX: usize = 512;
 
+/// The bits that are zero in the id of a session that may set the first password. Any other id
+/// has that form once in two billion, and only the tenant's idempotency key selects an id.
+const FIRST_PASSWORD_MASK: u64 = 0xffff_ffff;
+
 /// Identifies a credential within its account. The lowest bit is its kind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub struct CredentialId(pub u64);
@@ -41,6 +45,18 @@ impl CredentialId {
             CredentialKind::Session => Self(nonce & !1),
             CredentialKind::MerchantKey => Self(nonce | 1),
         }
+    }
+
+    /// A session that may set the wallet's first password. The id carries that right, because the
+    /// secret authenticates it and every feature level stores it.
+    #[must_use]
+    pub const fn for_first_password(nonce: u64) -> Self {
+        Self(nonce & !FIRST_PASSWORD_MASK)
+    }
+
+    #[must_use]
+    pub const fn can_set_first_password(self) -> bool {
+        self.0 & FIRST_PASSWORD_MASK == 0
     }
 
     #[must_use]

@@ -233,7 +233,7 @@ fn ask(
         Action::Repay(wanted, portion) => {
             return moved(body, wanted, Some(portion), order, present);
         }
-        Action::Password { old, new } => return Ok(password::change(body, old, new, present)),
+        Action::Password { old, new } => return password::change(body, old, new, present),
         Action::Wallet(action) => return action.run(body, order, present),
         Action::BillLink(action) => return action.run(body, order, present),
         Action::Prove(proof) => return password::prove(body, proof, now),

@@ -10,7 +10,7 @@
 use std::fmt;
 
 use bincode::{Decode, Encode};
-use ledger::{Effect, Present, Rejection, Step, Time};
+use ledger::{Effect, Feature, Present, Rejection, Step, Time};
 
 use super::body::Body;
 use crate::event::EventKind;
@@ -27,6 +27,11 @@ pub const SHOWN_MS: u64 = 5 * 60 * 1_000;
 /// The value that a gateway derives from a password.
 #[derive(Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct Proof(pub [u8; 32]);
+
+impl Proof {
+    /// Stands for the old password of a caller who says that there is none. It matches no password.
+    pub const NONE: Self = Self([0; 32]);
+}
 
 impl fmt::Debug for Proof {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -127,12 +132,17 @@ pub(super) fn change(
     old: Option<Proof>,
     new: Option<Proof>,
     present: Present<'_>,
-) -> Step {
+) -> Result<Step, Rejection> {
     let now = present.now;
+    // A guess at the old password must not pass because there is none to compare it with.
+    let is_guess = present.credential.is_some() && old != Some(Proof::NONE);
+    if is_guess && body.password.is_none() && present.has(Feature::FirstPasswords) {
+        return Err(Rejection::PasswordNotSet);
+    }
     if let (Some(password), Some(old)) = (body.password, old) {
         let (password, said) = password.shown(old, now);
         if let Err(why) = said {
-            return tried(body, password, Some(why));
+            return Ok(tried(body, password, Some(why)));
         }
     }
     // Setting the first password does not end the customer's session.
@@ -141,9 +151,8 @@ pub(super) fn change(
     body.shown_until = Time(0);
     let effects = body.revoke_all_and_report(present);
     body.end_verification();
-    Step { effects, ..body.step() }
-        .with(revoked)
-        .report(EventKind::PasswordChanged.to(body.account))
+    let changed = EventKind::PasswordChanged.to(body.account);
+    Ok(Step { effects, ..body.step() }.with(revoked).report(changed))
 }
 
 /// Stores the result of an attempt, and reports an event if it locked the password.

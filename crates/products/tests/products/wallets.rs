@@ -9,8 +9,8 @@
 
 use ledger::directory::{LEVEL_2, LEVEL_3, LEVEL_FIRST, LEVEL_MAX, Name, Record};
 use ledger::{
-    AccountId, AccountKind, Authority, Command, Currency, EventPlace, FreezeScope, HoldId, Leg,
-    Limit, OrderId, Rejection, TenantId,
+    AccountId, AccountKind, Authority, Command, CredentialKind, Currency, EventPlace, FreezeScope,
+    HoldId, Leg, Limit, OrderId, Rejection, TenantId,
 };
 use products::bank::Word;
 use products::customer::wallet::{
@@ -306,6 +306,20 @@ fn the_method_is_recorded_and_has_its_own_limit() {
         last,
         EventKind::Wallet(WalletEvent::Used { method: Some(Method::Face), .. })
     ));
+}
+
+#[test]
+fn a_session_that_guesses_a_removed_password_sets_no_new_one() {
+    let mut scene = Scene::new(LEVEL_MAX, Layout::SameShard, 1);
+    scene.protect();
+    scene.act(&Action::Password { old: None, new: None }).unwrap();
+    let mut change = |old| {
+        let action = Action::Password { old: Some(old), new: Some(RIGHT) }.encode();
+        let mut request = crate::world::request(0, Command::Act { order: scene.record(), action });
+        request.attach(|it| it.credential = Some(CredentialKind::Session));
+        scene.command(request.command)
+    };
+    assert_eq!([change(WRONG), change(Proof::NONE)], [Err(Rejection::PasswordNotSet), Ok(())]);
 }
 
 #[test]

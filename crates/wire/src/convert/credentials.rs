@@ -43,6 +43,7 @@ pub struct NewCredential<'a> {
     pub account: &'a str,
     pub ttl: Option<&'a Duration>,
     pub label: &'a str,
+    pub can_set_first_password: bool,
 }
 
 impl AccessChange {
@@ -66,7 +67,12 @@ impl AccessChange {
         let label = text(&mut fields, "label", new.label, NAME_BYTES_MAX);
         let (account, ttl_ms) = fields.done(account.zip(ttl_ms))?;
         let hash = super::payments::derived(b"paycore/cred", &[key.to_u128()]).to_u128();
-        let id = CredentialId::new(new.kind, u64::try_from(hash >> 64).unwrap_or_default());
+        let nonce = u64::try_from(hash >> 64).unwrap_or_default();
+        let id = if new.can_set_first_password {
+            CredentialId::for_first_password(nonce)
+        } else {
+            CredentialId::new(new.kind, nonce)
+        };
         Ok((Self { account, action: AccessAction::Issue { id, label, ttl_ms }, key, tenant }, id))
     }
 
@@ -180,6 +186,7 @@ pub fn credential(account: AccountId, credential: &Credential) -> v1::Credential
     };
     let account = account_name(account);
     v1::Credential {
+        can_set_first_password: credential.id.can_set_first_password(),
         name: format!("{account}{CREDENTIALS}{}", credential.id),
         account,
         kind: kind.into(),

@@ -133,6 +133,10 @@ pub enum Forbidden {
     NotOwn(&'static str),
     #[error("only the tenant's API key can send this value of `{0}`")]
     TenantOnly(&'static str),
+    #[error(
+        "`old_password` is missing; send it, or set a first password with the tenant's API key or a session that has `can_set_first_password`"
+    )]
+    FirstPassword,
 }
 
 impl Refusal {

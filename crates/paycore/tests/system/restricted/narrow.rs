@@ -109,12 +109,12 @@ fn a_backlog_delays_only_its_wallet(noisy: &Script, mut quiet: Script) -> Result
     let first = r#"$me/password:set {"new_password": "$password"}"#;
     noisy.clone().step(first)?;
     quiet.step(first)?;
-    let change = format!("as $session {first}");
+    let change = r#"as $session $me/password:set {"old_password": "000000"}"#;
     let (answer, answers) = mpsc::channel();
     std::thread::scope(|scope| {
         for _ in 0..CHANGES {
             scope.spawn(|| {
-                let mut request = noisy.request(&Step::parse(&change));
+                let mut request = noisy.request(&Step::parse(change));
                 request.headers.push(("grpc-timeout", "60S".to_owned()));
                 answer.send(request.send(&noisy.http)).unwrap();
             });
