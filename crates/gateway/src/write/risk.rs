@@ -24,21 +24,21 @@ use futures::{StreamExt, stream};
 use ledger::codec::get_hot;
 use ledger::{
     AccountId, AccountKind, Amount, Command, Currency, Deferral, Deferred, Leg, OrderId, Request,
-    Signature, TransactionLeg,
+    Signature, Signed, Slot, TransactionLeg,
 };
 use products::credit::order as credit;
 use products::{customer, merchant};
 use runtime::Instant;
 use serde::{Deserialize, Serialize};
 use wire::Failure;
-use wire::convert::{Intent, counter_name};
+use wire::convert::{Intent, counter_name, customer_of};
 
 pub(crate) use self::debts::DebtPayment;
 use super::call::Caller;
 use super::error::Halt;
 use super::router::Router;
 use crate::meter::Meter;
-use crate::reads::Reads;
+use crate::reads::{ReadOptions, Reads};
 
 /// Concurrent key look-ups, and the timeout of each. It is short because other requests wait behind
 /// them.
@@ -47,6 +47,9 @@ const LOOK_UP_MAX: Duration = Duration::from_millis(500);
 
 /// The header that states how the payer's identity was verified.
 pub const PROOF: &str = "paycore-proof";
+
+/// The proof of a payment that the payer's device has signed. No caller can send it.
+const SIGNED: &str = "device_key";
 
 /// A client of a risk engine.
 pub trait RiskEngine: Debug + Send + Sync {
@@ -93,6 +96,7 @@ pub struct Payment {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub currency: Option<&'static str>,
     /// How the payer's identity was verified, as the caller states it, or else `device_key` if the payer has signed.
+    /// A caller's statement that resembles `device_key` is left out.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub proof: Option<Arc<str>>,
 }
@@ -249,11 +253,13 @@ impl Part {
         }
     }
 
-    fn payment(&self, request: &Request, caller: &Caller) -> Payment {
+    fn payment(
+        &self,
+        request: &Request,
+        claim: Option<&Arc<str>>,
+        signer: Option<AccountId>,
+    ) -> Payment {
         let Self { by, payer, ref payees, minor, currency } = *self;
-        // The payment goes ahead only if its payer has enrolled the key.
-        let is_signed =
-            caller.signature().and_then(Signature::verified).is_some_and(|it| it.wallet == payer);
         Payment {
             tenant: request.tenant.0,
             key: format!("{:032x}", request.key.to_u128()),
@@ -262,7 +268,7 @@ impl Part {
             payees: payees.iter().copied().map(counter_name).collect(),
             units_minor: minor,
             currency: currency.map(Currency::code),
-            proof: caller.proof.clone().or_else(|| is_signed.then(|| "device_key".into())),
+            proof: claim.cloned().or_else(|| (signer == Some(payer)).then(|| SIGNED.into())),
         }
     }
 
@@ -332,6 +338,13 @@ pub(crate) fn parts(Intent { request, payer, .. }: &Intent) -> Vec<Part> {
     }
 }
 
+/// Whether an engine could take a caller's proof for [`SIGNED`], by ignoring case or punctuation, or by searching in it.
+fn resembles_signature(claim: &str) -> bool {
+    let letters =
+        |text: &str| text.replace(|it: char| !it.is_ascii_alphabetic(), "").to_ascii_lowercase();
+    letters(claim).contains(&letters(SIGNED))
+}
+
 /// The risk engine, with what is needed to count verdicts, look up keys and record deferrals.
 #[derive(Clone, Debug)]
 pub(crate) struct RiskCheck {
@@ -356,10 +369,18 @@ impl RiskCheck {
         }
         let deadline = caller.deadline;
         let cases = self.cases(requests, deadline).await;
+        // It is dropped and not refused, so that the retry of a posted payment still replays.
+        let claim = caller.proof.as_ref().filter(|claim| !resembles_signature(claim));
         let mut asked = Vec::new();
         for case in &cases {
-            if let Ok(intent) = &case.request {
-                asked.extend(case.parts.iter().map(|part| part.payment(&intent.request, caller)));
+            if let Ok(Intent { request, .. }) = &case.request {
+                let signer = match caller.signature().and_then(Signature::verified) {
+                    Some(signed) if case.parts.iter().any(|part| part.payer == signed.wallet) => {
+                        self.is_binding(signed, request, deadline).await.then_some(signed.wallet)
+                    }
+                    Some(_) | None => None,
+                };
+                asked.extend(case.parts.iter().map(|part| part.payment(request, claim, signer)));
             }
         }
         if asked.is_empty() {
@@ -373,6 +394,18 @@ impl RiskCheck {
             judged.extend(verdict.map(|verdict| self.settle(case, verdict, deadline)));
         }
         stream::iter(judged).buffered(LOOK_UPS).collect::<()>().await;
+    }
+
+    /// Whether a request can pay only if the wallet has enrolled the key that signed it. Anyone can sign with a key of their own.
+    /// The wallet's shard refuses that, but another shard cannot tell, so then the wallet's record is read.
+    async fn is_binding(&self, signed: &Signed, request: &Request, deadline: Instant) -> bool {
+        let (shards, tenant) = (self.router.shards(), request.tenant);
+        if shards.shard(Slot::of(request.command.subject())) == shards.shard(signed.wallet.slot()) {
+            return true;
+        }
+        let (record, options) = (customer_of(tenant, signed.wallet), ReadOptions::fresh(deadline));
+        let read = Box::pin(self.reads.order(tenant.into(), record, options)).await;
+        read.is_ok_and(|(record, ..)| customer::Body::of(&record).has_device_key(signed))
     }
 
     async fn cases<'a>(

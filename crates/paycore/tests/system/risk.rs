@@ -15,7 +15,8 @@ use std::net::{TcpListener, TcpStream};
 use client::{Currency, Money, Request};
 use serde_json::{Value, json};
 
-use crate::script::Script;
+use crate::phone::Phone;
+use crate::script::{Script, Step};
 use crate::support::Cluster;
 use crate::support::bank::Bank;
 
@@ -28,7 +29,8 @@ fn verdict(payment: &Value) -> Option<&'static str> {
     }
     match (payment["units_minor"].as_u64().unwrap(), payment["proof"].as_str()) {
         (1, _) | (_, Some("face")) => Some("allow"),
-        (2 | 100.., _) => Some("challenge"),
+        (6, Some(proof)) if proof.to_lowercase().contains("device") => Some("allow"),
+        (2 | 6 | 100.., _) => Some("challenge"),
         (3, _) => Some("deny"),
         (4, _) => Some("hold"),
         _ => None,
@@ -81,6 +83,7 @@ fn cluster(otherwise: &str) -> Cluster {
     let url = engine();
     let risk = format!("[risk]\nurl = \"{url}\"\notherwise = \"{otherwise}\"\n");
     let cluster = Cluster::builder()
+        .shards(2)
         .config(&risk)
         .config("[passwords]\nsecret = 'secret'\n")
         .secret("secret")
@@ -153,6 +156,42 @@ fn consent_to_a_service_is_judged() {
     }
     let (_, _, error) = cluster.run("service-order pay acc_shop/V-1");
     assert!(error.contains("RISK_CHALLENGED"), "{error}");
+}
+
+#[test]
+fn only_an_enrolled_device_looks_like_a_signature() {
+    let cluster = DENYING.get(|| cluster("deny"));
+    let (mut script, mut phone) = (Script::new(&cluster.http), Phone::new());
+    script.set("$public", &phone.public_key());
+    // The first two are on different shards.
+    let steps = r#"
+given $me = accounts {"account": "acc_01920000000070008000000000000000", "currency_code": "CNY", "opening_balance": ¥1}
+given $far = accounts {"account": "acc_0192000000007000800000000000ffff", "currency_code": "CNY", "opening_balance": ¥1}
+given $shop = accounts {"currency_code": "CNY"}
+given $me/password:set {"new_password": "834159"}
+given $phone/name = $me/device-keys {"password": "834159", "public_key": "$public"}"#;
+    script.run(steps, "given").unwrap();
+    phone.name = script.fill("$phone");
+    let leg = |payer, fen| {
+        let amount = json!({"amount": fen, "currency": "CNY"});
+        json!({"debit_account": payer, "credit_account": "$shop", "amount": amount})
+    };
+    let request = |step: String| script.request(&Step::parse(&step));
+    let transfer = || request(format!("transfers {}", leg("$me", 6)));
+    let legs = json!({"legs": [leg("$far", 1), leg("$me", 6)]});
+    let transaction = || request(format!("transactions {legs}"));
+
+    for claim in ["device_key", "Device-Key", "sms,device_key:1"] {
+        let mut claimed = transfer();
+        claimed.headers.push(("paycore-proof", claim.to_owned()));
+        assert_eq!(claimed.send(&script.http).unwrap_err()["code"], "RISK_CHALLENGED", "{claim}");
+    }
+    let stranger = Phone { name: phone.name.clone(), ..Phone::new() };
+    let forged = transaction().signed(&stranger).send(&script.http);
+    assert_eq!(forged.unwrap_err()["code"], "RISK_CHALLENGED");
+    for request in [transfer(), transaction()] {
+        request.signed(&phone).send(&script.http).unwrap();
+    }
 }
 
 #[test]

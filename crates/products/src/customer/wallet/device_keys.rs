@@ -53,7 +53,8 @@ impl Body {
         &self.device_keys
     }
 
-    pub(crate) fn has_device_key(&self, signed: &Signed) -> bool {
+    #[must_use]
+    pub fn has_device_key(&self, signed: &Signed) -> bool {
         self.device_keys
             .iter()
             .any(|key| key.id == signed.key && key.device.public_key.x == signed.x)
